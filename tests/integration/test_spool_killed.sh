@@ -30,6 +30,7 @@ end() { # NAME [SIGNAL]
 # ---- Who takes part. A job has a number of its own, and all that a second try has to say again ----
 
 cat >producer.py <<'PYTHON'
+import os
 import uuid
 from kathikon import Client, NewJob, Options
 
@@ -38,7 +39,7 @@ with Client(timeout=0.3, spool="spool") as client:
         own = uuid.uuid4().hex
         options = Options(meta={"n": [1, "ä"]}, delay=0.5, unique=own, unique_until=3600, tags=["a", "b"], priority=3)
         client.enqueue(NewJob("python", {"own": own}, options))
-        print(own, flush=True)
+        os.write(1, f"{own}\n".encode())  # one write, which no kill cuts: an unbuffered print() makes two
 PYTHON
 cat >producer.mjs <<JAVASCRIPT
 import {appendFileSync} from "node:fs";
