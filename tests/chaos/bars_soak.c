@@ -5,15 +5,21 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "client/cli/chaos_load.h"
 #include "tests/chaos/bars.h"
 #include "tests/chaos/faults.h"
+#include "tests/chaos/figures.h"
 #include "tests/chaos/nemesis.h"
 
-#define SAMPLE_MS 2000u
-#define MIB       (1024.0 * 1024)
+#define SAMPLE_MS  500u
+#define RECOVER_MS 5000u /* after a fault; the bars measure how long that takes */
+#define MIB        (1024.0 * 1024)
+#define PARTS      12u /* of the time: each has a line */
+#define SETTLED    2u /* parts pass until the room for jobs is taken, and removed ids are forgotten */
+#define PROBES_MAX 4096u /* in a part */
 
 /* They strike in turn. */
 static const char *const kinds[] = {
@@ -21,7 +27,7 @@ static const char *const kinds[] = {
     "pause-leader", "partition",      "full-leader", "roll",  "kill"};
 #define KINDS (sizeof(kinds) / sizeof(*kinds))
 
-/* What a node takes, and how much more it may take in the last third of the time than in the first. */
+/* What a node takes, and how much more it may take in the end than when it had settled. */
 enum taken { STATE, MEMORY, DISK, FDS, TAKEN_COUNT };
 static const struct {
     const char *name;
@@ -35,16 +41,31 @@ static const struct {
     [FDS] = {"descriptors", 1, 16},
 };
 
+/* Sums of samples. */
+struct part {
+    double sums[TAKEN_COUNT];
+    double samples;
+};
+
+/* The part that goes on. */
+struct current {
+    unsigned part;
+    uint64_t begin_ms;
+    uint64_t done; /* jobs at its beginning */
+    uint64_t probes_us[PROBES_MAX];
+    size_t probe_count;
+};
+
 struct soak {
     struct field field;
     struct chaos_load *load;
     uint64_t no_room;          /* new jobs refused while a disk was full, as they must be */
-    struct kth_client *client; /* for stats, which any node gives */
+    struct kth_client *client; /* for probes, and for stats, which any node gives */
     double state;              /* bytes of the jobs, when last heard of */
     uint64_t begin_ms;
     uint64_t ms;
-    double sums[3][TAKEN_COUNT]; /* of each third of the time */
-    double samples[3];
+    struct part parts[PARTS];
+    struct current current;
     unsigned faults;
     unsigned left_out;
 };
@@ -99,32 +120,81 @@ static double folder_sum(const char *path, bool bytes)
 
 static void sample(struct soak *soak)
 {
-    uint64_t third = 3 * (now_ms() - soak->begin_ms) / soak->ms;
+    struct part *part = &soak->parts[soak->current.part];
     struct kth_stats stats;
-    if (third > 2) third = 2;
     if (kth_stats(soak->client, &stats) == KTH_OK) soak->state = (double)stats.state_bytes;
     for (unsigned i = 0; i < soak->field.cluster.count; i++) {
         char path[PROCESS_PATH_MAX];
         pid_t pid = soak->field.cluster.nodes[i].pid;
         if (pid == 0 || !soak->field.nodes[i].wanted) continue;
         cluster_data(&soak->field.cluster, i, path);
-        soak->sums[third][STATE] += soak->state;
-        soak->sums[third][MEMORY] += memory_of(pid) - soak->state;
-        soak->sums[third][DISK] += folder_sum(path, true);
+        part->sums[STATE] += soak->state;
+        part->sums[MEMORY] += memory_of(pid) - soak->state;
+        part->sums[DISK] += folder_sum(path, true);
         (void)snprintf(path, sizeof(path), "/proc/%d/fd", (int)pid);
-        soak->sums[third][FDS] += folder_sum(path, false);
-        soak->samples[third]++;
+        part->sums[FDS] += folder_sum(path, false);
+        part->samples++;
     }
+}
+
+/* Times one enqueue beside the load. An enqueue that fails counts with the time that it took. */
+static void probe(struct soak *soak)
+{
+    struct current *current = &soak->current;
+    struct kth_new_job job;
+    struct timespec begin;
+    struct timespec end;
+    if (current->probe_count == PROBES_MAX) return;
+    kth_new_job_init(&job);
+    job.queue = job.worker = "probe";
+    (void)clock_gettime(CLOCK_MONOTONIC, &begin);
+    enum kth_status status = kth_enqueue(soak->client, &job);
+    (void)clock_gettime(CLOCK_MONOTONIC, &end);
+    current->probes_us[current->probe_count++] =
+        (uint64_t)((end.tv_sec - begin.tv_sec) * 1000000 + (end.tv_nsec - begin.tv_nsec) / 1000);
+    if (status != KTH_OK) (void)printf("an enqueue between faults: %s\n", kth_status_text(status));
+}
+
+static void heading_print(void)
+{
+    (void)printf("%11s %8s", "until", "jobs/s");
+    for (unsigned i = 0; i < TAKEN_COUNT; i++) {
+        (void)printf(" %13s", taken[i].name);
+    }
+    (void)printf("  enqueue p50, p99 (us)\n");
+    (void)fflush(stdout);
+}
+
+/* Prints the line of the current part, and begins the next. */
+static void part_end(struct soak *soak)
+{
+    struct current *current = &soak->current;
+    const struct part *part = &soak->parts[current->part];
+    struct figures probes = figures_of(current->probes_us, current->probe_count);
+    uint64_t now = now_ms();
+    uint64_t done = atomic_load(&soak->load->done_count);
+    (void)printf("%7.1f min %8.0f", (double)(now - soak->begin_ms) / 60000,
+                 (double)(done - current->done) * 1000 / (double)(now - current->begin_ms));
+    for (unsigned i = 0; i < TAKEN_COUNT; i++) {
+        (void)printf(" %13.0f", part->sums[i] / part->samples / taken[i].unit);
+    }
+    (void)printf("  %11llu %9llu\n", (unsigned long long)probes.p50,
+                 (unsigned long long)probes.p99);
+    (void)fflush(stdout);
+    *current = (struct current){.part = current->part + 1, .begin_ms = now, .done = done};
 }
 
 /* ---- Faults ---- */
 
-/* Until @until_ms. */
-static void watch(struct soak *soak, uint64_t until_ms)
+/* Until @until_ms. With @probes: no fault is at work. */
+static void watch(struct soak *soak, uint64_t until_ms, bool probes)
 {
-    while (now_ms() < until_ms) {
-        uint64_t left_ms = until_ms - now_ms();
+    for (uint64_t now = now_ms(); now < until_ms; now = now_ms()) {
+        uint64_t left_ms = until_ms - now;
+        unsigned next = soak->current.part + 1;
         sample(soak);
+        if (probes) probe(soak);
+        if (next < PARTS && now - soak->begin_ms >= next * soak->ms / PARTS) part_end(soak);
         field_check_alive(&soak->field);
         pause_ms((uint32_t)(left_ms < SAMPLE_MS ? left_ms : SAMPLE_MS));
     }
@@ -144,15 +214,21 @@ static void strike(struct soak *soak, const char *kind, uint64_t hold_ms)
     soak->faults++;
     (void)printf("%7.1f min  %s\n", (double)(now_ms() - soak->begin_ms) / 60000, strike.words);
     (void)fflush(stdout);
-    watch(soak, now_ms() + hold_ms);
+    watch(soak, now_ms() + hold_ms, false);
     if (strike.fault->end != NULL) strike.fault->end(&soak->field, &strike);
     field_heal(&soak->field);
-    if (!fills) return;
-    watch(soak, now_ms() + 5000); /* r11 measures how soon a node knows that it has room again */
-    soak->no_room += atomic_load(&soak->load->no_room) - no_room;
+    watch(soak, now_ms() + RECOVER_MS, false);
+    if (fills) soak->no_room += atomic_load(&soak->load->no_room) - no_room;
 }
 
 /* ---- The whole ---- */
+
+/* The mean of two parts, from @first on. */
+static double mean_of(const struct soak *soak, unsigned first, enum taken what)
+{
+    const struct part *parts = &soak->parts[first];
+    return (parts[0].sums[what] + parts[1].sums[what]) / (parts[0].samples + parts[1].samples);
+}
 
 static bool report(const struct soak *soak, const struct chaos_verdict *verdict)
 {
@@ -160,17 +236,17 @@ static bool report(const struct soak *soak, const struct chaos_verdict *verdict)
     bool flat = true;
     (void)printf("%llu jobs done, %llu a second; %llu lost, %llu done twice\n"
                  "%llu refused (and %llu while a disk was full, as they must be)\n"
-                 "longest pause %llu ms; %u faults, %u left out\n%-14s first third  last third\n",
+                 "longest pause %llu ms; %u faults, %u left out\n%-14s second sixth  last sixth\n",
                  (unsigned long long)done, (unsigned long long)(done * 1000 / soak->ms),
                  (unsigned long long)verdict->lost, (unsigned long long)verdict->doubled,
                  (unsigned long long)verdict->refused, (unsigned long long)soak->no_room,
                  (unsigned long long)soak->load->pause_ms, soak->faults, soak->left_out,
                  "of a node");
     for (unsigned i = 0; i < TAKEN_COUNT; i++) {
-        double first = soak->sums[0][i] / soak->samples[0];
-        double last = soak->sums[2][i] / soak->samples[2];
-        bool grows = last > 1.2 * first + taken[i].more;
-        (void)printf("%-14s %11.0f %11.0f%s\n", taken[i].name, first / taken[i].unit,
+        double first = mean_of(soak, SETTLED, i);
+        double last = mean_of(soak, PARTS - 2, i);
+        bool grows = !(last <= 1.2 * first + taken[i].more); /* also without samples */
+        (void)printf("%-14s %12.0f %11.0f%s\n", taken[i].name, first / taken[i].unit,
                      last / taken[i].unit, grows ? "  GROWS" : "");
         if (grows) flat = false;
     }
@@ -186,8 +262,11 @@ static bool soak_run(const struct bar_options *options)
     char disk[24];
     (void)snprintf(disk, sizeof(disk), "%llum",
                    (unsigned long long)setting("SOAK_DISK", 4096, 1048576));
+    char conf[32];
+    (void)snprintf(conf, sizeof(conf), "state_max = %lluM\n",
+                   (unsigned long long)setting("SOAK_STATE", 2048, 2048));
     const struct field_options field_options = {
-        .nodes = 3, .seed = options->seed, .conf = "state_max = 2G\n", .disk = disk};
+        .nodes = 3, .seed = options->seed, .conf = conf, .disk = disk};
     field_open(&soak.field, &field_options);
     field_start_all(&soak.field);
     (void)cluster_wait_leader(&soak.field.cluster, 20000);
@@ -205,12 +284,14 @@ static bool soak_run(const struct bar_options *options)
     };
     soak.load = chaos_load_start(&load);
     PROCESS_CHECK(soak.load != NULL);
-    soak.begin_ms = now_ms();
-    for (unsigned i = 1; i * every_ms + hold_ms + 5000 < soak.ms; i++) {
-        watch(&soak, soak.begin_ms + i * every_ms);
+    soak.begin_ms = soak.current.begin_ms = now_ms();
+    heading_print();
+    for (unsigned i = 1; i * every_ms + hold_ms + RECOVER_MS < soak.ms; i++) {
+        watch(&soak, soak.begin_ms + i * every_ms, true);
         strike(&soak, kinds[(i - 1) % KINDS], hold_ms);
     }
-    watch(&soak, soak.begin_ms + soak.ms);
+    watch(&soak, soak.begin_ms + soak.ms, true);
+    part_end(&soak);
     struct chaos_verdict verdict;
     PROCESS_CHECK(chaos_load_end(soak.load, scaled_ms(120000), &verdict));
     verdict.refused += atomic_load(&soak.load->no_room) - soak.no_room;
