@@ -114,6 +114,7 @@ export class Transport {
     const tries = new Tries(nodes.length, start + waitMs + timeoutMs, start + waitMs);
     let at = this.first % nodes.length;
     let maybeDone = false;
+    let heard = null;
     const wrong = new Set(); // nodes whose other port was given
     for (;;) {
       const now = performance.now();
@@ -135,9 +136,10 @@ export class Transport {
       if (answer.wrongPort && wrong.add(at).size === nodes.length) throw trouble;
       if (answer.status && answer.status !== 503 && answer.status !== 504) throw trouble;
       if (answer.sent || answer.status === 504) maybeDone = true;
+      if (heard === null || !answer.silent) heard = trouble; // silence says less than an earlier error
       const pause = tries.pauseMs(performance.now(), answer.retryAfterMs || 0);
       if (pause === null) {
-        const text = `no answer in time; the last error: ${trouble.message}`;
+        const text = `no answer in time; the last error: ${heard.message}`;
         if (maybeDone && method !== "GET") throw new OutcomeUnknown(text, {type: "unknown"});
         throw new Unavailable(text, {type: "unavailable"});
       }
@@ -146,7 +148,7 @@ export class Transport {
     }
   }
 
-  // One answer, or {error, sent}. A kept connection that the node had closed is no trouble: a new one is made at once.
+  // One answer, or {error, sent, silent}. A kept connection that the node had closed is no trouble: a new one is made at once.
   async _try(node, method, target, body, headers, times, signal) {
     const text = body === undefined || typeof body === "string" ? body : textOf(body);
     const all = {...headers, ...whoIs(this.settings)};
@@ -172,9 +174,9 @@ export class Transport {
       });
       this.greeted.set(node, asked);
     }
-    const answer = (await sleep(ms, signal, this.greeted.get(node))) || {sent: true};
+    const answer = (await sleep(ms, signal, this.greeted.get(node))) || {sent: true, silent: true};
     if (answer.status) return null;
-    return answer.sent && !answer.stale ? {error: new KathikonError(notShown(node))} : answer;
+    return answer.sent && !answer.stale ? {error: new KathikonError(notShown(node)), silent: answer.silent} : answer;
   }
 
   // Nobody listens where HTTP should be. If the port in KATHIKON_NODES speaks HTTP, it is the wrong one.
@@ -207,7 +209,11 @@ export class Transport {
       const request = node.tls ? https.request({...options, agent: this.secure}) : http.request({...options, agent: this.plain});
       let sent = false;
       const stop = () => request.destroy(new Error("ended"));
-      const late = () => request.destroy(new Error("no answer"));
+      let silent = false;
+      const late = () => {
+        silent = true;
+        request.destroy(new Error("no answer"));
+      };
       const listen = listens && setInterval(() => this._lives(node).then((lives) => lives || over || late()), listenMs);
       let timer = setTimeout(late, ms);
       let allowed = ms;
@@ -237,7 +243,7 @@ export class Transport {
           done(wrongPort(`${where} is a node's client port; this wants its HTTP port, ${usual} unless it was set`));
         } else {
           const refused = error.code === "ECONNREFUSED";
-          done({error: new KathikonError(`${where}: ${error.message || error.code}`), sent, stale, refused});
+          done({error: new KathikonError(`${where}: ${error.message || error.code}`), sent, silent, stale, refused});
         }
       };
       if (signal) signal.addEventListener("abort", stop);

@@ -158,6 +158,7 @@ class Transport:
         at = self._first % len(nodes)
         done = "no"
         wrong: set[Node] = set()
+        heard: errors.Error | None = None
         while True:
             moment = self._clock()
             held, patience = tries.wait(moment), tries.patience(moment)
@@ -192,11 +193,13 @@ class Transport:
                     done = "maybe"
                 wish = answer.headers.get("retry-after", "")
                 retry_after = float(wish) if wish.isdigit() else 0.0
+            if heard is None or self._clock() - moment < held + patience:  # silence says less than an earlier error
+                heard = trouble
             pause = tries.pause(self._clock(), retry_after)
             if pause is None:
                 if done == "maybe" and method != "GET":
-                    raise errors.OutcomeUnknown(f"no answer in time; the last error: {trouble}", "unknown") from None
-                raise errors.Unavailable(f"no answer in time; the last error: {trouble}", "unavailable") from None
+                    raise errors.OutcomeUnknown(f"no answer in time; the last error: {heard}", "unknown") from None
+                raise errors.Unavailable(f"no answer in time; the last error: {heard}", "unavailable") from None
             await way.pause(pause)
             at = (at + 1) % len(nodes)
 

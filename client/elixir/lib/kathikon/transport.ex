@@ -21,7 +21,8 @@ defmodule Kathikon.Transport do
   def call(client, method, path, body \\ nil, options \\ []) do
     wait_until = now() + Keyword.get(options, :wait, 0)
     call = %{client: client, method: method, path: path, body: body, options: options, failed: 0, maybe_done: false}
-    call = Map.merge(call, %{wait_until: wait_until, until: wait_until + (options[:timeout] || client.timeout)})
+    until = wait_until + (options[:timeout] || client.timeout)
+    call = Map.merge(call, %{wait_until: wait_until, until: until, silent_at: nil, heard: nil})
 
     recorder = Testing.recorder()
     if recorder, do: Testing.record(recorder, method, path, body), else: try_on(call, nil)
@@ -57,8 +58,8 @@ defmodule Kathikon.Transport do
     headers = [{"Content-Type", type} | options[:headers] || []]
     target = "#{call.path}?#{URI.encode_query(query)}"
     request = [call.method, target, headers, text]
-    answer = HTTP.request(client, node, request, Client.authorization(client), held + patience)
-    judge(answer, %{call | client: client}, node)
+    call = %{call | client: client, silent_at: now() + held + patience}
+    judge(HTTP.request(client, node, request, Client.authorization(client), held + patience), call, node)
   rescue
     error in Error -> {:error, error}
   end
@@ -80,7 +81,10 @@ defmodule Kathikon.Transport do
 
   # A node's wish counts when all were asked.
   defp again(%{client: %{nodes: nodes}, failed: failed} = call, node, words, sent, wish_ms) do
-    call = %{call | failed: failed + 1, maybe_done: call.maybe_done or sent}
+    words = "#{node.host}:#{node.port}#{if words =~ ~r/^ does not/, do: "", else: ": "}#{words}"
+    # Silence says less than an earlier error.
+    heard = if call.heard && now() >= call.silent_at, do: call.heard, else: words
+    call = %{call | failed: failed + 1, maybe_done: call.maybe_done or sent, heard: heard}
     pause = round(min(@pause_ms * 2 ** min(failed, 10), @pause_ms_max) * (0.5 + :rand.uniform() / 2))
     pause = if rem(call.failed, length(nodes)) == 0, do: max(pause, min(wish_ms, @pause_ms_max)), else: pause
 
@@ -88,8 +92,7 @@ defmodule Kathikon.Transport do
       with :ok <- Process.sleep(pause), do: try_on(call, node)
     else
       reason = if call.maybe_done and call.method != "GET", do: :unknown, else: :unavailable
-      words = if words =~ ~r/^ does not/, do: words, else: ": " <> words
-      {:error, Error.new(reason, "no answer in time; the last error: #{node.host}:#{node.port}#{words}")}
+      {:error, Error.new(reason, "no answer in time; the last error: #{heard}")}
     end
   end
 end

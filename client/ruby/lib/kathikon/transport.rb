@@ -48,11 +48,12 @@ module Kathikon
     # so long until there is something to tell; `timeout` is for all else.
     def call(method, path, body = nil, query: {}, headers: {}, timeout: settings.timeout, wait: 0.0)
       return Transport.recorder.call(method, path, body) if Transport.recorder
-      nodes, failed, maybe_done, wait_until = settings.nodes, 0, false, Kathikon.now + wait
+      nodes, failed, maybe_done, heard, wait_until = settings.nodes, 0, false, nil, Kathikon.now + wait
       loop do
         node, wish, held = nodes[(@first + failed) % nodes.size], 0, [wait_until - Kathikon.now, 0.0].max
+        began, patience = Kathikon.now, patience(wait_until + timeout - Kathikon.now - held, failed)
         begin
-          answer = ask(node, method, path, body, query, headers, held, patience(wait_until + timeout - Kathikon.now - held, failed))
+          answer = ask(node, method, path, body, query, headers, held, patience)
           if answer.status < 300
             @first += failed
             return answer.content
@@ -64,10 +65,11 @@ module Kathikon
           trouble = "#{node}: #{e.message}"
           maybe_done ||= e.is_a?(Unanswered)
         end
+        heard = trouble if heard.nil? || Kathikon.now - began < held + patience # silence says less than an earlier error
         failed += 1
         pause = pause(failed, wish)
         next sleep(pause) if Kathikon.now + pause < wait_until + timeout
-        raise (maybe_done && method != "GET" ? OutcomeUnknown : Unavailable), "no answer in time; the last error: #{trouble}"
+        raise (maybe_done && method != "GET" ? OutcomeUnknown : Unavailable), "no answer in time; the last error: #{heard}"
       end
     end
 

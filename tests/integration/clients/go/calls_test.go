@@ -133,6 +133,15 @@ func TestErrorsSayWhatWasDone(t *testing.T) {
 	}
 }
 
+func TestSilenceDoesNotHideWhatAnEarlierTryHeard(t *testing.T) {
+	t.Parallel()
+	there := serve(t, refuses(503, "unavailable"), func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+	err := enqueue(t, kathikon.Config{URL: there.URL, Timeout: 5 * time.Second})
+	if err == nil || !strings.HasSuffix(err.Error(), "the last error: kathikon: why") {
+		t.Fatal(err)
+	}
+}
+
 func TestAHungNodeCostsLittleAndAContextEndsACall(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(context.Background())

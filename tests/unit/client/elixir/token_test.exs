@@ -56,6 +56,13 @@ defmodule TokenTest do
     end
   end
 
+  test "the silence of a later try does not hide why the token was not sent" do
+    seconds = 2 * String.to_integer(System.get_env("KTH_TIME_FACTOR", "1"))
+    client = Client.new(url: port([{@alert}, @answer, ""]), token: "kth_secret", timeout: seconds)
+    assert {:error, %Kathikon.Error{reason: :unavailable, message: message}} = ask(client)
+    assert message =~ "the token was not sent"
+  end
+
   test "a node is asked once, and again after it did not answer or closed the connection" do
     answers = [@refusal, @answer, @answer, {@alert}, @answer, {@answer}, @answer, @answer]
     client = Client.new(url: port(answers), token: "kth_secret", timeout: 60)

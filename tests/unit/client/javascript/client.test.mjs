@@ -6,6 +6,7 @@ import {connect, createServer as createPort} from "node:net";
 import {mkdtempSync, rmSync, writeFileSync} from "node:fs";
 import {tmpdir} from "node:os";
 import {join} from "node:path";
+import process from "node:process";
 import {test} from "node:test";
 import {createServer as createTls} from "node:tls";
 import {inspect} from "node:util";
@@ -287,6 +288,12 @@ test("the node that answered is asked again, and knows how long it may wait", as
   assert.match(second.requests[2][0], /^\/x\?timeout_ms=2500&wait_ms=30000$/);
   await transport.call("POST", "/x", {a: 1}, {waitMs: 2000});
   assert.deepEqual(JSON.parse(second.requests[3][1]), {a: 1, wait_ms: 2000});
+});
+
+test("silence does not hide what an earlier try heard", async (t) => {
+  const node = await madeUpNode(t, [503, {detail: "there is no leader"}], "hang");
+  const call = clientOf(t, [node], 1000 * Number(process.env.KTH_TIME_FACTOR || 1)).transport.call("POST", "/x", {});
+  await assert.rejects(call, /the last error: there is no leader/);
 });
 
 test("a node that holds a request is left if it hangs", async (t) => {

@@ -181,6 +181,11 @@ class BlockingTest(Case):
         with self.assertRaisesRegex(OutcomeUnknown, r"HTTP status 502 \(X\), which no node has said"):
             self.call(self.nodes(MadeUpNode(*[(502, "bad gateway")] * 50), timeout=0.2), "POST", "/v1/jobs", {})
 
+    def test_silence_does_not_hide_what_an_earlier_try_heard(self):
+        node = MadeUpNode((503, {"detail": "there is no leader"}), "hang")
+        with self.assertRaisesRegex((OutcomeUnknown, Unavailable), "the last error: there is no leader"):
+            self.call(self.nodes(node, timeout=float(os.environ.get("KTH_TIME_FACTOR", 1))), "POST", "/x", {})
+
     def test_the_node_that_answered_is_asked_again(self):
         first, second = MadeUpNode((503, {})), MadeUpNode()
         transport = self.nodes(first, second)

@@ -116,6 +116,11 @@ class TransportTest < Minitest::Test
     assert_equal "7", client(node(:hang), node(good), timeout: 2).enqueue("w").id
   end
 
+  def test_silence_does_not_hide_what_an_earlier_try_heard
+    there = client(node([503, PROBLEM, '{"detail":"there is no leader"}'], :hang), timeout: ENV.fetch("KTH_TIME_FACTOR", 1).to_f)
+    assert_match(/the last error: there is no leader/, assert_raises(Kathikon::Error) { there.enqueue("w") }.message)
+  end
+
   def test_what_may_have_been_done_is_told_apart
     silent = TCPServer.new("127.0.0.1", 0)
     address = "http://127.0.0.1:#{silent.addr[1]}"
