@@ -59,12 +59,16 @@ static void say_if_open(struct node *node)
              "kathikon user set anonymous none");
 }
 
+static void leader_refresh(struct node *node)
+{
+    node_service_changed(&node->service);
+    if (node->server != NULL) server_leader_changed(node->server);
+}
+
 static void on_role(void *context)
 {
-    struct node *node = context;
-    node_service_changed(&node->service);
-    say_if_open(node);
-    if (node->server != NULL) server_leader_changed(node->server);
+    say_if_open(context);
+    leader_refresh(context);
 }
 
 /* The disk may have lost what it was given: nothing may be acknowledged or even tidied up any more. */
@@ -110,7 +114,7 @@ static bool hello_check(void *context, const struct peer_hello *hello, struct er
     replica_set_time(node->replica, node_time());
     bool welcome = replica_hello_check(node->replica, hello, why);
     /* It may have told the leader's client address, which waiting requests need. */
-    on_role(node);
+    leader_refresh(node);
     return welcome;
 }
 
