@@ -142,12 +142,13 @@ static enum kth_status submit(struct service *base, const struct service_ask *as
     return replica_submit(service->replica, ask->command, proposal_init(request));
 }
 
-/* Any node has backups, and answers for them. */
+/* Any node serves backups. A fenced-off node has the old cluster's state, so the client must ask for a stale one. */
 static enum kth_status query_backup(struct node_service *service, const struct service_ask *ask,
                                     struct service_request *request, struct error *err)
 {
     struct admission admission;
-    enum kth_status status = judge(service, ask, &admission, err);
+    enum kth_status status = ask->stale ? KTH_OK : check_service(service, err);
+    if (status == KTH_OK) status = judge(service, ask, &admission, err);
     if (status != KTH_OK) return status;
     status =
         backups_query(&service->backups, service->replica, &ask->command->query_backup, request);

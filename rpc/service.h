@@ -33,6 +33,7 @@ struct service_login {
 struct service_ask {
     const struct caller *caller;
     const struct command *command; /* decoded; it and its bytes may go after the return */
+    bool stale;                    /* the client accepts this node's own state, however old */
 };
 
 /* One request; embedded in the caller's and untouched between submit and answer or cancel. */

@@ -28,7 +28,7 @@ static void answer_stale(struct connection *connection, const struct frame *fram
                          const struct command *query)
 {
     struct service *service = connection->server->options.service;
-    struct service_ask ask = {connection->caller, query};
+    struct service_ask ask = {connection->caller, query, true};
     struct buffer result;
     struct error err;
     buffer_init(&result, FRAME_ANSWER_BYTES_MAX);
@@ -76,9 +76,10 @@ static void start_request(struct connection *connection, const struct frame *fra
     }
 }
 
-/* Only this node knows the answer, and knows it now. */
-static bool is_about_node(uint16_t type)
+/* Returns true if this node answers from memory. A backup waits for the disk, even a stale one. */
+static bool is_answered_at_once(const struct frame *frame, uint16_t type)
 {
+    if ((frame->flags & FRAME_FLAG_STALE) != 0) return type != QUERY_BACKUP;
     return type == QUERY_CLUSTER || type == QUERY_NODE || type == QUERY_HISTORY ||
            type == QUERY_QUEUE_HISTORY || type == QUERY_VITALS;
 }
@@ -127,7 +128,7 @@ static void handle_request(struct connection *connection, const struct frame *fr
     }
     if (status != KTH_OK) {
         connection_send_error(connection, FRAME_ERROR, id, status, why);
-    } else if (is_about_node(command.type) || (frame->flags & FRAME_FLAG_STALE) != 0) {
+    } else if (is_answered_at_once(frame, command.type)) {
         server->stats.requests++;
         answer_stale(connection, frame, &command);
     } else {
@@ -151,7 +152,8 @@ bool request_route(struct request *request, const struct command *command)
 {
     struct server *server = request->connection->server;
     struct service *service = server->options.service;
-    struct service_ask ask = {request->connection->caller, command};
+    bool stale = (request->flags & FRAME_FLAG_STALE) != 0;
+    struct service_ask ask = {request->connection->caller, command, stale};
     struct error err = {.status = KTH_OK};
     KTH_ASSERT(request->state == REQUEST_NEW);
     enum kth_status status = request_is_write(request)

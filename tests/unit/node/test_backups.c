@@ -1,7 +1,10 @@
 /* Backups handed out piece by piece: asked for again, given up, too many at once. */
 #include <stdlib.h>
 
+#include "node/access/caller.h"
 #include "node/backups.h"
+#include "node/replica/inside.h"
+#include "node/service.h"
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/result.h"
 #include "tests/support/cluster_mem.h"
@@ -300,6 +303,36 @@ TEST(a_request_that_was_cancelled_is_not_answered)
     assert_true(backups_cancel(&backups, &fetch.request));
     (void)disk_mem_poll(cluster_disk(cluster, 1));
     assert_int_equal(fetch.answers, 0);
+}
+
+TEST(a_fenced_off_node_serves_only_stale_backups)
+{
+    static struct node_service service;
+    struct caller *admin = NULL;
+    struct error err = {.text = ""};
+    struct buffer query;
+    struct fetch fetch = {.request.answer = on_answer};
+    assert_int_equal(caller_with_all(0, &admin, &err), KTH_OK);
+    buffer_init(&query, 100);
+    command_encode_query_backup(&query, &(struct query_backup){.index = 1});
+    struct service_ask asked = {.caller = admin, .command = decoded(buffer_slice(&query))};
+    node_service_init(&service, 1);
+    service.replica = cluster_replica(cluster, 1);
+    service.backups.disk = backups.disk;
+    behind_recall(service.replica, 4711);
+
+    struct service *base = &service.service;
+    assert_int_equal(base->ops->query(base, &asked, &fetch.request, &err), KTH_ERR_UNAVAILABLE);
+    assert_non_null(strstr(err.text, NODE_LEFT_BEHIND));
+    asked.stale = true;
+    assert_int_equal(base->ops->query(base, &asked, &fetch.request, &err), KTH_OK);
+    (void)disk_mem_poll(cluster_disk(cluster, 1));
+    assert_int_equal(fetch.answers, 1);
+    assert_int_equal(fetch.status, KTH_OK);
+    fetch_free(&fetch);
+    backups_stop(&service.backups);
+    buffer_release(&query);
+    free(admin);
 }
 
 EACH_TEST_WITH(setup, teardown)
