@@ -135,6 +135,7 @@ struct slice field_text(struct fields *fields, size_t key, size_t bytes_max)
     } else if (text.size > bytes_max) {
         fault_set(&fields->fault, KTH_ERR_INVALID, fields->keys[key],
                   "%s: at most %zu bytes are taken", fields->keys[key], bytes_max);
+        text.size = 0;
     }
     return text;
 }
@@ -226,6 +227,7 @@ bool field_payload(struct fields *fields, size_t json, size_t bytes_max, struct 
     if (bytes.size > bytes_max) {
         fault_set(&fields->fault, KTH_ERR_TOO_LARGE, fields->keys[json],
                   "%s: at most %zu bytes are taken", fields->keys[json], bytes_max);
+        bytes.size = 0;
     }
     *bytes_out = bytes;
     return true;

@@ -63,7 +63,8 @@ uint64_t field_number(struct fields *fields, size_t key, uint64_t least, uint64_
 /* What may pass 2^53, as a string of digits; a number is taken as well. Needed. */
 uint64_t field_token(struct fields *fields, size_t key);
 bool field_bool(struct fields *fields, size_t key, bool otherwise);
-/* Empty if it is not given; valid as long as the object and @texts. */
+/* Returns at most @bytes_max bytes: a longer text is a fault and comes back empty, like one that is
+ * not given. The bytes are valid as long as the object and @texts. */
 struct slice field_text(struct fields *fields, size_t key, size_t bytes_max);
 /* Zero if it is not given. */
 struct kth_id field_id(struct fields *fields, size_t key);
@@ -77,7 +78,7 @@ bool field_items(struct fields *fields, size_t key, const char *wanted,
 size_t field_word(struct fields *fields, size_t key, const char *const *words, size_t otherwise);
 
 /* One payload under three names (@json, the next key for text, the next for base64): any JSON value as it was
- * written, a text, or base64. False: none is given. */
+ * written, a text, or base64. False: none is given. A payload over @bytes_max is a fault and comes back empty. */
 bool field_payload(struct fields *fields, size_t json, size_t bytes_max, struct slice *bytes_out);
 
 #endif

@@ -50,6 +50,11 @@ class QueuesTest(ApiTest):
             self.refused(post(path, {"queues": [self.queue], "reason": "x" * 201} if "queues/pause" in path else {"reason": "x" * 201}), 400, "invalid")
             self.refused(post(self.path + "/pause", {"reason": "two\nlines"}), 400, "invalid")
 
+    def test_a_reason_far_over_the_limit_leaves_the_node_running(self):
+        self.make()
+        self.refused(post("/v1/queues/pause", {"queues": [self.queue], "reason": "x" * 100_000}), 400, "invalid", field="reason")
+        self.assertFalse(self.good(get(self.path))["paused"])
+
     def test_settings_out_of_range_are_refused(self):
         self.good(send("PATCH", self.path, {"lease_ms": 5000}))
         wrong = {"lease_ms": 1, "jitter_percent": 101, "executing_max": -1, "backoff": "slow", "paused": 1, "name": "x"}
