@@ -70,7 +70,7 @@ static uint32_t batch_before(const struct fsm *fsm, uint64_t number, uint32_t hi
 {
     const struct batch_table *table = &fsm->batches;
     struct slot_links links = batch_number_links(table);
-    if (hint < table->records.slot_count) {
+    if (number != 0 && hint < table->records.slot_count) { /* a free slot has the number 0 */
         const struct batch *batch = pages_peek(&table->records, hint);
         if (batch != NULL && batch->number == number) return slot_link_at(links, hint)->prev;
     }

@@ -86,6 +86,31 @@ TEST(pages_go_from_the_youngest_to_the_oldest)
     assert_int_equal(fx_ask(fx, &bytes), KTH_ERR_INVALID);
 }
 
+/* A free slot has the number 0 and keeps its old links, which may point into a freed page. */
+TEST(a_cursor_that_names_a_free_slot_gives_an_empty_page)
+{
+    enum { COUNT = 400, KEPT = COUNT - 1 };
+    struct fixture *fx = *state;
+    fx->unchecked = true;
+    for (uint64_t n = 1; n <= COUNT; n++) {
+        (void)open_batch(fx, n);
+    }
+    for (uint64_t n = COUNT; n > 0; n--) {
+        if (n == KEPT) continue;
+        assert_int_equal(tell(fx, COMMAND_BATCH_CLOSE, n), KTH_OK);
+        assert_int_equal(tell(fx, COMMAND_BATCH_DELETE, n), KTH_OK);
+    }
+    for (uint32_t slot = 0; slot < COUNT; slot++) {
+        struct slice bytes;
+        uint8_t cursor[12] = {0}; /* u64 number, u32 slot */
+        put_u32(cursor + 8, slot);
+        const struct query_page page = {.limit = COUNT, .cursor = slice_of(cursor, sizeof(cursor))};
+        command_encode_query_page(fx_query(fx), QUERY_BATCHES, &page);
+        assert_int_equal(fx_ask(fx, &bytes), KTH_OK);
+        assert_int_equal(get_u16(bytes.data), 0);
+    }
+}
+
 TEST(the_table_of_batches_has_a_limit_of_its_own)
 {
     struct fixture *fx = *state;
