@@ -2,6 +2,7 @@
 #include "node/process.h"
 #include "node/service.h"
 #include "raft_fsm/command/command.h"
+#include "raft_fsm/view/member_scan.h"
 #include "rpc/net/address.h"
 
 /* Where a node is to be found must lead there from each of the others. */
@@ -78,6 +79,16 @@ static enum kth_status check_schedule(const struct node_service *service,
     return status == KTH_OK ? KTH_OK : KTH_ERR_INVALID;
 }
 
+/* The state machine cancels whichever members the cursor points at, and the batch would count a
+ * finished member twice. The check is here because every release must read the log the same way. */
+static enum kth_status check_batch_cancel(const struct batch_members *cancel, struct error *err)
+{
+    if (!member_cursor_is_at_finished(cancel->cursor)) return KTH_OK;
+    return error_set(err, KTH_ERR_INVALID,
+                     "invalid cursor: send the cursor that the previous batch cancel returned, or "
+                     "an empty one");
+}
+
 enum kth_status node_check(struct service *base, const struct caller *caller,
                            const struct command *command, struct error *err)
 {
@@ -86,6 +97,7 @@ enum kth_status node_check(struct service *base, const struct caller *caller,
     case COMMAND_LEVEL: return check_level(service, command->level.level, err);
     case COMMAND_USER_SET: return check_user(caller, &command->user_set, err);
     case COMMAND_SCHEDULE_SET: return check_schedule(service, &command->schedule_set, err);
+    case COMMAND_BATCH_CANCEL: return check_batch_cancel(&command->batch_members, err);
     case QUERY_CHANGE: return check_address(service, command->query_change.address, err);
     default: return KTH_OK;
     }

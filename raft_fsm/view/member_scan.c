@@ -24,6 +24,11 @@ bool member_scan_begin(struct member_scan *scan, const struct fsm *fsm, const st
     return job_scan_place(&scan->jobs, scan->query.state, place);
 }
 
+bool member_cursor_is_at_finished(struct slice cursor)
+{
+    return cursor.size == MEMBER_CURSOR_BYTES && cursor.data[4] >= KTH_JOB_COMPLETED;
+}
+
 /* If the queue at hand has jobs that may be shown. */
 static bool is_worth_a_look(const struct member_scan *scan)
 {
