@@ -16,7 +16,7 @@ from collections.abc import Callable, Coroutine
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from . import django, errors
+from . import django, errors, signals
 from .attempt import Attempt, running
 from .http1 import is_readable, now
 from .keeper import end_session
@@ -233,10 +233,9 @@ def _page(attempt: Attempt, cursor: str | None) -> dict[str, Any]:
         return {"refused": [type(error).__name__, str(error), error.type, error.status]}
 
 
+@signals.caught()  # a service manager signals all processes of a service, and the worker decides when this one exits
 def main() -> None:
     """The other side: runs what comes, one after the other, until the worker ends."""
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, lambda number, frame: None)  # sent to all of a service; the worker decides
     pipe = socket.socket(fileno=int(sys.argv[1]))
     pipe.set_inheritable(False)
     django.set_up()

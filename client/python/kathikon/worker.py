@@ -4,7 +4,6 @@ from __future__ import annotations
 import asyncio
 import logging
 import os
-import signal
 import socket
 import sys
 from collections.abc import Callable, Iterator, Sequence
@@ -17,7 +16,7 @@ from .attempt import Attempt, running
 from .beside import MARK
 from .client import Client, default
 from .engine import Engine
-from . import results
+from . import results, signals
 from .outcome import Outcome, is_meant, of_call, of_error
 from .settings import seconds
 from .task import Task, tasks
@@ -180,17 +179,8 @@ class Worker:
 def _signals(engine: Engine) -> Iterator[None]:
     """The engine reads from a pipe which signals have come: this thread, in which their handlers run, does nothing but wait."""
     heard, told = socket.socketpair()
-    numbers = [signal.SIGTERM, signal.SIGINT]
-    if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:  # nohup
-        numbers.append(signal.SIGHUP)
-    before = {number: signal.signal(number, lambda *_: None) for number in numbers}
     with heard, told:
         told.setblocking(False)
         engine.loop.add_reader(heard, lambda: engine.hear_signals(heard.recv(64)))
-        wakes = signal.set_wakeup_fd(told.fileno(), warn_on_full_buffer=False)
-        try:
+        with signals.caught(told.fileno()):
             yield
-        finally:
-            signal.set_wakeup_fd(wakes)
-            for number, handler in before.items():
-                signal.signal(number, handler)

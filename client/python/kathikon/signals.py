@@ -1,0 +1,65 @@
+"""Catches the shutdown signals for one process, without passing that on to its forks.
+
+A fork inherits signal handlers and the wakeup file descriptor. A child that kept ours would survive the SIGTERM with which multiprocessing
+terminates it, and would report that signal to the worker, which would shut down. So each fork gets the previous handlers back. The signals
+are blocked until then, because the parent can send one before the child has run its first instruction.
+"""
+from __future__ import annotations
+
+import os
+import signal
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from types import FrameType
+from typing import Any
+
+_previous: dict[signal.Signals, Any] = {}  # the handlers that caught() has replaced
+_forking = threading.local()  # `mask`: the signal mask of a thread from before its fork
+
+
+@contextmanager
+def caught(wakeup_fd: int = -1) -> Iterator[None]:
+    """Keeps SIGTERM, SIGINT and SIGHUP from ending this process, and writes their numbers to `wakeup_fd`. For the main thread only."""
+    numbers = [signal.SIGTERM, signal.SIGINT]
+    if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:  # nohup
+        numbers.append(signal.SIGHUP)
+    for number in numbers:
+        _previous[number] = signal.signal(number, _do_nothing) or signal.SIG_DFL  # None stands for a handler that C code installed
+    previous_fd = signal.set_wakeup_fd(wakeup_fd, warn_on_full_buffer=False)
+    try:
+        yield
+    finally:
+        _restore(previous_fd)
+
+
+def _do_nothing(number: int, frame: FrameType | None) -> None:
+    """Unlike SIG_IGN, a handler is not inherited by the programs that a task executes."""
+
+
+def _restore(wakeup_fd: int) -> None:
+    signal.set_wakeup_fd(wakeup_fd)
+    while _previous:
+        number, handler = _previous.popitem()
+        if signal.getsignal(number) is _do_nothing:  # else the application has installed its own since
+            signal.signal(number, handler)
+
+
+def _block() -> None:
+    if _previous:
+        _forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, list(_previous))
+
+
+def _unblock() -> None:
+    mask = vars(_forking).pop("mask", None)
+    if mask is not None:
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+
+
+def _reset_child() -> None:
+    if _previous:
+        _restore(-1)
+    _unblock()
+
+
+os.register_at_fork(before=_block, after_in_parent=_unblock, after_in_child=_reset_child)
