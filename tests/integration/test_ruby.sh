@@ -18,6 +18,10 @@ rails() {
   ruby "$root/tests/integration/clients/ruby/test_rails.rb"
 }
 
+forks() {
+  ruby -w "$root/tests/integration/clients/ruby/test_forks.rb"
+}
+
 # With the cluster's own certificates, which have no host names. Another client's is none of a node.
 tls() {
   local certs=$scratch/certs
@@ -59,7 +63,7 @@ gem() {
     [ "$(ruby -e 'require "kathikon"; puts Kathikon::VERSION')" = "${version/\~/.}" ]
 }
 
-[ $# -gt 0 ] || set -- unit worker rails tls page gem
+[ $# -gt 0 ] || set -- unit worker forks rails tls page gem
 for part; do
   ("$part") >"$scratch/said" 2>&1 || fail "$part: $(cat "$scratch/said")"
   passed "$part"

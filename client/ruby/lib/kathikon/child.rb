@@ -2,6 +2,7 @@
 
 require_relative "keeper"
 require_relative "outcome"
+require_relative "signals"
 
 module Kathikon
   # The process of one job: a fork that leads a session, so that what it starts ends with it.
@@ -56,14 +57,15 @@ module Kathikon
     end
 
     def serve(pipe, work)
+      pid = Process.pid
+      Signals.catch { nil } # a service manager signals all processes of a service, and the worker decides when this one exits
       Process.setsid
-      %w[INT TERM HUP].each { |name| trap(name) { nil } } # sent to all of a service; the worker decides. Programs do not inherit that
       pipe.recv(WORDS_MAX).to_s.empty? && exit!(0)
       @attempt.say = ->(word) { pipe.send(JSON.generate(progress: word), 0) }
       pipe.send(JSON.generate(end: work.call), 0)
       [$stdout, $stderr].each(&:flush)
     ensure
-      exit!(0)
+      exit!(0) if Process.pid == pid # a fork of the handler keeps its own exit status
     end
   end
 end

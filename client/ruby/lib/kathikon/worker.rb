@@ -3,6 +3,7 @@
 require_relative "../kathikon"
 require_relative "child"
 require_relative "engine"
+require_relative "signals"
 
 module Kathikon
   # Runs the jobs of all tasks that this program defines.
@@ -24,8 +25,7 @@ module Kathikon
     # Works until SIGTERM, SIGINT or SIGHUP, as a program of its own. A second SIGTERM or SIGINT ends the worker at once.
     def run
       engine, signals = Engine.new(self, false), Thread::Queue.new # what a signal interrupts may hold any lock
-      before = %w[TERM INT HUP].to_h { |name| [name, trap(name) { signals << name }] }
-      trap("HUP", "IGNORE") if before["HUP"] == "IGNORE" # nohup
+      before = Signals.catch { |name| signals << name }
       listener = Thread.new do
         engine.stop if signals.pop
         engine.stop(at_once: signals.pop != "HUP") while true # a terminal that is closed says so more than once
@@ -34,7 +34,7 @@ module Kathikon
       raise engine.error if engine.error
     ensure
       listener&.kill
-      before&.each { |name, old| trap(name, old || "DEFAULT") }
+      before&.each { |name, old| trap(name, old) }
     end
 
     # Works in threads of this program, and leaves signals alone: until the block has ended, or until `stop`.
@@ -61,6 +61,7 @@ module Kathikon
     # For the engine, in a thread of the job: does it, and gives what becomes of it. What the handler raised counts also if `around` swallows it.
     def perform(task, attempt, engine)
       ending, raised = Ends.failed("what is around it has not run it"), nil
+      pid = Process.pid
       begin
         work = proc do # and no lambda: ActiveRecord gives it a transaction
           ending = task.process ? in_process(task, attempt, engine) : Ends.of_result(task.do(attempt))
@@ -72,6 +73,7 @@ module Kathikon
         raised ||= e # else of `around`
       end
       return ending unless raised
+      raise raised unless Process.pid == pid # in a fork of the handler an exception ends the fork, and not the job
       tell(raised, attempt) unless Ends.meant?(raised)
       Ends.of_error(raised, attempt, task.discard_on)
     end
@@ -87,8 +89,10 @@ module Kathikon
 
     def in_process(task, attempt, engine)
       child = Child.new(attempt) do
+        pid = Process.pid
         [Ends.of_result(task.do(attempt)), false]
       rescue Exception => e
+        raise unless Process.pid == pid # as in `perform`
         [Ends.of_error(e, attempt, task.discard_on), Ends.meant?(e)]
       end
       ending, meant = engine.with_process(child) { child.run }

@@ -1,0 +1,20 @@
+# frozen_string_literal: true
+
+require_relative "worker_process"
+
+# A signal to a handler's child process reaches that child, and not the worker.
+class ForkTest < Minitest::Test
+  include WorkerProcess
+
+  %w[thread process].each do |task|
+    define_method("test_a_signal_kills_the_child_of_a_handler_in_a_#{task}") do
+      start_worker("#{__dir__}/forking_tasks.rb")
+      %w[block plain spawn].product(%w[TERM INT HUP]) do |how, signal|
+        job = client.enqueue(task, { how: how, signal: signal }, queue: "forks", max_attempts: 1)
+        assert_equal signal, result_of(job.id), how
+      end
+      Process.kill(:TERM, @worker.pid)
+      assert_equal 0, exit_status
+    end
+  end
+end
