@@ -18,6 +18,10 @@ rails() {
   ruby "$root/tests/integration/clients/ruby/test_rails.rb"
 }
 
+rails_queues() {
+  ruby "$root/tests/integration/clients/ruby/test_rails_queues.rb"
+}
+
 forks() {
   ruby -w "$root/tests/integration/clients/ruby/test_forks.rb"
 }
@@ -63,7 +67,7 @@ gem() {
     [ "$(ruby -e 'require "kathikon"; puts Kathikon::VERSION')" = "${version/\~/.}" ]
 }
 
-[ $# -gt 0 ] || set -- unit worker forks rails tls page gem
+[ $# -gt 0 ] || set -- unit worker forks rails rails_queues tls page gem
 for part; do
   ("$part") >"$scratch/said" 2>&1 || fail "$part: $(cat "$scratch/said")"
   passed "$part"

@@ -1,6 +1,7 @@
 # frozen_string_literal: true
 
 require "active_job"
+require_relative "rails_queues"
 require_relative "task"
 
 module Kathikon
@@ -35,9 +36,10 @@ module Kathikon
       def prepare(options)
         application = ::Rails.application
         application.eager_load!
-        mailers = ActionMailer::Base.deliver_later_queue_name if defined?(ActionMailer::Base)
-        jobs = ActiveJob::Base.descendants.map(&:queue_name).grep(String) # else it depends on the job
-        options[:queues] ||= [*Task.names.values.map(&:queue), *jobs, *mailers].map(&:to_s).uniq
+        unless options[:queues]
+          options[:optional_queues] = RailsQueues.inferred
+          options[:queues] = [*Task.names.values.map(&:queue), *RailsQueues.declared].map(&:to_s).uniq
+        end
         options[:around] = ->(_, &work) { application.reloader.wrap(&work) }
       end
 

@@ -3,6 +3,7 @@
 require "monitor"
 require "openssl" # net/http loads it at its first trouble, which may be that a claim is cut
 require_relative "attempt"
+require_relative "claim_queues"
 require_relative "keeper"
 require_relative "task"
 
@@ -31,6 +32,7 @@ module Kathikon
       @secret = settings.secret.kept
       @transport, @beside = Transport.new(settings, @secret), Beside.new(settings)
       @who = { name: Ends.cut(worker.name, 64), host: Ends.cut(Socket.gethostname, 64), pid: Process.pid }
+      @queues = ClaimQueues.new(worker.queues, worker.optional_queues)
       @lock = Monitor.new
       @changed = @lock.new_cond
       @held, @strange, @unknown, @warned, @groups, @hung = {}, {}, {}, {}, [], []
@@ -40,7 +42,7 @@ module Kathikon
     # ---- From the first claim to the last word ----
 
     def run
-      log.info("works on #{@worker.queues.join(", ")}, #{@worker.concurrency} at once")
+      log.info("works on #{@queues.to_a.join(", ")}, #{@worker.concurrency} at once")
       turns = %i[claim listen tell_progress].map { |turn| Thread.new { Thread.handle_interrupt(Cut => :never) { forever(turn) } } }
       @claimer = turns.first
       wait { @stopping }
@@ -163,7 +165,7 @@ module Kathikon
       open_session unless @opened
       session = @session
       return unless session && (@asked ||= places)
-      words = { queues: @worker.queues, count: @asked, session: session, number: @number }
+      words = { queues: @queues.to_a, count: @asked, session: session, number: @number }
       begin
         jobs = Thread.handle_interrupt(Cut => :on_blocking) do
           ask("POST", "/v1/jobs/claim", words, timeout: WAIT, wait: @quiet ? 0.0 : WAIT)["jobs"]
@@ -171,6 +173,8 @@ module Kathikon
         attempts = jobs.map { |job| Attempt.new(job, @worker.client) }
       rescue Cut # it is asked again at once
         return
+      rescue Refused # the next claim goes without the optional queues that the user has no permission for
+        return @queues.optional? && @queues.skip_forbidden(ask("GET", "/v1/whoami")) ? nil : raise
       rescue StandardError => e # whatever a reader may raise
         return e.is_a?(Error) ? raise : part(e)
       end

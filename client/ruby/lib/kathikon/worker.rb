@@ -10,16 +10,18 @@ module Kathikon
   #
   # queues: where the jobs come from; without it, the queues that the tasks name. `["mail=5", "default=1"]` takes five jobs of mail for each one
   # of default. concurrency: how many jobs run at once. grace: how many seconds running jobs have to end when the worker stops. around, on_error:
-  # see the README; on_error does not hear of Retry, Snooze and Discard.
+  # see the README; on_error does not hear of Retry, Snooze and Discard. optional_queues: further queue names, after `queues`; the worker skips
+  # those that its user may not claim from.
   class Worker
-    attr_reader :client, :queues, :concurrency, :grace, :name
+    attr_reader :client, :queues, :optional_queues, :concurrency, :grace, :name
 
-    def initialize(client: Kathikon.client, queues: nil, concurrency: 4, grace: 8.0, around: nil, on_error: nil, name: $PROGRAM_NAME)
+    def initialize(client: Kathikon.client, queues: nil, concurrency: 4, grace: 8.0, around: nil, on_error: nil, name: $PROGRAM_NAME,
+                   optional_queues: [])
       raise ArgumentError, "concurrency: 1 or more, not #{concurrency}" unless concurrency.positive?
       @client, @concurrency, @grace, @name = client, concurrency, Settings.seconds(grace, "grace"), File.basename(name)
       @around, @on_error = around || ->(_, &work) { work.call }, on_error
-      @queues = Array(queues || Task.names.values.map(&:queue).uniq)
-      raise ArgumentError, "there are no tasks: load the files that define them first" if @queues.empty?
+      @queues, @optional_queues = Array(queues || Task.names.values.map(&:queue).uniq), optional_queues
+      raise ArgumentError, "there are no tasks: load the files that define them first" if @queues.empty? && optional_queues.empty?
     end
 
     # Works until SIGTERM, SIGINT or SIGHUP, as a program of its own. A second SIGTERM or SIGINT ends the worker at once.

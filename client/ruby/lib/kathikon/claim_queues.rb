@@ -1,0 +1,41 @@
+# frozen_string_literal: true
+
+module Kathikon
+  # The queues that a worker claims from. The cluster rejects a whole claim for one bad queue, so an optional queue that would cause this
+  # is skipped with a warning. A required queue is never skipped.
+  class ClaimQueues
+    NAME = %r{\A[A-Za-z0-9._:/-]{1,128}\z}
+    COUNT_MAX = 64 # in one claim
+
+    def initialize(required, optional)
+      @required, @optional = required, optional - required
+      skip(@optional.grep_v(NAME), "not a valid queue name")
+      skip(@optional.drop([COUNT_MAX - required.size, 0].max), "a worker serves at most #{COUNT_MAX} queues")
+    end
+
+    def to_a = @required + @optional
+    def optional? = @optional.any?
+
+    # Skips the optional queues that `user`, the response of /v1/whoami, may not claim from. Returns whether there were any. If no queue
+    # would remain, it skips none, so that the worker fails with the cluster's error.
+    def skip_forbidden(user)
+      forbidden = @optional.reject { |queue| user["rights"].any? { |right| allows_claim?(right, queue) } }
+      return false if forbidden.empty? || forbidden == to_a
+      skip(forbidden, "user '#{user["name"]}' has no claim permission; grant it and restart the worker")
+      true
+    end
+
+    private
+
+    def allows_claim?(right, queue)
+      verbs, _, pattern = right.partition(":")
+      matches = pattern.end_with?("*") ? queue.start_with?(pattern.chop) : queue == pattern
+      right == "cluster" || (verbs.split(",").include?("claim") && matches)
+    end
+
+    def skip(queues, why)
+      @optional -= queues
+      Kathikon.logger.warn("does not serve #{queues.map(&:inspect).join(", ")}: #{why}") if queues.any?
+    end
+  end
+end

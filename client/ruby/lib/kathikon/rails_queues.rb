@@ -1,0 +1,48 @@
+# frozen_string_literal: true
+
+module Kathikon
+  # Finds the queues that an eager-loaded Rails application enqueues to. Rails computes each name, with its prefix and delimiter.
+  module RailsQueues
+    # Eager loading can miss these: Active Record loads its job on first use, and the classic autoloader leaves out engines.
+    FRAMEWORK_JOBS = %w[ActiveRecord::DestroyAssociationAsyncJob ActiveStorage::AnalyzeJob ActiveStorage::MirrorJob ActiveStorage::PurgeJob
+                        ActionMailbox::IncinerationJob ActionMailbox::RoutingJob].freeze
+
+    class << self
+      # Returns the queues that job classes name with `queue_as :name`.
+      def declared = ActiveJob::Base.descendants.map(&:queue_name).grep(String)
+
+      # Returns the default queue, the queues of the mailers, and the results of `queue_as` blocks.
+      def inferred
+        FRAMEWORK_JOBS.each(&:safe_constantize)
+        mailers = defined?(ActionMailer::Base) ? [ActionMailer::Base, *ActionMailer::Base.descendants].select(&:name) : []
+        jobs = ActiveJob::Base.descendants.reject { |job| job.queue_name.is_a?(String) || delivers_mail?(job, mailers) }
+        [of_job(ActiveJob::Base), *jobs.map { |job| of_job(job) }, *mailers.map { |mailer| of_mailer(mailer) }].compact.uniq
+      end
+
+      private
+
+      def delivers_mail?(job, mailers) = mailers.any? { |mailer| mailer.delivery_job <= job }
+
+      # A block that reads the arguments would compute a wrong name from missing ones.
+      def of_job(job_class)
+        job = job_class.new
+        job.define_singleton_method(:arguments) { raise "it depends on the job's arguments" }
+        job.queue_name.to_s
+      rescue StandardError, NotImplementedError => e
+        unknown(job_class, e)
+      end
+
+      # The first argument of a delivery job is the name of its mailer, which can have its own deliver_later_queue_name.
+      def of_mailer(mailer)
+        mailer.delivery_job.new(mailer.name).queue_name.to_s
+      rescue StandardError, NotImplementedError => e
+        unknown(mailer, e)
+      end
+
+      def unknown(owner, error)
+        Kathikon.logger.warn("cannot determine the queue of #{owner}: #{error.message[/.*/]}. To serve it, list all queues with --queue")
+        nil
+      end
+    end
+  end
+end
