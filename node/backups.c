@@ -59,6 +59,7 @@ static enum kth_status piece_put(struct backup *backup)
 {
     size_t size = (size_t)(backup->end - backup->from);
     struct backup_result result = {.index = backup->index, .file_bytes = backup->file_bytes};
+    if (backup->file_bytes == 0) result.index = backup->progress;
     result.piece.size = size;
     size_t begin = result_begin(&backup->result, QUERY_BACKUP);
     backup_result_encode(&backup->result, &result);
@@ -169,6 +170,7 @@ static enum kth_status snapshot_find(struct backup *backup, struct replica *repl
 {
     struct replica_status status;
     backup->index = backup->file_index = 0;
+    backup->progress = replica_snapshot_progress(replica, index);
     if (replica_snapshot_covers(replica, index)) {
         replica_status(replica, &status);
         backup->file_index = status.snapshot_index;

@@ -32,6 +32,7 @@ struct backup {
     uint64_t file_index;            /* of the snapshot */
     uint64_t index; /* the entry that it is given out for: later ones may have changed nothing */
     uint64_t file_bytes; /* 0: it is still being taken */
+    uint64_t progress;   /* see replica_snapshot_progress() */
     uint64_t from;       /* the piece that was read last */
     uint64_t end;
     uint64_t used_ms;

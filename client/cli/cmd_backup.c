@@ -14,6 +14,8 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
+#include "client/lib/pin.h"
+#include "rpc/ask/os.h"
 
 #define TRIES 3 /* nodes may go away half-way */
 
@@ -21,11 +23,12 @@
  * beside it. */
 #define SYNC_BYTES (8u * 1024 * 1024)
 
-static const char *from; /* NULL: the first of --nodes that answers */
+static const char *from; /* NULL: any node of the cluster */
 
 static const struct tool_flag backup_flags[] = {
-    {"from", "HOST:PORT", "take the backup from this node (the first of --nodes that answers)",
+    {"from", "HOST:PORT", "take the backup from this node (default: a random node of the cluster)",
      .text = &from},
+    {"stale", .help = "take what the node has, even if it has no leader or is fenced off"},
     TOOL_FLAGS_END};
 
 struct backup_file {
@@ -82,45 +85,72 @@ static bool file_publish(struct backup_file *file)
     return result == 0;
 }
 
-/* A handle that has asked nobody yet, so that it stays with the node that it finds. */
-static struct kth_client *fetcher_open(const struct tool *tool)
-{
-    const char *nodes = from != NULL ? from : tool->nodes;
-    struct kth_client *client = NULL;
-    const char *why = "";
-    if (tool_open(nodes, tool->timeout_ms, "kathikon backup", &client, &why) == KTH_OK) {
-        return client;
-    }
-    tool_say("--from: %s", why);
-    return NULL;
-}
-
-/* Forgets what a try before wrote. False: it has gone out. */
+/* Discards what an earlier try wrote to the file. */
 static bool file_rewind(struct backup_file *file)
 {
-    if (file->streams) return file->bytes == 0;
+    if (file->streams) return true;
     file->bytes = file->bytes_synced = 0;
-    return ftruncate(file->fd, 0) == 0 && lseek(file->fd, 0, SEEK_SET) == 0;
+    if (ftruncate(file->fd, 0) == 0 && lseek(file->fd, 0, SEEK_SET) == 0) return true;
+    file->error = errno;
+    return false;
 }
 
-static int fetch(struct tool *tool, struct backup_file *file, uint64_t *index_out)
+static enum kth_status download(struct kth_client *client, uint64_t index, struct backup_file *file,
+                                uint64_t *index_out)
+{
+    enum kth_status status = KTH_ERR_NOT_FOUND;
+    for (int i = 0; i < TRIES && status == KTH_ERR_NOT_FOUND; i++) {
+        if (file->streams && file->bytes > 0) break; /* a stream cannot start again */
+        if (!file_rewind(file)) return KTH_ERR_IO;
+        status = kth_backup(client, index, bytes_write, file, index_out);
+    }
+    return status;
+}
+
+/* Gets the index that the backup must cover. Finding the cluster took @spent_ms, which counts toward --timeout. */
+static enum kth_status index_get(const struct tool *tool, uint64_t spent_ms, uint64_t *index_out)
 {
     struct kth_stats stats;
-    enum kth_status status = kth_stats(tool->client, &stats);
-    if (status != KTH_OK) return tool_failed(tool, "cluster backup", status);
-    struct kth_client *client = fetcher_open(tool);
-    if (client == NULL) return TOOL_USAGE;
-    for (int i = 0; i < TRIES && file_rewind(file); i++) {
-        status = kth_backup(client, stats.applied_index, bytes_write, file, index_out);
-        if (status != KTH_ERR_NOT_FOUND) break;
+    if (spent_ms < tool->timeout_ms) {
+        kth_client_set_timeout(tool->client, tool->timeout_ms - (uint32_t)spent_ms);
     }
+    kth_client_set_stale(tool->client, tool_given(tool, "stale"));
+    enum kth_status status = kth_stats(tool->client, &stats);
+    if (status == KTH_OK) *index_out = stats.applied_index;
+    kth_client_set_timeout(tool->client, 0);
+    return status;
+}
+
+/* Downloads through a second handle, because the first one stays with the leader. With --stale no leader is involved, and the
+ * node that gave the index also gives the bytes. */
+static int fetch(struct tool *tool, uint64_t spent_ms, struct backup_file *file,
+                 uint64_t *index_out)
+{
+    struct kth_client *second = NULL;
+    const char *why = "";
+    uint64_t index = 0;
+    const char *nodes = from != NULL ? from : tool->nodes;
+    if (!tool_given(tool, "stale") &&
+        tool_open(nodes, tool->timeout_ms, "kathikon backup", &second, &why) != KTH_OK) {
+        tool_say("--from: %s", why);
+        return TOOL_USAGE;
+    }
+    enum kth_status status = index_get(tool, spent_ms, &index);
+    if (status != KTH_OK) {
+        kth_client_close(second, 0);
+        return tool_failed(tool, "cluster backup", status);
+    }
+    struct kth_client *client = second != NULL ? second : tool->client;
+    pin_set(client, pin_get(tool->client));
+    status = download(client, index, file, index_out);
     if (status != KTH_OK && file->error != 0) {
         tool_say("%s: %s", file->path, strerror(file->error)); /* NOLINT(concurrency-mt-unsafe) */
     } else if (status != KTH_OK) {
         tool_say("cluster backup: %s", kth_client_error(client));
     }
-    kth_client_close(client, 0);
-    return tool_exit_of(status);
+    kth_client_close(second, 0);
+    /* KTH_ERR_NOT_FOUND means here that the node was lost during the transfer. */
+    return status == KTH_ERR_NOT_FOUND ? TOOL_UNREACHABLE : tool_exit_of(status);
 }
 
 static int report(const struct tool *tool, const struct backup_file *file, uint64_t index)
@@ -219,9 +249,12 @@ static int backup_run(struct tool *tool)
     bool streams = is_stream(file.path);
     int code = streams ? TOOL_OK : names_find(tool, &file);
     if (code != TOOL_OK) return code;
+    if (from != NULL && tool_given(tool, "stale")) tool->nodes = from;
+    uint64_t start_ms = os_now_ms();
     if (!tool_connect(tool)) return TOOL_USAGE;
+    uint64_t spent_ms = os_now_ms() - start_ms;
     if (!(streams ? stream_open(&file) : part_open(&file))) return TOOL_REFUSED;
-    code = fetch(tool, &file, &index);
+    code = fetch(tool, spent_ms, &file, &index);
     if (code == TOOL_OK && !file_publish(&file)) {
         tool_say("%s: %s", file.path, strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
         code = TOOL_REFUSED;
@@ -235,5 +268,7 @@ const struct tool_command command_cluster_backup = {
     "cluster backup", "FILE",
     "write a backup to a file (- is stdout), while the cluster serves\n"
     "The backup holds everything that was acknowledged before. `kathikond --verify FILE` checks\n"
-    "it; `kathikond --restore FILE` founds a new cluster with it.\n",
+    "it; `kathikond --restore FILE` starts a new cluster from it. If --nodes lists a cluster that\n"
+    "--force-new-cluster created and the cluster that it replaced, the new one is backed up.\n"
+    "--timeout limits the time without progress, not the whole backup.\n",
     backup_flags, backup_run};

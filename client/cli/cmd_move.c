@@ -8,6 +8,7 @@
 #include "client/cli/move.h"
 #include "client/cli/output.h"
 #include "client/cli/patience.h"
+#include "client/lib/pin.h"
 #include "rpc/ask/os.h"
 
 #define LOOK_MS 200u /* between two looks */
@@ -46,8 +47,8 @@ static enum kth_status look(struct moving *moving, struct kth_member_list **list
     const struct kth_member *leader = member_leading(list);
     if (leader != NULL && leader->client_address[0] != '\0' && !is_leaders(list)) {
         struct kth_member_list *here = list;
-        status = members_ask(leader->client_address, moving->tool->timeout_ms,
-                             "kathikon cluster move", &list, moving->why);
+        status = members_ask(leader->client_address, pin_get(moving->tool->client),
+                             moving->tool->timeout_ms, "kathikon cluster move", &list, moving->why);
         kth_member_list_free(here);
         if (status != KTH_OK) return status;
     }

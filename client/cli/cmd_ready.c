@@ -8,6 +8,7 @@
 #include "client/cli/output.h"
 #include "client/cli/patience.h"
 #include "client/cli/ready.h"
+#include "client/lib/pin.h"
 #include "rpc/ask/os.h"
 
 #define WAIT_MS     600000u
@@ -50,7 +51,9 @@ static enum ready look_at_node(struct wait *wait, uint64_t id, const char *addre
     char why[WHY_SIZE] = "the others do not know its address yet";
     char name[32] = "the node";
     enum ready ready = READY_NO;
-    if (address[0] != '\0') ready = ready_ask(address, answer_ms(wait), id, wait->entry, why);
+    if (address[0] != '\0') {
+        ready = ready_ask(address, pin_get(wait->client), answer_ms(wait), id, wait->entry, why);
+    }
     if (id != 0) (void)snprintf(name, sizeof(name), "node %" PRIu64, id);
     if (ready == READY_YES) {
         wait->count++;

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/lib/pin.h"
+
 const struct kth_member *member_find(const struct kth_member_list *list, uint64_t id)
 {
     for (size_t i = 0; i < list->count; i++) {
@@ -36,17 +38,31 @@ const char *member_role_text(const struct kth_member *member)
     return member->voter ? "voter" : member->standby ? "standby" : "joining";
 }
 
-enum kth_status members_ask(const char *address, uint32_t timeout_ms, const char *name,
-                            struct kth_member_list **list_out, char why_out[WHY_SIZE])
+enum kth_status members_ask(const char *address, uint64_t cluster_id, uint32_t timeout_ms,
+                            const char *name, struct kth_member_list **list_out,
+                            char why_out[WHY_SIZE])
 {
     struct kth_client *client = NULL;
+    struct kth_member_list *list = NULL;
     const char *why = "";
     enum kth_status status = tool_open(address, timeout_ms, name, &client, &why);
     if (status == KTH_OK) {
-        status = kth_cluster(client, list_out);
+        pin_set(client, 0); /* a node that is in no cluster yet may answer, too */
+        status = kth_cluster(client, &list);
         why = kth_client_error(client);
     }
-    if (status != KTH_OK) (void)snprintf(why_out, WHY_SIZE, "%s", why);
+    uint64_t found = status == KTH_OK ? pin_get(client) : 0;
+    if (status != KTH_OK) {
+        (void)snprintf(why_out, WHY_SIZE, "%s", why);
+    } else if (found != 0 && found != cluster_id) {
+        (void)snprintf(why_out, WHY_SIZE,
+                       "it belongs to cluster %016" PRIx64 ", not to cluster %016" PRIx64, found,
+                       cluster_id);
+        kth_member_list_free(list);
+        status = KTH_ERR_CONFLICT;
+    } else {
+        *list_out = list;
+    }
     kth_client_close(client, 0);
     return status;
 }

@@ -15,9 +15,10 @@ const struct kth_member *member_answering(const struct kth_member_list *list);
 const char *member_role_text(const struct kth_member *member);
 
 /* Asks the node at @address for its list, over a new connection: the process that answered before may have been another one.
- * @name is for its log. Anything but KTH_OK: @why_out says why. */
-enum kth_status members_ask(const char *address, uint32_t timeout_ms, const char *name,
-                            struct kth_member_list **list_out, char why_out[WHY_SIZE]);
+ * @name is for its log. KTH_ERR_CONFLICT: the node belongs to a cluster other than @cluster_id. Anything but KTH_OK: @why_out says why. */
+enum kth_status members_ask(const char *address, uint64_t cluster_id, uint32_t timeout_ms,
+                            const char *name, struct kth_member_list **list_out,
+                            char why_out[WHY_SIZE]);
 
 /* The highest feature level that all members know: each is asked by itself, and has @timeout_ms for its answer. False: one
  * does not say; @why_out has words about it. */

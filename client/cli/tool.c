@@ -1,5 +1,6 @@
 #include "client/cli/tool.h"
 
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,6 +9,7 @@
 
 #include "client/cli/patience.h"
 #include "client/cli/token_file.h"
+#include "client/lib/pin.h"
 
 int tool_usage(const struct tool *tool, const char *format, ...)
 {
@@ -55,13 +57,35 @@ enum kth_status tool_open(const char *nodes, uint32_t timeout_ms, const char *na
     return kth_client_open(&options, client_out, why_out);
 }
 
+/* `cluster` commands combine several answers, which must all come from one cluster. After a forced recovery that is the new one. */
+static bool cluster_pin(const struct tool *tool)
+{
+    static const char prefix[] = "cluster ";
+    struct survey survey;
+    if (strncmp(tool->command->name, prefix, sizeof prefix - 1) != 0) return true;
+    if (pin_survey(tool->client, &survey) != KTH_OK) {
+        tool_say("%s", kth_client_error(tool->client));
+        return false;
+    }
+    uint64_t successor = survey_successor(&survey);
+    uint64_t one = successor != 0 ? successor : survey_rival(&survey, 0);
+    uint64_t other = survey_rival(&survey, one);
+    if (other != 0) {
+        tool_say("warning: the listed nodes belong to unrelated clusters, %016" PRIx64
+                 " and %016" PRIx64 ", and either may answer: list only the nodes of one cluster",
+                 one, other);
+    }
+    pin_set(tool->client, successor);
+    return true;
+}
+
 bool tool_connect(struct tool *tool)
 {
     const char *why = "";
     token_file_look();
     if (tool_open(tool->nodes, tool->timeout_ms, "kathikon", &tool->client, &why) == KTH_OK) {
         patience_begin(tool);
-        return true;
+        return cluster_pin(tool);
     }
     tool_say("%s", why);
     return false;

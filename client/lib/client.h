@@ -65,6 +65,8 @@ struct kth_client {
     uint64_t number; /* no two handles of a process have the same */
     /* Inside share.lock, or of the thread that claims. */
     struct client_session lanes[CLIENT_LANES_MAX];
+    uint64_t stats_index;      /* applied_index of the last kth_stats() */
+    uint64_t stats_cluster_id; /* the cluster of that index, for kth_backup() */
     uint32_t timeout_ms_default;
     _Atomic uint32_t timeout_ms;
     uint32_t session_ttl_ms;

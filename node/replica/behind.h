@@ -4,7 +4,7 @@
  *
  * To believe that wrongly would stop a sound cluster. A node believes it of a member whom it has called, at the address that
  * its configuration has, that answers with the instance which stands there, and whose cluster was forced out of its own,
- * as the ids tell (storage/identity.h). What such a node says goes on to old peers that call it. It may have been away
+ * as the ids tell (base/cluster_id.h). What such a node says goes on to old peers that call it. It may have been away
  * for long, and take a node for a member that is none any more: so they believe it if it knows their members.
  *
  * What its log holds is applied to the end, agreed on or not, so that stale queries see all that has to be brought over. */

@@ -352,7 +352,10 @@ static void snapshot(struct replica *r)
     }
     if (r->taking.busy) {
         r->taking.wanted = r->taking.meta.index < change->index;
-        if (r->now.mono_ms < change->deadline_ms) return;
+        /* Without progress there is no answer, so the client's timeout ends the wait. */
+        uint64_t progress = replica_snapshot_progress(r, change->index);
+        if (r->now.mono_ms < change->deadline_ms || progress == change->progress) return;
+        change->progress = progress;
         struct proposal *asker = proposal_list_take(&change->asker);
         change->deadline_ms = r->now.mono_ms + CHANGE_MS;
         if (asker == NULL) return;

@@ -16,6 +16,7 @@ struct change {
     bool changed;                             /* something was done for it */
     struct error why;                         /* it is not done yet */
     uint64_t deadline_ms;
+    uint64_t progress; /* of a snapshot, when the client was last told that it is under way */
     struct proposal_list asker; /* one, or none if it has gone */
 };
 

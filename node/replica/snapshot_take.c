@@ -14,26 +14,34 @@ static struct replica *replica_of(struct disk_work *work)
 
 struct sink {
     struct snapshot_writer *writer;
-    struct error *err; /* of the first piece that could not be written */
+    struct error *err;        /* of the first piece that could not be written */
+    _Atomic uint64_t *pieces; /* counts them; may be NULL */
 };
 
 static enum kth_status put_piece(void *context, struct slice piece)
 {
     const struct sink *sink = context;
+    if (sink->pieces != NULL) (*sink->pieces)++;
     return snapshot_writer_put(sink->writer, piece, sink->err);
+}
+
+static enum kth_status write_to(struct sink sink, struct disk *disk,
+                                const struct snapshot_meta *meta, struct fsm_snapshot *snapshot,
+                                uint64_t *bytes_out)
+{
+    enum kth_status status = snapshot_writer_open(disk, meta, &sink.writer, sink.err);
+    if (status != KTH_OK) return status;
+    status = fsm_snapshot_write(snapshot, put_piece, &sink);
+    if (status == KTH_OK) return snapshot_writer_commit(sink.writer, bytes_out, sink.err);
+    snapshot_writer_abort(sink.writer);
+    return status;
 }
 
 enum kth_status snapshot_write(struct disk *disk, const struct snapshot_meta *meta,
                                struct fsm_snapshot *snapshot, uint64_t *bytes_out,
                                struct error *err)
 {
-    struct sink sink = {.err = err};
-    enum kth_status status = snapshot_writer_open(disk, meta, &sink.writer, err);
-    if (status != KTH_OK) return status;
-    status = fsm_snapshot_write(snapshot, put_piece, &sink);
-    if (status == KTH_OK) return snapshot_writer_commit(sink.writer, bytes_out, err);
-    snapshot_writer_abort(sink.writer);
-    return status;
+    return write_to((struct sink){.err = err}, disk, meta, snapshot, bytes_out);
 }
 
 static void take_run(struct disk_work *work)
@@ -41,8 +49,9 @@ static void take_run(struct disk_work *work)
     struct replica *r = replica_of(work);
     struct taking *taking = &r->taking;
     taking->err.text[0] = '\0';
-    taking->status = snapshot_write(r->options.disk, &taking->meta, taking->snapshot,
-                                    &taking->file_bytes, &taking->err);
+    const struct sink sink = {.err = &taking->err, .pieces = &taking->pieces};
+    taking->status =
+        write_to(sink, r->options.disk, &taking->meta, taking->snapshot, &taking->file_bytes);
     if (taking->status != KTH_OK && taking->err.text[0] == '\0') {
         (void)error_set(&taking->err, taking->status, "no memory for writing a snapshot");
     }
@@ -226,6 +235,11 @@ void replica_want_snapshot(struct replica *r, uint64_t index)
     if (index > r->taking.wanted_index) r->taking.wanted_index = index;
     r->taking.again_ms = 0; /* there may be room by now */
     if (replica_is_up(r)) snapshot_take_consider(r);
+}
+
+uint64_t replica_snapshot_progress(const struct replica *r, uint64_t index)
+{
+    return 1 + (r->applied_index < index ? r->applied_index : index) + r->taking.pieces;
 }
 
 bool replica_snapshot_failed(const struct replica *r, struct error *why_out)

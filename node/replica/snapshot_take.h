@@ -19,8 +19,9 @@ struct taking {
     enum kth_status status;
     struct error err;
     uint64_t file_bytes;
-    uint64_t wanted_index;  /* somebody asked for one that covers this entry */
-    uint64_t changed_index; /* the last entry that changed something, as far as it was looked */
+    _Atomic uint64_t pieces; /* written since the node started; the pool thread counts them */
+    uint64_t wanted_index;   /* somebody asked for one that covers this entry */
+    uint64_t changed_index;  /* the last entry that changed something, as far as it was looked */
     uint64_t looked_index;
     uint64_t again_ms;  /* not before, after the disk was full */
     uint64_t failed_ms; /* when that was found; 0: never, or it was tried again since */

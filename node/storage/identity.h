@@ -11,6 +11,7 @@
 #include <stdbool.h>
 
 #include "node/replica/disk.h"
+#include "raft_fsm/base/cluster_id.h"
 
 #define DATA_FORMAT_VERSION 1u
 
@@ -24,14 +25,6 @@ struct identity {
     bool rejoin; /* of no cluster yet: it asks to take the place of the folder that was here */
     uint64_t left_by; /* the cluster that was forced out of this folder's, which is over; 0: none */
 };
-
-/* The id of a cluster that is forced out of another one is a little above that one's: so whoever has the older id
- * knows it when it hears the other. Clusters that are founded draw theirs, also those that begin with a backup.
- * @random is any number; never 0. */
-uint64_t cluster_id_after(uint64_t cluster_id, uint64_t random);
-
-/* True if cluster @id was forced out of cluster @older, or out of one that was. */
-bool cluster_id_is_after(uint64_t id, uint64_t older);
 
 /* True for the names of files that hold a node's log, term, vote and snapshots. */
 bool identity_is_data(const char *name);

@@ -14,7 +14,10 @@ struct fetching {
     uv_timer_t timer;
     struct query_backup query;
     uint64_t file_bytes;
-    struct buffer piece; /* not taken yet */
+    uint64_t timeout_ms;  /* the longest time without progress */
+    uint64_t progress;    /* the node's counter, while it takes the snapshot */
+    uint64_t progress_ms; /* when that counter last changed */
+    struct buffer piece;  /* not taken yet */
     bool started;
     bool failed;
 };
@@ -53,6 +56,22 @@ static void on_timer(uv_timer_t *timer)
     ask(timer->data);
 }
 
+/* Polls again, unless the node has made no progress for the request's timeout. */
+static void snapshot_wait(struct api_request *request, uint64_t progress)
+{
+    struct fetching *fetching = request->own;
+    uint64_t now_ms = os_now_ms();
+    if (progress != fetching->progress) fetching->progress_ms = now_ms;
+    fetching->progress = progress;
+    if (now_ms - fetching->progress_ms < fetching->timeout_ms) {
+        (void)uv_timer_start(&fetching->timer, on_timer, LOOK_MS, 0);
+        return;
+    }
+    api_refuse(request, KTH_ERR_TIMEOUT, NULL,
+               "the backup makes no progress: check this node's disk and its connection to the "
+               "leader, or use another node");
+}
+
 static void on_piece(struct api_request *request)
 {
     struct fetching *fetching = request->own;
@@ -65,7 +84,7 @@ static void on_piece(struct api_request *request)
         return;
     }
     if (good && result.file_bytes == 0) { /* it is being taken */
-        (void)uv_timer_start(&fetching->timer, on_timer, LOOK_MS, 0);
+        snapshot_wait(request, result.index);
         return;
     }
     fetching->failed = !good || fetching->query.offset + result.piece.size > result.file_bytes;
@@ -87,8 +106,8 @@ static void ask(struct api_request *request)
 {
     struct fetching *fetching = request->own;
     request->sees_refusals = true;
-    request->deadline_ms = os_now_ms() + REQUEST_TIMEOUT_MS; /* for each piece */
     command_encode_query_backup(api_command(request), &fetching->query);
+    request->deadline_ms = os_now_ms() + fetching->timeout_ms; /* for each piece */
     api_ask(request, on_piece);
 }
 
@@ -108,6 +127,8 @@ void cluster_backup(struct api_request *request)
     if (fetching == NULL) return;
     (void)uv_timer_init(request->api->options.loop, &fetching->timer);
     fetching->timer.data = request;
+    uint64_t now_ms = os_now_ms();
+    fetching->timeout_ms = request->deadline_ms > now_ms ? request->deadline_ms - now_ms : 0;
     buffer_init(&fetching->piece, REQUEST_ANSWER_MAX);
     command_encode_query_plain(api_command(request), QUERY_STATS);
     api_ask(request, on_stats);

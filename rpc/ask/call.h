@@ -27,6 +27,7 @@ struct call {
     uint64_t deadline_ms;  /* os_now_ms() */
     bool any_node;         /* no leader is needed */
     bool stale;            /* answered by the node from its own state; implies any_node */
+    uint64_t cluster_id;   /* only nodes of this cluster get the call; 0: see calls->pinned_id */
     /* The address for which this program asks, as the node's log is to have it; NULL: its own. */
     const char *from;
     void *context; /* the caller's, for prepare */
@@ -38,7 +39,8 @@ struct call {
 
     /* What came of it, once DONE. */
     enum kth_status status;
-    struct slice body; /* of a result with KTH_OK; in memory of the call */
+    struct slice body;    /* of a result with KTH_OK; in memory of the call */
+    uint64_t answered_by; /* the cluster that gave the result; 0: the node is in none */
     char words[CALL_WORDS_SIZE];
 
     /* Of the engine. */

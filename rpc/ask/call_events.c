@@ -1,5 +1,6 @@
 #include "rpc/ask/call_events.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -95,12 +96,43 @@ void calls_note_late(struct calls *calls, uint64_t now_ms)
     leave(calls, now_ms);
 }
 
+void calls_try_another(struct calls *calls, uint64_t now_ms)
+{
+    if (calls->dial.state != DIAL_OPEN || calls->leaving || calls->endpoints.count == 1) return;
+    endpoints_failed(&calls->endpoints, calls->node, now_ms);
+    leave(calls, now_ms);
+}
+
+bool calls_check_cluster(struct calls *calls, struct call *call, uint64_t now_ms)
+{
+    char why[96] = "it is not in a cluster yet";
+    uint64_t wanted = call->cluster_id != 0 ? call->cluster_id : calls->pinned_id;
+    /* A node may join after its welcome. Its leader's answer could then not be pinned. */
+    bool needs_id = calls->pins && !call->any_node;
+    if (wanted != 0 ? calls->cluster_id == wanted : calls->cluster_id != 0 || !needs_id)
+        return true;
+    if (calls->cluster_id != 0) {
+        (void)snprintf(why, sizeof why,
+                       "it belongs to cluster %016" PRIx64 ", not to cluster %016" PRIx64,
+                       calls->cluster_id, wanted);
+    }
+    set_trouble(calls, wanted != 0 ? TROUBLE_AWAY : TROUBLE_NODE, ": ", slice_text(why), "");
+    if (wanted != 0 && endpoints_are_foreign(&calls->endpoints, wanted)) {
+        finish_refused(calls, call, KTH_ERR_CONFLICT, slice_text(calls->trouble));
+    }
+    endpoints_failed(&calls->endpoints, calls->node, now_ms);
+    leave(calls, now_ms);
+    if (calls->open.sent.count == 0) calls->leave_at_ms = now_ms;
+    return false;
+}
+
 /* ---- Events ---- */
 
 static void on_welcome(struct calls *calls, const struct wire_welcome *welcome, uint64_t now_ms)
 {
     bool elsewhere = welcome->leader_id != 0 && welcome->leader_id != welcome->node_id;
     dial_welcomed(&calls->dial);
+    calls->cluster_id = calls->endpoints.nodes[calls->node].cluster_id = welcome->cluster_id;
     calls->refusals = calls->ignored = 0;
     calls->sent_max = welcome->in_flight_max;
     if (calls->sent_max > calls->sent_limit) calls->sent_max = calls->sent_limit;
@@ -175,6 +207,8 @@ static bool on_result(struct calls *calls, struct call *call, struct slice resul
 {
     struct result_header header;
     if (result_decode(result, &header) != KTH_OK || header.type != call->type) return false;
+    call->answered_by = calls->cluster_id;
+    if (calls->pins && calls->pinned_id == 0) calls->pinned_id = calls->cluster_id;
     if (is_done_before(call, header.status)) header.status = KTH_OK;
     if (header.status != KTH_OK) {
         words_set(call->words, sizeof call->words, header.text, kth_status_text(header.status));

@@ -95,7 +95,7 @@ static void send_calls(struct calls *calls, uint64_t now_ms)
     if (calls->dial.state != DIAL_OPEN || calls->leaving) return;
     for (;;) {
         struct call *call = open_calls_next(&calls->open, calls->sent_max, now_ms);
-        if (call == NULL) break;
+        if (call == NULL || !calls_check_cluster(calls, call, now_ms)) break;
         if (protocol_pending(&calls->dial.protocol).size > PENDING_MAX) break;
         if (!send_call(calls, call, now_ms)) break;
     }

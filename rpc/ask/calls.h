@@ -36,6 +36,9 @@ struct calls {
     uint32_t sent_max;     /* on their way at once: what the node allows, or less */
     uint32_t sent_limit;   /* CALLS_SENT_MAX, unless the owner says otherwise */
     uint32_t node;         /* of the connection */
+    uint64_t cluster_id;   /* in the last welcome; 0: that node is in no cluster yet */
+    uint64_t pinned_id;    /* only nodes of this cluster get calls; 0: any node does */
+    bool pins;             /* the first result sets pinned_id */
     uint32_t redirects;    /* followed since the last answer */
     uint32_t refusals;     /* nodes in a row that will never serve this client */
     uint32_t ignored;      /* greetings in a row that no node answered in time */

@@ -263,6 +263,21 @@ void endpoints_succeeded(struct endpoints *endpoints, uint32_t node)
     endpoints->streak = 0;
 }
 
+void endpoints_defer(struct endpoints *endpoints, uint32_t node)
+{
+    KTH_ASSERT(node <= endpoints->count);
+    endpoints->nodes[node].failed_no = ++endpoints->failure_no;
+}
+
+bool endpoints_are_foreign(const struct endpoints *endpoints, uint64_t cluster_id)
+{
+    for (uint32_t i = 0; i < endpoints->count; i++) {
+        uint64_t id = endpoints->nodes[i].cluster_id;
+        if (id == 0 || id == cluster_id) return false;
+    }
+    return true;
+}
+
 void endpoints_note_http(struct endpoints *endpoints, uint32_t node)
 {
     KTH_ASSERT(node <= endpoints->count);

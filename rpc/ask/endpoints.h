@@ -28,6 +28,7 @@ struct endpoint {
     uint16_t port;
     uint64_t failed_no;    /* rises with each failure of any node; 0: it did not fail */
     uint64_t failed_at_ms; /* 0: it did not fail */
+    uint64_t cluster_id;   /* in its last welcome; 0: not known */
     bool is_http;          /* what answered there last time speaks HTTP */
 };
 
@@ -68,6 +69,12 @@ void endpoints_learn(struct endpoints *endpoints, struct slice nodes);
 /* How it went. A failure makes the node the last to be tried. */
 void endpoints_failed(struct endpoints *endpoints, uint32_t node, uint64_t now_ms);
 void endpoints_succeeded(struct endpoints *endpoints, uint32_t node);
+
+/* Makes the node the last one to try, without counting a failure. */
+void endpoints_defer(struct endpoints *endpoints, uint32_t node);
+
+/* Returns true if every node is known to belong to a cluster other than @cluster_id. */
+bool endpoints_are_foreign(const struct endpoints *endpoints, uint64_t cluster_id);
 
 /* Its port turned out to be for HTTP. */
 void endpoints_note_http(struct endpoints *endpoints, uint32_t node);

@@ -52,11 +52,54 @@ passed 'no new cluster is forced while most of the old voters answer'
 enqueue "$old" 7 >"$scratch/late" || fail enqueue
 for node in 1 2 3; do node_stop r "$node" KILL; done
 force "$id" || fail "the cluster is not forced: $(cat "$scratch/out")"
-node_start r 4
-within 30 cluster_serves "$new" || fail "the forced node does not serve: $(tail -n 3 "$scratch/r/4.log")"
 
-# ---- It comes back, with a producer that knows all addresses ----
-for node in 1 2 3; do node_start r "$node"; done
+# ---- Both clusters serve: the old nodes cannot reach the peer port of the forced node ----
+pick_port
+sed -i "s/^listen_peer .*/listen_peer = 127.0.0.1:$port/" "$scratch/r/4.conf"
+for node in 1 2 3 4; do node_start r "$node"; done
+within 30 cluster_serves "$new" || fail "the forced node does not serve: $(tail -n 3 "$scratch/r/4.log")"
+within 30 cluster_serves "$old" || fail "the old cluster does not serve: $(tail -qn 2 "$scratch"/r/[123].log)"
+
+cluster_make copy 1
+stored() { # NODES
+  "$kathikon" --nodes "$1" --json stats | jq -e .counts.available
+}
+backup() { # NODES [FLAG...]
+  "$kathikon" --nodes "$1" --yes cluster backup "$scratch/backup" "${@:2}" >"$scratch/out" 2>&1
+}
+expect_backup() { # JOBS NODES [FLAG...]
+  backup "${@:2}" || fail "cluster backup ${*:2}: $(cat "$scratch/out")"
+  rm -rf "$scratch/copy/1"
+  "$kathikond" --config "$scratch/copy/1.conf" --restore "$scratch/backup" >"$scratch/out" 2>&1 || fail "restore: $(cat "$scratch/out")"
+  cluster_start copy 1
+  # shellcheck disable=SC2154 # cluster_make sets it
+  [ "$(stored "$nodes_copy")" = "$1" ] || fail "cluster backup ${*:2}: $(stored "$nodes_copy") jobs instead of $1"
+  node_stop copy 1
+}
+expect_no_backup() { # EXIT_CODE MESSAGE NODES [FLAG...]
+  local code=0
+  cp "$scratch/backup" "$scratch/earlier"
+  backup "${@:3}" || code=$?
+  [ "$code" = "$1" ] || fail "cluster backup ${*:3} exits with $code: $(cat "$scratch/out")"
+  expect_text "$scratch/out" "$2"
+  cmp -s "$scratch/backup" "$scratch/earlier" || fail 'a failed backup replaced the earlier file'
+  [ ! -e "$scratch/backup.part" ] || fail 'a failed backup left a partial file'
+}
+# The CLI starts at a random node, and three of the four nodes are old.
+for ((i = 0; i < 3; i++)); do
+  expect_backup 20 "$old,$new"
+  [ "$("$kathikon" --nodes "$old,$new" cluster dump 2>/dev/null | grep -c '"kind":"job"')" = 20 ] || fail 'a dump of the old cluster'
+  [ "$(cluster_leader "$old,$new")" = 4 ] || fail 'the status of the old cluster'
+done
+expect_no_backup 1 'belongs to cluster' "$new" --from "${old%%,*}"
+"$kathikon" --nodes "$new" cluster wait "${old%%,*}" --for 0s >"$scratch/out" 2>&1 && fail 'a node of the old cluster counts as ready'
+expect_text "$scratch/out" 'belongs to cluster'
+passed 'cluster commands use the new cluster, even if the old nodes do not know about it'
+
+# ---- The old nodes reach the forced node, and a producer knows all addresses ----
+node_stop r 4
+sed -i "s/^listen_peer .*/listen_peer = $peer/" "$scratch/r/4.conf"
+node_start r 4
 is_behind() { # NODE
   "$kathikon" --nodes "$1" --json cluster status 2>/dev/null | jq -e '.members[] | select(.self) | .state == "left behind"' >/dev/null
 }
@@ -94,12 +137,15 @@ node --input-type=module -e 'const {rules} = await import(process.argv[1]);
 expect_text "$scratch/words" 'This node was left behind'
 passed 'it says so at /readyz, in its log, on its page, and to whoever asks it alone'
 
+# ---- Backups ----
+expect_backup 40 "$old,$new"
+expect_no_backup 4 'left behind' "$first" --timeout "$((500 * factor))ms"
+expect_backup 27 "$old,$new" --from "$first" --stale
+passed 'a fenced-off node serves a backup only with --stale'
+
 # ---- The jobs that only it has ----
 "$kathikon" --nodes "$first" cluster dump --stale >"$scratch/dump" 2>"$scratch/out" || fail "dump: $(cat "$scratch/out")"
 curl -s "http://$http/v1/jobs?whole=true&stale=true&state=available&limit=1000" >"$scratch/whole"
-stored() { # NODES
-  "$kathikon" --nodes "$1" --json stats | jq -e .counts.available
-}
 before=$(stored "$new")
 for round in first second; do
   "$kathikon" --nodes "$new" cluster load "$scratch/dump" >"$scratch/out" 2>&1 || fail "the $round load: $(cat "$scratch/out")"

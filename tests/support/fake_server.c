@@ -99,7 +99,7 @@ static void welcome(struct fake_server *server, struct fake_connection *connecti
     struct wire_welcome words = {
         .version = server->version == 0 ? WIRE_VERSION : server->version,
         .node_id = server->node_id,
-        .cluster_id = 7,
+        .cluster_id = server->cluster_id,
         .leader_id = server->leader_id,
         .leader_address = slice_text(server->leader_address == NULL ? "" : server->leader_address),
         .payload_max = FRAME_REQUEST_BYTES_MAX,
@@ -306,6 +306,7 @@ struct fake_server *fake_server_start(fake_script *script, void *context)
     server->script = script;
     server->context = context;
     server->node_id = 1;
+    server->cluster_id = 7;
     server->leader_id = 1;
     server->in_flight_max = 1024;
     server->answer_pings = true;

@@ -60,6 +60,7 @@ struct fake_server {
     void *context;
     /* Set before the first connection. */
     uint64_t node_id;
+    uint64_t cluster_id;
     uint64_t leader_id;         /* 0: not known */
     const char *leader_address; /* NULL: "" */
     uint16_t version;           /* of the welcome; 0: WIRE_VERSION */

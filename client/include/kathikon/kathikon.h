@@ -90,7 +90,7 @@ KTH_API void kth_client_set_timeout(struct kth_client *client, uint32_t timeout_
 
 /* With true, the first node that can be reached answers kth_get(), kth_list(), kth_queues(),
  * kth_sessions() and kth_stats() at once, from its own state. That state may be behind the
- * leader's. */
+ * leader's. kth_backup() then accepts a node that was fenced off by a forced recovery. */
 KTH_API void kth_client_set_stale(struct kth_client *client, bool stale);
 
 /* Sets the token of the user for whom the client acts, "kth_...", for all later connections: use
@@ -896,12 +896,19 @@ KTH_API KTH_MUST enum kth_status kth_upgrade(struct kth_client *client, uint32_t
 typedef int kth_backup_sink(void *context, const void *bytes, size_t size);
 
 /* Gets the whole state of the cluster, while it serves clients, as bytes for `kathikond
- * --restore`. The state comes from the first node that answers, and is that of a log entry at or
- * after @index (0: a recent one; kth_stats() gives the newest). *@index_out (may be NULL) is
- * that entry. The call blocks until everything has come; the timeout holds for each piece. A
- * handle that has talked to the leader stays with it: to spare the leader, use a new handle.
- * KTH_ERR_NOT_FOUND: the node went away half-way; begin again from the first byte. KTH_ERR_IO:
- * @sink ended the backup. */
+ * --restore`. The state is that of a log entry at or after @index (0: a recent one; kth_stats()
+ * gives the newest). *@index_out (may be NULL) is that entry. It comes from the node that the
+ * handle is connected to, or else from a random one: to spare the leader, use a new handle.
+ *
+ * If @index came from the last kth_stats() on this handle, only nodes of that cluster are used.
+ * If the handle lists a cluster that `kathikond --force-new-cluster` created and the cluster that
+ * it replaced, only the new one is used. A fenced-off node serves a backup only after
+ * kth_client_set_stale().
+ *
+ * The call blocks until everything has come. KTH_ERR_TIMEOUT: there was no progress for the
+ * handle's timeout. KTH_ERR_CONFLICT: @index came from a replaced cluster, or no listed node
+ * belongs to its cluster. KTH_ERR_NOT_FOUND: the node went away half-way; begin again from the
+ * first byte. KTH_ERR_IO: @sink ended the backup. */
 KTH_API KTH_MUST enum kth_status kth_backup(struct kth_client *client, uint64_t index,
                                             kth_backup_sink *sink, void *context,
                                             uint64_t *index_out);

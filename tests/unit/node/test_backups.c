@@ -305,6 +305,41 @@ TEST(a_request_that_was_cancelled_is_not_answered)
     assert_int_equal(fetch.answers, 0);
 }
 
+/* Asks once for a snapshot that does not exist yet, and returns the progress counter. */
+static uint64_t progress_toward(uint64_t index)
+{
+    struct fetch fetch;
+    assert_int_equal(ask(&fetch, index, 0), KTH_OK);
+    (void)disk_mem_poll(cluster_disk(cluster, 1));
+    assert_int_equal(fetch.answers, 1);
+    assert_int_equal(fetch.file_bytes, 0);
+    fetch_free(&fetch);
+    return fetch.index;
+}
+
+TEST(the_progress_counter_rises_only_with_applied_entries_and_written_pieces)
+{
+    struct fetch fetch;
+    fetch_run(&fetch, 1, 0);
+    fetch_free(&fetch);
+    struct replica *replica = cluster_replica(cluster, 1);
+    uint64_t far = replica->applied_index + 1000;
+    uint64_t start = progress_toward(far);
+    assert_true(start > 0);
+    assert_int_equal(progress_toward(far), start);
+    enqueue(1000);
+    uint64_t applied = progress_toward(far);
+    assert_true(applied > start);
+
+    uint64_t before = replica_snapshot_progress(replica, 1);
+    enqueue(1001); /* beyond the index */
+    assert_int_equal(replica_snapshot_progress(replica, 1), before);
+    replica->taking.wanted = true;
+    cluster_touch(cluster, 1);
+    cluster_run(cluster, 1000);
+    assert_true(replica_snapshot_progress(replica, 1) > before);
+}
+
 TEST(a_fenced_off_node_serves_only_stale_backups)
 {
     static struct node_service service;

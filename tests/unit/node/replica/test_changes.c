@@ -1,6 +1,7 @@
 /* What operators ask of a running cluster: to give the lead to a node, and to take a snapshot. */
 #include <string.h>
 
+#include "node/replica/inside.h"
 #include "tests/unit/node/replica/one_cluster.h"
 
 static int setup(void **state)
@@ -103,11 +104,23 @@ TEST(a_snapshot_may_take_longer_than_a_request)
         change(&ask, CLUSTER_SNAPSHOT, 0);
         assert_int_equal(ask.result, KTH_OK);
         asked++;
+        cluster_replica(cluster, leader)->taking.pieces++; /* the mock disk writes all at the end */
         cluster_run(cluster, 300); /* it may be done before it is asked for again */
     } while (ask.outcome == CHANGE_UNDER_WAY && asked < 20);
     assert_true(asked > 1);
     assert_int_equal(ask.outcome, CHANGE_MADE);
     assert_int_equal(ask_snapshot_index(cluster, leader), applied);
+}
+
+TEST(a_snapshot_without_progress_is_not_reported_as_under_way_again)
+{
+    struct ask ask = done_enqueue(1, "jobs");
+    cluster_slow_disk(cluster, leader, 200000);
+    change(&ask, CLUSTER_SNAPSHOT, 0);
+    assert_int_equal(ask.outcome, CHANGE_UNDER_WAY);
+    ask_change(&ask, cluster, leader, CLUSTER_SNAPSHOT, 0, NULL);
+    assert_true(ask_wait(&ask, 400000));
+    assert_int_equal(ask.outcome, CHANGE_MADE);
 }
 
 EACH_TEST_WITH(setup, cluster_end)

@@ -1,0 +1,273 @@
+/* kth_backup() against scripted nodes: which cluster the bytes come from, and when the timeout ends a backup. */
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "client/lib/pin.h"
+#include "tests/support/fake_server.h"
+#include "tests/support/test.h"
+#include "tests/unit/client/lib/handles.h"
+
+#define OLD       1000u
+#define FORCED    (OLD + 5)
+#define UNRELATED (1ull << 60)
+#define INDEX     42u
+#define PIECES    4u
+#define LONG_MS   60000u /* only ends a hang */
+#define SHORT_MS  1000u  /* for tests in which the timeout has to pass */
+#define STEP_MS   (SHORT_MS / 10)
+#define STEPS     12u /* together they take longer than SHORT_MS */
+#define ROUNDS    10u /* a handle starts at a random node */
+
+struct node {
+    char letter;      /* each piece of its backup is this one byte */
+    uint64_t applied; /* it has no snapshot below INDEX */
+    uint32_t writing; /* so many more requests find the snapshot unfinished */
+    uint64_t counter; /* its progress counter; 0 as in older releases */
+    uint64_t counter_step;
+    uint64_t applied_step;
+    uint32_t pieces;
+    uint32_t delay_ms;  /* before each answer to a backup request */
+    uint64_t stalls_at; /* it ignores requests for this offset; 0: none */
+    bool rejects_stale; /* as older releases do */
+    uint16_t flags;     /* of the last backup request */
+    struct fake_server *server;
+};
+
+static struct node nodes[3];
+static char bytes[STEPS + 1];
+
+static void backup_answer(struct node *node, uint64_t offset, struct buffer *to)
+{
+    struct backup_result result = {.index = INDEX, .file_bytes = node->pieces, .piece.size = 1};
+    (void)poll(NULL, 0, (int)node->delay_ms);
+    if (offset == 0 && (node->applied < INDEX || node->writing > 0)) {
+        if (node->writing > 0) node->writing--;
+        node->applied += node->applied_step;
+        node->counter += node->counter_step;
+        result = (struct backup_result){.index = node->counter};
+    }
+    size_t begin = result_begin(to, QUERY_BACKUP);
+    backup_result_encode(to, &result);
+    buffer_put(to, &node->letter, result.piece.size);
+    result_end(to, begin);
+}
+
+static void script(struct fake_server *server, const struct fake_request *request, uint32_t number,
+                   struct fake_reply *reply)
+{
+    struct node *node = server->context;
+    struct command command;
+    reply->action = FAKE_ANSWER;
+    if (request->type == QUERY_STATS) {
+        size_t begin = result_begin(&reply->result, QUERY_STATS);
+        stats_result_encode(&reply->result, &(struct stats_result){.applied_index = node->applied});
+        result_end(&reply->result, begin);
+    } else if (request->type != QUERY_BACKUP ||
+               command_decode(slice_of(request->bytes, request->size), &command, NULL) != KTH_OK) {
+        fake_good(server, request, number, reply);
+    } else if (node->rejects_stale && request->flags == FRAME_FLAG_STALE) {
+        result_encode_status(&reply->result, QUERY_BACKUP, KTH_ERR_INVALID, NULL);
+    } else if (node->stalls_at != 0 && command.query_backup.offset == node->stalls_at) {
+        reply->action = FAKE_SILENCE;
+    } else {
+        node->flags = request->flags;
+        backup_answer(node, command.query_backup.offset, &reply->result);
+    }
+}
+
+static int setup(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < 3; i++) {
+        nodes[i] = (struct node){.letter = (char)('a' + i), .applied = INDEX, .pieces = PIECES};
+        nodes[i].server = fake_server_start(script, &nodes[i]);
+        nodes[i].server->cluster_id = OLD;
+    }
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < 3; i++) {
+        fake_server_free(nodes[i].server);
+    }
+    return 0;
+}
+
+EACH_TEST_WITH(setup, teardown)
+
+/* Opens a handle that lists the first @count nodes. */
+static struct kth_client *client_for(size_t count, uint32_t timeout_ms)
+{
+    char list[128] = "";
+    for (size_t i = 0, used = 0; i < count; i++) {
+        used += (size_t)snprintf(list + used, sizeof list - used, "%s,", nodes[i].server->address);
+    }
+    return client_of(list, timeout_ms);
+}
+
+static int keep(void *context, const void *piece, size_t size)
+{
+    (void)context;
+    size_t used = strlen(bytes);
+    assert_true(used + size < sizeof bytes);
+    memcpy(bytes + used, piece, size);
+    return 0;
+}
+
+/* Runs a backup and closes @client. @expected is the backup's content with KTH_OK, and else a part of the error message. */
+static void expect_backup(struct kth_client *client, enum kth_status status, const char *expected)
+{
+    memset(bytes, 0, sizeof bytes);
+    assert_int_equal(kth_backup(client, INDEX, keep, NULL, NULL), status);
+    if (status == KTH_OK) {
+        assert_string_equal(bytes, expected);
+    } else if (strstr(kth_client_error(client), expected) == NULL) {
+        fail_msg("the error is: %s", kth_client_error(client));
+    }
+    kth_client_close(client, 0);
+}
+
+/* ---- Which cluster ---- */
+
+TEST(the_forced_cluster_is_preferred_to_the_one_that_it_replaced)
+{
+    nodes[1].server->cluster_id = FORCED;
+    nodes[0].server->wants_hello = true;
+    for (unsigned i = 0; i < ROUNDS; i++) {
+        expect_backup(client_for(3, LONG_MS), KTH_OK, "bbbb");
+    }
+}
+
+/* Gets the index from the first node, which then closes the connection and is tried last. */
+static struct kth_client *client_with_index(void)
+{
+    struct kth_stats stats;
+    struct kth_client *client = client_for(3, LONG_MS);
+    client->share.calls.endpoints.turn = 0;
+    assert_int_equal(kth_stats(client, &stats), KTH_OK);
+    fake_server_drop_all(nodes[0].server);
+    return client;
+}
+
+TEST(the_bytes_come_from_the_cluster_that_gave_the_index)
+{
+    nodes[0].server->cluster_id = UNRELATED;
+    expect_backup(client_with_index(), KTH_OK, "aaaa");
+}
+
+TEST(an_index_of_a_replaced_cluster_is_rejected)
+{
+    nodes[2].server->cluster_id = FORCED;
+    expect_backup(client_with_index(), KTH_ERR_CONFLICT, "has replaced it");
+}
+
+TEST(a_pinned_handle_fails_if_all_nodes_belong_to_other_clusters)
+{
+    struct kth_client *client = client_for(3, LONG_MS);
+    pin_set(client, FORCED);
+    expect_backup(client, KTH_ERR_CONFLICT, "it belongs to cluster 00000000000003e8");
+    for (size_t i = 0; i < 3; i++) {
+        fake_server_stop(nodes[i].server);
+        assert_int_equal(nodes[i].server->request_count, 0);
+    }
+}
+
+TEST(a_pinned_handle_stays_with_the_first_cluster_that_answers)
+{
+    struct kth_stats stats;
+    struct kth_client *client = client_for(3, LONG_MS);
+    nodes[0].server->cluster_id = 0; /* not in a cluster yet */
+    nodes[1].server->cluster_id = UNRELATED;
+    nodes[1].applied = 7;
+    client->share.calls.endpoints.turn = 0;
+    pin_set(client, 0);
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(kth_stats(client, &stats), KTH_OK);
+        assert_int_equal(stats.applied_index, 7);
+        fake_server_drop_all(nodes[1].server);
+    }
+    assert_int_equal(pin_get(client), UNRELATED);
+    kth_client_close(client, 0);
+}
+
+TEST(a_survey_finds_the_newest_forced_cluster_and_unrelated_ones)
+{
+    const struct survey chain = {5, {FORCED, 0, FORCED + 9, OLD, FORCED}};
+    const struct survey strangers = {3, {0, OLD, UNRELATED}};
+    assert_int_equal(survey_successor(&chain), FORCED + 9);
+    assert_int_equal(survey_rival(&chain, FORCED + 9), 0);
+    assert_int_equal(survey_successor(&strangers), 0);
+    assert_int_equal(survey_rival(&strangers, OLD), UNRELATED);
+}
+
+TEST(a_stale_backup_works_with_nodes_of_each_release)
+{
+    for (int older = 0; older < 2; older++) {
+        struct kth_client *client = client_for(1, LONG_MS);
+        nodes[0].rejects_stale = older == 1;
+        kth_client_set_stale(client, true);
+        expect_backup(client, KTH_OK, "aaaa");
+        assert_int_equal(nodes[0].flags, older == 1 ? 0 : FRAME_FLAG_STALE);
+    }
+}
+
+/* ---- No progress ---- */
+
+TEST(it_times_out_if_no_node_reaches_the_index)
+{
+    for (size_t i = 0; i < 3; i++) {
+        nodes[i].applied = 5;
+        nodes[i].counter = 100 * i; /* a change of node is not progress */
+    }
+    expect_backup(client_for(3, SHORT_MS), KTH_ERR_TIMEOUT,
+                  "applied entry 5, but the backup needs entry 42");
+}
+
+TEST(it_times_out_if_the_snapshot_does_not_grow)
+{
+    nodes[0].writing = UINT32_MAX;
+    nodes[0].counter = 9;
+    expect_backup(client_for(1, SHORT_MS), KTH_ERR_TIMEOUT, "stopped writing its snapshot");
+}
+
+TEST(it_times_out_if_the_transfer_stalls)
+{
+    nodes[0].stalls_at = 2;
+    expect_backup(client_for(1, SHORT_MS), KTH_ERR_TIMEOUT, "stalled after 2 of 4 bytes");
+}
+
+/* ---- Slow progress ---- */
+
+TEST(a_node_that_is_stuck_before_the_index_is_left_for_another)
+{
+    struct kth_client *client = client_for(2, 4 * SHORT_MS);
+    nodes[0].applied = 5;
+    client->share.calls.endpoints.turn = 0;
+    expect_backup(client, KTH_OK, "bbbb");
+}
+
+TEST(catching_up_may_take_longer_than_the_timeout)
+{
+    nodes[0].applied = INDEX - STEPS;
+    nodes[0].applied_step = 1;
+    expect_backup(client_for(1, SHORT_MS), KTH_OK, "aaaa");
+}
+
+TEST(writing_the_snapshot_may_take_longer_than_the_timeout)
+{
+    for (uint64_t step = 0; step < 2; step++) { /* an older release, then one with a counter */
+        nodes[0].writing = STEPS;
+        nodes[0].counter_step = step;
+        expect_backup(client_for(1, SHORT_MS), KTH_OK, "aaaa");
+    }
+}
+
+TEST(the_transfer_may_take_longer_than_the_timeout)
+{
+    nodes[0].pieces = STEPS;
+    nodes[0].delay_ms = STEP_MS;
+    expect_backup(client_for(1, SHORT_MS), KTH_OK, "aaaaaaaaaaaa");
+}
