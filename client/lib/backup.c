@@ -1,6 +1,6 @@
 /* backup.c - downloads a snapshot from one node, piece by piece, and only from the cluster that the index belongs to. */
 #include <inttypes.h>
-#include <poll.h>
+#include <time.h>
 
 #include "client/lib/pin.h"
 #include "rpc/ask/call_events.h"
@@ -170,7 +170,8 @@ static enum kth_status first_piece_get(struct download *download)
             return client_fail(download->client, KTH_ERR_TIMEOUT,
                                "the node did not finish its snapshot within an hour");
         }
-        (void)poll(NULL, 0, (int)pause_ms);
+        const struct timespec pause = os_time_of(pause_ms);
+        (void)nanosleep(&pause, NULL);
     }
 }
 

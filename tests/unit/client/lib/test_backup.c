@@ -1,23 +1,41 @@
 /* kth_backup() against scripted nodes: which cluster the bytes come from, and when the timeout ends a backup. */
-#include <poll.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
 
 #include "client/lib/pin.h"
 #include "tests/support/fake_server.h"
 #include "tests/support/test.h"
 #include "tests/unit/client/lib/handles.h"
 
-#define OLD       1000u
-#define FORCED    (OLD + 5)
-#define UNRELATED (1ull << 60)
-#define INDEX     42u
-#define PIECES    4u
-#define LONG_MS   60000u /* only ends a hang */
-#define SHORT_MS  1000u  /* for tests in which the timeout has to pass */
-#define STEP_MS   (SHORT_MS / 10)
-#define STEPS     12u /* together they take longer than SHORT_MS */
-#define ROUNDS    10u /* a handle starts at a random node */
+#define OLD        1000u
+#define FORCED     (OLD + 5)
+#define UNRELATED  (1ull << 60)
+#define INDEX      420u
+#define PIECES     4u
+#define TIMEOUT_MS 60000u
+#define STEPS      100u /* so many polls or slow pieces take longer than TIMEOUT_MS */
+#define ROUNDS     10u  /* a handle starts at a random node */
+
+/* A fake clock: sleeping advances it and returns at once, so no test waits for its timeout. */
+static _Atomic uint64_t skipped_ms;
+
+int clock_gettime(clockid_t clock, struct timespec *now)
+{
+    long code = syscall(SYS_clock_gettime, clock, now);
+    now->tv_sec += (time_t)(skipped_ms / 1000);
+    return (int)code;
+}
+
+int nanosleep(const struct timespec *duration, struct timespec *left)
+{
+    (void)left;
+    skipped_ms += (uint64_t)duration->tv_sec * 1000 + (uint64_t)duration->tv_nsec / 1000000;
+    return 0;
+}
 
 struct node {
     char letter;      /* each piece of its backup is this one byte */
@@ -28,7 +46,7 @@ struct node {
     uint64_t applied_step;
     uint32_t pieces;
     uint32_t delay_ms;  /* before each answer to a backup request */
-    uint64_t stalls_at; /* it ignores requests for this offset; 0: none */
+    uint64_t stalls_at; /* a request for this offset times out; 0: none */
     bool rejects_stale; /* as older releases do */
     uint16_t flags;     /* of the last backup request */
     struct fake_server *server;
@@ -40,7 +58,7 @@ static char bytes[STEPS + 1];
 static void backup_answer(struct node *node, uint64_t offset, struct buffer *to)
 {
     struct backup_result result = {.index = INDEX, .file_bytes = node->pieces, .piece.size = 1};
-    (void)poll(NULL, 0, (int)node->delay_ms);
+    skipped_ms += node->delay_ms;
     if (offset == 0 && (node->applied < INDEX || node->writing > 0)) {
         if (node->writing > 0) node->writing--;
         node->applied += node->applied_step;
@@ -69,7 +87,9 @@ static void script(struct fake_server *server, const struct fake_request *reques
     } else if (node->rejects_stale && request->flags == FRAME_FLAG_STALE) {
         result_encode_status(&reply->result, QUERY_BACKUP, KTH_ERR_INVALID, NULL);
     } else if (node->stalls_at != 0 && command.query_backup.offset == node->stalls_at) {
-        reply->action = FAKE_SILENCE;
+        skipped_ms += TIMEOUT_MS + 1000;
+        reply->action = FAKE_ERROR;
+        reply->error.status = KTH_ERR_TIMEOUT;
     } else {
         node->flags = request->flags;
         backup_answer(node, command.query_backup.offset, &reply->result);
@@ -99,13 +119,13 @@ static int teardown(void **state)
 EACH_TEST_WITH(setup, teardown)
 
 /* Opens a handle that lists the first @count nodes. */
-static struct kth_client *client_for(size_t count, uint32_t timeout_ms)
+static struct kth_client *client_for(size_t count)
 {
     char list[128] = "";
     for (size_t i = 0, used = 0; i < count; i++) {
         used += (size_t)snprintf(list + used, sizeof list - used, "%s,", nodes[i].server->address);
     }
-    return client_of(list, timeout_ms);
+    return client_of(list, TIMEOUT_MS);
 }
 
 static int keep(void *context, const void *piece, size_t size)
@@ -137,7 +157,7 @@ TEST(the_forced_cluster_is_preferred_to_the_one_that_it_replaced)
     nodes[1].server->cluster_id = FORCED;
     nodes[0].server->wants_hello = true;
     for (unsigned i = 0; i < ROUNDS; i++) {
-        expect_backup(client_for(3, LONG_MS), KTH_OK, "bbbb");
+        expect_backup(client_for(3), KTH_OK, "bbbb");
     }
 }
 
@@ -145,7 +165,7 @@ TEST(the_forced_cluster_is_preferred_to_the_one_that_it_replaced)
 static struct kth_client *client_with_index(void)
 {
     struct kth_stats stats;
-    struct kth_client *client = client_for(3, LONG_MS);
+    struct kth_client *client = client_for(3);
     client->share.calls.endpoints.turn = 0;
     assert_int_equal(kth_stats(client, &stats), KTH_OK);
     fake_server_drop_all(nodes[0].server);
@@ -166,7 +186,7 @@ TEST(an_index_of_a_replaced_cluster_is_rejected)
 
 TEST(a_pinned_handle_fails_if_all_nodes_belong_to_other_clusters)
 {
-    struct kth_client *client = client_for(3, LONG_MS);
+    struct kth_client *client = client_for(3);
     pin_set(client, FORCED);
     expect_backup(client, KTH_ERR_CONFLICT, "it belongs to cluster 00000000000003e8");
     for (size_t i = 0; i < 3; i++) {
@@ -178,7 +198,7 @@ TEST(a_pinned_handle_fails_if_all_nodes_belong_to_other_clusters)
 TEST(a_pinned_handle_stays_with_the_first_cluster_that_answers)
 {
     struct kth_stats stats;
-    struct kth_client *client = client_for(3, LONG_MS);
+    struct kth_client *client = client_for(3);
     nodes[0].server->cluster_id = 0; /* not in a cluster yet */
     nodes[1].server->cluster_id = UNRELATED;
     nodes[1].applied = 7;
@@ -206,7 +226,7 @@ TEST(a_survey_finds_the_newest_forced_cluster_and_unrelated_ones)
 TEST(a_stale_backup_works_with_nodes_of_each_release)
 {
     for (int older = 0; older < 2; older++) {
-        struct kth_client *client = client_for(1, LONG_MS);
+        struct kth_client *client = client_for(1);
         nodes[0].rejects_stale = older == 1;
         kth_client_set_stale(client, true);
         expect_backup(client, KTH_OK, "aaaa");
@@ -222,28 +242,28 @@ TEST(it_times_out_if_no_node_reaches_the_index)
         nodes[i].applied = 5;
         nodes[i].counter = 100 * i; /* a change of node is not progress */
     }
-    expect_backup(client_for(3, SHORT_MS), KTH_ERR_TIMEOUT,
-                  "applied entry 5, but the backup needs entry 42");
+    expect_backup(client_for(3), KTH_ERR_TIMEOUT,
+                  "applied entry 5, but the backup needs entry 420");
 }
 
 TEST(it_times_out_if_the_snapshot_does_not_grow)
 {
     nodes[0].writing = UINT32_MAX;
     nodes[0].counter = 9;
-    expect_backup(client_for(1, SHORT_MS), KTH_ERR_TIMEOUT, "stopped writing its snapshot");
+    expect_backup(client_for(1), KTH_ERR_TIMEOUT, "stopped writing its snapshot");
 }
 
 TEST(it_times_out_if_the_transfer_stalls)
 {
     nodes[0].stalls_at = 2;
-    expect_backup(client_for(1, SHORT_MS), KTH_ERR_TIMEOUT, "stalled after 2 of 4 bytes");
+    expect_backup(client_for(1), KTH_ERR_TIMEOUT, "stalled after 2 of 4 bytes");
 }
 
 /* ---- Slow progress ---- */
 
 TEST(a_node_that_is_stuck_before_the_index_is_left_for_another)
 {
-    struct kth_client *client = client_for(2, 4 * SHORT_MS);
+    struct kth_client *client = client_for(2);
     nodes[0].applied = 5;
     client->share.calls.endpoints.turn = 0;
     expect_backup(client, KTH_OK, "bbbb");
@@ -253,7 +273,7 @@ TEST(catching_up_may_take_longer_than_the_timeout)
 {
     nodes[0].applied = INDEX - STEPS;
     nodes[0].applied_step = 1;
-    expect_backup(client_for(1, SHORT_MS), KTH_OK, "aaaa");
+    expect_backup(client_for(1), KTH_OK, "aaaa");
 }
 
 TEST(writing_the_snapshot_may_take_longer_than_the_timeout)
@@ -261,13 +281,15 @@ TEST(writing_the_snapshot_may_take_longer_than_the_timeout)
     for (uint64_t step = 0; step < 2; step++) { /* an older release, then one with a counter */
         nodes[0].writing = STEPS;
         nodes[0].counter_step = step;
-        expect_backup(client_for(1, SHORT_MS), KTH_OK, "aaaa");
+        expect_backup(client_for(1), KTH_OK, "aaaa");
     }
 }
 
 TEST(the_transfer_may_take_longer_than_the_timeout)
 {
+    char all[STEPS + 1] = "";
+    memset(all, 'a', STEPS);
     nodes[0].pieces = STEPS;
-    nodes[0].delay_ms = STEP_MS;
-    expect_backup(client_for(1, SHORT_MS), KTH_OK, "aaaaaaaaaaaa");
+    nodes[0].delay_ms = 1000;
+    expect_backup(client_for(1), KTH_OK, all);
 }
