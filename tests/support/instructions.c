@@ -8,6 +8,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "tests/support/sanitizers.h"
+
 #if __has_include(<valgrind/valgrind.h>)
 #include <valgrind/valgrind.h>
 #else
@@ -48,7 +50,7 @@ uint64_t instructions_of(void (*run)(void *context), void *context, uint64_t cou
         _exit(0);
     }
     if (!wait_stop(pid, &stopped_by)) die("instructions: it was not stopped");
-    if (RUNNING_ON_VALGRIND) {
+    if (SANITIZED || RUNNING_ON_VALGRIND) {
         if (ptrace(PTRACE_DETACH, pid, NULL, 0) != 0) die("instructions: ptrace");
         if (wait_stop(pid, &stopped_by)) die("instructions: it was stopped");
         return 0;

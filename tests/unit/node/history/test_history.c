@@ -258,7 +258,7 @@ TEST(a_round_of_looks_finds_those_that_wait_longest)
 
 #define MOVES 20u
 
-/* With sanitizers, which clang builds, or unoptimized, each move takes many times as many. */
+/* The tight limit is for the shipped build: gcc with optimization. */
 #if defined(__clang__) || !defined(__OPTIMIZE__)
 #define A_MOVE_MAX 20000u
 #else

@@ -15,6 +15,7 @@
 #include "node/replica/inside.h"
 #include "tests/support/cluster_mem.h"
 #include "tests/support/keeper.h"
+#include "tests/support/sanitizers.h"
 #include "tests/unit/node/replica/ask.h"
 #include "tests/unit/node/replica/load.h"
 
@@ -196,7 +197,7 @@ static bool hunt(uint64_t seed, uint32_t nodes, uint32_t founders, bool verbose)
 static void three_nodes_keep_their_promises_in_chaos(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 24; seed++) {
+    for (uint64_t seed = 1; seed <= iterations(24, 4); seed++) {
         assert_true(hunt(seed, 3, 3, false));
     }
 }
@@ -204,7 +205,7 @@ static void three_nodes_keep_their_promises_in_chaos(void **state)
 static void five_nodes_keep_their_promises_in_chaos(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 12; seed++) {
+    for (uint64_t seed = 1; seed <= iterations(12, 2); seed++) {
         assert_true(hunt(seed, 5, 5, false));
     }
 }
@@ -212,7 +213,7 @@ static void five_nodes_keep_their_promises_in_chaos(void **state)
 static void members_that_change_all_the_time_keep_their_promises_in_chaos(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 24; seed++) {
+    for (uint64_t seed = 1; seed <= iterations(24, 4); seed++) {
         assert_true(hunt(seed, 5, 3, false));
     }
 }

@@ -1,6 +1,7 @@
 /* Followers whose log ends before the leader's begins, and what may be lost on the way of a snapshot to them. */
 
 #include "node/replica/inside.h"
+#include "tests/support/sanitizers.h"
 #include "tests/unit/node/replica/one_cluster.h"
 
 static void begin(uint32_t election_timeout_ms, uint32_t segment_bytes)
@@ -61,8 +62,8 @@ TEST(a_follower_may_lose_power_at_each_call_while_it_installs_a_snapshot)
 {
     uint64_t follower = follower_left_behind();
     /* The state from which each try begins is the same: the follower's disk never gets further than
-     * the call at which its power fails. */
-    for (uint64_t call = 1; call <= 60; call++) {
+     * the call at which its power fails. Sanitizers take every 7th call. */
+    for (uint64_t call = 1; call <= 60; call += SANITIZED ? 7 : 1) {
         cluster_crash_later(cluster, follower, call);
         cluster_start(cluster, follower);
         cluster_run(cluster, 300);
@@ -241,7 +242,7 @@ static void install_slowly(uint64_t follower, uint32_t ms, struct loss *chunks)
     *chunks = (struct loss){.type = PEER_FRAME_SNAPSHOT_CHUNK};
     cluster_filter(cluster, slow_down, &slow);
     cluster_start(cluster, follower);
-    cluster_run(cluster, 100000);
+    cluster_run(cluster, iterations(100000, 10000));
     cluster_filter(cluster, lose, chunks);
     assert_true(chunks->seen > 0);
     assert_true(cluster_replica(cluster, follower)->receiving.storing.checks);
@@ -253,7 +254,7 @@ TEST(a_follower_that_takes_its_time_to_install_needs_no_second_snapshot)
     struct loss chunks;
     uint64_t follower = follower_left_behind();
     uint64_t had = ask_snapshot_index(cluster, leader);
-    install_slowly(follower, 2000000, &chunks);
+    install_slowly(follower, iterations(2000000, 200000), &chunks);
     for (uint32_t next = 5000; ask_snapshot_index(cluster, leader) <= had; next += 20) {
         assert_true(next < 8000);
         ask_enqueue_many(cluster, next, next + 19);
@@ -299,7 +300,7 @@ TEST(a_change_of_the_lead_does_not_cost_a_follower_what_it_installs)
 {
     struct loss chunks;
     uint64_t follower = follower_left_behind();
-    install_slowly(follower, 2000000, &chunks);
+    install_slowly(follower, iterations(2000000, 200000), &chunks);
     uint64_t old = leader;
     cluster_crash(cluster, old, DISK_MEM_KEEP_ALL);
     cluster_start(cluster, old);

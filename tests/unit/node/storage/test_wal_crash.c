@@ -1,4 +1,5 @@
 /* The log after a crash at any moment: nothing that was acknowledged is lost, and it opens. */
+#include "tests/support/sanitizers.h"
 #include "tests/unit/node/storage/wal_script.h"
 
 #define LOG_TEST(name) RIG_TEST(name, NULL, NULL)
@@ -6,10 +7,10 @@
 static const enum disk_mem_tear tears[] = {DISK_MEM_KEEP_ALL, DISK_MEM_KEEP_NONE,
                                            DISK_MEM_KEEP_SOME, DISK_MEM_KEEP_SOME};
 
-/* The same work, with the power failing in its 1st, 2nd, 3rd ... call. */
+/* The same work, with the power failing in its 1st, 2nd, 3rd ... call. Sanitizers take every 7th. */
 LOG_TEST(a_crash_at_any_call_loses_nothing_that_was_acknowledged)
 {
-    for (uint64_t n = 1; n <= 400; n++) {
+    for (uint64_t n = 1; n <= 400; n += SANITIZED ? 7 : 1) {
         for (size_t t = 0; t < 4; t++) {
             struct script *script = script_new(5);
             if (n > 30) { /* the first calls make the folder */
@@ -29,7 +30,7 @@ LOG_TEST(a_crash_at_any_call_loses_nothing_that_was_acknowledged)
 /* One folder that lives through many crashes, some of them while it recovers from the last one. */
 LOG_TEST(crash_after_crash_the_log_is_whole)
 {
-    for (uint64_t seed = 1; seed <= 60; seed++) {
+    for (uint64_t seed = 1; seed <= iterations(60, 10); seed++) {
         struct script *script = script_new(seed * 1000);
         assert_int_equal(rig_open(script->rig), KTH_OK);
         for (unsigned round = 0; round < 12; round++) {
@@ -47,7 +48,7 @@ LOG_TEST(c61_killed_a_thousand_times_it_starts_a_thousand_times)
 {
     struct script *script = script_new(61);
     assert_int_equal(rig_open(script->rig), KTH_OK);
-    for (unsigned round = 0; round < 1000; round++) {
+    for (unsigned round = 0; round < iterations(1000, 150); round++) {
         if (wal_last_index(script->rig->wal) > 3500 || script->step_count > 18000) {
             script_free(script);
             script = script_new(61 + round);
@@ -63,7 +64,7 @@ LOG_TEST(c61_killed_a_thousand_times_it_starts_a_thousand_times)
 /* Case C63: all that was not synced is gone, and nothing of it had been acknowledged. */
 LOG_TEST(c63_a_power_failure_drops_what_was_not_synced_and_nothing_else)
 {
-    for (uint64_t seed = 1; seed <= 200; seed++) {
+    for (uint64_t seed = 1; seed <= iterations(200, 30); seed++) {
         struct script *script = script_new(seed);
         assert_int_equal(rig_open(script->rig), KTH_OK);
         script_work(script, 30 + (unsigned)script_random(script, 200));
