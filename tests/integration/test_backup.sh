@@ -100,3 +100,38 @@ code=0
 [ "$code" = 73 ] || fail "exit code $code for a damaged folder"
 expect_text "$scratch/out" 'snapshot-'
 passed 'a data folder is read offline, and what is wrong is named'
+
+# ---- A disk that hangs: the node answers, but its snapshot makes no progress ----
+# A snapshot starts by removing the temporary file of an earlier one.
+cat >"$scratch/hang.c" <<'END'
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+int unlinkat(int folder, const char *name, int flags)
+{
+    while (strstr(name, "snapshot") != NULL && access(HANG, F_OK) == 0) usleep(10000);
+    return (int)syscall(SYS_unlinkat, folder, name, flags);
+}
+END
+cc -D_GNU_SOURCE -DHANG="\"$scratch/hang\"" -shared -fPIC "$scratch/hang.c" -o "$scratch/hang.so" || fail 'cannot build hang.so'
+cluster_make slow 1
+LD_PRELOAD=$scratch/hang.so ASAN_OPTIONS=verify_asan_link_order=0 node_start slow 1
+# shellcheck disable=SC2154
+export KATHIKON_NODES=$nodes_slow
+within 30 cluster_serves "$KATHIKON_NODES" || fail 'the node does not serve'
+touch "$scratch/hang"
+cp "$scratch/backup" "$scratch/earlier"
+timeout_ms=$((500 * factor))
+curl -s -m $((30 * factor)) -o "$scratch/problem" "http://127.0.0.1:$((${KATHIKON_NODES#*:} + 80))/v1/cluster/backup?timeout_ms=$timeout_ms" &
+http=$!
+code=0
+timeout $((30 * factor)) "$kathikon" --yes --timeout "${timeout_ms}ms" cluster backup "$scratch/backup" >"$scratch/out" 2>&1 || code=$?
+[ "$code" = 4 ] || fail "exit code $code for a stalled backup: $(cat "$scratch/out")"
+expect_text "$scratch/out" 'no progress'
+cmp -s "$scratch/backup" "$scratch/earlier" || fail 'a stalled backup replaced the earlier file'
+[ ! -e "$scratch/backup.part" ] || fail 'a stalled backup left a partial file'
+wait "$http" || fail 'GET /v1/cluster/backup ignores timeout_ms'
+expect_text "$scratch/problem" 'no progress'
+rm "$scratch/hang"
+"$kathikon" --yes cluster backup "$scratch/backup" >"$scratch/out" 2>&1 || fail "the disk works again: $(cat "$scratch/out")"
+passed 'a backup without progress ends at its timeout'
