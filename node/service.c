@@ -100,8 +100,6 @@ typedef enum kth_status (*hand_over)(struct replica *replica, const struct comma
 static enum kth_status guard(struct node_service *service, const struct service_ask *ask,
                              struct service_request *request, hand_over to, struct error *err)
 {
-    const struct command *command = ask->command;
-    struct command hidden;
     struct admission admission;
     enum kth_status status = replica_leads(service->replica);
     if (status == KTH_ERR_NOT_LEADER) acts_say_passed_on(service, ask);
@@ -111,12 +109,7 @@ static enum kth_status guard(struct node_service *service, const struct service_
     struct proposal *proposal = proposal_init(request);
     if (!caller_may_all(ask->caller)) proposal->sight = &ask->caller->sight;
     acts_watch(service, &admission, proposal);
-    if (admission.own.size > 0) { /* an id that he must not learn of is another one there */
-        status = command_decode(admission.bytes, &hidden, NULL);
-        KTH_ASSERT(status == KTH_OK);
-        command = &hidden;
-    }
-    status = to(service->replica, command, proposal);
+    status = to(service->replica, admission_command(&admission), proposal);
     buffer_release(&admission.own);
     if (status != KTH_OK) acts_forget(proposal, status);
     return status;

@@ -1,5 +1,6 @@
 #include "node/access/admit.h"
 
+#include "node/access/resolve.h"
 #include "node/access/stand_ins.h"
 
 #include <stdio.h>
@@ -74,14 +75,25 @@ static struct kth_id id_at(const struct admission *a, size_t offset)
     return id;
 }
 
-/* Puts its stand-in in the place of the id at @offset, which the caller must not learn of: it is answered as one that is not
- * there, on the same way; or as what he made under it himself. */
-static enum kth_status hide(struct admission *a, size_t offset, struct error *err)
+/* Resolves @id, the job or batch on which the command acts, and stores the result at @offset. */
+static enum kth_status on_target(struct admission *a, enum resolve_kind kind, uint8_t verbs,
+                                 const struct kth_id *id, size_t offset, struct error *err)
 {
-    struct kth_id id = id_at(a, offset);
-    struct kth_id other;
-    enum kth_status status = stand_in_of(a->caller, &id, &other, err);
-    return status == KTH_OK ? put_id(a, offset, &other, err) : status;
+    struct kth_id resolved = *id;
+    enum kth_status status = resolve_target(a, kind, verbs, &resolved, err);
+    if (status != KTH_OK || kth_id_equal(&resolved, id)) return status;
+    return put_id(a, offset, &resolved, err);
+}
+
+/* Resolves the id at @offset, which names a job to wait for or a batch to join. */
+static enum kth_status on_reference(struct admission *a, enum resolve_kind kind, uint8_t verbs,
+                                    size_t offset, struct error *err)
+{
+    const struct kth_id id = id_at(a, offset);
+    struct kth_id resolved = id;
+    enum kth_status status = resolve_reference(a, kind, verbs, &resolved, err);
+    if (status != KTH_OK || kth_id_equal(&resolved, &id)) return status;
+    return put_id(a, offset, &resolved, err);
 }
 
 /* ---- Jobs that are made ---- */
@@ -92,49 +104,12 @@ static size_t offset_of(const struct admission *a, const uint8_t *place)
     return (size_t)(place - a->command->bytes.data);
 }
 
-/* Whoever works on a member of a batch may add to it; whether he has the lease is for the state machine to see. */
-static bool is_insider(const struct admission *a, const struct kth_id *batch)
-{
-    const struct command *command = a->command;
-    struct kth_id member = {{0}};
-    struct kth_id own;
-    struct slice queue;
-    if (command->type == COMMAND_BATCH_ADD) member = command->batch_add.insider.member;
-    if (command->type == COMMAND_BATCH_OPEN) member = command->batch_open.insider.member;
-    return fsm_job_batch(a->fsm, &member, &own) && kth_id_equal(&own, batch) &&
-           fsm_job_queue(a->fsm, &member, &queue) &&
-           rights_allow(&a->caller->rights, COMMAND_VERB_CLAIM, queue);
-}
-
-/* What is not there yet stays as it is, here and below: who opens a batch and fills it need not wait in between. */
-static enum kth_status join_batch(struct admission *a, uint8_t verbs, const struct kth_id *batch,
-                                  size_t offset, struct error *err)
-{
-    struct slice queue;
-    if (!fsm_batch_queue(a->fsm, batch, &queue) || queue.size == 0) return KTH_OK;
-    if (rights_allow(&a->caller->rights, verbs, queue) || is_insider(a, batch)) return KTH_OK;
-    return hide(a, offset, err);
-}
-
-static enum kth_status option_batch(struct admission *a, uint8_t verbs, struct slice value,
-                                    struct error *err)
-{
-    struct kth_id batch;
-    memcpy(&batch, value.data, sizeof(batch));
-    return join_batch(a, verbs, &batch, offset_of(a, value.data), err);
-}
-
 static enum kth_status option_jobs(struct admission *a, uint8_t verbs, struct slice value,
                                    struct error *err)
 {
     enum kth_status status = KTH_OK;
     for (size_t at = 1; status == KTH_OK && at < value.size; at += sizeof(struct kth_id)) {
-        struct kth_id job;
-        struct slice queue;
-        memcpy(&job, value.data + at, sizeof(job));
-        if (!fsm_job_queue(a->fsm, &job, &queue)) continue;
-        if (rights_allow(&a->caller->rights, verbs, queue)) continue;
-        status = hide(a, offset_of(a, value.data + at), err);
+        status = on_reference(a, RESOLVE_JOB, verbs, offset_of(a, value.data + at), err);
     }
     return status;
 }
@@ -149,7 +124,11 @@ static enum kth_status on_options(struct admission *a, struct slice options, str
     if (job_option_find(options, option, &value)) a->asks_for_keys = true;
 #define OPTION_BATCH(option, verbs)                                   \
     if (status == KTH_OK && job_option_find(options, option, &value)) \
-        status = option_batch(a, verbs, value, err);
+        status = on_reference(a, RESOLVE_BATCH_TO_JOIN, verbs, offset_of(a, value.data), err);
+#define OPTION_ORIGIN(option, verbs)                                  \
+    if (status == KTH_OK && job_option_find(options, option, &value)) \
+        status = error_set(err, KTH_ERR_REFUSED,                      \
+                           "a new job cannot set rerun_of; rerun the job instead");
 #define OPTION_JOBS(option, verbs)                                    \
     if (status == KTH_OK && job_option_find(options, option, &value)) \
         status = option_jobs(a, verbs, value, err);
@@ -221,30 +200,6 @@ static enum kth_status own_session(struct admission *a, struct error *err)
     return status == KTH_OK ? put_id(a, COMMAND_HEADER_BYTES, &own, err) : status;
 }
 
-/* Also what is not there yet is hidden: it could come between here and the log. */
-static enum kth_status on_job(struct admission *a, uint8_t verbs, const struct kth_id *id,
-                              size_t offset, struct error *err)
-{
-    const struct rights *rights = &a->caller->rights;
-    struct slice queue;
-    if ((rights->everywhere & verbs) != 0) return KTH_OK;
-    if (fsm_job_queue(a->fsm, id, &queue) && rights_allow(rights, verbs, queue)) return KTH_OK;
-    return hide(a, offset, err);
-}
-
-static enum kth_status on_batch(struct admission *a, uint8_t verbs, const struct kth_id *id,
-                                struct error *err)
-{
-    const struct rights *rights = &a->caller->rights;
-    struct slice queue;
-    if ((rights->everywhere & verbs) != 0) return KTH_OK;
-    if (fsm_batch_queue(a->fsm, id, &queue) &&
-        (queue.size == 0 || rights_allow(rights, verbs, queue))) {
-        return KTH_OK;
-    }
-    return hide(a, COMMAND_HEADER_BYTES, err);
-}
-
 static bool has_batch(const struct admission *a, const struct kth_id *id)
 {
     struct slice queue;
@@ -300,7 +255,7 @@ static enum kth_status on_finished(struct admission *a, uint8_t verbs, struct er
     const char *why;
     size_t left = items.items.size;
     while (status == KTH_OK && complete_next(&items, &item, &sound, &why)) {
-        status = on_job(a, verbs, &item.id, end - left, err); /* an item begins with it */
+        status = on_target(a, RESOLVE_JOB, verbs, &item.id, end - left, err); /* its first field */
         left = items.items.size;
     }
     return status;
@@ -312,7 +267,8 @@ static enum kth_status ask_job(struct admission *a, uint8_t verbs, const struct 
                                struct error *err)
 {
     enum kth_status status = on_any(a, verbs, err);
-    return status == KTH_OK ? on_job(a, verbs, id, COMMAND_HEADER_BYTES, err) : status;
+    if (status != KTH_OK) return status;
+    return on_target(a, RESOLVE_JOB, verbs, id, COMMAND_HEADER_BYTES, err);
 }
 
 static enum kth_status ask_jobs(struct admission *a, uint8_t verbs, struct error *err)
@@ -348,8 +304,8 @@ static enum kth_status ask_batch(struct admission *a, uint8_t verbs, const struc
 {
     enum kth_status status = on_any(a, verbs, err);
     if (status != KTH_OK) return status;
-    return a->command->type == COMMAND_BATCH_OPEN ? on_new_batch(a, id, err)
-                                                  : on_batch(a, verbs, id, err);
+    if (a->command->type == COMMAND_BATCH_OPEN) return on_new_batch(a, id, err);
+    return on_target(a, RESOLVE_BATCH, verbs, id, COMMAND_HEADER_BYTES, err);
 }
 
 static enum kth_status ask_session(struct admission *a, uint8_t verbs, struct error *err)
@@ -385,9 +341,9 @@ static enum kth_status ask_beside(struct admission *a, struct error *err)
     enum kth_status status = KTH_OK;
 #define BESIDE_QUEUE(name, verb) beside_queue(a, verb, name, err)
 #define BESIDE_MADE(job, verb)   beside_made(a, job, err)
-#define BESIDE_BATCH(id, verb)   join_batch(a, verb, &(id), BESIDE_ID_AT, err)
+#define BESIDE_BATCH(id, verb)   on_reference(a, RESOLVE_BATCH_TO_JOIN, verb, BESIDE_ID_AT, err)
 #define BESIDE_NEW(id, verb)     KTH_OK
-#define BESIDE_INSIDER(id, verb) KTH_OK /* see is_insider() */
+#define BESIDE_INSIDER(id, verb) KTH_OK /* see resolve.c */
 #define BESIDE_FILTER(id, verb)  KTH_OK
 #define X(of, body, field, object, verb)         \
     if (status == KTH_OK && command->type == of) \
@@ -430,7 +386,16 @@ static enum kth_status sign(struct admission *a, struct error *err)
     return KTH_OK;
 }
 
-enum kth_status admit(struct admission *a, struct error *err)
+/* A replaced id can make a valid command invalid: a batch and its outer batch can turn out to be the same. */
+static enum kth_status decode_rewritten(struct admission *a, struct error *err)
+{
+    const char *why = NULL;
+    if (a->own.size == 0) return KTH_OK;
+    enum kth_status status = command_decode(a->bytes, &a->rewritten, &why);
+    return status == KTH_OK ? KTH_OK : error_set(err, status, "%s", why);
+}
+
+static enum kth_status authorize(struct admission *a, struct error *err)
 {
     uint8_t verbs = (uint8_t)command_info(a->command->type)->verb;
     if (a->command->type == COMMAND_QUEUE_PAUSE) {
@@ -444,11 +409,19 @@ enum kth_status admit(struct admission *a, struct error *err)
     if ((verbs & COMMAND_VERB_CLUSTER) != 0) return ask_cluster(a, err);
     if (!command_is_query(a->command->type)) {
         enum kth_status status = ask_object(a, verbs, err);
-        if (status == KTH_OK) status = ask_beside(a, err);
-        return status == KTH_OK ? spaces_tell(a, err) : status;
+        return status == KTH_OK ? ask_beside(a, err) : status;
     }
     /* What a node says of itself is of all queues. */
     if (a->command->type == QUERY_NODE) return on_queue(a, verbs, slice_of(NULL, 0), err);
     enum kth_status status = on_any(a, verbs, err);
     return status == KTH_OK ? on_sought(a, verbs, err) : status;
+}
+
+enum kth_status admit(struct admission *a, struct error *err)
+{
+    enum kth_status status = authorize(a, err);
+    if (status == KTH_OK) status = decode_rewritten(a, err);
+    if (status != KTH_OK || !spaces_are_needed(a)) return status;
+    status = spaces_tell(a, err);
+    return status == KTH_OK ? decode_rewritten(a, err) : status;
 }

@@ -1,6 +1,5 @@
 #include "node/access/admit.h"
 
-#include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/features.h"
 
 struct own_spaces {
@@ -17,18 +16,15 @@ static struct slice find(const struct key_spaces *base, struct slice queue)
 /* A batch that makes no job gets an owner. */
 static void put_batch(struct buffer *to, const struct admission *a)
 {
-    struct command command;
-    enum kth_status status =
-        command_decode(a->bytes, &command, NULL); /* its outer one may be hidden */
-    KTH_ASSERT(status == KTH_OK);
-    command.batch_open.owner = rights_home(&a->caller->rights);
-    command_encode_batch_open_owned(to, &command.batch_open);
+    struct command_batch_open open = admission_command(a)->batch_open;
+    open.owner = rights_home(&a->caller->rights);
+    command_encode_batch_open_owned(to, &open);
 }
 
 /* The command as it is to be carried out, with spaces. */
 static void put_jobs(struct buffer *to, const struct admission *a, const struct key_spaces *spaces)
 {
-    const struct command *command = a->command;
+    const struct command *command = admission_command(a);
     struct buffer job;
     if (command->type != COMMAND_SCHEDULE_SET) {
         bool is_inside = command->type == COMMAND_BATCH_ADD; /* a whole enqueue stands at its end */
@@ -53,15 +49,17 @@ static bool is_owned(const struct admission *a)
            rights_home(&a->caller->rights).size > 0;
 }
 
+bool spaces_are_needed(const struct admission *a)
+{
+    return (is_owned(a) || a->asks_for_keys) && feature_at(fsm_level(a->fsm), FEATURE_SPACES);
+}
+
 enum kth_status spaces_tell(struct admission *a, struct error *err)
 {
-    bool owned = is_owned(a);
     const struct own_spaces own = {{find}, &a->caller->rights};
     struct buffer told;
-    if (!owned && !a->asks_for_keys) return KTH_OK;
-    if (!feature_at(fsm_level(a->fsm), FEATURE_SPACES)) return KTH_OK;
     buffer_init(&told, KTH_COMMAND_BYTES_MAX);
-    if (owned) {
+    if (is_owned(a)) {
         put_batch(&told, a);
     } else {
         put_jobs(&told, a, &own.base);

@@ -19,15 +19,27 @@ static enum kth_status hash_of(struct slice owner, const struct kth_id *id,
     return error_set(err, KTH_ERR_NOMEM, "no memory for a hash");
 }
 
-enum kth_status stand_in_of(const struct caller *caller, const struct kth_id *id,
-                            struct kth_id *id_out, struct error *err)
+static enum kth_status stand_in_under(struct slice pattern, const struct kth_id *id,
+                                      struct kth_id *id_out, struct error *err)
 {
     uint8_t hash[SECRET_HASH_BYTES];
-    enum kth_status status = hash_of(rights_home(&caller->rights), id, hash, err);
+    enum kth_status status = hash_of(pattern, id, hash, err);
     if (status != KTH_OK) return status;
     memcpy(id_out->bytes, mark, sizeof(mark));
     memcpy(id_out->bytes + sizeof(mark), hash, sizeof(*id) - sizeof(mark));
     return KTH_OK;
+}
+
+enum kth_status stand_in_of(const struct caller *caller, const struct kth_id *id,
+                            struct kth_id *id_out, struct error *err)
+{
+    return stand_in_under(rights_home(&caller->rights), id, id_out, err);
+}
+
+enum kth_status stand_in_of_nobody(const struct kth_id *id, struct kth_id *id_out,
+                                   struct error *err)
+{
+    return stand_in_under(slice_of(NULL, 0), id, id_out, err);
 }
 
 enum kth_status stand_in_of_session(const struct caller *caller, const struct kth_id *id,

@@ -10,6 +10,10 @@
 enum kth_status stand_in_of(const struct caller *caller, const struct kth_id *id,
                             struct kth_id *id_out, struct error *err);
 
+/* Computes the stand-in for @id under the empty pattern. The cluster never stores anything under it for a team. */
+enum kth_status stand_in_of_nobody(const struct kth_id *id, struct kth_id *id_out,
+                                   struct error *err);
+
 /* The same for a session: each user has his own. */
 enum kth_status stand_in_of_session(const struct caller *caller, const struct kth_id *id,
                                     struct kth_id *id_out, struct error *err);

@@ -172,8 +172,7 @@ bool request_route(struct request *request, const struct command *command)
     if (status == KTH_ERR_VERSION) {
         refuse_as_new(request, command->bytes);
     } else {
-        bool has_words = status == KTH_ERR_REFUSED || status == KTH_ERR_UNAVAILABLE;
-        request_fail(request, status, has_words ? err.text : NULL);
+        request_fail(request, status, err.status == status ? err.text : NULL);
     }
     return true;
 }

@@ -98,6 +98,7 @@ static enum kth_status submit(struct service *service, const struct service_ask 
     if (fake_of(service)->over) return error_set(err, KTH_ERR_UNAVAILABLE, "all is over");
     enum kth_status status = take(fake_of(service), ask, request, false);
     if (status == KTH_ERR_REFUSED) (void)error_set(err, status, "you may not");
+    if (status == KTH_ERR_INVALID) (void)error_set(err, status, "that makes no sense");
     return status;
 }
 

@@ -93,4 +93,77 @@ TEST(rows_of_queues_that_may_not_be_seen_are_missing)
     assert_true(before.gone == MEMBERS / 2);
 }
 
+static bool sees_b(const struct fsm_sight *sight, struct slice name, uint8_t verbs)
+{
+    (void)sight;
+    return slice_equal(name, slice_text("b")) && (verbs & COMMAND_VERB_CLAIM) != 0;
+}
+
+/* Enqueues job @n to queue "b", with @original as the job that it repeats. */
+static struct kth_id enqueue_rerun(struct fixture *fx, uint64_t n, const struct kth_id *original)
+{
+    struct buffer options;
+    struct job_spec spec = fx_spec(n);
+    buffer_init(&options, KTH_OPTIONS_MAX);
+    job_option_put(&options, JOB_OPTION_RERUN_OF, slice_of(original->bytes, KTH_ID_BYTES));
+    spec.queue = slice_text("b");
+    spec.options = buffer_slice(&options);
+    assert_int_equal(fx_enqueue_spec(fx, &spec), KTH_OK);
+    buffer_release(&options);
+    return spec.id;
+}
+
+TEST(a_rerun_does_not_show_the_batch_of_a_queue_that_may_not_be_seen)
+{
+    struct fixture *fx = *state;
+    const struct fsm_sight sight = {.sees = sees_b, .user = slice_text("ci")};
+    struct before_result before;
+    uint16_t rows;
+    const struct kth_id completion_job = end_batch(fx);
+    const struct kth_id job = enqueue_rerun(fx, 200, &completion_job);
+    ask(fx, &job, NULL, &before, &rows);
+    assert_int_equal(before.kind, BEFORE_BATCH);
+    ask(fx, &job, &sight, &before, &rows);
+    assert_int_equal(before.kind, BEFORE_NOTHING);
+    assert_true(before.gone == 0);
+}
+
+TEST(a_rerun_does_not_show_what_a_job_waited_for_that_may_not_be_seen)
+{
+    struct fixture *fx = *state;
+    const struct fsm_sight sight = {.sees = sees_b, .user = slice_text("ci")};
+    struct job_spec first = fx_spec(1);
+    struct job_spec second = fx_spec(2);
+    struct before_result before;
+    struct buffer options;
+    uint16_t rows;
+    buffer_init(&options, KTH_OPTIONS_MAX);
+    job_after_put(&options, JOB_AFTER_CANCEL, &first.id, 1);
+    second.options = buffer_slice(&options);
+    assert_int_equal(fx_enqueue_spec(fx, &first), KTH_OK);
+    assert_int_equal(fx_enqueue_spec(fx, &second), KTH_OK);
+    buffer_release(&options);
+    const struct kth_id job = enqueue_rerun(fx, 200, &second.id);
+    ask(fx, &job, NULL, &before, &rows);
+    assert_int_equal(before.kind, BEFORE_JOBS);
+    ask(fx, &job, &sight, &before, &rows);
+    assert_int_equal(before.kind, BEFORE_NOTHING);
+}
+
+static bool works_on_a(const struct fsm_sight *sight, struct slice name, uint8_t verbs)
+{
+    return sees_a(sight, name, verbs) && (verbs & COMMAND_VERB_CLAIM) != 0;
+}
+
+TEST(the_worker_of_a_completion_job_sees_its_batch_without_permission_to_inspect)
+{
+    struct fixture *fx = *state;
+    const struct fsm_sight sight = {.sees = works_on_a, .user = slice_text("ci")};
+    struct before_result before;
+    uint16_t rows;
+    const struct kth_id job = end_batch(fx);
+    ask(fx, &job, &sight, &before, &rows);
+    assert_int_equal(before.kind, BEFORE_BATCH);
+}
+
 EACH_TEST_WITH(fixture_setup, fixture_teardown)

@@ -157,7 +157,7 @@ static void open_batch(struct sample *sample, struct slice job)
 #define SET_TOTALS(body, field)  (void)0
 #define SET_NOTHING(body, field) (void)0
 
-/* Only the id is looked at in the bytes of most: they are as long as need be, and all the same. */
+/* Most samples have the bytes of a golden file, which must decode again after an id is replaced. */
 static void sample_make(struct sample *sample, uint16_t type)
 {
     struct command *command = &sample->command;
@@ -182,7 +182,13 @@ static void sample_make(struct sample *sample, uint16_t type)
         open_batch(sample, job_for(sample, "a"));
         return;
     }
-    memset(buffer_grow(&sample->bytes, 64), 's', 64);
+    char golden[64];
+    (void)snprintf(golden, sizeof(golden), "command/%s.hex", command_info(type)->name);
+    if (command_is_write(type)) {
+        assert_true(golden_load(golden, &sample->bytes));
+    } else {
+        memset(buffer_grow(&sample->bytes, 64), 's', 64);
+    }
     switch (type) {
 #define X(type, number, name, body, since, kind, verb, object, field) \
     case type: SET_##object(body, field); break;
@@ -768,7 +774,7 @@ TEST(a_batch_that_makes_no_job_is_its_openers)
     sample_release(&sample);
 }
 
-/* hide() relies on it. */
+/* Admission replaces the id at that offset. */
 TEST(an_id_stands_first_in_the_body)
 {
     struct command command;

@@ -28,6 +28,14 @@ TEST(what_is_asked_comes_with_who_asks)
     expect_error(client, FRAME_ERROR, 3, KTH_ERR_REFUSED, "you may not");
 }
 
+TEST(a_command_that_admission_finds_invalid_is_rejected_with_the_reason)
+{
+    struct client *client = client_greet_as(0, "ada");
+    fake->take_status = KTH_ERR_INVALID;
+    client_heartbeat(client, 1, 0);
+    expect_error(client, FRAME_ERROR, 1, KTH_ERR_INVALID, "that makes no sense");
+}
+
 TEST(a_ping_before_the_hello_is_answered)
 {
     struct frame frame;

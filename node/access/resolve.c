@@ -1,0 +1,73 @@
+#include "node/access/resolve.h"
+
+#include "node/access/stand_ins.h"
+
+enum verdict { VERDICT_UNKNOWN, VERDICT_ALLOWED, VERDICT_DENIED };
+
+struct lookup {
+    const struct admission *admission;
+    enum resolve_kind kind;
+    uint8_t verbs;
+    enum verdict if_unknown; /* how an id counts that nothing has */
+};
+
+/* Returns true if the caller may work on a member of @batch. The state machine checks the lease. */
+static bool is_insider(const struct admission *a, const struct kth_id *batch)
+{
+    const struct command *command = a->command;
+    struct kth_id member = {{0}};
+    struct kth_id own;
+    struct slice queue;
+    if (command->type == COMMAND_BATCH_ADD) member = command->batch_add.insider.member;
+    if (command->type == COMMAND_BATCH_OPEN) member = command->batch_open.insider.member;
+    return fsm_job_batch(a->fsm, &member, &own) && kth_id_equal(&own, batch) &&
+           fsm_job_queue(a->fsm, &member, &queue) &&
+           rights_allow(&a->caller->rights, COMMAND_VERB_CLAIM, queue);
+}
+
+static enum verdict verdict_on(const struct lookup *lookup, const struct kth_id *id)
+{
+    const struct admission *a = lookup->admission;
+    struct slice queue;
+    bool exists = lookup->kind == RESOLVE_JOB ? fsm_job_queue(a->fsm, id, &queue)
+                                              : fsm_batch_queue(a->fsm, id, &queue);
+    if (!exists) return VERDICT_UNKNOWN;
+    bool is_allowed = queue.size == 0 || /* a batch without an owner is open to all users */
+                      rights_allow(&a->caller->rights, lookup->verbs, queue) ||
+                      (lookup->kind == RESOLVE_BATCH_TO_JOIN && is_insider(a, id));
+    return is_allowed ? VERDICT_ALLOWED : VERDICT_DENIED;
+}
+
+static bool may_use(const struct lookup *lookup, const struct kth_id *id)
+{
+    enum verdict verdict = verdict_on(lookup, id);
+    return (verdict == VERDICT_UNKNOWN ? lookup->if_unknown : verdict) == VERDICT_ALLOWED;
+}
+
+static enum kth_status resolve(const struct lookup *lookup, struct kth_id *id_inout,
+                               struct error *err)
+{
+    const struct caller *caller = lookup->admission->caller;
+    const struct kth_id given = *id_inout;
+    if (may_use(lookup, &given)) return KTH_OK;
+    enum kth_status status = stand_in_of(caller, &given, id_inout, err);
+    if (status != KTH_OK || may_use(lookup, id_inout)) return status;
+    status = stand_in_of_nobody(&given, id_inout, err);
+    if (status != KTH_OK || verdict_on(lookup, id_inout) != VERDICT_DENIED) return status;
+    /* Only a user who computed this id on purpose can have taken it. */
+    return error_set(err, KTH_ERR_REFUSED, "user '%s' has no permission for the %s with that id",
+                     caller->name, lookup->kind == RESOLVE_JOB ? "job" : "batch");
+}
+
+enum kth_status resolve_target(const struct admission *admission, enum resolve_kind kind,
+                               uint8_t verbs, struct kth_id *id_inout, struct error *err)
+{
+    if ((admission->caller->rights.everywhere & verbs) != 0) return KTH_OK;
+    return resolve(&(struct lookup){admission, kind, verbs, VERDICT_DENIED}, id_inout, err);
+}
+
+enum kth_status resolve_reference(const struct admission *admission, enum resolve_kind kind,
+                                  uint8_t verbs, struct kth_id *id_inout, struct error *err)
+{
+    return resolve(&(struct lookup){admission, kind, verbs, VERDICT_ALLOWED}, id_inout, err);
+}
