@@ -1,7 +1,7 @@
 # Kathikon: the only makefile. Objects lie under build/<variant>/, sources are found by wildcard, so a new file needs no
 # line here. The targets that people use are listed by `make help`.
 #
-#   VARIANT=release|debug|asan|tsan|coverage   CC=gcc|clang   DEVELOPER=1 (warnings are errors)   V=1 (show commands)
+#   VARIANT=release|debug|asan|tsan|fuzz|coverage   CC=gcc|clang   DEVELOPER=1 (warnings are errors)   V=1 (show commands)
 #   BUILD=build (where everything goes)        CFLAGS, CPPFLAGS, LDFLAGS: added last
 
 VARIANT   ?= release
@@ -14,14 +14,18 @@ PARALLEL  ?= $(shell nproc)
 
 # Both compilers are at work in each `make check`: clang makes what runs under the sanitizers.
 ifeq ($(origin CC),default)
-  CC := $(if $(filter asan,$(VARIANT)),clang,gcc)
+  CC := $(if $(filter asan fuzz,$(VARIANT)),clang,gcc)
 endif
 
 # On Debian the packages that the goals need are installed first, by a file that is included here: when make has made such a
 # file, it reads the makefiles anew. So whatever stands in them may ask for a compiler, a header or a tool. Elsewhere the
-# installation is yours to do. FEW: the goals for which a part of the packages is enough.
-FEW  := all run install deb $(B)/kathikon $(B)/kathikond
-NEED := $(if $(filter-out $(FEW),$(MAKECMDGOALS))$(findstring clang,$(CC)),check,run)
+# installation is yours to do. The goals below need only some of the packages; a file below $(B) needs those of `make test`.
+RUN_GOALS  := all run install deb $(B)/kathikon $(B)/kathikond
+TEST_GOALS := test unit sim run-test run-unit run-sim $(B)/%
+NEED := $(if $(filter-out $(RUN_GOALS),$(MAKECMDGOALS)),test,run)
+ifneq ($(filter-out $(RUN_GOALS) $(TEST_GOALS),$(MAKECMDGOALS))$(findstring clang,$(CC)),)
+  NEED := check
+endif
 ifneq ($(filter-out clean help,$(or $(MAKECMDGOALS),all)),)
   # Without the condition make -n, -q and -t would install, too; and a stamp that is older than its source, by a wrong clock,
   # would have make begin for ever.
@@ -77,12 +81,14 @@ else ifeq ($(VARIANT),asan)
   # Reports want lines, and nothing else of -g.
   VARIANT_CFLAGS := -O1 -g1 -fno-omit-frame-pointer -fsanitize=address,undefined -fno-sanitize-recover=all \
     -ftrivial-auto-var-init=pattern
+else ifeq ($(VARIANT),fuzz)
+  VARIANT_CFLAGS := -O1 -g1 -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all
 else ifeq ($(VARIANT),tsan)
   VARIANT_CFLAGS := -O1 -g -fno-omit-frame-pointer -fsanitize=thread
 else ifeq ($(VARIANT),coverage)
   VARIANT_CFLAGS := -O0 -g --coverage
 else
-  $(error VARIANT=$(VARIANT) is not known; it is one of release, debug, asan, tsan, coverage)
+  $(error VARIANT=$(VARIANT) is not known; it is one of release, debug, asan, tsan, fuzz, coverage)
 endif
 
 WERROR       := $(if $(filter 1,$(DEVELOPER)),-Werror)
@@ -183,15 +189,18 @@ all: $(PROGRAMS)
 help:
 	@echo 'make               the programs: $(B)/kathikond and $(B)/kathikon'
 	@echo 'make run           a cluster of three at work, on this machine; JOBS=FILE takes your jobs'
-	@echo 'make check         what must pass before a commit lands, a quarter of an hour; make check-long: what CI runs besides'
-	@echo 'make test          unit tests, scenarios, model'
-	@echo 'make sim N=10000   a whole cluster in a simulator, by so many seeds'
-	@echo 'make integration   tests with real processes'
+	@echo 'make test          the first tests to run: about five minutes, including the build'
+	@echo 'make check         what must pass before a commit: at most 15 minutes, including make test'
+	@echo 'make check-long    the remaining tests of CI: language packages, browser, packaging, slow linters'
+	@echo 'make explore       fresh random seeds and fuzzing; an input that fails joins the fixed set'
+	@echo 'make unit          only the unit, model and scenario tests'
+	@echo 'make integration   only the tests of the node and the CLI with real processes; make integration-long: the others'
+	@echo 'make sim N=10000   a whole cluster in a simulator, with that many seeds'
 	@echo 'make chaos         real clusters under kills, partitions, power cuts, full disks: ten minutes; chaos-long: hours'
 	@echo 'make soak          three nodes at work for two hours with a fault every five minutes: SOAK_MINUTES=120 SOAK_RATE=10000'
-	@echo 'make lint format   read the sources; lay them out'
-	@echo 'make asan tsan valgrind coverage   the tests, watched'
-	@echo 'make fuzz          made-up logs against the model; T=answer: made-up answers for the client; T=json; T=http; FUZZ_SECONDS=60'
+	@echo 'make lint format   run the fast linters (make lint-long: the slow ones); format the C sources'
+	@echo 'make asan tsan valgrind coverage   the unit tests under that tool'
+	@echo 'make fuzz T=apply  one fuzzer for FUZZ_SECONDS=60; T is one of: $(FUZZERS)'
 	@echo 'make bench         figures for this machine; make bench-peers: beside those of other queues'
 	@echo 'make install       DESTDIR= PREFIX=/usr/local'
 	@echo 'make installcheck  installs into a folder of its own, and builds and runs the examples with that'
@@ -316,40 +325,27 @@ $(B)/tests/chaos/shim.so: $(wildcard tests/chaos/shim/*.[ch]) $(STAMP)
 	$(say) LINK $@
 	$(Q)$(CC) -std=c11 -D_GNU_SOURCE -I. $(WARN) $(WERROR) -O2 -g -fPIC -shared $(filter %.c,$^) -o $@
 
-# Inputs that fuzzing found are replayed with each test run; `make fuzz` looks for more. T: apply, answer, json or http.
-T            ?= apply
-FUZZ_SECONDS ?= 60
-FUZZ         := $(BUILD)/fuzz/fuzz_$(T)
-FUZZ_REPLAY  := $(addprefix $(B)/tests/fuzz/replay_,apply answer json http)
-FUZZ_SRC_apply  := tests/fuzz/fuzz_apply.c $(filter-out tests/model/test_%,$(wildcard tests/model/*.c))
-FUZZ_SRC_answer := tests/fuzz/fuzz_answer.c
-FUZZ_SRC_json := tests/fuzz/fuzz_json.c tests/fuzz/json_referee.c
-$(B)/tests/fuzz/replay_apply: $(call objects,$(FUZZ_SRC_apply) tests/fuzz/replay_main.c) $(call archives,support fsm)
-	$(say) LINK $@
-	$(call link,$(LIBS_fsm))
-$(B)/tests/fuzz/replay_answer: $(call objects,$(FUZZ_SRC_answer) tests/fuzz/replay_main.c) $(call archives,$(AT_client))
-	$(say) LINK $@
-	$(call link,$(LIBS_client))
-$(B)/tests/fuzz/replay_json: $(call objects,$(FUZZ_SRC_json) tests/fuzz/replay_main.c) $(call archives,$(AT_json))
-	$(say) LINK $@
-	$(call link,-ljansson $(LIBS_json))
-$(B)/tests/fuzz/replay_http: $(call objects,tests/fuzz/fuzz_http.c tests/fuzz/replay_main.c) $(call archives,$(AT_server))
-	$(say) LINK $@
-	$(call link,$(LIBS_server))
-$(BUILD)/fuzz/fuzz_apply: $(SRC_fsm) $(FUZZ_SRC_apply) tests/support/prng.c tests/support/packed.c
-$(BUILD)/fuzz/fuzz_answer: $(SRC_fsm) $(SRC_wire) $(SRC_net) $(SRC_ask) $(filter-out client/lib/share.c,$(SRC_client)) $(FUZZ_SRC_answer)
-$(BUILD)/fuzz/fuzz_json: private LDFLAGS += -ljansson
-$(BUILD)/fuzz/fuzz_json: $(SRC_fsm) $(SRC_wire) $(SRC_net) $(SRC_ask) $(SRC_json) $(FUZZ_SRC_json)
-$(BUILD)/fuzz/fuzz_http: private LDFLAGS += -lmicrohttpd
-$(BUILD)/fuzz/fuzz_http: $(SRC_fsm) $(SRC_wire) $(SRC_net) $(call files,rpc/http) tests/fuzz/fuzz_http.c
-$(BUILD)/fuzz/fuzz_%:
-	@mkdir -p $(@D)
-	$(say) LINK $@
-	$(Q)clang $(KTH_CPPFLAGS) -g -O1 -fsanitize=fuzzer,address,undefined -fno-sanitize-recover=all $^ $(LDFLAGS) $(LIBS_client) -o $@
+# Each fuzz target is linked twice: with libFuzzer (VARIANT=fuzz), and with a driver that replays its corpus in every test run.
+FUZZERS     := $(patsubst tests/fuzz/fuzz_%.c,%,$(wildcard tests/fuzz/fuzz_*.c))
+FUZZ_REPLAY := $(FUZZERS:%=$(B)/tests/fuzz/replay_%)
+# $(1): target, $(2): layer, $(3): further sources, $(4): further libraries.
+define fuzz_rule
+$(B)/tests/fuzz/fuzz_$(1): private LDFLAGS += -fsanitize=fuzzer
+$(B)/tests/fuzz/replay_$(1): $(B)/tests/fuzz/replay_main.o
+$(B)/tests/fuzz/fuzz_$(1) $(B)/tests/fuzz/replay_$(1): $(call objects,tests/fuzz/fuzz_$(1).c $(3)) $(call archives,$(AT_$(2)))
+	$$(say) LINK $$@
+	$$(call link,$(4) $(LIBS_$(2)))
+endef
+$(eval $(call fuzz_rule,admit,node,tests/fuzz/requests.c))
+$(eval $(call fuzz_rule,answer,client))
+$(eval $(call fuzz_rule,apply,fsm,$(RULES) tests/support/prng.c tests/support/packed.c))
+$(eval $(call fuzz_rule,http,server))
+$(eval $(call fuzz_rule,json,json,tests/fuzz/json_referee.c,-ljansson))
+$(eval $(call fuzz_rule,peer,peers,tests/unit/node/peers/samples.c))
 
 # Whatever includes libraft waits for the check of its version.
 RAFT_OBJ := $(call objects,$(SRC_peers) $(SRC_replica) $(SRC_node) $(wildcard node/main.c) $(SIM_SRC) $(BENCH_SRC) $(CHAOS_USERS) \
-  $(filter tests/unit/node/%,$(UNIT_SRC)))
+  $(filter tests/unit/node/%,$(UNIT_SRC)) tests/fuzz/fuzz_peer.c)
 $(RAFT_OBJ): | $(BUILD)/libraft.ok
 $(BUILD)/libraft.ok: $(wildcard /usr/include/raft.h)
 	@mkdir -p $(@D)

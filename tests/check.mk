@@ -1,23 +1,21 @@
-# What tests and checks; included by the Makefile. `make check` is one graph: compilers, readers and tests run side by side,
-# and what has not changed since it passed is not run again. What a test printed stays in build/<variant>/logs: NAME.log if
-# it passed, which is its stamp as well, else NAME.failed. `rm -r build/*/logs` forgets what has passed.
+# Tests and linters; included by the Makefile. Each goal is one dependency graph, so compilers, linters and tests run in parallel,
+# and a test that passed runs again only if something that it reads has changed. A test's output is kept in build/<variant>/logs:
+# in NAME.log if it passed, which is also its stamp, and otherwise in NAME.failed. `rm -r build/*/logs` makes all tests run again.
 #
-# A goal that people call, such as `test`, runs its twin `run-test` and says how many tests passed. The twins are what
-# goals are made of.
+# A goal that people call, such as `test`, makes `run-test` and then prints how many tests passed.
 
-GOALS := test asan tsan valgrind integration sim fuzz chaos_short counts lint check check-long
-# Tests mostly wait: four times as many as there are cores keep these busy.
+GOALS := test check check-long unit integration integration-long sim asan tsan valgrind chaos_short counts lint lint-long
+# Tests mostly wait, so four jobs for each core keep the cores busy.
 SIDE_BY_SIDE = $(MAKE) $(if $(findstring -j,$(MAKEFLAGS)),,-j$(shell expr 4 \* $(PARALLEL))) $(if $(filter 1,$(KEEP_GOING)),-k)
 $(GOALS):
 	@mkdir -p $(BUILD) && : > $(BUILD)/results
-	+@$(SIDE_BY_SIDE) run-$@ $(if $(filter check,$@),&& $(MAKE) -j1 run-alone); tests/run.sh --sum $(BUILD)/results $$?
+	+@$(SIDE_BY_SIDE) run-$@; tests/run.sh --sum $(BUILD)/results $$?
 
-# What `make check` runs, and what takes long and seldom finds anything. The programs come first: most tests wait for them.
-run-check: run-integration run-test run-chaos_short run-sim run-asan run-lint run-counts
-run-check-long: run-analyzer run-fuzz run-asan-integration run-asan-sim run-failover run-relay run-spool run-region run-shops $(if $(filter 0,$(shell id -u)),run-new_machine)
-# Tests of real processes take longest, so what they need is made first.
-FIRST := $(PROGRAMS) $(INTEGRATION) $(EXAMPLES) $(B)/$(LIBREAL) $(PAGES)
-run-asan run-asan-integration run-asan-sim: | $(FIRST)
+# The three tiers. Make starts prerequisites in this order: tests that mostly wait come before the work that fills their pauses.
+run-test: run-integration-first run-unit run-sim-first run-lint-first
+run-check: run-test run-integration run-chaos_short run-seeds run-sim-more run-lint run-counts run-asan
+run-check-long: $(if $(filter 0,$(shell id -u)),run-new_machine) run-integration-long run-region run-shops run-failover \
+  run-asan-long run-sim-rest run-lint-long
 
 # ---- One test ----
 
@@ -34,8 +32,9 @@ TEST = $(TEST_ENV) V=$(V) RESULTS=$(BUILD)/results tests/run.sh -w '$(WRAPPER)'
 
 # The stamps of test programs and scripts.
 passed = $(patsubst %,$(B)/logs/%.log,$(patsubst $(B)/%,%,$(1)))
-# What they read beside the programs.
-texts = $(shell find $(1) -type f ! -name '*.[ch]' 2>/dev/null)
+# The files below the given paths that tests may read, without the C sources.
+TEXTS := $(shell find README.md client deploy node rpc tests -type f ! -name '*.[ch]' 2>/dev/null)
+texts  = $(filter $(addsuffix %,$(1)),$(TEXTS))
 
 $(B)/logs/tests/%.log: $(B)/tests/%
 	@$(TEST) -t 900 $@ $< $(ARGUMENTS)
@@ -43,44 +42,41 @@ $(B)/logs/tests/%.log: $(B)/tests/%
 # ---- Unit tests, scenarios, model ----
 
 FAST := $(call passed,$(UNIT) $(NEXT_TEST) $(MODEL) $(SCENARIO) $(FUZZ_REPLAY))
-run-test: $(FAST)
+run-unit: $(FAST)
 $(FAST): $(call texts,tests/golden node/man client/man deploy/monitoring)
 
 $(call passed,$(SCENARIO)): $(SCENARIO) $(SCENARIOS)
 	@$(TEST) $@ $< $(SCENARIOS)
-ROUNDS_json := 200000 # a fraction of a second
+# How many mutated inputs follow the corpus of a fuzz target; each count takes a second or two.
+ROUNDS_json  := 200000
+ROUNDS_admit := 10000
+ROUNDS_peer  := 20000
 $(call passed,$(FUZZ_REPLAY)): $(B)/logs/tests/fuzz/replay_%.log: $(B)/tests/fuzz/replay_% $(call texts,tests/fuzz/corpus)
-	@$(TEST) $@ $< -n $(or $(strip $(ROUNDS_$*)),100) -s 1 tests/fuzz/corpus/$*
+	@$(TEST) $@ $< -n $(or $(ROUNDS_$*),100) -s 1 tests/fuzz/corpus/$*
 
 tests: $(UNIT) $(NEXT_TEST) $(MODEL) $(SCENARIO) $(FUZZ_REPLAY) $(SIM) $(INTEGRATION) $(BENCH) $(CHAOS)
 
 run-tsan:
-	+@$(MAKE) VARIANT=tsan run-test
+	+@$(MAKE) VARIANT=tsan run-unit
 # Made by the other compiler, which sees other mistakes.
 run-asan:
-	+@$(MAKE) VARIANT=asan all run-test
+	+@$(MAKE) VARIANT=asan run-unit
 run-valgrind:
-	+@$(MAKE) VARIANT=debug run-test \
+	+@$(MAKE) VARIANT=debug run-unit \
 	  WRAPPER='valgrind -q --error-exitcode=9 --leak-check=full --errors-for-leak-kinds=definite,possible'
-
-# What it finds is kept in the build folder; a failing input becomes a test and a file of the corpus.
-run-fuzz: $(FUZZ)
-	@mkdir -p $(BUILD)/fuzz/new_$(T)
-	@$(TEST) -t $(shell expr $(FUZZ_SECONDS) + 300) $(BUILD)/fuzz/$(T).log $(FUZZ) -max_total_time=$(FUZZ_SECONDS) -max_len=4096 \
-	  -print_final_stats=1 -artifact_prefix=$(BUILD)/fuzz/ $(BUILD)/fuzz/new_$(T) tests/fuzz/corpus/$(T)
 
 # ---- The simulator ----
 
-# Each commit tries seeds of its own; N=10000 is the long run.
+# Commits are gated on the seeds 1 to 200. The stamp sim/FIRST+COUNT.log stands for a range of them.
+SIM_MAIN := $(filter %/sim_main,$(SIM))
 N        ?= 200
-SIM_SEED ?= $(shell printf '%d' 0x$$(git rev-parse --short=8 HEAD 2>/dev/null || echo 1))
-run-sim: $(call passed,$(filter-out %/sim_main,$(SIM))) $(filter %/sim_main,$(SIM))
-	@$(TEST) -t 7200 $(B)/logs/sim.log $(lastword $^) --seed $(SIM_SEED) --count $(N) --jobs $(PARALLEL)
-
-# Under the sanitizers it is a few times slower. Then the builds that are there are to agree.
-run-asan-sim: $(filter %/sim_main,$(SIM))
-	+@$(MAKE) VARIANT=asan run-sim N=40
-	@$(TEST) $(B)/logs/same.log tests/sim/same.sh $(foreach b,release asan,$(BUILD)/$b/tests/sim/sim_main)
+SIM_SEED ?= 1
+run-sim-first: $(B)/logs/sim/1+10.log $(call passed,$(filter-out $(SIM_MAIN),$(SIM)))
+run-sim-more: $(B)/logs/sim/11+40.log
+run-sim-rest: $(B)/logs/sim/51+150.log
+run-sim: $(B)/logs/sim/$(SIM_SEED)+$(N).log
+$(B)/logs/sim/%.log: $(SIM_MAIN)
+	@$(TEST) -t 7200 $@ $< --seed $(subst +, --count ,$*) --jobs $(PARALLEL)
 
 # That it finds what it must: faults planted into a copy of the tree, each found within so many seeds.
 sim-planted:
@@ -96,37 +92,47 @@ sim-same:
 
 # ---- Real processes ----
 
-# These look at how long something takes for whoever waits for it: after all others, one at a time.
-ALONE       := $(patsubst %,tests/integration/test_%.sh,clients dashboard)
-SHELL_TESTS := $(filter-out $(ALONE),$(sort $(wildcard tests/integration/test_*.sh)))
-ifneq ($(VARIANT),release) # these are about scripts and pages, which no sanitizer watches
-  SHELL_TESTS := $(filter-out $(patsubst %,tests/integration/test_%.sh,client_elixir client_packages \
-    clients_failover demo demo_ends deploy dist manifests outbox_page promises readme relay_killed runbooks spool_killed),$(SHELL_TESTS))
+scripts = $(patsubst %,tests/integration/test_%.sh,$(1))
+# The tests of `make test`. They need only the packages of `deploy/install-deps --test`.
+FIRST_SCRIPTS  := $(call scripts,http_api jobs_operate golden readme)
+FIRST_PROGRAMS := $(addprefix $(B)/tests/integration/test_,failover client)
+# The tests of `make check-long`. Any other script in tests/integration belongs to `make check`.
+LONG_SCRIPTS := $(call scripts,relay_killed spool_killed workers clients clients_failover client_elixir client_go client_packages \
+  ruby dashboard relay outbox_page http_proxy syscall_filters runbooks demo demo_ends deploy dist manifests promises upgrade)
+ALL_SCRIPTS  := $(sort $(wildcard tests/integration/test_*.sh))
+ifneq ($(VARIANT),release) # most long ones test scripts, pages and other programs, which no sanitizer watches
+  ALL_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,readme seeds),$(ALL_SCRIPTS)) \
+    $(call scripts,workers client_go ruby relay upgrade)
 endif
-# These take something from git: a source archive, which has no history, goes without them.
-ifeq ($(wildcard .git),)
-  SHELL_TESTS := $(filter-out $(patsubst %,tests/integration/test_%.sh,client_packages promises upgrade),$(SHELL_TESTS))
+ifeq ($(wildcard .git),) # these read from git, and a source archive has no history
+  ALL_SCRIPTS := $(filter-out $(call scripts,client_packages promises upgrade),$(ALL_SCRIPTS))
 endif
-run-integration: $(call passed,$(INTEGRATION) $(SHELL_TESTS))
-run-alone: $(call passed,$(ALONE))
+run-integration-first: $(call passed,$(FIRST_PROGRAMS) $(filter $(ALL_SCRIPTS),$(FIRST_SCRIPTS)))
+run-integration: $(call passed,$(INTEGRATION) $(filter-out $(LONG_SCRIPTS),$(ALL_SCRIPTS)))
+run-integration-long: $(call passed,$(filter $(ALL_SCRIPTS),$(LONG_SCRIPTS)))
+
 $(call passed,$(INTEGRATION)): $(PROGRAMS)
+$(call passed,$(ALL_SCRIPTS)): $(B)/logs/%.log: % $(PROGRAMS) $(call texts,tests/integration/shell)
+	@$(TEST) -t 900 $@ $< $(ARGUMENTS)
+$(call passed,$(filter-out $(FIRST_SCRIPTS),$(ALL_SCRIPTS))): $(EXAMPLES)
+# A script runs again when a file changes whose path it names. A long one can read any file, and some install all that is built.
+paths_in = $(filter README.md client/% deploy/% node/% rpc/% tests/%,$(subst ", ,$(subst ', ,$(subst $$, ,$(subst *, , \
+  $(subst $$root/, ,$(file <$(1))))))))
+$(foreach s,$(ALL_SCRIPTS),$(eval $(call passed,$(s)): $(call texts,$(call paths_in,$(s)))))
+$(call passed,$(LONG_SCRIPTS)): $(PAGES) $(if $(filter release,$(VARIANT)),$(B)/$(LIBREAL)) \
+  $(call texts,README.md client deploy node tests/integration)
+
 $(B)/logs/tests/integration/test_disk_full.log: $(B)/tests/chaos/shim.so
 $(B)/logs/tests/integration/test_failover.log: private ARGUMENTS := 5
+$(B)/logs/tests/integration/test_relay_killed.sh.log: private ARGUMENTS := 100000
+$(B)/logs/tests/integration/test_spool_killed.sh.log: private ARGUMENTS := 20
 run-failover: $(B)/tests/integration/test_failover $(PROGRAMS)
 	@$(TEST) -t 900 $(B)/logs/failover.log $< 20
-run-relay: $(PROGRAMS)
-	@$(TEST) -t 900 $(B)/logs/relay.log tests/integration/test_relay_killed.sh 100000
-run-spool: $(PROGRAMS)
-	@$(TEST) -t 900 $(B)/logs/spool.log tests/integration/test_spool_killed.sh 20
 run-shops: $(PROGRAMS)
 	@$(TEST) -t 600 $(B)/logs/shops.log tests/integration/workers/shops/run.sh
-# Only root can make a new machine.
+# Only root can create a new system.
 run-new_machine: $(PROGRAMS)
-	@$(TEST) -t 1200 $(B)/logs/new_machine.log tests/integration/new_machine_check.sh
-# Some install what is built, so all of that has to be there.
-$(call passed,$(SHELL_TESTS) $(ALONE)): $(B)/logs/%.log: % $(PROGRAMS) $(EXAMPLES) $(PAGES) \
-  $(if $(filter release,$(VARIANT)),$(B)/$(LIBREAL)) $(call texts,README.md deploy client node tests/integration)
-	@$(TEST) -t 900 $@ $<
+	@$(TEST) -t 1800 $(B)/logs/new_machine.log tests/integration/new_machine_check.sh
 
 # The release before this one, from git: its programs run beside ours.
 $(BUILD)/releases/built: tests/releases/build
@@ -136,15 +142,12 @@ $(BUILD)/releases/built: tests/releases/build
 $(call passed,$(addprefix tests/integration/test_,promises.sh upgrade.sh)): $(BUILD)/releases/built $(wildcard tests/releases/*)
 $(call passed,tests/integration/test_golden.sh): $(wildcard tests/golden/*/*.gz)
 
-# Side by side each of the two would make these files.
-asan-programs: | $(FIRST)
-	+@$(MAKE) VARIANT=asan all $(patsubst $(B)/%,$(BUILD)/asan/%,$(filter %/sim_main,$(SIM)) $(INTEGRATION))
-run-asan-integration run-asan-sim: | asan-programs
+# One sub-make runs all the long tests under the sanitizers. Then the simulators of both compilers must produce the same trace.
+run-asan-long: $(SIM_MAIN) | $(if $(wildcard .git),$(BUILD)/releases/built)
+	+@$(MAKE) VARIANT=asan run-integration run-integration-long run-sim-first run-sim N=30 SIM_SEED=11
+	@$(TEST) -t 900 $(B)/logs/same.log tests/sim/same.sh $(foreach b,release asan,$(BUILD)/$b/tests/sim/sim_main)
 
-run-asan-integration: | $(if $(wildcard .git),$(BUILD)/releases/built)
-	+@$(MAKE) VARIANT=asan run-integration
-
-# Real clusters under faults. The short form is part of `make check`; the others say their seed first and take it back.
+# Real clusters under faults. `make check` and `make check-long` use seed 1; the other goals print a fresh seed first.
 CHAOS_SEED  ?= $(shell date +%s)
 CHAOS_RUN    = $(TEST_ENV) $(firstword $(CHAOS)) --seed $(CHAOS_SEED)
 CHAOS_SHORT := $(addprefix run-chaos-,broken killed users)
@@ -153,9 +156,9 @@ run-chaos-broken: private MIX := --seconds 4 canary own/everything
 run-chaos-killed: private MIX := --seconds 5 own/kill
 run-chaos-users: private MIX := --seconds 5 --users own/everything
 $(CHAOS_SHORT): run-%: $(PROGRAMS) $(CHAOS)
-	@$(TEST) -t 180 $(B)/logs/$*.log $(firstword $(CHAOS)) --seed $(SIM_SEED) $(MIX)
+	@$(TEST) -t 180 $(B)/logs/$*.log $(firstword $(CHAOS)) --seed 1 $(MIX)
 run-region: $(PROGRAMS) $(CHAOS)
-	@$(TEST) -t 900 $(B)/logs/region.log $(firstword $(CHAOS)) --seed $(SIM_SEED) --count 1 region
+	@$(TEST) -t 900 $(B)/logs/region.log $(firstword $(CHAOS)) --seed 1 --count 1 region
 chaos: $(PROGRAMS) $(CHAOS)
 	@$(CHAOS_RUN) --seconds 25 canary own
 	@$(CHAOS_RUN) --seconds 25 --users canary own
@@ -172,18 +175,44 @@ chaos-long: $(PROGRAMS) $(CHAOS)
 	@$(CHAOS_RUN) --users canary own dqlite
 	@$(CHAOS_RUN) --count 120 region
 
+# ---- Fresh seeds, and the ones that once failed ----
+
+SEEDED := $(PROGRAMS) $(SIM_MAIN) $(MODEL) $(CHAOS)
+run-seeds: $(B)/logs/seeds.log
+$(B)/logs/seeds.log: tests/seeds/run.sh tests/seeds/failed.txt $(SEEDED)
+	@$(TEST) -t 900 $@ $< replay
+
+EXPLORE_ROUNDS ?= 10
+explore:
+	+@$(PARALLEL_MAKE) $(SEEDED)
+	@$(TEST_ENV) tests/seeds/run.sh explore $(EXPLORE_ROUNDS)
+	+@for target in $(FUZZERS); do $(MAKE) fuzz T=$$target || exit 1; done
+
+# libFuzzer writes an input that fails into the corpus, which `make test` replays. Other new inputs stay in the build directory.
+T            ?= apply
+FUZZ_SECONDS ?= 60
+fuzz:
+	+@$(PARALLEL_MAKE) VARIANT=fuzz $(BUILD)/fuzz/tests/fuzz/fuzz_$(T)
+	@mkdir -p $(BUILD)/fuzz/new_$(T)
+	$(BUILD)/fuzz/tests/fuzz/fuzz_$(T) -max_total_time=$(FUZZ_SECONDS) -max_len=4096 -verbosity=0 -print_final_stats=1 \
+	  -artifact_prefix=tests/fuzz/corpus/$(T)/ $(BUILD)/fuzz/new_$(T) tests/fuzz/corpus/$(T)
+
 # ---- Lint ----
 
-# Whole-tree checks always run; what is read file by file is read again when the file's object is made again. The programs
-# that are read are the ones that people run.
+# Checks of the whole tree always run. A check of one file runs again when that file's object is rebuilt.
 LINT        := CC='$(CC)' BUILD=$(BUILD) tests/lint/run.sh
-LINT_WHOLE  := $(addprefix run-lint-,format layers banned markdown cases commands size spelling plants scripts python elixir golang ruby javascript man pages calls symbols circles binary cppcheck)
+LINT_FIRST  := $(addprefix run-lint-,layers banned markdown)
+LINT_FAST   := $(addprefix run-lint-,format cases commands size spelling plants scripts python golang ruby javascript man pages \
+  calls symbols circles binary)
+LINT_SLOW   := $(addprefix run-lint-,cppcheck elixir)
 LINT_SELF   := $(wildcard tests/lint/*) tests/run.sh tests/check.mk Makefile .clang-format .clang-tidy
 PRODUCT     := $(sort $(shell find raft_fsm rpc node client -name '*.c'))
 HEADERS     := $(shell find raft_fsm rpc node client tests -name '*.h')
-run-lint: $(LINT_WHOLE) $(BUILD)/lint/headers.ok $(BUILD)/lint/self_test.ok $(PRODUCT:%=$(BUILD)/lint/%.ok)
-run-analyzer: $(PRODUCT:%=$(BUILD)/lint/%.analyzed)
-$(LINT_WHOLE): run-lint-%: $(PROGRAMS) $(B)/libfsm.a $(PAGES)
+run-lint-first: $(LINT_FIRST)
+run-lint: $(LINT_FIRST) $(LINT_FAST) $(BUILD)/lint/headers.ok $(PRODUCT:%=$(BUILD)/lint/%.ok)
+run-lint-long: $(LINT_SLOW) $(BUILD)/lint/self_test.ok $(PRODUCT:%=$(BUILD)/lint/%.analyzed)
+$(LINT_FAST) $(LINT_SLOW): $(PROGRAMS) $(B)/libfsm.a $(PAGES)
+$(LINT_FIRST) $(LINT_FAST) $(LINT_SLOW): run-lint-%:
 	@$(LINT) $*
 $(BUILD)/lint/headers.ok: $(HEADERS) $(PUBLIC) tests/lint/run.sh
 	@mkdir -p $(@D)
@@ -191,11 +220,11 @@ $(BUILD)/lint/headers.ok: $(HEADERS) $(PUBLIC) tests/lint/run.sh
 $(BUILD)/lint/self_test.ok: $(LINT_SELF)
 	@mkdir -p $(@D)
 	@tests/lint/self_test.sh && touch $@
-$(BUILD)/lint/%.c.ok: $(B)/%.o .clang-tidy tests/lint/run.sh | $(FIRST)
+$(BUILD)/lint/%.c.ok: $(B)/%.o .clang-tidy tests/lint/run.sh
 	@mkdir -p $(@D)
 	$(say) LINT $*.c
 	@$(LINT) tidy asserts -- $*.c && touch $@
-$(BUILD)/lint/%.c.analyzed: $(B)/%.o tests/lint/run.sh
+$(BUILD)/lint/%.c.analyzed: $(B)/%.o .clang-tidy tests/lint/run.sh
 	@mkdir -p $(@D)
 	$(say) READ $*.c
 	@$(LINT) analyzer -- $*.c && touch $@
@@ -207,7 +236,7 @@ $(BUILD)/lint/%.c.analyzed: $(B)/%.o tests/lint/run.sh
 COVERED ?= raft_fsm client/lib
 coverage:
 	@rm -rf $(BUILD)/coverage/logs; find $(BUILD)/coverage -name '*.gcda' -delete 2>/dev/null || true
-	+@$(SIDE_BY_SIDE) VARIANT=coverage run-test
+	+@$(SIDE_BY_SIDE) VARIANT=coverage run-unit
 	@for part in $(COVERED); do \
 	  find $(BUILD)/coverage/$$part -name '*.gcno' -exec gcov -t {} + 2>/dev/null | awk -F: -v part="$$part" \
 	    '$$3 == "Source" { own = index($$4, part "/") == 1; file = $$4 } !own { next } $$1 + 0 > 0 { hit++ } \

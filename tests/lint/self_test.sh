@@ -9,6 +9,7 @@ unset MAKEFLAGS MFLAGS MAKELEVEL RESULTS VARIANT BUILD KEEP_GOING
 work=$(mktemp -d "${TMPDIR:-/tmp}/kathikon-lint.XXXXXX") || exit 2
 trap 'rm -rf "$work"' EXIT
 trap 'exit 130' INT TERM
+export XDG_CACHE_HOME=$work/cache
 
 clean=$work/clean
 mkdir -p "$clean"/{tests,raft_fsm/base,rpc/wire,node/replica,client/{include/kathikon,man,lib}}
@@ -197,6 +198,9 @@ fault tidy 'an assertion that does work' \
   'bugprone-assert-side-effect'
 fault analyzer 'a null pointer on one path' \
   "add node/main.c 'int f(int n); int f(int n) { int *p = n > 3 ? &n : (int *)0; return *p; }'" 'core.NullDereference'
+fault analyzer 'a null pointer from a header, below a file that passed before' \
+  "sed -i 's/^uint32_t sum_capped.*/&\n#undef UINT32_MAX\n#define UINT32_MAX (*(uint32_t *)0)/' raft_fsm/base/sum.h" \
+  'core.NullDereference'
 fault tidy 'recursion' "add node/main.c 'int f(int n) { return n > 0 ? f(n - 1) : 0; }'" 'misc-no-recursion'
 
 # What passed is not read again, but for a header that changed.
