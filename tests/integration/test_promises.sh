@@ -1,10 +1,14 @@
 #!/usr/bin/env bash
-# What programs, scripts and monitoring of the release before rely on is there, and as it was: each list below is made from that
-# release and from this one, and every line of the first must be in the second. More is welcome.
+# Everything that the programs, scripts and monitoring of an earlier release rely on is unchanged. Each list below is generated from
+# that release and from this tree, and every line of the first list must be in the second.
+#
+#   tests/integration/test_promises.sh [VERSION]      a release of tests/releases/build; the default is each in turn
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/shell/common.sh"
+# shellcheck source=tests/integration/shell/release.sh
+. "$root/tests/integration/shell/release.sh"
+release_choose "$@"
 cd "$root" || exit 1
-release=$(tests/releases/build "$(dirname "$build")") || fail 'there is no earlier release to compare with'
 
 # This one, laid out like an installed one.
 ours=$scratch/ours
@@ -17,7 +21,7 @@ ln -s "$root"/client/include/kathikon/*.h "$(realpath "$(dirname "$build")")"/in
 # A node of each, with one of everything, which is made while we look at the rest.
 declare -A nodes pages
 fills=()
-cc -std=c11 -D_GNU_SOURCE tests/releases/*.c -I"$release/include" -L"$release/lib" -lkathikon -o "$scratch/fill" || fail 'fill cannot be built'
+fill_build "$release" "$version"
 for prefix in "$release" "$ours"; do
   pick_port
   pages[$prefix]=127.0.0.1:$port
@@ -42,10 +46,10 @@ kept() {
 
 # ---- The library. Programs have its structs compiled in, so these never change: what comes later is a function of its own ----
 declarations() {
-  printf '#include <kathikon/%s.h>\n' async testing worker | cc -std=c11 -E -I"$1/include" - | awk -f tests/releases/declarations.awk
+  printf '#include <kathikon/%s.h>\n' async testing users worker | cc -std=c11 -E -I"$1/include" - | awk -f tests/releases/declarations.awk
 }
 constants() {
-  printf '#include <kathikon/%s.h>\n' async testing worker | cc -std=c11 -E -dM -I"$1/include" - |
+  printf '#include <kathikon/%s.h>\n' async testing users worker | cc -std=c11 -E -dM -I"$1/include" - |
     grep -E '^#define KTH_[A-Z_]+ +[A-Z0-9"(-]' | grep -v 'KTH_VERSION'
 }
 symbols() {
@@ -77,19 +81,26 @@ kept settings
 # ---- What nodes and the tool print, of the same jobs ----
 # Every key with the type of its value, and the exit code; then what monitoring reads.
 answers() {
-  local words id lost batch
+  local words id lost batch later=
   export KATHIKON_NODES=${nodes[$1]}
   id=$("$1/bin/kathikon" --json jobs --queue first.waiting | jq -r '.jobs[0].id')
   lost=$("$1/bin/kathikon" --json dead list --queue first.lost | jq -r '.jobs[0].id')
   batch=$("$1/bin/kathikon" --json batch list | jq -r '.batches[0].id')
+  # Commands and flags that 0.3.0 added.
+  [ "$version" = 0.2.0 ] || later="before $("$1/bin/kathikon" --json jobs --queue first.follows | jq -r '.jobs[0].id')
+queues show first.red.jobs
+queues pause first.common --reason moving
+batch open --if-failed wait
+relay --spool $scratch --status"
   while IFS= read -r words; do
+    [ -n "$words" ] || continue
     echo "\"$words\""
     # shellcheck disable=SC2086
     "$1/bin/kathikon" --json $words 2>/dev/null </dev/null
     echo $?
   done <<END | jq -nr 'foreach inputs as $value (""; if $value | type == "string" then $value else . end;
     "\(.): " + ($value | (numbers | "exit code \(.)"), (paths as $path |
-      "\([$path[] | if type == "number" then "[]" else . end] | join(".")) is \(getpath($path) | type)")))' | sed "s/$id/ID/; s/$lost/LOST/; s/$batch/ID/"
+      "\([$path[] | if type == "number" then "[]" else . end] | join(".")) is \(getpath($path) | type)")))' | sed "s/$id/ID/; s/$lost/LOST/; s/$batch/ID/; s/^before [0-9a-f]*/before ID/"
 stats
 queues
 queues show first.set
@@ -120,7 +131,10 @@ purge nothing --state available
 top --frames 1
 cluster status
 cluster transfer 9
+users
+whoami
 --yes cluster upgrade
+$later
 END
   curl -fsS "http://${pages[$1]}/healthz" "http://${pages[$1]}/readyz" >/dev/null && echo 'healthz and readyz'
   curl -fsS "http://${pages[$1]}/metrics" | sed -n 's/="[^"]*"/=/g; s/^\([a-z].*\) .*/\1/p'

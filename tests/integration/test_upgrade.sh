@@ -1,13 +1,17 @@
 #!/usr/bin/env bash
-# Two releases in one cluster: the one before this (tests/releases/build) and this one. Its nodes are replaced one by one, back and
+# Two releases in one cluster: an earlier one and this tree. Its nodes are replaced one by one, back and
 # forth, under load of both releases' tools and of a program that was linked with the earlier library. No request fails, snapshots go
 # both ways, and all nodes come to the same state. Then the feature level is raised, and the earlier release refuses to go on, in words.
+#
+#   tests/integration/test_upgrade.sh [VERSION]      a release of tests/releases/build; the default is each in turn
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/shell/common.sh"
 # shellcheck source=tests/integration/shell/cluster.sh
 . "$root/tests/integration/shell/cluster.sh"
+# shellcheck source=tests/integration/shell/release.sh
+. "$root/tests/integration/shell/release.sh"
+release_choose "$@"
 cd "$root" || exit 1
-release=$(tests/releases/build "$(dirname "$build")") || fail 'there is no earlier release to run'
 
 cluster_make c 3 'segment_size = 8M' 'log_keep = 0'
 # shellcheck disable=SC2154 # cluster_make sets it
@@ -86,8 +90,7 @@ trace_is() { # WANTED
 }
 
 head -c 1000000 /dev/urandom >"$scratch/large"
-cc -std=c11 -D_GNU_SOURCE tests/releases/*.c -I"$release/include" -L"$release/lib" -lkathikon -o "$scratch/fill" ||
-  fail 'a program for the earlier release cannot be built'
+fill_build "$release" "$version"
 
 # The cluster says that it could rise, or does not.
 offers() { # LEVEL
@@ -113,7 +116,11 @@ for tool in "$release/bin/kathikon" "$kathikon"; do
 done
 runs 1 "$ours"
 upgrade_says 'as before' # the others know no more
-trace_is null || fail 'a trace is stored where the others do not know of it'
+if [ "$known" -lt 3 ]; then
+  trace_is null || fail 'a trace is stored although the other nodes do not know traces'
+else
+  trace_is 00-t || fail 'a trace is not stored in a cluster of two releases that both know traces'
+fi
 leads_and_sends 1 3 "$before"
 everything old "$release/lib"
 agree

@@ -2,8 +2,9 @@
  *
  *   fill PREFIX      of the names of its queues, schedules and keys; the nodes come from KATHIKON_NODES
  *
- * It is built with the headers of the release that it speaks for, fills the golden data of each (golden), and
- * works in a cluster of two releases (../integration/test_upgrade.sh). Every call must answer as it did in the first one.
+ * It is built with the headers of one release, and with RELEASE defined as 100 * major + minor of that release. It writes the
+ * golden data (golden) and runs in clusters of two releases (../integration/test_upgrade.sh). Every call must answer as it did in
+ * the release that introduced it.
  * At the end jobs stay under leases, and their session without a goodbye. */
 #include "fill.h"
 
@@ -14,12 +15,8 @@
 #define DAY_MS  86400000u
 #define WAIT_MS 20000u
 
-struct lease {
-    struct kth_id id;
-    uint64_t token;
-};
-
 struct kth_client *client;
+struct kth_id deleted_job;
 char long_text[TEXT_BYTES];
 const char any_bytes[6] = {'a', '\0', '\n', '\xff', '"', '\x01'};
 static const char *prefix;
@@ -33,12 +30,17 @@ const char *named(const char *name)
     return to;
 }
 
-void must(enum kth_status status, const char *what)
+void must_by(struct kth_client *who, enum kth_status status, const char *what)
 {
     if (status == KTH_OK) return;
     (void)fprintf(stderr, "fill: %s: %s: %s\n", what, kth_status_name(status),
-                  kth_client_error(client));
+                  kth_client_error(who));
     exit(1);
+}
+
+void must(enum kth_status status, const char *what)
+{
+    must_by(client, status, what);
 }
 
 void expect(bool is_true, const char *what)
@@ -50,7 +52,7 @@ void expect(bool is_true, const char *what)
 
 /* ---- Jobs, and hands on them ---- */
 
-static struct kth_new_job job_in(const char *queue)
+struct kth_new_job job_in(const char *queue)
 {
     struct kth_new_job job;
     kth_new_job_init(&job);
@@ -74,7 +76,7 @@ static struct kth_id put_in(const char *queue)
     return put(&job);
 }
 
-static struct lease claim_by(struct kth_client *who, const char *queue)
+struct lease claim_by(struct kth_client *who, const char *queue)
 {
     struct kth_claim_options options;
     struct kth_claimed_list *list = NULL;
@@ -87,7 +89,7 @@ static struct lease claim_by(struct kth_client *who, const char *queue)
     if (status == KTH_ERR_SESSION) { /* it was silent for too long; another one is opened */
         status = kth_claim(who, &options, &list);
     }
-    must(status, "claim");
+    must_by(who, status, "claim");
     expect(list->count == 1, "a job that is there cannot be claimed");
     struct lease lease = {list->jobs[0].id, list->jobs[0].token};
     kth_claimed_list_free(list);
@@ -105,8 +107,7 @@ static void complete(struct lease lease)
     must(kth_complete(client, &lease.id, lease.token, "done", 4), "complete");
 }
 
-/* @retry_in_ms: UINT64_MAX leaves it to the backoff. */
-static void fail_with(struct lease lease, const char *reason, bool permanent, uint64_t retry_in_ms)
+void fail_with(struct lease lease, const char *reason, bool permanent, uint64_t retry_in_ms)
 {
     struct kth_fail_options options;
     kth_fail_options_init(&options);
@@ -259,6 +260,7 @@ static void removed(void)
     struct lease lease = take("removed");
     complete(lease);
     must(kth_delete(client, &lease.id), "delete");
+    deleted_job = lease.id;
     dead_run("removed", KTH_DEAD_DELETE);
     dead_run("dead", KTH_DEAD_RETRY);
     (void)put_in("removed");
@@ -445,6 +447,7 @@ int main(int argc, char **argv)
     batches();
     chains();
     lost();
+    fill_level3();
     operate();
     look();
     (void)puts("all of it is there");

@@ -1,4 +1,4 @@
-/* fill.h - what the two halves of the program `fill` share; see fill.c. */
+/* fill.h - what the files of the program `fill` share; see fill.c. */
 #ifndef KTH_TESTS_RELEASES_FILL_H
 #define KTH_TESTS_RELEASES_FILL_H
 
@@ -12,7 +12,25 @@ const char *named(const char *name);
 
 /* Ends the program, and says why, unless @status is KTH_OK, or @is_true. */
 void must(enum kth_status status, const char *what);
+void must_by(struct kth_client *who, enum kth_status status, const char *what);
 void expect(bool is_true, const char *what);
+
+struct lease {
+    struct kth_id id;
+    uint64_t token;
+};
+
+/* Returns a new job for the queue PREFIX.@queue. */
+struct kth_new_job job_in(const char *queue);
+
+/* Claims one job from the queue PREFIX.@queue. */
+struct lease claim_by(struct kth_client *who, const char *queue);
+
+/* Fails a claimed job. With @retry_in_ms UINT64_MAX, the queue's backoff applies. */
+void fail_with(struct lease lease, const char *reason, bool permanent, uint64_t retry_in_ms);
+
+/* A job of the queue PREFIX.removed, which fill.c deletes. */
+extern struct kth_id deleted_job;
 
 /* Reads all that there is, with each call that reads: what fill.c made must be among it. */
 void look(void);
@@ -20,6 +38,10 @@ void look(void);
 /* Makes what operators make, and finds its users again. */
 void operate(void);
 void look_at_users(void);
+
+/* Creates the data of feature level 3, and checks it. Both do nothing for releases before 0.3.0. */
+void fill_level3(void);
+void look_at_level3(void);
 
 #define NEVER_MS 253402300799999u /* the latest time that a job may wait for */
 

@@ -153,4 +153,5 @@ void look(void)
     look_at_batches();
     look_at_the_cluster();
     look_at_users();
+    look_at_level3();
 }

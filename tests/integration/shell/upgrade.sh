@@ -2,11 +2,11 @@
 # behind debian.sh, not run. Nobody answers a question there: apt has no terminal.
 # shellcheck shell=bash disable=SC2154 # common.sh sets $root, $scratch, $kathikon and $port
 
-# VERSION COMMIT: those whose packages have the settings as a conffile, and the release before.
+# VERSION COMMIT: those whose packages have the settings as a conffile, and the later releases.
 releases=$({
   echo '0.1.0 02aca889e16069c079b2604de8ccacab44a6d17c'
   echo '0.2.0~dev 675d481ca43d66005b02544fa72ebfa9fa9102aa'
-  sed -n 's/^version=\([^ ]*\) commit=/\1 /p' "$root/tests/releases/build"
+  "$root/tests/releases/build" --list
 } | sort -u)
 settings=/etc/kathikon/kathikond.conf
 
@@ -19,7 +19,6 @@ released_make() {
   rm -rf -- "$part"
   mkdir -p "$part/source"
   git -C "$root" archive "$2" | tar -x -C "$part/source" || fail "the commit of $1 is not here: git fetch --unshallow"
-  # As tests/releases/build does, whose objects a cache of the compiler may have.
   env -u MAKEFLAGS -u MAKEOVERRIDES make -C "$part/source" -s -j"$(nproc)" deb CFLAGS='-O1 -g0' >"$scratch/log" 2>&1 ||
     fail "make deb of $1: $(tail -n 5 "$scratch/log")"
   mv "$part/source/build/deb" "$released"

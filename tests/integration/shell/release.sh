@@ -1,0 +1,24 @@
+# release.sh - helpers for the tests that compare this tree with an earlier release; source it after common.sh.
+# shellcheck shell=bash disable=SC2154 # common.sh sets $root, $build and $scratch
+
+# release_choose [VERSION]: sets $version, and $release to the directory where that release is installed. Without a version, runs
+# the calling test once for each release, and exits.
+release_choose() {
+  version=${1:-}
+  if [ -z "$version" ]; then
+    for version in $("$root/tests/releases/build" --list | cut -d ' ' -f 1); do
+      "$0" "$version" || fail "with release $version"
+    done
+    exit
+  fi
+  # shellcheck disable=SC2034 # the caller uses it
+  release=$("$root/tests/releases/build" "$(dirname "$build")" "$version") || fail "cannot build release $version"
+}
+
+# fill_build PREFIX VERSION: builds tests/releases/fill.c as $scratch/fill, with the headers and the library installed in PREFIX.
+fill_build() {
+  local major minor
+  IFS=. read -r major minor _ <<<"$2"
+  cc -std=c11 -D_GNU_SOURCE -DRELEASE=$((major * 100 + minor)) -Werror=implicit-function-declaration -Werror=undef \
+    "$root"/tests/releases/*.c -I"$1/include" -L"$1/lib" -lkathikon -o "$scratch/fill" || fail "cannot build fill for release $2"
+}
