@@ -1,0 +1,52 @@
+"""Prints the public API of the Python package on PYTHONPATH, in the format that test_package_promises.sh describes."""
+import dataclasses
+import inspect
+import re
+
+import kathikon
+import kathikon.testing
+
+# These have no underscore, but only the package itself uses them.
+INTERNAL = {"Attempt.__init__", "Attempt.facts", "Attempt.stop", "Attempt.when_stopped", "Batch.__init__", "Job.__init__", "Job.client",
+            "NewJob.body", "NewJob.later", "Options.body", "Recorded.take", "Results.__init__", "Spool.write", "Task.__init__",
+            "Task.with_backoff"}
+PROTOCOLS = re.compile(r"__(init|call|iter|a?enter|a?exit)__")
+
+
+def function(name, value):
+    for place, parameter in enumerate(inspect.signature(value).parameters.values()):
+        if parameter.kind in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD):
+            print(name, "takes", parameter.kind.description)
+            continue
+        if parameter.kind is not parameter.KEYWORD_ONLY:
+            print(name, "argument", place, "is", parameter.name)
+        if parameter.kind is not parameter.POSITIONAL_ONLY:
+            print(name, "keyword", parameter.name)
+        if parameter.default is parameter.empty:
+            print(name, "requires", parameter.name)
+        elif isinstance(parameter.default, (bool, int, float, str, type(None))):
+            print(name, "default of", parameter.name, "is", repr(parameter.default))
+
+
+def show(name, value):
+    if name in INTERNAL:
+        return
+    print(name)
+    if inspect.isfunction(value):
+        print(name, "is", "async" if inspect.iscoroutinefunction(value) else "blocking")
+        function(name, value)
+    elif inspect.isclass(value):
+        for base in value.__mro__[1:]:
+            if issubclass(base, BaseException):
+                print(name, "extends", base.__name__)
+        for field in dataclasses.fields(value) if dataclasses.is_dataclass(value) else ():
+            show(f"{name}.{field.name}", None)
+        for member, found in inspect.getmembers(value, lambda found: inspect.isfunction(found) or isinstance(found, property)):
+            if not member.startswith("_") or PROTOCOLS.fullmatch(member):
+                show(f"{name}.{member}", found)
+
+
+for public in kathikon.__all__:
+    show(public, getattr(kathikon, public))
+for public in "Recorded", "node", "recorded":
+    show(public, getattr(kathikon.testing, public, None))

@@ -1,0 +1,55 @@
+# frozen_string_literal: true
+
+# Prints the public API of the Ruby package on RUBYLIB, in the format that test_package_promises.sh describes.
+require "active_job"
+require "kathikon"
+require "kathikon/testing"
+require "kathikon/worker"
+
+# Ruby needs public methods for calls between the package's own classes, so each module names those that programs do not use.
+MODULES = {
+  "Kathikon::Attempt" => %i[initialize lease limit_at limit_at= run say= since stop token told told= word],
+  "Kathikon::Batch" => %i[abandon initialize],
+  "Kathikon::Client" => %i[transport when_ended],
+  "Kathikon::Job" => %i[client client=],
+  "Kathikon::Made" => [],
+  "Kathikon::NewJob" => %i[body later],
+  "Kathikon::Outcome" => [],
+  "Kathikon::Results" => %i[initialize],
+  "Kathikon::Task::Definition" => %i[defaults handle],
+  "Kathikon::Testing" => [],
+  "Kathikon::Testing::Recorded" => %i[call],
+  "Kathikon::Worker" => %i[perform tell],
+  "ActiveJob::QueueAdapters::KathikonAdapter" => [],
+}.freeze
+
+def show(name, method)
+  puts name
+  places, keywords = method.parameters.partition { |kind, _| %i[req opt].include?(kind) }
+  places.each_with_index do |(kind, _), place|
+    puts "#{name} argument #{place}"
+    puts "#{name} requires argument #{place}" if kind == :req
+  end
+  keywords.each do |kind, keyword|
+    puts "#{name} keyword #{keyword}" if %i[key keyreq].include?(kind)
+    puts "#{name} requires #{keyword}" if kind == :keyreq
+    puts "#{name} takes #{kind}" if %i[rest keyrest].include?(kind)
+  end
+end
+
+def show_module(name, internal)
+  return unless Object.const_defined?(name)
+  owner = Object.const_get(name)
+  puts name
+  methods = owner.public_instance_methods(false) + (owner.private_instance_methods(false) & [:initialize])
+  (methods - internal).each { |method| show("#{name}##{method}", owner.instance_method(method)) }
+end
+
+MODULES.each { |name, internal| show_module(name, internal) }
+{ Kathikon => %i[client client= current logger logger=], Kathikon::Testing => %i[node recorded] }.each do |owner, methods|
+  methods.each { |method| show("#{owner}.#{method}", owner.method(method)) if owner.respond_to?(method) }
+end
+(Kathikon.constants - [:Unknown]).map { |name| Kathikon.const_get(name) }.grep(Class).select { |found| found < Exception }.each do |error|
+  show_module(error.name, [])
+  error.ancestors.grep(Class).each { |base| puts "#{error} extends #{base}" }
+end
