@@ -4,11 +4,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
-#include <time.h>
 #include <unistd.h>
 
 struct fake_connection {
@@ -27,14 +27,14 @@ static _Noreturn void die(const char *what)
 
 /* ---- Sockets ---- */
 
-static int listen_loopback(uint16_t *port_out)
+static int bind_loopback(uint16_t *port_out)
 {
     struct sockaddr_in address = {.sin_family = AF_INET};
     socklen_t size = sizeof(address);
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0 || bind(fd, (struct sockaddr *)&address, sizeof(address)) != 0 ||
-        listen(fd, 64) != 0 || getsockname(fd, (struct sockaddr *)&address, &size) != 0) {
+        getsockname(fd, (struct sockaddr *)&address, &size) != 0) {
         die("fake server");
     }
     *port_out = ntohs(address.sin_port);
@@ -44,7 +44,7 @@ static int listen_loopback(uint16_t *port_out)
 uint16_t fake_dead_port(void)
 {
     uint16_t port = 0;
-    (void)close(listen_loopback(&port));
+    (void)bind_loopback(&port); /* stays open, so that no other process gets the port */
     return port;
 }
 
@@ -250,6 +250,9 @@ static void accept_one(struct fake_server *server)
 {
     int fd = accept4(server->listener, NULL, NULL, SOCK_CLOEXEC);
     if (fd < 0) return;
+    /* Nagle's algorithm would hold answers back for a time that the virtual clock cannot see. */
+    const int on = 1;
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
     for (uint32_t i = 0; i < FAKE_CONNECTIONS_MAX; i++) {
         struct fake_connection *connection = &server->connections[i];
         if (connection->fd >= 0) continue;
@@ -315,7 +318,8 @@ struct fake_server *fake_server_start(fake_script *script, void *context)
     for (uint32_t i = 0; i < FAKE_CONNECTIONS_MAX; i++) {
         server->connections[i].fd = -1;
     }
-    server->listener = listen_loopback(&server->port);
+    server->listener = bind_loopback(&server->port);
+    if (listen(server->listener, 64) != 0) die("fake server");
     (void)snprintf(server->address, sizeof(server->address), "127.0.0.1:%u", server->port);
     (void)pthread_mutex_init(&server->lock, NULL);
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, server->wake) != 0 ||
@@ -362,7 +366,7 @@ bool fake_server_wait(struct fake_server *server, uint32_t count, uint32_t ms)
         bool enough = server->request_count >= count;
         (void)pthread_mutex_unlock(&server->lock);
         if (enough || waited >= ms) return enough;
-        (void)nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
+        (void)usleep(1000);
     }
 }
 

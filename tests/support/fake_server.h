@@ -73,7 +73,7 @@ struct fake_server {
 
     char token[WIRE_TOKEN_MAX + 1]; /* of the last hello, from its answer on */
     uint32_t request_count;         /* read under the lock, or after stop */
-    uint32_t connection_count;
+    _Atomic uint32_t connection_count;
     uint32_t cancel_count;
     uint32_t ping_count;
     bool answer_pings;

@@ -8,6 +8,7 @@
 
 #include "node/heap.h"
 #include "raft_fsm/base/memory.h"
+#include "tests/support/hang.h"
 #include "tests/support/test.h"
 
 #define PAGE   4096u
@@ -26,7 +27,7 @@ static bool is_there(uint8_t *byte)
 static void wait_until_there(uint8_t *byte)
 {
     for (unsigned i = 0; memory_taken != NULL && !is_there(byte); i++) {
-        assert_true(i < 5000);
+        assert_true(i < hang_ms());
         (void)poll(NULL, 0, 1);
     }
 }

@@ -5,10 +5,11 @@
 #include "rpc/ask/os.h"
 #include "tests/support/fake_server.h"
 #include "tests/support/test.h"
+#include "tests/support/use_virtual_clock.h"
 #include "tests/unit/client/lib/handles.h"
 
 #define CALLS    1000u
-#define SLACK_MS 1500u /* of a busy machine */
+#define SLACK_MS 200u /* of the virtual clock, for timers that round up */
 
 struct seen {
     unsigned count; /* callbacks */
@@ -145,7 +146,7 @@ TEST(the_deadline_tells_unknown_from_not_done)
     enqueue(async, &job, &write);
     assert_int_equal(kth_async_get(async, &id, &call), KTH_OK);
     assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
-    assert_in_range(os_now_ms() - begin, 180, 200 + SLACK_MS);
+    assert_in_range(os_now_ms() - begin, 200, 200 + SLACK_MS);
     assert_int_equal(write.last, KTH_ERR_UNKNOWN);
     assert_int_equal(job.status, KTH_ERR_UNKNOWN);
     assert_int_equal(read.last, KTH_ERR_TIMEOUT);
@@ -275,7 +276,7 @@ TEST(a_node_that_is_silent_does_not_keep_a_handle_from_closing)
     }
     uint64_t begun_at_ms = os_now_ms();
     close_and_run(async, &seen);
-    assert_in_range(os_now_ms() - begun_at_ms, 900, 1000 + 1500); /* a busy machine */
+    assert_in_range(os_now_ms() - begun_at_ms, 1000, 1000 + SLACK_MS);
     fake_server_free(server);
 }
 
@@ -290,7 +291,7 @@ TEST(nor_does_one_that_was_never_reached)
         if (i == 1) assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
         uint64_t begun_at_ms = os_now_ms();
         close_and_run(async, &seen);
-        assert_true(os_now_ms() - begun_at_ms < 500);
+        assert_true(os_now_ms() - begun_at_ms < SLACK_MS);
         assert_int_equal(seen.last, i == 1 ? KTH_ERR_TIMEOUT : KTH_ERR_CLOSED);
     }
 }

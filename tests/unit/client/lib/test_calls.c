@@ -4,16 +4,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "rpc/ask/os.h"
 #include "tests/support/fake_server.h"
 #include "tests/support/prng.h"
 #include "tests/support/test.h"
+#include "tests/support/use_virtual_clock.h"
 #include "tests/unit/client/lib/handles.h"
 
-#define SLACK_MS 1500u /* of a busy machine */
+#define SLACK_MS 200u /* of the virtual clock, for timers that round up */
 
 /* Of most tests; gone after them. */
 static struct fake_server *node;
@@ -251,7 +251,7 @@ TEST(the_deadline_holds_and_tells_sent_from_never_sent)
         uint64_t begin = os_now_ms();
         assert_int_equal(kth_enqueue(client, &job), cases[i].status);
         uint64_t took = os_now_ms() - begin;
-        assert_in_range(took, cases[i].timeout_ms - 20, cases[i].timeout_ms + SLACK_MS);
+        assert_in_range(took, cases[i].timeout_ms, cases[i].timeout_ms + SLACK_MS);
         assert_true(strlen(kth_client_error(client)) > 0);
         assert_int_equal(job.status, KTH_ERR_UNKNOWN); /* whatever is certain: it got no answer */
         kth_client_close(client, 0);
@@ -484,7 +484,7 @@ TEST(a_node_that_says_nothing_at_all_is_given_up_for_another)
         struct kth_client *client = client_of_both(dead, good, 20000);
         uint64_t begin = os_now_ms();
         assert_int_equal(enqueue_one(client), KTH_OK);
-        assert_true(os_now_ms() - begin < 4000 + SLACK_MS);
+        assert_true(os_now_ms() - begin < 4000 + 2 * SLACK_MS); /* a ping, and no pong */
         kth_client_close(client, 0);
     }
     fake_server_free(dead);
@@ -535,8 +535,7 @@ TEST(a_node_that_answers_other_calls_is_not_left)
     uint64_t end_ms = os_now_ms() + 2000;
     while (os_now_ms() < end_ms) {
         struct kth_stats stats;
-        const struct timespec pause = {.tv_nsec = 50000000};
-        (void)nanosleep(&pause, NULL);
+        (void)usleep(50000);
         assert_int_equal(kth_stats(client, &stats), KTH_OK);
     }
     assert_int_equal(pthread_join(thread, &failed), 0);

@@ -8,12 +8,12 @@
 #include "client/lib/client.h"
 #include "rpc/ask/os.h"
 #include "tests/support/fake_server.h"
+#include "tests/support/hang.h"
 #include "tests/support/test.h"
 #include "tests/unit/client/lib/handles.h"
 
 #define HOUR_S  3600
 #define WAIT_MS 50u
-#define HANGS_S 30u
 
 static time_t ahead_s;
 static unsigned wall_asked;
@@ -43,7 +43,7 @@ TEST(a_claim_waits_for_its_turn_whatever_the_wall_clock_says)
     struct fake_server *server = fake_server_start(fake_good, NULL);
     struct kth_client *client = client_of(server->address, 0);
     struct client_session *lanes[CLIENT_LANES_MAX];
-    (void)alarm(HANGS_S);
+    (void)alarm(hang_ms() / 1000);
     for (unsigned i = 0; i < CLIENT_LANES_MAX; i++) {
         lanes[i] = client_lane_take(client, os_now_ms() + WAIT_MS);
         assert_non_null(lanes[i]);

@@ -6,6 +6,7 @@
 
 #include "rpc/ask/os.h"
 #include "tests/support/fake_server.h"
+#include "tests/support/hang.h"
 #include "tests/support/instructions.h"
 #include "tests/support/test.h"
 #include "tests/unit/client/lib/handles.h"
@@ -98,14 +99,14 @@ static void crowd_init(struct crowd *crowd, uint32_t count)
         begin(crowd, i, go_on);
     }
     for (unsigned i = 0; !fake_server_wait(crowd->server, 1, 1); i++) {
-        assert_true(i < 60000);
+        assert_true(i < hang_ms());
         (void)uv_run(&crowd->loop, UV_RUN_NOWAIT);
     }
     /* A turn tells the kernel what the one before it wants to hear of. */
     (void)uv_run(&crowd->loop, UV_RUN_NOWAIT);
     assert_int_equal(sem_post(&crowd->wanted), 0);
     struct pollfd pollfd = {.fd = uv_backend_fd(&crowd->loop), .events = POLLIN};
-    assert_int_equal(poll(&pollfd, 1, 60000), 1);
+    assert_int_equal(poll(&pollfd, 1, (int)hang_ms()), 1);
 }
 
 static void crowd_release(struct crowd *crowd)

@@ -10,14 +10,22 @@
 
 #include "client/lib/client.h"
 #include "tests/support/fake_server.h"
+#include "tests/support/hang.h"
 #include "tests/support/test.h"
+#include "tests/support/use_virtual_clock.h"
 #include "tests/unit/client/lib/handles.h"
 
-#define HANGS_S 20u /* a child that is not over by then hangs */
+/* An empty claim takes time, as at a real node. Otherwise a worker would never be idle. */
+static void slow_claims(struct fake_server *server, const struct fake_request *request,
+                        uint32_t number, struct fake_reply *reply)
+{
+    fake_good(server, request, number, reply);
+    if (request->type == COMMAND_CLAIM) (void)usleep(20000);
+}
 
 static int setup(void **state)
 {
-    *state = fake_server_start(fake_good, NULL);
+    *state = fake_server_start(slow_claims, NULL);
     return 0;
 }
 
@@ -31,13 +39,15 @@ static int teardown(void **state)
 static int in_child(int (*check)(void *argument), void *argument)
 {
     int status = 0;
+    virtual_clock_hold(true);
     pid_t child = fork();
     assert_true(child >= 0);
     if (child == 0) {
-        (void)alarm(HANGS_S);
+        (void)alarm(hang_ms() / 1000);
         _exit(check(argument));
     }
     assert_int_equal(waitpid(child, &status, 0), child);
+    virtual_clock_hold(false);
     return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 

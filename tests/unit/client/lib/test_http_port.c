@@ -4,6 +4,7 @@
 
 #include "tests/support/fake_server.h"
 #include "tests/support/test.h"
+#include "tests/support/use_virtual_clock.h"
 #include "tests/unit/client/lib/handles.h"
 
 #define HOUR_MS 3600000u
@@ -65,7 +66,8 @@ TEST(among_nodes_it_breaks_nothing)
     char nodes[128];
     char words[512];
     (void)snprintf(nodes, sizeof nodes, "%s,%s", wrong->address, good->address);
-    for (int i = 0; i < 12; i++) { /* who is asked first is drawn */
+    /* The first node is chosen at random. */
+    for (int i = 0; i < 12 || (i < 100 && wrong->connection_count == 0); i++) {
         assert_int_equal(ask(nodes, HOUR_MS, words), KTH_OK);
     }
     fake_server_stop(wrong);

@@ -5,6 +5,7 @@
 #include "raft_fsm/command/job_options.h"
 #include "tests/support/fake_server.h"
 #include "tests/support/test.h"
+#include "tests/support/use_virtual_clock.h"
 #include "tests/unit/client/lib/handles.h"
 
 #define ARGS_BYTES 3000u

@@ -2,6 +2,7 @@
  * a purge and a run over dead jobs go on where they ended. */
 #include "tests/support/fake_server.h"
 #include "tests/support/test.h"
+#include "tests/support/use_virtual_clock.h"
 #include "tests/unit/client/lib/handles.h"
 
 struct script {

@@ -8,6 +8,7 @@
 #include "rpc/ask/os.h"
 #include "tests/support/fake_server.h"
 #include "tests/support/test.h"
+#include "tests/support/use_virtual_clock.h"
 #include "tests/unit/client/lib/handles.h"
 
 #define TTL_MS  2000u
@@ -142,8 +143,8 @@ static void expect_pieces(struct fake_server *server)
             waited_ms += command.claim.wait_ms;
         }
     }
-    assert_in_range(claims, 2, 3); /* a busy machine loses some of the time between them */
-    assert_in_range(waited_ms, SIGN_MS + 1, WAIT_MS);
+    assert_int_equal(claims, 3);
+    assert_in_range(waited_ms, 2 * SIGN_MS + 1, WAIT_MS);
 }
 
 TEST(a_long_wait_gives_signs_of_life)

@@ -7,12 +7,13 @@
 #include <kathikon/worker.h>
 
 #include "tests/support/fake_server.h"
+#include "tests/support/hang.h"
 #include "tests/support/test.h"
+#include "tests/support/use_virtual_clock.h"
 #include "tests/unit/client/lib/handles.h"
 
-#define HANGS_S 60u
-#define FIRST   "kth_1111111111111111111111111111111111111111111111111111111111111111"
-#define SECOND  "kth_2222222222222222222222222222222222222222222222222222222222222222"
+#define FIRST  "kth_1111111111111111111111111111111111111111111111111111111111111111"
+#define SECOND "kth_2222222222222222222222222222222222222222222222222222222222222222"
 
 static char path[] = "/tmp/kth_sign_in_XXXXXX";
 static struct wire_error refusal = {.status = KTH_ERR_REFUSED};
@@ -27,7 +28,7 @@ static void write_file(const char *text)
 
 static int setup(void **state)
 {
-    (void)alarm(HANGS_S);
+    (void)alarm(hang_ms() / 1000);
     (void)unsetenv("KATHIKON_TOKEN");
     (void)unsetenv("KATHIKON_TOKEN_FILE");
     (void)unsetenv("KATHIKON_USER_TOKEN");

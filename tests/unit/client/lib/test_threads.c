@@ -7,17 +7,17 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "rpc/ask/os.h"
 #include "tests/support/fake_server.h"
 #include "tests/support/test.h"
+#include "tests/support/use_virtual_clock.h"
 #include "tests/unit/client/lib/handles.h"
 
 #define THREADS  64u
 #define ROUNDS   4u
-#define SLACK_MS 1500u /* of a busy machine */
+#define SLACK_MS 200u /* of the virtual clock, for timers that round up */
 
 /* ---- A name server that says nothing: getaddrinfo() of this program ---- */
 
@@ -34,8 +34,8 @@ int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints
     if (!number && (hints->ai_flags & AI_NUMERICHOST) != 0) return EAI_NONAME;
     if (!number) {
         (void)atomic_fetch_add(&names_asked, 1);
-        for (int i = 0; i < 3000 && !atomic_load(&names_work); i++) {
-            (void)usleep(1000); /* a name server that is gone; bounded, so that the test ends */
+        for (int i = 0; i < 30 && !atomic_load(&names_work); i++) {
+            (void)usleep(100000); /* a name server that is gone; bounded, so that the test ends */
         }
         if (!atomic_load(&names_work)) return EAI_AGAIN;
     }
@@ -64,7 +64,7 @@ TEST(a_name_server_that_is_silent_does_not_outlast_the_deadline)
     atomic_store(&names_work, false);
     uint64_t begin = os_now_ms();
     assert_int_equal(enqueue_one(client), KTH_ERR_TIMEOUT);
-    assert_in_range(os_now_ms() - begin, 280, 300 + SLACK_MS);
+    assert_in_range(os_now_ms() - begin, 300, 300 + SLACK_MS);
     begin = os_now_ms();
     kth_client_close(client, 1000);
     assert_true(os_now_ms() - begin < SLACK_MS);
@@ -259,13 +259,13 @@ static void busy_once(struct fake_server *server, const struct fake_request *req
     reply->error = (struct wire_error){.status = KTH_ERR_OVERLOADED, .text = slice_text("busy")};
 }
 
-static uint64_t used_ms(void)
+static void *wait_for_job_later(void *client)
 {
-    struct timespec used;
-    (void)clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used);
-    return (uint64_t)used.tv_sec * 1000 + (uint64_t)used.tv_nsec / 1000000;
+    (void)usleep(10000); /* the enqueue is sent first */
+    return wait_for_job(client);
 }
 
+/* The virtual clock advances only while all threads sleep, so a busy wait would never time out. */
 TEST(who_has_no_place_sleeps)
 {
     struct fake_server *server = fake_server_start(busy_once, NULL);
@@ -273,11 +273,11 @@ TEST(who_has_no_place_sleeps)
     pthread_t thread;
     server->in_flight_max = 1;
     server->answer_pings = true;
-    uint64_t before_ms = used_ms();
-    assert_int_equal(pthread_create(&thread, NULL, wait_for_job, client), 0);
-    (void)!enqueue_one(client);
+    assert_int_equal(pthread_create(&thread, NULL, wait_for_job_later, client), 0);
+    assert_int_equal(enqueue_one(client), KTH_ERR_TIMEOUT);
     (void)pthread_join(thread, NULL);
-    assert_true(used_ms() - before_ms < 500);
+    assert_int_equal(server->requests[0].type, COMMAND_ENQUEUE);
+    assert_int_equal(server->requests[1].type, QUERY_WAIT);
     kth_client_close(client, 0);
     fake_server_free(server);
 }

@@ -5,6 +5,7 @@
 
 #include "tests/support/fake_server.h"
 #include "tests/support/test.h"
+#include "tests/support/use_virtual_clock.h"
 #include "tests/unit/client/lib/handles.h"
 
 /* The example of the tokens' format. */

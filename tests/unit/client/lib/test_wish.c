@@ -7,11 +7,12 @@
 
 #include "client/lib/worker_inside.h"
 #include "tests/support/fake_server.h"
+#include "tests/support/hang.h"
 #include "tests/support/test.h"
+#include "tests/support/use_virtual_clock.h"
 #include "tests/unit/client/lib/handles.h"
 
-#define TTL_MS  2000u /* a worker asks three times in it */
-#define HANGS_S 60u
+#define TTL_MS 2000u /* a worker asks three times in it */
 
 static struct {
     atomic_int wish;
@@ -83,7 +84,7 @@ static int setup(void **state)
     atomic_store(&node.level, 2);
     atomic_store(&node.wish, SESSION_WISH_NONE);
     atomic_store(&node.asked, 0);
-    (void)alarm(HANGS_S);
+    (void)alarm(hang_ms() / 1000);
     *state = fake_server_start(script, NULL);
     return 0;
 }
@@ -171,7 +172,7 @@ static void wait_asked(unsigned times)
 {
     unsigned until = atomic_load(&node.asked) + times;
     while (atomic_load(&node.asked) < until) {
-        (void)usleep(1000);
+        (void)usleep(50000);
     }
 }
 

@@ -2,10 +2,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
-#include <sys/syscall.h>
-#include <time.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include <kathikon/worker.h>
@@ -14,8 +14,11 @@
 #include "rpc/ask/os.h"
 #include "tests/support/fake_server.h"
 #include "tests/support/test.h"
+#include "tests/support/use_virtual_clock.h"
 
-#define SLACK_MS 2500u /* of a busy machine */
+#define SLACK_MS  200u   /* of the virtual clock, for timers that round up */
+#define LOOK_US   20000u /* between two checks of a condition */
+#define LOOKS_MAX 500u
 
 /* A node that gives @jobs jobs, one for each place that a claim asks for. */
 struct node {
@@ -144,18 +147,6 @@ static void answer(struct fake_server *server, const struct fake_request *reques
     }
 }
 
-/* ---- The time of day, which somebody may set ---- */
-
-static atomic_int ahead_s;
-
-/* In place of libc's: the kernel, by whose time a wait ends, does not know of the difference. */
-int clock_gettime(clockid_t clock, struct timespec *now)
-{
-    int code = (int)syscall(SYS_clock_gettime, clock, now);
-    if (clock == CLOCK_REALTIME) now->tv_sec += atomic_load(&ahead_s);
-    return code;
-}
-
 /* ---- A worker in a thread, and handlers ---- */
 
 struct job_log {
@@ -163,7 +154,7 @@ struct job_log {
     atomic_uint at_once;
     atomic_uint at_once_max;
     atomic_bool lost;
-    atomic_bool let_go; /* stuck handlers return */
+    int let_go_fd; /* an eventfd; stuck handlers return when it is readable */
 };
 
 static struct {
@@ -181,7 +172,19 @@ static int setup(void **state)
     memset(&bench, 0, sizeof bench);
     bench.node.lease_ms = 30000;
     bench.node.worker = "w";
-    return 0;
+    bench.log.let_go_fd = eventfd(0, EFD_CLOEXEC);
+    return bench.log.let_go_fd < 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    return close(bench.log.let_go_fd);
+}
+
+static void let_go(void)
+{
+    assert_int_equal(eventfd_write(bench.log.let_go_fd, 1), 0);
 }
 
 static void begin(uint32_t jobs, uint32_t concurrency)
@@ -212,8 +215,8 @@ static void start(kth_handler *handler, uint32_t time_limit_ms)
 
 static void wait_for(const atomic_uint *count, unsigned wanted)
 {
-    for (unsigned i = 0; i < 10000 && atomic_load(count) < wanted; i++) {
-        (void)usleep(1000);
+    for (unsigned i = 0; i < LOOKS_MAX && atomic_load(count) < wanted; i++) {
+        (void)usleep(LOOK_US);
     }
     assert_int_equal(atomic_load(count), wanted);
 }
@@ -222,7 +225,7 @@ static void wait_for(const atomic_uint *count, unsigned wanted)
 static void close_worker(enum kth_status status)
 {
     assert_int_equal(bench.status, status);
-    atomic_store(&bench.log.let_go, true);
+    let_go();
     kth_worker_close(bench.worker);
     fake_server_free(bench.server);
 }
@@ -276,12 +279,12 @@ static void patient(struct kth_task *task, void *data)
 {
     struct job_log *log = data;
     note_entry(log);
-    for (unsigned i = 0; i < 10000; i++) {
+    for (unsigned i = 0; i < LOOKS_MAX; i++) {
         if (kth_task_lost(task)) {
             atomic_store(&log->lost, true);
             return;
         }
-        (void)usleep(1000);
+        (void)usleep(LOOK_US);
     }
 }
 
@@ -290,9 +293,7 @@ static void stuck(struct kth_task *task, void *data)
     struct job_log *log = data;
     (void)task;
     note_entry(log);
-    for (unsigned i = 0; i < 10000 && !atomic_load(&log->let_go); i++) {
-        (void)usleep(1000);
-    }
+    (void)poll(&(struct pollfd){.fd = log->let_go_fd, .events = POLLIN}, 1, 10000);
 }
 
 /* The first two jobs. */
@@ -346,7 +347,7 @@ TEST(jobs_run_by_name_and_no_more_at_once_than_allowed)
     }
     run_until(quick, &bench.node.completed, 40);
     assert_int_equal(bench.log.runs, 40);
-    assert_in_range(bench.log.at_once_max, 2, 4);
+    assert_int_equal(bench.log.at_once_max, 4);
     assert_int_equal(bench.node.failed, 0);
 }
 
@@ -407,16 +408,14 @@ TEST(a_worker_that_cannot_run_jobs_gives_them_back_and_pauses_longer_each_time)
     start(cannot, 0);
     wait_for(&bench.node.released, 4);
     uint64_t begun_ms = os_now_ms();
-    while (atomic_load(&bench.node.released) < 5 && os_now_ms() < begun_ms + 10000) {
-        (void)usleep(1000);
-    }
-    assert_true(os_now_ms() >= begun_ms + 500); /* a pause of 1 s, which began a little before */
+    wait_for(&bench.node.released, 5);
+    assert_in_range(os_now_ms() - begun_ms, 1000 - SLACK_MS, 1000 + SLACK_MS);
     kth_worker_stop(bench.worker);
     (void)pthread_join(bench.thread, NULL);
     assert_true(bench.worker->trouble.pause_ms >= 2000);
     close_worker(KTH_OK);
     assert_int_equal(bench.node.failed, 0);
-    assert_in_range(bench.node.given, 5, 7); /* one to try, and what came before it had ended */
+    assert_int_equal(bench.node.given, 5); /* after the pause it tried a single job */
 }
 
 TEST(a_worker_ends_by_itself_after_so_many_jobs)
@@ -442,13 +441,13 @@ TEST(leases_are_renewed_also_when_the_time_of_day_is_set_back)
 {
     bench.node.lease_ms = 1000;
     begin(1, 1);
-    atomic_store(&ahead_s, 3600); /* read, and then an hour less */
+    virtual_clock_shift_wall(3600);
     start(stuck, 0);
     wait_for(&bench.log.runs, 1);
+    virtual_clock_shift_wall(0);
     wait_for(&bench.node.beaten, 2);
-    atomic_store(&bench.log.let_go, true);
+    let_go();
     stop(KTH_OK);
-    atomic_store(&ahead_s, 0);
 }
 
 TEST(a_snoozed_job_is_neither_completed_nor_failed)
@@ -463,7 +462,7 @@ TEST(what_a_handler_says_of_its_progress_is_passed_on)
     begin(1, 1);
     start(tells, 0);
     wait_for(&bench.node.progressed, 1);
-    atomic_store(&bench.log.let_go, true);
+    let_go();
     wait_for(&bench.node.completed, 1);
     stop(KTH_OK);
     assert_int_equal(bench.node.percent, 100);
@@ -485,8 +484,8 @@ static uint64_t wait_lost(void)
     start(patient, 0);
     wait_for(&bench.log.runs, 1);
     uint64_t begun = os_now_ms();
-    for (unsigned i = 0; i < 10000 && !atomic_load(&bench.log.lost); i++) {
-        (void)usleep(1000);
+    for (unsigned i = 0; i < LOOKS_MAX && !atomic_load(&bench.log.lost); i++) {
+        (void)usleep(LOOK_US);
     }
     return os_now_ms() - begun;
 }
@@ -507,7 +506,7 @@ TEST(a_worker_that_is_cut_off_stops_when_its_lease_is_over)
     bench.node.silent_beat = true;
     bench.node.silent_once = true;
     begin(1, 1);
-    assert_in_range(wait_lost(), 500, 1000 + SLACK_MS);
+    assert_in_range(wait_lost(), 1000 - SLACK_MS, 1000 + SLACK_MS);
     wait_for(&bench.node.released, 1); /* or the heartbeats to come would keep it for nobody */
     kth_worker_stop(bench.worker);
     (void)pthread_join(bench.thread, NULL);
@@ -534,7 +533,7 @@ TEST(a_worker_whose_places_all_hang_ends_with_an_error)
     start(hangs_twice, 100);
     wait_for(&bench.node.failed, 2);
     for (bool all = false; !all;) {
-        (void)usleep(1000);
+        (void)usleep(LOOK_US);
         (void)pthread_mutex_lock(&bench.worker->lock);
         all = bench.worker->hung == 2;
         if (all) bench.worker->hung_at_ms -= WORKER_PATIENCE_MS;
@@ -562,7 +561,7 @@ TEST(a_quiet_worker_finishes_what_it_has_and_claims_nothing_more)
     start(stuck, 0);
     wait_for(&bench.log.runs, 1);
     worker_quiet(bench.worker);
-    atomic_store(&bench.log.let_go, true);
+    let_go();
     wait_for(&bench.node.completed, 1);
     stop(KTH_OK);
     assert_int_equal(bench.node.given, 1);
@@ -599,4 +598,4 @@ TEST(wrong_options_are_told)
     kth_worker_close(worker); /* one that never ran */
 }
 
-EACH_TEST_WITH(setup, NULL)
+EACH_TEST_WITH(setup, teardown)

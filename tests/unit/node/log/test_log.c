@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "node/log/log.h"
+#include "tests/support/hang.h"
 #include "tests/support/test.h"
 
 static struct log log_under_test;
@@ -167,7 +168,7 @@ TEST(a_reader_who_has_stopped_holds_up_nobody)
 {
     bool heard = false;
     log_start(&log_under_test);
-    (void)alarm(60);                        /* else this waits for ever */
+    (void)alarm(hang_ms() / 1000);          /* else this waits for ever */
     while (log_under_test.dropped < 1000) { /* until the pipe is full, and what waits for it too */
         log_write(&log_under_test, LOG_LEVEL_ERROR, "node", "event=before");
     }

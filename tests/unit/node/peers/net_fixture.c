@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "tests/support/test.h"
+#include "tests/support/use_virtual_clock.h"
 
 #define HELLO_MS 300u
 
@@ -106,6 +107,27 @@ static void on_pulse(uv_timer_t *timer)
     (void)timer;
 }
 
+static struct sockaddr_in loopback(uint16_t port)
+{
+    struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(port)};
+    to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    return to;
+}
+
+static int bind_loopback(uint16_t port, uint16_t *port_out)
+{
+    struct sockaddr_in to = loopback(port);
+    socklen_t size = sizeof(to);
+    int on = 1;
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    assert_true(fd >= 0);
+    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)), 0);
+    assert_int_equal(bind(fd, (struct sockaddr *)&to, sizeof(to)), 0);
+    assert_int_equal(getsockname(fd, (struct sockaddr *)&to, &size), 0);
+    if (port_out != NULL) *port_out = ntohs(to.sin_port);
+    return fd;
+}
+
 int fixture_set_up(void **state)
 {
     struct fixture *fixture = calloc(1, sizeof(*fixture));
@@ -113,7 +135,7 @@ int fixture_set_up(void **state)
     (void)signal(SIGPIPE, SIG_IGN);
     assert_int_equal(uv_loop_init(&fixture->loop), 0);
     assert_int_equal(uv_timer_init(&fixture->loop, &fixture->pulse), 0);
-    assert_int_equal(uv_timer_start(&fixture->pulse, on_pulse, 2, 2), 0);
+    assert_int_equal(uv_timer_start(&fixture->pulse, on_pulse, 10, 10), 0);
     for (uint64_t id = 1; id <= NODES_MAX; id++) {
         struct node *node = node_of(fixture, id);
         node->fixture = fixture;
@@ -121,9 +143,7 @@ int fixture_set_up(void **state)
         node->cluster_id = CLUSTER_ID;
         node->wall_ms = 1000 * id;
         node->options.hello_ms = HELLO_MS;
-        /* A free port: held for a moment, then the node's own. */
-        int fd = stranger_listen(0, &node->port);
-        assert_int_equal(close(fd), 0);
+        node->port_fd = bind_loopback(0, &node->port);
     }
     *state = fixture;
     return 0;
@@ -134,6 +154,7 @@ int fixture_tear_down(void **state)
     struct fixture *fixture = *state;
     for (uint64_t id = 1; id <= NODES_MAX; id++) {
         if (node_of(fixture, id)->peers != NULL) node_stop(fixture, id);
+        assert_int_equal(close(node_of(fixture, id)->port_fd), 0);
     }
     uv_close((uv_handle_t *)&fixture->pulse, NULL);
     assert_int_equal(uv_run(&fixture->loop, UV_RUN_DEFAULT), 0);
@@ -236,13 +257,6 @@ void run_for(struct fixture *fixture, uint64_t ms)
 
 /* ---- Strangers ---- */
 
-static struct sockaddr_in loopback(uint16_t port)
-{
-    struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(port)};
-    to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    return to;
-}
-
 int stranger_connect(uint16_t port)
 {
     struct sockaddr_in to = loopback(port);
@@ -255,16 +269,8 @@ int stranger_connect(uint16_t port)
 
 int stranger_listen(uint16_t port, uint16_t *port_out)
 {
-    struct sockaddr_in to = loopback(port);
-    socklen_t size = sizeof(to);
-    int on = 1;
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    assert_true(fd >= 0);
-    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)), 0);
-    assert_int_equal(bind(fd, (struct sockaddr *)&to, sizeof(to)), 0);
+    int fd = bind_loopback(port, port_out);
     assert_int_equal(listen(fd, 16), 0);
-    assert_int_equal(getsockname(fd, (struct sockaddr *)&to, &size), 0);
-    if (port_out != NULL) *port_out = ntohs(to.sin_port);
     return fd;
 }
 

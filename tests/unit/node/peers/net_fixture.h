@@ -11,13 +11,14 @@
 
 #define NODES_MAX  3u
 #define CLUSTER_ID 0xabcdef0123456789u
-#define WAIT_MS    20000u
+#define WAIT_MS    20000u /* of the virtual clock, like all times in these tests */
 
 struct node {
     struct fixture *fixture;
     struct peers *peers; /* NULL: stopped */
     uint64_t id;
     uint16_t port; /* kept over a restart */
+    int port_fd;   /* bound but not listening, so that no other process gets the port */
     char address[NODES_MAX][32];
     struct peers_member members[NODES_MAX];
     uint32_t member_count;

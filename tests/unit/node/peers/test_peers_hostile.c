@@ -329,7 +329,7 @@ TEST(a_node_that_does_not_read_costs_a_bounded_queue_and_then_frames)
     struct node *one = node_of(fixture, 1);
     struct peer_hello hello = hello_of(2, 1);
     int listener = stranger_listen(node_of(fixture, 2)->port, NULL);
-    node_of(fixture, 1)->options.hello_ms = 60000; /* this thread plays both sides, slowly */
+    node_of(fixture, 1)->options.hello_ms = 60000;
     node_start(fixture, 1, NODE(2));
     struct net *net = peers_net(one->peers);
     for (unsigned i = 0; i < 2; i++) {
@@ -402,7 +402,7 @@ TEST(a_dialled_node_must_be_who_it_should_be)
     struct peer_hello hellos[] = {hello_of(3, 1), hello_of(2, 3), hello_of(2, 1)};
     int listener = stranger_listen(node_of(fixture, 2)->port, NULL);
     hellos[2].channel = NET_CHANNEL_BULK;
-    node_of(fixture, 1)->options.hello_ms = 10000; /* this thread plays both sides */
+    node_of(fixture, 1)->options.hello_ms = 10000;
     node_start(fixture, 1, NODE(2));
     for (size_t i = 0; i < 3; i++) {
         int fd = take_dialled(fixture, listener, NET_CHANNEL_RAFT);

@@ -10,9 +10,12 @@
 #include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <unistd.h>
 
-#define DEADLINE_NS    20000000000u
+#include "tests/support/use_virtual_clock.h"
+
+#define DEADLINE_NS    20000000000u /* of the virtual clock */
 #define HEARD_MAX      (64u * 1024 * 1024)
 #define REST_TURNS_MAX 5000u
 
@@ -80,10 +83,19 @@ void guest_expect_rest(void)
 void guest_until(bool (*condition)(void))
 {
     uint64_t end = uv_hrtime() + DEADLINE_NS;
-    while (!condition()) {
-        (void)uv_run(&guest_loop, UV_RUN_NOWAIT);
+    for (unsigned turn = 1; !condition(); turn++) {
+        if (turn % 16 == 0) (void)usleep(20000); /* time passes even if the server is never idle */
+        guest_turn(1);
         if (uv_hrtime() > end) fail_msg("it does not happen");
     }
+}
+
+/* Lets virtual time pass if neither the server nor @guest, which waits for @events, can go on. */
+static void idle(const struct guest *guest, short events)
+{
+    struct pollfd fds[] = {{.fd = guest->fd, .events = events},
+                           {.fd = uv_backend_fd(&guest_loop), .events = POLLIN}};
+    if (uv_backend_timeout(&guest_loop) != 0) (void)poll(fds, 2, 50);
 }
 
 static void send_plain(struct guest *guest, const void *data, size_t size)
@@ -99,6 +111,7 @@ static void send_plain(struct guest *guest, const void *data, size_t size)
         if (n > 0) at += n;
         if (n > 0) size -= (size_t)n;
         guest_turn(1);
+        if (n < 0) idle(guest, POLLOUT);
         if (uv_hrtime() > end) fail_msg("the server does not read");
     }
 }
@@ -152,6 +165,7 @@ static void listen_once(struct guest *guest)
     if (n > 0) take(guest, slice_of(text, (size_t)n));
     if (n == 0 || (n < 0 && errno != EAGAIN)) guest->has_ended = true;
     if (n < 0 && errno == ECONNRESET) guest->was_reset = true;
+    if (n < 0 && !guest->has_ended) idle(guest, POLLIN);
 }
 
 void guest_hear_end(struct guest *guest)

@@ -185,6 +185,11 @@ TEST(chunks_stop_as_well)
     assert_int_equal(owner.pieces, 3);
 }
 
+static bool is_over(void)
+{
+    return owner.overs > 0;
+}
+
 TEST(who_hangs_up_in_a_stopped_upload_is_noticed)
 {
     owner.is_slow = true;
@@ -194,9 +199,7 @@ TEST(who_hangs_up_in_a_stopped_upload_is_noticed)
     pieces_wanted = 1;
     guest_until(enough_pieces);
     guest_close(guest);
-    while (owner.overs == 0) {
-        guest_turn(1);
-    }
+    guest_until(is_over);
 }
 
 TEST(an_answer_amid_the_body_comes_behind_it)

@@ -3,6 +3,7 @@
 
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "tests/support/test.h"
 #include "tests/unit/rpc/http/owner.h"
@@ -181,6 +182,7 @@ TEST(a_body_keeps_a_pace)
     while (owner.overs == 0) {
         static const char bytes[1000];
         guest_send(guests[1], bytes, sizeof(bytes));
+        (void)usleep(10000); /* a hundred times the required pace */
     }
     guest_hear_end(guests[0]);
     guest_send(guests[1], "x", 1);

@@ -12,8 +12,7 @@
 
 #include "rpc/net/acceptor.h"
 #include "rpc/net/stream.h"
-
-#define WAIT_MS 20000u
+#include "tests/support/hang.h"
 
 struct end {
     struct stream stream;
@@ -53,15 +52,15 @@ uint8_t *letters(size_t size);
 void on_guard(uv_timer_t *timer);
 
 /* Runs the loop until @condition holds. */
-#define RUN_UNTIL(condition)                                    \
-    do {                                                        \
-        fixture->late = false;                                  \
-        uv_timer_start(&fixture->guard, on_guard, WAIT_MS, 0);  \
-        while (!(condition) && !fixture->late) {                \
-            (void)uv_run(&fixture->loop, UV_RUN_ONCE);          \
-        }                                                       \
-        uv_timer_stop(&fixture->guard);                         \
-        if (fixture->late) fail_msg("in vain: %s", #condition); \
+#define RUN_UNTIL(condition)                                     \
+    do {                                                         \
+        fixture->late = false;                                   \
+        uv_timer_start(&fixture->guard, on_guard, hang_ms(), 0); \
+        while (!(condition) && !fixture->late) {                 \
+            (void)uv_run(&fixture->loop, UV_RUN_ONCE);           \
+        }                                                        \
+        uv_timer_stop(&fixture->guard);                          \
+        if (fixture->late) fail_msg("in vain: %s", #condition);  \
     } while (0)
 
 int rig_set_up(void **state);

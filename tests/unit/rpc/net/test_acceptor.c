@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "rpc/net/acceptor.h"
+#include "tests/support/hang.h"
 #include "tests/support/test.h"
 
 #define CLIENTS (ACCEPTOR_TURN_MAX + 4u)
@@ -51,7 +52,7 @@ static void tear_down(struct fixture *fixture)
 static int client_open(const struct fixture *fixture)
 {
     struct sockaddr_in to;
-    struct timeval patience = {.tv_sec = 10};
+    struct timeval patience = {.tv_sec = hang_ms() / 1000};
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience)), 0);
     assert_int_equal(uv_ip4_addr("127.0.0.1", fixture->acceptor.listeners.port, &to), 0);

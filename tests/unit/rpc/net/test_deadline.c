@@ -1,8 +1,10 @@
-/* Deadlines on a real loop: never early, soon after, in any number. */
+/* Deadlines on a libuv loop with the virtual clock: never early, soon after, in any number. */
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "rpc/net/deadline.h"
 #include "tests/support/test.h"
+#include "tests/support/use_virtual_clock.h"
 
 #define TICK_MS 4u
 
@@ -79,7 +81,7 @@ TEST(deadlines_are_due_in_time_and_the_loop_ends_with_them)
     for (size_t i = 0; i < sizeof(items) / sizeof(*items); i++) {
         assert_int_equal(items[i].fired_count, 1);
         assert_true(items[i].fired_at_ms >= start_ms + after_ms[i]);
-        assert_true(items[i].fired_at_ms < start_ms + after_ms[i] + 2000); /* slow machines */
+        assert_true(items[i].fired_at_ms <= start_ms + after_ms[i] + TICK_MS);
     }
 }
 
@@ -130,10 +132,7 @@ TEST(a_loop_that_stood_still_catches_up_at_once)
         item_init(&items[i]);
         deadline_arm(&deadlines, &items[i].deadline, stall_ms * i * 2 / COUNT);
     }
-    uint64_t start_ms = uv_now(&loop);
-    while (uv_now(&loop) < start_ms + stall_ms) {
-        uv_update_time(&loop);
-    }
+    (void)usleep(stall_ms * 1000);
     (void)uv_run(&loop, UV_RUN_NOWAIT);
     for (uint32_t i = 0; i <= COUNT / 2; i++) {
         assert_int_equal(items[i].fired_count, 1);

@@ -2,11 +2,14 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
+
+#include "tests/support/use_virtual_clock.h"
 
 struct rig rig;
 
@@ -96,21 +99,26 @@ int rig_teardown(void **state)
     return 0;
 }
 
-void rig_turn(void)
+static void turn(int wait_ms)
 {
     for (size_t i = 0; i < 2; i++) {
         if (rig.nodes[i].echo) fake_service_echo(&rig.nodes[i].fake);
     }
     /* What the loop waits for is not always a descriptor, so that it is asked again soon. */
     struct pollfd loop = {.fd = uv_backend_fd(&rig.loop), .events = POLLIN};
-    if (uv_backend_timeout(&rig.loop) != 0) (void)poll(&loop, 1, 1);
+    if (uv_backend_timeout(&rig.loop) != 0) (void)poll(&loop, 1, wait_ms);
     (void)uv_run(&rig.loop, UV_RUN_NOWAIT);
+}
+
+void rig_turn(void)
+{
+    turn(10);
 }
 
 void rig_turns(unsigned count)
 {
     for (unsigned i = 0; i < count; i++)
-        rig_turn();
+        turn(1);
 }
 
 /* ---- Clients ---- */
@@ -126,6 +134,8 @@ struct client *client_open(size_t node, int receive_bytes)
     rig.clients = client;
     client->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     assert_true(client->fd >= 0);
+    const int on = 1;
+    assert_int_equal(setsockopt(client->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)), 0);
     if (receive_bytes > 0) {
         assert_int_equal(
             setsockopt(client->fd, SOL_SOCKET, SO_RCVBUF, &receive_bytes, sizeof(receive_bytes)),

@@ -1,5 +1,5 @@
 /* rig.h - a server over a fake service, and clients on real sockets, all in one thread: whoever waits
- * turns the loop. */
+ * turns the loop. All times are those of the virtual clock. */
 #ifndef KTH_TESTS_UNIT_RPC_SERVER_RIG_H
 #define KTH_TESTS_UNIT_RPC_SERVER_RIG_H
 
@@ -56,7 +56,7 @@ int rig_teardown(void **state);
 void rig_start(size_t index);
 void rig_stop(size_t index);
 
-/* One loop turn that does not block for longer than a ms; and so many. */
+/* Runs one loop iteration that blocks for at most 10 ms, or @count iterations of at most 1 ms. */
 void rig_turn(void);
 void rig_turns(unsigned count);
 

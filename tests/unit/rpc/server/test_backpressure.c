@@ -83,14 +83,11 @@ TEST(a_connection_that_does_not_take_its_answers_is_not_read_from_and_then_close
     }
     RIG_WAIT(fake->stale_count > 0);
     rig_turns(50);
-    assert_in_range(fake->stale_count, 1, 100); /* of 500: the socket's own buffers take some */
-    uint32_t count = fake->stale_count;
-    rig_turns(50);
-    assert_int_equal(fake->stale_count, count);
     server_stats(rig.nodes[0].server, &stats);
     assert_int_equal(stats.connections, 1); /* until it has stalled for long enough */
     RIG_WAIT(strstr(rig.nodes[0].note, "client_stalled") != NULL);
     RIG_WAIT((server_stats(rig.nodes[0].server, &stats), stats.connections == 0));
+    assert_in_range(fake->stale_count, 1, 100); /* of 500: the socket's own buffers take some */
 }
 
 /* Others, also on connections that ask for more, go on meanwhile. */

@@ -184,20 +184,20 @@ TEST_WITH(an_idle_connection_is_told_goodbye, rig_setup, rig_teardown)
     uint64_t begin_ms = rig_now_ms();
     struct client *client = client_greet(0);
     expect_error(client, FRAME_GOODBYE, 0, KTH_ERR_TIMEOUT, "80 ms");
-    assert_in_range(rig_now_ms() - begin_ms, 70, node->options.hello_ms - 1000);
+    assert_in_range(rig_now_ms() - begin_ms, 80, 2 * 80);
     assert_true(client_ended(client));
 }
 
 TEST_WITH(a_ping_or_an_unanswered_request_keeps_a_connection, rig_setup, rig_teardown)
 {
-    node->options.idle_ms = 700; /* longer than this machine may stall */
+    node->options.idle_ms = 200;
     rig_start(0);
     struct frame ping = {.type = FRAME_PING};
     struct frame pong;
     struct client *pinging = client_greet(0);
     struct client *waiting = client_greet(0);
     client_request(waiting, 1, 0, command_claim_bytes(10000));
-    uint64_t end_ms = rig_now_ms() + 1000;
+    uint64_t end_ms = rig_now_ms() + 500;
     while (rig_now_ms() < end_ms) {
         uint64_t next_ms = rig_now_ms() + 40;
         client_send(pinging, &ping);
