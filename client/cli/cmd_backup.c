@@ -26,7 +26,7 @@
 static const char *from; /* NULL: any node of the cluster */
 
 static const struct tool_flag backup_flags[] = {
-    {"from", "HOST:PORT", "take the backup from this node (default: a random node of the cluster)",
+    {"from", "HOST:PORT", "take the backup from this node (a random node of the cluster)",
      .text = &from},
     {"stale", .help = "take what the node has, even if it has no leader or is fenced off"},
     TOOL_FLAGS_END};

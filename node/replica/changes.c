@@ -10,6 +10,7 @@
 #include "raft_fsm/command/result.h"
 
 #define CHANGE_MS  15000u /* for all of it; clients wait for longer */
+#define STALLED_MS 500u   /* between checks of a snapshot that makes no progress */
 #define WORDS_SIZE 256u
 
 /* ---- Answers ---- */
@@ -352,9 +353,12 @@ static void snapshot(struct replica *r)
     }
     if (r->taking.busy) {
         r->taking.wanted = r->taking.meta.index < change->index;
-        /* Without progress there is no answer, so the client's timeout ends the wait. */
+        if (r->now.mono_ms < change->deadline_ms) return;
         uint64_t progress = replica_snapshot_progress(r, change->index);
-        if (r->now.mono_ms < change->deadline_ms || progress == change->progress) return;
+        if (progress == change->progress) { /* no answer, so the client's timeout ends the wait */
+            change->deadline_ms = r->now.mono_ms + STALLED_MS;
+            return;
+        }
         change->progress = progress;
         struct proposal *asker = proposal_list_take(&change->asker);
         change->deadline_ms = r->now.mono_ms + CHANGE_MS;
@@ -416,6 +420,7 @@ static void begin(struct replica *r, struct proposal *proposal)
         .id = command.query_change.id,
         .index = is_same ? change->index : r->applied_index,
         .changed = is_same && change->changed,
+        .progress = is_same ? change->progress : 0,
         .deadline_ms = r->now.mono_ms + CHANGE_MS,
     };
     struct slice address = command.query_change.address;

@@ -109,8 +109,8 @@ bool calls_check_cluster(struct calls *calls, struct call *call, uint64_t now_ms
     uint64_t wanted = call->cluster_id != 0 ? call->cluster_id : calls->pinned_id;
     /* A node may join after its welcome. Its leader's answer could then not be pinned. */
     bool needs_id = calls->pins && !call->any_node;
-    if (wanted != 0 ? calls->cluster_id == wanted : calls->cluster_id != 0 || !needs_id)
-        return true;
+    bool fits = wanted != 0 ? calls->cluster_id == wanted : calls->cluster_id != 0 || !needs_id;
+    if (fits) return true;
     if (calls->cluster_id != 0) {
         (void)snprintf(why, sizeof why,
                        "it belongs to cluster %016" PRIx64 ", not to cluster %016" PRIx64,

@@ -115,11 +115,11 @@ TEST(a_snapshot_may_take_longer_than_a_request)
 TEST(a_snapshot_without_progress_is_not_reported_as_under_way_again)
 {
     struct ask ask = done_enqueue(1, "jobs");
-    cluster_slow_disk(cluster, leader, 200000);
+    cluster_slow_disk(cluster, leader, 1000000);
     change(&ask, CLUSTER_SNAPSHOT, 0);
     assert_int_equal(ask.outcome, CHANGE_UNDER_WAY);
     ask_change(&ask, cluster, leader, CLUSTER_SNAPSHOT, 0, NULL);
-    assert_true(ask_wait(&ask, 400000));
+    assert_true(ask_wait(&ask, 2000000));
     assert_int_equal(ask.outcome, CHANGE_MADE);
 }
 
