@@ -53,16 +53,16 @@ batch=$("$kathikon" batch open --then index --queue ends) || fail 'batch open'
 "$kathikon" enqueue fetch --batch "$batch" --args 3 --queue web >/dev/null || fail 'enqueue'
 "$kathikon" batch close "$batch" >/dev/null || fail 'batch close'
 # shellcheck disable=SC2016
-"$kathikon" work --queue web --exit-when-idle 1s --exec '
+"$kathikon" work --queue web --max-jobs 4 --exec '
   n=$(cat)
   [ "$n" -eq 0 ] || "$kathikon" enqueue fetch --batch "$KATHIKON_BATCH" --args $((n - 1)) --queue web' \
   >/dev/null 2>"$scratch/work" &
 worker=$!
-"$kathikon" batch wait "$batch" --for 20s >"$scratch/out" || { cat "$scratch/work"; fail 'it did not succeed'; }
+"$kathikon" batch wait "$batch" --for $((60 * factor))s >"$scratch/out" || { cat "$scratch/work"; fail 'it did not succeed'; }
 expect_text "$scratch/out" 'members       4'
 job=$("$kathikon" --json batch show "$batch" | jq -r .job)
 [ "$("$kathikon" before "$job" --json | jq -r .state | sort | uniq -c | xargs)" = '4 completed' ] || fail 'before: not all members'
-"$kathikon" before "$job" | grep -q 'completed  *fetch' || fail 'before: no line for people'
+"$kathikon" before "$job" | matches 'completed  *fetch' || fail 'before: no line for people'
 wait "$worker" || fail 'work'
 passed 'who works on a member adds to a closed batch'
 
@@ -105,7 +105,7 @@ inner=$("$kathikon" batch open --in "$outer" --need any --then part --queue part
 is "$inner" .state failed || fail 'without members none can be completed'
 is "$outer" .state closed || fail 'the outer batch does not wait for the job of the inner one'
 "$kathikon" batch delete "$outer" >/dev/null 2>&1 && fail 'a batch was deleted that has not ended'
-"$kathikon" work --queue parts --exit-when-idle 200ms --exec true >/dev/null 2>&1 || fail 'work'
+unless_hung "$kathikon" work --queue parts --max-jobs 1 --exec true >/dev/null 2>&1 || fail 'work'
 is "$outer" .state failed || fail 'the outer batch has not ended'
 [ "$("$kathikon" --json batch list --limit 2 | jq -r '.batches[0].id')" = "$inner" ] || fail 'the youngest is not first'
 cursor=$("$kathikon" --json batch list --limit 2 | jq -r .cursor)

@@ -29,14 +29,14 @@ parts=$(seq 3 | sed 's/.*/{"worker":"part","args":&}/' | "$kathikon" enqueue --j
 join=$("$kathikon" enqueue join --after "$parts") || fail 'enqueue --after'
 is "$join" scheduled || fail 'it does not wait'
 [ "$("$kathikon" --json show "$join" | jq '.after | length')" -eq 3 ] || fail 'show does not say what it runs after'
-"$kathikon" work --queue first --exit-when-idle 200ms --exec true >/dev/null 2>&1 || fail 'work'
-is "${parts%%,*}" available || fail 'the parts still wait'
+unless_hung "$kathikon" work --queue first --max-jobs 1 --exec true >/dev/null 2>&1 || fail 'work'
+within 10 is "${parts%%,*}" available || fail 'the parts still wait'
 is "$join" scheduled || fail 'it does not wait any more'
 kill -KILL "$node" && wait "$node" 2>/dev/null
 start_node
 within 10 is "$join" scheduled || fail 'it did not outlive a kill'
 # shellcheck disable=SC2016
-"$kathikon" work --exit-when-idle 1s --exec 'printf %s "$KATHIKON_WORKER"' >/dev/null 2>&1 || fail 'work'
+unless_hung "$kathikon" work --max-jobs 4 --exec 'printf %s "$KATHIKON_WORKER"' >/dev/null 2>&1 || fail 'work'
 [ "$("$kathikon" wait "$join")" = join ] || fail 'the last job did not run'
 passed 'jobs run after others, also over a kill of the node'
 
@@ -47,7 +47,7 @@ anyway=$("$kathikon" enqueue next --after "$bad" --if-failed run) || fail 'enque
 patient=$("$kathikon" enqueue next --after "$bad" --if-failed wait) || fail 'enqueue'
 "$kathikon" cancel "$bad" >/dev/null || fail 'cancel'
 within 5 is "$stop" cancelled || fail 'cancel: it was not cancelled'
-is "$anyway" available || fail 'run: it does not run'
+within 10 is "$anyway" available || fail 'run: it does not run'
 is "$patient" scheduled || fail 'wait: it does not wait'
 "$kathikon" enqueue next --after "$(printf '%032d' 7)" >"$scratch/out" 2>&1
 [ $? -eq 3 ] || fail 'after a job that never was'

@@ -25,7 +25,7 @@ export MIX_HOME=$scratch/mix MIX_BUILD_PATH=$scratch/build ERL_LIBS=$scratch/bui
 (cd "$root/client/go" && GOCACHE=${build%/*}/go GOPROXY=off go build -o "$scratch/adds" "$programs/go/adds/main.go") || fail 'go build'
 
 # Beside many others an election may take longer than a program would wait.
-export KATHIKON_NODES=${nodes_c:?} KATHIKON_TIMEOUT=$((10 * factor))s PYTHONPATH=$root/client/python "$mark=1"
+export KATHIKON_NODES=${nodes_c:?} KATHIKON_TIMEOUT=$((30 * factor))s PYTHONPATH=$root/client/python "$mark=1"
 declare -A workers
 before=${languages[-1]}
 for language in "${languages[@]}"; do
@@ -43,7 +43,7 @@ all_work() {
 within 60 all_work || fail "$(tail -n 20 "$scratch"/*.log)"
 
 for ((i = 0; i < kills; i++)); do
-  sleep 1
+  cluster_completes "$nodes_c" 100 || fail "no jobs are completed after $i kills: $(tail -n 20 "$scratch"/*.log)"
   leader=$(cluster_leader "$nodes_c")
   node_stop c "$leader" KILL
   within 30 cluster_serves "$nodes_c" || fail "nobody leads after node $leader was killed"

@@ -19,13 +19,16 @@ pick_port
 "$kathikond" --data "$scratch/own" --listen_client "127.0.0.1:$port" 2>"$scratch/own.log" &
 own=$!
 own_answers() {
-  kill -0 "$own" "$bystander" 2>/dev/null && "$kathikon" --nodes "127.0.0.1:$port" --timeout 5s stats >/dev/null
+  kill -0 "$own" "$bystander" 2>/dev/null && "$kathikon" --nodes "127.0.0.1:$port" --timeout $((30 * factor))s stats >/dev/null
 }
 within 20 own_answers || fail "the node of this test does not answer: $(tail -n 3 "$scratch/own.log")"
 
+# The demo waits for the last of these jobs, so it cannot finish before it is interrupted.
+{ cat "$JOBS" && echo '{"worker":"w","schedule_in_ms":590000}'; } >"$scratch/endless"
+
 # interrupt SIGNAL TEXT: as soon as the demo has said the text.
 interrupt() {
-  demo_in_background
+  demo_in_background JOBS="$scratch/endless"
   within 60 contains "$out" "$2" || fail "the demo never said '$2': $(cat "$out")"
   kill "-$1" "$demo_pid"
   wait_demo
@@ -40,9 +43,13 @@ interrupt INT 'the leader (node'
 interrupt TERM 'is started again'
 passed 'interrupted at any time, it ends what it started and nothing else'
 
-# timeout sends its signal to all processes of the demo, the shell that works included.
-env "$mark=1" KTH_BUILD="$build" KTH_DEMO_KEEP=1 timeout 3 deploy/run-demo </dev/null >"$out" 2>&1
-code=$?
+# timeout sends its signal to all processes of the demo, the shell that works included. SIGALRM makes its time run out.
+: >"$out"
+env "$mark=1" KTH_BUILD="$build" JOBS="$scratch/endless" timeout 1h deploy/run-demo </dev/null >"$out" 2>&1 &
+demo_pid=$!
+within 60 contains "$out" 'two workers run' || fail "the demo never started its workers: $(cat "$out")"
+kill -ALRM "$demo_pid"
+wait_demo
 expect_code 124
 expect_text "$out" 'nothing is left'
 expect_nothing_left
@@ -66,7 +73,7 @@ passed 'on a terminal the cluster stays until Ctrl-C'
 demo_in_background KTH_DEMO_KEEP=1
 within 120 contains "$out" 'in a browser:  http://' || fail "the demo does not say where its pages are: $(cat "$out")"
 pages=$(grep -o 'http://127[0-9.:]*/$' "$out")
-curl -sf "$pages" | grep -q '<title>Kathikon' || fail "there are no pages at $pages"
+curl -sf "$pages" | matches '<title>Kathikon' || fail "there are no pages at $pages"
 within 120 contains "$out" 'is yours until Ctrl-C' || fail "it does not stay: $(cat "$out")"
 grep -E '^  (export|kathikon) ' "$out" | sed -E "s|^  kathikon|'$kathikon'|" >"$scratch/by-hand.sh"
 bash -e "$scratch/by-hand.sh" >"$scratch/by-hand.out" 2>&1 || fail "what it says to do by hand: $(cat "$scratch/by-hand.out")"
@@ -78,7 +85,7 @@ passed 'what it says to do by hand works'
 
 # ---- A node that dies is a failure with words ----
 
-demo_in_background JOBS=deploy/demo/jobs.jsonl
+demo_in_background JOBS="$scratch/endless"
 within 60 contains "$out" 'two workers run' || fail "the demo never started its workers: $(cat "$out")"
 kill -KILL "$(pgrep -f "^$kathikond --config $TMPDIR/kathikon-demo-.*/node1.conf")"
 wait_demo

@@ -50,7 +50,7 @@ passed 'the sources are complete, without git'
 
 pick_port
 env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>"$scratch/log" &
-export KATHIKON_NODES=127.0.0.1:$port
+export KATHIKON_NODES=127.0.0.1:$port KATHIKON_TIMEOUT=$((30 * factor))s
 quietly /usr/bin/python3 -m venv "$scratch/python"
 quietly "$scratch/python/bin/pip" install --no-index "$dist"/*.whl
 cd "$scratch/elsewhere" || exit 1
@@ -61,9 +61,9 @@ import {Worker} from "kathikon/worker";
 await new Worker({queues: ["sums"]}).handle("add", ({a, b}) => a + b).run();
 JS
 env "$mark=1" node worker.js >"$scratch/worker.log" 2>&1 &
-"$scratch/python/bin/python" -c 'from kathikon import Client, NewJob
+unless_hung "$scratch/python/bin/python" -c 'from kathikon import Client, NewJob
 job = Client().enqueue(NewJob("add", {"a": 1, "b": 2}).with_options(queue="sums"))
-assert job.result(60) == 3' >"$scratch/said" 2>&1 || fail "no sum: $(cat "$scratch/said" "$scratch/worker.log")"
+assert job.result() == 3' >"$scratch/said" 2>&1 || fail "no sum: $(cat "$scratch/said" "$scratch/worker.log")"
 passed 'a job of the package for Python is done by the one for JavaScript'
 
 tar -xzf "$dist/kathikon-go-$version.tar.gz"

@@ -109,7 +109,7 @@ export KATHIKON_NODES=$nodes_four
 expect_text "$scratch/out" '6 jobs; 0 jobs were there already, 0 had ended'
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load again: $(cat "$scratch/out")"
 [ "$("$kathikon" --json show "$dead" | jq -r '[.state, .max_attempts] | @csv')" = '"cancelled",3' ] || fail 'the job that failed is another'
-"$kathikon" work --queue a --exec true --exit-when-idle 300ms >/dev/null 2>&1
+unless_hung "$kathikon" work --queue a --exec true --exit-when-idle 300ms >/dev/null 2>&1 || fail 'an idle worker does not exit'
 "$kathikon" retry "$dead" >/dev/null || fail retry
 "$kathikon" work --queue a --exec true --max-jobs 3 >/dev/null 2>&1 || fail work
 [ "$("$kathikon" --json show "$behind" | jq -r .state)" = completed ] || fail 'the chain did not go on'

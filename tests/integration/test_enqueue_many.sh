@@ -23,7 +23,7 @@ grep -q $'\r' "$scratch/said" && fail 'a bar without a terminal'
 [ "$("$kathikon" --json stats | jq .counts.scheduled)" = "$lines" ] || fail 'the cluster has another number'
 passed "$lines lines with bounded memory"
 
-# A pipe gives its lines slowly enough for the bar to be drawn; script(1) is the terminal.
+# script(1) is the terminal.
 head -n 3000 "$scratch/jobs" >"$scratch/some"
 # shellcheck disable=SC2094 # it is a terminal's log
 script -qefc "'$kathikon' enqueue --jsonl '$scratch/some' >'$scratch/ids'" "$scratch/screen" >/dev/null </dev/null || fail "in a terminal: $(cat "$scratch/screen")"
@@ -65,7 +65,7 @@ pick_port
 export KATHIKON_NODES=127.0.0.1:$port
 env "$mark=1" "$kathikond" --data "$scratch/small" --listen_client "127.0.0.1:$port" --state_max 16M 2>"$scratch/small.log" &
 within 20 contains "$scratch/small.log" 'event=state_max' || fail "$(cat "$scratch/small.log")"
-words=$(head -c 3000 /dev/urandom | base64 -w 0)
+words=$(noise 3000 1)
 for _ in {1..6000}; do echo "{\"worker\":\"w\",\"args\":\"$words\"}"; done >"$scratch/large"
 for _ in 1 2; do # until it is full, and when it is
   "$kathikon" enqueue --jsonl "$scratch/large" >"$scratch/ids" 2>"$scratch/said"
@@ -84,7 +84,7 @@ passed 'lines for which there is no room are refused'
 # ---- A job comes after the one that it waits for, also if they do not fit one request ----
 export KATHIKON_NODES=$first_node
 for i in {1..40}; do
-  printf '{"worker":"w","queue":"chain","id":"%032x","args":"%s"%s}\n' "$i" "$(head -c 60000 /dev/urandom | base64 -w 0)" \
+  printf '{"worker":"w","queue":"chain","id":"%032x","args":"%s"%s}\n' "$i" "$(noise 60000 "$i")" \
     "$([ "$i" = 1 ] || printf ',"after":["%032x"]' $((i - 1)))"
 done >"$scratch/chain"
 "$kathikon" enqueue --jsonl "$scratch/chain" >/dev/null 2>"$scratch/said" || fail "a job came before the one that it waits for: $(cat "$scratch/said")"

@@ -18,7 +18,7 @@ pick_port
 export KTH_JOINS=127.0.0.1:$port
 pick_port
 printf '%s\n' 'node_id = 2' 'join = yes' "listen_peer = $KTH_JOINS" "listen_client = 127.0.0.1:$port" "data = $scratch/api/2" \
-  'election_timeout = 500' >"$scratch/api/2.conf"
+  "election_timeout = $election_timeout" >"$scratch/api/2.conf"
 node_start api 2
 
 [ $# -gt 0 ] || set -- discover

@@ -12,7 +12,7 @@ pick_port
 joins=127.0.0.1:$port
 pick_port
 printf '%s\n' 'node_id = 4' 'join = yes' "listen_peer = $joins" "listen_client = 127.0.0.1:$port" "data = $scratch/c/4" \
-  'election_timeout = 500' >"$scratch/c/4.conf"
+  "election_timeout = $election_timeout" >"$scratch/c/4.conf"
 cluster_start c 3
 disown -a # the tests kill them, which is no news
 

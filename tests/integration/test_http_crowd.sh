@@ -14,9 +14,9 @@ passed "$words"
 
 # ---- It stops while claims wait: they are answered with nothing, and the node ends well ----
 
-curl -s --max-time 60 --json '{"queues":["never"],"wait_ms":60000}' "http://127.0.0.1:$((port + 80))/v1/jobs/claim" >"$scratch/claim" &
+curl -s --max-time $((60 * factor)) --json '{"queues":["never"],"wait_ms":600000}' "http://127.0.0.1:$((port + 80))/v1/jobs/claim" >"$scratch/claim" &
 claim=$!
-waits() { curl -s --max-time 5 "http://127.0.0.1:$((port + 80))/metrics" | grep -q '^kathikon_claims_waiting [^0]'; }
+waits() { curl -s --max-time 5 "http://127.0.0.1:$((port + 80))/metrics" | matches '^kathikon_claims_waiting [^0]'; }
 within 10 waits || fail 'no claim waits'
 kill -TERM "$node"
 wait "$node" || fail "the node ended with $?: $(tail -n 3 "$scratch/log")"
@@ -36,7 +36,7 @@ few=$!
 within 30 ready || fail "a node with few descriptors is not ready: $(tail -n 3 "$scratch/few.log")"
 grep -q 'event=few_descriptors limit=400 .*connections_max=100 http_connections=23' "$scratch/few.log" ||
   fail "it does not say how many it takes: $(cat "$scratch/few.log")"
-curl -si --max-time 10 "http://127.0.0.1:$((port + 80))/healthz" >"$scratch/head"
+curl -si --max-time $((30 * factor)) "http://127.0.0.1:$((port + 80))/healthz" >"$scratch/head"
 expect_text "$scratch/head" 'Keep-Alive: timeout=18' # a little less than http_idle
 short_of=(files memory)
 [ "${build##*/}" != asan ] || short_of=(files) # the sanitizer ends a process whose memory is short

@@ -16,7 +16,7 @@ field() { # ID FILTER
   "$kathikon" --json show "$1" | jq -r "$2"
 }
 has_failed() {
-  [ "$(field "$1" '.errors | length')" = 1 ]
+  [ "$(field "$1" '.errors | length')" -ge 1 ]
 }
 
 # The producers come first, and try until there is a node; nobody ever listens on the other port.

@@ -13,15 +13,16 @@ pages=
 nodes=${nodes_c:?}
 for client in ${nodes//,/ }; do pages+="${pages:+,}127.0.0.1:$((${client##*:} + 80))"; done
 
-/usr/bin/python3 "$root/tests/integration/http/failover.py" "$pages" $((kills * 3 + 2)) >"$scratch/ledger" &
+/usr/bin/python3 "$root/tests/integration/http/failover.py" "$pages" "$scratch/until" >"$scratch/ledger" &
 ledger=$!
 for ((i = 0; i < kills; i++)); do
-  sleep 1
-  within 30 cluster_serves "$nodes_c" || fail "the cluster does not serve after $i kills"
+  cluster_completes "$nodes_c" 100 || fail "no jobs are completed after $i kills: $(cat "$scratch/ledger")"
   leader=$(cluster_leader "$nodes_c")
   node_stop c "$leader" KILL
   within 30 cluster_serves "$nodes_c" || fail "nobody leads after node $leader was killed"
   node_start c "$leader"
 done
+cluster_completes "$nodes_c" 100 || fail "no jobs are completed after the last kill: $(cat "$scratch/ledger")"
+: >"$scratch/until"
 wait "$ledger" || fail "$(cat "$scratch/ledger")"
 passed "$kills leaders killed under a load over HTTP: $(head -n 1 "$scratch/ledger")"

@@ -46,8 +46,8 @@ set_rights() { # USER RIGHTS
 }
 within 20 is_ready || fail "no node with TLS: $(tail -n 3 "$scratch/log")"
 named anonymous mailer /v1/whoami
-ask /healthz -D - | tr -d '\r' | grep -qix 'strict-transport-security: max-age=604800' || fail 'browsers are not told to stay with TLS'
-curl -sD - "http://$KTH_HTTP/healthz" | grep -qi strict-transport && fail 'plain HTTP sends what is for TLS alone'
+ask /healthz -D - | tr -d '\r' | matches -ix 'strict-transport-security: max-age=604800' || fail 'browsers are not told to stay with TLS'
+curl -sD - "http://$KTH_HTTP/healthz" | matches -i strict-transport && fail 'plain HTTP sends what is for TLS alone'
 
 token=kth_$(openssl rand -hex 32)
 half=$(printf %s6b617468696b6f6e "$token" | sha256sum)

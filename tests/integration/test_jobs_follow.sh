@@ -13,8 +13,8 @@ start_node() {
   node=$!
 }
 
-work() { # COMMAND: until there is nothing to do
-  "$kathikon" work --exec "$1" --queue follow --exit-when-idle 200ms >/dev/null 2>&1
+work() { # COMMAND: runs one job
+  unless_hung "$kathikon" work --exec "$1" --queue follow --max-jobs 1 >/dev/null 2>&1
 }
 
 # Somebody has a connection to the node.
@@ -35,7 +35,7 @@ within 10 "$kathikon" stats >/dev/null || fail 'the node does not answer'
 
 # ---- wait: how it ended is the exit code, and the result is written as it is ----
 id=$("$kathikon" enqueue job --queue follow)
-env "$mark=1" "$kathikon" wait "$id" --for 30s >"$scratch/result" 2>"$scratch/words" &
+env "$mark=1" "$kathikon" wait "$id" --for $((60 * factor))s >"$scratch/result" 2>"$scratch/words" &
 waiting=$!
 ends_with 4 "$kathikon" wait "$id" --for 100ms >/dev/null 2>&1 || fail 'a job that waits has not ended'
 work "printf 'a\\001b'"
@@ -52,7 +52,7 @@ passed 'wait says how a job ended'
 
 # ---- wait across a kill of the node ----
 id=$("$kathikon" enqueue job --queue follow --in 1h)
-env "$mark=1" "$kathikon" wait "$id" --for 30s >/dev/null 2>"$scratch/words" &
+env "$mark=1" "$kathikon" wait "$id" --for $((60 * factor))s >/dev/null 2>"$scratch/words" &
 waiting=$!
 within 5 is_connected || fail 'the wait does not connect'
 kill -KILL "$node"

@@ -12,8 +12,8 @@ enqueue() {
   "$kathikon" enqueue job --max-attempts 1 "$@" || fail "enqueue: $*"
 }
 
-work() {
-  timeout -k 5 20 "$kathikon" work "$@" --exit-when-idle 300ms >"$scratch/worker" 2>&1 || fail "work: $(cat "$scratch/worker")"
+work() { # JOBS OPTION...
+  unless_hung "$kathikon" work --max-jobs "$@" >"$scratch/worker" 2>&1 || fail "work: $(cat "$scratch/worker")"
 }
 
 expect_state() { # ID STATE
@@ -54,12 +54,12 @@ passed 'nothing is taken for no condition'
 # ---- Retry and delete ----
 
 bad=$(enqueue --queue dead)
-work --exec 'echo boom >&2; exit 1' --queue dead
+work 1 --exec 'echo boom >&2; exit 1' --queue dead
 expect_state "$bad" discarded
 [ "$("$kathikon" retry "$bad")" = "$bad: available" ] || fail 'retry'
 "$kathikon" retry "$bad" >/dev/null || fail 'a retry cannot be sent again'
 refused 1 'cancel it first' delete "$bad" --yes
-work --exec 'true' --queue dead
+work 1 --exec true --queue dead
 expect_state "$bad" completed
 refused 1 'rerun' retry "$bad"
 refused 1 '1 jobs are deleted.*--yes' delete "$bad"
@@ -71,17 +71,17 @@ passed 'a dead job is retried and done; a finished one is deleted for good'
 # ---- The dead-letter set ----
 
 for i in 1 2 3; do enqueue --queue "bulk$i" >/dev/null; done
-work --exec "echo \"refused by \$KATHIKON_QUEUE\" >&2; exit 100" --queue bulk1,bulk2,bulk3
+work 3 --exec "echo \"refused by \$KATHIKON_QUEUE\" >&2; exit 100" --queue bulk1,bulk2,bulk3
 [ "$("$kathikon" --json dead list | jq '.jobs | length')" -eq 3 ] || fail 'dead list'
 page=$("$kathikon" --json dead list --error refused --limit 2)
 [ "$(jq '.jobs | length' <<<"$page")" -eq 2 ] || fail 'dead list --limit'
 [ "$("$kathikon" --json dead list --error refused --limit 2 --cursor "$(jq -r .cursor <<<"$page")" |
   jq -r '.jobs[].queue')" = bulk3 ] || fail 'dead list --cursor'
-"$kathikon" dead list --queue bulk2 | grep -q 'refused by bulk2' || fail 'dead list does not show the error'
+"$kathikon" dead list --queue bulk2 | matches 'refused by bulk2' || fail 'dead list does not show the error'
 refused 1 'at most 3 .*--yes' dead retry --error 'by bulk1'
 [ "$("$kathikon" dead retry --error 'by bulk1' --yes)" = '1 retried' ] || fail 'dead retry'
 [ "$("$kathikon" dead retry --error 'by bulk1' --yes)" = '0 retried' ] || fail 'dead retry, twice'
-work --exec true --queue bulk1
+work 1 --exec true --queue bulk1
 [ "$("$kathikon" dead delete --until 2020-01-01T00:00:00Z --yes)" = '0 deleted' ] || fail 'dead delete --until'
 [ "$("$kathikon" dead delete --worker job --since 2020-01-01T00:00:00Z --yes)" = '2 deleted' ] || fail 'dead delete'
 [ "$("$kathikon" --json stats | jq .counts.discarded)" -eq 0 ] || fail 'a dead job is left'
@@ -95,7 +95,7 @@ late=$(enqueue --queue line --in 1h)
 "$kathikon" change "$second" --priority 9 >/dev/null || fail 'change --priority'
 "$kathikon" change "$late" --now --queue other >/dev/null || fail 'change --now'
 # shellcheck disable=SC2016 # the words with $ are for the command
-work --exec "echo \"\$KATHIKON_JOB_ID\" >>'$scratch/order'" --queue line,other
+work 3 --exec "echo \"\$KATHIKON_JOB_ID\" >>'$scratch/order'" --queue line,other
 [ "$(tr '\n' ' ' <"$scratch/order")" = "$second $first $late " ] || fail "the order is $(cat "$scratch/order")"
 refused 1 'ended' change "$first" --priority 1
 refused 1 'nothing' change "$first"

@@ -23,7 +23,7 @@ refused 2 'unique-until' enqueue report --unique daily --unique-until never
 second=$("$kathikon" enqueue report --unique daily --replace --unique-until 1h) || fail 'enqueue --replace'
 [ "$("$kathikon" --json show "$first" | jq -r .state)" = cancelled ] || fail 'the first was not replaced'
 refused 1 "job $second holds its unique key" retry "$first"
-"$kathikon" show "$first" | grep -q 'daily (until done)' || fail 'show has no key'
+"$kathikon" show "$first" | matches 'daily (until done)' || fail 'show has no key'
 [ "$("$kathikon" --json show "$first" | jq -c '[.tags, .meta]')" = '[["eu","slow"],"by hand"]' ] || fail 'tags, meta'
 passed 'a unique key is held by one job, and shown with it'
 
@@ -41,7 +41,7 @@ passed 'lines have keys and tags too'
 [ "$("$kathikon" --json jobs --state cancelled --tag slo | jq '.jobs | length')" -eq 0 ] || fail 'jobs --tag, another'
 again=$("$kathikon" enqueue job --queue again --args x)
 refused 1 'has not ended' rerun "$again"
-timeout -k 5 20 "$kathikon" work --queue again --exec true --exit-when-idle 300ms 2>/dev/null
+unless_hung "$kathikon" work --queue again --exec true --max-jobs 1 2>/dev/null
 copy=$("$kathikon" rerun "$again") || fail 'rerun'
 [ "$("$kathikon" --json show "$copy" | jq -r '.state + .args + .rerun_of')" = "availablex$again" ] || fail 'the copy'
 passed 'jobs are found by tag and worker, and run again'
@@ -50,6 +50,6 @@ passed 'jobs are found by tag and worker, and run again'
 seq 1 20000 >"$scratch/args"
 id=$("$kathikon" enqueue big --queue big --args-file "$scratch/args") || fail 'enqueue --args-file'
 "$kathikon" --json show "$id" | jq -r .args | cmp -s - <(cat "$scratch/args"; echo) || fail 'show: other arguments'
-timeout -k 5 20 "$kathikon" work --queue big --exec "cat >'$scratch/got'" --exit-when-idle 300ms 2>/dev/null
+unless_hung "$kathikon" work --queue big --exec "cat >'$scratch/got'" --max-jobs 1 2>/dev/null
 cmp -s "$scratch/args" "$scratch/got" || fail 'the worker got other arguments'
 passed 'large arguments come as they went'

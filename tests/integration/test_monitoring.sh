@@ -16,14 +16,14 @@ done
 
 # code NODE PATH: what the node answers.
 code() {
-  curl -s -o "$scratch/page" -w '%{http_code}' --max-time 10 "http://${web[$1]}$2"
+  curl -s -o "$scratch/page" -w '%{http_code}' --max-time $((30 * factor)) "http://${web[$1]}$2"
 }
 answers() { # NODE PATH CODE
   [ "$(code "$1" "$2")" = "$3" ]
 }
 # metric NODE NAME{LABELS}: its value.
 metric() {
-  curl -s --max-time 10 "http://${web[$1]}/metrics" | awk -v name="$2" '$1 == name { print $2 }'
+  curl -s --max-time $((30 * factor)) "http://${web[$1]}/metrics" | awk -v name="$2" '$1 == name { print $2 }'
 }
 shows() { # NODE METRIC VALUE
   [ "$(metric "$1" "$2")" = "$3" ]
@@ -42,11 +42,11 @@ leader=$(cluster_leader "$nodes_c")
 one=$((leader % 3 + 1))
 other=$((one % 3 + 1))
 node_stop c "$one" KILL
-answers "$leader" /readyz 200 || fail 'two of three are enough'
+within 20 answers "$leader" /readyz 200 || fail 'two of three are enough'
 node_stop c "$other" KILL
 within 20 answers "$leader" /readyz 503 || fail 'one of three says that it is ready'
 expect_text "$scratch/page" majority
-answers "$leader" /healthz 200 || fail 'a node without a majority must not be killed'
+within 20 answers "$leader" /healthz 200 || fail 'a node without a majority must not be killed'
 node_start c "$one"
 node_start c "$other"
 for node in 1 2 3; do within 20 answers "$node" /readyz 200 || fail "node $node: $(cat "$scratch/page")"; done
@@ -57,15 +57,17 @@ for _ in 1 2 3; do "$kathikon" enqueue w --queue mail >/dev/null || fail 'enqueu
 "$kathikon" work --queue mail --exec true --max-jobs 1 >/dev/null 2>&1 || fail 'work'
 for node in 1 2 3; do
   within 10 shows "$node" 'kathikon_jobs{queue="mail",state="available"}' 2 || fail "node $node: jobs"
-  shows "$node" 'kathikon_jobs{queue="mail",state="completed"}' 1 || fail "node $node: completed"
-  shows "$node" kathikon_has_leader 1 || fail "node $node: leader"
+  within 10 shows "$node" 'kathikon_jobs{queue="mail",state="completed"}' 1 || fail "node $node: completed"
+  within 10 shows "$node" kathikon_has_leader 1 || fail "node $node: leader"
 done
 "$kathikon" queues pause mail >/dev/null || fail 'queues pause'
 for node in 1 2 3; do within 10 shows "$node" 'kathikon_queue_paused{queue="mail"}' 1 || fail "node $node: paused"; done
-leader=$(cluster_leader "$nodes_c")
-shows "$leader" kathikon_is_leader 1 || fail 'the leader'
-follower=$((leader % 3 + 1))
-within 10 shows "$leader" "kathikon_member_lag_entries{member=\"$follower\"}" 0 || fail 'the lag of a follower'
+leader_shows_follower() { # sets leader and follower
+  leader=$(cluster_leader "$nodes_c")
+  follower=$((leader % 3 + 1))
+  shows "$leader" kathikon_is_leader 1 && shows "$leader" "kathikon_member_lag_entries{member=\"$follower\"}" 0
+}
+within 20 leader_shows_follower || fail 'the leader, and the lag of a follower'
 [ "$(metric "$leader" kathikon_log_write_seconds_count)" -gt 3 ] || fail 'writes to the log'
 before=$(date +%s)
 "$kathikon" cluster backup "$scratch/backup" >/dev/null || fail 'backup'
@@ -80,7 +82,7 @@ has_role() { # NODE ROLE
 }
 within 10 has_role "$follower" standby || fail 'the standby has a vote'
 within 10 answers "$follower" /readyz 200 || fail "a standby is not ready: $(cat "$scratch/page")"
-timeout 10 "$kathikon" cluster replace "$follower" >/dev/null 2>"$scratch/out" || fail 'replace waits for the vote of a standby'
+unless_hung "$kathikon" cluster replace "$follower" >/dev/null 2>"$scratch/out" || fail 'replace waits for the vote of a standby'
 expect_text "$scratch/out" 'stays one'
 "$kathikon" cluster role "$follower" voter >/dev/null || fail 'cluster role voter'
 within 10 has_role "$follower" voter || fail 'it has no vote'

@@ -37,7 +37,8 @@ passed 'votes and lead move after a yes'
 # ---- Under load ----
 produce() { # NUMBER
   while [ ! -e "$scratch/enough" ]; do
-    "$kathikon" enqueue w >>"$scratch/ids.$1" 2>>"$scratch/words" || echo "exit code $?" >>"$scratch/errors"
+    "$kathikon" --timeout $((30 * factor))s enqueue w >>"$scratch/ids.$1" 2>>"$scratch/words" || echo "exit code $?" >>"$scratch/errors"
+    sleep 0.02
   done
 }
 : >"$scratch/ids.0"

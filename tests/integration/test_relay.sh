@@ -203,7 +203,8 @@ old_rows() { # COUNT
 }
 old_rows 2500
 once
-expect_text "$scratch/said" 'event=behind oldest_s=12' # it has not seen the table without them
+# It has not seen the table without them.
+[ "$(sed -n 's/.*event=behind oldest_s=\([0-9]*\).*/\1/p' "$scratch/said" | head -n 1)" -ge 120 ] || fail "no warning: $(cat "$scratch/said")"
 relay_start long
 sql "SELECT kathikon_enqueue('short')" >/dev/null
 within 20 rows outbox 0 || fail 'the row stays'
@@ -220,7 +221,9 @@ looked() {
   [ "$(sql "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'kathikon-relay' AND query LIKE '%coalesce(max%'")" -gt 0 ]
 }
 within 10 looked || fail '--status does not look again'
+kill -STOP "$looks" # it gives a relay only a few seconds
 once
+kill -CONT "$looks"
 wait "$looks" || fail '--status'
 [ "$(jq .oldest_s "$scratch/out")" = 0 ] || fail "a relay has taken the row, and --status says $(cat "$scratch/out")"
 passed 'a long transaction raises no alert'

@@ -45,7 +45,7 @@ printf '%s;\n\\sleep %s ms\nCOMMIT;\n' "$order" "$((orders > 10000 ? 13000 : 150
 load() {
   local name=$1
   shift
-  until [ -e over ]; do "$postgres_bin/pgbench" -n "$@" >"$name.log" 2>&1; done
+  until [ -e over ]; do "$postgres_bin/pgbench" -n "$@" >"$name.log" 2>&1 || sleep 0.1; done
 }
 load most -c 4 -t 100 -f committed@9 -f undone@1 &
 loads=$!

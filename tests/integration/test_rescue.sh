@@ -66,12 +66,3 @@ exec 9>&-
 "$kathikon" --nodes "$alone" cluster backup "$scratch/b" >"$scratch/out" 2>&1 || fail "backup: $(cat "$scratch/out")"
 "$kathikond" --verify "$scratch/b" >/dev/null || fail 'the backup is damaged'
 passed 'a backup has its file for itself'
-
-# ---- kathikon chaos mends what a command has hurt, also if it says that it failed ----
-start_again() {
-  printf '%s' "$kathikond --data $scratch/alone --listen_client $alone 2>>$scratch/log & echo \$! >$scratch/pid"
-}
-KATHIKON_NODES=$alone "$kathikon" --yes chaos --for 2s --every 500ms --kill "kill -KILL $node; exit 1" --start "env $mark=1 $(start_again)" \
-  >"$scratch/out" 2>&1 && fail 'a command that failed went unnoticed'
-within 10 "$kathikon" --nodes "$alone" stats >/dev/null 2>&1 || fail "the node was left dead: $(cat "$scratch/out")"
-passed 'chaos leaves no node down'

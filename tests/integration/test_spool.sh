@@ -8,7 +8,7 @@ spool=$scratch/spool
 pick_port
 http=$port
 pick_port
-export KATHIKON_NODES=127.0.0.1:$port KATHIKON_URL=http://127.0.0.1:$http
+export KATHIKON_NODES=127.0.0.1:$port KATHIKON_URL=http://127.0.0.1:$http KATHIKON_TIMEOUT=$((30 * factor))s
 node_start() {
   env "$mark=1" "$kathikond" --data node --listen_client "$KATHIKON_NODES" --listen_http "127.0.0.1:$http" 2>>log &
   node=$!

@@ -43,7 +43,7 @@ open "$two" >/dev/null || fail 'no second session'
 [ "$(curl -sS --fail-with-body -X POST "$web/v1/sessions/$one/quiet")" = '{"wish":"stop"}' ] || fail 'a wish went back'
 [ "$(wishes)" = '["stop","quiet"]' ] || fail "the tool shows $(wishes)"
 [ "$(curl -sS "$web/v1/sessions" | jq -c '[.sessions[].wish]')" = '["stop","quiet"]' ] || fail 'HTTP shows others'
-"$kathikon" workers | grep -q 'mailer.* quiet$' || fail "the table: $("$kathikon" workers)"
+"$kathikon" workers | matches 'mailer.* quiet$' || fail "the table: $("$kathikon" workers)"
 passed 'workers are steered by the tool and over HTTP'
 
 refused 3 'no worker has the session 4711' workers stop 4711

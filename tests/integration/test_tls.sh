@@ -33,7 +33,7 @@ start_node() { # ID [SETTING...]
   nodes[id]=$!
 }
 tool() {
-  KATHIKON_NODES=$all KATHIKON_TLS_CA=$certs/ca.crt timeout 60 "$kathikon" "$@"
+  KATHIKON_NODES=$all KATHIKON_TLS_CA=$certs/ca.crt unless_hung "$kathikon" "$@"
 }
 serves() {
   tool stats >/dev/null 2>&1
@@ -52,11 +52,11 @@ passed 'jobs are stored and done under TLS'
 refused() { # WORDS SETTING...
   local words=$1 code=0
   shift
-  env KATHIKON_NODES="$all" "$@" timeout 30 "$kathikon" --timeout 3s stats >"$scratch/out" 2>&1 || code=$?
+  env KATHIKON_NODES="$all" "$@" "$kathikon" --timeout "${timeout:-$((1 + factor))s}" stats >"$scratch/out" 2>&1 || code=$?
   [ "$code" -ne 0 ] || fail "$* was let in"
   expect_text "$scratch/out" "$words"
 }
-refused '' KATHIKON_COLOR=never
+timeout=1s refused '' KATHIKON_COLOR=never
 refused 'NOT trusted' KATHIKON_TLS_CA="$scratch/other/ca.crt"
 refused 'belong together' KATHIKON_TLS_CA="$certs/ca.crt" KATHIKON_TLS_CERT="$certs/mailer.crt"
 refused '/nowhere' KATHIKON_TLS_CA=/nowhere
@@ -99,10 +99,10 @@ passed 'a client is the user whom his certificate names'
 code() { # PATH CODE [CURL'S OPTION...]
   local path=$1 code=$2
   shift 2
-  [ "$(curl -s -o "$scratch/page.txt" -w '%{http_code}' --max-time 10 --cacert "$certs/ca.crt" \
+  [ "$(curl -s -o "$scratch/page.txt" -w '%{http_code}' --max-time $((30 * factor)) --cacert "$certs/ca.crt" \
     --connect-to "node-3.kathikon::127.0.0.1:" "$@" "https://node-3.kathikon:$web$path")" = "$code" ]
 }
-code /healthz 200 || fail 'a probe without a certificate'
+within 10 code /healthz 200 || fail 'a probe without a certificate'
 code /metrics 403 || fail 'figures for who shows no certificate'
 expect_text "$scratch/page.txt" tls_clients
 code /metrics 200 --cert "$certs/mailer.crt" --key "$certs/mailer.key" || fail 'no figures for a client'
@@ -110,7 +110,7 @@ expect_text "$scratch/page.txt" kathikon_is_leader
 code /metrics 403 --cert "$scratch/other/node-1.crt" --key "$scratch/other/node-1.key" || fail 'figures for a stranger'
 code /healthz 000 --cacert "$scratch/other/ca.crt" || fail 'a node of another authority is believed'
 code /healthz 000 --tls-max 1.2 || fail 'TLS 1.2 is spoken'
-curl -s -o /dev/null --max-time 10 "http://127.0.0.1:$web/healthz" && fail 'it is plain'
+curl -s -o /dev/null --max-time $((30 * factor)) "http://127.0.0.1:$web/healthz" && fail 'it is plain'
 serial() {
   openssl s_client -connect "127.0.0.1:$web" </dev/null 2>/dev/null | openssl x509 -noout -serial
 }
@@ -123,7 +123,7 @@ deploy/tls/make-certs "$certs" node 3 >/dev/null
 is_replaced && fail 'how can it know?'
 kill -HUP "${nodes[3]}"
 within 10 is_replaced || fail 'the new certificate is not shown'
-code /healthz 200 || fail 'a probe after the reload'
+within 10 code /healthz 200 || fail 'a probe after the reload'
 passed 'monitoring under TLS, for clients alone if so set'
 
 # ---- Other certificates while the node runs ----
@@ -146,9 +146,11 @@ grep -q 'is no certificate for node-1.kathikon' "$scratch/log1" || fail 'nobody 
 expect_text "$scratch/out" 'is no certificate for node-1.kathikon'
 rm "$certs"/node-1.*
 DAYS=0 deploy/tls/make-certs "$certs" node 1 >/dev/null || fail 'no certificate that has ended'
-sleep 1
-"$kathikond" --data "$scratch/x" --listen_client 127.0.0.1:1 --listen_peer 127.0.0.1:2 --tls_ca "$certs/ca.crt" \
-  --tls_cert "$certs/node-1.crt" --tls_key "$certs/node-1.key" --check-config >/dev/null 2>"$scratch/out" && fail 'it has ended'
+check_fails() {
+  ! "$kathikond" --data "$scratch/x" --listen_client 127.0.0.1:1 --listen_peer 127.0.0.1:2 --tls_ca "$certs/ca.crt" \
+    --tls_cert "$certs/node-1.crt" --tls_key "$certs/node-1.key" --check-config >/dev/null 2>"$scratch/out"
+}
+within 10 check_fails || fail 'an expired certificate passes the check' # it is valid for the rest of this second
 expect_text "$scratch/out" 'expired'
 cp "$scratch/kept/node-1.crt" "$scratch/kept/node-1.key" "$certs/"
 

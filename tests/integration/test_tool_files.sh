@@ -84,7 +84,8 @@ stream=$!
 exec 9>pipe
 printf '{"worker":"w"}\n{"worker":"w"}\n{"wor' >&9
 within 10 has stream 2 || fail "two lines are there, stored: $(waiting stream)"
-within 10 test "$(wc -l <ids)" -eq 2 || fail 'their ids are not printed'
+two_ids() { [ "$(wc -l <ids)" -eq 2 ]; }
+within 10 two_ids || fail 'their ids are not printed'
 printf 'ker":"w"}\n' >&9
 within 10 has stream 3 || fail 'the rest of a line is not taken'
 exec 9>&-
@@ -134,7 +135,7 @@ passed 'a full disk is said by all that prints'
 "$kathikond" --verify state >/dev/null 2>said || fail "what came on standard output is no backup: $(cat said)"
 "$kathikon" cluster backup /dev/stdout 2>/dev/null | cat >state
 "$kathikond" --verify state >/dev/null 2>said || fail "/dev/stdout: $(cat said)"
-timeout 20 cat pipe >state &
+unless_hung cat pipe >state &
 reader=$!
 "$kathikon" cluster backup pipe 2>said || fail "a pipe: $(cat said)"
 wait "$reader"
@@ -185,15 +186,15 @@ END
 for text in Müller 'ファイルが' '.pdf« nicht'; do
   [ "$("$kathikon" --json dead list --error "$text" | jq -c '[(.jobs | length), .cursor]')" = '[1,null]' ] || fail "dead list --error '$text'"
 done
-"$kathikon" dead list --error Müller | grep -q 'Datei »Müller.pdf« nicht gefunden' || fail 'its words are not shown'
+"$kathikon" dead list --error Müller | matches 'Datei »Müller.pdf« nicht gefunden' || fail 'its words are not shown'
 passed 'errors are found by their words, in any language'
 
 # ---- What else one looks for ----
 "$kathikon" queues pause as.plain >/dev/null
-"$kathikon" queues | grep -q '^as\.plain .* yes$' || fail "a paused queue looks as any other: $("$kathikon" queues)"
-"$kathikon" queues | grep -q '^as\.array .* -$' || fail 'another one looks paused'
+"$kathikon" queues | matches '^as\.plain .* yes$' || fail "a paused queue looks as any other: $("$kathikon" queues)"
+"$kathikon" queues | matches '^as\.array .* -$' || fail 'another one looks paused'
 [ "$("$kathikon" --json queues | jq -c '[.queues[] | select(.paused).name]')" = '["as.plain"]' ] || fail 'queues --json'
-"$kathikon" top | grep -q ' as\.plain (paused)$' || fail "top: $("$kathikon" top)"
+"$kathikon" top | matches ' as\.plain (paused)$' || fail "top: $("$kathikon" top)"
 [ "$("$kathikon" --json top | jq -c .paused)" = '["as.plain"]' ] || fail 'top --json'
 passed 'a paused queue looks paused'
 
@@ -231,8 +232,8 @@ int fdatasync(int fd)
 }
 END
 cc -D_GNU_SOURCE -shared -fPIC sync.c -o sync.so || fail 'the count of syncs cannot be built'
-for _ in {1..40}; do
-  head -c 450000 /dev/urandom | base64 -w0 | jq -cR '{queue: "large", worker: "w", args: .}'
+for seed in {1..40}; do
+  printf '{"queue":"large","worker":"w","args":"%s"}\n' "$(noise 450000 "$seed")"
 done | "$kathikon" enqueue --jsonl - >/dev/null 2>said || fail "enqueue: $(cat said)"
 LD_PRELOAD=$PWD/sync.so ASAN_OPTIONS=verify_asan_link_order=0 "$kathikon" cluster backup large >/dev/null 2>said || fail "backup: $(cat said)"
 [ "$(grep -c synced said)" -gt $(($(stat -c %s large) / 9000000)) ] || fail "$(stat -c %s large) bytes: $(cat said)"

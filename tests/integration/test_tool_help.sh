@@ -11,7 +11,7 @@ said=$scratch/said
 says() {
   local wanted=$1 words=$2 code
   shift 2
-  "$kathikon" "$@" >"$scratch/out" 2>"$said" </dev/null
+  unless_hung "$kathikon" "$@" >"$scratch/out" 2>"$said" </dev/null
   code=$?
   expect_text "$said" "$words"
   [ "$code" -eq "$wanted" ] || fail "$*: exit code $code: $(cat "$said")"
@@ -82,13 +82,14 @@ KATHIKON_TLS_CA=$ca says 4 "stats: $client speaks no TLS, for which KATHIKON_TLS
 passed 'a port that never serves this client is named at once'
 
 # It may help: what is most telling is said in the end.
-says 4 "$peers closes connections without a word; is it the port for clients" --nodes "$peers" --timeout 2s stats
-says 4 "$nobody: cannot connect: Connection refused" --nodes "$nobody" --timeout 200ms stats
-says 4 'is an HTTP port' --nodes "$nobody,$page" --timeout 3s stats
+long_enough=$((2 + factor))s # to try each node once
+says 4 "$peers closes connections without a word; is it the port for clients" --nodes "$peers" --timeout "$long_enough" stats
+says 4 "$nobody: cannot connect: Connection refused" --nodes "$nobody" --timeout $((500 * factor))ms stats
+says 4 'is an HTTP port' --nodes "$nobody,$page" --timeout "$long_enough" stats
 passed 'the trouble that tells most is named'
 
 # A person reads after a second what is waited for; who comes late is still asked.
-env "$mark=1" script -qefc "'$kathikon' --nodes $nobody --timeout 1m stats" "$scratch/screen" >/dev/null </dev/null &
+env "$mark=1" script -qefc "'$kathikon' --nodes $nobody --timeout 1h stats" "$scratch/screen" >/dev/null </dev/null &
 waits=$!
 within 20 contains "$scratch/screen" "waits for a node: $nobody: cannot connect: Connection refused" || fail "a terminal has: $(cat "$scratch/screen")"
 env "$mark=1" "$kathikond" --data "$scratch/late" --listen_client "$nobody" --listen_http '' 2>"$scratch/log" &
@@ -108,7 +109,7 @@ passed 'a missing majority is named'
 # ---- KATHIKON_CONFIG, which both programs read ----
 printf '%s\n' '# a node' 'election_timeout = 500' "data = $scratch/plain" >"$scratch/node.conf"
 KATHIKON_CONFIG=$scratch/node.conf "$kathikon" --nodes "$client" stats >/dev/null || fail "the tool does not pass over a node's file"
-printf '\xef\xbb\xbfnodes = "%s"\r\ntimeout = 20s\r\n' "$client" >"$scratch/config"
+printf '\xef\xbb\xbfnodes = "%s"\r\ntimeout = 10m\r\n' "$client" >"$scratch/config"
 KATHIKON_CONFIG=$scratch/config "$kathikon" stats >/dev/null || fail "the tool does not read its file"
 iconv -t UTF-16LE "$scratch/config" >"$scratch/config16"
 KATHIKON_CONFIG=$scratch/config16 "$kathikon" stats >/dev/null || fail "the tool does not read its file in UTF-16"

@@ -41,13 +41,13 @@ closed=$!
 export KATHIKON_NODES=127.0.0.1:$port
 told() { grep -q 'event=no_first_admin' "$scratch/closed.log"; }
 within 20 told || fail "a node without its administrator does not say so: $(tail -n 3 "$scratch/closed.log")"
-"$kathikon" --timeout 1s enqueue w >"$scratch/out" 2>&1 && fail 'whoever comes first is let in'
+"$kathikon" --timeout "${factor}s" enqueue w >"$scratch/out" 2>&1 && fail 'whoever comes first is let in'
 expect_text "$scratch/out" 'no administrator yet'
 "$kathikon" token >"$scratch/first"
-[ "$("$kathikon" --token-file "$scratch/first" --timeout 20s --json whoami | jq -c '[.name, .rights]')" = '["admin",["cluster"]]' ] ||
+[ "$("$kathikon" --token-file "$scratch/first" --timeout $((30 * factor))s --json whoami | jq -c '[.name, .rights]')" = '["admin",["cluster"]]' ] ||
   fail "the first administrator is not let in: $(tail -n 3 "$scratch/closed.log")"
 refused 1 'show the token of a user' stats
-grep 'event=did' "$scratch/closed.log" | grep -q 'command=user_set name=admin status=ok' || fail 'the log does not tell of the first user'
+within 20 grep -q 'event=did.*command=user_set name=admin status=ok' "$scratch/closed.log" || fail 'the log does not tell of the first user'
 
 # ---- The audit log: also of what comes over HTTP, and through a rotation ----
 http_enqueue() { # QUEUE: prints the port that the request came from
@@ -59,13 +59,13 @@ audited() { # FILE QUEUE PORT
     (.jobs | length) == 1 and .client == $client and .status == "ok")' "$1" >/dev/null
 }
 from=$(http_enqueue before)
-audited "$scratch/audit" before "$from" || fail "no line for a job over HTTP from $from: $(cat "$scratch/audit")"
+within 20 audited "$scratch/audit" before "$from" || fail "no line for a job over HTTP from $from: $(cat "$scratch/audit")"
 jq -e -s 'any(.command == "user_set" and .name == "admin" and .rights == ["cluster"])' "$scratch/audit" >/dev/null || fail "no first user: $(cat "$scratch/audit")"
 mv "$scratch/audit" "$scratch/audit.1"
 kill -HUP "$closed"
 within 20 test -e "$scratch/audit" || fail 'after a rotation there is no new file'
 from=$(http_enqueue after)
-audited "$scratch/audit" after "$from" || fail "no line after the rotation: $(cat "$scratch/audit")"
+within 20 audited "$scratch/audit" after "$from" || fail "no line after the rotation: $(cat "$scratch/audit")"
 passed 'the audit log has what came over HTTP, and goes on after a rotation'
 kill "$closed"
 wait "$closed" || fail "the node ended with $?"
@@ -86,7 +86,7 @@ refused 1 'only who shows a token' user set anonymous none
 "$kathikon" user set mailer 'enqueue,claim,enqueue:mail.*' 'inspect:*' --expires 30d >"$scratch/mailer" 2>/dev/null || fail 'no second user'
 is_token "$scratch/mailer"
 [ "$(row '.users[] | select(.name == "mailer").rights')" = '["enqueue,claim:mail.*","inspect:*"]' ] || fail "rights: $(row .)"
-[ "$(row '.users[] | select(.name == "mailer").tokens | map(.expires_at_ms - .created_at_ms > 2591990000)')" = '[true]' ] ||
+[ "$(row '.users[] | select(.name == "mailer").tokens | map((.expires_at_ms - .created_at_ms) / 86400000 | round)')" = '[30]' ] ||
   fail "it does not end in 30 days: $(row .)"
 [ -z "$("$kathikon" user set mailer 'claim:mail.*' 2>/dev/null)" ] || fail 'who has a token is given another'
 [ "$("$kathikon" --token-file "$scratch/mailer" --json whoami | jq -r '.name, .rights[]' | paste -sd ' ')" = 'mailer claim:mail.*' ] ||
@@ -161,11 +161,12 @@ passed 'users may what their rights say'
 
 # ---- A worker goes on when its user has other rights, and ends when that is gone ----
 KATHIKON_TOKEN=$(cat "$scratch/page/mailer.token") "$kathikon" work --queue mail.z --exec true 2>"$scratch/worker" &
-until as admin --json workers | jq -e '.workers | length > 0' >/dev/null; do :; done
+has_worker() { as admin --json workers | jq -e '.workers | length > 0' >/dev/null; }
+within 20 has_worker || fail "the worker does not start: $(cat "$scratch/worker")"
 ps -eo args >"$scratch/ps"
 "$kathikon" user set mailer 'enqueue,claim,inspect:mail.*' 2>/dev/null || fail 'no other rights'
 id=$(as mailer enqueue last --queue mail.z) || fail 'mailer may no longer enqueue'
-as mailer wait "$id" --for 60s >/dev/null || fail "its worker has stopped: $(cat "$scratch/worker")"
+as mailer wait "$id" --for $((60 * factor))s >/dev/null || fail "its worker has stopped: $(cat "$scratch/worker")"
 "$kathikon" user delete mailer --yes 2>/dev/null || fail 'mailer stays'
 wait $! && fail 'a worker ends well that is not let in'
 expect_text "$scratch/worker" 'no user has token'

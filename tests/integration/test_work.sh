@@ -15,6 +15,7 @@ start_node() {
 
 # start_worker OPTION...: in the background, its words in the file worker.
 start_worker() {
+  : >"$scratch/worker"
   env "$mark=1" "$kathikon" work "$@" >"$scratch/worker" 2>&1 &
   worker=$!
 }
@@ -34,7 +35,7 @@ has_state() {
 
 expect_job() { # ID STATE WORDS-OF-RESULT-OR-REASON
   within 15 has_state "$1" "$2" || fail "job $1 is $(field "$1" .state), not $2"
-  field "$1" '(.result | tostring) + " " + ([.errors[].reason] | join(" "))' | grep -q -- "$3" ||
+  field "$1" '(.result | tostring) + " " + ([.errors[].reason] | join(" "))' | matches -- "$3" ||
     fail "job $1 does not say '$3': $(field "$1" '.result, .errors')"
 }
 
@@ -76,15 +77,16 @@ passed 'C87 commands that fail, die, shout or leave something running hurt their
 
 # ---- An answer that is lost: the report is sent again, and the job is done once ----
 
-start_worker --exec "until [ -e '$scratch/lost' ]; do sleep 0.05; done; echo done" --queue lost
-lost=$(enqueue lost --lease 60s)
+start_worker --exec "touch '$scratch/running'; until [ -e '$scratch/lost' ]; do sleep 0.05; done; echo done" --queue lost
+lost=$(enqueue lost --lease 1h)
 within 10 has_state "$lost" executing || fail 'the job was not claimed'
 [ "$("$kathikon" workers --json | jq ".workers[] | select(.pid == $worker) | .jobs")" = 1 ] ||
   fail "the worker is not listed with its job: $("$kathikon" workers)"
+within 10 test -e "$scratch/running" || fail 'the command does not run'
 kill -KILL "$node"
 wait "$node" 2>/dev/null
 touch "$scratch/lost"
-sleep 5 # longer than one call: the command ends while there is no node to tell
+within 30 contains "$scratch/worker" 'report: ' || fail "the worker does not say that its report failed: $(cat "$scratch/worker")"
 start_node
 expect_job "$lost" completed 'done'
 [ "$(field "$lost" .attempts)" -eq 1 ] || fail "the job took $(field "$lost" .attempts) attempts"
@@ -94,23 +96,29 @@ passed 'a result is reported again until a node takes it'
 
 # ---- C74: a worker that is stopped gives back what it cannot finish ----
 
-# shellcheck disable=SC2016
-start_worker --exec 'read -r args; eval "$args"; echo slept' --queue c74 --concurrency 2 --grace "$((2 * factor))s"
-short=$(enqueue c74 --args "until [ -e '$scratch/stopping' ]; do sleep 0.05; done")
-long=$(enqueue c74 --args 'sleep 200')
-within 10 has_state "$long" executing || fail 'the long job was not claimed'
-within 10 has_state "$short" executing || fail 'the short job was not claimed'
-kill -TERM "$worker"
-touch "$scratch/stopping"
+# stop_amid GRACE: sends SIGTERM to a worker whose command runs until the file finish exists. Sets job.
+stop_amid() {
+  rm -f "$scratch/running" "$scratch/finish"
+  start_worker --exec "touch '$scratch/running'; until [ -e '$scratch/finish' ]; do sleep 0.05; done; echo slept" --queue c74 --grace "$1"
+  job=$(enqueue c74 --lease 1h)
+  within 10 test -e "$scratch/running" || fail 'the command does not run'
+  kill -TERM "$worker"
+}
+stop_amid 1h
+within 10 contains "$scratch/worker" '1 jobs still run' || fail 'the worker does not say that it waits'
+touch "$scratch/finish"
 wait "$worker" || fail "the worker ended with $? after SIGTERM"
-expect_job "$short" completed slept
-has_state "$long" available || fail "the long job is $(field "$long" .state), not available"
+expect_job "$job" completed slept
+stop_amid 500ms
+long=$job
+wait "$worker" || fail "the worker ended with $? after SIGTERM"
+within 10 has_state "$long" available || fail "the long job is $(field "$long" .state), not available"
 [ "$(field "$long" .attempts)" -eq 0 ] || fail 'giving a job back cost it an attempt'
 passed 'C74 SIGTERM finishes what can be finished and gives back the rest'
 
 # ---- A cancel request ends the command ----
 
-start_worker --exec 'sleep 200' --queue stop --lease 2s
+start_worker --exec 'sleep 3600' --queue stop --lease $((3 * factor))s # it hears of a cancel three times per lease
 stop=$(enqueue stop)
 within 10 has_state "$stop" executing || fail 'the job was not claimed'
 "$kathikon" cancel "$stop" 2>/dev/null && fail 'an executing job was cancelled without being asked'

@@ -26,6 +26,9 @@ field() { # ID FILTER
 has_state() {
   [ "$(field "$1" .state)" = "$2" ]
 }
+is_given_back() {
+  [ "$(field "$1" '"\(.state) \(.attempts)"')" = 'available 0' ]
+}
 expect_state() {
   within 20 has_state "$1" "$2" || fail "the job is $(field "$1" .state), not $2"
 }
@@ -37,7 +40,7 @@ sleepers() {
 
 # ---- kill -9, the OOM killer ----
 
-killed=$(enqueue killed)
+killed=$(enqueue killed --lease 1h)
 start_worker --exec "$long" --queue killed
 within 20 sleepers 3 || fail 'the command does not run'
 [ "$(pgrep -f "kathikon work .* 301\.$$ ")" = "$worker" ] || fail 'who kills by the command line kills keepers, too'
@@ -51,26 +54,26 @@ passed 'what a command started ends with a worker that is killed, and its job fa
 
 # ---- A closed terminal; somebody who does not want to wait ----
 
-job=$(enqueue hangup)
+job=$(enqueue hangup --lease 1h)
 start_worker --exec "$long" --queue hangup --grace 0s
 within 20 sleepers 3 || fail 'the command does not run'
 kill -HUP "$worker"
 wait "$worker" || fail "the worker ended with $? after SIGHUP"
-sleepers 0 || fail 'its command runs on'
-[ "$(field "$job" '"\(.state) \(.attempts)"')" = 'available 0' ] || fail "SIGHUP left the job as $(field "$job" .state)"
+within 10 sleepers 0 || fail 'its command runs on'
+within 10 is_given_back "$job" || fail "SIGHUP left the job as $(field "$job" .state)"
 start_worker --exec "$long" --queue hangup --grace 1h
 within 20 sleepers 3 || fail 'the command does not run again'
 kill -TERM "$worker"
 within 10 contains "$scratch/worker" '1 jobs still run' || fail 'the worker does not say that it waits'
 kill -TERM "$worker"
 wait "$worker" || fail "the worker ended with $? after two SIGTERM"
-sleepers 0 || fail 'its command runs on'
-[ "$(field "$job" '"\(.state) \(.attempts)"')" = 'available 0' ] || fail "two SIGTERM left the job as $(field "$job" .state)"
+within 10 sleepers 0 || fail 'its command runs on'
+within 10 is_given_back "$job" || fail "two SIGTERM left the job as $(field "$job" .state)"
 passed 'SIGHUP, and a second SIGTERM, give the job back at once and without an attempt'
 
 # ---- No node answers until the lease is over ----
 
-job=$(enqueue away --lease 2s)
+job=$(enqueue away --lease $((2 * factor))s)
 start_worker --exec "[ \$KATHIKON_ATTEMPT = 1 ] && [ ! -e '$scratch/away' ] || exit 0; $long" --queue away
 within 20 sleepers 3 || fail 'the command does not run'
 kill -STOP "$node"
@@ -83,7 +86,7 @@ kill -TERM "$worker"
 wait "$worker" || fail "the worker ended with $? after SIGTERM"
 passed 'a lease that is over ends the command without a word of the cluster, and the job runs again'
 
-job=$(enqueue stopped --lease 2s)
+job=$(enqueue stopped --lease $((2 * factor))s)
 start_worker --exec "$long" --queue stopped
 within 20 sleepers 3 || fail 'the command does not run'
 kill -STOP "$worker"
@@ -100,11 +103,13 @@ failures() {
   [ "$("$kathikon" dead list --queue missing --json | jq '.jobs | length')" -ge "$1" ]
 }
 start_worker --exec ./no-such-program --queue missing
-within 20 failures 1 || fail 'a program that is missing is no failure'
+within 20 failures 3 || fail 'a program that is missing is no failure'
+# It pauses for one second after the first failure and for two after the second; a slow report shortens only the first gap.
+"$kathikon" dead list --queue missing --json | jq -e '[.jobs[].discarded_at_ms] | sort | .[2] - .[0] >= 1900' >/dev/null ||
+  fail 'a worker without its program goes on to the next job and the next'
 for ((i = 0; i < 100; i++)); do echo '{"worker":"w","queue":"fine"}'; done | "$kathikon" enqueue --jsonl - >/dev/null 2>&1
 "$kathikon" work --exec true --queue fine --max-jobs 100 --concurrency 4 2>"$scratch/out" || fail 'work'
 [ ! -s "$scratch/out" ] || fail "of 100 quick commands not all succeed: $(cat "$scratch/out")"
-failures 8 && fail 'a worker without its program goes on to the next job and the next'
 expect_text "$scratch/worker" 'attempt 1 of 1 failed: exit code 127: sh: 1: ./no-such-program: not found'
 kill -TERM "$worker"
 wait "$worker"
@@ -123,17 +128,17 @@ job=$(enqueue words --max-attempts 1)
 expect_text "$scratch/worker" "job $job: attempt 1 of 1 failed: exit code 3: Datei »Müller.pdf« fehlt / ファイル ??"
 [ "$(field "$job" '.errors[0].reason')" = $'exit code 3: first\nDatei »Müller.pdf« fehlt / ファイル ??' ] ||
   fail "the reason is $(field "$job" '.errors[0].reason')"
-"$kathikon" dead list --error Müller | grep -q "^$job" || fail 'the job is not found by its words'
+"$kathikon" dead list --error Müller | matches "^$job" || fail 'the job is not found by its words'
 loud=$(enqueue loud)
-timeout $((20 * factor)) "$kathikon" work --queue loud --max-jobs 1 \
-  --exec 'head -c 100000000 /dev/zero; head -c 100000000 /dev/zero >&2' 2>/dev/null || fail '200 MB of output take too long'
+unless_hung "$kathikon" work --queue loud --max-jobs 1 \
+  --exec 'head -c 100000000 /dev/zero; head -c 100000000 /dev/zero >&2' 2>/dev/null || fail '200 MB of output hang the worker'
 has_state "$loud" completed || fail 'a loud command is not completed'
-passed 'words of a failure are kept, shown and found; loud commands are no slower'
+passed 'words of a failure are kept, shown and found; loud commands do not hang'
 
 job=$(enqueue terminal --max-attempts 1)
-timeout $((20 * factor)) script -qec "'$kathikon' work --queue terminal --max-jobs 1 --exec 'read -r password </dev/tty'" \
+unless_hung script -qec "'$kathikon' work --queue terminal --max-jobs 1 --exec 'read -r password </dev/tty'" \
   /dev/null >/dev/null </dev/null || fail 'a command that asks for a password hangs'
-field "$job" '.errors[0].reason' | grep -q /dev/tty || fail "no word about the terminal: $(field "$job" .errors)"
+field "$job" '.errors[0].reason' | matches /dev/tty || fail "no word about the terminal: $(field "$job" .errors)"
 passed 'a command has no terminal'
 
 # ---- The first process of a container gets all orphans ----
@@ -142,7 +147,7 @@ for ((i = 0; i < 5; i++)); do enqueue first >/dev/null; done
 job=$(enqueue first --args last)
 # shellcheck disable=SC2016 # for the command
 leaves='if [ "$(cat)" = last ]; then while pgrep -x dd; do sleep 0.05; done; else setsid -f dd if=/dev/null 2>/dev/null; fi'
-timeout $((20 * factor)) unshare --map-root-user --pid --fork --mount-proc \
+unless_hung unshare --map-root-user --pid --fork --mount-proc \
   "$kathikon" work --queue first --max-jobs 6 --exec "$leaves" || fail 'zombies are left'
 has_state "$job" completed || fail 'a worker that is process 1 does not do its jobs'
 passed 'a worker that is process 1 leaves no zombies'

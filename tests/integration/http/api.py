@@ -6,13 +6,16 @@ import re
 import threading
 import time
 import unittest
-import uuid
 
 from document import PROBLEM, Document
 
 ADDRESS = os.environ["KTH_HTTP"]
 JSON = "application/json"
 LINES = "application/x-ndjson"
+FACTOR = int(os.environ.get("KTH_TIME_FACTOR", "1"))
+HANG_S = 60 * FACTOR  # whatever takes longer hangs
+FOREVER_MS = 600000  # the longest wait_ms and timeout_ms: a request that waits this long counts as hanging
+HOUR_MS = 3600000
 
 
 class Answer:
@@ -37,7 +40,7 @@ def send(method, target, body=None, headers=None, address=ADDRESS):
         body = json.dumps(body)
     raw = body.encode() if isinstance(body, str) else body
     headers = {**({"Content-Type": JSON} if raw else {}), **(headers or {})}
-    connection = http.client.HTTPConnection(address, timeout=60)
+    connection = http.client.HTTPConnection(address, timeout=HANG_S)
     try:
         connection.request(method, target, raw, headers)
         answer = Answer(connection.getresponse())
@@ -59,17 +62,15 @@ def post(target, body=None, headers=None):
 
 
 def store(count, **job):
-    """So many jobs. A busy machine may need several requests; as the jobs have their ids, none is made twice."""
-    lines = "".join(json.dumps({"worker": "test", "id": uuid.uuid4().hex, **job}) + "\n" for _ in range(count))
-    for _ in range(5):
-        answer = post("/v1/jobs?timeout_ms=50000", lines, {"Content-Type": LINES}).json
-        if answer["new"] + answer["exists"] == count:
-            return
-    raise AssertionError(f"{count} jobs are not stored: {str(answer)[:1000]}")
+    """Enqueues `count` equal jobs with one request."""
+    lines = (json.dumps({"worker": "test", **job}) + "\n") * count
+    answer = post(f"/v1/jobs?timeout_ms={FOREVER_MS}", lines, {"Content-Type": LINES}).json
+    # After a stall the node resends some of the jobs itself, and counts them as existing.
+    assert answer["new"] + answer["exists"] == count, f"{count} jobs are not stored: {str(answer)[:1000]}"
 
 
 def read_document():
-    connection = http.client.HTTPConnection(ADDRESS, timeout=60)
+    connection = http.client.HTTPConnection(ADDRESS, timeout=HANG_S)
     connection.request("GET", "/openapi.yaml")
     text = connection.getresponse().read()
     connection.close()
@@ -109,7 +110,7 @@ class ApiTest(unittest.TestCase):
         answers = []
         waiting = threading.Thread(target=lambda: answers.append(wait()))
         waiting.start()
-        until = time.monotonic() + 60
+        until = time.monotonic() + HANG_S
         while not re.search(rb"^kathikon_(claims|queries)_waiting [1-9]", get("/metrics").raw, re.MULTILINE):
             self.assertTrue(waiting.is_alive(), f"it did not wait: {answers}")
             self.assertLess(time.monotonic(), until, "nothing waits")

@@ -7,18 +7,22 @@ hung up. Ends with 1 and a sentence if that is not so.
 """
 
 import json
+import os
+import re
 import selectors
 import socket
 import sys
 import time
+import urllib.request
 
 HOST, PORT = sys.argv[1].rsplit(":", 1)
 WAITING, SLOW = int(sys.argv[2]), int(sys.argv[3])
-WAIT_S = 120
+HANG_S = 60 * int(os.environ.get("KTH_TIME_FACTOR", "1"))
+FOREVER_MS = 600000  # the longest wait_ms
 
 
 def dial():
-    return socket.create_connection((HOST, int(PORT)), timeout=WAIT_S)
+    return socket.create_connection((HOST, int(PORT)), timeout=HANG_S)
 
 
 def request(method, path, body):
@@ -52,9 +56,17 @@ def check(good, words):
         raise SystemExit(words)
 
 
-def count_of(honest, queue, state):
-    status, answer = ask(honest, "GET", f"/v1/queues/{queue}", {})
-    return answer["counts"][state] if status == 200 else 0
+def until_claims_wait(count):
+    """Returns when the node holds exactly `count` waiting claims."""
+    until = time.monotonic() + HANG_S
+    direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    while True:
+        with direct.open(f"http://{HOST}:{PORT}/metrics", timeout=HANG_S) as answer:
+            waiting = int(re.search(rb"(?m)^kathikon_claims_waiting (\d+)", answer.read())[1])
+        if waiting == count:
+            return
+        check(time.monotonic() < until, f"{waiting} claims wait instead of {count}")
+        time.sleep(0.05)
 
 
 def hang_up(honest):
@@ -62,15 +74,15 @@ def hang_up(honest):
     gone = []
     for _ in range(50):
         connection = dial()
-        connection.sendall(request("POST", "/v1/jobs/claim", {"queues": ["left"], "wait_ms": 100000}))
+        connection.sendall(request("POST", "/v1/jobs/claim", {"queues": ["left"], "wait_ms": FOREVER_MS}))
         gone.append(connection)
-    time.sleep(0.5)
+    until_claims_wait(len(gone))
     for connection in gone:
         connection.close()
-    time.sleep(1)
+    until_claims_wait(0)
     for _ in range(20):
         check(ask(honest, "POST", "/v1/jobs", {"worker": "w", "queue": "left"})[0] == 201, "no job was made")
-    jobs = ask(honest, "POST", "/v1/jobs/claim", {"queues": ["left"], "count": 100, "wait_ms": 30000})[1]["jobs"]
+    jobs = ask(honest, "POST", "/v1/jobs/claim", {"queues": ["left"], "count": 100, "wait_ms": FOREVER_MS})[1]["jobs"]
     check(len(jobs) == 20, f"{len(jobs)} of 20 jobs are there: others were given to clients that had hung up")
     check(all(job["attempt"] == 1 for job in jobs), "a job lost an attempt to somebody who had hung up")
 
@@ -80,7 +92,7 @@ def wait_together(honest):
     select = selectors.DefaultSelector()
     for number in range(WAITING):
         connection = dial()
-        connection.sendall(request("POST", "/v1/jobs/claim", {"queues": ["shared"], "wait_ms": WAIT_S * 1000}))
+        connection.sendall(request("POST", "/v1/jobs/claim", {"queues": ["shared"], "wait_ms": FOREVER_MS}))
         select.register(connection, selectors.EVENT_READ, number)
     check(ask(honest, "POST", "/v1/jobs", {"worker": "w"})[0] == 201, "no job was made beside claims that wait")
     lines = b"\n".join(b'{"worker":"w","queue":"shared"}' for _ in range(WAITING))
@@ -89,7 +101,7 @@ def wait_together(honest):
     status, answer = receive(honest)
     check(status == 200 and answer["new"] == WAITING, f"{status} {answer}")
     seen = set()
-    until = time.monotonic() + WAIT_S
+    until = time.monotonic() + HANG_S
     while len(seen) < WAITING and time.monotonic() < until:
         for key, _ in select.select(1):
             status, answer = receive(key.fileobj)

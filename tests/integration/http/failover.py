@@ -1,25 +1,28 @@
 """A ledger of jobs over HTTP while leaders are killed: what was acknowledged is done, and done once.
 
-    failover.py NODES SECONDS
+    failover.py NODES FILE
 
-NODES are the HTTP ports, "127.0.0.1:7680,...". Producers make jobs with ids of their own, workers claim with a session and
-a number; each asks the same again, at another node, until it has an answer. A node that lives answers no 5xx. It prints
-what it counted, and ends with 1 if a job was lost, ran twice or was refused.
+NODES are the HTTP ports, "127.0.0.1:7680,...". Until FILE exists, producers make jobs with ids of their own. Workers claim with a
+session and a number; each asks the same again, at another node, until it has an answer. A node that lives answers no 5xx. It
+prints what it counted, and ends with 1 if a job was lost, ran twice or was refused.
 """
 
 import http.client
 import json
+import os
 import sys
 import threading
 import time
 import uuid
 
 NODES = [node.rsplit(":", 1) for node in sys.argv[1].split(",")]
-END = time.monotonic() + float(sys.argv[2])
+UNTIL = sys.argv[2]
 PRODUCERS, WORKERS = 4, 4
-PATIENCE_S = 60  # for one request, over all nodes: longer than any election
+PATIENCE_S = 60 * int(os.environ.get("KTH_TIME_FACTOR", "1"))  # for one request, over all nodes
+HOUR_MS = 3600000  # no lease or session expires during the test
 
 lock = threading.Lock()
+all_made = threading.Event()
 made, runs, faults = set(), {}, []
 
 
@@ -38,7 +41,8 @@ class Caller:
                 if self.connection is None:
                     host, port = NODES[self.node % len(NODES)]
                     self.connection = http.client.HTTPConnection(host, int(port), timeout=PATIENCE_S)
-                self.connection.request(method, path, json.dumps(body), {"Content-Type": "application/json"})
+                target = f"{path}?timeout_ms={min(PATIENCE_S * 500, 600000)}"
+                self.connection.request(method, target, json.dumps(body), {"Content-Type": "application/json"})
                 answer = self.connection.getresponse()
                 text = answer.read()
             except (OSError, http.client.HTTPException):
@@ -56,7 +60,7 @@ class Caller:
 
 def produce(number):
     caller = Caller(number)
-    while time.monotonic() < END:
+    while not os.path.exists(UNTIL):
         job = uuid.uuid4().hex
         answer = caller.send("POST", "/v1/jobs", {"id": job, "worker": "ledger", "args": {"by": number}})
         if answer.get("id") == job:
@@ -67,13 +71,14 @@ def produce(number):
 def work(number):
     caller = Caller(number)
     session = uuid.uuid4().hex
-    caller.send("PUT", f"/v1/sessions/{session}", {"name": f"ledger-{number}"})
+    caller.send("PUT", f"/v1/sessions/{session}", {"name": f"ledger-{number}", "ttl_ms": HOUR_MS})
     claim = 0
     while True:
         claim += 1
-        wanted = {"session": session, "number": claim, "count": 5, "wait_ms": 500}
+        wanted = {"session": session, "number": claim, "count": 5, "wait_ms": 500, "lease_ms": HOUR_MS}
+        is_last = all_made.is_set()
         jobs = caller.send("POST", "/v1/jobs/claim", wanted).get("jobs", [])
-        if not jobs and time.monotonic() > END + 2:
+        if not jobs and is_last:
             return
         for job in jobs:
             with lock:
@@ -86,7 +91,10 @@ def main():
     threads += [threading.Thread(target=work, args=(i,)) for i in range(WORKERS)]
     for thread in threads:
         thread.start()
-    for thread in threads:
+    for thread in threads[:PRODUCERS]:
+        thread.join()
+    all_made.set()
+    for thread in threads[PRODUCERS:]:
         thread.join()
     lost = [job for job in made if job not in runs]
     twice = [job for job, count in runs.items() if count > 1]

@@ -14,6 +14,7 @@ import sys
 
 ADDRESS, PID = sys.argv[1], int(sys.argv[2])
 FILES, KEPT = 400, 100  # what the node may open, and what is to be left of it
+HANG_S = 60 * int(os.environ.get("KTH_TIME_FACTOR", "1"))
 IDLE = 500
 SPARE = 1024 * 1024  # bytes: for all but the lines
 UPLOADS, HALF = 14, 1200000
@@ -25,7 +26,7 @@ def check(good, words):
 
 
 def store():
-    connection = http.client.HTTPConnection(ADDRESS, timeout=60)
+    connection = http.client.HTTPConnection(ADDRESS, timeout=HANG_S)
     connection.request("POST", "/v1/jobs", '{"worker":"w"}', {"Content-Type": "application/json"})
     status = connection.getresponse().status
     connection.close()
@@ -37,7 +38,7 @@ def files():
     host, port = ADDRESS.split(":")
     idle = []
     for _ in range(IDLE):
-        idle.append(socket.create_connection((host, port), timeout=60))
+        idle.append(socket.create_connection((host, port), timeout=HANG_S))
         check(len(os.listdir(f"/proc/{PID}/fd")) < FILES - KEPT, "idle connections take the descriptors that files need")
     check(store() == 201, "a new client is not served beside idle ones")
     for connection in idle:
@@ -50,7 +51,7 @@ def data_bytes():
 
 
 def begin(body):
-    connection = http.client.HTTPConnection(ADDRESS, timeout=60)
+    connection = http.client.HTTPConnection(ADDRESS, timeout=HANG_S)
     connection.putrequest("POST", "/v1/jobs")
     connection.putheader("Content-Type", "application/x-ndjson")
     connection.putheader("Content-Length", str(len(body)))

@@ -1,13 +1,10 @@
 """Server-Sent Events, read as browsers do."""
 import http.client
 import json
-import os
 import time
 from typing import NamedTuple, Optional
 
-from api import ADDRESS
-
-PATIENCE_S = 20 * float(os.environ.get("KTH_TIME_FACTOR", "1"))
+from api import ADDRESS, HANG_S
 
 
 class Block(NamedTuple):
@@ -20,7 +17,7 @@ class Block(NamedTuple):
 class Stream:
     def __init__(self, target, last_id=None, address=ADDRESS, **headers):
         headers = {"Accept": "text/event-stream", **({"Last-Event-ID": last_id} if last_id else {}), **headers}
-        self.connection = http.client.HTTPConnection(address, timeout=60)
+        self.connection = http.client.HTTPConnection(address, timeout=HANG_S)
         self.connection.request("GET", target, headers=headers)
         self.answer = self.connection.getresponse()
         assert (self.answer.status, self.answer.headers.get_content_type()) == (200, "text/event-stream")
@@ -35,7 +32,7 @@ class Stream:
     def next(self):
         """Fails if the stream ends, or says nothing but that it is there."""
         block = {}
-        until = time.monotonic() + PATIENCE_S
+        until = time.monotonic() + HANG_S
         while line := self.answer.readline().decode():
             assert time.monotonic() < until, "nothing comes"
             key, _, value = line.rstrip("\n").partition(": ")
@@ -46,7 +43,7 @@ class Stream:
         raise ConnectionError("the stream has ended")
 
     def next_event(self):
-        until = time.monotonic() + PATIENCE_S
+        until = time.monotonic() + HANG_S
         while (block := self.next()).data is None:
             assert time.monotonic() < until, "no event comes"
         return block

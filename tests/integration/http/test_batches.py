@@ -1,7 +1,7 @@
 """Jobs that belong together, and the one that follows them."""
 import threading
 
-from api import ApiTest, get, post, send
+from api import FOREVER_MS, ApiTest, get, post, send
 
 
 class BatchesTest(ApiTest):
@@ -22,7 +22,7 @@ class BatchesTest(ApiTest):
             self.make(batch=batch)
         self.good(post(path + "/close"))
         answers = []
-        waiting = threading.Thread(target=lambda: answers.append(self.good(get(path + "?wait_ms=60000"))))
+        waiting = threading.Thread(target=lambda: answers.append(self.good(get(path + f"?wait_ms={FOREVER_MS}"))))
         waiting.start()
         self.end("complete")
         self.refused(get("/v1/jobs/" + last), 404, "not_found")
@@ -43,7 +43,7 @@ class BatchesTest(ApiTest):
         self.refused(send("DELETE", path), 409, "state")
         self.good(post(path + "/close"))
         self.end("fail", permanent=True)
-        shown = self.good(get(path + "?wait_ms=60000"))
+        shown = self.good(get(path + f"?wait_ms={FOREVER_MS}"))
         self.assertEqual((shown["state"], shown["failed"]), ("failed", [{"id": failed, "state": "discarded"}]))
         self.assertEqual([job["id"] for job in self.claim()], [last])
         self.assertEqual(self.good(send("DELETE", path)), {"deleted": True})

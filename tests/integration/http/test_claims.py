@@ -1,20 +1,20 @@
 """Jobs as workers get and end them, with a lease alone or in a session."""
 import uuid
 
-from api import ApiTest, get, post, send
+from api import FOREVER_MS, HOUR_MS, ApiTest, get, post, send
 
 
 class ClaimTest(ApiTest):
     def test_a_claim_that_waits_is_answered_when_a_job_comes(self):
         jobs = []
-        claimed = self.while_it_waits(lambda: self.claim(wait_ms=60000), lambda: jobs.append(self.make()))
+        claimed = self.while_it_waits(lambda: self.claim(wait_ms=FOREVER_MS), lambda: jobs.append(self.make()))
         self.assertEqual([job["id"] for job in claimed], jobs)
         self.assertEqual(self.claim(wait_ms=1), [])
 
     def test_a_lease_alone_that_ends_gives_the_job_to_another(self):
         self.good(send("PATCH", f"/v1/queues/{self.queue}", {"backoff": "fixed", "backoff_base_ms": 1}))
         job, token = self.held(lease_ms=1000)
-        again = self.claim(wait_ms=60000)[0]
+        again = self.claim(wait_ms=FOREVER_MS)[0]
         self.assertEqual((again["id"], again["attempt"]), (job.rpartition("/")[2], 2))
         self.refused(post(job + "/complete", {"token": token}), 409, "fenced")
         self.assertEqual([error["reason"] for error in get(job).json["errors"]], ["lease expired"])
@@ -35,8 +35,8 @@ class ClaimTest(ApiTest):
 
 class EndTest(ApiTest):
     def test_an_end_is_answered_alike_when_it_is_sent_again(self):
-        ends = {"complete": ("completed", {"result": 1}), "fail": ("retryable", {"reason": "no"}),
-                "release": ("available", {}), "snooze": ("scheduled", {"delay_ms": 60000})}
+        ends = {"complete": ("completed", {"result": 1}), "fail": ("retryable", {"reason": "no", "retry_in_ms": HOUR_MS}),
+                "release": ("available", {}), "snooze": ("scheduled", {"delay_ms": HOUR_MS})}
         for verb, (state, keys) in ends.items():
             with self.subTest(verb):
                 job, token = self.held()
@@ -51,7 +51,7 @@ class EndTest(ApiTest):
         job, token = self.held()
         failed = self.good(post(job + "/fail", {"token": token, "reason": "later", "retry_in_ms": 0}))
         self.assertEqual(failed["state"], "retryable")
-        token = self.claim(wait_ms=60000)[0]["token"]
+        token = self.claim(wait_ms=FOREVER_MS)[0]["token"]
         failed = self.good(post(job + "/fail", {"token": token, "reason": "never", "permanent": True}))
         self.assertEqual(failed["state"], "discarded")
         errors = [(error["attempt"], error["reason"]) for error in get(job).json["errors"]]
@@ -71,7 +71,7 @@ class EndTest(ApiTest):
             with self.subTest(verb):
                 jobs = [self.make() for _ in range(3)]
                 held = [{"id": job["id"], "token": job["token"]} for job in self.claim(count=3)]
-                extra = {"delay_ms": 60000} if verb == "snooze" else {}
+                extra = {"snooze": {"delay_ms": HOUR_MS}, "fail": {"retry_in_ms": HOUR_MS}}.get(verb, {})
                 rows = self.good(post(f"/v1/jobs/{verb}", {"jobs": [{**job, **extra} for job in held]}))["jobs"]
                 self.assertEqual([(row["id"], row["state"]) for row in rows], [(job, state) for job in jobs])
                 if state == "available":
@@ -83,7 +83,7 @@ class SessionTest(ApiTest):
         super().setUp()
         self.id = uuid.uuid4().hex
         self.session = "/v1/sessions/" + self.id
-        self.good(send("PUT", self.session, {"name": self.queue[:64], "ttl_ms": 60000}))
+        self.good(send("PUT", self.session, {"name": self.queue[:64], "ttl_ms": HOUR_MS}))
 
     def tearDown(self):
         send("DELETE", self.session)
@@ -110,7 +110,7 @@ class SessionTest(ApiTest):
         job = self.make()
         self.claim(session=self.id, number=1)
         row = next(row for row in get("/v1/sessions").json["sessions"] if row["id"] == self.id)
-        self.assertEqual((row["jobs"], row["ttl_ms"]), (1, 60000))
+        self.assertEqual((row["jobs"], row["ttl_ms"]), (1, HOUR_MS))
         self.assertEqual(self.good(send("DELETE", self.session)), {"released": 1})
         shown = self.show(job)
         self.assertEqual((shown["state"], shown["attempts"]), ("available", 0))

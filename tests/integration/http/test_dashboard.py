@@ -3,14 +3,14 @@ import gzip
 import http.client
 import pathlib
 
-from api import ADDRESS, ApiTest
+from api import ADDRESS, HANG_S, ApiTest
 
 FOLDER = pathlib.Path(__file__).parents[3] / "client/dashboard"
 TYPES = {".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml"}
 
 
 def fetch(path, **headers):
-    connection = http.client.HTTPConnection(ADDRESS, timeout=60)
+    connection = http.client.HTTPConnection(ADDRESS, timeout=HANG_S)
     connection.request("GET", path, headers={name.replace("_", "-"): value for name, value in headers.items()})
     answer = connection.getresponse()
     raw = answer.read()

@@ -1,7 +1,7 @@
 """What is wrong with a request is said so that a person can mend it."""
 import http.client
 
-from api import ADDRESS, JSON, LINES, ApiTest, get, post, send
+from api import ADDRESS, HANG_S, JSON, LINES, ApiTest, get, post, send
 
 # A key, a value that it may not have, and words that say so.
 WRONG = (
@@ -83,7 +83,7 @@ class ErrorsTest(ApiTest):
 
     def test_the_head_of_a_stream_leaves_nothing_behind(self):
         for path, kind in (("/v1/queues", LINES), ("/v1/events?cursor=now", "text/event-stream"), ("/v1/cluster/backup", "*/*")):
-            connection = http.client.HTTPConnection(ADDRESS, timeout=60)
+            connection = http.client.HTTPConnection(ADDRESS, timeout=HANG_S)
             self.addCleanup(connection.close)
             for method, target in (("HEAD", path), ("GET", "/healthz")):
                 connection.request(method, target, headers={"Accept": kind})

@@ -1,7 +1,7 @@
 """What happened to jobs: in pages, when it happens, and as a stream."""
 import threading
 
-from api import ApiTest, get, post
+from api import FOREVER_MS, ApiTest, get, post
 from stream import Stream
 
 
@@ -26,7 +26,7 @@ class EventsTest(ApiTest):
     def test_who_waits_is_answered_when_something_happens(self):
         cursor = self.events("cursor=now")["cursor"]
         answers = []
-        waiting = threading.Thread(target=lambda: answers.append(self.events(f"cursor={cursor}&wait_ms=60000")))
+        waiting = threading.Thread(target=lambda: answers.append(self.events(f"cursor={cursor}&wait_ms={FOREVER_MS}")))
         waiting.start()
         post("/v1/jobs", {"worker": "test", "queue": "another"})
         job = self.make()

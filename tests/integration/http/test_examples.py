@@ -7,7 +7,7 @@ import types
 import urllib.parse
 import uuid
 
-from api import ADDRESS, ApiTest, document, get, post, send
+from api import ADDRESS, HANG_S, ApiTest, document, get, post, send
 
 # What the examples name, and tests have others for.
 JOB = "7f2c4acf5e77819aa5e025f250779b6a"
@@ -106,7 +106,7 @@ def curl(operation, body, kind, real):
         options += ["-H", "Content-Type: " + kind, "--data-binary", text]
     url = f"http://{ADDRESS}{path}" + ("?" + urllib.parse.urlencode(query) if query else "")
     words = ["curl", "-sS", "-w", "\n%{http_code} %{content_type}", "-X", operation.method, *options, url]
-    output = subprocess.run([swap(word, real) for word in words], check=True, stdout=subprocess.PIPE, timeout=60).stdout
+    output = subprocess.run([swap(word, real) for word in words], check=True, stdout=subprocess.PIPE, timeout=HANG_S).stdout
     raw, _, line = output.rpartition(b"\n")
     status, kind = line.decode().split(";")[0].split()
     answer = types.SimpleNamespace(status=int(status), type=kind, raw=raw, json=raw[:1] == b"{" and json.loads(raw))

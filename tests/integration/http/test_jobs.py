@@ -3,7 +3,7 @@ import hashlib
 import json
 import uuid
 
-from api import LINES, ApiTest, get, post, send
+from api import FOREVER_MS, HOUR_MS, LINES, ApiTest, get, post, send
 
 
 def key_id(key):
@@ -84,13 +84,13 @@ class MakeTest(ApiTest):
         token = self.claim()[0]["token"]
         self.good(post(f"/v1/jobs/{first}/complete", {"token": token}))
         self.good(post(f"/v1/jobs/{second}/cancel"))
-        self.assertEqual(self.show(cancelled, "?wait_ms=30000")["state"], "cancelled")
+        self.assertEqual(self.show(cancelled, f"?wait_ms={FOREVER_MS}")["state"], "cancelled")
         self.assertEqual(self.show(after)["state"], "scheduled")
         self.refused(post("/v1/jobs", self.body(after=[uuid.uuid4().hex])), 404, "not_found")
 
     def test_a_job_is_answered_when_it_has_ended(self):
         job, token = self.held()
-        ended = self.while_it_waits(lambda: get(job + "?wait_ms=60000"),
+        ended = self.while_it_waits(lambda: get(job + f"?wait_ms={FOREVER_MS}"),
                                     lambda: post(job + "/complete", {"token": token, "result": 42}))
         self.assertEqual((ended.json["state"], ended.json["result"]), ("completed", 42))
         self.assertEqual(get(self.held()[0] + "?wait_ms=1").json["state"], "executing")
@@ -125,7 +125,7 @@ class LinesTest(ApiTest):
 class OperateTest(ApiTest):
     def test_a_job_that_waits_can_be_changed_and_cancelled_and_tried_again(self):
         job = self.make()
-        changes = {"priority": 9, "queue": self.queue + "/2", "schedule_in_ms": 60000}
+        changes = {"priority": 9, "queue": self.queue + "/2", "schedule_in_ms": HOUR_MS}
         self.good(send("PATCH", f"/v1/jobs/{job}", changes))
         shown = self.show(job)
         self.assertEqual((shown["priority"], shown["queue"], shown["state"]), (9, self.queue + "/2", "scheduled"))

@@ -1,5 +1,5 @@
 """Queues with their settings."""
-from api import ApiTest, get, post, send
+from api import FACTOR, FOREVER_MS, ApiTest, get, post, send
 
 
 class QueuesTest(ApiTest):
@@ -78,12 +78,10 @@ class QueuesTest(ApiTest):
             self.refused(get(f"/v1/queues/{name}"), 404, "not_found")
 
     def test_many_are_paused_in_time_or_it_says_how_far_it_came(self):
-        names = [f"{self.queue}/{number}" for number in range(5000)]
-        self.assertEqual(self.good(post("/v1/queues/pause", {"queues": names[:100]})), {"done": 100})
-        for timeout in (50, 100, 200, 400, 800):  # a busy machine may pause none in the shortest
-            answer = post(f"/v1/queues/pause?timeout_ms={timeout}", {"queues": names})
-            if b" queues are paused: " in answer.raw:
-                break
+        names = [f"{self.queue}/{number}" for number in range(100)]
+        self.assertEqual(self.good(post("/v1/queues/pause", {"queues": names})), {"done": 100})
+        endless = ["p"] * 800000  # each is a write of its own, so no machine gets through them
+        answer = post(f"/v1/queues/pause?timeout_ms={750 * FACTOR}", {"queues": endless})
         words = self.refused(answer, 504, "unknown", done="maybe")
         self.assertRegex(words, r"; [1-9]\d* queues are paused: send the same again")
         all_of_them = self.good(post("/v1/queues/resume", {"where": {}}))["done"]
@@ -96,6 +94,6 @@ class QueuesTest(ApiTest):
         job = self.make()
         self.assertEqual(self.claim(), [])
         resume = {"queues": [self.queue]}
-        claimed = self.while_it_waits(lambda: self.claim(wait_ms=60000), lambda: post("/v1/queues/resume", resume))
+        claimed = self.while_it_waits(lambda: self.claim(wait_ms=FOREVER_MS), lambda: post("/v1/queues/resume", resume))
         self.assertEqual([held["id"] for held in claimed], [job])
         self.assertTrue(self.good(get(self.path + "%2F2"))["paused"])

@@ -11,16 +11,16 @@ class SchedulesTest(ApiTest):
     def setUp(self):
         super().setUp()
         self.path = "/v1/schedules/" + self.queue
-        self.keys = {"cron": "30 2 * * *", "zone": "Europe/Berlin",
+        self.keys = {"cron": "30 4 29 2 *", "zone": "Europe/Berlin",
                      "job": {"worker": "report", "queue": self.queue, "args": {"of": "yesterday"}}}
 
     def put(self, status=200, **keys):
         return self.good(send("PUT", self.path, {**self.keys, **keys}), status)
 
     def test_a_dry_one_answers_its_next_times_and_stores_nothing(self):
-        times = self.put(dry=True)["due_at_ms"]
+        times = self.put(dry=True, cron="30 4 * * *")["due_at_ms"]  # daylight saving time skips 2:30
         local = [datetime.datetime.fromtimestamp(at / 1000, BERLIN) for at in times]
-        self.assertEqual([(at.hour, at.minute) for at in local], [(2, 30)] * 10)
+        self.assertEqual([(at.hour, at.minute) for at in local], [(4, 30)] * 10)
         self.assertEqual([at.date() for at in local], [local[0].date() + datetime.timedelta(days) for days in range(10)])
         self.refused(get(self.path), 404, "not_found")
 

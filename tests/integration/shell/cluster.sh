@@ -2,6 +2,9 @@
 # in $scratch: N.conf, N (the data folder) and N.log for each node. Its client ports stand in nodes_NAME.
 # shellcheck shell=bash
 
+# A busy machine must not cause elections that the test did not ask for.
+election_timeout=$((250 + 250 * factor))
+
 # cluster_make NAME COUNT [LINE...]: the configuration files, with the lines in each; starts nothing.
 cluster_make() {
   local name=$1 count=$2 node members='' clients=''
@@ -15,7 +18,7 @@ cluster_make() {
     pick_port
     clients+="${clients:+,}127.0.0.1:$port"
     printf '%s\n' "node_id = $node" "members = $members" "data = $scratch/$name/$node" "listen_client = 127.0.0.1:$port" \
-      'election_timeout = 500' "$@" >"$scratch/$name/$node.conf"
+      "election_timeout = $election_timeout" "$@" >"$scratch/$name/$node.conf"
   done
   declare -g "nodes_$name=$clients"
 }
@@ -48,7 +51,22 @@ cluster_start() {
   within 30 cluster_serves "${!nodes}" || fail "the cluster $1 does not serve: $(tail -qn 3 "$scratch/$1"/*.log)"
 }
 
-# cluster_leader NODES: the id of the node that leads.
+print_leader() { # NODES
+  "$kathikon" --nodes "$1" --json cluster status 2>/dev/null | jq -er '.members[] | select(.leader) | .id'
+}
+
+# cluster_leader NODES: prints the id of the leader, waiting for an election if necessary.
 cluster_leader() {
-  "$kathikon" --nodes "$1" --json cluster status | jq -r '.members[] | select(.leader) | .id'
+  within 30 print_leader "$1"
+}
+
+completed_at_least() { # NODES COUNT
+  "$kathikon" --nodes "$1" --json stats 2>/dev/null | jq -e ".completed_total >= $2" >/dev/null
+}
+
+# cluster_completes NODES COUNT: waits until the workers have completed COUNT more jobs.
+cluster_completes() {
+  local before
+  before=$("$kathikon" --nodes "$1" --timeout $((30 * factor))s --json stats | jq .completed_total) &&
+    within 60 completed_at_least "$1" $((before + $2))
 }

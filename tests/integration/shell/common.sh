@@ -56,14 +56,30 @@ passed() {
   printf 'ok  %s\n' "$*"
 }
 
-# within SECONDS COMMAND...: true as soon as the command is, false after that time.
+# within SECONDS COMMAND...: polls until the command succeeds. The deadline, scaled by KTH_TIME_FACTOR, only detects a hang.
+# Long waits poll less often, to leave the processor to the programs under test.
 within() {
-  local until=$((SECONDS + $1 * factor))
+  local until=$((SECONDS + $1 * factor)) polls=0
   shift
   until "$@"; do
     [ "$SECONDS" -lt "$until" ] || return 1
-    sleep 0.05
+    if ((polls++ < 10)); then sleep 0.05; else sleep 0.2; fi
   done
+}
+
+# unless_hung COMMAND...: runs the command, and ends it with exit code 124 if it hangs.
+unless_hung() {
+  timeout -k 5 $((60 * factor)) "$@"
+}
+
+# matches GREP_ARGUMENT...: grep -q for pipelines. It reads all input, so the writer gets no SIGPIPE, which would fail the pipeline.
+matches() {
+  grep "$@" >/dev/null
+}
+
+# noise BYTES SEED: prints incompressible base64 text of that many bytes, the same in every run.
+noise() {
+  head -c "$1" /dev/zero | openssl enc -aes-128-ctr -K "$(printf %032x "$2")" -iv "$(printf %032x 0)" | base64 -w 0
 }
 
 # contains FILE TEXT: FILE has TEXT, letter by letter.
@@ -105,6 +121,11 @@ pick_port() {
     grep -qF "$hex" /proc/net/tcp /proc/net/tcp6 2>/dev/null || return 0
   done
   fail 'this test has used up its ports'
+}
+
+# listens PORT: a process listens on this TCP port.
+listens() {
+  [ -n "$(ss -Htln "sport = :$1")" ]
 }
 
 # blocks PAGE FOLDER: writes the blocks that name a file into it; those marked `sh run` into run.sh.

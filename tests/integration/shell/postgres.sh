@@ -1,13 +1,13 @@
 # postgres.sh - a PostgreSQL server of the test's own, in $scratch/pg; sourced after common.sh. It listens on a socket in that
 # folder alone. As root it runs as nobody, since it refuses to be root's.
-# shellcheck shell=bash disable=SC2154 # common.sh sets $scratch and $mark
+# shellcheck shell=bash disable=SC2154 # common.sh sets $scratch, $mark and $factor
 
 postgres_bin=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1)
 pg=$scratch/pg
 as_other=()
 [ "$(id -u)" -ne 0 ] || as_other=(setpriv --reuid=nobody --regid=nogroup --clear-groups)
 # For libpq, and with it for psql, the relay and all that is tested.
-export PGHOST=$pg PGUSER=postgres PGDATABASE=app PGCONNECT_TIMEOUT=5
+export PGHOST=$pg PGUSER=postgres PGDATABASE=app PGCONNECT_TIMEOUT=$((10 * factor))
 
 # postgres_make [LINE...]: the cluster, with further lines in its configuration; starts nothing. What a killed server wrote
 # is in the kernel's hands, so nothing has to wait for the disk.

@@ -8,15 +8,14 @@ import signal
 import subprocess
 import time
 
-from api import ApiTest, send
+from api import HANG_S, ApiTest, send
 
 FOLDER = pathlib.Path(os.environ["KTH_CLUSTER"])
-PATIENCE_S = 30 * float(os.environ.get("KTH_TIME_FACTOR", "1"))
 
 
 def within(wanted, what):
     """What wanted() gives, as soon as it gives something."""
-    until = time.monotonic() + PATIENCE_S
+    until = time.monotonic() + HANG_S
     while not (found := wanted()):
         assert time.monotonic() < until, what
         time.sleep(0.05)

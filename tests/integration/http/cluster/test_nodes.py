@@ -1,4 +1,5 @@
 """Nodes come, change their role and go."""
+from api import FOREVER_MS
 from nodes import NODES, Node, NodesTest, within
 
 
@@ -11,7 +12,7 @@ class MembersTest(NodesTest):
         node.start_only()
         self.addCleanup(node.kill)
         added = {"address": node.setting("listen_peer")}
-        self.assertEqual(self.ask(NODES[0], "PUT", "/v1/nodes/4?wait_ms=60000", added), {"changed": True, "voter": True})
+        self.assertEqual(self.ask(NODES[0], "PUT", f"/v1/nodes/4?wait_ms={FOREVER_MS}", added), {"changed": True, "voter": True})
         self.assertEqual(self.ask(NODES[1], "PUT", "/v1/nodes/4", added), {"changed": False})
         self.assertEqual(self.ask(node, "GET", "/v1/cluster")["enqueued"], self.ask(NODES[0], "GET", "/v1/cluster")["enqueued"])
         self.assertEqual(self.ask(NODES[2], "PATCH", "/v1/nodes/4", {"role": "standby"}), {"changed": True})

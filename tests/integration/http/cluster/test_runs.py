@@ -6,7 +6,7 @@ import threading
 from api import store
 from nodes import NODES, NodesTest, within
 
-COUNT = 40000  # more than are done while one looks whether it has begun
+COUNT = 40000  # enough to stop a node in the middle of a run
 
 
 class RunsTest(NodesTest):
@@ -14,12 +14,12 @@ class RunsTest(NodesTest):
         counts = self.ask(node, "GET", "/v1/queues/" + self.queue)["counts"]
         return {state: count for state, count in counts.items() if count}
 
-    def begin_and_stop(self, node, other, where):
-        """The answer of a node that is told to stop amid a run."""
+    def go_on_and_stop(self, node, other, first):
+        """Returns the answer of a node that continues a run and gets SIGTERM as soon as it has made progress."""
         answers = []
-        run = threading.Thread(target=lambda: answers.append(self.ask(node, "POST", "/v1/jobs/cancel", where)))
+        run = threading.Thread(target=lambda: answers.append(self.ask(node, "POST", "/v1/jobs/cancel", {"next": first["next"]})))
         run.start()
-        within(lambda: self.counts(other).get("cancelled"), "nothing is done")
+        within(lambda: self.counts(other)["cancelled"] > first["done"], "nothing is done")
         node.kill(signal.SIGTERM)
         run.join()
         node.start()
@@ -40,10 +40,10 @@ class RunsTest(NodesTest):
         self.assertEqual(sum(answer["done"] for answer in counted), COUNT)
         node, other = self.others(self.leader())
         self.assertEqual(self.counts(other), {"available": COUNT})
-        first = self.begin_and_stop(node, other, where)
+        first = self.ask(other, "POST", "/v1/jobs/cancel?run_ms=0", where)  # one page
         self.assertTrue(first["more"])
         later = [self.make() for _ in range(3)]
-        answers = self.go_on(first)
+        answers = [first, *self.go_on(self.go_on_and_stop(node, other, first))]
         self.assertEqual([answer["refused"] for answer in answers], [0] * len(answers))
         self.assertEqual(sum(answer["done"] for answer in answers), COUNT)
         self.assertEqual(self.counts(other), {"available": len(later), "cancelled": COUNT})

@@ -1,7 +1,5 @@
 """Events go on at another node, and who was away for too long is told."""
-import json
-
-from api import LINES, get, post
+from api import get, store
 from nodes import NODES, NodesTest
 from stream import Stream
 
@@ -36,8 +34,7 @@ class StreamsTest(NodesTest):
             self.assertEqual(stream.next_event().data["job"], job)
 
     def test_who_falls_behind_is_told_and_gets_what_is_left(self):
-        line = json.dumps({"worker": "test", "queue": self.queue}) + "\n"
-        self.good(post("/v1/jobs?timeout_ms=50000", line * (KEPT + 10), {"Content-Type": LINES}))
+        store(KEPT + 10, queue=self.queue)
         page = self.good(get("/v1/events?cursor=1"))
         self.assertEqual((page["behind"], page["events"]), (True, []))
         oldest = self.good(get(f"/v1/events?limit=1&cursor={page['cursor']}"))["events"][0]

@@ -3,7 +3,7 @@ not, and who has it for another queue finds nothing under the name or id of one 
 import concurrent.futures
 import http.client
 
-from api import ADDRESS, LINES, Answer, ApiTest, document
+from api import ADDRESS, HANG_S, LINES, Answer, ApiTest, document
 from people import People, bearer, good
 
 # A letter of a row for each: one right on the queue a, the same on another one, and on all.
@@ -163,7 +163,7 @@ class MatrixTest(ApiTest):
         return letter(answer)
 
     def several(self, user, rows):
-        connection = http.client.HTTPConnection(ADDRESS, timeout=60)
+        connection = http.client.HTTPConnection(ADDRESS, timeout=HANG_S)
         try:
             return [self.ask(connection, user, row) for row in rows]
         finally:

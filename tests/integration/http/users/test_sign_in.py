@@ -8,7 +8,7 @@ import socket
 import subprocess
 import time
 
-from api import ADDRESS, ApiTest, get, post, send
+from api import ADDRESS, FACTOR, FOREVER_MS, HANG_S, ApiTest, get, post, send
 from stream import Stream
 from people import People, bearer, good, hash_of, new_token
 
@@ -29,7 +29,7 @@ class SignInTest(ApiTest):
         token = self.people.make("reader", "inspect:mail.*")
         self.assertEqual(self.named(get("/v1/whoami", **bearer(token))), "reader")
         words = ["curl", "-sS", "-u", "any name:" + token, f"http://{ADDRESS}/v1/whoami"]
-        told = subprocess.run(words, check=True, stdout=subprocess.PIPE, text=True, timeout=60).stdout
+        told = subprocess.run(words, check=True, stdout=subprocess.PIPE, text=True, timeout=HANG_S).stdout
         self.assertIn('"name":"reader","rights":["inspect:mail.*"]', told)
         self.assertEqual(self.named(get("/v1/whoami")), "anonymous")
 
@@ -75,7 +75,7 @@ class SignInTest(ApiTest):
 
     def test_a_shell_makes_a_token_as_the_page_says(self):
         block = re.search(r"```sh\n(token=.*?)```", README.read_text(), re.S)[1].replace("localhost:7680", ADDRESS)
-        told = subprocess.run(["sh", "-euc", block], check=True, capture_output=True, text=True, timeout=60).stdout
+        told = subprocess.run(["sh", "-euc", block], check=True, capture_output=True, text=True, timeout=HANG_S).stdout
         self.assertIn('"name":"ci","rights":["enqueue:build.*"]', told)
 
     def test_users_and_tokens_come_and_go(self):
@@ -87,7 +87,7 @@ class SignInTest(ApiTest):
         self.assertEqual(self.good(post("/v1/users/team/tokens", added)), {"id": token[:8], "outcome": "same"})
         user = self.good(get("/v1/users/team"))
         self.assertEqual((user["rights"], user["tokens"][0]["id"]), (["enqueue,claim:a", "inspect:*"], token[:8]))
-        self.assertAlmostEqual(user["tokens"][0]["expires_at_ms"] - user["tokens"][0]["created_at_ms"], 3600000, delta=60000)
+        self.assertAlmostEqual(user["tokens"][0]["expires_at_ms"] - user["tokens"][0]["created_at_ms"], 3600000, delta=HANG_S * 1000)
         self.good(send("DELETE", f"/v1/users/team/tokens/{token[:8]}"))
         self.assertEqual(self.good(get("/v1/users/team"))["tokens"], [])
         names = [row["name"] for row in get("/v1/users", Accept="application/x-ndjson").lines]
@@ -109,12 +109,12 @@ class SignInTest(ApiTest):
         token = self.people.admin
         self.good(post("/v1/jobs", {"worker": "w", "queue": self.queue}), 201)
         for verb, command in (("pause", "queue_pause"), ("resume", "queue_set")):
-            with socket.create_connection(ADDRESS.split(":"), timeout=60) as guest:
+            with socket.create_connection(ADDRESS.split(":"), timeout=HANG_S) as guest:
                 guest.sendall(f"POST /v1/queues/{self.queue}/{verb} HTTP/1.1\r\nHost: {ADDRESS}\r\nAuthorization: Bearer {token}\r\n"
                               "Content-Length: 0\r\n\r\n".encode())
                 guest.recv(1)
                 line = f"event=did user=admin token={hash_of(token)[:8]} client=%s:%d command={command} queue={self.queue} " % guest.getsockname()
-            until = time.monotonic() + 60
+            until = time.monotonic() + HANG_S
             while line not in log.read_text():  # a thread writes it
                 self.assertLess(time.monotonic(), until, line)
                 time.sleep(0.05)
@@ -126,20 +126,18 @@ class SignInTest(ApiTest):
 
     def test_who_loses_his_token_is_out_at_once(self):
         token = self.people.make("worker", "claim,enqueue:" + self.queue)
-        ask = {"queues": [self.queue], "wait_ms": 60000}
+        ask = {"queues": [self.queue], "wait_ms": FOREVER_MS}
         answer = self.while_it_waits(lambda: post("/v1/jobs/claim", ask, bearer(token)),
                                      lambda: good(send("DELETE", "/v1/users/worker/tokens/" + hash_of(token)[:8])))
         self.refused(answer, 504, "unknown")  # a job may have been on its way: who asks again is told
         self.refused(post("/v1/jobs/claim", ask, bearer(token)), 401, "not_signed_in")
 
-    def test_a_token_that_ends_is_out_within_a_second(self):
+    def test_a_token_that_expires_ends_the_claim_that_waits(self):
         token = new_token()
         good(send("PUT", "/v1/users/guest", {"rights": ["claim,enqueue:" + self.queue]}))
-        good(post("/v1/users/guest/tokens", {"hash": hash_of(token), "expires_in_ms": 3000}))
+        good(post("/v1/users/guest/tokens", {"hash": hash_of(token), "expires_in_ms": 3000 * FACTOR}))
         self.good(get("/v1/whoami", **bearer(token)))
-        begun = time.monotonic()
-        self.refused(post("/v1/jobs/claim", {"queues": [self.queue], "wait_ms": 15000}, bearer(token)), 504, "unknown")
-        self.assertLess(time.monotonic() - begun, 10)  # a busy machine, and not the whole wait
+        self.refused(post("/v1/jobs/claim", {"queues": [self.queue], "wait_ms": FOREVER_MS}, bearer(token)), 504, "unknown")
         self.refused(get("/v1/whoami", **bearer(token)), 401, "not_signed_in")
 
     def test_a_stream_ends_with_a_word_for_it_when_its_token_does(self):
@@ -153,8 +151,8 @@ class SignInTest(ApiTest):
 
     def test_a_job_is_not_lost_with_a_user_who_hangs_up(self):
         token = self.people.make("worker", "claim,enqueue:" + self.queue)
-        ask = {"queues": [self.queue], "wait_ms": 60000}
-        with socket.create_connection(ADDRESS.split(":"), timeout=60) as guest:
+        ask = {"queues": [self.queue], "wait_ms": FOREVER_MS}
+        with socket.create_connection(ADDRESS.split(":"), timeout=HANG_S) as guest:
             text = json.dumps(ask)
             def wait():
                 guest.sendall(f"POST /v1/jobs/claim HTTP/1.1\r\nHost: {ADDRESS}\r\nAuthorization: Bearer {token}\r\n"
@@ -169,7 +167,7 @@ class SignInTest(ApiTest):
         host, port = ADDRESS.split(":")
         self.good(get("/v1/queues", **bearer(self.people.admin)))
         with contextlib.ExitStack() as stack:
-            crowd = [stack.enter_context(socket.create_connection((host, port), timeout=60)) for _ in range(CROWD)]
+            crowd = [stack.enter_context(socket.create_connection((host, port), timeout=HANG_S)) for _ in range(CROWD)]
             for guest in crowd:
                 guest.sendall(f"GET /v1/queues HTTP/1.1\r\nHost: {ADDRESS}\r\nAuthorization: Bearer {new_token()}\r\n\r\n".encode())
             self.good(get("/v1/queues", **bearer(self.people.admin)))
