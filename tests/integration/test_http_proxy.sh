@@ -25,9 +25,8 @@ block() {
 
 # ask PATH [CURL'S OPTION...]: at the proxy, as a browser would find it.
 site=https://$name:$front
-ask() {
-  curl -s --max-time $((30 * factor)) --resolve "$name:$front:127.0.0.1" --cacert "$scratch/jobs.crt" "${@:2}" "$site$1"
-}
+curl=(curl -s --max-time $((30 * factor)) --resolve "$name:$front:127.0.0.1" --cacert "$scratch/jobs.crt")
+ask() { "${curl[@]}" "${@:2}" "$site$1"; }
 status() { ask "$@" -o "$scratch/answer" -w '%{http_code}'; }
 serves() { [ "$(status /queue/readyz)" = 200 ]; }
 
@@ -37,7 +36,8 @@ look() {
   within 30 serves || fail "$who does not serve: $(tail -n 5 "$scratch/$who.log")"
   [ "$(status /queue/)" = 200 ] || fail "$who does not show the dashboard"
   [ "$(status /queue/ui/app.js)" = 200 ] || fail "$who does not show its files"
-  ask "/queue/v1/events?queue=$who%2Fslash&cursor=now" -N -H 'Accept: text/event-stream' >"$scratch/$who.events" &
+  # Not through ask: $! must be curl itself, because Caddy does not exit while a stream is open.
+  "${curl[@]}" -N -H 'Accept: text/event-stream' "$site/queue/v1/events?queue=$who%2Fslash&cursor=now" >"$scratch/$who.events" &
   stream=$!
   within 20 contains "$scratch/$who.events" 'id: ' || fail "no stream begins behind $who"
   [ "$(status /queue/v1/jobs --json "{\"worker\":\"w\",\"queue\":\"$queue\"}" -H "Origin: $site")" = 201 ] ||
