@@ -15,8 +15,6 @@
 #include "tests/integration/harness/raw.h"
 #include "tests/support/test.h"
 
-#define CONF "election_timeout = 1000\nlog_level = debug\n"
-
 static struct cluster cluster;
 static unsigned leader;
 static unsigned follower;
@@ -180,7 +178,7 @@ static struct buffer *user(const char *name, uint8_t verbs, const char *pattern,
 static int setup(void **state)
 {
     *state = &cluster;
-    cluster_init(&cluster, 3, CONF);
+    cluster_init(&cluster, 3, cluster_steady_conf("log_level = debug\n"));
     (void)snprintf(audit_log, sizeof(audit_log), "%s/audit.json", cluster.folder);
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread */
     assert_int_equal(setenv("KATHIKON_AUDIT_LOG", audit_log, 1), 0);

@@ -9,7 +9,7 @@
 #include "tests/integration/harness/process.h"
 #include "tests/support/test.h"
 
-#define LEASE_MS 1000u
+#define LEASE_MS 3600000u /* never expires */
 
 static struct kth_testing_node *node;
 static uv_loop_t loop;
@@ -69,6 +69,7 @@ static int setup(void **state)
     if (kth_testing_node_start(&options, &node, &why) != KTH_OK) process_fail("%s", why);
     assert_int_equal(uv_loop_init(&loop), 0);
     kth_async_options_init(&wanted);
+    wanted.timeout_ms = (uint32_t)scaled_ms(20000);
     wanted.nodes = kth_testing_node_address(node);
     return kth_async_open(&loop, &wanted, &async, NULL) == KTH_OK ? 0 : -1;
 }
@@ -156,8 +157,7 @@ TEST(a_job_in_hand_is_kept_and_shows_how_far_it_is)
 {
     struct kth_id id;
     uint64_t token = enqueue_and_claim(&id);
-    expect(kth_async_extend(async, &id, token, 3600000, &call), KTH_OK);
-    pause_ms(2 * LEASE_MS);
+    expect(kth_async_extend(async, &id, token, 2 * LEASE_MS, &call), KTH_OK);
     assert_int_equal(look(&id)->state, KTH_JOB_EXECUTING);
     expect(kth_async_progress(async, &id, token, 101, NULL, &call), KTH_ERR_INVALID);
     expect(kth_async_progress(async, &id, token, 40, "two of five", &call), KTH_OK);
@@ -171,6 +171,18 @@ TEST(a_job_in_hand_is_kept_and_shows_how_far_it_is)
     struct kth_done done = {.id = id, .token = token};
     expect(kth_async_complete(async, &done, 1, &call), KTH_OK);
     assert_int_equal(look(&id)->state, KTH_JOB_COMPLETED);
+    (void)look(NULL);
+}
+
+TEST(an_extension_sets_the_end_of_the_lease)
+{
+    struct kth_id id;
+    uint64_t token = enqueue_and_claim(&id);
+    uint64_t extended_at_ms = now_ms();
+    expect(kth_async_extend(async, &id, token, 1000, &call), KTH_OK);
+    PROCESS_WAIT(20000, look(&id)->state != KTH_JOB_EXECUTING, "the lease does not expire");
+    assert_true(now_ms() - extended_at_ms >= 900);
+    assert_int_equal(look(&id)->attempts, 1);
     (void)look(NULL);
 }
 

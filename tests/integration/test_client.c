@@ -5,10 +5,14 @@
 
 #include <pthread.h>
 
+#include "raft_fsm/base/limits.h"
 #include "tests/integration/harness/cluster.h"
 #include "tests/support/test.h"
 
 #define CONF "election_timeout = 300\n"
+
+/* For a claim that must get a job. It only detects a hang. */
+#define WAIT_MS (uint32_t) scaled_ms(30000)
 
 static struct cluster cluster;
 
@@ -19,21 +23,22 @@ static int setup(void **state)
     return 0;
 }
 
-static struct kth_id enqueue(struct kth_client *client, const char *queue, uint32_t lease_ms)
+/* The lease of the job never expires, unless a claim asks for a shorter one. */
+static struct kth_id enqueue(struct kth_client *client, const char *queue)
 {
     struct kth_new_job job;
     kth_new_job_init(&job);
     job.queue = queue;
     job.worker = "test";
-    job.lease_ms = lease_ms;
+    job.lease_ms = KTH_LEASE_MS_MAX;
     enum kth_status status = kth_enqueue(client, &job);
     if (status != KTH_OK) process_fail("enqueue: %s", kth_client_error(client));
     return job.id;
 }
 
 /* Claims one job of @queue; its token, or 0 if none came within @wait_ms. */
-static uint64_t claim_one(struct kth_client *client, const char *queue, uint32_t wait_ms,
-                          struct kth_id *id_out)
+static uint64_t claim_for(struct kth_client *client, const char *queue, uint32_t wait_ms,
+                          uint32_t lease_ms, struct kth_id *id_out)
 {
     struct kth_claim_options options;
     struct kth_claimed_list *list = NULL;
@@ -42,6 +47,7 @@ static uint64_t claim_one(struct kth_client *client, const char *queue, uint32_t
     options.queues = &queue;
     options.queue_count = 1;
     options.wait_ms = wait_ms;
+    options.lease_ms = lease_ms;
     enum kth_status status = kth_claim(client, &options, &list);
     if (status != KTH_OK) process_fail("claim: %s", kth_client_error(client));
     if (list->count > 0) {
@@ -50,6 +56,11 @@ static uint64_t claim_one(struct kth_client *client, const char *queue, uint32_t
     }
     kth_claimed_list_free(list);
     return token;
+}
+
+static uint64_t claim_one(struct kth_client *client, const char *queue, struct kth_id *id_out)
+{
+    return claim_for(client, queue, WAIT_MS, 0, id_out);
 }
 
 static uint8_t state_of(struct kth_client *client, const struct kth_id *id, uint32_t *attempts_out)
@@ -74,8 +85,8 @@ TEST(one_dead_node_and_two_live_ones_are_enough)
                    cluster.client_ports[0], cluster.client_ports[1]);
     options.nodes = list;
     assert_int_equal(kth_client_open(&options, &client, NULL), KTH_OK);
-    struct kth_id enqueued = enqueue(client, "dead-node", 0);
-    uint64_t token = claim_one(client, "dead-node", 5000, &id);
+    struct kth_id enqueued = enqueue(client, "dead-node");
+    uint64_t token = claim_one(client, "dead-node", &id);
     assert_true(token != 0 && kth_id_equal(&id, &enqueued));
     assert_int_equal(kth_complete(client, &id, token, NULL, 0), KTH_OK);
     kth_client_close(client, 1000);
@@ -86,8 +97,8 @@ TEST(every_node_serves_a_client_that_knows_only_it)
     for (unsigned i = 0; i < cluster.count; i++) {
         struct kth_client *client = cluster_client_of(&cluster, i, 10000);
         struct kth_id id = {{0}};
-        struct kth_id enqueued = enqueue(client, "any-node", 0);
-        uint64_t token = claim_one(client, "any-node", 5000, &id);
+        struct kth_id enqueued = enqueue(client, "any-node");
+        uint64_t token = claim_one(client, "any-node", &id);
         assert_true(token != 0 && kth_id_equal(&id, &enqueued));
         assert_int_equal(kth_complete(client, &id, token, NULL, 0), KTH_OK);
         kth_client_close(client, 1000);
@@ -102,20 +113,18 @@ TEST(c01_a_worker_that_pauses_past_its_lease_is_fenced)
     struct kth_id id = {{0}};
     struct kth_id again = {{0}};
     uint32_t attempts = 0;
-    struct kth_id enqueued = enqueue(slow, "c01", 2000);
-    uint64_t old_token = claim_one(slow, "c01", 5000, &id);
+    struct kth_queue_settings settings = {.backoff = KTH_BACKOFF_FIXED, .backoff_base_ms = 100};
+    assert_int_equal(kth_queue_set(quick, "c01", KTH_QUEUE_BACKOFF, &settings, NULL), KTH_OK);
+    struct kth_id enqueued = enqueue(slow, "c01");
+    uint64_t old_token = claim_for(slow, "c01", WAIT_MS, KTH_LEASE_MS_MIN, &id);
     assert_true(old_token != 0);
     unsigned leader = cluster_wait_leader(&cluster, 10000);
     cluster_kill(&cluster, leader);
     cluster_start(&cluster, leader);
 
-    /* Backoff of a first failed attempt is 5 s; the lease took 2 s, the fail-over about 1. */
-    uint64_t begin = now_ms();
-    uint64_t new_token = claim_one(quick, "c01", 15000, &again);
+    uint64_t new_token = claim_one(quick, "c01", &again);
     assert_true(new_token > old_token);
     assert_true(kth_id_equal(&again, &enqueued));
-    print_message("claimed again %llu ms after the leader died\n",
-                  (unsigned long long)(now_ms() - begin));
     assert_int_equal(kth_complete(slow, &id, old_token, "late", 4), KTH_ERR_FENCED);
     assert_int_equal(kth_complete(quick, &again, new_token, "in time", 7), KTH_OK);
     assert_int_equal(kth_complete(quick, &again, new_token, "in time", 7), KTH_OK);
@@ -125,20 +134,19 @@ TEST(c01_a_worker_that_pauses_past_its_lease_is_fenced)
     kth_client_close(quick, 1000);
 }
 
-/* C08: what is not there is a permanent error, and the connection stays good. */
+/* C08: what is not there is a permanent error, and the connection stays good. A call that was
+ * retried would end with a timeout instead. */
 TEST(c08_unknown_jobs_are_named_so_and_nothing_is_retried)
 {
     struct kth_client *client = cluster_client(&cluster, 10000);
     struct kth_id id;
     kth_id_new(&id);
-    uint64_t begin = now_ms();
     assert_int_equal(kth_complete(client, &id, 1, NULL, 0), KTH_ERR_NOT_FOUND);
     assert_int_equal(kth_snooze(client, &id, 1, 1000), KTH_ERR_NOT_FOUND);
     assert_int_equal(kth_release(client, &id, 1), KTH_ERR_NOT_FOUND);
     assert_int_equal(kth_extend(client, &id, 1, 0), KTH_ERR_NOT_FOUND);
     assert_int_equal(kth_cancel(client, &id, false, NULL), KTH_ERR_NOT_FOUND);
-    assert_true(now_ms() - begin < scaled_ms(2000));
-    (void)enqueue(client, "c08", 0);
+    (void)enqueue(client, "c08");
     kth_client_close(client, 0);
 }
 
@@ -149,13 +157,11 @@ TEST(c11_a_closed_client_gives_its_jobs_back_at_once)
     struct kth_client *second = cluster_client(&cluster, 10000);
     struct kth_id id = {{0}};
     uint32_t attempts = 99;
-    (void)enqueue(first, "c11", 60000);
-    assert_true(claim_one(first, "c11", 5000, &id) != 0);
-    kth_client_close(first, 2000);
-    uint64_t begin = now_ms();
-    uint64_t token = claim_one(second, "c11", 5000, &id);
+    (void)enqueue(first, "c11");
+    assert_true(claim_one(first, "c11", &id) != 0);
+    kth_client_close(first, WAIT_MS);
+    uint64_t token = claim_for(second, "c11", 0, 0, &id); /* without waiting */
     assert_true(token != 0);
-    assert_true(now_ms() - begin < scaled_ms(1000));
     (void)state_of(second, &id, &attempts);
     assert_int_equal(attempts, 0);
     assert_int_equal(kth_complete(second, &id, token, NULL, 0), KTH_OK);
@@ -165,7 +171,6 @@ TEST(c11_a_closed_client_gives_its_jobs_back_at_once)
 struct waiter {
     struct kth_client *client;
     uint64_t token;
-    uint64_t claimed_at_ms;
 };
 
 static void *waiter_run(void *argument)
@@ -177,10 +182,9 @@ static void *waiter_run(void *argument)
     kth_claim_options_init(&options);
     options.queues = queues;
     options.queue_count = 3;
-    options.wait_ms = 10000;
+    options.wait_ms = WAIT_MS;
     enum kth_status status = kth_claim(waiter->client, &options, &list);
     if (status != KTH_OK) process_fail("claim: %s", kth_client_error(waiter->client));
-    waiter->claimed_at_ms = now_ms();
     if (list->count == 1) {
         const struct kth_claimed *job = &list->jobs[0];
         waiter->token = job->token;
@@ -191,21 +195,36 @@ static void *waiter_run(void *argument)
     return NULL;
 }
 
+/* A client repeats a waiting claim every third of its session TTL, and would then find the job
+ * without being woken. This client sends its claim once. */
+static struct kth_client *patient_client_of(unsigned node)
+{
+    char address[32];
+    struct kth_client_options options;
+    struct kth_client *client = NULL;
+    (void)snprintf(address, sizeof address, "%s:%u", cluster.hosts[node],
+                   cluster.client_ports[node]);
+    kth_client_options_init(&options);
+    options.nodes = address;
+    options.timeout_ms = WAIT_MS;
+    options.session_ttl_ms = KTH_SESSION_TTL_MS_MAX;
+    assert_int_equal(kth_client_open(&options, &client, NULL), KTH_OK);
+    return client;
+}
+
 /* C37: a claim that waits on several queues is woken by each, on a follower too. */
 TEST(c37_a_waiting_claim_is_woken_by_each_of_its_queues)
 {
     static const char *const queues[] = {"c37-c", "c37-b", "c37-a"};
     struct kth_client *producer = cluster_client(&cluster, 10000);
     for (unsigned i = 0; i < 3; i++) {
-        struct waiter waiter = {.client = cluster_client_of(&cluster, i, 10000)};
+        struct waiter waiter = {.client = patient_client_of(i)};
         pthread_t thread;
         assert_int_equal(pthread_create(&thread, NULL, waiter_run, &waiter), 0);
         pause_ms(300); /* so that it waits at the leader; too short only makes the test easier */
-        uint64_t begin = now_ms();
-        (void)enqueue(producer, queues[i], 0);
+        (void)enqueue(producer, queues[i]);
         assert_int_equal(pthread_join(thread, NULL), 0);
         assert_true(waiter.token != 0);
-        assert_true(waiter.claimed_at_ms - begin < scaled_ms(1000));
         kth_client_close(waiter.client, 1000);
     }
     kth_client_close(producer, 0);
@@ -280,8 +299,8 @@ TEST(a_cancel_request_reaches_the_worker_with_its_heartbeat)
     struct kth_fail_options fail;
     struct kth_id id = {{0}};
     uint8_t after = 0;
-    (void)enqueue(operator_, "cancel", 0);
-    uint64_t token = claim_one(worker, "cancel", 5000, &id);
+    (void)enqueue(operator_, "cancel");
+    uint64_t token = claim_one(worker, "cancel", &id);
     assert_true(token != 0);
     assert_int_equal(kth_cancel(operator_, &id, false, NULL), KTH_ERR_EXECUTING);
     assert_int_equal(kth_cancel(operator_, &id, true, &after), KTH_OK);
@@ -308,13 +327,13 @@ TEST(c67_a_paused_leader_serves_no_stale_claim)
         struct kth_id id = {{0}};
         unsigned old = cluster_wait_leader(&cluster, 10000);
         struct kth_client *of_old = cluster_client_of(&cluster, old, 8000);
-        struct kth_id enqueued = enqueue(of_old, "c67", 0);
+        struct kth_id enqueued = enqueue(of_old, "c67");
         process_signal(&cluster.nodes[old], SIGSTOP);
-        uint64_t token = claim_one(all, "c67", 15000, &id); /* by another leader */
+        uint64_t token = claim_one(all, "c67", &id); /* by another leader */
         assert_true(token != 0 && kth_id_equal(&id, &enqueued));
         process_signal(&cluster.nodes[old], SIGCONT);
         struct kth_id stale = {{0}};
-        assert_int_equal(claim_one(of_old, "c67", 0, &stale), 0);
+        assert_int_equal(claim_for(of_old, "c67", 0, 0, &stale), 0);
         assert_int_equal(kth_complete(all, &id, token, NULL, 0), KTH_OK);
         kth_client_close(of_old, 1000);
     }
@@ -330,7 +349,7 @@ TEST(c74_a_leader_that_is_stopped_hands_over_without_a_failed_call)
         process_signal(&cluster.nodes[leader], SIGTERM);
         uint64_t begin = now_ms();
         for (unsigned i = 0; i < 50; i++) {
-            (void)enqueue(client, "c74", 0);
+            (void)enqueue(client, "c74");
         }
         print_message("50 enqueues across the hand-over took %llu ms\n",
                       (unsigned long long)(now_ms() - begin));

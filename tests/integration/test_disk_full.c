@@ -16,7 +16,8 @@
 #include "tests/support/prng.h"
 #include "tests/support/test.h"
 
-#define CONF      "election_timeout = 300\nsegment_size = 8M\nsnapshot_min = 1M\nlog_keep = 1M\n"
+#define SIZES     "segment_size = 8M\nsnapshot_min = 1M\nlog_keep = 1M\n"
+#define CONF      "election_timeout = 300\n" SIZES
 #define JOB_BYTES 20000u
 #define JOBS_MAX  4000u
 
@@ -177,7 +178,7 @@ TEST(c59_all_three_disks_full_and_room_again)
 TEST(c59_a_follower_with_a_full_disk_stops_nobody)
 {
     struct cluster cluster;
-    cluster_init(&cluster, 3, CONF);
+    cluster_init(&cluster, 3, cluster_steady_conf(SIZES));
     for (unsigned i = 0; i < 3; i++) {
         node_disk(&cluster, i, "100m");
     }

@@ -35,8 +35,9 @@ static int setup(void **state)
         cluster_conf(&cluster, i, path);
         FILE *conf = fopen(path, "ae");
         assert_non_null(conf);
-        /* Beside other tests a leader may stand still for a second, which is no fault of a stranger's. */
-        (void)fprintf(conf, "election_timeout = %u\n", i == FOLLOWER ? 10000u : 2500u);
+        (void)fputs(i == FOLLOWER ? "election_timeout = 60000\nheartbeat = 400\n"
+                                  : cluster_steady_conf(""),
+                    conf);
         (void)fclose(conf);
         cluster.nodes[i].prepare = limit_files;
     }

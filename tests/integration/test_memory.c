@@ -199,7 +199,8 @@ static bool use_async(unsigned fail_at)
     struct kth_async *async = NULL;
     struct kth_new_job job;
     enum kth_status stored = KTH_ERR_CLOSED;
-    struct kth_async_call call = {.done = note_status, .data = &stored, .timeout_ms = CALL_MS};
+    struct kth_async_call call = {
+        .done = note_status, .data = &stored, .timeout_ms = (uint32_t)scaled_ms(CALL_MS)};
     uv_loop_t loop;
     assert_int_equal(uv_loop_init(&loop), 0);
     kth_async_options_init(&options);

@@ -143,6 +143,20 @@ TEST(old_segments_are_removed)
     cluster_free(&cluster);
 }
 
+/* The last mark of an idle log is a bare record header at the start of a page. */
+static bool ends_with_mark(const char *data)
+{
+    enum { PAGE = 4096, HEADER = 48, KIND_AT = 5, KIND_MARK = 3 }; /* node/storage/README.md */
+    char names[FILES_MAX][64];
+    for (unsigned i = files_list(data, "wal-", names); i-- > 0;) {
+        uint64_t used = file_used(data, names[i]);
+        if (used <= PAGE) continue; /* a spare segment */
+        return used % PAGE > KIND_AT && used % PAGE <= HEADER &&
+               file_byte(data, names[i], used - used % PAGE + KIND_AT) == KIND_MARK;
+    }
+    return false;
+}
+
 TEST(a_torn_tail_is_cut_and_the_node_catches_up)
 {
     struct cluster cluster;
@@ -154,9 +168,9 @@ TEST(a_torn_tail_is_cut_and_the_node_catches_up)
     unsigned follower = follower_of(&cluster, cluster_wait_leader(&cluster, 20000));
     cluster_wait_equal(&cluster, 20000);
     /* An idle log ends with a mark that nobody was promised anything about: that is what is torn. */
-    pause_ms(600);
-    cluster_kill(&cluster, follower);
     cluster_data(&cluster, follower, data);
+    PROCESS_WAIT(20000, ends_with_mark(data), "the idle log gets no mark");
+    cluster_kill(&cluster, follower);
     cluster_log(&cluster, follower, log);
     unsigned count = files_list(data, "wal-", names);
     assert_true(count >= 1);
@@ -209,8 +223,7 @@ TEST(a_follower_that_lost_its_last_record_counts_again)
     struct cluster cluster;
     struct ledger ledger;
     char log[PROCESS_PATH_MAX];
-    cluster_up(&cluster, 3, CONF_NO_SNAPSHOT);
-    unsigned leader = cluster_wait_leader(&cluster, 20000);
+    unsigned leader = cluster_up(&cluster, 3, cluster_steady_conf("segment_size = 8M\n"));
     unsigned follower = follower_of(&cluster, leader);
     cluster_log(&cluster, leader, log);
     ledger_start(&ledger, &cluster, 1, 1, 20000);
@@ -372,7 +385,8 @@ TEST(c65_an_emptied_node_does_not_vote)
 
     /* One of the two good nodes goes: the emptied one must not make a majority with the other. */
     cluster_kill(&cluster, leader);
-    struct kth_client *client = cluster_client(&cluster, 3000);
+    struct kth_client *client =
+        cluster_client(&cluster, (uint32_t)(3000 / scaled_ms(1))); /* must time out */
     struct kth_new_job job;
     kth_new_job_init(&job);
     job.worker = "nobody";

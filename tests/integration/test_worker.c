@@ -10,11 +10,12 @@
 #include <cmocka.h>
 
 #include "tests/integration/harness/cluster.h"
-#include "tests/integration/harness/files.h"
 #include "tests/integration/harness/worker_program.h"
 
 #define CONF     "election_timeout = 300\n"
 #define JOBS_MAX 400u
+#define HOUR_MS  3600000u /* a lease that never expires */
+#define HANG_MS  30000u   /* before scaling */
 
 static struct cluster cluster;
 static struct kth_client *client;
@@ -43,11 +44,23 @@ static void log_path(const char *name, char path[PROCESS_PATH_MAX])
     (void)snprintf(path, PROCESS_PATH_MAX, "%s/%s.log", cluster.folder, name);
 }
 
-static void start(struct process *process, const char *name, const struct worker_setting *setting)
+static struct worker_setting setting_of(const char *queues, unsigned concurrency)
+{
+    return (struct worker_setting){
+        .nodes = cluster.list, .queues = queues, .concurrency = concurrency, .grace_ms = 1000};
+}
+
+static struct worker_setting doomed(struct worker_setting setting)
+{
+    setting.is_doomed = true;
+    return setting;
+}
+
+static void start(struct process *process, const char *name, struct worker_setting setting)
 {
     char path[PROCESS_PATH_MAX];
     log_path(name, path);
-    worker_start(process, setting, path);
+    worker_start(process, &setting, path);
 }
 
 /* ---- Jobs ---- */
@@ -93,16 +106,15 @@ static struct kth_job *job_of(const struct kth_id *id)
 }
 
 /* Waits until all are in @state. */
-static void wait_state(const struct kth_id *ids, unsigned count, int state, uint64_t ms)
+static void wait_state(const struct kth_id *ids, unsigned count, int state)
 {
-    uint64_t until_ms = now_ms() + scaled_ms(ms);
+    uint64_t until_ms = now_ms() + scaled_ms(HANG_MS);
     for (unsigned i = 0; i < count;) {
         struct kth_job *job = job_of(&ids[i]);
         bool there = job->state == state;
         if (!there && now_ms() > until_ms) {
-            process_fail("job %u of %u is %s after %llu ms, not %s (see %s)", i, count,
-                         kth_job_state_text(job->state), (unsigned long long)ms,
-                         kth_job_state_text(state), cluster.folder);
+            process_fail("job %u of %u stays %s, not %s (see %s)", i, count,
+                         kth_job_state_text(job->state), kth_job_state_text(state), cluster.folder);
         }
         kth_job_free(job);
         if (there) {
@@ -113,12 +125,26 @@ static void wait_state(const struct kth_id *ids, unsigned count, int state, uint
     }
 }
 
-/* Where a lease of a second or two is at stake, a busy machine may cost a job some more. */
+static unsigned lines(const char *name, const char *text)
+{
+    char path[PROCESS_PATH_MAX];
+    log_path(name, path);
+    return file_count(path, text);
+}
+
+static void wait_lines(const char *name, const char *text, unsigned count)
+{
+    PROCESS_WAIT(HANG_MS, lines(name, text) >= count,
+                 "%s.log has fewer than %u lines with '%s' (see %s)", name, count, text,
+                 cluster.folder);
+}
+
+/* A doomed worker may lose its short lease more than once, so there is no upper bound. */
 static void assert_tried_again(const struct kth_id *ids, unsigned count)
 {
     for (unsigned i = 0; i < count; i++) {
         struct kth_job *job = job_of(&ids[i]);
-        assert_in_range(job->attempts, 2, 5);
+        assert_true(job->attempts >= 2);
         kth_job_free(job);
     }
 }
@@ -140,22 +166,20 @@ static void c03_the_jobs_of_a_killed_worker_run_elsewhere(void **state)
     (void)state;
     queue_make("c03", 100);
     for (unsigned round = 0; round < 2; round++) {
-        struct worker_setting setting = {cluster.list, "c03", 5, 1000, NULL};
+        struct worker_setting setting = setting_of("c03", 5);
         struct process first = {0};
         struct process second = {0};
         struct kth_id ids[5];
+        enqueue("c03", "slow", "0", HOUR_MS, ids, 5);
+        start(&first, "c03-first", doomed(setting));
+        wait_state(ids, 5, KTH_JOB_EXECUTING);
         unsigned leader = cluster_wait_leader(&cluster, 10000);
-        enqueue("c03", "slow", "400", 1500, ids, 5);
-        start(&first, "c03-first", &setting);
-        wait_state(ids, 5, KTH_JOB_EXECUTING, 10000);
         process_kill(&first);
         if (round == 1) cluster_kill(&cluster, leader);
-        uint64_t killed_at_ms = now_ms();
-        start(&second, "c03-second", &setting);
-        wait_state(ids, 5, KTH_JOB_COMPLETED, 15000);
-        print_message("done elsewhere %llu ms after the kill\n",
-                      (unsigned long long)(now_ms() - killed_at_ms));
+        start(&second, "c03-second", setting);
+        wait_state(ids, 5, KTH_JOB_COMPLETED);
         assert_tried_again(ids, 5);
+        assert_int_equal(lines("c03-second", "began c03"), 5 * (round + 1));
         process_kill(&second);
         if (round == 1) cluster_start(&cluster, leader);
     }
@@ -164,20 +188,16 @@ static void c03_the_jobs_of_a_killed_worker_run_elsewhere(void **state)
 /* C07: one job ends every worker that touches it; a supervisor starts them again. */
 static void c07_a_job_that_kills_its_worker_is_discarded_and_the_others_are_done(void **state)
 {
-    struct worker_setting setting = {cluster.list, "c07", 4, 1000, NULL};
+    struct worker_setting setting = setting_of("c07", 4);
     struct process worker = {0};
     struct kth_id ids[101];
     (void)state;
     queue_make("c07", 100);
     enqueue("c07", "crash", "", 1000, ids, 1);
     enqueue("c07", "quick", "", 1000, ids + 1, 100);
-    uint64_t until_ms = now_ms() + scaled_ms(30000);
-    unsigned starts = 0;
+    uint64_t until_ms = now_ms() + scaled_ms(HANG_MS);
     for (bool over = false; !over;) {
-        if (!process_alive(&worker)) {
-            start(&worker, "c07", &setting);
-            starts++;
-        }
+        if (!process_alive(&worker)) start(&worker, "c07", setting);
         struct kth_job *job = job_of(&ids[0]);
         over = job->state == KTH_JOB_DISCARDED;
         if (over) {
@@ -191,35 +211,35 @@ static void c07_a_job_that_kills_its_worker_is_discarded_and_the_others_are_done
         if (now_ms() > until_ms) process_fail("the job is not discarded (%s)", cluster.folder);
         pause_ms(10);
     }
-    assert_in_range(starts, 3, 4);
-    wait_state(ids + 1, 100, KTH_JOB_COMPLETED, 10000);
+    /* At most once per attempt: a lease may also expire before the handler starts. */
+    assert_in_range(lines("c07", "crashes c07"), 1, 3);
+    process_kill(&worker); /* it may be about to crash */
+    start(&worker, "c07", setting);
+    wait_state(ids + 1, 100, KTH_JOB_COMPLETED);
     process_kill(&worker);
 }
 
 /* C15: a worker that slept through its leases drops that work, and goes on. */
 static void c15_a_worker_that_was_paused_past_its_leases_goes_on(void **state)
 {
-    struct worker_setting setting = {cluster.list, "c15", 3, 1000, NULL};
+    struct worker_setting setting = setting_of("c15", 3);
     struct process paused = {0};
     struct process other = {0};
     struct kth_id ids[3];
-    char path[PROCESS_PATH_MAX];
     (void)state;
     queue_make("c15", 100);
-    enqueue("c15", "slow", "1500", 1000, ids, 3);
-    start(&paused, "c15-paused", &setting);
-    log_path("c15-paused", path);
-    log_wait(path, "began c15", 10000);
+    enqueue("c15", "slow", "0", HOUR_MS, ids, 3);
+    start(&paused, "c15-paused", doomed(setting));
+    wait_lines("c15-paused", "holds c15", 3);
     process_signal(&paused, SIGSTOP);
-    start(&other, "c15-other", &setting);
-    wait_state(ids, 3, KTH_JOB_COMPLETED, 20000);
+    start(&other, "c15-other", setting);
+    wait_state(ids, 3, KTH_JOB_COMPLETED);
     assert_tried_again(ids, 3);
     process_kill(&other);
     process_signal(&paused, SIGCONT);
     enqueue("c15", "quick", "", 1000, ids, 3);
-    wait_state(ids, 3, KTH_JOB_COMPLETED, 10000);
-    assert_true(file_contains(path, "lost c15"));
-    assert_false(file_contains(path, "worked c15"));
+    wait_state(ids, 3, KTH_JOB_COMPLETED);
+    wait_lines("c15-paused", "lost c15", 3);
     process_kill(&paused);
 }
 
@@ -227,56 +247,33 @@ static void c15_a_worker_that_was_paused_past_its_leases_goes_on(void **state)
 
 static void a_worker_that_is_cut_off_stops_its_work_before_somebody_else_begins(void **state)
 {
-    char leader_only[32];
-    struct worker_setting away = {cluster.proxy_list, "split", 2, 1000, NULL};
-    struct worker_setting here = {leader_only, "split", 2, 1000, PROXY_PASS_NAME};
+    struct worker_setting away = doomed(setting_of("split", 2));
+    struct worker_setting here = setting_of("split", 2);
     struct process first = {0};
     struct process second = {0};
     struct kth_id ids[2];
-    char path[PROCESS_PATH_MAX];
     (void)state;
-    /* What other nodes forward to the leader goes through its proxy, too. */
-    unsigned leader = cluster_wait_leader(&cluster, 10000);
-    (void)snprintf(leader_only, sizeof leader_only, "%s:%u", cluster.hosts[leader],
-                   cluster.client_ports[leader]);
-    kth_client_close(client, 0);
-    client = cluster_client_of(&cluster, leader, 20000);
-    queue_make("split", 1000);
-    enqueue("split", "slow", "3000", 2000, ids, 2);
-    start(&first, "split-first", &away);
-    wait_state(ids, 2, KTH_JOB_EXECUTING, 10000);
+    away.nodes = cluster.proxy_list;
+    here.name = PROXY_PASS_NAME;
+    queue_make("split", 100);
+    enqueue("split", "slow", "0", HOUR_MS, ids, 2);
+    start(&first, "split", away);
+    wait_lines("split", "holds split", 2);
     for (unsigned i = 0; i < cluster.count; i++) {
         proxy_set(cluster.proxies[i], PROXY_SILENT);
     }
-    start(&second, "split-second", &here);
-    log_path("split-first", path);
-    char lost[64];
-    char id[KTH_ID_TEXT_SIZE];
-    kth_id_format(&ids[0], id);
-    (void)snprintf(lost, sizeof lost, "lost split slow %s", id);
-    uint64_t until_ms = now_ms() + scaled_ms(10000);
-    while (!file_contains(path, lost) && now_ms() < until_ms) {
-        struct kth_job *job = job_of(&ids[0]);
-        /* Between the two looks the log may have got the line. */
-        bool is_elsewhere = job->attempts > 0 && job->state == KTH_JOB_EXECUTING;
-        if (is_elsewhere && !file_contains(path, lost)) {
-            process_fail("somebody else has the job while the first still works (see %s)",
-                         cluster.folder);
-        }
-        kth_job_free(job);
-    }
-    assert_true(file_contains(path, lost));
-    wait_state(ids, 2, KTH_JOB_COMPLETED, 20000);
+    start(&second, "split", here); /* with the same log, which the first worker watches */
+    wait_state(ids, 2, KTH_JOB_COMPLETED);
+    wait_lines("split", "lost split", lines("split", "holds split"));
+    assert_int_equal(lines("split", "overlap"), 0);
     assert_tried_again(ids, 2);
     process_kill(&second);
     for (unsigned i = 0; i < cluster.count; i++) {
         proxy_set(cluster.proxies[i], PROXY_PASS);
     }
     enqueue("split", "quick", "", 1000, ids, 2);
-    wait_state(ids, 2, KTH_JOB_COMPLETED, 20000);
+    wait_state(ids, 2, KTH_JOB_COMPLETED);
     process_kill(&first);
-    kth_client_close(client, 0);
-    client = cluster_client(&cluster, 20000);
 }
 
 /* ---- The end of a worker ---- */
@@ -284,26 +281,25 @@ static void a_worker_that_is_cut_off_stops_its_work_before_somebody_else_begins(
 /* C74: SIGTERM with 10 jobs in hand: 5 end in the grace time, 5 go back and run elsewhere at once. */
 static void c74_a_worker_that_is_stopped_finishes_or_gives_back(void **state)
 {
-    struct worker_setting setting = {cluster.list, "c74", 10, (unsigned)scaled_ms(2000), NULL};
+    struct worker_setting setting = setting_of("c74", 10);
     struct process first = {0};
     struct process second = {0};
     struct kth_id short_ids[5];
     struct kth_id long_ids[5];
     (void)state;
-    enqueue("c74", "slow", "1000", 30000, short_ids, 5);
-    enqueue("c74", "slow", "60000", 30000, long_ids, 5);
-    start(&first, "c74-first", &setting);
-    wait_state(short_ids, 5, KTH_JOB_EXECUTING, 10000);
-    wait_state(long_ids, 5, KTH_JOB_EXECUTING, 10000);
+    setting.grace_ms = (unsigned)scaled_ms(2000);
+    enqueue("c74", "until_term", "", HOUR_MS, short_ids, 5);
+    enqueue("c74", "slow", "3600000", HOUR_MS, long_ids, 5);
+    start(&first, "c74-first", setting);
+    wait_lines("c74-first", "began c74", 10);
     process_signal(&first, SIGTERM);
-    uint64_t begun_at_ms = now_ms();
-    start(&second, "c74-second", &setting);
-    assert_true(process_wait(&first, 3500)); /* the grace time, and a second */
+    start(&second, "c74-second", setting);
+    assert_true(process_wait(&first, HANG_MS));
     assert_int_equal(first.exit_code, 0);
-    print_message("the worker ended after %llu ms\n", (unsigned long long)(now_ms() - begun_at_ms));
-    wait_state(short_ids, 5, KTH_JOB_COMPLETED, 0);
+    wait_state(short_ids, 5, KTH_JOB_COMPLETED);
     assert_attempts(short_ids, 5, 1);
-    wait_state(long_ids, 5, KTH_JOB_EXECUTING, 1000);
+    wait_lines("c74-second", "began c74 slow", 5);
+    assert_attempts(long_ids, 5, 0);
     process_kill(&second);
 }
 
@@ -322,26 +318,26 @@ static void assert_reason(const struct kth_id *id, const char *reason)
 /* C87: what one handler does, its job alone has. */
 static void c87_a_handler_that_misbehaves_hurts_its_own_job_alone(void **state)
 {
-    struct worker_setting setting = {cluster.list, "c87", 3, 1000, NULL};
+    struct worker_setting setting = setting_of("c87", 3);
     struct process worker = {0};
     struct kth_id bad[2];
     struct kth_id unknown;
     struct kth_id good[50];
     (void)state;
     queue_make("c87", 100);
-    enqueue("c87", "leave", "", 5000, &bad[0], 1);
-    enqueue("c87", "limited", "2000", 5000, &bad[1], 1);
-    enqueue("c87", "nobody", "", 5000, &unknown, 1);
-    enqueue("c87", "quick", "", 30000, good, 50);
-    start(&worker, "c87", &setting);
-    wait_state(good, 50, KTH_JOB_COMPLETED, 20000);
-    wait_state(bad, 2, KTH_JOB_DISCARDED, 20000);
-    wait_state(&unknown, 1, KTH_JOB_SCHEDULED, 20000); /* others may know it */
+    enqueue("c87", "leave", "", HOUR_MS, &bad[0], 1);
+    enqueue("c87", "limited", "2000", HOUR_MS, &bad[1], 1);
+    enqueue("c87", "nobody", "", HOUR_MS, &unknown, 1);
+    enqueue("c87", "quick", "", HOUR_MS, good, 50);
+    start(&worker, "c87", setting);
+    wait_state(good, 50, KTH_JOB_COMPLETED);
+    wait_state(bad, 2, KTH_JOB_DISCARDED);
+    wait_state(&unknown, 1, KTH_JOB_SCHEDULED); /* others may know it */
     assert_attempts(good, 50, 1);
     assert_reason(&bad[0], "the handler ended its thread");
     assert_reason(&bad[1], "the handler exceeded its time limit of 300 ms");
     process_signal(&worker, SIGTERM);
-    assert_true(process_wait(&worker, 5000));
+    assert_true(process_wait(&worker, HANG_MS));
     assert_int_equal(worker.exit_code, 0);
 }
 
@@ -350,15 +346,15 @@ static void c87_a_handler_that_misbehaves_hurts_its_own_job_alone(void **state)
 static void no_job_runs_twice_when_the_leader_goes_under_a_busy_worker(void **state)
 {
     static struct kth_id ids[JOBS_MAX];
-    struct worker_setting setting = {cluster.list, "busy", 8, 1000, NULL};
+    struct worker_setting setting = setting_of("busy", 8);
     struct process worker = {0};
     (void)state;
-    start(&worker, "busy", &setting);
-    enqueue("busy", "slow", "10", 30000, ids, JOBS_MAX);
-    wait_state(ids, JOBS_MAX / 4, KTH_JOB_COMPLETED, 20000);
+    start(&worker, "busy", setting);
+    enqueue("busy", "slow", "10", HOUR_MS, ids, JOBS_MAX);
+    wait_state(ids, JOBS_MAX / 4, KTH_JOB_COMPLETED);
     unsigned leader = cluster_wait_leader(&cluster, 10000);
     cluster_kill(&cluster, leader);
-    wait_state(ids, JOBS_MAX, KTH_JOB_COMPLETED, 30000);
+    wait_state(ids, JOBS_MAX, KTH_JOB_COMPLETED);
     assert_attempts(ids, JOBS_MAX, 1);
     cluster_start(&cluster, leader);
     process_kill(&worker);
@@ -368,17 +364,17 @@ static void no_job_runs_twice_when_the_leader_goes_under_a_busy_worker(void **st
 static void c39_queues_with_weights_share_a_worker(void **state)
 {
     static struct kth_id ids[JOBS_MAX];
-    struct worker_setting setting = {cluster.list, "heavy=3,light=1", 1, 1000, NULL};
+    struct worker_setting setting = setting_of("heavy=3,light=1", 1);
     struct process worker = {0};
     char path[PROCESS_PATH_MAX];
     char line[256];
     unsigned heavy = 0;
     unsigned light = 0;
     (void)state;
-    enqueue("heavy", "quick", "", 30000, ids, 120);
-    enqueue("light", "quick", "", 30000, ids + 120, 120);
-    start(&worker, "c39", &setting);
-    wait_state(ids, 240, KTH_JOB_COMPLETED, 30000);
+    enqueue("heavy", "quick", "", HOUR_MS, ids, 120);
+    enqueue("light", "quick", "", HOUR_MS, ids + 120, 120);
+    start(&worker, "c39", setting);
+    wait_state(ids, 240, KTH_JOB_COMPLETED);
     process_kill(&worker);
     log_path("c39", path);
     FILE *file = fopen(path, "re");

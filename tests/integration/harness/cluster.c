@@ -142,6 +142,15 @@ unsigned cluster_up(struct cluster *cluster, unsigned count, const char *extra)
     return cluster_wait_leader(cluster, 20000);
 }
 
+const char *cluster_steady_conf(const char *extra)
+{
+    static char lines[512];
+    unsigned ms = (unsigned)scaled_ms(1000);
+    (void)snprintf(lines, sizeof(lines), "election_timeout = %u\n%s", ms < 10000 ? ms : 10000,
+                   extra);
+    return lines;
+}
+
 int cluster_teardown(void **state)
 {
     cluster_free(*state);

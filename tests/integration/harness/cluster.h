@@ -38,6 +38,11 @@ void cluster_free(struct cluster *cluster);
 /* Makes a cluster and starts it; returns the node that leads. */
 unsigned cluster_up(struct cluster *cluster, unsigned count, const char *extra);
 
+/* Returns the configuration for a test that needs its leader to stay, followed by the lines @extra.
+ * The election timeout detects a hung leader, so it is scaled like any other deadline. The result
+ * is valid until the next call. */
+const char *cluster_steady_conf(const char *extra);
+
 /* Frees the cluster to which the setup has set *@state. */
 int cluster_teardown(void **state);
 

@@ -47,6 +47,15 @@ uint64_t file_size(const char *folder, const char *name)
     return (uint64_t)st.st_size;
 }
 
+uint8_t file_byte(const char *folder, const char *name, uint64_t offset)
+{
+    uint8_t byte = 0;
+    int fd = file_open(folder, name, O_RDONLY);
+    PROCESS_CHECK(pread(fd, &byte, 1, (off_t)offset) == 1);
+    (void)close(fd);
+    return byte;
+}
+
 void file_flip_bit(const char *folder, const char *name, uint64_t offset)
 {
     uint8_t byte = 0;

@@ -10,6 +10,7 @@
 unsigned files_list(const char *folder, const char *prefix, char names[FILES_MAX][64]);
 
 uint64_t file_size(const char *folder, const char *name);
+uint8_t file_byte(const char *folder, const char *name, uint64_t offset);
 void file_flip_bit(const char *folder, const char *name, uint64_t offset);
 
 /* Overwrites @size bytes with zeros. */

@@ -8,7 +8,7 @@
 static void run(const char *const *argv)
 {
     char text[4096];
-    PROCESS_CHECK(command_run(argv, NULL, text, sizeof text, NULL, 0, scaled_ms(20000)) == 0);
+    PROCESS_CHECK(command_run(argv, NULL, text, sizeof text, NULL, 0, 20000) == 0);
 }
 
 void tls_node_start(struct tls_node *node)

@@ -2,19 +2,24 @@
 
 #include <pthread.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include <kathikon/worker.h>
 
+#include "raft_fsm/base/limits.h"
+
 #define QUEUES_MAX 4u
 
 static struct kth_worker *worker;
+static atomic_bool got_term;
 
 static void on_term(int number)
 {
     (void)number;
+    atomic_store(&got_term, true);
     kth_worker_stop(worker);
 }
 
@@ -51,6 +56,34 @@ static void slow(struct kth_task *task, void *data)
     say("worked", task);
 }
 
+static void hold(struct kth_task *task, void *data)
+{
+    char id[KTH_ID_TEXT_SIZE];
+    char began[256];
+    const struct kth_claimed *job = kth_task_job(task);
+    (void)data;
+    kth_id_format(&job->id, id);
+    (void)snprintf(began, sizeof began, "began %s %s %s", job->queue, job->worker, id);
+    say("holds", task);
+    for (;; pause_ms(10)) {
+        /* In this order, a stall between the two checks cannot look like an overlap. */
+        bool is_elsewhere = file_contains("/proc/self/fd/1", began);
+        if (kth_task_lost(task)) break;
+        if (is_elsewhere) say("overlap", task);
+    }
+    say("lost", task);
+}
+
+static void until_term(struct kth_task *task, void *data)
+{
+    (void)data;
+    say("began", task);
+    while (!atomic_load(&got_term)) {
+        pause_ms(10);
+    }
+    pause_ms(200); /* into the grace period */
+}
+
 static void leave(struct kth_task *task, void *data)
 {
     (void)data;
@@ -77,6 +110,8 @@ void worker_start(struct process *process, const struct worker_setting *setting,
                           setting->queues,
                           concurrency,
                           grace,
+                          setting->is_doomed ? "doomed" : "sound",
+                          setting->name,
                           NULL};
     process_start(process, argv, log);
 }
@@ -98,25 +133,25 @@ static size_t read_queues(char *text, const char *names[QUEUES_MAX], uint16_t we
 
 int worker_program(int argc, char **argv)
 {
-    static const struct {
+    PROCESS_CHECK(argc == 7 || argc == 8);
+    bool is_doomed = strcmp(argv[6], "doomed") == 0;
+    const struct {
         const char *name;
         kth_handler *run;
         uint32_t limit_ms;
-    } handlers[] = {{"quick", quick, 0},
-                    {"slow", slow, 0},
-                    {"limited", slow, 300},
-                    {"leave", leave, 0},
-                    {"crash", crash, 0}};
+    } handlers[] = {{"quick", quick, 0},           {"slow", is_doomed ? hold : slow, 0},
+                    {"until_term", until_term, 0}, {"limited", slow, 300},
+                    {"leave", leave, 0},           {"crash", crash, 0}};
     const char *names[QUEUES_MAX];
     uint16_t weights[QUEUES_MAX];
     struct kth_worker_options options;
     const char *why = "";
-    PROCESS_CHECK(argc == 6 || argc == 7);
     kth_worker_options_init(&options);
     options.nodes = argv[2];
     options.queues = names;
     options.queue_count = read_queues(argv[3], names, weights);
-    if (argc == 7) options.name = argv[6];
+    if (argc == 8) options.name = argv[7];
+    if (is_doomed) options.lease_ms = KTH_LEASE_MS_MIN;
     if (weights[0] != 0) options.weights = weights;
     options.concurrency = (uint32_t)strtoul(argv[4], NULL, 10);
     options.grace_ms = (uint32_t)strtoul(argv[5], NULL, 10);
