@@ -86,11 +86,13 @@ passed 'what it says to do by hand works'
 # ---- A node that dies is a failure with words ----
 
 demo_in_background JOBS="$scratch/endless"
-within 60 contains "$out" 'two workers run' || fail "the demo never started its workers: $(cat "$out")"
-kill -KILL "$(pgrep -f "^$kathikond --config $TMPDIR/kathikon-demo-.*/node1.conf")"
+# Only after the demo has killed its leader: two dead nodes would be a different failure.
+within 60 contains "$out" 'is started again' || fail "the demo never restarted its leader: $(cat "$out")"
+node_1() { pgrep -f "^$kathikond --config $TMPDIR/kathikon-demo-.*/node1.conf"; }
+kill -KILL "$(within 20 node_1)"
 wait_demo
 expect_code 1
-grep -qE 'node 1 ended by itself|PROOF FAILED' "$out" || fail "no words about the death of node 1: $(cat "$out")"
+contains "$out" 'node 1 ended by itself' || fail "no words about the death of node 1: $(cat "$out")"
 expect_folder_kept
 passed 'a node that dies by itself is a failure with words'
 
