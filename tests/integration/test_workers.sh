@@ -11,7 +11,7 @@ env "$mark=1" KTH_BUILD="$build" TMPDIR="$scratch" /usr/bin/python3 -B tests/int
 # ---- As a service: each program that the settings name works with the unit's command ----
 
 pick_port
-export KATHIKON_NODES=127.0.0.1:$port
+export KATHIKON_NODES=127.0.0.1:$port KATHIKON_TIMEOUT=$((30 * factor))s
 env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "$KATHIKON_NODES" 2>"$scratch/log" &
 unit=deploy/systemd/kathikon-app@.service
 start=$(sed -n 's/^ExecStart=//p' "$unit")
@@ -37,7 +37,7 @@ while IFS= read -r program; do
   worker=$!
   name=${program%% *}
   id=$("$kathikon" enqueue served --queue "${name##*/}" --args '{}') || fail 'enqueue'
-  [ "$("$kathikon" wait "$id" --for "$((20 * factor))s")" = '"yes"' ] || fail "$program: $(cat "$scratch/worker")"
+  [ "$("$kathikon" wait "$id" --for "$((60 * factor))s")" = '"yes"' ] || fail "$program: $(cat "$scratch/worker")"
   kill -TERM "$worker"
   wait "$worker" || fail "$program ended with $? after SIGTERM: $(cat "$scratch/worker")"
   passed "as a service: $program"

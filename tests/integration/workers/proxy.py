@@ -1,11 +1,12 @@
 """A way to a node that misbehaves by rules.
 
 A rule of HTTP: {"on": "/claim", "do": "cut", "times": 1}: the paths that it is for, what it does, and how often, or "for" how many seconds.
-Both begin with the first such request, or behind the first ones, if it has to "skip" some. The port of the client protocol knows one rule,
-{"cut": 3}: each third answer is cut off in its middle.
+Both begin with the first such request. A rule for "later" does nothing until
+misbehave() is called. The port of the client protocol knows one rule, {"cut": 3}: each third answer is cut off in its middle.
 """
 import asyncio
 import json
+import math
 import time
 
 
@@ -31,7 +32,8 @@ class Proxy:
         self.http_port, self.client_port = http_port, client_port
         self.rules = [dict(rule) for rule in rules]
         self.raw = raw
-        self.answers = self.requests = 0
+        self.answers = 0
+        self.in_place = 0  # requests that the proxy has answered itself
         self.open = set()  # a task for each connection
 
     async def __aenter__(self):
@@ -54,15 +56,16 @@ class Proxy:
 
         return await asyncio.start_server(begin, "127.0.0.1", 0)
 
+    def misbehave(self):
+        for rule in self.rules:
+            rule["later"] = False
+
     def _rule(self, path):
         for rule in self.rules:
-            if rule["on"] not in path:
-                continue
-            if rule.get("skip", 0) > 0:
-                rule["skip"] -= 1
+            if rule["on"] not in path or rule.get("later"):
                 continue
             now = time.monotonic()
-            if now < rule.setdefault("until", now + rule.get("for", 1000)) and rule.get("times", 1) > 0:
+            if now < rule.setdefault("until", now + rule.get("for", math.inf)) and rule.get("times", 1) > 0:
                 if "times" in rule:
                     rule["times"] -= 1
                 return rule["do"]
@@ -79,9 +82,9 @@ class Proxy:
         try:
             while True:
                 head, body = await self._message(reader)
-                self.requests += 1
                 do = self._rule(head.split()[1].decode())
                 if do in IN_PLACE:
+                    self.in_place += 1
                     writer.write(IN_PLACE[do])
                     continue
                 node = node or await asyncio.open_connection("127.0.0.1", self.http_port)

@@ -22,7 +22,7 @@ from proxy import Proxy
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 BUILD = Path(os.environ.get("KTH_BUILD") or ROOT / "build/release").resolve()
-FACTOR = float(os.environ.get("KTH_TIME_FACTOR") or 1)
+FACTOR = int(os.environ.get("KTH_TIME_FACTOR") or 1)
 HOW = {  # what runs a runtime's file
     ".py": ["/usr/bin/python3", "-B"],
     ".rb": ["/usr/bin/ruby"],
@@ -35,12 +35,16 @@ HOW = {  # what runs a runtime's file
 LATE = "claimed, released, "  # on a machine that stands still for as long as a lease, a job goes back first: that counts no attempt
 ON_CLIENT_PORT = ("work", "libkathikon")  # they speak the client protocol, all others HTTP
 AT_ONCE = 12  # rows; they mostly wait
-PATIENCE = 15  # seconds for a row, from the start of its worker
+PATIENCE = 40  # seconds, times FACTOR: a step that takes longer hangs
+LEASE = 4 * FACTOR  # seconds
+LONG = 5 * FACTOR  # seconds: longer than a lease, and than a process needs to start
+HOUR = 3600  # seconds: a grace time or backoff that no row outlasts
 RUNTIMES = {path.stem: path for path in sorted((HERE / "runtimes").iterdir()) if path.suffix in HOW}
 
 
 def environment(**more):
     kept = {name: value for name, value in os.environ.items() if not name.startswith("KATHIKON_")}
+    kept.update(LONG=str(LONG), KATHIKON_TIMEOUT=f"{30 * FACTOR}s")
     return {**kept, "PYTHONPATH": str(ROOT / "client/python"), "PYTHONDONTWRITEBYTECODE": "1", **{k: str(v) for k, v in more.items()}}
 
 
@@ -50,6 +54,11 @@ def lives(pid):
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"
     except OSError:
         return False
+
+
+def has_signal(pid):
+    """Whether a signal was sent to the process and has not been delivered yet."""
+    return lives(pid) and not re.search(r"(?m)^ShdPnd:\s+0+$", Path(f"/proc/{pid}/status").read_text())
 
 
 async def within(seconds, condition):
@@ -79,7 +88,7 @@ class Node:
         self.threads = ThreadPoolExecutor(AT_ONCE)
 
     def _call(self, method, path, body):
-        connection = http.client.HTTPConnection("127.0.0.1", self.http, timeout=30)
+        connection = http.client.HTTPConnection("127.0.0.1", self.http, timeout=PATIENCE * FACTOR)
         try:
             connection.request(method, path, json.dumps(body) if body else None, {"Content-Type": "application/json"} if body else {})
             answer = connection.getresponse()
@@ -129,8 +138,18 @@ class Run:
         self.terminal = os.openpty() if row.get("terminal") else ()
 
     async def enqueue(self, name):
-        job = {"worker": name, "queue": self.queue, "args": {}, "lease_ms": self.row.get("lease_ms", 4000), "max_attempts": 2}
-        self.jobs.append((name, (await self.node.call("POST", "/v1/jobs", job))["id"]))
+        job = {"worker": name, "queue": self.queue, "args": {}, "lease_ms": self.row.get("lease_ms", LEASE * 1000), "max_attempts": 2}
+        return (await self.node.call("POST", "/v1/jobs", job))["id"]
+
+    async def add(self, name):
+        """Enqueues a job whose history is judged."""
+        self.jobs.append((name, await self.enqueue(name)))
+
+    async def leaves_a_job(self):
+        """Whether a new job stays unclaimed for longer than any pause between two claims."""
+        id = await self.enqueue("ok")
+        await asyncio.sleep(3)
+        return story(await self.node.call("GET", f"/v1/jobs/{id}")) == ""
 
     def start(self, proxy):
         path = RUNTIMES[self.runtime]
@@ -143,7 +162,7 @@ class Run:
             PATH=f"{BUILD}:{os.environ['PATH']}",  # libkathikon starts the tool
             KATHIKON_URL=",".join(f"http://127.0.0.1:{port}" for port in ports["http"]),
             KATHIKON_NODES=",".join(f"127.0.0.1:{port}" for port in ports["client"]),
-            QUEUE=self.queue, STARTED=self.started, GRACE=self.row.get("grace", 8),
+            QUEUE=self.queue, STARTED=self.started, GRACE=self.row.get("grace", HOUR),
             **({"EMBEDDED": 1} if self.row.get("embedded") else {}),
         )
         if self.runtime not in ON_CLIENT_PORT:
@@ -158,13 +177,31 @@ class Run:
         rows = (await self.node.call("GET", "/v1/sessions?limit=1000"))["sessions"]
         return next((f"/v1/sessions/{row['id']}" for row in rows if row["pid"] == worker.pid), None)
 
-    async def step(self, step, worker):
+    async def step(self, step, worker, proxy):
         if isinstance(step, (int, float)):
             await asyncio.sleep(step)
         elif step.startswith("SIG"):
             worker.send_signal(signal.Signals[step])
+
+            async def is_delivered():  # two pending signals would count as one
+                return not has_signal(worker.pid)
+
+            await within(PATIENCE, is_delivered)
         elif step.startswith("job "):
-            await self.enqueue(step[4:])
+            await self.add(step[4:])
+        elif step == "misbehave":
+            proxy.misbehave()
+
+            async def has_refused():
+                return proxy.in_place > 0
+
+            if not await within(PATIENCE, has_refused):
+                raise AssertionError("the worker sends no request")
+        elif step == "go":
+            self.started.with_suffix(".go").touch()
+        elif step == "no claims":
+            if not await within(PATIENCE, self.leaves_a_job):
+                raise AssertionError("the worker goes on claiming")
         elif step == "cancel":
             await self.node.call("POST", f"/v1/jobs/{self.jobs[0][1]}/cancel", {"request": True})
         elif step == "forget":
@@ -182,8 +219,8 @@ class Run:
         return ""
 
     async def fault_of_rest(self, proxy, worker):
-        if proxy.requests > self.row.get("requests", 1e9):
-            return f"{proxy.requests} requests"
+        if proxy.in_place > self.row.get("requests", 1e9):
+            return f"{proxy.in_place} requests"
         if "exit" in self.row:
             wanted = None if self.row["exit"] == "none" else self.row["exit"]
 
@@ -202,7 +239,7 @@ class Run:
             async def dead():
                 return not lives(pid)
 
-            if not await within(1, dead):
+            if not await within(PATIENCE, dead):
                 os.kill(pid, signal.SIGKILL)
                 return "the program lives"
         return ""
@@ -219,14 +256,15 @@ class Run:
             return not fault
 
         async with Proxy(self.node.http, self.node.port, self.row.get("http", []), self.row.get("raw")) as proxy:
+            await self.node.call("PATCH", f"/v1/queues/{self.queue}", {"backoff": "fixed", "backoff_base_ms": HOUR * 1000})
             for name in self.row["jobs"]:
-                await self.enqueue(name)
+                await self.add(name)
             worker = self.start(proxy)
             try:
                 if "then" in self.row and not await within(patience, has_started):
                     return "no handler has begun"
                 for step in self.row.get("then", []):
-                    await self.step(step, worker)
+                    await self.step(step, worker, proxy)
                 await within(patience, is_good)
                 return fault or await self.fault_of_rest(proxy, worker)
             finally:
@@ -264,8 +302,7 @@ def compile_elixir(path, program):
 
 async def judge(node, runtime, row, folder, gate, listed):
     """What a row has shown: (runtime, row, fault, whether that is what the list says)."""
-    only_waits = any(isinstance(step, int) and step > PATIENCE for step in row.get("then", []))
-    async with contextlib.nullcontext() if only_waits else gate:
+    async with contextlib.nullcontext() if row.get("waits") else gate:
         began = time.monotonic()
         run = Run(node, runtime, row, folder)
         try:

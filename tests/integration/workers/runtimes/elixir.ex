@@ -1,5 +1,5 @@
 # The handlers of the package for Elixir: a module for each name, as each of its workers is.
-limits = %{hang: 1, limited: 6}
+limits = %{hang: 1, limited: String.to_integer(System.fetch_env!("LONG"))}
 names = [:ok, :odd, :hang, :hog, :slow, :wait, :program, :limited, :crash]
 
 for name <- names do
@@ -17,13 +17,20 @@ defmodule Handlers do
   def perform(:odd), do: {:discard, "no picture: caf" <> <<0xE9>>}
   def perform(:hang), do: Process.sleep(:infinity)
   # nothing that is written in Elixir can hold the interpreter
-  def perform(:hog), do: Process.sleep(6000)
-  def perform(:slow), do: with(:ok <- started(), do: Process.sleep(1500))
+  def perform(:hog), do: Process.sleep(1000 * String.to_integer(System.fetch_env!("LONG")))
+  def perform(:slow), do: with(:ok <- started(), do: until_go())
   def perform(:wait), do: with(:ok <- started(), do: Process.sleep(:infinity))
   def perform(:crash), do: program("sleep 600 & echo $! >$STARTED; kill -SEGV $$")
   def perform(_), do: program("echo $$ >$STARTED; exec sleep 600")
 
   defp started, do: File.write!(System.fetch_env!("STARTED"), System.pid())
+
+  defp until_go do
+    if File.exists?(System.fetch_env!("STARTED") <> ".go"),
+      do: :ok,
+      else: with(:ok <- Process.sleep(100), do: until_go())
+  end
+
   defp program(script), do: {_, 0} = Kathikon.cmd("sh", ["-c", script])
 
   def main do

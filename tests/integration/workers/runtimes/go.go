@@ -17,6 +17,14 @@ import (
 
 type none struct{}
 
+func seconds(variable string) time.Duration {
+	count, err := strconv.Atoi(os.Getenv(variable))
+	if err != nil {
+		panic(err)
+	}
+	return time.Duration(count) * time.Second
+}
+
 func started(process int) {
 	if err := os.WriteFile(os.Getenv("STARTED"), []byte(strconv.Itoa(process)), 0o600); err != nil {
 		panic(err)
@@ -40,11 +48,7 @@ func main() {
 	if err != nil {
 		panic(err)
 	}
-	grace, err := strconv.Atoi(os.Getenv("GRACE"))
-	if err != nil {
-		panic(err)
-	}
-	worker := kathikon.NewWorker(client, kathikon.WorkerConfig{Concurrency: 2, Grace: time.Duration(grace) * time.Second})
+	worker := kathikon.NewWorker(client, kathikon.WorkerConfig{Concurrency: 2, Grace: seconds("GRACE")})
 	handle := func(name string, do func(context.Context, none) (any, error), manner ...kathikon.Manner) {
 		kathikon.NewTask[none, any](name, kathikon.Options{Queue: os.Getenv("QUEUE")}).Handle(worker, do, manner...)
 	}
@@ -54,19 +58,21 @@ func main() {
 	})
 	handle("hang", func(context.Context, none) (any, error) { select {} }, kathikon.Manner{TimeLimit: time.Second})
 	handle("hog", func(context.Context, none) (any, error) {
-		for began := time.Now(); time.Since(began) < 6*time.Second; {
-		}
+		time.Sleep(seconds("LONG")) // goroutines are preempted, so none can hold up the others
 		return nil, nil
 	})
 	handle("slow", func(context.Context, none) (any, error) {
 		started(os.Getpid())
-		time.Sleep(1500 * time.Millisecond)
-		return nil, nil
+		for ; ; time.Sleep(100 * time.Millisecond) {
+			if _, err := os.Stat(os.Getenv("STARTED") + ".go"); err == nil {
+				return nil, nil
+			}
+		}
 	})
 	handle("wait", ends)
 	program := `echo $$ >"$STARTED"; exec sleep 600`
 	handle("program", runs(program))
-	handle("limited", runs(program), kathikon.Manner{TimeLimit: 6 * time.Second})
+	handle("limited", runs(program), kathikon.Manner{TimeLimit: seconds("LONG")})
 	handle("crash", runs(`sleep 600 & echo $! >"$STARTED"; kill -SEGV $$`))
 	if os.Getenv("EMBEDDED") == "" {
 		worker.Main()

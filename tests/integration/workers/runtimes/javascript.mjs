@@ -1,13 +1,13 @@
 // The handlers of the package for JavaScript.
 import {spawn} from "node:child_process";
 import {once} from "node:events";
-import {writeFileSync} from "node:fs";
+import {existsSync, writeFileSync} from "node:fs";
 import process from "node:process";
 import {setTimeout as sleep} from "node:timers/promises";
 import {fileURLToPath} from "node:url";
 import {isMainThread} from "node:worker_threads";
 
-const {QUEUE, STARTED, GRACE, EMBEDDED} = process.env;
+const {QUEUE, STARTED, GRACE, LONG, EMBEDDED} = process.env;
 const started = (pid) => writeFileSync(STARTED, String(pid));
 
 // Runs in a process of its own.
@@ -36,11 +36,11 @@ async function main() {
     })
     .handle("hang", () => new Promise(() => undefined), {timeLimitMs: 1000})
     .handle("hog", () => {
-      for (const until = Date.now() + 6000; Date.now() < until; );
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, LONG * 1000); // blocks the loop without using the processor
     })
     .handle("slow", async () => {
       started(process.pid);
-      await sleep(1500);
+      while (!existsSync(`${STARTED}.go`)) await sleep(100);
     })
     .handle("wait", wait)
     .handle("around", () => undefined)
@@ -51,7 +51,7 @@ async function main() {
       await sleep(600000);
     })
     .handle("program", new URL(import.meta.url), {process: true})
-    .handle("limited", new URL(import.meta.url), {process: true, timeLimitMs: 6000})
+    .handle("limited", new URL(import.meta.url), {process: true, timeLimitMs: LONG * 1000})
     .handle("crash", new URL(import.meta.url), {process: true});
   if (!EMBEDDED) return worker.run();
   worker.start(); // a program with a worker in it: after SIGTERM it still has a request to answer

@@ -44,15 +44,19 @@ static void hog(struct kth_task *task, void *data)
 {
     (void)task;
     (void)data;
-    (void)sleep(6);
+    (void)sleep((unsigned)strtoul(getenv("LONG"), NULL, 10));
 }
 
 static void slow(struct kth_task *task, void *data)
 {
+    char go[4096];
     (void)task;
     (void)data;
+    (void)snprintf(go, sizeof go, "%s.go", getenv("STARTED"));
     started();
-    (void)usleep(1500000);
+    while (access(go, F_OK) != 0) {
+        (void)usleep(100000);
+    }
 }
 
 static void wait_told(struct kth_task *task, void *data)
@@ -71,7 +75,7 @@ static void wait_told(struct kth_task *task, void *data)
 /* What the handler starts holds all that the worker has open. */
 static void program(struct kth_task *task, void *data)
 {
-    if (fork() == 0) _exit((int)sleep(60));
+    if (fork() == 0) _exit((int)sleep(600));
     wait_told(task, data);
 }
 

@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 QUEUE, STARTED, GRACE = (os.environ[name] for name in ("QUEUE", "STARTED", "GRACE"))
+LONG = int(os.environ["LONG"])
 if __name__ == "__main__" and "EMBEDDED" not in os.environ:
     os.environ["PYTHONPATH"] += f":{Path(__file__).parent}"
     os.execv(sys.executable, [sys.executable, "-B", "-m", "kathikon", "python", "--concurrency", "2", "--grace", GRACE])
@@ -38,13 +39,14 @@ def hang():
 
 @task("hog", queue=QUEUE)
 def hog():
-    ctypes.PyDLL(None).sleep(6)  # no other thread runs meanwhile
+    ctypes.PyDLL(None).sleep(LONG)  # no other thread runs meanwhile
 
 
 @task("slow", queue=QUEUE)
 def slow():
     started(os.getpid())
-    time.sleep(1.5)
+    while not os.path.exists(STARTED + ".go"):
+        time.sleep(0.1)
 
 
 @task("wait", queue=QUEUE)
@@ -74,7 +76,7 @@ if __name__ != "__main__":  # a process of its own has to find them by the name 
         with subprocess.Popen(["sleep", "600"]) as process:
             started(process.pid)
 
-    @task("limited", queue=QUEUE, process=True, time_limit=6)
+    @task("limited", queue=QUEUE, process=True, time_limit=LONG)
     def limited():
         program()
 

@@ -2,6 +2,7 @@
 require "fiddle"
 
 QUEUE, STARTED, GRACE = ENV.values_at("QUEUE", "STARTED", "GRACE")
+LONG = Integer(ENV.fetch("LONG"))
 PACKAGE = File.expand_path("../../../../client/ruby", __dir__)
 $LOAD_PATH.unshift("#{PACKAGE}/lib")
 if $PROGRAM_NAME == __FILE__ && !ENV["EMBEDDED"]
@@ -26,11 +27,11 @@ handle("ok") { "ok" }
 handle("odd") { raise Kathikon::Discard, "no picture: caf\xE9" }
 handle("hang", time_limit: 1) { sleep }
 handle("hog") do # no other thread runs meanwhile
-  Fiddle::Function.new(Fiddle::Handle::DEFAULT["sleep"], [Fiddle::TYPE_INT], Fiddle::TYPE_INT, need_gvl: true).call(6)
+  Fiddle::Function.new(Fiddle::Handle::DEFAULT["sleep"], [Fiddle::TYPE_INT], Fiddle::TYPE_INT, need_gvl: true).call(LONG)
 end
 handle("slow") do
   started(Process.pid)
-  sleep 1.5
+  sleep 0.1 until File.exist?("#{STARTED}.go")
 end
 wait = lambda do
   started(Process.pid)
@@ -46,7 +47,7 @@ program = lambda do
   Process.wait(process)
 end
 handle("program", process: true, &program)
-handle("limited", process: true, time_limit: 6, &program)
+handle("limited", process: true, time_limit: LONG, &program)
 handle("crash", process: true) do
   started(spawn("sleep", "600"))
   exec("kill -SEGV $$") # Ruby itself says of a SIGSEGV what it was doing, and ends by SIGABRT

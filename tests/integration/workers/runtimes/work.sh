@@ -11,23 +11,23 @@ odd)
   ;;
 program | wait)
   echo $$ >"$STARTED"
-  exec sleep 600
+  exec sleep 3600
   ;;
 hang | limited)
   # shellcheck disable=SC2016 # for the inner shell
-  timeout 6 sh -c 'echo $$ >"$STARTED"; exec sleep 600'
+  timeout "$LONG" sh -c 'echo $$ >"$STARTED"; exec sleep 3600'
   echo 'time limit' >&2
   exit 1
   ;;
 crash)
-  sleep 600 &
+  sleep 3600 &
   echo $! >"$STARTED"
   kill -SEGV $$
   ;;
-hog) sleep 6 ;;
+hog) sleep "$LONG" ;;
 slow)
   echo $$ >"$STARTED"
   trap '' TERM
-  sleep 1.5
+  until [ -e "$STARTED.go" ]; do sleep 0.2; done
   ;;
 esac

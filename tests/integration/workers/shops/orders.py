@@ -10,6 +10,7 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 rate, until, shops = float(sys.argv[1]), Path(sys.argv[2]), sys.argv[3:]
+HANG_S = 120 * int(os.environ.get("KTH_TIME_FACTOR", "1"))
 took = []
 
 
@@ -31,7 +32,7 @@ def order(shop, number):
         if status == 202:
             took.append(time.monotonic() - began)
             return
-        if status != 503 or time.monotonic() > began + 120:
+        if status != 503 or time.monotonic() > began + HANG_S:
             print(f"order {number} at {shop}:", *tried, sep="\n", file=sys.stderr, flush=True)
             os._exit(1)
         time.sleep(0.2)

@@ -31,7 +31,7 @@ shop_start() { # NAME
 }
 shop_listens() { # NAME
   local at=port_$1
-  (exec 3<>"/dev/tcp/127.0.0.1/${!at}") 2>/dev/null
+  listens "${!at}"
 }
 shop_start fastapi
 shop_start express
