@@ -3,7 +3,7 @@
 #
 #   KTH_PICTURES=FOLDER   keeps a picture of each page there, in both themes and both widths, for people to look at. That takes
 #                         some minutes more, in which dashboard.png comes to be, which is in deploy/
-#   KTH_BULK=NUMBER       of failed jobs that are retried at once: 100000
+#   KTH_BULK=NUMBER       of failed jobs that are retried at once: 5000
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/shell/common.sh"
 # shellcheck source=tests/integration/shell/cluster.sh

@@ -5,9 +5,11 @@ import http.client
 import json
 import os
 import pathlib
+import re
 import unittest
 
 from selenium import webdriver
+from selenium.common.exceptions import StaleElementReferenceException
 from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
@@ -28,12 +30,14 @@ def open_browser():
     if os.geteuid() == 0:
         options.add_argument("--no-sandbox")
     options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
-    return webdriver.Chrome(service=Service("/usr/bin/chromedriver"), options=options)
+    browser = webdriver.Chrome(service=Service("/usr/bin/chromedriver"), options=options)
+    browser.set_script_timeout(WAIT_S)
+    return browser
 
 
 def ask(node, method, path, body=None, token=None):
     """The node's answer. A list is sent as lines."""
-    connection = http.client.HTTPConnection(node.removeprefix("http://"), timeout=60)
+    connection = http.client.HTTPConnection(node.removeprefix("http://"), timeout=WAIT_S)
     lines = isinstance(body, list)
     raw = None if body is None else "\n".join(map(json.dumps, body)) if lines else json.dumps(body)
     headers = {"Content-Type": "application/x-ndjson" if lines else "application/json", **({"Authorization": "Bearer " + token} if token else {})}
@@ -56,10 +60,16 @@ class BrowserTest(unittest.TestCase):
 
     def tearDown(self):
         """Whatever the test did: no error, no refusal of the policy, nothing that was not found."""
-        self.assertEqual([entry["message"] for entry in self.browser.get_log("browser")], [])
+        self.assertEqual(self.errors(), [])
+
+    def errors(self):
+        """The console's errors. After a change the page gives the leader two seconds and then reads locally, which is no error."""
+        messages = [entry["message"] for entry in self.browser.get_log("browser")]
+        return [message for message in messages if not re.search(r"timeout_ms=2000.* status of 50[34]", message)]
 
     def until(self, condition, words="it does not come"):
-        return WebDriverWait(self.browser, WAIT_S, poll_frequency=0.02).until(lambda _: condition(), words)
+        wait = WebDriverWait(self.browser, WAIT_S, poll_frequency=0.05, ignored_exceptions=[StaleElementReferenceException])
+        return wait.until(lambda _: condition(), words)
 
     def js(self, script, *arguments):
         return self.browser.execute_script(script, *arguments)
@@ -82,7 +92,17 @@ class BrowserTest(unittest.TestCase):
         self.until(lambda: words in self.text(), f"there is no '{words}'")
 
     def find(self, selector):
-        return self.browser.find_element(By.CSS_SELECTOR, selector)
+        """The first element that matches, once there is one."""
+        return self.until(lambda: self.browser.find_element(By.CSS_SELECTOR, selector), f"there is no {selector}")
+
+    def record_messages(self):
+        """Keeps all that the status line shows from now on, because a message disappears after a few seconds."""
+        self.js("""window.messages = [];
+            const note = () => window.messages.push(document.querySelector(".said")?.textContent || "");
+            new MutationObserver(note).observe(document.body, {childList: true, subtree: true, characterData: true});""")
+
+    def until_message(self, words):
+        self.until(lambda: any(words in message for message in self.js("return window.messages")), f"there was no '{words}'")
 
     def button(self, words):
         """The button or link that says this, once it is there and on."""
@@ -123,4 +143,4 @@ class BrowserTest(unittest.TestCase):
         pathlib.Path(PICTURES, name + ".png").write_bytes(base64.b64decode(data))
 
 
-__all__ = ["BUSY", "BrowserTest", "CLUB", "CROWD", "EMPTY", "Keys", "LOST", "PICTURES", "SHOP", "ask"]
+__all__ = ["BUSY", "BrowserTest", "CLUB", "CROWD", "EMPTY", "Keys", "LOST", "PICTURES", "SHOP", "WAIT_S", "ask"]

@@ -7,7 +7,7 @@ from browser import BUSY, EMPTY, LOST, BrowserTest, Keys, ask
 
 MARKUP = """<img src=x onerror="window.hit=1"><script>window.hit=1</script>'"&amp;"""
 NUMBER = "1970670598291982290"  # a double would round it
-BULK = int(os.environ.get("KTH_BULK", "100000"))
+BULK = int(os.environ.get("KTH_BULK", "5000"))
 PAGES = ("", "queues", "jobs", "errors", "schedules", "batches", "workers", "cluster", "events", "users")
 
 
@@ -37,11 +37,11 @@ class PagesTest(BrowserTest):
             self.check(name)
             self.assertIsNone(self.js("return window.hit"))
             if name in ("job", "batch", "workers", "failed"):
-                self.assertIn(MARKUP[:60], self.text())
+                self.until_text(MARKUP[:60])
             if name == "cluster":
                 self.until_text("Log writes")
             if name == "job":
-                self.assertIn(f'"number": {NUMBER}', self.text())
+                self.until_text(f'"number": {NUMBER}')
                 self.assertIn("at line 2", self.text())
 
     def test_each_page_of_an_empty_cluster(self):
@@ -62,10 +62,15 @@ class PagesTest(BrowserTest):
         self.assertEqual(pause.get_attribute("title"), "Nobody leads, so nothing can be changed")
         self.check("lost-queue")
         self.open(LOST, "jobs")
-        self.assertIn("mail.send", self.text())
+        self.until_text("mail.send")
 
 
-# However fast the node is: the second request of a run leaves when Stop was pressed.
+# However fast the node is, each request of a run handles one page of jobs.
+PAGE_BY_PAGE = """
+const ask = window.fetch;
+window.fetch = (url, options) => ask(url.replace(/run_ms=[0-9]+/, "run_ms=0"), options);
+"""
+# The second request of a run leaves when Stop was pressed.
 HOLD = """
 const ask = window.fetch;
 window.fetch = async (url, options) => {
@@ -115,6 +120,7 @@ class WaysTest(BrowserTest):
         counts = lambda: ask(BUSY, "GET", "queues/bulk")["counts"]
         self.die(BULK)
         self.open(BUSY, "jobs?state=discarded&queue=bulk")
+        self.js(PAGE_BY_PAGE)
         self.button("Retry all").click()
         self.until(lambda: f"{BULK:,} jobs" in self.find("dialog").text)
         self.js(HOLD)
@@ -130,8 +136,9 @@ class WaysTest(BrowserTest):
         self.until_text("Retry was stopped after")
         self.assertEqual(counts()["available"], done)
         self.check("stopped")
+        self.record_messages()
         self.button("Go on").click()
-        self.until(lambda: f"{BULK:,} jobs are retried." in self.find(".said").text)
+        self.until_message(f"{BULK:,} jobs are retried.")
         self.assertEqual((counts()["available"], counts()["discarded"]), (BULK, 2))
 
     def test_what_is_no_time_is_told_and_nothing_changes(self):

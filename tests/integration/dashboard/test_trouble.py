@@ -29,6 +29,7 @@ class TroubleTest(BrowserTest):
         ask(SHOP, "POST", "queues/reports/pause")
         end = time.monotonic() + (PICTURE_S if PICTURES else 0)
         jobs = work([], 40, [])
+        random.seed(1)
         while time.monotonic() < end:
             jobs = work(jobs, random.randint(3, 9), ["mail.send"] if time.monotonic() > end - PICTURE_S / 2 else [])
             time.sleep(1)

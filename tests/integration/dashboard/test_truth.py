@@ -81,9 +81,10 @@ class TruthTest(BrowserTest):
         ask(BUSY, "POST", "jobs", [{"worker": "w", "queue": "stubborn"}] * 3)
         self.open(BUSY, "jobs?state=available&queue=stubborn")
         self.js(REFUSED)
+        self.record_messages()
         self.button("Cancel all 3 jobs").click()
         self.until(lambda: self.button("Cancel 3 jobs")).click()
-        self.until(lambda: self.find(".said").text.startswith("1 job is cancelled. 2 were refused: it runs"))
+        self.until_message("1 job is cancelled. 2 were refused: it runs")
         self.browser.refresh()
 
     def test_those_that_match_are_shown_however_far_behind_they_stand(self):
@@ -125,7 +126,7 @@ class TruthTest(BrowserTest):
         ask(BUSY, "POST", "schedules/held/run", {"id": uuid.uuid4().hex})
         self.open(BUSY, "schedules/held")
         self.until_text("Queue held is paused: jobs that it makes wait there.")
-        self.assertIn("made a job, by hand", self.text())
+        self.until_text("made a job, by hand")
         self.open(BUSY, "schedules")
         self.until_text("its queue is paused")
 

@@ -4,7 +4,7 @@ import threading
 import urllib.error
 import urllib.request
 
-from browser import CLUB, PICTURES, BrowserTest, Keys, ask
+from browser import CLUB, PICTURES, WAIT_S, BrowserTest, Keys, ask
 
 PAGES = ("", "queues", "queues/mail", "jobs?state=discarded", "errors", "schedules", "schedules/mail", "batches", "events", "users")
 READS = {"Look again", "Hold"}  # and rows that open
@@ -15,7 +15,7 @@ BUTTONS = """return Array.from(document.querySelectorAll('main button:not(.by, .
 class UsersTest(BrowserTest):
     def tearDown(self):
         """A browser notes each answer that is no success: here some are asked for."""
-        self.assertEqual([entry["message"] for entry in self.browser.get_log("browser") if "401 (Unauthorized)" not in entry["message"]], [])
+        self.assertEqual([message for message in self.errors() if "401 (Unauthorized)" not in message], [])
 
     def dialog(self):
         return self.js("return document.querySelector('dialog')?.innerText || ''")
@@ -23,7 +23,7 @@ class UsersTest(BrowserTest):
     def fill(self, **values):
         """What the dialog at hand asks for; then it is sent."""
         for name, value in values.items():
-            field = self.until(lambda name=name: self.find(f"dialog [name={name}]"))
+            field = self.find(f"dialog [name={name}]")
             field.send_keys(Keys.CONTROL + "a" + Keys.NULL + Keys.DELETE + value)
         self.find("dialog button[type=submit]").click()
 
@@ -65,7 +65,7 @@ class UsersTest(BrowserTest):
         self.assertNotIn("kth_", told[0])
         request = urllib.request.Request(CLUB + "/v1/whoami", headers={"Cookie": told[0]})
         with self.assertRaises(urllib.error.HTTPError) as refused:
-            urllib.request.urlopen(request, timeout=60)
+            urllib.request.urlopen(request, timeout=WAIT_S)
         self.assertEqual(refused.exception.code, 401)
 
     def walk(self, pages):
@@ -95,7 +95,7 @@ class UsersTest(BrowserTest):
         self.check("users-some")
 
         self.button("Sign in").click()
-        self.until(lambda: self.find("dialog [name=token]")).send_keys("kth_" + "0" * 64, Keys.ENTER)
+        self.find("dialog [name=token]").send_keys("kth_" + "0" * 64, Keys.ENTER)
         self.until(lambda: "no user has token" in self.dialog())
         self.sign_in("boss", tokens["boss"])
         self.until(lambda: self.js("return document.querySelector('[aria-label=\"Rights…: anonymous\"]')")).click()
