@@ -3,7 +3,7 @@
 # names of these parts as arguments, these alone.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/shell/common.sh"
-export KATHIKOND=$kathikond KTH_TIME_FACTOR=$factor HOME=$scratch MIX_HOME=$scratch/mix "$mark=1"
+export KATHIKOND=$kathikond KTH_TIME_FACTOR=$factor KATHIKON_TIMEOUT=$((30 * factor))s HOME=$scratch MIX_HOME=$scratch/mix "$mark=1"
 package=$root/client/elixir
 (cd "$package" && MIX_BUILD_PATH=$scratch/build mix compile --warnings-as-errors) >"$scratch/said" 2>&1 || fail "$(cat "$scratch/said")"
 export ERL_LIBS=$scratch/build/lib
@@ -32,7 +32,7 @@ tls() {
   pick_port
   "$kathikond" --data "$scratch/secret" --listen_client "127.0.0.1:$port" --tls_ca "$certs/ca.crt" --tls_cert "$certs/node-1.crt" \
     --tls_key "$certs/node-1.key" --tls_clients yes --http_tls yes 2>"$scratch/log" &
-  export KATHIKON_TLS_CA=$certs/ca.crt KATHIKON_TLS_CERT=$certs/app.crt KATHIKON_TLS_KEY=$certs/app.key KATHIKON_TIMEOUT=$((10 * factor))s
+  export KATHIKON_TLS_CA=$certs/ca.crt KATHIKON_TLS_CERT=$certs/app.crt KATHIKON_TLS_KEY=$certs/app.key
   for who in "KATHIKON_NODES=127.0.0.1:$port" "KATHIKON_URL=https://127.0.0.1:$((port + 80))"; do
     env "$who" elixir -e "$one" | tee -a "$scratch/made" | grep -F 'outcome: :new' || return 1
   done
@@ -48,7 +48,8 @@ tls() {
   within 60 has_failed "$(grep -oEm 1 '[0-9a-f]{32}' "$scratch/made")" || return 1
   pick_port
   openssl s_server -quiet -accept "127.0.0.1:$port" -cert "$certs/app.crt" -key "$certs/app.key" </dev/zero >/dev/null 2>&1 &
-  KATHIKON_URL=https://127.0.0.1:$port KATHIKON_TIMEOUT=$((5 * factor))s elixir -e "$one" | tee "$scratch/refused"
+  within 30 listens "$port" || return 1
+  KATHIKON_URL=https://127.0.0.1:$port KATHIKON_TIMEOUT=$((2 * factor))s elixir -e "$one" | tee "$scratch/refused"
   grep -q 'reason: :unavailable' "$scratch/refused" && grep -qi 'key.*usage' "$scratch/refused"
 }
 
@@ -61,7 +62,7 @@ page() {
   local since=$EPOCHREALTIME
   pick_port
   "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>"$scratch/log" &
-  export KATHIKON_NODES=127.0.0.1:$port KATHIKON_TIMEOUT=$((10 * factor))s
+  export KATHIKON_NODES=127.0.0.1:$port
   unset ERL_LIBS
   cd "$scratch" && mix new shop && cd shop || return 1
   awk '/^```/ { file = /^```(sh run|elixir [^ ]+)$/ ? ($2 == "run" ? "run.sh" : $2) : ""; next } file { print >file }' "$package/README.md"

@@ -9,7 +9,7 @@ export KATHIKOND=$kathikond KTH_TIME_FACTOR=$factor "$mark=1"
 
 pick_port
 "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>"$scratch/log" &
-export KATHIKON_NODES=127.0.0.1:$port KATHIKON_TIMEOUT=$((10 * factor))s
+export KATHIKON_NODES=127.0.0.1:$port KATHIKON_TIMEOUT=$((30 * factor))s
 
 # The package as it lies in the tree, outside of it.
 mkdir -p "$scratch/clone/client" "$scratch/app"
@@ -66,6 +66,7 @@ for where in "KATHIKON_NODES=127.0.0.1:$port" "KATHIKON_URL=https://127.0.0.1:$(
 done
 pick_port
 openssl s_server -quiet -accept "127.0.0.1:$port" -cert "$certs/app.crt" -key "$certs/app.key" </dev/zero >/dev/null 2>&1 &
+within 30 listens "$port" || fail 'openssl does not listen'
 KATHIKON_URL=https://127.0.0.1:$port KATHIKON_TIMEOUT=${factor}s bin/one >said
 expect_text said 'incompatible key usage'
 passed 'certificates'

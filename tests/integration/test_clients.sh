@@ -3,7 +3,7 @@
 # names of these parts as arguments, these alone.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/shell/common.sh"
-export KATHIKOND=$kathikond KTH_TIME_FACTOR=$factor PYTHONPATH=$root/client/python "$mark=1"
+export KATHIKOND=$kathikond KTH_TIME_FACTOR=$factor KATHIKON_TIMEOUT=$((30 * factor))s PYTHONPATH=$root/client/python "$mark=1"
 
 python() {
   local folder
@@ -34,8 +34,9 @@ types() {
 # sends_order ARGUMENT...: an order by curl to a web application on $port gives a job that is completed.
 sends_order() {
   local id
-  id=$(curl -s --retry 50 --retry-connrefused --retry-delay 1 "$@" | jq -r .job) &&
-    timeout $((60 * factor)) "$kathikon" --nodes "$KATHIKON_NODES" wait "$id"
+  within 60 listens "$port" &&
+    id=$(unless_hung curl -s "$@" | jq -r .job) &&
+    unless_hung "$kathikon" --nodes "$KATHIKON_NODES" wait "$id"
 }
 
 # With web frameworks, as the recipes have them.
@@ -50,17 +51,17 @@ recipes() {
   pick_port
   node_port=$port
   env "$mark=1" "$kathikond" --data "$scratch/shop" --listen_client "127.0.0.1:$node_port" 2>"$scratch/log" &
-  export KATHIKON_NODES=127.0.0.1:$node_port KATHIKON_TIMEOUT=$((10 * factor))s
+  export KATHIKON_NODES=127.0.0.1:$node_port
   cd "$folder" || return 1
   pick_port
   /usr/bin/python3 -B django_shop.py serve "$port" &
   /usr/bin/python3 -B django_shop.py work &
   sends_order -d email=ada@example.org "127.0.0.1:$port/orders/" || return 1
-  /usr/bin/python3 -B -c 'from fastapi.testclient import TestClient
+  unless_hung /usr/bin/python3 -B -c 'from fastapi.testclient import TestClient
 from fastapi_shop import app, client
 with TestClient(app) as web:
     job = web.post("/orders", json={"email": "ada@example.org"}).json()["job"]
-    assert client.result(job, 60) == "confirmed to ada@example.org"
+    assert client.result(job) == "confirmed to ada@example.org"
     assert web.get(f"/jobs/{job}").json() == {"state": "completed"}' || return 1
   pick_port
   NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs node express_shop.mjs "$port" &
@@ -73,7 +74,7 @@ pages() {
   modules
   pick_port
   env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>"$scratch/log" &
-  export KATHIKON_NODES=127.0.0.1:$port KATHIKON_TIMEOUT=$((10 * factor))s
+  export KATHIKON_NODES=127.0.0.1:$port
   for language in python javascript; do
     folder=$scratch/page_$language
     mkdir "$folder"
@@ -93,7 +94,7 @@ tls() {
   pick_port
   env "$mark=1" "$kathikond" --data "$scratch/secret" --listen_client "127.0.0.1:$port" --tls_ca "$certs/ca.crt" --tls_cert "$certs/node-1.crt" \
     --tls_key "$certs/node-1.key" --tls_clients yes --http_tls yes 2>"$scratch/log" &
-  export KATHIKON_TLS_CA=$certs/ca.crt KATHIKON_TLS_CERT=$certs/app.crt KATHIKON_TLS_KEY=$certs/app.key KATHIKON_TIMEOUT=$((10 * factor))s
+  export KATHIKON_TLS_CA=$certs/ca.crt KATHIKON_TLS_CERT=$certs/app.crt KATHIKON_TLS_KEY=$certs/app.key
   one="import {Client} from 'kathikon'; console.log((await new Client().enqueue('w', {})).outcome)"
   for who in "KATHIKON_NODES=127.0.0.1:$port" "KATHIKON_URL=https://127.0.0.1:$((port + 80))"; do
     [ "$(env "$who" /usr/bin/python3 -B -c 'from kathikon import *; print(Client().enqueue(NewJob("w", {})).outcome)')" = new ] || return 1
@@ -101,6 +102,7 @@ tls() {
   done
   pick_port
   env "$mark=1" openssl s_server -quiet -accept "127.0.0.1:$port" -cert "$certs/app.crt" -key "$certs/app.key" </dev/zero >/dev/null 2>&1 &
+  within 30 listens "$port" || return 1
   export KATHIKON_URL=https://127.0.0.1:$port KATHIKON_TIMEOUT=$((2 * factor))s
   ! /usr/bin/python3 -B -c 'from kathikon import *; Client().enqueue(NewJob("w", {}))' 2>"$scratch/refused" || return 1
   (cd "$scratch/js" && ! node --input-type=module -e "$one" 2>>"$scratch/refused") || return 1

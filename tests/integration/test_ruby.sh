@@ -5,6 +5,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/shell/common.sh"
 package=$root/client/ruby
 export KATHIKOND=$kathikond RUBYLIB=$package/lib PATH=/usr/bin:$PATH TMPDIR=$scratch MT_NO_PLUGINS=1 "$mark=1"
+export KATHIKON_TIMEOUT=$((30 * factor))s KTH_TIME_FACTOR=$factor SEED=1 # the order of the tests
 
 unit() {
   ruby -w -e 'ARGV.each { |file| require file }' "$root"/tests/unit/client/ruby/test_*.rb
@@ -34,10 +35,11 @@ tls() {
   pick_port
   "$kathikond" --data "$scratch/secret" --listen_client "127.0.0.1:$port" --tls_ca "$certs/ca.crt" --tls_cert "$certs/node-1.crt" \
     --tls_key "$certs/node-1.key" --tls_clients yes --http_tls yes 2>"$scratch/log" &
-  export KATHIKON_TLS_CA=$certs/ca.crt KATHIKON_TLS_CERT=$certs/app.crt KATHIKON_TLS_KEY=$certs/app.key KATHIKON_TIMEOUT=$((10 * factor))s
+  export KATHIKON_TLS_CA=$certs/ca.crt KATHIKON_TLS_CERT=$certs/app.crt KATHIKON_TLS_KEY=$certs/app.key
   KATHIKON_NODES=127.0.0.1:$port ruby -w "$root/tests/integration/clients/ruby/hears.rb" || return 1
   pick_port
   openssl s_server -quiet -accept "127.0.0.1:$port" -cert "$certs/app.crt" -key "$certs/app.key" </dev/zero >/dev/null 2>&1 &
+  within 30 listens "$port" || return 1
   KATHIKON_URL=https://127.0.0.1:$port KATHIKON_TIMEOUT=$((2 * factor))s ruby -rkathikon -e 'begin
     Kathikon.client.enqueue("w")
   rescue Kathikon::Unavailable => e
@@ -51,7 +53,7 @@ page() {
   blocks "$package/README.md" "$scratch/page"
   pick_port
   "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>"$scratch/log" &
-  export KATHIKON_NODES=127.0.0.1:$port KATHIKON_TIMEOUT=$((10 * factor))s
+  export KATHIKON_NODES=127.0.0.1:$port
   cd "$scratch/page" && PATH=$package/exe:$PATH bash -m -e run.sh >said && grep -q 'hello sent to you@example.org' said
 }
 

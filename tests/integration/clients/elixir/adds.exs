@@ -11,7 +11,7 @@ defmodule Adds do
   def produce(other, until, made \\ []) do
     if File.exists?(until) do
       for {id, n} <- made |> Enum.reverse() |> Enum.with_index() do
-        {:ok, sum} = Kathikon.result(id, timeout: 60)
+        {:ok, sum} = Kathikon.result(id)
         {:ok, %{attempts: 1, errors: []}} = Kathikon.fetch(id)
         ^sum = n + 1
       end

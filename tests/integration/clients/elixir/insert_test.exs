@@ -3,6 +3,8 @@ defmodule InsertTest do
   use ExUnit.Case, async: true
   alias Kathikon.{Client, Error, Job}
 
+  @factor String.to_integer(System.get_env("KTH_TIME_FACTOR", "1"))
+
   doctest Kathikon.Job
   doctest Kathikon.Testing
 
@@ -16,7 +18,7 @@ defmodule InsertTest do
       queue: :fields,
       priority: 5,
       max_attempts: 3,
-      schedule_in: 0.5,
+      schedule_in: 3600.5,
       tags: ["a"],
       meta: %{"b" => 1.5},
       lease: 60
@@ -107,9 +109,9 @@ defmodule InsertTest do
     {:ok, silent} = :gen_tcp.listen(0, ip: {127, 0, 0, 1})
     {:ok, port} = :inet.port(silent)
     [good] = Application.get_env(:kathikon, :instead).nodes
-    both = Client.new(url: "http://127.0.0.1:#{port},http://127.0.0.1:#{good.port}", timeout: 20)
+    both = Client.new(url: "http://127.0.0.1:#{port},http://127.0.0.1:#{good.port}", timeout: 30 * @factor)
     assert {:ok, _} = Kathikon.insert(MyWorker, %{}, client: both)
-    hung = Client.new(url: "http://127.0.0.1:#{port}", timeout: 0.3)
+    hung = Client.new(url: "http://127.0.0.1:#{port}", timeout: 0.5 * @factor)
     job = Job.build(MyWorker, %{})
     assert {:error, %Error{reason: :unknown, job: ^job, message: message}} = Kathikon.insert(job, client: hung)
     assert message =~ ~r/the last error: 127.0.0.1:#{port}: no answer/

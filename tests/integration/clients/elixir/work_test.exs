@@ -22,7 +22,12 @@ defmodule WorkTest do
   use ExUnit.Case, async: false
   alias Kathikon.Error
 
+  @factor String.to_integer(System.get_env("KTH_TIME_FACTOR", "1"))
+
   setup_all do
+    # No failed job runs again during the tests.
+    {:ok, _} = Kathikon.request("PATCH", "/v1/queues/asks", %{backoff: "fixed", backoff_base_ms: 86_400_000})
+
     start_supervised!(
       {Kathikon, workers: [Asks, Slowly, MyWorker], queues: [asks: 2, examples: 1], concurrency: 20, grace: 1}
     )
@@ -33,7 +38,7 @@ defmodule WorkTest do
   defp ask(options \\ [], function) do
     {:ok, job} = Kathikon.insert(Asks, %{test: self() |> :erlang.term_to_binary() |> Base.encode64()}, options)
     id = job.id
-    assert_receive {pid, %{id: ^id}}, 60_000
+    assert_receive {pid, %{id: ^id}}
     send(pid, {:do, function})
     job
   end
@@ -95,7 +100,7 @@ defmodule WorkTest do
     test = self()
 
     job =
-      ask([lease: 2], fn job ->
+      ask([lease: 2 * @factor], fn job ->
         Process.flag(:trap_exit, true)
         for percent <- 1..40, do: Kathikon.progress(job, percent, "page #{percent}")
         receive do: ({:EXIT, _, why} -> send(test, why))
@@ -111,7 +116,7 @@ defmodule WorkTest do
 
     wait.(wait)
     assert :ok = Kathikon.cancel(job)
-    assert_receive {:shutdown, :cancelled}, 60_000
+    assert_receive {:shutdown, :cancelled}
     assert %{attempts: 0} = state(job, :cancelled)
   end
 
@@ -124,7 +129,7 @@ defmodule WorkTest do
         end
       )
 
-    assert_receive {pid, last}, 60_000
+    assert_receive {pid, last}
     send(pid, {:do, fn job -> {:ok, job |> Kathikon.before() |> Enum.map(& &1.result["n"]) |> Enum.sum()} end})
     assert {:ok, 6} = Kathikon.result(last)
     assert {:ok, %{"state" => "succeeded", "completed" => 3}} = Kathikon.wait(batch)
@@ -143,23 +148,22 @@ defmodule WorkTest do
   test "telemetry hears of each attempt" do
     Process.register(self(), :listens)
     %{id: id} = ask(fn _ -> :ok end)
-    assert_receive {[:kathikon, :job, :start], %{system_time: _}, %{job: %{id: ^id}}}, 60_000
-    assert_receive {[:kathikon, :job, :stop], %{duration: _}, %{job: %{id: ^id}, result: :ok}}, 60_000
+    assert_receive {[:kathikon, :job, :start], %{system_time: _}, %{job: %{id: ^id}}}
+    assert_receive {[:kathikon, :job, :stop], %{duration: _}, %{job: %{id: ^id}, result: :ok}}
     %{id: id} = ask(fn _ -> raise "no paper" end)
 
     assert_receive {[:kathikon, :job, :exception], _,
-                    %{job: %{id: ^id}, kind: :error, reason: %RuntimeError{}, stacktrace: [_ | _]}},
-                   60_000
+                    %{job: %{id: ^id}, kind: :error, reason: %RuntimeError{}, stacktrace: [_ | _]}}
   end
 
   test "a program ends with the process that runs it, and so does what it has started" do
     test = self()
     {pid, monitor} = spawn_monitor(fn -> Kathikon.cmd("sh", ["-c", "sleep 600 & echo $! >#{pipe(test)}; wait"]) end)
-    assert_receive {:pipe, path}, 60_000
+    assert_receive {:pipe, path}
     child = started(path)
     assert File.exists?("/proc/#{child}")
     Process.exit(pid, :kill)
-    assert_receive {:DOWN, ^monitor, _, _, _}, 60_000
+    assert_receive {:DOWN, ^monitor, _, _, _}
     gone(child)
     assert Kathikon.cmd("sh", ["-c", "echo out; echo err >&2; exit 3"]) == {"out\nerr\n", 3}
   end

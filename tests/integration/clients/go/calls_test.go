@@ -85,7 +85,7 @@ func TestOnlyNodesAnswerAndTheSameJobIsSentAgain(t *testing.T) {
 	cut := func(w http.ResponseWriter, _ *http.Request) { panic(http.ErrAbortHandler) }
 	there := serve(t, says(502, "text/html", "<h1>Bad Gateway</h1>"), says(404, "text/html", "<h1>Not Found</h1>"),
 		says(200, "text/html", "<h1>Soon</h1>"), cut, refuses(503, "unavailable"), made)
-	if err := enqueue(t, kathikon.Config{URL: there.URL, Timeout: time.Minute}); err != nil {
+	if err := enqueue(t, kathikon.Config{URL: there.URL, Timeout: hang}); err != nil {
 		t.Fatal(err)
 	}
 	for _, body := range there.bodies {
@@ -102,7 +102,7 @@ func TestErrorsSayWhatWasDone(t *testing.T) {
 		t.Fatal(err)
 	}
 	nobody.Close()
-	short := 2 * time.Second
+	short := scaled(time.Second)
 	for name, one := range map[string]struct {
 		url     string
 		timeout time.Duration
@@ -112,11 +112,11 @@ func TestErrorsSayWhatWasDone(t *testing.T) {
 		"a node is busy":      {serve(t, refuses(503, "overloaded")).URL, short, kathikon.ErrUnavailable},
 		"no answer":           {serve(t, says(502, "text/html", "")).URL, short, kathikon.ErrOutcomeUnknown},
 		"a node gives up":     {serve(t, refuses(504, "unknown")).URL, short, kathikon.ErrOutcomeUnknown},
-		"full":                {serve(t, refuses(507, "nospace")).URL, time.Minute, kathikon.ErrFull},
-		"full is unavailable": {serve(t, refuses(507, "nospace")).URL, time.Minute, kathikon.ErrUnavailable},
-		"invalid":             {serve(t, refuses(400, "invalid")).URL, time.Minute, kathikon.ErrInvalid},
-		"refused":             {serve(t, refuses(403, "refused")).URL, time.Minute, kathikon.ErrRefused},
-		"conflict":            {serve(t, refuses(409, "conflict")).URL, time.Minute, kathikon.ErrConflict},
+		"full":                {serve(t, refuses(507, "nospace")).URL, hang, kathikon.ErrFull},
+		"full is unavailable": {serve(t, refuses(507, "nospace")).URL, hang, kathikon.ErrUnavailable},
+		"invalid":             {serve(t, refuses(400, "invalid")).URL, hang, kathikon.ErrInvalid},
+		"refused":             {serve(t, refuses(403, "refused")).URL, hang, kathikon.ErrRefused},
+		"conflict":            {serve(t, refuses(409, "conflict")).URL, hang, kathikon.ErrConflict},
 	} {
 		one := one
 		t.Run(name, func(t *testing.T) {
@@ -136,7 +136,7 @@ func TestErrorsSayWhatWasDone(t *testing.T) {
 func TestSilenceDoesNotHideWhatAnEarlierTryHeard(t *testing.T) {
 	t.Parallel()
 	there := serve(t, refuses(503, "unavailable"), func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
-	err := enqueue(t, kathikon.Config{URL: there.URL, Timeout: 5 * time.Second})
+	err := enqueue(t, kathikon.Config{URL: there.URL, Timeout: scaled(2 * time.Second)})
 	if err == nil || !strings.HasSuffix(err.Error(), "the last error: kathikon: why") {
 		t.Fatal(err)
 	}
@@ -148,7 +148,7 @@ func TestAHungNodeCostsLittleAndAContextEndsACall(t *testing.T) {
 	hangs := func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
 	hung, good := serve(t, hangs), serve(t, made)
 	for len(hung.bodies) == 0 { // a client begins with any of them
-		if err := enqueue(t, kathikon.Config{URL: hung.URL + "," + good.URL, Timeout: time.Minute}); err != nil {
+		if err := enqueue(t, kathikon.Config{URL: hung.URL + "," + good.URL, Timeout: hang}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -234,13 +234,13 @@ func TestATokenGoesToNoPortThatSpeaksTLS(t *testing.T) {
 	secure.StartTLS()
 	t.Cleanup(secure.Close)
 	plain := "http://" + port.Addr().String()
-	err := enqueue(t, kathikon.Config{URL: plain, Token: "kth_s3cret", Timeout: 4 * time.Second})
+	err := enqueue(t, kathikon.Config{URL: plain, Token: "kth_s3cret", Timeout: scaled(2 * time.Second)})
 	if !errors.Is(err, kathikon.ErrUnavailable) || !strings.Contains(err.Error(), "the token was not sent; if it speaks TLS, write https://") {
 		t.Fatal(err)
 	}
 	there := serve(t, made)
 	for i := 0; i < 4; i++ { // some of these clients begin with the one, some with the other
-		if err := enqueue(t, kathikon.Config{URL: plain + "," + there.URL, Token: "kth_s3cret", Timeout: time.Minute}); err != nil {
+		if err := enqueue(t, kathikon.Config{URL: plain + "," + there.URL, Token: "kth_s3cret", Timeout: hang}); err != nil {
 			t.Fatal(err)
 		}
 	}

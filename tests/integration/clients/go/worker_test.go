@@ -34,13 +34,27 @@ func (l *lines) Info(text string, about ...any)  { l.write(text, about) }
 func (l *lines) Warn(text string, about ...any)  { l.write(text, about) }
 func (l *lines) Error(text string, about ...any) { l.write(text, about) }
 
-// soon ends only what hangs.
-func soon(t *testing.T) context.Context {
+func (l *lines) has(text string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return strings.Contains(l.text, text)
+}
+
+// scaled returns a time that grows with KTH_TIME_FACTOR.
+func scaled(span time.Duration) time.Duration {
 	factor, err := strconv.Atoi(os.Getenv("KTH_TIME_FACTOR"))
 	if err != nil {
 		factor = 1
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(factor)*30*time.Second)
+	return time.Duration(factor) * span
+}
+
+// hang is the deadline of calls that must succeed.
+var hang = scaled(time.Minute)
+
+// soon ends only what hangs.
+func soon(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(context.Background(), hang)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -98,10 +112,11 @@ func testJobs(t *testing.T, client *kathikon.Client) {
 	if err != nil || info.State != "completed" || string(info.Meta) != `"m"` || info.Tags[0] != "t" || string(info.Args) != `{"A":1,"B":2}` {
 		t.Fatal(info, err)
 	}
-	log.mu.Lock()
-	defer log.mu.Unlock()
-	if !strings.Contains(log.text, "kathikon: job done job "+job.ID+" task add attempt 1") {
-		t.Error(log.text)
+	for !log.has("kathikon: job done job " + job.ID + " task add attempt 1") {
+		if ctx.Err() != nil {
+			t.Fatal("the log has no line for the job")
+		}
+		time.Sleep(10 * time.Millisecond)
 	}
 }
 
@@ -282,7 +297,7 @@ func testAround(t *testing.T, client *kathikon.Client) {
 func testProgress(t *testing.T, client *kathikon.Client) {
 	ctx := soon(t)
 	worker := kathikon.NewWorker(client, kathikon.WorkerConfig{})
-	task := kathikon.NewTask[any, any]("reads", kathikon.Options{Queue: "progress", Lease: 3 * time.Second})
+	task := kathikon.NewTask[any, any]("reads", kathikon.Options{Queue: "progress", Lease: scaled(3 * time.Second)})
 	task.Handle(worker, func(ctx context.Context, _ any) (any, error) {
 		kathikon.Current(ctx).Progress(39, "page 3")
 		kathikon.Current(ctx).Progress(40, "page 4")

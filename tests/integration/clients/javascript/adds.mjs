@@ -20,7 +20,7 @@ async function produce() {
     await new Promise((resolve) => setTimeout(resolve, 10));
   }
   for (const [n, id] of made.entries()) {
-    assert.equal(await client.result(id, {timeoutMs: 60000}), n + 1);
+    assert.equal(await client.result(id), n + 1);
     const job = await client.get(id);
     assert.deepEqual([job.attempts, job.errors], [1, []], JSON.stringify(job));
   }

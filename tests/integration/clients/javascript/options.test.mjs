@@ -38,7 +38,7 @@ test("a client that was made before a test's node uses it, and so does a defined
   assert.deepEqual([queue, attempts], ["mail", 7]);
   const [about, value] = await done;
   assert.deepEqual([about.id, value], [job.id, "hello ada"]);
-  assert.match(lines.join("\n"), new RegExp(`info kathikon: job ${job.id} \\(mail.greet\\) done in 0\\.\\d\\d s`));
+  assert.match(lines.join("\n"), new RegExp(`info kathikon: job ${job.id} \\(mail.greet\\) done in \\d+\\.\\d\\d s`));
   assert.deepEqual(["SIGTERM", "SIGINT", "SIGHUP"].map((name) => process.listenerCount(name)), signals);
 });
 

@@ -3,7 +3,10 @@ import process from "node:process";
 import {Worker} from "kathikon/worker";
 
 const worker = new Worker({queues: ["program"], graceMs: Number(process.argv[2])});
-worker.handle("js.nap", ({ms}) => new Promise((resolve) => setTimeout(() => resolve(ms), ms)));
+worker.handle("js.nap", ({ms}, job) => {
+  job.progress(1, "begun");
+  return new Promise((resolve) => setTimeout(() => resolve(ms), ms));
+});
 worker.handle("js.wait", (args, job) => new Promise((resolve, reject) => {
   setInterval(() => undefined, 1000); // left behind: it must not keep the process
   job.signal.addEventListener("abort", () => reject(job.signal.reason));

@@ -1,7 +1,7 @@
 // Producer and worker against a real node.
 import assert from "node:assert/strict";
 import {spawn} from "node:child_process";
-import {existsSync, readFileSync} from "node:fs";
+import {readFileSync, readdirSync} from "node:fs";
 import process from "node:process";
 import {after, before, test} from "node:test";
 import {Client, Discard, JobFailed, Retry, Snooze} from "kathikon";
@@ -9,7 +9,9 @@ import {node} from "kathikon/testing";
 import {Worker} from "kathikon/worker";
 
 const factor = Number(process.env.KTH_TIME_FACTOR || 1);
-const mine = {queue: "javascript", leaseMs: 1000};
+const hourMs = 3600000;
+const mine = {queue: "javascript", leaseMs: hourMs};
+const renewed = {...mine, leaseMs: 2000 * factor}; // for tests of renewal and cancellation, which need frequent heartbeats
 let there, client, worker, running;
 const stops = [];
 const traced = [];
@@ -20,6 +22,14 @@ async function within(seconds, condition) {
     if (await condition()) return true;
     if (performance.now() > until) return false;
     await new Promise((resolve) => setTimeout(resolve, 10));
+  }
+}
+
+function lives(pid) {
+  try {
+    return !readFileSync(`/proc/${pid}/stat`, "latin1").includes(") Z ");
+  } catch {
+    return false;
   }
 }
 
@@ -44,8 +54,7 @@ before(async () => {
   worker
     .handle("js.greet", async ({to, template = "hello"}) => `${template} sent to ${to}`)
     .handle("js.block", ({ms}) => {
-      const until = performance.now() + ms;
-      while (performance.now() < until);
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms); // blocks the loop without using the processor
       return "done";
     })
     .handle("js.say", ({what}) => Promise.reject(errors[what]), {discardOn: [RangeError]})
@@ -78,8 +87,8 @@ test("a job without arguments has an empty object of them", async () => {
   assert.equal(await client.result(id, {timeoutMs: 30000 * factor}), "hello sent to undefined");
 });
 
-test("what holds the loop for three leases runs once", async () => {
-  const job = await client.enqueue("js.block", {ms: 3200}, mine);
+test("what holds the loop for longer than its lease runs once", async () => {
+  const job = await client.enqueue("js.block", {ms: 1.25 * renewed.leaseMs}, renewed);
   assert.equal(await job.result({timeoutMs: 60000 * factor}), "done");
   assert.deepEqual((await client.get(job.id)).errors, []);
 });
@@ -100,7 +109,7 @@ test("a thread that dies fails its own job", async () => {
 
 test("a handler stops when somebody cancels its job, in a busy loop too", async () => {
   for (const [name, args] of [["js.until_stopped", {}], ["js.busy", {below: -1}]]) {
-    const job = await client.enqueue(name, args, mine);
+    const job = await client.enqueue(name, args, renewed);
     assert.ok(await within(20, isExecuting(job)));
     await job.cancel();
     assert.equal((await failure(job)).state, "cancelled");
@@ -167,43 +176,53 @@ test("a stray exception fails the job that it came from, and the others go back"
   await wait.cancel();
 });
 
+const childrenOf = (pid) => readdirSync(`/proc/${pid}/task`).flatMap((task) => readFileSync(`/proc/${pid}/task/${task}/children`, "latin1").match(/\d+/g) || []);
+
 test("what reads the errors of a killed worker is not held up, though no node answers", async () => {
   const other = await node();
   const {program} = started(1000, "pipe", {KATHIKON_URL: other.url});
   const apart = new Client({url: other.url});
   const {id} = await apart.enqueue("js.wait", {}, {queue: "program"});
   assert.ok(await within(20, async () => (await apart.get(id)).state === "executing"));
+  assert.ok(await within(20, () => childrenOf(program.pid).length > 0));
+  const [keeper] = childrenOf(program.pid);
   apart.close();
   await other.stop();
-  const begun = performance.now();
   const closed = new Promise((resolve) => program.on("close", resolve));
   program.kill("SIGKILL");
   await closed;
-  assert.ok(performance.now() - begun < 20000);
+  assert.ok(lives(keeper), "the pipes were open until the keeper gave up");
 });
 
 test("what a handler's process has started ends with its job", async (t) => {
   const {program, ended} = started(1000);
   t.after(() => program.kill("SIGTERM") && ended);
   const pid = await (await client.enqueue("js.leaves", {}, {queue: "program"})).result({timeoutMs: 30000 * factor});
-  const lives = () => !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, "latin1"));
-  assert.ok(await within(20, () => !existsSync(`/proc/${pid}`) || !lives()));
+  assert.ok(await within(20, () => !lives(pid)));
 });
 
-test("at SIGTERM short work ends, long work goes back without an attempt, and the process ends", async () => {
-  const {program, ended} = started(2000 * factor);
-  const nap = await client.enqueue("js.nap", {ms: 500}, {queue: "program"});
+test("at SIGTERM work ends within the grace time, and then the process does", async () => {
+  const {program, ended} = started(hourMs);
+  const nap = await client.enqueue("js.nap", {ms: 2000}, {queue: "program"});
+  assert.ok(await within(20, async () => (await client.get(nap.id)).progress || (await client.get(nap.id)).state === "completed"));
+  program.kill("SIGTERM");
+  assert.equal(await ended, 0);
+  assert.equal(await nap.result({timeoutMs: 30000 * factor}), 2000);
+});
+
+test("after the grace time work goes back without an attempt, and the process ends", async () => {
+  const {program, ended} = started(1000);
   const wait = await client.enqueue("js.wait", {}, {queue: "program"});
   assert.ok(await within(20, isExecuting(wait)));
   program.kill("SIGTERM");
   assert.equal(await ended, 0);
-  assert.equal(await nap.result({timeoutMs: 5000 * factor}), 500);
-  const found = await client.get(wait.id);
-  assert.deepEqual([found.state, found.attempts], ["available", 0]);
+  assert.ok(await within(20, async () => (await client.get(wait.id)).state === "available"));
+  assert.equal((await client.get(wait.id)).attempts, 0);
+  await wait.cancel();
 });
 
 test("a second signal ends it now", async () => {
-  const {program, ended} = started(600000);
+  const {program, ended} = started(hourMs);
   const wait = await client.enqueue("js.wait", {}, {queue: "program"});
   assert.ok(await within(20, isExecuting(wait)));
   program.kill("SIGTERM");

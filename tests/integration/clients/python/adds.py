@@ -24,7 +24,7 @@ def produce():
         time.sleep(0.01)
         made.append(client.enqueue(NewJob("add", {"n": len(made)}).with_options(queue=sys.argv[2])).id)
     for n, id in enumerate(made):
-        assert client.result(id, 60) == n + 1
+        assert client.result(id) == n + 1
         job = client.get(id)
         assert (job["attempts"], job["errors"]) == (1, []), job
     print(len(made), flush=True)

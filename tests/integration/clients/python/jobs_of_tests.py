@@ -1,13 +1,16 @@
 """Tasks that do what handlers do, good ones and bad ones."""
 import asyncio
+import ctypes
 import os
 import signal
 import time
 
 from kathikon import Discard, Retry, Snooze, current, task
 
-LEASE = int(os.environ.get("KTH_TIME_FACTOR", "1"))  # seconds
-MINE = {"queue": "python", "lease": LEASE}
+LEASE = 2 * int(os.environ.get("KTH_TIME_FACTOR", "1"))  # seconds
+OVER_LEASE = 1.25 * LEASE
+MINE = {"queue": "python", "lease": 3600}
+RENEWED = {**MINE, "lease": LEASE}  # for tests of renewal and cancellation, which need frequent heartbeats
 seen: list = []  # what handlers of this process tell
 
 
@@ -21,7 +24,7 @@ def ping() -> str:
     return "pong"
 
 
-@task("py.nap", **MINE)
+@task("py.nap", **RENEWED)
 async def nap(seconds: float) -> float:
     current().progress(1, "begun")
     await asyncio.sleep(seconds)
@@ -34,12 +37,12 @@ def count(below: int) -> int:
     return sum(range(below))
 
 
-@task("py.compute", **MINE)
+@task("py.compute", **RENEWED)
 def compute(seconds: float) -> str:
-    """Without a pause, for longer than its lease."""
+    """Holds the interpreter lock as a computation does, but leaves the processor to other tests."""
     until = time.monotonic() + seconds
     while time.monotonic() < until:
-        pass
+        ctypes.PyDLL(None).usleep(5000)
     return "done"
 
 
@@ -59,7 +62,7 @@ def say(what: str) -> None:
     raise {"key": KeyError, "value": ValueError}[what]("Müller")
 
 
-@task("py.until_stopped", **MINE)
+@task("py.until_stopped", **RENEWED)
 def until_stopped() -> None:
     seen.append("runs")
     current().progress(1, "begun")
@@ -71,12 +74,12 @@ def until_stopped() -> None:
         seen.append(current().stop_reason)
 
 
-@task("py.wait", **MINE)
+@task("py.wait", **RENEWED)
 async def wait() -> None:
     seen.append("runs")
     current().progress(1, "begun")
     try:
-        await asyncio.sleep(60)
+        await asyncio.sleep(3600)
     finally:
         seen.append(current().stop_reason)
 
@@ -91,12 +94,12 @@ def hang() -> None:
 
 @task("py.stuck", time_limit=0.2, **MINE)
 def stuck() -> None:
-    time.sleep(60)
+    time.sleep(3600)
 
 
-@task("py.spin", process=True, **MINE)
+@task("py.spin", process=True, **RENEWED)
 def spin() -> None:
-    signal.alarm(60)  # in case that nobody ends it
+    signal.alarm(30 * LEASE)  # in case that nobody ends it
     current().progress(1, "begun")
     while True:
         pass

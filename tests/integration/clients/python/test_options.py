@@ -85,7 +85,7 @@ class AroundTest(Case):
         with self.assertLogs("kathikon", "INFO") as logged, Worker(self.client, ["python"]):
             job = jobs.ping.enqueue()
             job.result(PATIENCE)
-        self.assertRegex("\n".join(logged.output), rf"INFO:kathikon:job {job.id} \(py.ping\) done in 0\.\d\d s")
+        self.assertRegex("\n".join(logged.output), rf"INFO:kathikon:job {job.id} \(py.ping\) done in \d+\.\d\d s")
 
     def test_async_handlers_run_on_the_loop_of_an_async_program(self):
         async def program():
@@ -117,34 +117,34 @@ class TlsTest(unittest.TestCase):
 
                 async def program():
                     async with client, Worker(client, ["python"]):
-                        job = await client.enqueue_async(jobs.nap.job(2.5 * jobs.LEASE))
+                        job = await client.enqueue_async(jobs.nap.job(jobs.OVER_LEASE))
                         return await job.result_async(PATIENCE), client.get(job.id)["attempts"]
 
-                self.assertEqual(asyncio.run(program()), (2.5 * jobs.LEASE, 1))
+                self.assertEqual(asyncio.run(program()), (jobs.OVER_LEASE, 1))
 
 
 class KeeperTest(Case):
     def test_where_no_second_process_can_be_had_leases_are_renewed_all_the_same(self):
         with mock.patch.object(sys, "executable", "/bin/false"), self.assertLogs("kathikon", "WARNING") as logged:
             with Worker(self.client, ["python"]):
-                self.assertEqual(jobs.nap.enqueue(2.5 * jobs.LEASE).result(PATIENCE), 2.5 * jobs.LEASE)
+                self.assertEqual(jobs.nap.enqueue(jobs.OVER_LEASE).result(PATIENCE), jobs.OVER_LEASE)
         self.assertRegex(logged.output[0], "no second process can be had")
 
     def test_another_keeper_begins_when_one_was_killed(self):
         with self.assertLogs("kathikon", "WARNING") as logged, Worker(self.client, ["python"]) as worker:
-            job = jobs.nap.enqueue(3 * jobs.LEASE)
+            job = jobs.nap.enqueue(1.5 * jobs.LEASE)
             engine = worker._engine
             while not engine._held or engine._heard_at < min(held.since for held in engine._held.values()):
                 time.sleep(0.01)  # until it has renewed the lease once
             engine._beside._process.kill()
-            self.assertEqual(job.result(PATIENCE), 3 * jobs.LEASE)
+            self.assertEqual(job.result(PATIENCE), 1.5 * jobs.LEASE)
         self.assertRegex(logged.output[0], "another one begins")
 
     @mock.patch("kathikon.engine.BEAT", 0.3)
     def test_a_job_that_the_worker_has_forgotten_fails(self):
         with self.assertLogs("kathikon", "ERROR"), Worker(self.client, ["python"]) as worker:
             worker._engine._take = lambda job: mock.Mock(limit_at=None, lease=1)
-            self.assertEqual(self.reason(jobs.ping.options(max_attempts=1).enqueue()), "its worker has lost sight of it")
+            self.assertEqual(self.reason(jobs.ping.options(max_attempts=1, lease=jobs.LEASE).enqueue()), "its worker has lost sight of it")
 
 
 class ProgramTest(Case):

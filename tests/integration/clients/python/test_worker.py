@@ -79,7 +79,7 @@ class ClientTest(unittest.TestCase):
         job = self.client.enqueue(self.job())
         job.cancel()
         with self.assertRaisesRegex(JobFailed, "was cancelled"):
-            job.result(5)
+            job.result(30 * FACTOR)
         self.client.retry(job.id)
         with self.assertRaisesRegex(TimeoutError, "is available"):
             job.result(0)
@@ -140,12 +140,13 @@ class WorkerTest(unittest.TestCase):
         job = self.client.request("POST", "/v1/jobs", {"worker": "py.ping", "queue": "python"})
         self.assertEqual(self.client.result(job["id"], 30 * FACTOR), "pong")
 
-    def test_what_computes_for_three_leases_runs_once(self):
-        job = jobs.compute.enqueue(3.2 * jobs.LEASE)
+    def test_what_computes_for_longer_than_its_lease_runs_once(self):
+        job = jobs.compute.enqueue(jobs.OVER_LEASE)
         self.assertEqual(job.result(30 * FACTOR), "done")
         self.assertEqual(self.client.get(job.id)["errors"], [])
 
     def test_exceptions_decide_when_it_is_tried_again(self):
+        self.client.request("PATCH", "/v1/queues/python", {"backoff": "fixed", "backoff_base_ms": 300000})  # no second attempt during the test
         made = {what: jobs.say.options(max_attempts=5).enqueue(what) for what in ("snooze", "later", "value")}
         self.assertTrue(within(20, lambda: all(self.client.get(job.id)["state"] in ("scheduled", "retryable") for job in made.values())))
         found = {what: self.client.get(job.id) for what, job in made.items()}
@@ -219,21 +220,27 @@ class ProgramTest(unittest.TestCase):
         client = Client()
         self.assertTrue(within(20, lambda: begun(client, job)))
 
-    def test_at_sigterm_short_work_ends_and_long_work_goes_back_without_an_attempt(self):
-        short, long = jobs.nap.enqueue(0.5), jobs.wait.enqueue()
-        program = self.start("--grace", str(2 * FACTOR))
-        self.wait_running(long)
-        self.wait_running(short)
+    def terminate_amid(self, job, grace):
+        program = self.start("--grace", grace)
+        self.wait_running(job)
         program.terminate()
         self.assertEqual(program.wait(20 * FACTOR), 0)
-        self.assertEqual(short.result(5 * FACTOR), 0.5)
-        found = Client().get(long.id)
-        self.assertEqual((found["state"], found["attempts"]), ("available", 0))
-        long.cancel()
+
+    def test_at_sigterm_work_ends_within_the_grace_time(self):
+        job = jobs.nap.enqueue(2)
+        self.terminate_amid(job, "3600")
+        self.assertEqual(job.result(30 * FACTOR), 2)
+
+    def test_after_the_grace_time_work_goes_back_without_an_attempt(self):
+        job = jobs.wait.enqueue()
+        self.terminate_amid(job, "1")
+        self.assertTrue(within(20, lambda: Client().get(job.id)["state"] == "available"))
+        self.assertEqual(Client().get(job.id)["attempts"], 0)
+        job.cancel()
 
     def test_a_second_signal_ends_it_now(self):
         job = jobs.wait.enqueue()
-        program = self.start("--grace", "600")
+        program = self.start("--grace", "3600")
         self.wait_running(job)
         program.terminate()
         program.send_signal(signal.SIGINT)

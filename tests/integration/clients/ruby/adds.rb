@@ -16,7 +16,7 @@ class Add
 end
 
 def right?(client, id, number)
-  job = client.get(id) if client.result(id, timeout: 60) == number + 1
+  job = client.get(id) if client.result(id) == number + 1
   job&.values_at("attempts", "errors") == [1, []] || raise("#{id}: #{client.get(id)}")
 end
 

@@ -6,7 +6,7 @@ require "kathikon/worker"
 # Waits for that.
 class Wait
   include Kathikon::Task
-  task "wait", queue: "ruby", lease: 1
+  task "wait", queue: "ruby", lease: 2 * Integer(ENV.fetch("KTH_TIME_FACTOR", 1))
 
   def perform
     Kathikon.current.progress(1)

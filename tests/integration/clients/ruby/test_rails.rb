@@ -60,6 +60,7 @@ class RailsTest < Minitest::Test
   end
 
   def test_what_rails_does_not_handle_is_tried_again_by_the_cluster
+    client.request("PATCH", "/v1/queues/money", { backoff: "fixed", backoff_base_ms: 3_600_000 }) # only this test retries it
     job = ChargeJob.perform_later("on fire")
     sleep 0.02 until client.get(job.provider_job_id)["state"] == "retryable"
     client.retry(job.provider_job_id)

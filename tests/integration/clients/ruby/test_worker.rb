@@ -29,6 +29,8 @@ end
 
 # Producer and worker against a real node.
 class WorkerTest < Minitest::Test
+  LEASE = 2 * Integer(ENV.fetch("KTH_TIME_FACTOR", 1))
+
   there = Thread::Queue.new
   done = Thread::Queue.new
   life = Thread.new { Kathikon::Testing.node { |url| there << url and done.pop } }
@@ -115,7 +117,7 @@ class WorkerTest < Minitest::Test
   def test_handlers_fail_stop_and_run_alone
     Kathikon::Worker.new(queues: ["ruby"]).start do
       assert_equal "luck", Tasks::Flaky.enqueue.result
-      waits = Tasks::Wait.set(lease: 1).enqueue # the worker hears of a cancel thrice in a lease
+      waits = Tasks::Wait.set(lease: LEASE).enqueue # the worker hears of a cancel thrice in a lease
       until_it { client.get(waits.id)["progress"] == { "percent" => 40, "note" => "page 4 of 10" } }
       waits.cancel
       assert_match(/was cancelled/, assert_raises(Kathikon::JobFailed) { waits.result }.message)
@@ -135,7 +137,7 @@ class WorkerTest < Minitest::Test
   def test_a_job_that_the_worker_has_forgotten_fails
     with_log do
       Kathikon::Worker.new(queues: ["ruby"]).start do |worker|
-        often, rare = [1, 60].map { |lease| Tasks::Wait.set(lease: lease, max_attempts: 1).enqueue } # the first brings heartbeats
+        often, rare = [LEASE, 3600].map { |lease| Tasks::Wait.set(lease: lease, max_attempts: 1).enqueue } # the first brings heartbeats
         [often, rare].each { |job| until_it { client.get(job.id)["progress"] } }
         held = worker.instance_variable_get(:@engine).instance_variable_get(:@held)
         attempt = held.delete(held.key(held.values.find { |each| each.id == rare.id }))

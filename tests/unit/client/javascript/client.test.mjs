@@ -21,6 +21,10 @@ import {parseUrl, settings, whoIs} from "./node_modules/kathikon/lib/settings.js
 import {payload} from "./node_modules/kathikon/lib/typed.js";
 import {Tries} from "./node_modules/kathikon/lib/transport.js";
 
+const factor = Number(process.env.KTH_TIME_FACTOR || 1);
+const hangMs = 60000 * factor; // the timeout of calls that must get an answer
+const shortMs = 500 * factor; // the timeout of calls that must run out of time, after one try at least
+
 // A node that answers each request with the next of its answers: [status, body], where a text is a page of a proxy; null for a cut
 // connection, "hang", or bytes as they are. Whoever has a token asks for GET /v1 first: `greetings` has the headers of these.
 async function madeUpNode(t, ...answers) {
@@ -76,7 +80,7 @@ async function tlsPort(t) {
   return {url: `http://127.0.0.1:${port.address().port}`, seen: () => Buffer.concat(bytes).toString("latin1")};
 }
 
-function clientOf(t, nodes, timeoutMs = 5000) {
+function clientOf(t, nodes, timeoutMs = hangMs) {
   const client = new Client({url: nodes.map((node) => node.url).join(), timeoutMs});
   client.transport.first = 0;
   t.after(() => client.close());
@@ -97,11 +101,11 @@ test("addresses come from the url, else from the environment", () => {
 
 test("each request says who asks, and nothing else does", async (t) => {
   const node = await madeUpNode(t, [200, {}], [403, {type: "urn:kathikon:refused"}], ...Array(50).fill(null));
-  const client = new Client({url: node.url, timeoutMs: 30000, token: "kth_s3cret"});
+  const client = new Client({url: node.url, timeoutMs: hangMs, token: "kth_s3cret"});
   t.after(() => client.close());
   const told = [inspect(client, {depth: 9}), JSON.stringify(client)];
   await client.request("POST", "/x", {});
-  for (const [kind, timeoutMs] of [[Refused, 30000], [Unavailable, 200]]) {
+  for (const [kind, timeoutMs] of [[Refused, hangMs], [Unavailable, shortMs]]) {
     const call = client.transport.call("GET", "/x", undefined, {timeoutMs});
     await assert.rejects(call, (error) => error instanceof kind && told.push(inspect(error, {depth: 9})) > 0);
   }
@@ -119,7 +123,7 @@ test("a token goes to no port that speaks TLS", async (t) => {
   assert.doesNotMatch(port.seen(), /kth_|Cookie/i);
   assert.deepEqual([...node.who], ["Bearer kth_s3cret"]);
   const words = `${port.url.slice(7)} does not answer over plain HTTP as a node does, so the token was not sent; if it speaks TLS, write https://`;
-  const {error, sent} = await client.transport._try(client.transport.settings.nodes[0], "POST", "/x", {}, {}, {ms: 30000});
+  const {error, sent} = await client.transport._try(client.transport.settings.nodes[0], "POST", "/x", {}, {}, {ms: hangMs});
   assert.deepEqual([error.message, sent], [words, undefined]);
   assert.doesNotMatch(port.seen(), /kth_/);
 });
@@ -141,7 +145,7 @@ test("a node is asked once whether it speaks plain HTTP, until a connection to i
   await clientOf(t, [node]).enqueue("w");
   assert.equal(node.greetings.length, 2); // without a token there is nothing to ask
   const proxy = await madeUpNode(t, 2);
-  const patient = new Client({url: proxy.url, token: "kth_s3cret", timeoutMs: 30000});
+  const patient = new Client({url: proxy.url, token: "kth_s3cret", timeoutMs: hangMs});
   t.after(() => patient.close());
   await patient.enqueue("w");
   assert.deepEqual([proxy.greetings.length, proxy.requests.length], [3, 1]);
@@ -249,7 +253,7 @@ test("a node that hangs leaves half of the time for another and costs 4 seconds,
 test("a cut answer, 503 and 504 are followed by the same request at the next node", async (t) => {
   for (const answer of [null, [503, {}], [504, {}], "hang"]) {
     const [first, second] = [await madeUpNode(t, answer), await madeUpNode(t, [200, {here: 2}])];
-    assert.deepEqual(await clientOf(t, [first, second], 1500).transport.call("POST", "/x", {a: 1}), {here: 2});
+    assert.deepEqual(await clientOf(t, [first, second], answer === "hang" ? 3 * shortMs : hangMs).transport.call("POST", "/x", {a: 1}), {here: 2});
     assert.equal(first.requests[0][1], second.requests[0][1]);
   }
 });
@@ -260,9 +264,9 @@ test("the other port of a node is named", async (t) => {
   const port = Number(new URL(node.url).port);
   const named = (message) => (error) => error instanceof Invalid && error.message === message;
   const isClientPort = `127.0.0.1:${port} is a node's client port; this wants its HTTP port, ${port + 80} unless it was set`;
-  await assert.rejects(clientOf(t, [node], 30000).transport.call("POST", "/x", {}), named(isClientPort));
+  await assert.rejects(clientOf(t, [node]).transport.call("POST", "/x", {}), named(isClientPort));
   assert.deepEqual(await clientOf(t, [node, await madeUpNode(t, [200, {here: 2}])]).transport.call("POST", "/x", {}), {here: 2});
-  const client = clientOf(t, [node], 30000);
+  const client = clientOf(t, [node]);
   Object.defineProperty(client.transport.settings, "nodes", {value: [{host: "127.0.0.1", port: 1, tls: false, clientPort: port}]});
   const isHttp = `127.0.0.1:${port} is a node's HTTP port; KATHIKON_NODES wants its client port, ${port - 80} unless it was set`;
   await assert.rejects(client.transport.call("POST", "/x", {}), named(isHttp));
@@ -275,29 +279,29 @@ test("what no node has said is no answer", async (t) => {
     assert.equal(first.requests[0][1], second.requests[0][1]);
   }
   const proxy = await madeUpNode(t, ...Array(50).fill([502, "bad gateway"]));
-  const call = clientOf(t, [proxy], 200).transport.call("POST", "/v1/jobs", {});
+  const call = clientOf(t, [proxy], shortMs).transport.call("POST", "/v1/jobs", {});
   await assert.rejects(call, (error) => error instanceof OutcomeUnknown && error.message.includes("HTTP status 502 (Bad Gateway), which no node"));
   assert.equal(await clientOf(t, [await madeUpNode(t, [200, "figures"])]).request("GET", "/metrics"), '"figures"');
 });
 
 test("the node that answered is asked again, and knows how long it may wait", async (t) => {
   const [first, second] = [await madeUpNode(t, [503, {}]), await madeUpNode(t)];
-  const {transport} = clientOf(t, [first, second], 6000);
+  const {transport} = clientOf(t, [first, second]);
   for (let i = 0; i < 3; i++) await transport.call("GET", "/x", undefined, {waitMs: 30000});
   assert.deepEqual([first.requests.length, second.requests.length], [1, 3]);
-  assert.match(second.requests[2][0], /^\/x\?timeout_ms=2500&wait_ms=30000$/);
+  assert.match(second.requests[2][0], /^\/x\?timeout_ms=3500&wait_ms=30000$/);
   await transport.call("POST", "/x", {a: 1}, {waitMs: 2000});
   assert.deepEqual(JSON.parse(second.requests[3][1]), {a: 1, wait_ms: 2000});
 });
 
 test("silence does not hide what an earlier try heard", async (t) => {
-  const node = await madeUpNode(t, [503, {detail: "there is no leader"}], "hang");
-  const call = clientOf(t, [node], 1000 * Number(process.env.KTH_TIME_FACTOR || 1)).transport.call("POST", "/x", {});
+  const node = await madeUpNode(t, [503, {detail: "there is no leader"}], ...Array(50).fill("hang"));
+  const call = clientOf(t, [node], 2 * shortMs).transport.call("POST", "/x", {});
   await assert.rejects(call, /the last error: there is no leader/);
 });
 
 test("a node that holds a request is left if it hangs", async (t) => {
-  const [first, second] = [await madeUpNode(t, "hang", "hang"), await madeUpNode(t, [200, {here: 2}])];
+  const [first, second] = [await madeUpNode(t, ...Array(50).fill("hang")), await madeUpNode(t, ...Array(50).fill([200, {here: 2}]))];
   assert.deepEqual(await clientOf(t, [first, second]).transport.call("GET", "/x", undefined, {waitMs: 30000}), {here: 2});
   assert.equal(first.requests[1][0], "/healthz");
 });
@@ -305,7 +309,7 @@ test("a node that holds a request is left if it hangs", async (t) => {
 test("jobs of a generator are sent again as they were, and a long wait is asked for in pieces", async (t) => {
   const made = {new: 3, exists: 0, errors: []};
   const node = await madeUpNode(t, null, [503, {}], [200, made], [200, {state: "available"}], [200, {state: "completed", result: 7}]);
-  const client = clientOf(t, [node], 30000);
+  const client = clientOf(t, [node]);
   function* all() {
     for (let n = 0; n < 3; n++) yield {worker: "w", args: {n}};
   }
@@ -332,9 +336,9 @@ test("a kept connection that was closed is no trouble", async (t) => {
 });
 
 test("no connection means that nothing was done, and a cut answer that nobody knows", async (t) => {
-  const nobody = clientOf(t, [{url: "http://127.0.0.1:1"}], 200);
+  const nobody = clientOf(t, [{url: "http://127.0.0.1:1"}], shortMs);
   await assert.rejects(nobody.enqueue("w"), Unavailable);
-  const cutting = clientOf(t, [await madeUpNode(t, ...Array(50).fill(null))], 200);
+  const cutting = clientOf(t, [await madeUpNode(t, ...Array(50).fill(null))], shortMs);
   const error = await cutting.enqueue("w", {n: 1}).catch((caught) => caught);
   assert.ok(error instanceof OutcomeUnknown);
   assert.deepEqual(error.job.args, {n: 1});

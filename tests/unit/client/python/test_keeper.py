@@ -9,7 +9,7 @@ import unittest
 from unittest import mock
 
 from kathikon.keeper import Keeper
-from test_transport import MadeUpNode, TlsPort
+from test_transport import HANG, MadeUpNode, TlsPort
 
 JOBS = [{"id": "1", "token": "11", "cancel_requested": False}, {"id": "2", "token": "22", "cancel_requested": False}]
 
@@ -43,7 +43,7 @@ class KeeperTest(unittest.TestCase):
         return [(job["id"], job["reason"]) for body in bodies for job in body]
 
     def until(self, condition):
-        by = time.monotonic() + 20
+        by = time.monotonic() + HANG
         while not condition():
             self.assertLess(time.monotonic(), by)
             time.sleep(0.005)

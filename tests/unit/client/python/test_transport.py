@@ -18,6 +18,11 @@ from kathikon.secret import Secret
 from kathikon.settings import Node, Settings
 from kathikon.transport import Transport, Tries
 
+FACTOR = int(os.environ.get("KTH_TIME_FACTOR", "1"))
+HANG = 60.0 * FACTOR  # the timeout of calls that must get an answer
+SHORT = 0.5 * FACTOR  # the timeout of calls that must run out of time, after one try at least
+HANGS, HERE = ["hang"] * 50, [(200, {"here": 2})] * 50  # the same answer, however often the client tries
+
 
 class TriesTest(unittest.TestCase):
     def test_a_node_that_hangs_leaves_half_of_the_time_for_another_and_costs_4_seconds(self):
@@ -43,6 +48,13 @@ class TriesTest(unittest.TestCase):
     def test_a_wait_is_beside_the_time_for_an_answer(self):
         tries = Tries(2, until=40, wait_until=30, chance=lambda: 1)
         self.assertEqual([(tries.wait(now), tries.patience(now)) for now in (0, 20, 34)], [(30, 4), (10, 4), (0, 3)])
+
+
+def stop_listening(listener):
+    """Also wakes the thread that waits in accept(), which could otherwise take the connections of a later test."""
+    with contextlib.suppress(OSError):
+        listener.shutdown(socket.SHUT_RDWR)
+    listener.close()
 
 
 class MadeUpNode:
@@ -89,7 +101,7 @@ class MadeUpNode:
                 if callable(answer):
                     answer = answer()
                 if answer == "hang":
-                    threading.Event().wait(30)
+                    threading.Event().wait()
                 if answer is None:
                     return
                 if isinstance(answer, bytes):
@@ -107,7 +119,7 @@ class MadeUpNode:
                     return
 
     def stop(self):
-        self.listener.close()
+        stop_listening(self.listener)
         for connection in self.open:
             connection.close()
 
@@ -119,7 +131,7 @@ class TlsPort:
         self.seen = b""
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.node = Node("127.0.0.1", self.listener.getsockname()[1])
-        self.stop = self.listener.close
+        self.stop = lambda: stop_listening(self.listener)
         threading.Thread(target=self.accept, daemon=True).start()
 
     def accept(self):
@@ -133,7 +145,7 @@ class TlsPort:
 
 
 class Case(unittest.TestCase):
-    def nodes(self, *nodes, timeout=5.0, token=None):
+    def nodes(self, *nodes, timeout=HANG, token=None):
         for node in nodes:
             self.addCleanup(node.stop)
         transport = Transport(Settings(tuple(node.node for node in nodes), timeout, secret=Secret(token)))
@@ -142,7 +154,7 @@ class Case(unittest.TestCase):
         return transport
 
     def wait_for(self, condition):
-        until = time.monotonic() + 10
+        until = time.monotonic() + HANG
         while not condition():
             self.assertLess(time.monotonic(), until)
             time.sleep(0.005)
@@ -179,12 +191,12 @@ class BlockingTest(Case):
                 self.assertEqual(self.call(self.nodes(first, second), "POST", "/v1/jobs", {"a": 1}), {"here": 2})
                 self.assertEqual(first.requests[0][1], second.requests[0][1])
         with self.assertRaisesRegex(OutcomeUnknown, r"HTTP status 502 \(X\), which no node has said"):
-            self.call(self.nodes(MadeUpNode(*[(502, "bad gateway")] * 50), timeout=0.2), "POST", "/v1/jobs", {})
+            self.call(self.nodes(MadeUpNode(*[(502, "bad gateway")] * 50), timeout=SHORT), "POST", "/v1/jobs", {})
 
     def test_silence_does_not_hide_what_an_earlier_try_heard(self):
-        node = MadeUpNode((503, {"detail": "there is no leader"}), "hang")
+        node = MadeUpNode((503, {"detail": "there is no leader"}), *HANGS)
         with self.assertRaisesRegex((OutcomeUnknown, Unavailable), "the last error: there is no leader"):
-            self.call(self.nodes(node, timeout=float(os.environ.get("KTH_TIME_FACTOR", 1))), "POST", "/x", {})
+            self.call(self.nodes(node, timeout=2 * SHORT), "POST", "/x", {})
 
     def test_the_node_that_answered_is_asked_again(self):
         first, second = MadeUpNode((503, {})), MadeUpNode()
@@ -194,21 +206,22 @@ class BlockingTest(Case):
         self.assertEqual((len(first.requests), len(second.requests)), (1, 3))
 
     def test_a_node_that_hangs_is_left_for_another_inside_the_deadline(self):
-        first, second = MadeUpNode("hang"), MadeUpNode((200, {"here": 2}))
-        self.assertEqual(self.call(self.nodes(first, second, timeout=1.0), "POST", "/x", {}), {"here": 2})
+        first, second = MadeUpNode(*HANGS), MadeUpNode(*HERE)
+        self.assertEqual(self.call(self.nodes(first, second, timeout=3 * SHORT), "POST", "/x", {}), {"here": 2})
 
-    @mock.patch("kathikon.http1.LISTEN", 0.05)
-    @mock.patch("kathikon.transport.LISTEN", 0.05)
+    @mock.patch("kathikon.http1.LISTEN", SHORT)
+    @mock.patch("kathikon.transport.LISTEN", SHORT)
     def test_a_node_that_holds_a_request_is_left_if_it_hangs_and_only_then(self):
-        first, second = MadeUpNode("hang", "hang"), MadeUpNode((200, {"here": 2}))
+        first, second = MadeUpNode(*HANGS), MadeUpNode(*HERE)
         self.assertEqual(self.call(self.nodes(first, second), "GET", "/x", wait=30), {"here": 2})
-        alive = MadeUpNode(lambda: self.wait_for(lambda: len(alive.requests) > 3) or (200, {"here": 1}))
+        alive = MadeUpNode(lambda: self.wait_for(lambda: len(alive.requests) > 2) or (200, {"here": 1}))
         self.assertEqual(self.call(self.nodes(alive, MadeUpNode((200, {"here": 2}))), "GET", "/x", wait=30), {"here": 1})
         self.assertEqual(alive.requests[1][0], "/healthz")
 
     def test_a_node_knows_the_deadline_and_how_long_it_may_wait(self):
         node = MadeUpNode()
-        transport = self.nodes(node)
+        transport = self.nodes(node, timeout=5.0)
+        transport._clock = lambda: 0.0
         self.call(transport, "GET", "/x", wait=30)
         self.assertRegex(node.requests[0][0], r"^/x\?timeout_ms=4500&wait_ms=30000$")
         self.call(transport, "POST", "/x", {"a": 1}, wait=2)
@@ -218,7 +231,7 @@ class BlockingTest(Case):
         frame = bytes([70, 0, 0, 0]) + bytes(90)
         node = MadeUpNode(frame, frame)
         with self.assertRaises(Invalid) as caught:
-            self.call(self.nodes(node, timeout=30), "POST", "/x", {})
+            self.call(self.nodes(node, timeout=HANG), "POST", "/x", {})
         port = node.node.port
         self.assertEqual(str(caught.exception),
                          f"127.0.0.1:{port} is a node's client port; this wants its HTTP port, {port + 80} unless it was set")
@@ -235,22 +248,21 @@ class BlockingTest(Case):
     def test_no_connection_means_that_nothing_was_done_and_a_cut_answer_that_nobody_knows(self):
         with self.assertRaisesRegex(Unavailable, "refused"):
             node = MadeUpNode()
-            transport = self.nodes(node, timeout=0.2)
-            node.listener.shutdown(socket.SHUT_RDWR)
+            transport = self.nodes(node, timeout=SHORT)
             node.stop()
             self.call(transport, "POST", "/x", {})
         with self.assertRaises(OutcomeUnknown):
-            self.call(self.nodes(MadeUpNode(*[None] * 50), timeout=0.2), "POST", "/x", {})
+            self.call(self.nodes(MadeUpNode(*[None] * 50), timeout=SHORT), "POST", "/x", {})
         with self.assertRaises(Unavailable):
-            self.call(self.nodes(MadeUpNode(*[None] * 50), timeout=0.2), "GET", "/x")
+            self.call(self.nodes(MadeUpNode(*[None] * 50), timeout=SHORT), "GET", "/x")
 
     def test_a_token_goes_to_no_port_that_speaks_tls(self):
         port, node = TlsPort(), MadeUpNode((200, {"here": 2}))
-        transport = self.nodes(port, node, timeout=30, token="kth_s3cret")
+        transport = self.nodes(port, node, timeout=HANG, token="kth_s3cret")
         self.assertEqual(self.call(transport, "POST", "/x", {}), {"here": 2})
         self.assertEqual(node.headers[0]["authorization"], "Bearer kth_s3cret")
         with self.assertRaisesRegex(Unreached, "^does not answer over plain HTTP .* the token was not sent; if it speaks TLS, write https://"):
-            now(transport._try(transport.blocking, port.node, "POST", "/x", {}, None, 30))
+            now(transport._try(transport.blocking, port.node, "POST", "/x", {}, None, HANG))
         self.assertRegex(port.seen, rb"^GET /v1 HTTP")
         self.assertNotIn(b"kth_", port.seen)
 
@@ -293,7 +305,7 @@ class StreamsTest(BlockingTest):
 class ClientTest(Case):
     def test_metrics_and_backups_are_no_json_and_count(self):
         node = MadeUpNode((200, "figures"), (200, "a backup"))
-        client = Client(f"http://{node.node}", timeout=30)
+        client = Client(f"http://{node.node}", timeout=HANG)
         self.addCleanup(node.stop)
         self.assertEqual([client.request("GET", path) for path in ("/metrics", "/v1/cluster/backup")], ['"figures"', '"a backup"'])
 
@@ -313,20 +325,20 @@ class ClientTest(Case):
         good = listener.getsockname()[1]
         found = [(socket.AF_INET, socket.SOCK_STREAM, 0, "", ("127.0.0.1", port)) for port in (1, 2, good)]
         with mock.patch.object(socket, "getaddrinfo", lambda *_, **__: found), mock.patch.object(socket, "socket", Socket):
-            now(Blocking(Settings(()))._connect(Node("queue", 1), 3.0)).close()
-        self.assertAlmostEqual(timeouts[0], 1, 1)
-        self.assertEqual(len(timeouts), 3)
+            with mock.patch("kathikon.http1.time", mock.Mock(monotonic=lambda: 0.0)):
+                now(Blocking(Settings(()))._connect(Node("queue", 1), 3.0)).close()
+        self.assertEqual(timeouts, [1, 1.5, 3])
 
     def test_each_request_says_who_asks_and_nothing_else_does(self):
         refusal = (403, {"type": "urn:kathikon:refused", "title": "no"})
         node = MadeUpNode((200, {}), (200, {}), refusal, *[None] * 50)
-        client = Client(f"http://{node.node}", timeout=30, token="kth_s3cret")
+        client = Client(f"http://{node.node}", timeout=HANG, token="kth_s3cret")
         told = [repr(client), repr(client.transport.settings), str(vars(client.transport))]
         with self.assertLogs("kathikon") as logged:
             logging.getLogger("kathikon").info("so that there is a line")
             client.request("GET", "/x")
             client.request("POST", "/x", {})
-            for kind, patience in ((Refused, 30), (Unavailable, 0.2)):
+            for kind, patience in ((Refused, HANG), (Unavailable, SHORT)):
                 with self.assertRaises(kind) as caught:
                     client.transport.call("GET", "/x", timeout=patience)
                 told.append("".join(traceback.format_exception(caught.exception)))
@@ -335,7 +347,7 @@ class ClientTest(Case):
 
     def test_jobs_of_a_generator_are_sent_again_as_they_were(self):
         node = MadeUpNode(None, (503, {}), (200, {"new": 3, "exists": 0, "errors": []}))
-        client = Client(f"http://{node.node}", timeout=30)
+        client = Client(f"http://{node.node}", timeout=HANG)
         self.assertEqual(client.enqueue_many(NewJob("w", {"n": n}) for n in range(3)).new, 3)
         sent = [body for _, body in node.requests]
         self.assertEqual((len(sent), len(set(sent)), sent[0].count(b"\n")), (3, 1, 2))

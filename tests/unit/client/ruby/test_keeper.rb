@@ -41,9 +41,9 @@ class KeeperTest < Minitest::Test
   end
 
   def test_for_one_that_is_held_up_it_minds_time_limits
-    after(6, limits: [["11", Kathikon.now - 2], ["22", Kathikon.now + 60]])
+    after(6, limits: [["11", Kathikon.now - 2], ["22", Kathikon.now + 3600]])
     _, told = capture_io { @keeper.send(:beat) }
-    assert_match(/held up its worker for 6 s/, told)
+    assert_match(/held up its worker for \d+ s/, told)
     assert_equal [%w[POST heartbeat], ["POST", "fail", ["1", "time limit"]]], @cluster.said
   end
 

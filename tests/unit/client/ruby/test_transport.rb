@@ -7,6 +7,9 @@ require "socket"
 # What is sent again, where and when: against nodes that this test makes up.
 class TransportTest < Minitest::Test
   PROBLEM = "application/problem+json"
+  FACTOR = Integer(ENV.fetch("KTH_TIME_FACTOR", 1))
+  HANG = 60 * FACTOR # the timeout of calls that must get an answer
+  SHORT = 0.5 * FACTOR # the timeout of calls that must run out of time, after one try at least
 
   # Answers each request with the next of its answers: a status, a type and a body each, :cut or :hang. Whoever has a token asks for
   # GET /v1 first. Gives its address.
@@ -65,7 +68,7 @@ class TransportTest < Minitest::Test
   def teardown = @servers&.each(&:close)
 
   def good(id = "7") = [200, "application/json", JSON.generate(id: id, state: "available", outcome: "new")]
-  def client(*nodes, timeout: 20, **more) = Kathikon::Client.new(nodes.join(","), timeout: timeout, **more)
+  def client(*nodes, timeout: HANG, **more) = Kathikon::Client.new(nodes.join(","), timeout: timeout, **more)
 
   def test_only_a_node_answers
     pages = [[200, "text/html", "<h1>Soon</h1>"], [404, "text/html", "no"], [502, "text/html", "no"], :cut]
@@ -88,7 +91,7 @@ class TransportTest < Minitest::Test
     assert_equal "7", there.enqueue("w").id
     assert_match(/^Authorization: Bearer kth_s3cret\r$/, @heads.last)
     connections, node = Kathikon::Connections.new({}), Kathikon::Node.new("127.0.0.1", port[/\d+\z/].to_i, false)
-    error = assert_raises(Kathikon::Unreached) { connections.ask(node, "POST", "/x", { "Authorization" => "Bearer kth_s3cret" }, "{}", 30) }
+    error = assert_raises(Kathikon::Unreached) { connections.ask(node, "POST", "/x", { "Authorization" => "Bearer kth_s3cret" }, "{}", HANG) }
     assert_match(/the token was not sent; if it speaks TLS, write https:/, error.message)
     assert_match(%r{\AGET /v1 HTTP}, seen)
     refute_includes seen, "kth_"
@@ -113,11 +116,11 @@ class TransportTest < Minitest::Test
   end
 
   def test_a_node_that_hangs_costs_its_part_of_the_time
-    assert_equal "7", client(node(:hang), node(good), timeout: 2).enqueue("w").id
+    assert_equal "7", client(node(:hang), node(good), timeout: 3 * SHORT).enqueue("w").id
   end
 
   def test_silence_does_not_hide_what_an_earlier_try_heard
-    there = client(node([503, PROBLEM, '{"detail":"there is no leader"}'], :hang), timeout: ENV.fetch("KTH_TIME_FACTOR", 1).to_f)
+    there = client(node([503, PROBLEM, '{"detail":"there is no leader"}'], :hang), timeout: 2 * SHORT)
     assert_match(/the last error: there is no leader/, assert_raises(Kathikon::Error) { there.enqueue("w") }.message)
   end
 
@@ -125,11 +128,11 @@ class TransportTest < Minitest::Test
     silent = TCPServer.new("127.0.0.1", 0)
     address = "http://127.0.0.1:#{silent.addr[1]}"
     job = Kathikon::NewJob.new("w")
-    error = assert_raises(Kathikon::OutcomeUnknown) { client(address, timeout: 0.2).enqueue(job) }
+    error = assert_raises(Kathikon::OutcomeUnknown) { client(address, timeout: SHORT).enqueue(job) }
     assert_same job, error.job
-    assert_raises(Kathikon::Unavailable) { client(address, timeout: 0.2).get("1") }
+    assert_raises(Kathikon::Unavailable) { client(address, timeout: SHORT).get("1") }
     silent.close
-    assert_raises(Kathikon::Unavailable) { client(address, timeout: 0.2).enqueue(job) }
+    assert_raises(Kathikon::Unavailable) { client(address, timeout: SHORT).enqueue(job) }
   end
 
   def test_refusals_are_errors_of_their_kind
