@@ -160,10 +160,11 @@ static uint64_t times_blocked(DIR *threads, const char *id)
     static const char key[] = "\nvoluntary_ctxt_switches:";
     char text[8192];
     (void)snprintf(text, sizeof text, "%s/status", id);
-    int fd = openat(dirfd(threads), text, O_RDONLY | O_CLOEXEC);
+    /* System calls, because ThreadSanitizer takes a reused descriptor number for a data race. */
+    long fd = syscall(SYS_openat, dirfd(threads), text, O_RDONLY | O_CLOEXEC);
     if (fd < 0) return 0;
-    ssize_t size = read(fd, text, sizeof text - 1);
-    (void)close(fd);
+    long size = syscall(SYS_read, fd, text, sizeof text - 1);
+    (void)syscall(SYS_close, fd);
     if (size <= 0) return 0;
     text[size] = '\0';
     const char *count = strstr(text, key);
