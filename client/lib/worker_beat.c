@@ -230,7 +230,7 @@ static void wait_tick(struct kth_worker *worker)
     uint64_t until_ms = os_now_ms() + TICK_MS;
     (void)pthread_mutex_lock(&worker->lock);
     for (uint64_t now = os_now_ms(); now < until_ms; now = os_now_ms()) {
-        if (worker->over || worker->back.fresh) break;
+        if ((worker->over && worker->open == 0) || worker->back.fresh) break;
         worker_wait(worker, (uint32_t)(until_ms - now));
     }
     (void)pthread_mutex_unlock(&worker->lock);

@@ -526,6 +526,24 @@ TEST(handlers_that_hang_leave_their_places_to_others)
     assert_int_equal(bench.node.released, 0);
 }
 
+static void outlasts_the_grace_time(struct kth_task *task, void *data)
+{
+    (void)task;
+    note_entry(data);
+    (void)usleep(3000000);
+}
+
+/* The virtual clock stops while a thread spins, and then the handler never returns. */
+TEST(closing_waits_for_a_running_handler_without_spinning)
+{
+    begin(1, 1);
+    bench.worker->grace_ms = 200;
+    start(outlasts_the_grace_time, 0);
+    wait_for(&bench.log.runs, 1);
+    stop(KTH_ERR_BUSY);
+    assert_int_equal(bench.node.released, 1);
+}
+
 TEST(a_worker_whose_places_all_hang_ends_with_an_error)
 {
     begin(9, 2);
