@@ -30,10 +30,13 @@ static inline const struct command *admission_command(const struct admission *ad
     return admission->own.size > 0 ? &admission->rewritten : admission->command;
 }
 
-/* For admit() alone. What belongs to no queue, unique keys and batches that make no job, belongs to the pattern of a right:
- * nobody else can take or touch it. What comes from users who may enqueue everywhere is common to all. Puts the patterns into
- * the command, if it makes jobs with such keys, or such a batch. KTH_ERR_INVALID: it has no room for them. */
+/* The next two are for admit() alone. Unique keys, and batches without a completion job, belong to no queue. Each belongs to the
+ * pattern of a permission instead, so that no other team can take it. Users who may enqueue everywhere share one namespace. */
+
+/* Returns true if the command creates such a key or batch, and the cluster's feature level has namespaces. */
 bool spaces_are_needed(const struct admission *admission);
+
+/* Writes the caller's patterns into the command. Returns KTH_ERR_INVALID if the command becomes too large. */
 enum kth_status spaces_tell(struct admission *admission, struct error *err);
 
 #endif

@@ -1,6 +1,6 @@
 /* resolve.h - resolves an id in a command to a job or a batch that the caller may use.
  *
- * An id can belong to another team, while the caller's own job or batch is stored under the caller's stand-in for that id
+ * An id can belong to another team, while the caller's own job or batch is stored under a scoped id, its stand-in
  * (stand_ins.h). Several users share one stand-in, so the permission is checked on whichever id is chosen. If the caller may use
  * neither, the result is an id that nothing has: the state machine then answers "not found", and the caller learns nothing.
  *

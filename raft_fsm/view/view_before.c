@@ -93,41 +93,39 @@ static uint64_t put_first(struct before_page *page, const struct job_after *afte
     return page->more ? removed : without(after->count, page->given);
 }
 
-/* Returns true if the caller may inspect or work on jobs in @queue, as this query requires for the job that it names. */
-static bool is_visible(const struct fsm_sight *sight, struct slice queue)
-{
-    return sight == NULL || sight->sees(sight, queue, COMMAND_VERB_INSPECT_OR_CLAIM);
-}
-
-/* Returns the options of the job in @slot or, for a rerun, of the original job, whose id is stored in *@id. An original that the
- * caller may not see counts as removed. */
-static struct slice options_of(const struct fsm *fsm, const struct fsm_sight *sight, uint32_t slot,
-                               struct kth_id *id)
+/* A rerun has the place of the job that it repeats. *@id becomes that one's. */
+static struct slice options_of(const struct fsm *fsm, uint32_t slot, struct kth_id *id)
 {
     struct slice options = job_payload(job_at(&fsm->jobs, slot)).options;
     struct slice of;
-    struct slice queue;
     for (uint32_t i = 0; i < RERUNS_MAX; i++) {
         if (options.size == 0 || !job_option_find(options, JOB_OPTION_RERUN_OF, &of)) break;
         memcpy(id->bytes, of.data, KTH_ID_BYTES);
-        if (!fsm_job_queue(fsm, id, &queue) || !is_visible(sight, queue)) return slice_of(NULL, 0);
-        options = job_payload(job_at(&fsm->jobs, job_table_find(&fsm->jobs, id))).options;
+        slot = job_table_find(&fsm->jobs, id);
+        if (slot == SLOT_NONE) return slice_of(NULL, 0);
+        options = job_payload(job_at(&fsm->jobs, slot)).options;
     }
     return options;
 }
 
-/* Returns the batch that created the job @id when it ended, or SLOT_NONE if there is none that the caller may see. */
-static uint32_t batch_before(const struct fsm *fsm, const struct fsm_sight *sight,
-                             const struct kth_id *id)
+/* The batch that made the job @id when it ended; SLOT_NONE: none did, or it is gone. */
+static uint32_t batch_before(const struct fsm *fsm, const struct kth_id *id)
 {
-    struct slice queue;
     uint32_t slot = batch_table_find_job(&fsm->batches, id);
     if (slot == SLOT_NONE) return SLOT_NONE;
     const struct batch *batch = batch_at(&fsm->batches, slot);
     bool made =
         batch_has_ended(batch) && batch_makes_job(batch->when, batch->state == BATCH_SUCCEEDED);
-    return made && fsm_batch_queue(fsm, &batch->id, &queue) && is_visible(sight, queue) ? slot
-                                                                                        : SLOT_NONE;
+    return made ? slot : SLOT_NONE;
+}
+
+/* Returns true if the caller may see the record of @batch, with its note and the arguments of its completion job. The job in the
+ * query may be in another queue than that job was: it can be a rerun, or have moved. */
+static bool may_see_batch(const struct fsm *fsm, const struct fsm_sight *sight, uint32_t batch)
+{
+    struct slice queue;
+    return sight == NULL || (fsm_batch_queue(fsm, &batch_at(&fsm->batches, batch)->id, &queue) &&
+                             sight->sees(sight, queue, COMMAND_VERB_INSPECT_OR_CLAIM));
 }
 
 static bool read_cursor(struct before_page *page)
@@ -166,14 +164,16 @@ void view_before(const struct fsm *fsm, const struct batch_members *query,
                              "cursor is not one that a page of this query gave");
         return;
     }
-    struct slice options = options_of(fsm, sight, slot, &id);
-    uint32_t batch = batch_before(fsm, sight, &id);
+    struct slice options = options_of(fsm, slot, &id);
+    uint32_t batch = batch_before(fsm, &id);
     bool waited = options.size > 0 && job_after_find(options, &after);
+    uint8_t kind = waited ? BEFORE_JOBS : BEFORE_NOTHING;
+    if (batch != SLOT_NONE) kind = may_see_batch(fsm, sight, batch) ? BEFORE_BATCH : BEFORE_JOBS;
     size_t begin = result_begin(out, QUERY_BEFORE);
-    buffer_put_u8(out, batch != SLOT_NONE ? BEFORE_BATCH : waited ? BEFORE_JOBS : BEFORE_NOTHING);
+    buffer_put_u8(out, kind);
     size_t gone_at = out->size;
     buffer_put_u64(out, 0);
-    if (batch != SLOT_NONE) view_batch_put(fsm, batch, out);
+    if (kind == BEFORE_BATCH) view_batch_put(fsm, batch, out);
     page.begin = out->size;
     buffer_put_u16(out, 0);
     uint64_t gone = batch != SLOT_NONE ? put_members(&page, batch) : put_first(&page, &after);

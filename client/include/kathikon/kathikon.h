@@ -843,9 +843,11 @@ KTH_API KTH_MUST enum kth_status kth_batch_jobs(struct kth_client *client, const
 KTH_API void kth_batch_list_free(struct kth_batch_list *list);
 
 enum kth_before_kind {
-    KTH_BEFORE_NOTHING = 0, /* the job follows no others, or their batch is removed or hidden */
+    KTH_BEFORE_NOTHING = 0, /* the job follows no others; or their batch was removed */
     KTH_BEFORE_BATCH = 1,   /* the job was made when a batch ended; `jobs` are its members */
-    KTH_BEFORE_JOBS = 2     /* `jobs` are those that the job waited for */
+    /* `jobs` are those that the job waited for, or the members of a batch that the user may not
+     * see. */
+    KTH_BEFORE_JOBS = 2
 };
 
 struct kth_before {

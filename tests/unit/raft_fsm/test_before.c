@@ -96,7 +96,8 @@ TEST(rows_of_queues_that_may_not_be_seen_are_missing)
 static bool sees_b(const struct fsm_sight *sight, struct slice name, uint8_t verbs)
 {
     (void)sight;
-    return slice_equal(name, slice_text("b")) && (verbs & COMMAND_VERB_CLAIM) != 0;
+    (void)verbs;
+    return slice_equal(name, slice_text("b"));
 }
 
 /* Enqueues job @n to queue "b", with @original as the job that it repeats. */
@@ -124,30 +125,26 @@ TEST(a_rerun_does_not_show_the_batch_of_a_queue_that_may_not_be_seen)
     ask(fx, &job, NULL, &before, &rows);
     assert_int_equal(before.kind, BEFORE_BATCH);
     ask(fx, &job, &sight, &before, &rows);
-    assert_int_equal(before.kind, BEFORE_NOTHING);
-    assert_true(before.gone == 0);
+    assert_int_equal(before.kind, BEFORE_JOBS);
+    assert_int_equal(before.row.size, 0);
 }
 
-TEST(a_rerun_does_not_show_what_a_job_waited_for_that_may_not_be_seen)
+/* An empty answer would let the handler succeed with no results. */
+TEST(a_completion_job_that_moved_to_another_queue_still_gets_the_visible_members)
 {
     struct fixture *fx = *state;
     const struct fsm_sight sight = {.sees = sees_b, .user = slice_text("ci")};
-    struct job_spec first = fx_spec(1);
-    struct job_spec second = fx_spec(2);
     struct before_result before;
-    struct buffer options;
     uint16_t rows;
-    buffer_init(&options, KTH_OPTIONS_MAX);
-    job_after_put(&options, JOB_AFTER_CANCEL, &first.id, 1);
-    second.options = buffer_slice(&options);
-    assert_int_equal(fx_enqueue_spec(fx, &first), KTH_OK);
-    assert_int_equal(fx_enqueue_spec(fx, &second), KTH_OK);
-    buffer_release(&options);
-    const struct kth_id job = enqueue_rerun(fx, 200, &second.id);
-    ask(fx, &job, NULL, &before, &rows);
-    assert_int_equal(before.kind, BEFORE_JOBS);
+    const struct kth_id job = end_batch(fx);
+    command_encode_change(
+        fx_next(fx),
+        &(struct command_change){.id = job, .mask = CHANGE_QUEUE, .queue = slice_text("b")});
+    assert_int_equal(fx_apply(fx), KTH_OK);
     ask(fx, &job, &sight, &before, &rows);
-    assert_int_equal(before.kind, BEFORE_NOTHING);
+    assert_int_equal(before.kind, BEFORE_JOBS);
+    assert_int_equal(rows, MEMBERS / 2);
+    assert_true(before.gone == MEMBERS / 2);
 }
 
 static bool works_on_a(const struct fsm_sight *sight, struct slice name, uint8_t verbs)
