@@ -15,7 +15,7 @@ $(GOALS):
 run-test: run-integration-first run-unit run-sim-first run-lint-first
 run-check: run-test run-integration run-chaos_short run-seeds run-sim-more run-lint run-counts run-asan
 run-check-long: $(if $(filter 0,$(shell id -u)),run-new_machine) run-integration-long run-region run-shops run-failover \
-  run-asan-long run-sim-rest run-lint-long
+  run-asan-long run-sim-rest run-fuzz run-lint-long
 
 # ---- One test ----
 
@@ -56,10 +56,12 @@ $(call passed,$(FUZZ_REPLAY)): $(B)/logs/tests/fuzz/replay_%.log: $(B)/tests/fuz
 
 tests: $(UNIT) $(NEXT_TEST) $(MODEL) $(SCENARIO) $(FUZZ_REPLAY) $(SIM) $(INTEGRATION) $(BENCH) $(CHAOS)
 
+# A sub-make for another variant must not write these while this make does.
+SHARED_BY_VARIANTS := $(PUBLIC) $(PAGES) $(BUILD)/libraft.ok
 run-tsan:
 	+@$(MAKE) VARIANT=tsan run-unit
 # Made by the other compiler, which sees other mistakes.
-run-asan:
+run-asan: | $(SHARED_BY_VARIANTS)
 	+@$(MAKE) VARIANT=asan run-unit
 run-valgrind:
 	+@$(MAKE) VARIANT=debug run-unit \
@@ -112,7 +114,7 @@ run-integration: $(call passed,$(INTEGRATION) $(filter-out $(LONG_SCRIPTS),$(ALL
 run-integration-long: $(call passed,$(filter $(ALL_SCRIPTS),$(LONG_SCRIPTS)))
 
 $(call passed,$(INTEGRATION)): $(PROGRAMS)
-$(call passed,$(ALL_SCRIPTS)): $(B)/logs/%.log: % $(PROGRAMS) $(call texts,tests/integration/shell)
+$(call passed,$(ALL_SCRIPTS)): $(B)/logs/%.log: % $(PROGRAMS) $(call texts,tests/integration/shell tests/integration/http)
 	@$(TEST) -t 900 $@ $< $(ARGUMENTS)
 $(call passed,$(filter-out $(FIRST_SCRIPTS),$(ALL_SCRIPTS))): $(EXAMPLES)
 # A script runs again when a file changes whose path it names. A long one can read any file, and some install all that is built.
@@ -122,6 +124,7 @@ $(foreach s,$(ALL_SCRIPTS),$(eval $(call passed,$(s)): $(call texts,$(call paths
 $(call passed,$(LONG_SCRIPTS)): $(PAGES) $(if $(filter release,$(VARIANT)),$(B)/$(LIBREAL)) \
   $(call texts,README.md client deploy node tests/integration)
 
+$(B)/logs/tests/integration/test_readme.sh.log: $(call texts,client/python deploy/demo)
 $(B)/logs/tests/integration/test_disk_full.log: $(B)/tests/chaos/shim.so
 $(B)/logs/tests/integration/test_failover.log: private ARGUMENTS := 5
 $(B)/logs/tests/integration/test_relay_killed.sh.log: private ARGUMENTS := 100000
@@ -143,7 +146,7 @@ $(call passed,$(addprefix tests/integration/test_,promises.sh upgrade.sh)): $(BU
 $(call passed,tests/integration/test_golden.sh): $(wildcard tests/golden/*/*.gz)
 
 # One sub-make runs all the long tests under the sanitizers. Then the simulators of both compilers must produce the same trace.
-run-asan-long: $(SIM_MAIN) | $(if $(wildcard .git),$(BUILD)/releases/built)
+run-asan-long: $(SIM_MAIN) | $(SHARED_BY_VARIANTS) $(if $(wildcard .git),$(BUILD)/releases/built)
 	+@$(MAKE) VARIANT=asan run-integration run-integration-long run-sim-first run-sim N=30 SIM_SEED=11
 	@$(TEST) -t 900 $(B)/logs/same.log tests/sim/same.sh $(foreach b,release asan,$(BUILD)/$b/tests/sim/sim_main)
 
@@ -194,8 +197,15 @@ FUZZ_SECONDS ?= 60
 fuzz:
 	+@$(PARALLEL_MAKE) VARIANT=fuzz $(BUILD)/fuzz/tests/fuzz/fuzz_$(T)
 	@mkdir -p $(BUILD)/fuzz/new_$(T)
-	$(BUILD)/fuzz/tests/fuzz/fuzz_$(T) -max_total_time=$(FUZZ_SECONDS) -max_len=4096 -verbosity=0 -print_final_stats=1 \
+	$(BUILD)/fuzz/tests/fuzz/fuzz_$(T) -max_total_time=$(FUZZ_SECONDS) -max_len=4096 -verbosity=0 -print_funcs=0 -print_final_stats=1 \
 	  -artifact_prefix=tests/fuzz/corpus/$(T)/ $(BUILD)/fuzz/new_$(T) tests/fuzz/corpus/$(T)
+
+# CI runs one fuzzer from a fixed seed, for a fixed number of inputs.
+run-fuzz: | $(SHARED_BY_VARIANTS)
+	+@$(MAKE) VARIANT=fuzz $(BUILD)/fuzz/tests/fuzz/fuzz_apply
+	@rm -rf $(BUILD)/fuzz/fixed && mkdir $(BUILD)/fuzz/fixed
+	@$(TEST) -t 900 $(BUILD)/fuzz/logs/apply.log setarch $(MACHINE) -R $(BUILD)/fuzz/tests/fuzz/fuzz_apply -seed=1 -runs=1000 \
+	  -max_len=4096 -reload=0 -artifact_prefix=$(BUILD)/fuzz/ $(BUILD)/fuzz/fixed tests/fuzz/corpus/apply
 
 # ---- Lint ----
 
