@@ -100,14 +100,14 @@ FIRST_SCRIPTS  := $(call scripts,http_api jobs_operate golden readme)
 FIRST_PROGRAMS := $(addprefix $(B)/tests/integration/test_,failover client)
 # The tests of `make check-long`. Any other script in tests/integration belongs to `make check`.
 LONG_SCRIPTS := $(call scripts,relay_killed spool_killed workers clients clients_failover client_elixir client_go client_packages \
-  ruby dashboard relay outbox_page http_proxy syscall_filters runbooks demo demo_ends deploy dist manifests promises upgrade)
-ALL_SCRIPTS  := $(sort $(wildcard tests/integration/test_*.sh))
+  ruby dashboard relay outbox_page http_proxy syscall_filters runbooks demo demo_ends deploy dist manifests)
+ALL_SCRIPTS  := $(filter-out $(call scripts,promises upgrade package_promises),$(sort $(wildcard tests/integration/test_*.sh)))
 ifneq ($(VARIANT),release) # most long ones test scripts, pages and other programs, which no sanitizer watches
   ALL_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,readme seeds),$(ALL_SCRIPTS)) \
-    $(call scripts,workers client_go ruby relay upgrade)
+    $(call scripts,workers client_go ruby relay)
 endif
-ifeq ($(wildcard .git),) # these read from git, and a source archive has no history
-  ALL_SCRIPTS := $(filter-out $(call scripts,client_packages promises upgrade),$(ALL_SCRIPTS))
+ifeq ($(wildcard .git),) # it reads from git, and a source archive has no history
+  ALL_SCRIPTS := $(filter-out $(call scripts,client_packages),$(ALL_SCRIPTS))
 endif
 run-integration-first: $(call passed,$(FIRST_PROGRAMS) $(filter $(ALL_SCRIPTS),$(FIRST_SCRIPTS)))
 run-integration: $(call passed,$(INTEGRATION) $(filter-out $(LONG_SCRIPTS),$(ALL_SCRIPTS)))
@@ -137,16 +137,31 @@ run-shops: $(PROGRAMS)
 run-new_machine: $(PROGRAMS)
 	@$(TEST) -t 1800 $(B)/logs/new_machine.log tests/integration/new_machine_check.sh
 
-# The release before this one, from git: its programs run beside ours.
-$(BUILD)/releases/built: tests/releases/build
+# ---- Earlier releases ----
+
+# They come from git, so a source archive has none. Each release, and each language package, is a separate test.
+RELEASES := $(if $(wildcard .git),$(shell tests/releases/build --list | cut -d ' ' -f 1))
+RELEASED := $(RELEASES:%=$(BUILD)/releases/%.built)
+$(RELEASED): $(BUILD)/releases/%.built: tests/releases/build
 	@mkdir -p $(@D)
-	$(say) MAKE "the release before"
-	@$< '$(BUILD)' > $@
-$(call passed,$(addprefix tests/integration/test_,promises.sh upgrade.sh)): $(BUILD)/releases/built $(wildcard tests/releases/*)
-$(call passed,tests/integration/test_golden.sh): $(wildcard tests/golden/*/*.gz)
+	$(say) MAKE "release $*"
+	@$< '$(BUILD)' $* > $@
+# $(1): script, $(2): its argument, $(3): further prerequisites.
+define compatibility_rule
+run-integration-long: $(B)/logs/tests/integration/test_$(1)-$(2).log
+$(B)/logs/tests/integration/test_$(1)-$(2).log: $(call scripts,$(1)) $(PROGRAMS) $(3) \
+  $(wildcard tests/releases/*.[ch]) $(call texts,tests/releases tests/integration/shell)
+	@$$(TEST) -t 900 $$@ $$< $(2)
+endef
+ifeq ($(VARIANT),release)
+  $(foreach s,upgrade promises,$(foreach r,$(RELEASES),$(eval $(call compatibility_rule,$s,$r,$(BUILD)/releases/$r.built $(B)/$(LIBREAL)))))
+  $(foreach l,$(if $(RELEASES),python javascript ruby go elixir),$(eval $(call compatibility_rule,package_promises,$l,$(call texts,client/$l))))
+else
+  $(foreach r,$(lastword $(RELEASES)),$(eval $(call compatibility_rule,upgrade,$r,$(BUILD)/releases/$r.built)))
+endif
 
 # One sub-make runs all the long tests under the sanitizers. Then the simulators of both compilers must produce the same trace.
-run-asan-long: $(SIM_MAIN) | $(SHARED_BY_VARIANTS) $(if $(wildcard .git),$(BUILD)/releases/built)
+run-asan-long: $(SIM_MAIN) | $(SHARED_BY_VARIANTS) $(RELEASED) $(B)/$(LIBREAL)
 	+@$(MAKE) VARIANT=asan run-integration run-integration-long run-sim-first run-sim N=30 SIM_SEED=11
 	@$(TEST) -t 900 $(B)/logs/same.log tests/sim/same.sh $(foreach b,release asan,$(BUILD)/$b/tests/sim/sim_main)
 

@@ -46,7 +46,9 @@ child=$!
 trap 'kill "$child" 2>/dev/null; wait "$child"; exit 130' INT TERM HUP
 wait "$child"
 code=$?
-printf -v took '%d ms' $((($(date +%s%N) - start) / 1000000))
+# The fields 16 and 17 are the processor time of the children, in hundredths of a second. It is what a test adds to CI.
+read -ra stat </proc/$$/stat
+printf -v took '%d ms, %d ms of CPU' $((($(date +%s%N) - start) / 1000000)) $(((stat[15] + stat[16]) * 10))
 
 if [ "$code" -ne 0 ]; then
   [ "$code" -ne 124 ] || printf 'stopped after %s s\n' "$limit" >>"$out"
