@@ -14,13 +14,15 @@
 #define SAY_MS       5000u /* tells others, who need not hear of a fail-over */
 #define PORT_MS      300u  /* for one node */
 #define PORTS_MS_MAX 1000u /* for all of them */
+#define LOOKS_MAX    10u   /* the last one comes after a quarter of an hour */
 
 static struct {
     struct kth_client *client;
     uint64_t call;     /* the last that was submitted */
     uint64_t since_ms; /* no node has taken it */
-    bool looked;
-    bool over; /* none of the ports will ever do */
+    uint64_t look_ms;  /* when to probe the ports next */
+    uint32_t looks;    /* probes so far; each one doubles the pause */
+    bool over;         /* none of the ports will ever do */
     bool said;
     char found[ENDPOINT_TEXT_SIZE + 128];
 } patience; /* the tool has one thread, and waits for one thing */
@@ -88,18 +90,19 @@ static void say_slow(const struct calls *calls)
 /* No node has taken the request since patience.since_ms. Returns when to look again. */
 static uint64_t wait_on(struct calls *calls, uint64_t now_ms, bool person)
 {
-    if (!patience.looked) {
-        patience.looked = true;
+    if (now_ms >= patience.look_ms) {
         patience.over = look(&calls->endpoints);
+        /* A port that was too slow for this probe may answer a later one. */
+        bool again = patience.found[0] == '\0' && ++patience.looks < LOOKS_MAX;
+        patience.look_ms = again ? os_now_ms() + (LOOK_MS << patience.looks) : UINT64_MAX;
         if (patience.over) {
             calls_give_up(calls);
             return now_ms;
         }
     }
     uint64_t say_ms = patience.since_ms + (person ? LOOK_MS : SAY_MS);
-    if (now_ms < say_ms) return say_ms;
-    say(calls);
-    return UINT64_MAX;
+    if (!patience.said && now_ms >= say_ms) say(calls);
+    return patience.said || patience.look_ms < say_ms ? patience.look_ms : say_ms;
 }
 
 static uint64_t watch(void *context, uint64_t now_ms, uint64_t due_ms)
@@ -114,7 +117,7 @@ static uint64_t watch(void *context, uint64_t now_ms, uint64_t due_ms)
         patience.call = open->number;
         patience.since_ms = now_ms;
     }
-    if (patience.said || long_call || (taken && !person)) return due_ms;
+    if (long_call || (taken && (patience.said || !person))) return due_ms;
     uint64_t next_ms = patience.since_ms + LOOK_MS;
     if (now_ms >= next_ms && taken) {
         say_slow(calls);

@@ -71,6 +71,7 @@ client=${ports[0]} peers=${ports[1]} page=${ports[2]} secured=${ports[3]} nobody
 env "$mark=1" "$kathikond" --data "$scratch/plain" --listen_client "$client" --listen_peer "$peers" --listen_http "$page" 2>"$scratch/log" &
 env "$mark=1" "$kathikond" --data "$scratch/tls" --listen_client "$secured" --listen_http '' --tls_ca "$ca" \
   --tls_cert "$scratch/certs/node-1.crt" --tls_key "$scratch/certs/node-1.key" 2>"$scratch/log2" &
+secured_pid=$!
 "$kathikon" --nodes "$client" stats >/dev/null || fail "the node does not answer: $(tail -n 3 "$scratch/log")"
 KATHIKON_TLS_CA=$ca "$kathikon" --nodes "$secured" stats >/dev/null || fail "the one with TLS does not answer: $(tail -n 3 "$scratch/log2")"
 
@@ -80,6 +81,16 @@ KATHIKON_TLS_CA=$ca says 4 "stats: $page is an HTTP port" --nodes "$page" --time
 says 4 "stats: $secured speaks TLS alone; KATHIKON_TLS_CA must name" --nodes "$secured" --timeout 1h stats
 KATHIKON_TLS_CA=$ca says 4 "stats: $client speaks no TLS, for which KATHIKON_TLS_CA asks" --nodes "$client" --timeout 1h stats
 passed 'a port that never serves this client is named at once'
+
+kill -STOP "$secured_pid"
+unless_hung "$kathikon" --nodes "$secured" --timeout 1h stats 2>"$scratch/slow" &
+waits=$!
+within 20 contains "$scratch/slow" 'waits for a node' || fail "no message about the frozen node: $(cat "$scratch/slow")"
+kill -CONT "$secured_pid"
+wait "$waits"
+[ $? -eq 4 ] || fail "the CLI did not give up: $(cat "$scratch/slow")"
+expect_text "$scratch/slow" "stats: $secured speaks TLS alone"
+passed 'a port that was too slow for the first probe is probed again'
 
 # It may help: what is most telling is said in the end.
 long_enough=$((2 + factor))s # to try each node once
