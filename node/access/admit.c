@@ -75,13 +75,14 @@ static struct kth_id id_at(const struct admission *a, size_t offset)
     return id;
 }
 
-/* Resolves @id, the job or batch on which the command acts, and stores the result at @offset. */
+/* Resolves the id at @offset, which names the job or batch on which the command acts. */
 static enum kth_status on_target(struct admission *a, enum resolve_kind kind, uint8_t verbs,
-                                 const struct kth_id *id, size_t offset, struct error *err)
+                                 size_t offset, struct error *err)
 {
-    struct kth_id resolved = *id;
+    const struct kth_id id = id_at(a, offset);
+    struct kth_id resolved = id;
     enum kth_status status = resolve_target(a, kind, verbs, &resolved, err);
-    if (status != KTH_OK || kth_id_equal(&resolved, id)) return status;
+    if (status != KTH_OK || kth_id_equal(&resolved, &id)) return status;
     return put_id(a, offset, &resolved, err);
 }
 
@@ -255,7 +256,7 @@ static enum kth_status on_finished(struct admission *a, uint8_t verbs, struct er
     const char *why;
     size_t left = items.items.size;
     while (status == KTH_OK && complete_next(&items, &item, &sound, &why)) {
-        status = on_target(a, RESOLVE_JOB, verbs, &item.id, end - left, err); /* its first field */
+        status = on_target(a, RESOLVE_JOB, verbs, end - left, err); /* its first field */
         left = items.items.size;
     }
     return status;
@@ -263,12 +264,11 @@ static enum kth_status on_finished(struct admission *a, uint8_t verbs, struct er
 
 /* ---- One for each word of the column `object` in command_table.h ---- */
 
-static enum kth_status ask_job(struct admission *a, uint8_t verbs, const struct kth_id *id,
-                               struct error *err)
+static enum kth_status ask_job(struct admission *a, uint8_t verbs, struct error *err)
 {
     enum kth_status status = on_any(a, verbs, err);
     if (status != KTH_OK) return status;
-    return on_target(a, RESOLVE_JOB, verbs, id, COMMAND_HEADER_BYTES, err);
+    return on_target(a, RESOLVE_JOB, verbs, COMMAND_HEADER_BYTES, err);
 }
 
 static enum kth_status ask_jobs(struct admission *a, uint8_t verbs, struct error *err)
@@ -305,7 +305,7 @@ static enum kth_status ask_batch(struct admission *a, uint8_t verbs, const struc
     enum kth_status status = on_any(a, verbs, err);
     if (status != KTH_OK) return status;
     if (a->command->type == COMMAND_BATCH_OPEN) return on_new_batch(a, id, err);
-    return on_target(a, RESOLVE_BATCH, verbs, id, COMMAND_HEADER_BYTES, err);
+    return on_target(a, RESOLVE_BATCH, verbs, COMMAND_HEADER_BYTES, err);
 }
 
 static enum kth_status ask_session(struct admission *a, uint8_t verbs, struct error *err)
@@ -357,7 +357,7 @@ static enum kth_status ask_object(struct admission *a, uint8_t verbs, struct err
 {
     const struct command *command = a->command;
     switch (command->type) {
-#define ASK_JOB(body, field)      ask_job(a, verbs, &command->body.field, err)
+#define ASK_JOB(body, field)      ask_job(a, verbs, err)
 #define ASK_JOBS(body, field)     ask_jobs(a, verbs, err)
 #define ASK_QUEUE(body, field)    on_queue(a, verbs, command->body.field, err)
 #define ASK_QUEUES(body, field)   ask_queues(a, verbs, err)

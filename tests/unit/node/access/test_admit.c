@@ -141,12 +141,19 @@ static void open_batch(struct sample *sample, struct slice job)
     ENCODE(sample, batch_open, &open);
 }
 
-#define SET_JOB(body, field)      command->body.field = world_job('a')
+/* Writes @id into the sample's bytes, where it is the first field, and returns it. */
+static struct kth_id put_first(struct sample *sample, struct kth_id id)
+{
+    memcpy(sample->bytes.data + COMMAND_HEADER_BYTES, id.bytes, KTH_ID_BYTES);
+    return id;
+}
+
+#define SET_JOB(body, field)      command->body.field = put_first(sample, world_job('a'))
 #define SET_JOBS(body, field)     (void)0
 #define SET_QUEUE(body, field)    command->body.field = slice_text("a")
 #define SET_QUEUES(body, field)   (void)0
 #define SET_SCHEDULE(body, field) command->body.field = slice_text("a")
-#define SET_BATCH(body, field)    command->body.field = world_batch('a')
+#define SET_BATCH(body, field)    command->body.field = put_first(sample, world_batch('a'))
 #define SET_SESSION(body, field)          \
     command->body.field = (struct kth_id) \
     {                                     \
