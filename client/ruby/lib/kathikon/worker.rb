@@ -92,7 +92,9 @@ module Kathikon
     def in_process(task, attempt, engine)
       child = Child.new(attempt) do
         pid = Process.pid
-        [Ends.of_result(task.do(attempt)), false]
+        result = task.do(attempt)
+        exit unless Process.pid == pid # a fork of the handler must not report its result
+        [Ends.of_result(result), false]
       rescue Exception => e
         raise unless Process.pid == pid # as in `perform`
         [Ends.of_error(e, attempt, task.discard_on), Ends.meant?(e)]

@@ -27,3 +27,26 @@ class SignalChildInProcess < SignalChild
 
   def perform(how:, signal:) = super.tap { Process.kill(signal, Process.pid) }
 end
+
+# Starts a child that leaves the handler, and returns its exit status and its buffered output.
+class LeavingChild
+  include Kathikon::Task
+  task "leave.thread", queue: "forks"
+
+  def perform(how:)
+    reader, writer = IO.pipe
+    if (child = fork)
+      writer.close
+      return [Process.wait2(child).last.exitstatus, reader.read]
+    end
+    $stdout.reopen(writer).sync = false
+    print "buffered"
+    exit 3 if how == "exit"
+    raise "no" if how == "raise"
+    "the child's result"
+  end
+end
+
+class LeavingChildInProcess < LeavingChild
+  task "leave.process", queue: "forks", process: true
+end

@@ -2,7 +2,7 @@
 
 require_relative "worker_process"
 
-# A signal to a handler's child process reaches that child, and not the worker.
+# A signal to a handler's child process reaches that child, and not the worker. The child never reports on the job.
 class ForkTest < Minitest::Test
   include WorkerProcess
 
@@ -15,6 +15,14 @@ class ForkTest < Minitest::Test
       end
       Process.kill(:TERM, @worker.pid)
       assert_equal 0, exit_status
+    end
+
+    define_method("test_a_fork_that_leaves_a_handler_in_a_#{task}_exits_like_a_program") do
+      start_worker("#{__dir__}/forking_tasks.rb")
+      { "exit" => 3, "raise" => 1, "return" => 0 }.each do |how, status|
+        job = client.enqueue("leave.#{task}", { how: how }, queue: "forks", max_attempts: 1)
+        assert_equal [status, "buffered"], result_of(job.id), how
+      end
     end
   end
 end
