@@ -7,7 +7,7 @@ from collections.abc import Callable, Coroutine
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from . import errors
+from . import errors, forks
 from .attempt import Attempt
 from .settings import milliseconds
 from .transport import to_json
@@ -42,9 +42,10 @@ def of_call(task: Task[Any, Any, Any], attempt: Attempt, wait: Callable[[Corouti
     """Runs the handler; `wait` runs what an async one returns. What is no success is raised."""
     if not isinstance(attempt.args, dict):
         raise Failed(("fail", {"reason": "its arguments are no JSON object with the names of parameters", "permanent": True}))
-    value = task.function(**attempt.args)
+    with forks.Boundary():
+        value = task.function(**attempt.args)
     if inspect.iscoroutine(value):
-        value = wait(value)
+        value = wait(forks.guarded(value))
     outcome = of_result(value)
     if outcome[0] != "complete":
         raise Failed(outcome)

@@ -1,0 +1,54 @@
+"""Ends a handler's fork when it leaves the handler.
+
+After os.fork() both processes return through the worker's code. The child must not get there: it would commit the job's transaction,
+report on the job, or run the event loop of the other handlers.
+"""
+from __future__ import annotations
+
+import os
+import signal
+import sys
+from collections.abc import Coroutine
+from contextlib import suppress
+from types import TracebackType
+from typing import Any, NoReturn
+
+
+class Boundary:
+    """A `with` block that only the process that created it can leave. A fork exits there."""
+
+    def __init__(self) -> None:
+        self._pid = os.getpid()
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
+        if os.getpid() != self._pid:
+            _exit(SystemExit() if error is None else error)
+
+
+async def guarded(handler: Coroutine[Any, Any, Any]) -> Any:
+    """Awaits an async handler inside a Boundary, on the thread in which the handler may fork."""
+    with Boundary():
+        return await handler
+
+
+def _exit(error: BaseException) -> NoReturn:
+    """Exits as the interpreter does after this exception, but without the atexit functions, which belong to the worker."""
+    code = 1
+    try:
+        if not isinstance(error, SystemExit):
+            sys.excepthook(type(error), error, error.__traceback__)
+        elif error.code is None or isinstance(error.code, int):
+            code = (error.code or 0) & 0xFF
+        else:
+            print(error.code, file=sys.stderr)
+        for stream in (sys.stdout, sys.stderr):
+            with suppress(AttributeError, OSError, ValueError):  # None, broken or closed
+                stream.flush()
+        if isinstance(error, KeyboardInterrupt):
+            signal.signal(signal.SIGINT, signal.SIG_DFL)
+            signal.raise_signal(signal.SIGINT)
+    finally:
+        os._exit(code)
