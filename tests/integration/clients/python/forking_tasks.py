@@ -4,6 +4,7 @@ import os
 import signal
 import subprocess
 import sys
+import tempfile
 from concurrent.futures import ProcessPoolExecutor
 from concurrent.futures.process import BrokenProcessPool
 
@@ -14,8 +15,8 @@ PLACES = ("thread", "async", "process")
 
 
 def scenario(function):
-    async def on_loop():
-        return function()
+    async def on_loop(**arguments):
+        return function(**arguments)
     for place in PLACES:
         define = task(f"{function.__name__}.{place}", queue="forks", max_attempts=1, process=place == "process")
         define(on_loop if place == "async" else function)
@@ -77,6 +78,29 @@ def programs():
     """Only with preexec_fn does subprocess run the fork hooks."""
     command = [sys.executable, "-Sc", "import signal as s; print(s.getsignal(s.SIGTERM).name, s.pthread_sigmask(s.SIG_BLOCK, []))"]
     return [subprocess.check_output(command, text=True, preexec_fn=hook).strip() for hook in (None, os.getpid)]
+
+
+@scenario
+def leave(how):
+    """The child leaves the handler. Returns its exit code, its buffered output, and the last line of its stderr."""
+    with tempfile.TemporaryFile("w+") as out, tempfile.TemporaryFile("w+") as err:
+        child = os.fork()
+        if child == 0:
+            sys.stdout, sys.stderr = (open(os.dup(file.fileno()), "w") for file in (out, err))
+            print("buffered", end="")
+            if how == "return":
+                return "the child's result"
+            raise {"exit": SystemExit(3), "message": SystemExit("no"), "raise": ValueError("no"), "interrupt": KeyboardInterrupt()}[how]
+        code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+        out.seek(0)
+        err.seek(0)
+        return [code, out.read(), err.read().splitlines()[-1:]]
+
+
+@task("sleeping_child", queue="forks", max_attempts=1)
+def sleeping_child(pipe):
+    """The child writes its process id to a named pipe, and sleeps."""
+    return subprocess.run(["sh", "-c", 'echo $$ >"$0"; exec sleep 600', pipe]).returncode
 
 
 @task("own_handler", queue="forks", max_attempts=1, process=True)

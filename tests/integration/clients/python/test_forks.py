@@ -1,17 +1,20 @@
-"""A signal to a handler's child process reaches that child, and not the worker."""
+"""A signal to a handler's child process reaches that child, and not the worker. The child never reports on the job."""
 import os
+import shlex
 import signal
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 from contextlib import closing, suppress
 from pathlib import Path
 
-from kathikon import Client, NewJob
+from kathikon import Client, JobFailed, NewJob
 from kathikon.testing import node
 
 DEADLINE = 30 * int(os.environ.get("KTH_TIME_FACTOR", "1"))
+UNIT = Path(__file__).resolve().parents[4] / "deploy/systemd/kathikon-app@.service"
 
 # Python imports sitecustomize at startup, so this hook runs in a child before the hooks of the package.
 EARLY_HOOK = """
@@ -25,15 +28,15 @@ signal.signal(signal.SIGHUP, signal.SIG_DFL)
 class ForkTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.enterClassContext(node())
-        cls.client = cls.enterClassContext(closing(Client()))
         cls.directory = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         (cls.directory / "sitecustomize.py").write_text(EARLY_HOOK)
 
     def setUp(self):
+        self.enterContext(node())  # on a shared node, the pending claim of the previous test's killed worker could take a job
+        self.client = self.enterContext(closing(Client()))
         path = os.pathsep.join([str(self.directory), str(Path(__file__).parent), *sys.path])
         with open(self.directory / "log", "wb") as log:
-            self.worker = subprocess.Popen([sys.executable, "-B", "-m", "kathikon", "forking_tasks", "--concurrency", "1"],
+            self.worker = subprocess.Popen([sys.executable, "-B", "-m", "kathikon", "forking_tasks", "--concurrency", "1", "--grace", "600"],
                                            env={**os.environ, "PYTHONPATH": path}, stderr=log, start_new_session=True)
         self.addCleanup(self.kill_worker)
 
@@ -42,8 +45,11 @@ class ForkTest(unittest.TestCase):
             os.killpg(self.worker.pid, signal.SIGKILL)
         self.worker.wait()
 
-    def result(self, name):
-        return self.client.enqueue(NewJob(name, {}).with_options(queue="forks", max_attempts=1)).result(DEADLINE)
+    def enqueue(self, name, **arguments):
+        return self.client.enqueue(NewJob(name, arguments).with_options(queue="forks", max_attempts=1))
+
+    def result(self, name, **arguments):
+        return self.enqueue(name, **arguments).result(DEADLINE)
 
     def expect(self, scenario, result):
         """Also checks that the worker still claims jobs afterwards, and still obeys its own SIGTERM."""
@@ -70,8 +76,58 @@ class ForkTest(unittest.TestCase):
     def test_a_subprocess_has_default_signals(self):
         self.expect("programs", ["SIG_DFL set()"] * 2)
 
+    def test_a_fork_that_leaves_the_handler_exits_like_a_program(self):
+        endings = {"return": (0, []), "exit": (3, []), "message": (1, ["no"]), "raise": (1, ["ValueError: no"]),
+                   "interrupt": (-signal.SIGINT, ["KeyboardInterrupt"])}
+        for place in ("process", "async", "thread"):
+            for how, (code, stderr) in endings.items():
+                self.assertEqual(self.result(f"leave.{place}", how=how), [code, "buffered", stderr], (place, how))
+
     def test_a_fork_keeps_a_signal_handler_that_the_task_installed(self):
         self.assertEqual(self.result("own_handler"), 7)
 
     def test_the_process_of_a_task_still_ignores_sigterm_after_it_forked(self):
         self.assertEqual(self.result("signal_own_process"), "alive")
+
+    # ---- What systemd does with kathikon-app@.service ----
+
+    def start_sleeping_child(self):
+        """Returns the job, and the process id of its handler's child."""
+        pipe = Path(self.enterContext(tempfile.TemporaryDirectory())) / "pipe"
+        os.mkfifo(pipe)
+        job = self.enqueue("sleeping_child", pipe=str(pipe))
+        return job, int(subprocess.check_output(["head", "-n1", pipe], timeout=DEADLINE))
+
+    def start_stop_command(self):
+        line, = (line for line in UNIT.read_text().splitlines() if line.startswith("ExecStop=-"))
+        return subprocess.Popen(shlex.split(line.removeprefix("ExecStop=-").replace("$$", "$")),
+                                env={**os.environ, "MAINPID": str(self.worker.pid)})
+
+    def wait_for_shutdown_to_begin(self):
+        until = time.monotonic() + DEADLINE
+        while "ends; 1 jobs" not in (self.directory / "log").read_text():
+            self.assertLess(time.monotonic(), until)
+            time.sleep(0.01)
+
+    def test_the_stop_command_signals_only_the_worker_and_waits_for_it(self):
+        job, child = self.start_sleeping_child()
+        stop = self.start_stop_command()
+        self.wait_for_shutdown_to_begin()
+        self.assertIsNone(stop.poll())
+        os.kill(child, signal.SIGUSR1)
+        self.assertEqual(job.result(DEADLINE), -signal.SIGUSR1)
+        self.assertEqual((self.worker.wait(DEADLINE), stop.wait(DEADLINE)), (0, 0))
+
+    def test_the_watchdog_reports_a_worker_that_the_stop_timeout_killed(self):
+        job, _ = self.start_sleeping_child()
+        stop = self.start_stop_command()
+        self.wait_for_shutdown_to_begin()
+        self.worker.send_signal(signal.SIGSTOP)  # it hangs
+        os.waitpid(self.worker.pid, os.WUNTRACED)
+        children = [int(pid) for pid in subprocess.check_output(["pgrep", "-P", str(self.worker.pid)]).split()]
+        self.assertEqual(len(children), 2, "the watchdog and the handler's child")
+        for pid in (*children, stop.pid):
+            os.kill(pid, signal.SIGTERM)
+        self.assertEqual((self.worker.wait(DEADLINE), stop.wait(DEADLINE)), (-signal.SIGKILL, 0))
+        with self.assertRaisesRegex(JobFailed, "the worker's process ended"):
+            job.result(DEADLINE)
