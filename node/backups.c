@@ -151,18 +151,22 @@ static struct backup *find(struct backups *backups, const struct query_backup *q
     return repeated;
 }
 
+/* Returns an unused slot, or else one whose client is idle, or NULL. */
 static struct backup *find_free(struct backups *backups)
 {
+    struct backup *found = NULL;
     for (size_t i = 0; i < BACKUPS_MAX; i++) {
         struct backup *backup = &backups->at[i];
         if (backup->busy) continue;
-        if (backup->reader != NULL && backup->end < backup->file_bytes) continue;
-        backup->old = backup->reader;
-        backup->reader = NULL;
-        backup->file_bytes = 0;
-        return backup;
+        bool unused = backup->reader == NULL || backup->end >= backup->file_bytes;
+        if (unused || backups->now_ms - backup->used_ms >= BACKUP_IDLE_MS) found = backup;
+        if (unused) break;
     }
-    return NULL;
+    if (found == NULL) return NULL;
+    found->old = found->reader;
+    found->reader = NULL;
+    found->file_bytes = 0;
+    return found;
 }
 
 /* Finds a snapshot that covers the entry @index; none: it is being taken. */
@@ -223,7 +227,8 @@ void backups_run(struct backups *backups, uint64_t mono_ms)
     for (size_t i = 0; i < BACKUPS_MAX; i++) {
         struct backup *backup = &backups->at[i];
         if (backup->reader == NULL || backup->busy) continue;
-        if (mono_ms - backup->used_ms >= BACKUP_IDLE_MS) close_start(backup);
+        uint64_t keep_ms = backup->end < backup->file_bytes ? BACKUP_KEEP_MS : BACKUP_IDLE_MS;
+        if (mono_ms - backup->used_ms >= keep_ms) close_start(backup);
     }
 }
 

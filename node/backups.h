@@ -3,7 +3,7 @@
  * A client asks for one that covers an entry (QUERY_BACKUP); the replica takes it, unless the newest one
  * does; then the client fetches the file. Each piece is read and checked by a pool thread, so that the
  * loop waits for no disk, and no more than a piece is in memory. A file stays open, though newer
- * snapshots take its name away, until it was fetched or nobody has asked for 30 s. Loop thread. */
+ * snapshots take its name away, until it was fetched or its client stops asking. Loop thread. */
 #ifndef KTH_NODE_BACKUPS_H
 #define KTH_NODE_BACKUPS_H
 
@@ -14,7 +14,8 @@
 
 #define BACKUPS_MAX        4u             /* fetched at once */
 #define BACKUP_PIECE_BYTES (1024u * 1024) /* a little more, by the chunk that reaches beyond */
-#define BACKUP_IDLE_MS     30000u
+#define BACKUP_IDLE_MS     30000u         /* without a request: a new backup may take the slot */
+#define BACKUP_KEEP_MS     300000u        /* the file is closed; a slow piece can take minutes */
 
 struct query_backup;
 struct snapshot_reader;

@@ -14,18 +14,17 @@ struct download {
     struct query_backup query;
     struct call call; /* holds the bytes of result.piece */
     struct backup_result result;
-    uint64_t cluster_id;  /* 0: the first cluster that answers */
-    uint64_t deadline_ms; /* the handle's timeout after the last progress */
+    uint64_t cluster_id; /* 0: the first cluster that answers */
     bool stale;
 };
 
 /* What is known about a node that has no snapshot for the index yet. */
 struct wait {
-    uint64_t applied;  /* the highest applied index of any node asked so far */
-    uint64_t counter;  /* the node's last progress counter; 0: none yet */
-    uint64_t since_ms; /* the last progress, or the last change of node */
-    bool began;        /* a node has answered without a snapshot */
-    bool behind;       /* the node has not applied the index */
+    uint64_t applied;     /* the highest applied index of any node asked so far */
+    uint64_t counter;     /* the node's last progress counter; 0: none yet */
+    uint64_t since_ms;    /* the last progress, or the last change of node */
+    uint64_t deadline_ms; /* one timeout after the last progress; 0: no answer yet */
+    bool behind;          /* the node has not applied the index */
 };
 
 /* Finds the cluster to download from: the pinned one, the one whose kth_stats() gave @index, or the forced one among the listed. */
@@ -64,7 +63,8 @@ static enum kth_status piece_request(struct download *download)
     call_release(&download->call);
     call_begin(download, &download->call, download->stale);
     command_encode_query_backup(&download->call.command, &download->query);
-    client_run_all(download->client, &download->call, 1, download->deadline_ms);
+    download->call.stall_ms = download->client->timeout_ms;
+    client_run_all(download->client, &download->call, 1, client_deadline_ms(download->client, 0));
     return download->call.status;
 }
 
@@ -90,7 +90,7 @@ static enum kth_status applied_get(const struct download *download, uint64_t *ap
     struct stats_result stats = {.applied_index = 0};
     call_begin(download, &call, true);
     command_encode_query_plain(&call.command, QUERY_STATS);
-    enum kth_status status = client_run(download->client, &call, download->deadline_ms);
+    enum kth_status status = client_ask(download->client, &call);
     if (status == KTH_OK && stats_result_decode(call.body, &stats) != KTH_OK) {
         status = client_fail_format(download->client, "stats");
     }
@@ -101,7 +101,7 @@ static enum kth_status applied_get(const struct download *download, uint64_t *ap
 
 /* Extends the deadline if the node has made progress. Leaves a node that is stuck before the index, because another listed node
  * may have applied it. */
-static enum kth_status progress_check(struct download *download, struct wait *wait)
+static enum kth_status progress_check(const struct download *download, struct wait *wait)
 {
     struct kth_client *client = download->client;
     uint64_t applied = 0;
@@ -109,7 +109,6 @@ static enum kth_status progress_check(struct download *download, struct wait *wa
     if (status != KTH_OK) return status;
     uint64_t now_ms = os_now_ms();
     uint64_t counter = download->result.index;
-    wait->began = true;
     wait->behind = applied < download->query.index;
     bool advanced = wait->counter != 0 && counter != wait->counter;
     if (wait->behind) {
@@ -119,14 +118,13 @@ static enum kth_status progress_check(struct download *download, struct wait *wa
     }
     wait->counter = counter;
     if (applied > wait->applied) wait->applied = applied;
-    if (advanced) {
+    if (advanced || wait->deadline_ms == 0) {
         wait->since_ms = now_ms;
-        download->deadline_ms = client_deadline_ms(client, 0);
+        wait->deadline_ms = client_deadline_ms(client, 0);
     } else if (wait->behind && now_ms - wait->since_ms >= client->timeout_ms / 8) {
         wait->since_ms = now_ms;
-        wait->counter = 0;
         share_lock(&client->share);
-        calls_try_another(&client->share.calls, now_ms);
+        if (calls_try_another(&client->share.calls, now_ms)) wait->counter = 0;
         share_unlock(&client->share);
     }
     return KTH_OK;
@@ -150,7 +148,8 @@ static enum kth_status stall_fail(const struct download *download, const struct 
                        timeout_ms, wait->applied, download->query.index);
 }
 
-/* Polls for the first piece while the node catches up and writes the snapshot. */
+/* Polls for the first piece while the node catches up and writes the snapshot. Each request gets the whole timeout, so a
+ * request that times out is a fault of the node or the network, and keeps its own error. */
 static enum kth_status first_piece_get(struct download *download)
 {
     struct wait wait = {.since_ms = os_now_ms()};
@@ -161,11 +160,10 @@ static enum kth_status first_piece_get(struct download *download)
         enum kth_status status = piece_get(download);
         if (status == KTH_OK && download->result.file_bytes > 0) return KTH_OK;
         if (status == KTH_OK) status = progress_check(download, &wait);
-        if (status == KTH_ERR_TIMEOUT && wait.began) return stall_fail(download, &wait);
         if (status != KTH_OK) return status;
         if (pause_ms > pause_max_ms) pause_ms = pause_max_ms;
         uint64_t next_ms = os_now_ms() + pause_ms;
-        if (next_ms >= download->deadline_ms) return stall_fail(download, &wait);
+        if (next_ms >= wait.deadline_ms) return stall_fail(download, &wait);
         if (next_ms >= end_ms) {
             return client_fail(download->client, KTH_ERR_TIMEOUT,
                                "the node did not finish its snapshot within an hour");
@@ -180,7 +178,6 @@ static enum kth_status first_piece_get(struct download *download)
 static enum kth_status next_piece_get(struct download *download, uint64_t file_bytes)
 {
     struct kth_client *client = download->client;
-    download->deadline_ms = client_deadline_ms(client, 0);
     enum kth_status status = piece_get(download);
     if (status == KTH_OK && download->result.file_bytes != file_bytes) {
         return client_fail(client, KTH_ERR_NOT_FOUND,
@@ -217,10 +214,7 @@ enum kth_status kth_backup(struct kth_client *client, uint64_t index, kth_backup
 {
     if (!client_begin(client)) return KTH_ERR_MISUSE;
     if (sink == NULL) return client_fail(client, KTH_ERR_MISUSE, "sink is NULL");
-    struct download download = {.client = client,
-                                .query.index = index,
-                                .deadline_ms = client_deadline_ms(client, 0),
-                                .stale = client->stale};
+    struct download download = {.client = client, .query.index = index, .stale = client->stale};
     enum kth_status status = cluster_choose(client, index, &download.cluster_id);
     if (status != KTH_OK) return status;
     call_init(&download.call, KTH_COMMAND_BYTES_MAX);

@@ -30,6 +30,7 @@ void call_reset(struct call *call)
     drop_answer(call);
     call->words[0] = '\0';
     call->attempts = 0;
+    call->arrived_max = 0;
     call->maybe = false;
 }
 

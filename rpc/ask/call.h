@@ -25,6 +25,7 @@ struct call {
     /* What is asked. Set by the caller. */
     struct buffer command; /* one encoded command; released by call_release() */
     uint64_t deadline_ms;  /* os_now_ms() */
+    uint32_t stall_ms;     /* not 0: arriving answer bytes set the deadline this far ahead */
     bool any_node;         /* no leader is needed */
     bool stale;            /* answered by the node from its own state; implies any_node */
     uint64_t cluster_id;   /* only nodes of this cluster get the call; 0: see calls->pinned_id */
@@ -49,6 +50,7 @@ struct call {
     bool maybe; /* an earlier sending may have been done */
     uint32_t attempts;
     uint8_t *answer;
+    size_t arrived_max;            /* bytes of the longest incomplete answer so far */
     uint64_t number;               /* calls that were submitted later have higher ones */
     uint64_t request_id;           /* SENT */
     struct order_node by_deadline; /* while it is open */

@@ -96,11 +96,13 @@ void calls_note_late(struct calls *calls, uint64_t now_ms)
     leave(calls, now_ms);
 }
 
-void calls_try_another(struct calls *calls, uint64_t now_ms)
+bool calls_try_another(struct calls *calls, uint64_t now_ms)
 {
-    if (calls->dial.state != DIAL_OPEN || calls->leaving || calls->endpoints.count == 1) return;
+    if (calls->endpoints.count == 1) return false;
+    if (calls->dial.state != DIAL_OPEN || calls->leaving) return true;
     endpoints_failed(&calls->endpoints, calls->node, now_ms);
     leave(calls, now_ms);
+    return true;
 }
 
 bool calls_check_cluster(struct calls *calls, struct call *call, uint64_t now_ms)

@@ -19,8 +19,8 @@ void calls_lose(struct calls *calls, uint64_t now_ms, const char *why);
  * may give signs of life: one that is cut off from the others does. */
 void calls_note_late(struct calls *calls, uint64_t now_ms);
 
-/* Leaves the connected node for another one, if more than one node is listed. */
-void calls_try_another(struct calls *calls, uint64_t now_ms);
+/* Leaves the connected node for another one. Returns false if only one node is listed. */
+bool calls_try_another(struct calls *calls, uint64_t now_ms);
 
 /* Returns true if the connected node belongs to the cluster that @call is for. Otherwise leaves the node, and ends the call with
  * KTH_ERR_CONFLICT if all listed nodes belong to other clusters. */

@@ -46,6 +46,19 @@ void calls_give_up(struct calls *calls)
     }
 }
 
+/* Extends the deadline of a call with stall_ms while its answer arrives. Bytes that an earlier attempt also received do not
+ * count, so a connection that keeps breaking cannot keep the call open forever. */
+static void note_partial(struct calls *calls, uint64_t now_ms)
+{
+    uint64_t request_id = 0;
+    if (calls->dial.state != DIAL_OPEN) return;
+    size_t size = protocol_partial(&calls->dial.protocol, &request_id);
+    struct call *call = size > 0 ? open_calls_find(&calls->open, request_id) : NULL;
+    if (call == NULL || call->stall_ms == 0 || size <= call->arrived_max) return;
+    call->arrived_max = size;
+    open_calls_set_deadline(&calls->open, call, now_ms + call->stall_ms);
+}
+
 /* ---- Sending ---- */
 
 static void fail_memory(struct calls *calls, struct call *call)
@@ -213,6 +226,7 @@ static void hear(struct calls *calls, uint64_t now_ms)
     if (dial->state == DIAL_CLOSED) return;
     if (dial_step(dial, now_ms, calls->name)) {
         calls_handle_events(calls, now_ms);
+        note_partial(calls, now_ms);
         return;
     }
     if (dial->ignored && calls->ignored < DOUBLED_MAX) calls->ignored++;

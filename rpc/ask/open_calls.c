@@ -159,6 +159,13 @@ void open_calls_return_all(struct open_calls *open)
     }
 }
 
+void open_calls_set_deadline(struct open_calls *open, struct call *call, uint64_t deadline_ms)
+{
+    order_remove(&open->deadlines, &call->by_deadline);
+    call->deadline_ms = deadline_ms;
+    order_add(&open->deadlines, &call->by_deadline, deadline_ms, call->number);
+}
+
 struct call *open_calls_overdue(const struct open_calls *open, uint64_t now_ms)
 {
     if (open_calls_deadline_ms(open) > now_ms) return NULL;

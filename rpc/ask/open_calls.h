@@ -55,6 +55,9 @@ void open_calls_return(struct open_calls *open, struct call *call, uint64_t not_
 /* The same for all that are SENT and may have been done, as far as anybody can tell. */
 void open_calls_return_all(struct open_calls *open);
 
+/* Changes the deadline of @call, which is open. */
+void open_calls_set_deadline(struct open_calls *open, struct call *call, uint64_t deadline_ms);
+
 /* The one with the earliest deadline, if that has passed; else NULL. */
 struct call *open_calls_overdue(const struct open_calls *open, uint64_t now_ms);
 

@@ -284,3 +284,11 @@ bool protocol_next(struct protocol *protocol, struct protocol_event *event_out)
     }
     return false;
 }
+
+size_t protocol_partial(const struct protocol *protocol, uint64_t *request_id_out)
+{
+    size_t size = protocol->in.size - protocol->in_used;
+    if (size < FRAME_HEADER_BYTES) return 0;
+    *request_id_out = frame_peek_request_id(slice_of(protocol->in.data + protocol->in_used, size));
+    return size;
+}

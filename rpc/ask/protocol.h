@@ -84,4 +84,8 @@ void protocol_received(struct protocol *protocol, size_t size);
 /* The next event; false: none without more bytes. */
 bool protocol_next(struct protocol *protocol, struct protocol_event *event_out);
 
+/* Returns how many bytes of an incomplete frame have arrived, or 0 until its header is complete. Requires: protocol_next()
+ * returned false. */
+size_t protocol_partial(const struct protocol *protocol, uint64_t *request_id_out);
+
 #endif

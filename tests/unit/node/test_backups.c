@@ -276,10 +276,34 @@ TEST(one_that_nobody_fetches_is_given_up)
     struct fetch late;
     backups_run(&backups, 1000);
     fetch_run(&first, 1, 0);
-    backups_run(&backups, 1000 + BACKUP_IDLE_MS);
+    backups_run(&backups, 1000 + BACKUP_KEEP_MS);
     fetch_run(&late, first.index, first.size);
     assert_int_equal(late.status, KTH_ERR_NOT_FOUND);
     fetch_free(&first);
+}
+
+TEST(a_slow_client_keeps_its_file_until_another_needs_the_slot)
+{
+    struct fetch fetch;
+    backups_run(&backups, 1000);
+    fetch_run(&fetch, 1, 0);
+    fetch_free(&fetch);
+    backups_run(&backups, 1000 + BACKUP_IDLE_MS);
+    uint64_t index = fetch.index;
+    uint64_t offset = fetch.size;
+    for (size_t i = 1; i < BACKUPS_MAX; i++) { /* these take the free slots */
+        fetch_run(&fetch, 1, 0);
+        fetch_free(&fetch);
+    }
+    fetch_run(&fetch, index, 0); /* this takes the idle slot */
+    assert_int_equal(fetch.status, KTH_OK);
+    fetch_free(&fetch);
+    assert_int_equal(ask(&fetch, 1, 0), KTH_ERR_OVERLOADED);
+
+    backups_run(&backups, 1000 + 3 * BACKUP_IDLE_MS);
+    fetch_run(&fetch, index, offset);
+    assert_int_equal(fetch.status, KTH_OK);
+    fetch_free(&fetch);
 }
 
 TEST(a_fifth_at_once_has_to_wait)

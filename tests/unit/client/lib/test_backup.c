@@ -2,6 +2,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
@@ -37,16 +38,29 @@ int nanosleep(const struct timespec *duration, struct timespec *left)
     return 0;
 }
 
+/* A slow network: the test's thread receives one byte at a time, and each byte takes byte_ms. */
+static _Thread_local uint32_t byte_ms;
+
+ssize_t recv(int fd, void *to, size_t size, int flags)
+{
+    ssize_t got = recvfrom(fd, to, byte_ms != 0 ? 1 : size, flags, NULL, NULL);
+    if (got > 0) skipped_ms += byte_ms;
+    return got;
+}
+
 struct node {
     char letter;      /* each piece of its backup is this one byte */
     uint64_t applied; /* it has no snapshot below INDEX */
     uint32_t writing; /* so many more requests find the snapshot unfinished */
     uint64_t counter; /* its progress counter; 0 as in older releases */
     uint64_t counter_step;
+    uint32_t counter_every; /* the counter rises only at each n-th request; 0: at each one */
     uint64_t applied_step;
     uint32_t pieces;
     uint32_t delay_ms;  /* before each answer to a backup request */
     uint64_t stalls_at; /* a request for this offset times out; 0: none */
+    bool installs;      /* it reaches INDEX in one step, when `writing` is 0 */
+    bool freezes;       /* the request for the first piece times out once the snapshot exists */
     bool rejects_stale; /* as older releases do */
     uint16_t flags;     /* of the last backup request */
     struct fake_server *server;
@@ -62,7 +76,10 @@ static void backup_answer(struct node *node, uint64_t offset, struct buffer *to)
     if (offset == 0 && (node->applied < INDEX || node->writing > 0)) {
         if (node->writing > 0) node->writing--;
         node->applied += node->applied_step;
-        node->counter += node->counter_step;
+        if (node->counter_every == 0 || node->writing % node->counter_every == 0) {
+            node->counter += node->counter_step;
+        }
+        if (node->installs && node->writing == 0) node->applied = INDEX;
         result = (struct backup_result){.index = node->counter};
     }
     size_t begin = result_begin(to, QUERY_BACKUP);
@@ -86,7 +103,8 @@ static void script(struct fake_server *server, const struct fake_request *reques
         fake_good(server, request, number, reply);
     } else if (node->rejects_stale && request->flags == FRAME_FLAG_STALE) {
         result_encode_status(&reply->result, QUERY_BACKUP, KTH_ERR_INVALID, NULL);
-    } else if (node->stalls_at != 0 && command.query_backup.offset == node->stalls_at) {
+    } else if ((node->stalls_at != 0 && command.query_backup.offset == node->stalls_at) ||
+               (node->freezes && node->writing == 0)) {
         skipped_ms += TIMEOUT_MS + 1000;
         reply->action = FAKE_ERROR;
         reply->error.status = KTH_ERR_TIMEOUT;
@@ -99,6 +117,7 @@ static void script(struct fake_server *server, const struct fake_request *reques
 static int setup(void **state)
 {
     (void)state;
+    byte_ms = 0;
     for (size_t i = 0; i < 3; i++) {
         nodes[i] = (struct node){.letter = (char)('a' + i), .applied = INDEX, .pieces = PIECES};
         nodes[i].server = fake_server_start(script, &nodes[i]);
@@ -259,6 +278,14 @@ TEST(it_times_out_if_the_transfer_stalls)
     expect_backup(client_for(1), KTH_ERR_TIMEOUT, "stalled after 2 of 4 bytes");
 }
 
+TEST(an_unanswered_request_is_not_blamed_on_replication)
+{
+    nodes[0].applied = 5;
+    nodes[0].writing = 3;
+    nodes[0].freezes = true;
+    expect_backup(client_for(1), KTH_ERR_TIMEOUT, "no node took the request in time");
+}
+
 /* ---- Slow progress ---- */
 
 TEST(a_node_that_is_stuck_before_the_index_is_left_for_another)
@@ -292,4 +319,34 @@ TEST(the_transfer_may_take_longer_than_the_timeout)
     nodes[0].pieces = STEPS;
     nodes[0].delay_ms = 1000;
     expect_backup(client_for(1), KTH_OK, all);
+}
+
+TEST(one_piece_may_take_longer_than_the_timeout)
+{
+    struct kth_stats stats;
+    struct kth_client *client = client_for(1);
+    assert_int_equal(kth_stats(client, &stats), KTH_OK); /* connects while the network is fast */
+    kth_client_set_timeout(client, TIMEOUT_MS / 2);
+    byte_ms = 1000; /* the frame header arrives within the timeout, but the whole frame does not */
+    expect_backup(client, KTH_OK, "aaaa");
+}
+
+TEST(each_request_may_take_almost_the_whole_timeout)
+{
+    nodes[0].writing = 2;
+    nodes[0].counter_step = 1;
+    nodes[0].delay_ms = TIMEOUT_MS / 3 * 2;
+    expect_backup(client_for(1), KTH_OK, "aaaa");
+}
+
+TEST(receiving_a_snapshot_may_take_longer_than_the_timeout)
+{
+    for (uint32_t every = 32; every < 40; every++) { /* polls between two chunks */
+        nodes[0].applied = 5;
+        nodes[0].installs = true;
+        nodes[0].writing = 2 * STEPS;
+        nodes[0].counter = nodes[0].counter_step = 1;
+        nodes[0].counter_every = every;
+        expect_backup(client_for(1), KTH_OK, "aaaa");
+    }
 }
