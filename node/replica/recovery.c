@@ -79,13 +79,14 @@ static void wal_has_note(void *context, const char *text)
 }
 
 static enum kth_status restore_pieces(struct snapshot_reader *reader, struct fsm_restore *restore,
-                                      struct error *err)
+                                      _Atomic uint64_t *pieces, struct error *err)
 {
     for (;;) {
         struct slice piece;
         bool end;
         enum kth_status status = snapshot_reader_next(reader, &piece, &end, err);
         if (status != KTH_OK || end) return status;
+        if (pieces != NULL) (*pieces)++;
         status = fsm_restore_piece(restore, piece);
         if (status == KTH_ERR_VERSION) {
             return error_set(
@@ -101,11 +102,12 @@ static enum kth_status restore_pieces(struct snapshot_reader *reader, struct fsm
 }
 
 enum kth_status recovery_restore(const struct fsm_options *options, struct snapshot_reader *reader,
-                                 uint64_t digest, struct fsm **fsm_out, struct error *err)
+                                 uint64_t digest, _Atomic uint64_t *pieces, struct fsm **fsm_out,
+                                 struct error *err)
 {
     struct fsm_restore *restore = fsm_restore_begin(options);
     if (restore == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory to restore a snapshot");
-    enum kth_status status = restore_pieces(reader, restore, err);
+    enum kth_status status = restore_pieces(reader, restore, pieces, err);
     if (status != KTH_OK) {
         fsm_restore_abort(restore);
         return status;
@@ -136,7 +138,7 @@ static enum kth_status snapshot_load(struct replica *r, struct error *err)
     struct snapshot_reader *reader;
     status = snapshot_reader_open(r->options.disk, r->snapshot.index, &reader, &r->snapshot, err);
     if (status != KTH_OK) return status;
-    status = recovery_restore(&r->options.fsm, reader, r->snapshot.digest, &r->fsm, err);
+    status = recovery_restore(&r->options.fsm, reader, r->snapshot.digest, NULL, &r->fsm, err);
     snapshot_reader_close(reader);
     if (status != KTH_OK) return status;
     r->applied_index = r->snapshot.index;

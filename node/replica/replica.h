@@ -241,7 +241,8 @@ bool replica_snapshot_covers(const struct replica *replica, uint64_t index);
 /* Has a snapshot taken that covers the entry @index, once that is applied here. */
 void replica_want_snapshot(struct replica *replica, uint64_t index);
 
-/* Returns a counter, never 0, that rises while this node applies entries up to @index or writes a snapshot. */
+/* Returns a counter, never 0, that rises while this node applies entries up to @index, writes a snapshot, or
+ * receives and restores a snapshot from the leader. */
 uint64_t replica_snapshot_progress(const struct replica *replica, uint64_t index);
 
 /* True if there was no room for one within the last seconds, and why. */

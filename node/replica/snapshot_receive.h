@@ -34,7 +34,8 @@ struct storing {
     enum kth_status status;
     struct error err;
     struct snapshot_meta meta;
-    struct fsm *fsm; /* what was restored */
+    struct fsm *fsm;         /* what was restored */
+    _Atomic uint64_t pieces; /* written or restored so far; the loop reads it too */
 };
 
 /* A snapshot that comes from the leader. */

@@ -25,6 +25,7 @@ static enum kth_status chunks_write(struct storing *storing)
         struct slice bytes = slice_of(list->at[i].bytes, list->at[i].size);
         enum kth_status status = snapshot_receiver_put(storing->receiver, bytes, &storing->err);
         if (status != KTH_OK) return status;
+        storing->pieces++;
     }
     return KTH_OK;
 }
@@ -54,7 +55,8 @@ static enum kth_status state_restore(struct storing *storing, struct fsm **fsm_o
     }
     status = snapshot_receiver_read(storing->receiver, &reader, err);
     if (status != KTH_OK) return status;
-    status = recovery_restore(storing->fsm_options, reader, meta->digest, fsm_out, err);
+    status = recovery_restore(storing->fsm_options, reader, meta->digest, &storing->pieces, fsm_out,
+                              err);
     snapshot_reader_close(reader);
     return status;
 }

@@ -239,7 +239,8 @@ void replica_want_snapshot(struct replica *r, uint64_t index)
 
 uint64_t replica_snapshot_progress(const struct replica *r, uint64_t index)
 {
-    return 1 + (r->applied_index < index ? r->applied_index : index) + r->taking.pieces;
+    uint64_t applied = r->applied_index < index ? r->applied_index : index;
+    return 1 + applied + r->taking.pieces + r->receiving.storing.pieces;
 }
 
 bool replica_snapshot_failed(const struct replica *r, struct error *why_out)

@@ -197,19 +197,23 @@ static uint64_t follower_far_behind(unsigned chunks)
     return follower;
 }
 
-TEST(a_snapshot_goes_on_where_its_connection_broke)
+TEST(a_snapshot_goes_on_where_its_connection_broke_and_counts_as_progress)
 {
     struct loss chunks = {.type = PEER_FRAME_SNAPSHOT_CHUNK};
     uint64_t follower = follower_far_behind(10);
     uint64_t bytes = cluster_replica(cluster, leader)->snapshot.file_bytes;
     cluster_filter(cluster, lose, &chunks);
     cluster_start(cluster, follower);
+    const struct replica *replica = cluster_replica(cluster, follower);
+    uint64_t start = replica_snapshot_progress(replica, 0); /* 0: applied entries do not count */
     assert_within(2000, chunks.seen >= 6);
+    assert_true(replica_snapshot_progress(replica, 0) > start);
     cluster_reset(cluster, leader, follower);
     cluster_run(cluster, 1000);
     cluster_filter(cluster, NULL, NULL);
     assert_non_null(cluster_note(cluster, follower, "snapshot_installed"));
     assert_true(chunks.seen > 9);
+    assert_true(replica_snapshot_progress(replica, 0) > start + chunks.seen); /* the restore too */
     assert_true(chunks.seen <= bytes / PEER_CHUNK_BYTES_MAX + 1 + SNAPSHOT_WINDOW);
 }
 
