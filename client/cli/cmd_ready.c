@@ -172,9 +172,13 @@ static int report(const struct tool *tool, const struct wait *wait)
 static int ready_run(struct tool *tool)
 {
     struct wait wait = {.id = 0};
-    if (!tool_read(tool) || !node_read(tool, &wait) || !tool_connect(tool)) return TOOL_USAGE;
-    wait.client = tool->client;
+    if (!tool_read(tool) || !node_read(tool, &wait)) return TOOL_USAGE;
     wait.until_ms = os_now_ms() + wait_ms;
+    /* The cluster survey in tool_connect() waits for a part of the timeout, and must end within --for. */
+    uint64_t limit_ms = wait_ms > LAST_MS ? wait_ms : LAST_MS;
+    if (tool->timeout_ms > limit_ms) tool->timeout_ms = (uint32_t)limit_ms;
+    if (!tool_connect(tool)) return TOOL_USAGE;
+    wait.client = tool->client;
     int code = wait_for(tool, &wait);
     return code == TOOL_OK ? report(tool, &wait) : code;
 }

@@ -1,7 +1,10 @@
-/* When a node is ready, by what it says of itself. */
+/* `cluster wait`: when a node is ready, by what it says of itself, and how long the command waits. */
+#include <stdio.h>
 #include <string.h>
 
+#include "client/cli/commands.h"
 #include "client/cli/ready.h"
+#include "tests/support/fake_server.h"
 #include "tests/support/test.h"
 
 /* What node 2 of three answers, with node 1 as leader. */
@@ -61,4 +64,34 @@ TEST(another_node_is_not_taken_for_it)
     assert_int_equal(ready_look(&answer.list, 3, 70, why), READY_NO);
     assert_string_equal(why, "at its address node 2 answers");
     assert_int_equal(ready_look(&answer.list, 0, 70, why), READY_YES); /* any was asked for */
+}
+
+static void never_answer(struct fake_server *server, const struct fake_request *request,
+                         uint32_t number, struct fake_reply *reply)
+{
+    (void)server;
+    (void)request;
+    (void)number;
+    reply->action = FAKE_SILENCE;
+}
+
+TEST(no_request_gets_more_time_than_the_whole_wait)
+{
+    char nodes[64];
+    char flag[] = "--for=500ms";
+    char *argv[] = {flag, NULL};
+    struct fake_server *frozen = fake_server_start(never_answer, NULL);
+    (void)snprintf(nodes, sizeof nodes, "%s,127.0.0.1:%u", frozen->address, fake_dead_port());
+    struct tool tool = {.command = &command_cluster_wait,
+                        .nodes = nodes,
+                        .timeout_ms = 30000,
+                        .argc = 1,
+                        .argv = argv};
+    assert_int_equal(command_cluster_wait.run(&tool), TOOL_UNREACHABLE);
+    kth_client_close(tool.client, 0);
+    fake_server_stop(frozen);
+    for (uint32_t i = 0; i < frozen->request_count; i++) {
+        assert_in_range(frozen->requests[i].deadline_ms, 0, 500);
+    }
+    fake_server_free(frozen);
 }
