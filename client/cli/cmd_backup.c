@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <libgen.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -42,6 +43,31 @@ struct backup_file {
     uint64_t bytes_synced;
 };
 
+/* The partial file that a signal removes. It is reset before the name is given up, because another backup may then take it. */
+static const char *_Atomic part_owned;
+
+static void on_signal(int number)
+{
+    const char *part = part_owned;
+    part_owned = NULL;
+    if (part != NULL) (void)unlink(part);
+    (void)raise(number); /* SA_RESETHAND has restored the default action */
+}
+
+/* Removes @part if a signal ends the process. Ignored signals stay ignored, as nohup expects. */
+static void part_guard(const char *part)
+{
+    static const int numbers[] = {SIGTERM, SIGINT, SIGHUP};
+    struct sigaction action = {.sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND};
+    (void)sigfillset(&action.sa_mask);
+    part_owned = part;
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
+        struct sigaction before;
+        if (sigaction(numbers[i], NULL, &before) != 0 || before.sa_handler == SIG_IGN) continue;
+        (void)sigaction(numbers[i], &action, NULL);
+    }
+}
+
 /* Pipes and the like have nothing to sync. */
 static bool file_sync(struct backup_file *file)
 {
@@ -75,6 +101,7 @@ static bool file_publish(struct backup_file *file)
     char folder[PATH_MAX];
     if (!file_sync(file)) return false;
     if (file->streams) return true;
+    part_owned = NULL;
     if (rename(file->part, file->name) != 0) return false;
     (void)snprintf(folder, sizeof(folder), "%s", file->name);
     const char *parent = dirname(folder); /* NOLINT(concurrency-mt-unsafe): one thread */
@@ -254,11 +281,13 @@ static int backup_run(struct tool *tool)
     if (!tool_connect(tool)) return TOOL_USAGE;
     uint64_t spent_ms = os_now_ms() - start_ms;
     if (!(streams ? stream_open(&file) : part_open(&file))) return TOOL_REFUSED;
+    if (!streams) part_guard(file.part);
     code = fetch(tool, spent_ms, &file, &index);
     if (code == TOOL_OK && !file_publish(&file)) {
         tool_say("%s: %s", file.path, strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
         code = TOOL_REFUSED;
     }
+    part_owned = NULL;
     if (code != TOOL_OK && !streams) (void)unlink(file.part);
     (void)close(file.fd);
     return code == TOOL_OK ? report(tool, &file, index) : code;

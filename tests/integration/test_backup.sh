@@ -132,6 +132,22 @@ cmp -s "$scratch/backup" "$scratch/earlier" || fail 'a stalled backup replaced t
 [ ! -e "$scratch/backup.part" ] || fail 'a stalled backup left a partial file'
 wait "$http" || fail 'GET /v1/cluster/backup ignores timeout_ms'
 expect_text "$scratch/problem" 'no progress'
+# With one listed node, the command connects only after it has created the partial file.
+has_connected() {
+  [ -e "$scratch/backup.part" ] && [ -n "$(find "/proc/$1/fd" -lname 'socket:*' ! -name '[012]')" ]
+}
+for signal in TERM INT HUP; do
+  # A background job of a script ignores SIGINT unless it is reset.
+  env --default-signal "$kathikon" --yes --timeout 1h cluster backup "$scratch/backup" &
+  stopped=$!
+  within 30 has_connected "$stopped" || fail 'the backup does not start'
+  kill -"$signal" "$stopped"
+  code=0
+  wait "$stopped" 2>/dev/null || code=$?
+  [ "$(kill -l "$code")" = "$signal" ] || fail "exit code $code after SIG$signal"
+  [ ! -e "$scratch/backup.part" ] || fail "SIG$signal left a partial file"
+  cmp -s "$scratch/backup" "$scratch/earlier" || fail "SIG$signal changed the earlier file"
+done
 rm "$scratch/hang"
 "$kathikon" --yes cluster backup "$scratch/backup" >"$scratch/out" 2>&1 || fail "the disk works again: $(cat "$scratch/out")"
-passed 'a backup without progress ends at its timeout'
+passed 'a backup without progress ends at its timeout or at a signal, and leaves no partial file'
