@@ -47,8 +47,9 @@ static enum kth_status look(struct moving *moving, struct kth_member_list **list
     const struct kth_member *leader = member_leading(list);
     if (leader != NULL && leader->client_address[0] != '\0' && !is_leaders(list)) {
         struct kth_member_list *here = list;
-        status = members_ask(leader->client_address, pin_get(moving->tool->client),
-                             moving->tool->timeout_ms, "kathikon cluster move", &list, moving->why);
+        const struct node_probe probe = {leader->client_address, pin_get(client),
+                                         moving->tool->timeout_ms, "kathikon cluster move"};
+        status = members_ask(&probe, &list, moving->why);
         kth_member_list_free(here);
         if (status != KTH_OK) return status;
     }

@@ -52,7 +52,9 @@ static enum ready look_at_node(struct wait *wait, uint64_t id, const char *addre
     char name[32] = "the node";
     enum ready ready = READY_NO;
     if (address[0] != '\0') {
-        ready = ready_ask(address, pin_get(wait->client), answer_ms(wait), id, wait->entry, why);
+        const struct node_probe probe = {address, pin_get(wait->client), answer_ms(wait),
+                                         "kathikon wait"};
+        ready = ready_ask(&probe, id, wait->entry, why);
     }
     if (id != 0) (void)snprintf(name, sizeof(name), "node %" PRIu64, id);
     if (ready == READY_YES) {

@@ -38,14 +38,14 @@ const char *member_role_text(const struct kth_member *member)
     return member->voter ? "voter" : member->standby ? "standby" : "joining";
 }
 
-enum kth_status members_ask(const char *address, uint64_t cluster_id, uint32_t timeout_ms,
-                            const char *name, struct kth_member_list **list_out,
+enum kth_status members_ask(const struct node_probe *probe, struct kth_member_list **list_out,
                             char why_out[WHY_SIZE])
 {
     struct kth_client *client = NULL;
     struct kth_member_list *list = NULL;
     const char *why = "";
-    enum kth_status status = tool_open(address, timeout_ms, name, &client, &why);
+    enum kth_status status =
+        tool_open(probe->address, probe->timeout_ms, probe->name, &client, &why);
     if (status == KTH_OK) {
         pin_set(client, 0); /* a node that is in no cluster yet may answer, too */
         status = kth_cluster(client, &list);
@@ -54,10 +54,10 @@ enum kth_status members_ask(const char *address, uint64_t cluster_id, uint32_t t
     uint64_t found = status == KTH_OK ? pin_get(client) : 0;
     if (status != KTH_OK) {
         (void)snprintf(why_out, WHY_SIZE, "%s", why);
-    } else if (found != 0 && found != cluster_id) {
+    } else if (found != 0 && found != probe->cluster_id) {
         (void)snprintf(why_out, WHY_SIZE,
                        "it belongs to cluster %016" PRIx64 ", not to cluster %016" PRIx64, found,
-                       cluster_id);
+                       probe->cluster_id);
         kth_member_list_free(list);
         status = KTH_ERR_CONFLICT;
     } else {

@@ -14,10 +14,17 @@ const struct kth_member *member_answering(const struct kth_member_list *list);
 /* "leader", "voter", "standby", "joining", "emptied" or "left behind". */
 const char *member_role_text(const struct kth_member *member);
 
-/* Asks the node at @address for its list, over a new connection: the process that answered before may have been another one.
- * @name is for its log. KTH_ERR_CONFLICT: the node belongs to a cluster other than @cluster_id. Anything but KTH_OK: @why_out says why. */
-enum kth_status members_ask(const char *address, uint64_t cluster_id, uint32_t timeout_ms,
-                            const char *name, struct kth_member_list **list_out,
+/* A request to one node, over a new connection: the process that answered before may have been another one. */
+struct node_probe {
+    const char *address;
+    uint64_t cluster_id; /* the node must belong to this cluster, or to none */
+    uint32_t timeout_ms;
+    const char *name; /* of this client, for the node's log */
+};
+
+/* Asks the node for its list of members. Returns KTH_ERR_CONFLICT if it belongs to another cluster. After any error, @why_out has
+ * the reason. */
+enum kth_status members_ask(const struct node_probe *probe, struct kth_member_list **list_out,
                             char why_out[WHY_SIZE]);
 
 /* The highest feature level that all members know: each is asked by itself, and has @timeout_ms for its answer. False: one

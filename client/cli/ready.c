@@ -31,13 +31,11 @@ enum ready ready_look(const struct kth_member_list *list, uint64_t id, uint64_t 
     return ready;
 }
 
-enum ready ready_ask(const char *address, uint64_t cluster_id, uint32_t timeout_ms, uint64_t id,
-                     uint64_t entry, char why_out[WHY_SIZE])
+enum ready ready_ask(const struct node_probe *probe, uint64_t id, uint64_t entry,
+                     char why_out[WHY_SIZE])
 {
     struct kth_member_list *list = NULL;
-    if (members_ask(address, cluster_id, timeout_ms, "kathikon wait", &list, why_out) != KTH_OK) {
-        return READY_NO;
-    }
+    if (members_ask(probe, &list, why_out) != KTH_OK) return READY_NO;
     enum ready ready = ready_look(list, id, entry, why_out);
     kth_member_list_free(list);
     return ready;

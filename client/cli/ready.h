@@ -16,8 +16,8 @@ enum ready {
 enum ready ready_look(const struct kth_member_list *list, uint64_t id, uint64_t entry,
                       char why_out[WHY_SIZE]);
 
-/* Asks the node at @address, which must belong to @cluster_id. Each time over a new connection: the process that answered before may have been another one. */
-enum ready ready_ask(const char *address, uint64_t cluster_id, uint32_t timeout_ms, uint64_t id,
-                     uint64_t entry, char why_out[WHY_SIZE]);
+/* Asks the node for its list of members, and judges it as ready_look() does. */
+enum ready ready_ask(const struct node_probe *probe, uint64_t id, uint64_t entry,
+                     char why_out[WHY_SIZE]);
 
 #endif
