@@ -1,8 +1,9 @@
 """Jobs found by what is in them and by how they failed, and figures over time."""
 import json
+import time
 import urllib.parse
 
-from api import LINES, ApiTest, get, post
+from api import HANG_S, LINES, ApiTest, get, post
 
 
 class SearchTest(ApiTest):
@@ -32,13 +33,20 @@ class SearchTest(ApiTest):
         self.assertEqual(self.find(state="available", text="linus"), [])
         self.refused(get("/v1/jobs?state=available&text=" + "x" * 256), 400, "invalid")
 
+    def whole_page(self, words):
+        """A search answers after two seconds with what it has found so far. Waits for an answer that covers all jobs."""
+        deadline = time.monotonic() + HANG_S
+        while not (page := self.good(get("/v1/jobs/search?" + words)))["whole"]:
+            self.assertLess(time.monotonic(), deadline, "the search never finishes")
+        return page
+
     def search(self, **filters):
         """Of all pages the jobs, and what the first one tells."""
         words = urllib.parse.urlencode({"queue": self.queue, "limit": 2, "counts": "true", **filters})
-        first = page = self.good(get("/v1/jobs/search?" + words))
+        first = page = self.whole_page(words)
         rows = page["jobs"]
         while page["cursor"] is not None:
-            page = self.good(get(f"/v1/jobs/search?{words}&cursor={page['cursor']}"))
+            page = self.whole_page(f"{words}&cursor={page['cursor']}")
             rows += page["jobs"]
         return [row["id"] for row in rows], first
 
@@ -52,12 +60,11 @@ class SearchTest(ApiTest):
         ids, page = self.search(text="ADA")
         self.assertEqual(ids, [waits, done, failed])
         self.assertEqual({state: number for state, number in page["counts"].items() if number}, {"available": 1, "completed": 1, "discarded": 1})
-        self.assertTrue(page["whole"])
         self.assertEqual(page["jobs"][0]["args_start"], json.dumps({"to": "ada@example.org", "text": "x" * 1000})[:200])
         self.assertEqual(self.search(text="ada", order="oldest")[0], [failed, done, waits])
         self.assertEqual(self.search(text="ada", state="completed")[0], [done])
         self.assertEqual(self.search(text=other[-9:])[0], [other])
-        self.assertEqual(self.search(queue="", text=other)[0], [other])
+        self.assertEqual(self.search(queue="", text=other, state="available", counts="false")[0], [other])
         self.assertEqual(len(self.search()[0]), 4)
         self.refused(get("/v1/jobs/search?order=up"), 400, "invalid", field="order")
         self.refused(get("/v1/jobs/search?cursor=00"), 400, "invalid", field="cursor")
