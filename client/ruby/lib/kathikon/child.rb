@@ -57,7 +57,6 @@ module Kathikon
     end
 
     def serve(pipe, work)
-      pid = Process.pid
       Signals.catch { nil } # a service manager signals all processes of a service, and the worker decides when this one exits
       Process.setsid
       pipe.recv(WORDS_MAX).to_s.empty? && exit!(0)
@@ -65,7 +64,7 @@ module Kathikon
       pipe.send(JSON.generate(end: work.call), 0)
       [$stdout, $stderr].each(&:flush)
     ensure
-      exit!(0) if Process.pid == pid # a fork of the handler keeps its own exit status
+      exit!(0)
     end
   end
 end

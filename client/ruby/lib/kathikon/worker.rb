@@ -3,6 +3,7 @@
 require_relative "../kathikon"
 require_relative "child"
 require_relative "engine"
+require_relative "forks"
 require_relative "signals"
 
 module Kathikon
@@ -63,10 +64,9 @@ module Kathikon
     # For the engine, in a thread of the job: does it, and gives what becomes of it. What the handler raised counts also if `around` swallows it.
     def perform(task, attempt, engine)
       ending, raised = Ends.failed("what is around it has not run it"), nil
-      pid = Process.pid
       begin
         work = proc do # and no lambda: ActiveRecord gives it a transaction
-          ending = task.process ? in_process(task, attempt, engine) : Ends.of_result(task.do(attempt))
+          ending = task.process ? in_process(task, attempt, engine) : Ends.of_result(Forks.boundary { task.do(attempt) })
         rescue Exception => e
           raise raised = e
         end
@@ -75,7 +75,6 @@ module Kathikon
         raised ||= e # else of `around`
       end
       return ending unless raised
-      raise raised unless Process.pid == pid # in a fork of the handler an exception ends the fork, and not the job
       tell(raised, attempt) unless Ends.meant?(raised)
       Ends.of_error(raised, attempt, task.discard_on)
     end
@@ -91,12 +90,8 @@ module Kathikon
 
     def in_process(task, attempt, engine)
       child = Child.new(attempt) do
-        pid = Process.pid
-        result = task.do(attempt)
-        exit unless Process.pid == pid # a fork of the handler must not report its result
-        [Ends.of_result(result), false]
+        [Ends.of_result(Forks.boundary { task.do(attempt) }), false]
       rescue Exception => e
-        raise unless Process.pid == pid # as in `perform`
         [Ends.of_error(e, attempt, task.discard_on), Ends.meant?(e)]
       end
       ending, meant = engine.with_process(child) { child.run }

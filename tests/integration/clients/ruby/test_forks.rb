@@ -6,6 +6,22 @@ require_relative "worker_process"
 class ForkTest < Minitest::Test
   include WorkerProcess
 
+  def test_a_fork_does_not_run_the_rest_of_around
+    File.write("#{@directory}/tasks.rb", <<~RUBY)
+      require "#{__dir__}/forking_tasks"
+      require "kathikon/worker"
+      around = lambda do |_, &work|
+        work.call
+      ensure
+        File.write("ends", "\#{Process.pid}\\n", mode: "a")
+      end
+      Kathikon::Worker.new(around: around).run
+    RUBY
+    start_worker("#{@directory}/tasks.rb")
+    %w[exit raise return].each { |how| result_of(client.enqueue("leave.thread", { how: how }, queue: "forks", max_attempts: 1).id) }
+    assert_equal [@worker.pid] * 3, File.readlines("#{@directory}/ends").map(&:to_i)
+  end
+
   %w[thread process].each do |task|
     define_method("test_a_signal_kills_the_child_of_a_handler_in_a_#{task}") do
       start_worker("#{__dir__}/forking_tasks.rb")
