@@ -15,6 +15,7 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
+#include "client/cli/stale.h"
 #include "client/lib/pin.h"
 #include "rpc/ask/os.h"
 
@@ -51,7 +52,12 @@ static void on_signal(int number)
     const char *part = part_owned;
     part_owned = NULL;
     if (part != NULL) (void)unlink(part);
+    sigset_t only;
+    (void)sigemptyset(&only);
+    (void)sigaddset(&only, number);
+    (void)pthread_sigmask(SIG_UNBLOCK, &only, NULL);
     (void)raise(number); /* SA_RESETHAND has restored the default action */
+    _exit(128 + number); /* the kernel ignores that action for process 1 of a container */
 }
 
 /* Removes @part if a signal ends the process. Ignored signals stay ignored, as nohup expects. */
@@ -166,6 +172,13 @@ static int fetch(struct tool *tool, uint64_t spent_ms, struct backup_file *file,
     if (status != KTH_OK) {
         kth_client_close(second, 0);
         return tool_failed(tool, "cluster backup", status);
+    }
+    if (second == NULL) stale_warn(tool);
+    if (second == NULL && index == 0) {
+        tool_say(
+            "cluster backup: the node has applied nothing since it started, so the backup would be "
+            "empty. Stop the node and copy its data directory instead");
+        return TOOL_REFUSED;
     }
     struct kth_client *client = second != NULL ? second : tool->client;
     pin_set(client, pin_get(tool->client));

@@ -6,6 +6,7 @@
 #include "client/cli/dump_jobs.h"
 #include "client/cli/output.h"
 #include "client/cli/shared_flags.h"
+#include "client/cli/stale.h"
 
 #define PAGE 1000u
 
@@ -106,6 +107,7 @@ static int dump_run(struct tool *tool)
     struct dump_jobs jobs;
     if (!tool_begin(tool)) return TOOL_USAGE;
     kth_client_set_stale(tool->client, tool_given(tool, "stale"));
+    if (tool_given(tool, "stale")) stale_warn(tool);
     enum kth_status status = dump_jobs_begin(&jobs, tool);
     if (status == KTH_OK) status = dump_queues_each(tool, queue_put, tool);
     if (status == KTH_OK) status = schedules_put(tool);

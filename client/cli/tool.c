@@ -58,7 +58,7 @@ enum kth_status tool_open(const char *nodes, uint32_t timeout_ms, const char *na
 }
 
 /* `cluster` commands combine several answers, which must all come from one cluster. After a forced recovery that is the new one. */
-static bool cluster_pin(const struct tool *tool)
+static bool cluster_pin(struct tool *tool)
 {
     static const char prefix[] = "cluster ";
     struct survey survey;
@@ -75,6 +75,7 @@ static bool cluster_pin(const struct tool *tool)
                  " and %016" PRIx64 ", and either may answer: list only the nodes of one cluster",
                  one, other);
     }
+    tool->lists_old_cluster = successor != 0;
     pin_set(tool->client, successor);
     return true;
 }

@@ -38,6 +38,7 @@ struct tool {
     char **argv;    /* the arguments that are no flags, from argv[0] on */
     uint64_t given; /* flags of the command that were read, by their place in its table */
     char config_words[512]; /* holds what the configuration file gave */
+    bool lists_old_cluster; /* --nodes names a forced cluster and the one that it replaced */
 };
 
 /* Where a number goes, and its range. */

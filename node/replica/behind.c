@@ -75,11 +75,13 @@ static void keep(struct replica *r)
 static void enter(struct replica *r)
 {
     r->behind.entered = true;
-    replica_note(r, 1,
-                 "event=left_behind cluster=%016llx by=%016llx text=\"another node was made a new "
-                 "cluster, and this one is over: this node neither votes nor serves. Bring its "
-                 "jobs over with kathikon cluster dump --stale, then start it with --rejoin\"",
-                 (unsigned long long)r->founding.cluster_id, (unsigned long long)r->behind.by);
+    replica_note(
+        r, 1,
+        "event=left_behind cluster=%016llx by=%016llx text=\"another node was made a new "
+        "cluster, and this one is over: this node neither votes nor serves. Bring its "
+        "jobs over with kathikon cluster dump --stale, with only this node in --nodes, then "
+        "start it with --rejoin\"",
+        (unsigned long long)r->founding.cluster_id, (unsigned long long)r->behind.by);
     /* The others may still agree on what is on its way, but nobody is to count on that. */
     apply_answer_unknown(r, UINT64_MAX);
     uint64_t last = wal_last_index(r->wal);

@@ -148,6 +148,15 @@ for signal in TERM INT HUP; do
   [ ! -e "$scratch/backup.part" ] || fail "SIG$signal left a partial file"
   cmp -s "$scratch/backup" "$scratch/earlier" || fail "SIG$signal changed the earlier file"
 done
+# As process 1 of a container, it gets no default action from the kernel.
+unshare --user --map-root-user --pid --fork --kill-child "$kathikon" --yes --timeout 1h cluster backup "$scratch/backup" &
+container=$!
+within 30 test -e "$scratch/backup.part" || fail 'the backup does not start in a container'
+stopped=$(pgrep -P "$container")
+within 30 has_connected "$stopped" || fail 'the backup does not connect in a container'
+kill "$stopped"
+within 30 test ! -e "/proc/$stopped" || fail 'process 1 continues after SIGTERM'
+wait "$container" && fail 'the interrupted backup reports success'
 rm "$scratch/hang"
 "$kathikon" --yes cluster backup "$scratch/backup" >"$scratch/out" 2>&1 || fail "the disk works again: $(cat "$scratch/out")"
 passed 'a backup without progress ends at its timeout or at a signal, and leaves no partial file'

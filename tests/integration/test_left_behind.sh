@@ -53,6 +53,16 @@ enqueue "$old" 7 >"$scratch/late" || fail enqueue
 for node in 1 2 3; do node_stop r "$node" KILL; done
 force "$id" || fail "the cluster is not forced: $(cat "$scratch/out")"
 
+# ---- One old node restarts alone, and cannot apply its log ----
+node_start r 1
+"$kathikon" --nodes "${old%%,*}" cluster dump --stale >/dev/null 2>"$scratch/out"
+expect_text "$scratch/out" 'has applied its log only up to entry'
+"$kathikon" --nodes "${old%%,*}" cluster backup --stale "$scratch/empty" >"$scratch/out" 2>&1 && fail 'an empty backup was written'
+expect_text "$scratch/out" 'the backup would be empty'
+[ ! -e "$scratch/empty" ] || fail 'the rejected backup left a file'
+node_stop r 1
+passed '--stale does not pass off an unapplied log as an empty cluster'
+
 # ---- Both clusters serve: the old nodes cannot reach the peer port of the forced node ----
 pick_port
 sed -i "s/^listen_peer .*/listen_peer = 127.0.0.1:$port/" "$scratch/r/4.conf"
@@ -91,6 +101,8 @@ for ((i = 0; i < 3; i++)); do
   [ "$("$kathikon" --nodes "$old,$new" cluster dump 2>/dev/null | grep -c '"kind":"job"')" = 20 ] || fail 'a dump of the old cluster'
   [ "$(cluster_leader "$old,$new")" = 4 ] || fail 'the status of the old cluster'
 done
+"$kathikon" --nodes "$old,$new" cluster dump --stale >/dev/null 2>"$scratch/out"
+expect_text "$scratch/out" 'To read a node of the old cluster, list only that node'
 expect_no_backup 1 'belongs to cluster' "$new" --from "${old%%,*}"
 "$kathikon" --nodes "$new" cluster wait "${old%%,*}" --for 0s >"$scratch/out" 2>&1 && fail 'a node of the old cluster counts as ready'
 expect_text "$scratch/out" 'belongs to cluster'
