@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <libgen.h>
 #include <limits.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -42,6 +43,7 @@ struct backup_file {
     int error; /* errno of a write that failed */
     uint64_t bytes;
     uint64_t bytes_synced;
+    uint32_t timeout_ms; /* how long the reader of a stream may take no bytes */
 };
 
 /* The partial file that a signal removes. It is reset before the name is given up, because another backup may then take it. */
@@ -81,13 +83,23 @@ static bool file_sync(struct backup_file *file)
     return fdatasync(file->fd) == 0 || (file->streams && errno == EINVAL);
 }
 
+/* Writes some bytes to a stream, like write(). Fails with ETIMEDOUT if its reader takes nothing. The descriptor may be shared with
+ * other programs, so it stays blocking; a pipe that is writable has room for PIPE_BUF bytes. */
+static ssize_t stream_write(const struct backup_file *file, const char *bytes, size_t size)
+{
+    struct pollfd writable = {.fd = file->fd, .events = POLLOUT};
+    int ready = poll(&writable, 1, file->timeout_ms < INT_MAX ? (int)file->timeout_ms : INT_MAX);
+    if (ready == 0) errno = ETIMEDOUT;
+    return ready > 0 ? write(file->fd, bytes, size < PIPE_BUF ? size : PIPE_BUF) : -1;
+}
+
 static int bytes_write(void *context, const void *bytes, size_t size)
 {
     struct backup_file *file = context;
     const char *at = bytes;
     while (size > 0) {
-        ssize_t n = write(file->fd, at, size);
-        if (n < 0 && errno == EINTR) continue;
+        ssize_t n = file->streams ? stream_write(file, at, size) : write(file->fd, at, size);
+        if (n < 0 && (errno == EINTR || errno == EAGAIN)) continue;
         if (n <= 0) {
             file->error = n < 0 ? errno : EIO;
             return -1;
@@ -183,7 +195,10 @@ static int fetch(struct tool *tool, uint64_t spent_ms, struct backup_file *file,
     struct kth_client *client = second != NULL ? second : tool->client;
     pin_set(client, pin_get(tool->client));
     status = download(client, index, file, index_out);
-    if (status != KTH_OK && file->error != 0) {
+    if (status != KTH_OK && file->error == ETIMEDOUT) {
+        tool_say("cluster backup: the output took no bytes for the time of --timeout");
+        status = KTH_ERR_TIMEOUT;
+    } else if (status != KTH_OK && file->error != 0) {
         tool_say("%s: %s", file->path, strerror(file->error)); /* NOLINT(concurrency-mt-unsafe) */
     } else if (status != KTH_OK) {
         tool_say("cluster backup: %s", kth_client_error(client));
@@ -249,12 +264,32 @@ static bool is_stream(const char *path)
            there.st_dev == out.st_dev; /* /dev/stdout, say */
 }
 
+/* Opens a device or a named pipe. Fails with ETIMEDOUT if a pipe gets no reader. */
+static int named_stream_open(const struct backup_file *file)
+{
+    struct stat there;
+    uint64_t until_ms = os_now_ms() + file->timeout_ms;
+    bool is_pipe = stat(file->path, &there) == 0 && S_ISFIFO(there.st_mode);
+    do {
+        int fd = open(file->path, O_WRONLY | O_CLOEXEC | (is_pipe ? O_NONBLOCK : 0));
+        if (fd >= 0 || !is_pipe || errno != ENXIO) return fd;
+        (void)poll(NULL, 0, 20);
+    } while (os_now_ms() < until_ms);
+    errno = ETIMEDOUT;
+    return -1;
+}
+
 static bool stream_open(struct backup_file *file)
 {
     bool out = strcmp(file->path, "-") == 0;
     file->streams = true;
-    file->fd = out ? dup(STDOUT_FILENO) : open(file->path, O_WRONLY | O_CLOEXEC);
+    file->fd = out ? dup(STDOUT_FILENO) : named_stream_open(file);
     if (file->fd >= 0 && isatty(file->fd) != 1) return true;
+    file->error = file->fd < 0 ? errno : 0;
+    if (file->error == ETIMEDOUT) {
+        tool_say("%s: no program opened this pipe for reading within --timeout", file->path);
+        return false;
+    }
     tool_say("%s: %s", file->path,
              file->fd < 0
                  ? strerror(errno) /* NOLINT(concurrency-mt-unsafe): one thread */
@@ -286,6 +321,7 @@ static int backup_run(struct tool *tool)
     uint64_t index = 0;
     if (!tool_read(tool)) return TOOL_USAGE;
     file.path = tool->argv[0];
+    file.timeout_ms = tool->timeout_ms;
     bool streams = is_stream(file.path);
     int code = streams ? TOOL_OK : names_find(tool, &file);
     if (code != TOOL_OK) return code;
@@ -293,7 +329,9 @@ static int backup_run(struct tool *tool)
     uint64_t start_ms = os_now_ms();
     if (!tool_connect(tool)) return TOOL_USAGE;
     uint64_t spent_ms = os_now_ms() - start_ms;
-    if (!(streams ? stream_open(&file) : part_open(&file))) return TOOL_REFUSED;
+    if (!(streams ? stream_open(&file) : part_open(&file))) {
+        return file.error == ETIMEDOUT ? TOOL_UNREACHABLE : TOOL_REFUSED;
+    }
     if (!streams) part_guard(file.part);
     code = fetch(tool, spent_ms, &file, &index);
     if (code == TOOL_OK && !file_publish(&file)) {

@@ -57,16 +57,33 @@ enum kth_status tool_open(const char *nodes, uint32_t timeout_ms, const char *na
     return kth_client_open(&options, client_out, why_out);
 }
 
+/* A silent node may be the only one of a new cluster, about which the other nodes know nothing. */
+static void warn_of_silent_nodes(const struct tool *tool, const struct survey *survey)
+{
+    char address[ENDPOINT_TEXT_SIZE];
+    if (survey_rival(survey, 0) == 0) return; /* no node answered: the command fails */
+    for (uint32_t i = 0; i < survey->count; i++) {
+        if (survey->cluster_ids[i] != 0) continue;
+        endpoint_show(&tool->client->share.calls.endpoints.nodes[i], address);
+        tool_say(
+            "warning: %s did not name its cluster. If --force-new-cluster was run on that node, "
+            "this backup may be of the old cluster",
+            address);
+    }
+}
+
 /* `cluster` commands combine several answers, which must all come from one cluster. After a forced recovery that is the new one. */
 static bool cluster_pin(struct tool *tool)
 {
     static const char prefix[] = "cluster ";
     struct survey survey;
     if (strncmp(tool->command->name, prefix, sizeof prefix - 1) != 0) return true;
-    if (pin_survey(tool->client, &survey) != KTH_OK) {
+    bool is_backup = strcmp(tool->command->name, "cluster backup") == 0;
+    if (pin_survey(tool->client, is_backup ? PIN_FOR_BACKUP : PIN_FOR_COMMAND, &survey) != KTH_OK) {
         tool_say("%s", kth_client_error(tool->client));
         return false;
     }
+    if (is_backup) warn_of_silent_nodes(tool, &survey);
     uint64_t successor = survey_successor(&survey);
     uint64_t one = successor != 0 ? successor : survey_rival(&survey, 0);
     uint64_t other = survey_rival(&survey, one);

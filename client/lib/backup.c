@@ -33,7 +33,7 @@ static enum kth_status cluster_choose(struct kth_client *client, uint64_t index,
     struct survey survey;
     *id_out = pin_get(client);
     if (*id_out != 0) return KTH_OK;
-    enum kth_status status = pin_survey(client, &survey);
+    enum kth_status status = pin_survey(client, PIN_FOR_BACKUP, &survey);
     if (status != KTH_OK) return status;
     uint64_t successor = survey_successor(&survey);
     share_lock(&client->share);

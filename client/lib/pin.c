@@ -2,6 +2,8 @@
 
 #include "rpc/ask/os.h"
 
+#define BACKUP_WAIT_MS_MAX 15000u
+
 /* The survey runs without the handle's lock, so that calls of other threads continue. */
 static bool token_get(void *context, struct token *token_out, struct error *err)
 {
@@ -12,7 +14,8 @@ static bool token_get(void *context, struct token *token_out, struct error *err)
     return found;
 }
 
-enum kth_status pin_survey(struct kth_client *client, struct survey *survey_out)
+enum kth_status pin_survey(struct kth_client *client, enum pin_purpose purpose,
+                           struct survey *survey_out)
 {
     struct calls *calls = &client->share.calls;
     const struct dial model = {.program = CLIENT_PROGRAM,
@@ -25,8 +28,10 @@ enum kth_status pin_survey(struct kth_client *client, struct survey *survey_out)
     *survey_out = (struct survey){.count = 0};
     if (endpoints.count == 1) return KTH_OK;
 
-    uint32_t wait_ms = client->timeout_ms / 4;
-    if (wait_ms > calls->connect_timeout_ms) wait_ms = calls->connect_timeout_ms;
+    uint32_t wait_ms = client->timeout_ms / (purpose == PIN_FOR_BACKUP ? 2 : 4);
+    uint32_t wait_ms_max =
+        purpose == PIN_FOR_BACKUP ? BACKUP_WAIT_MS_MAX : calls->connect_timeout_ms;
+    if (wait_ms > wait_ms_max) wait_ms = wait_ms_max;
     if (!survey_run(&endpoints, &model, os_now_ms() + wait_ms, survey_out)) {
         return client_fail(client, KTH_ERR_NOMEM, "no memory to connect to the listed nodes");
     }

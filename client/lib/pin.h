@@ -8,9 +8,15 @@
 #include "client/lib/client.h"
 #include "rpc/ask/survey.h"
 
-/* Asks all listed nodes for their cluster id, unless only one node is listed. Waits for silent nodes for a quarter of the
- * handle's timeout, and at most for its connect timeout. The handle then tries those nodes last. */
-enum kth_status pin_survey(struct kth_client *client, struct survey *survey_out);
+/* Decides how long a survey waits for silent nodes. */
+enum pin_purpose {
+    PIN_FOR_COMMAND, /* a quarter of the handle's timeout, and at most its connect timeout */
+    PIN_FOR_BACKUP,  /* half of it, and at most 15 s: a wrong backup is noticed too late */
+};
+
+/* Asks all listed nodes for their cluster id, unless only one node is listed. The handle then tries silent nodes last. */
+enum kth_status pin_survey(struct kth_client *client, enum pin_purpose purpose,
+                           struct survey *survey_out);
 
 /* Pins the handle to @cluster_id. With 0, the first cluster that answers a call is pinned. */
 void pin_set(struct kth_client *client, uint64_t cluster_id);

@@ -160,3 +160,16 @@ wait "$container" && fail 'the interrupted backup reports success'
 rm "$scratch/hang"
 "$kathikon" --yes cluster backup "$scratch/backup" >"$scratch/out" 2>&1 || fail "the disk works again: $(cat "$scratch/out")"
 passed 'a backup without progress ends at its timeout or at a signal, and leaves no partial file'
+
+stalled_output() { # MESSAGE
+  unless_hung "$kathikon" --timeout "${factor}s" cluster backup "$scratch/blocked" 2>"$scratch/out"
+  [ $? -eq 4 ] || fail "a backup to a stalled pipe: $(cat "$scratch/out")"
+  expect_text "$scratch/out" "$1"
+}
+mkfifo "$scratch/blocked"
+stalled_output 'no program opened this pipe'
+exec {reader}<>"$scratch/blocked"
+dd if=/dev/zero of="$scratch/blocked" bs=4096 oflag=nonblock 2>/dev/null # fills the pipe
+stalled_output 'the output took no bytes'
+exec {reader}<&-
+passed 'a backup ends at its timeout if its output stalls'

@@ -103,6 +103,9 @@ for ((i = 0; i < 3; i++)); do
 done
 "$kathikon" --nodes "$old,$new" cluster dump --stale >/dev/null 2>"$scratch/out"
 expect_text "$scratch/out" 'To read a node of the old cluster, list only that node'
+pick_port
+backup "$new,127.0.0.1:$port" || fail "a backup with a node down: $(cat "$scratch/out")"
+expect_text "$scratch/out" "127.0.0.1:$port did not name its cluster"
 expect_no_backup 1 'belongs to cluster' "$new" --from "${old%%,*}"
 "$kathikon" --nodes "$new" cluster wait "${old%%,*}" --for 0s >"$scratch/out" 2>&1 && fail 'a node of the old cluster counts as ready'
 expect_text "$scratch/out" 'belongs to cluster'
