@@ -21,7 +21,7 @@ endif
 # file, it reads the makefiles anew. So whatever stands in them may ask for a compiler, a header or a tool. Elsewhere the
 # installation is yours to do. The goals below need only some of the packages; a file below $(B) needs those of `make test`.
 RUN_GOALS  := all run install deb $(B)/kathikon $(B)/kathikond
-TEST_GOALS := test unit sim run-test run-unit run-sim $(B)/%
+TEST_GOALS := test unit sim $(foreach g,test unit sim,ready-$g run-$g) $(B)/%
 NEED := $(if $(filter-out $(RUN_GOALS),$(MAKECMDGOALS)),test,run)
 ifneq ($(filter-out $(RUN_GOALS) $(TEST_GOALS),$(MAKECMDGOALS))$(findstring clang,$(CC)),)
   NEED := check

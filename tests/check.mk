@@ -9,11 +9,14 @@ GOALS := test check check-long unit integration integration-long sim asan tsan v
 SIDE_BY_SIDE = $(MAKE) $(if $(findstring -j,$(MAKEFLAGS)),,-j$(shell expr 4 \* $(PARALLEL))) $(if $(filter 1,$(KEEP_GOING)),-k)
 $(GOALS):
 	@mkdir -p $(BUILD) && : > $(BUILD)/results
-	+@$(SIDE_BY_SIDE) run-$@; tests/run.sh --sum $(BUILD)/results $$?
+	+@$(SIDE_BY_SIDE) ready-$@ && $(SIDE_BY_SIDE) run-$@; tests/run.sh --sum $(BUILD)/results $$?
 
-# The three tiers. Make starts prerequisites in this order: tests that mostly wait come before the work that fills their pauses.
+# The three tiers. Tests that mostly wait come first, so that compilers and linters fill their pauses. Make would put off a test
+# whose program is still being built until it has started everything else, so `ready-GOAL` builds those programs beforehand.
+$(GOALS:%=ready-%):
+	@:
 run-test: run-integration-first run-unit run-sim-first run-lint-first
-run-check: run-test run-integration run-chaos_short run-seeds run-sim-more run-lint run-counts run-asan
+run-check: run-integration-first run-integration run-chaos_short run-test run-seeds run-sim-more run-lint run-counts run-asan
 run-check-long: $(if $(filter 0,$(shell id -u)),run-new_machine) run-integration-long run-region run-shops run-failover \
   run-asan-long run-sim-rest run-fuzz run-lint-long
 
@@ -73,7 +76,8 @@ run-valgrind:
 SIM_MAIN := $(filter %/sim_main,$(SIM))
 N        ?= 200
 SIM_SEED ?= 1
-run-sim-first: $(B)/logs/sim/1+10.log $(call passed,$(filter-out $(SIM_MAIN),$(SIM)))
+run-sim-unit: $(call passed,$(filter-out $(SIM_MAIN),$(SIM)))
+run-sim-first: $(B)/logs/sim/1+10.log run-sim-unit
 run-sim-more: $(B)/logs/sim/11+40.log
 run-sim-rest: $(B)/logs/sim/51+150.log
 run-sim: $(B)/logs/sim/$(SIM_SEED)+$(N).log
@@ -109,6 +113,9 @@ endif
 ifeq ($(wildcard .git),) # it reads from git, and a source archive has no history
   ALL_SCRIPTS := $(filter-out $(call scripts,client_packages),$(ALL_SCRIPTS))
 endif
+ready-test ready-check: $(PROGRAMS) $(FIRST_PROGRAMS)
+ready-check: $(INTEGRATION) $(EXAMPLES) $(if $(filter release,$(VARIANT)),$(CHAOS))
+ready-check-long: $(PROGRAMS) $(EXAMPLES) $(CHAOS) $(PAGES) $(B)/$(LIBREAL)
 run-integration-first: $(call passed,$(FIRST_PROGRAMS) $(filter $(ALL_SCRIPTS),$(FIRST_SCRIPTS)))
 run-integration: $(call passed,$(INTEGRATION) $(filter-out $(LONG_SCRIPTS),$(ALL_SCRIPTS)))
 run-integration-long: $(call passed,$(filter $(ALL_SCRIPTS),$(LONG_SCRIPTS)))
@@ -142,6 +149,7 @@ run-new_machine: $(PROGRAMS)
 # They come from git, so a source archive has none. Each release, and each language package, is a separate test.
 RELEASES := $(if $(wildcard .git),$(shell tests/releases/build --list | cut -d ' ' -f 1))
 RELEASED := $(RELEASES:%=$(BUILD)/releases/%.built)
+ready-check-long: $(RELEASED)
 $(RELEASED): $(BUILD)/releases/%.built: tests/releases/build
 	@mkdir -p $(@D)
 	$(say) MAKE "release $*"
@@ -160,10 +168,12 @@ else
   $(foreach r,$(lastword $(RELEASES)),$(eval $(call compatibility_rule,upgrade,$r,$(BUILD)/releases/$r.built)))
 endif
 
-# One sub-make runs all the long tests under the sanitizers. Then the simulators of both compilers must produce the same trace.
+# One sub-make runs the long tests under the sanitizers. same.sh adds the seeds 1 to 20, whose traces must not depend on the compiler.
 run-asan-long: $(SIM_MAIN) | $(SHARED_BY_VARIANTS) $(RELEASED) $(B)/$(LIBREAL)
-	+@$(MAKE) VARIANT=asan run-integration run-integration-long run-sim-first run-sim N=30 SIM_SEED=11
-	@$(TEST) -t 900 $(B)/logs/same.log tests/sim/same.sh $(foreach b,release asan,$(BUILD)/$b/tests/sim/sim_main)
+	+@$(MAKE) VARIANT=asan ready-check $(patsubst $(B)/%,$(BUILD)/asan/%,$(SIM))
+	+@$(MAKE) VARIANT=asan run-sim-same run-integration-long run-integration run-sim-unit run-sim N=20 SIM_SEED=21
+run-sim-same:
+	@$(TEST) -t 1800 $(B)/logs/same.log tests/sim/same.sh $(foreach b,release asan,$(BUILD)/$b/tests/sim/sim_main)
 
 # Real clusters under faults. `make check` and `make check-long` use seed 1; the other goals print a fresh seed first.
 CHAOS_SEED  ?= $(shell date +%s)
