@@ -30,6 +30,13 @@ REPLACE(poll, (struct pollfd * fds, nfds_t count, int timeout_ms))
     return virtual_poll(fds, count, timeout_ms);
 }
 
+/* _FORTIFY_SOURCE calls this instead of poll() if it knows the size of the array, but not the count. */
+REPLACE(__poll_chk, (struct pollfd * fds, nfds_t count, int timeout_ms, size_t bytes))
+{
+    (void)bytes;
+    return virtual_poll(fds, count, timeout_ms);
+}
+
 REPLACE(usleep, (useconds_t us))
 {
     return virtual_poll(NULL, 0, (int)((us + 999) / 1000));
