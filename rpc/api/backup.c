@@ -99,6 +99,7 @@ static void on_piece(struct api_request *request)
     fetching->started = true;
     exchange_add_header(request->exchange, "Content-Disposition",
                         "attachment; filename=\"kathikon.backup\"");
+    exchange_set_length(request->exchange, result.file_bytes);
     exchange_answer_stream(request->exchange, 200, "application/octet-stream", on_more);
 }
 

@@ -1865,8 +1865,8 @@ paths:
       summary: A backup of the whole state
       description: |
         The file has everything that was acknowledged before the request. `kathikond --restore` reads it. If an error happens half-way,
-        the node breaks the connection: if the transfer ended without an error, the file is complete. `timeout_ms` limits the time
-        without progress, not the whole transfer.
+        the node closes the connection before `Content-Length` bytes are sent, so a transfer without an error is complete.
+        `timeout_ms` limits the time without progress, not the whole transfer.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       responses:
         '200': {description: The file, content: {application/octet-stream: {example: KTHSNAP1}}}

@@ -74,8 +74,9 @@ static struct MHD_Response *response_new(struct exchange *exchange)
 {
     if (exchange->answer.more != NULL) {
         exchange->answer.state = EXCHANGE_MORE;
-        struct MHD_Response *response = MHD_create_response_from_callback(
-            MHD_SIZE_UNKNOWN, BLOCK_SIZE, on_read, exchange, NULL);
+        uint64_t length = exchange->answer.length != 0 ? exchange->answer.length : MHD_SIZE_UNKNOWN;
+        struct MHD_Response *response =
+            MHD_create_response_from_callback(length, BLOCK_SIZE, on_read, exchange, NULL);
         if (response == NULL || strcmp(exchange->method, MHD_HTTP_METHOD_HEAD) != 0) {
             return response;
         }

@@ -331,6 +331,11 @@ void exchange_put(struct buffer *to, struct buffer *from)
     buffer_init(from, from->size_max);
 }
 
+void exchange_set_length(struct exchange *exchange, uint64_t bytes)
+{
+    exchange->answer.length = bytes;
+}
+
 void exchange_answer_stream(struct exchange *exchange, unsigned status, const char *type,
                             enum exchange_more (*more)(struct exchange *exchange,
                                                        struct buffer *to))

@@ -97,6 +97,9 @@ enum exchange_more {
 /* For @more: all of @from, whose memory goes along. */
 void exchange_put(struct buffer *to, struct buffer *from);
 
+/* Declares the size of the stream that follows. Without it, an HTTP/1.0 client cannot tell a cut connection from the end. */
+void exchange_set_length(struct exchange *exchange, uint64_t bytes);
+
 /* An answer that comes bit by bit. @more appends to @to, some ten KiB at a time, and is called when the client
  * can take more. */
 void exchange_answer_stream(struct exchange *exchange, unsigned status, const char *type,

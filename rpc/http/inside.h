@@ -108,7 +108,8 @@ struct exchange {
         unsigned status;       /* 0: none yet */
         struct buffer headers; /* name, zero, value, zero, ... */
         struct buffer bytes;
-        size_t sent; /* of a stream's bytes */
+        size_t sent;     /* of a stream's bytes */
+        uint64_t length; /* of a whole stream; 0: not known */
         enum exchange_more state;
         enum exchange_more (*more)(struct exchange *exchange, struct buffer *to);
     } answer;

@@ -23,6 +23,7 @@ class ClusterTest(ApiTest):
         answer = get("/v1/cluster/backup")
         self.assertEqual(answer.status, 200)
         self.assertIn("kathikon.backup", answer.headers["Content-Disposition"])
+        self.assertEqual(answer.headers["Content-Length"], str(len(answer.raw)))  # by which HTTP/1.0 clients detect a cut
         with tempfile.NamedTemporaryFile() as file:
             file.write(answer.raw)
             file.flush()
