@@ -264,6 +264,16 @@ static bool is_stream(const char *path)
            there.st_dev == out.st_dev; /* /dev/stdout, say */
 }
 
+/* Returns true if stderr leads into the stream at @path, as it does under nohup or after 2>&1. */
+static bool takes_messages(const char *path)
+{
+    struct stat out;
+    struct stat messages;
+    int result = strcmp(path, "-") == 0 ? fstat(STDOUT_FILENO, &out) : stat(path, &out);
+    return result == 0 && !S_ISCHR(out.st_mode) && fstat(STDERR_FILENO, &messages) == 0 &&
+           out.st_ino == messages.st_ino && out.st_dev == messages.st_dev;
+}
+
 /* Opens a device or a named pipe. Fails with ETIMEDOUT if a pipe gets no reader. */
 static int named_stream_open(const struct backup_file *file)
 {
@@ -323,6 +333,11 @@ static int backup_run(struct tool *tool)
     file.path = tool->argv[0];
     file.timeout_ms = tool->timeout_ms;
     bool streams = is_stream(file.path);
+    if (streams && takes_messages(file.path)) {
+        tool_say("cluster backup: stderr leads into the backup and would damage it; redirect "
+                 "stderr elsewhere");
+        return TOOL_USAGE;
+    }
     int code = streams ? TOOL_OK : names_find(tool, &file);
     if (code != TOOL_OK) return code;
     if (from != NULL && tool_given(tool, "stale")) tool->nodes = from;

@@ -173,3 +173,8 @@ dd if=/dev/zero of="$scratch/blocked" bs=4096 oflag=nonblock 2>/dev/null # fills
 stalled_output 'the output took no bytes'
 exec {reader}<&-
 passed 'a backup ends at its timeout if its output stalls'
+
+"$kathikon" cluster backup - >"$scratch/mixed" 2>&1 && fail 'messages were written into a backup'
+expect_text "$scratch/mixed" 'stderr leads into the backup'
+"$kathikon" cluster backup - >/dev/null 2>&1 || fail 'a backup to /dev/null'
+passed 'a backup is rejected if stderr leads into it'
