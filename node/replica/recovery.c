@@ -101,13 +101,12 @@ static enum kth_status restore_pieces(struct snapshot_reader *reader, struct fsm
     }
 }
 
-enum kth_status recovery_restore(const struct fsm_options *options, struct snapshot_reader *reader,
-                                 uint64_t digest, _Atomic uint64_t *pieces, struct fsm **fsm_out,
-                                 struct error *err)
+enum kth_status recovery_restore(const struct fsm_options *options, struct restore_source from,
+                                 struct fsm **fsm_out, struct error *err)
 {
     struct fsm_restore *restore = fsm_restore_begin(options);
     if (restore == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory to restore a snapshot");
-    enum kth_status status = restore_pieces(reader, restore, pieces, err);
+    enum kth_status status = restore_pieces(from.reader, restore, from.pieces, err);
     if (status != KTH_OK) {
         fsm_restore_abort(restore);
         return status;
@@ -117,7 +116,7 @@ enum kth_status recovery_restore(const struct fsm_options *options, struct snaps
     if (status != KTH_OK) {
         return error_set(err, status, "the snapshot is not sound: %s", kth_status_text(status));
     }
-    if (fsm_digest(fsm) != digest) {
+    if (fsm_digest(fsm) != from.digest) {
         fsm_free(fsm);
         return error_set(err, KTH_ERR_CORRUPT, "the snapshot's digest is not that of its content");
     }
@@ -138,7 +137,8 @@ static enum kth_status snapshot_load(struct replica *r, struct error *err)
     struct snapshot_reader *reader;
     status = snapshot_reader_open(r->options.disk, r->snapshot.index, &reader, &r->snapshot, err);
     if (status != KTH_OK) return status;
-    status = recovery_restore(&r->options.fsm, reader, r->snapshot.digest, NULL, &r->fsm, err);
+    const struct restore_source from = {reader, r->snapshot.digest, NULL};
+    status = recovery_restore(&r->options.fsm, from, &r->fsm, err);
     snapshot_reader_close(reader);
     if (status != KTH_OK) return status;
     r->applied_index = r->snapshot.index;

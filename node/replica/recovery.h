@@ -25,10 +25,16 @@ enum kth_status recovery_members(const struct replica *r, struct raft_buffer *to
 /* Appends r->members as the newest configuration to the log that was recovered. */
 enum kth_status recovery_append_members(struct replica *r, struct error *err);
 void recovery_release(struct replica *r);
-/* Restores the pieces of @reader and checks the digest. Counts them in @pieces, which may be NULL. Any thread. */
-enum kth_status recovery_restore(const struct fsm_options *options, struct snapshot_reader *reader,
-                                 uint64_t digest, _Atomic uint64_t *pieces, struct fsm **fsm_out,
-                                 struct error *err);
+
+struct restore_source {
+    struct snapshot_reader *reader;
+    uint64_t digest;          /* that the restored state must have */
+    _Atomic uint64_t *pieces; /* counts the restored pieces; may be NULL */
+};
+
+/* Restores a state from the pieces of a snapshot, and checks its digest. Any thread. */
+enum kth_status recovery_restore(const struct fsm_options *options, struct restore_source from,
+                                 struct fsm **fsm_out, struct error *err);
 
 /* found.c: carries out what founding.h asks for. */
 enum kth_status found_open(struct replica *r, struct error *err);

@@ -26,7 +26,8 @@ static enum kth_status backup_read(const struct replica_options *options, struct
     struct snapshot_reader *reader = NULL;
     enum kth_status status = snapshot_backup_open(from, name, &reader, meta, err);
     if (status != KTH_OK) return status;
-    status = recovery_restore(&options->fsm, reader, meta->digest, NULL, fsm_out, err);
+    const struct restore_source source = {reader, meta->digest, NULL};
+    status = recovery_restore(&options->fsm, source, fsm_out, err);
     snapshot_reader_close(reader);
     return status;
 }

@@ -55,8 +55,8 @@ static enum kth_status state_restore(struct storing *storing, struct fsm **fsm_o
     }
     status = snapshot_receiver_read(storing->receiver, &reader, err);
     if (status != KTH_OK) return status;
-    status = recovery_restore(storing->fsm_options, reader, meta->digest, &storing->pieces, fsm_out,
-                              err);
+    const struct restore_source from = {reader, meta->digest, &storing->pieces};
+    status = recovery_restore(storing->fsm_options, from, fsm_out, err);
     snapshot_reader_close(reader);
     return status;
 }

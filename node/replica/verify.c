@@ -85,7 +85,8 @@ enum kth_status verify_backup(const struct fsm_options *options, struct disk *di
     struct fsm *fsm = NULL;
     enum kth_status status = snapshot_backup_open(disk, name, &reader, &meta, err);
     if (status != KTH_OK) return status;
-    status = recovery_restore(options, reader, meta.digest, NULL, &fsm, err);
+    const struct restore_source from = {reader, meta.digest, NULL};
+    status = recovery_restore(options, from, &fsm, err);
     snapshot_reader_close(reader);
     if (status == KTH_OK) status = recount(fsm, err);
     if (status == KTH_OK) {
