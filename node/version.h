@@ -3,6 +3,6 @@
 #ifndef KTH_NODE_VERSION_H
 #define KTH_NODE_VERSION_H
 
-#define NODE_VERSION "0.3.0~dev"
+#define NODE_VERSION "0.3.0"
 
 #endif

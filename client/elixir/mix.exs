@@ -4,7 +4,7 @@ defmodule Kathikon.MixProject do
   def project do
     [
       app: :kathikon,
-      version: "0.3.0-dev",
+      version: "0.3.0",
       elixir: "~> 1.14",
       description: "Enqueue jobs in a Kathikon cluster, and work on them",
       package: [licenses: ["Apache-2.0"], files: ~w(lib mix.exs README.md LICENSE .formatter.exs)]

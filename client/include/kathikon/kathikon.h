@@ -43,7 +43,7 @@ extern "C" {
 #define KTH_MUST
 #endif
 
-#define KTH_VERSION "0.3.0~dev"
+#define KTH_VERSION "0.3.0"
 
 struct kth_client;
 
