@@ -3,6 +3,6 @@
 #ifndef KTH_NODE_VERSION_H
 #define KTH_NODE_VERSION_H
 
-#define NODE_VERSION "0.3.0"
+#define NODE_VERSION "0.4.0~dev"
 
 #endif

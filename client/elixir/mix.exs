@@ -4,7 +4,7 @@ defmodule Kathikon.MixProject do
   def project do
     [
       app: :kathikon,
-      version: "0.3.0",
+      version: "0.4.0-dev",
       elixir: "~> 1.14",
       description: "Enqueue jobs in a Kathikon cluster, and work on them",
       package: [licenses: ["Apache-2.0"], files: ~w(lib mix.exs README.md LICENSE .formatter.exs)]

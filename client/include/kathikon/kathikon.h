@@ -43,7 +43,7 @@ extern "C" {
 #define KTH_MUST
 #endif
 
-#define KTH_VERSION "0.3.0"
+#define KTH_VERSION "0.4.0~dev"
 
 struct kth_client;
 

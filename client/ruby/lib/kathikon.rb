@@ -6,7 +6,7 @@ require_relative "kathikon/task"
 
 # Jobs for a replicated queue, and workers that do them.
 module Kathikon
-  VERSION = "0.3.0"
+  VERSION = "0.4.0.dev"
 
   class << self
     attr_writer :logger, :client
