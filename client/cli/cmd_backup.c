@@ -59,6 +59,7 @@ static void on_signal(int number)
     (void)sigaddset(&only, number);
     (void)pthread_sigmask(SIG_UNBLOCK, &only, NULL);
     (void)raise(number); /* SA_RESETHAND has restored the default action */
+    /* cppcheck-suppress unreachableCode ; raise() can return */
     _exit(128 + number); /* the kernel ignores that action for process 1 of a container */
 }
 
@@ -281,7 +282,9 @@ static int named_stream_open(const struct backup_file *file)
     uint64_t until_ms = os_now_ms() + file->timeout_ms;
     bool is_pipe = stat(file->path, &there) == 0 && S_ISFIFO(there.st_mode);
     do {
+        /* cppcheck-suppress knownConditionTrueFalse ; it does not know S_ISFIFO() */
         int fd = open(file->path, O_WRONLY | O_CLOEXEC | (is_pipe ? O_NONBLOCK : 0));
+        /* cppcheck-suppress knownConditionTrueFalse ; likewise */
         if (fd >= 0 || !is_pipe || errno != ENXIO) return fd;
         (void)poll(NULL, 0, 20);
     } while (os_now_ms() < until_ms);
