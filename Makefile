@@ -98,30 +98,31 @@ KTH_LDFLAGS  := $(HARDEN_LINK) $(VARIANT_CFLAGS)
 
 # ---- Sources and layers: lowest first. A program links the archives at or below its layer. ----
 
-files = $(sort $(foreach d,$(1),$(wildcard $(d)/*.c $(d)/*/*.c)))
+files = $(sort $(shell find $(1) -name '*.c' 2>/dev/null))
 objects = $(patsubst %.c,$(B)/%.o,$(1))
 
 SRC_fsm     := $(call files,raft_fsm)
 SRC_wire    := $(call files,rpc/wire)
 SRC_net     := $(call files,rpc/net)
-SRC_ask     := $(call files,rpc/ask)
+SRC_rpc     := $(call files,rpc/client)
 SRC_json    := $(call files,rpc/json)
 SRC_server  := $(wildcard rpc/*.c) $(call files,rpc/server rpc/http rpc/api)
 SRC_storage := $(call files,node/storage)
 SRC_peers   := $(call files,node/peers)
 SRC_replica := $(call files,node/replica)
-SRC_node    := $(filter-out node/main.c,$(wildcard node/*.c)) $(call files,node/access node/config node/cron node/history node/log node/metrics)
+SRC_node    := $(filter-out node/main.c,$(wildcard node/*.c)) $(call files,node/access node/config node/cron node/history node/log \
+  node/metrics node/offline node/service node/system)
 SRC_client  := $(call files,client/lib)
 SRC_support := $(filter-out tests/support/assert_mock.c,$(call files,tests/support))
 SRC_cli     := $(filter-out client/cli/main.c,$(call files,client/cli))
 
-LAYERS    := fsm wire net ask json server storage peers replica node client cli support
+LAYERS    := fsm wire net rpc json server storage peers replica node client cli support
 archives   = $(patsubst %,$(B)/lib%.a,$(1))
 AT_fsm     := fsm
 AT_wire    := $(AT_fsm) wire
 AT_net     := $(AT_wire) net
-AT_ask     := $(AT_net) ask
-AT_json    := $(AT_ask) json
+AT_rpc     := $(AT_net) rpc
+AT_json    := $(AT_rpc) json
 AT_client  := $(AT_json) client
 AT_server  := $(AT_json) server
 AT_storage := $(AT_server) storage
@@ -136,7 +137,7 @@ AT_users   := $(filter-out server,$(AT_replica)) client
 LIBS_fsm     := -llz4 -lxxhash
 LIBS_wire    := $(LIBS_fsm)
 LIBS_net     := -luv -lgnutls $(LIBS_wire) -lpthread
-LIBS_ask     := $(LIBS_net)
+LIBS_rpc     := $(LIBS_net)
 LIBS_json    := $(LIBS_net)
 LIBS_client  := $(LIBS_net)
 LIBS_cli     := $(LIBS_client)
@@ -176,7 +177,7 @@ BENCH       := $(call programs_of,$(BENCH_SRC))
 SCENARIOS   := $(sort $(shell find tests/scenario -name '*.txt' 2>/dev/null))
 
 # The layer of a unit test is its folder under tests/unit.
-layer_of = $(firstword $(foreach p,raft_fsm/%:fsm rpc/wire/%:wire rpc/net/%:net rpc/ask/%:ask rpc/json/%:json rpc/%:server node/storage/%:storage \
+layer_of = $(firstword $(foreach p,raft_fsm/%:fsm rpc/wire/%:wire rpc/net/%:net rpc/client/%:rpc rpc/json/%:json rpc/%:server node/storage/%:storage \
   node/peers/%:peers node/replica/%:replica node/%:node client/cli/%:cli client/%:client,$(if $(filter tests/unit/$(firstword \
   $(subst :, ,$(p))),$(1)),$(lastword $(subst :, ,$(p))))) all)
 
@@ -236,16 +237,16 @@ $(B)/%.o: %.c $(STAMP) | $(PUBLIC)
 	$(say) CC $@
 	$(Q)$(CC) $(KTH_CFLAGS) $(WERROR) -MMD -MP $(CPPFLAGS) $(CFLAGS) -c $< -o $@
 
-$(B)/rpc/api/openapi.o: rpc/api/openapi.yaml
-$(B)/client/cli/relay_db.o: client/cli/relay.sql
+$(B)/rpc/api/handlers/openapi.o: rpc/api/openapi.yaml
+$(B)/client/cli/relay/relay_db.o: client/cli/relay/relay.sql
 
 # The dashboard's files are sent compressed to browsers. The assembler looks for them in $(B).
 PAGES := $(filter-out %.md,$(wildcard client/dashboard/*.*))
 $(B)/client/dashboard/%.gz: client/dashboard/%
 	@mkdir -p $(@D)
 	$(Q)gzip -9nc $< > $@
-$(B)/rpc/api/dashboard.o: $(PAGES) $(PAGES:%=$(B)/%.gz)
-$(B)/rpc/api/dashboard.o: private KTH_CFLAGS += -Wa,-I$(B)
+$(B)/rpc/api/handlers/dashboard.o: $(PAGES) $(PAGES:%=$(B)/%.gz)
+$(B)/rpc/api/handlers/dashboard.o: private KTH_CFLAGS += -Wa,-I$(B)
 
 # $(1): layer. The list of members is written down, so that a file that goes away leaves the archive too.
 define archive_rule
@@ -277,14 +278,14 @@ $(B)/$(1:.c=): $(B)/$(1:.c=.o) $(call objects,$(call helpers_of,$(1)) $(3)) $(ca
 	$$(call link,-lcmocka $(LIBS_$(2)))
 endef
 ASSERT_MOCK := tests/support/assert_mock.c
-HARNESS     := $(call files,tests/integration/harness) client/cli/chaos_load.c
+HARNESS     := $(call files,tests/integration/harness) client/cli/loadtest/chaos_load.c
 RULES       := $(filter-out tests/model/test_%,$(wildcard tests/model/*.c))
 $(foreach t,$(UNIT_SRC),$(eval $(call test_rule,$(t),$(call layer_of,$(t)),$(ASSERT_MOCK))))
 $(foreach t,$(MODEL_SRC),$(eval $(call test_rule,$(t),fsm,$(ASSERT_MOCK))))
 $(foreach t,$(SCENARIO_SRC),$(eval $(call test_rule,$(t),fsm,)))
 $(foreach t,$(SIM_SRC),$(eval $(call test_rule,$(t),all,$(call files,tests/sim/check) $(RULES))))
 $(foreach t,$(INTEGRATION_SRC),$(eval $(call test_rule,$(t),client,$(HARNESS))))
-$(B)/tests/integration/test_memory: private LDFLAGS += $(patsubst %,-Wl$(comma)--wrap=%,malloc calloc realloc free)
+$(B)/tests/integration/library/test_alloc_failure: private LDFLAGS += $(patsubst %,-Wl$(comma)--wrap=%,malloc calloc realloc free)
 $(foreach t,$(BENCH_SRC),$(eval $(call test_rule,$(t),all,$(if $(filter tests/bench/cluster/%,$(t)),$(HARNESS) tests/bench/histogram.c))))
 
 # One test is built a second time with the state machine of a later release, whose structs have grown: see test_digest.c.
@@ -292,7 +293,7 @@ $(foreach t,$(BENCH_SRC),$(eval $(call test_rule,$(t),all,$(if $(filter tests/be
 NEXT         := $(B)/next
 NEXT_SRC     := tests/unit/raft_fsm/test_digest.c
 NEXT_TEST    := $(B)/tests/next/test_digest
-NEXT_HEADERS := $(addprefix $(NEXT)/,$(wildcard raft_fsm/apply/state.h \
+NEXT_HEADERS := $(addprefix $(NEXT)/,$(wildcard raft_fsm/state/state.h \
   $(foreach d,batch chain event job queue schedule session user,raft_fsm/$(d)/*.h)))
 $(NEXT)/%.h: %.h tests/unit/raft_fsm/next_release.awk
 	@mkdir -p $(@D)
@@ -391,7 +392,7 @@ $(B)/examples/%: client/examples/%.c $(LIBKATHIKON) $(PUBLIC) $(wildcard client/
 VERSION := $(shell sed -n 's/^\#define KTH_VERSION "\(.*\)"/\1/p' client/include/kathikon/kathikon.h)
 SONAME  := libkathikon.so.1
 LIBREAL := $(SONAME).$(firstword $(subst ~, ,$(VERSION)))
-SRC_pic := $(call files,raft_fsm/base raft_fsm/command rpc/wire rpc/net rpc/ask rpc/json) $(SRC_client)
+SRC_pic := $(call files,raft_fsm/base raft_fsm/command rpc/wire rpc/net rpc/client rpc/json) $(SRC_client)
 $(B)/pic/%.o: %.c $(STAMP) | $(PUBLIC)
 	@mkdir -p $(@D)
 	$(say) CC $@
@@ -464,8 +465,8 @@ deb: all
 	@deploy/deb/build '$(BUILD)' '$(VERSION)'
 # Installs them into new systems of Debian 12 and 13, and makes a cluster of three there; wants root, and a mirror.
 debcheck: deb
-	@tests/integration/deb_check.sh '$(BUILD)/deb'
-	@tests/integration/three_nodes_check.sh '$(BUILD)/deb'
+	@tests/integration/packaging/deb_check.sh '$(BUILD)/deb'
+	@tests/integration/packaging/three_nodes_check.sh '$(BUILD)/deb'
 
 # All that a release consists of, in $(BUILD)/dist.
 dist: deb

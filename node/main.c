@@ -5,15 +5,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "node/certificates.h"
+#include "node/config/certificates.h"
 #include "node/config/config.h"
-#include "node/heap.h"
 #include "node/log/log.h"
 #include "node/node.h"
-#include "node/offline.h"
-#include "node/process.h"
+#include "node/offline/offline.h"
+#include "node/system/heap_prefault.h"
+#include "node/system/process.h"
 #include "node/version.h"
-#include "raft_fsm/base/key_hash.h"
+#include "raft_fsm/base/containers/key_hash.h"
 #include "rpc/net/descriptors.h"
 
 static struct {

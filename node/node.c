@@ -5,7 +5,7 @@
 #include <systemd/sd-daemon.h>
 #include <unistd.h>
 
-#include "node/node_inside.h"
+#include "node/node_internal.h"
 #include "raft_fsm/base/assert.h"
 
 #define HELLO_AGAIN_MS 30000u

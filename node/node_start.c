@@ -1,13 +1,13 @@
-#include "node/node_inside.h"
+#include "node/node_internal.h"
 
 #include <stdio.h>
 #include <systemd/sd-daemon.h>
 #include <unistd.h>
 
-#include "node/certificates.h"
-#include "node/no_net.h"
-#include "node/process.h"
-#include "node/storage/file_system.h"
+#include "node/config/certificates.h"
+#include "node/null_net.h"
+#include "node/storage/disk/file_system.h"
+#include "node/system/process.h"
 #include "node/version.h"
 #include "raft_fsm/base/limits.h"
 #include "rpc/net/address.h"

@@ -1,4 +1,4 @@
-#include "node/node_inside.h"
+#include "node/node_internal.h"
 
 #include <systemd/sd-daemon.h>
 

@@ -1,12 +1,12 @@
 /* fsm.c - the face: what is small enough to need no file of its own. */
 #include "raft_fsm/fsm.h"
 
-#include "raft_fsm/apply/gate.h"
-#include "raft_fsm/apply/idle.h"
-#include "raft_fsm/apply/keep.h"
-#include "raft_fsm/apply/state.h"
-#include "raft_fsm/apply/transition_tombstone.h"
 #include "raft_fsm/command/command.h"
+#include "raft_fsm/state/idle_queues.h"
+#include "raft_fsm/state/queue_limits.h"
+#include "raft_fsm/state/retention.h"
+#include "raft_fsm/state/state.h"
+#include "raft_fsm/state/transition_tombstone.h"
 
 struct fsm *fsm_new(const struct fsm_options *options)
 {

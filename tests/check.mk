@@ -98,17 +98,18 @@ sim-same:
 
 # ---- Real processes ----
 
-scripts = $(patsubst %,tests/integration/test_%.sh,$(1))
+# The scripts with the given names. A name that matches none is an error, so that no test drops out unnoticed.
+scripts = $(foreach s,$(1),$(or $(wildcard tests/integration/*/test_$s.sh),$(error no script in tests/integration is called test_$s.sh)))
 # The tests of `make test`. They need only the packages of `deploy/install-deps --test`.
 FIRST_SCRIPTS  := $(call scripts,http_api jobs_operate golden readme)
-FIRST_PROGRAMS := $(addprefix $(B)/tests/integration/test_,failover client)
+FIRST_PROGRAMS := $(addprefix $(B)/tests/integration/,cluster/test_failover library/test_client)
 # The tests of `make check-long`. Any other script in tests/integration belongs to `make check`.
 LONG_SCRIPTS := $(call scripts,relay_killed spool_killed workers clients clients_failover client_elixir client_go client_packages \
-  ruby dashboard relay outbox_page http_proxy syscall_filters runbooks demo demo_ends deploy dist manifests)
-ALL_SCRIPTS  := $(filter-out $(call scripts,promises upgrade package_promises),$(sort $(wildcard tests/integration/test_*.sh)))
+  client_ruby dashboard relay outbox_page http_proxy syscall_filters runbooks demo demo_ends deploy dist manifests)
+ALL_SCRIPTS  := $(filter-out $(call scripts,compatibility upgrade package_compatibility),$(sort $(wildcard tests/integration/*/test_*.sh)))
 ifneq ($(VARIANT),release) # most long ones test scripts, pages and other programs, which no sanitizer watches
   ALL_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,readme seeds),$(ALL_SCRIPTS)) \
-    $(call scripts,workers client_go ruby relay)
+    $(call scripts,workers client_go client_ruby relay)
 endif
 ifeq ($(wildcard .git),) # it reads from git, and a source archive has no history
   ALL_SCRIPTS := $(filter-out $(call scripts,client_packages),$(ALL_SCRIPTS))
@@ -131,18 +132,18 @@ $(foreach s,$(ALL_SCRIPTS),$(eval $(call passed,$(s)): $(call texts,$(call paths
 $(call passed,$(LONG_SCRIPTS)): $(PAGES) $(if $(filter release,$(VARIANT)),$(B)/$(LIBREAL)) \
   $(call texts,README.md client deploy node tests/integration)
 
-$(B)/logs/tests/integration/test_readme.sh.log: $(call texts,client/python deploy/demo)
-$(B)/logs/tests/integration/test_disk_full.log: $(B)/tests/chaos/shim.so
-$(B)/logs/tests/integration/test_failover.log: private ARGUMENTS := 5
-$(B)/logs/tests/integration/test_relay_killed.sh.log: private ARGUMENTS := 100000
-$(B)/logs/tests/integration/test_spool_killed.sh.log: private ARGUMENTS := 20
-run-failover: $(B)/tests/integration/test_failover $(PROGRAMS)
+$(B)/logs/tests/integration/packaging/test_readme.sh.log: $(call texts,client/python deploy/demo)
+$(B)/logs/tests/integration/cluster/test_disk_full.log: $(B)/tests/chaos/shim.so
+$(B)/logs/tests/integration/cluster/test_failover.log: private ARGUMENTS := 5
+$(B)/logs/tests/integration/relay/test_relay_killed.sh.log: private ARGUMENTS := 100000
+$(B)/logs/tests/integration/relay/test_spool_killed.sh.log: private ARGUMENTS := 20
+run-failover: $(B)/tests/integration/cluster/test_failover $(PROGRAMS)
 	@$(TEST) -t 900 $(B)/logs/failover.log $< 20
 run-shops: $(PROGRAMS)
 	@$(TEST) -t 600 $(B)/logs/shops.log tests/integration/workers/shops/run.sh
 # Only root can create a new system.
 run-new_machine: $(PROGRAMS)
-	@$(TEST) -t 1800 $(B)/logs/new_machine.log tests/integration/new_machine_check.sh
+	@$(TEST) -t 1800 $(B)/logs/new_machine.log tests/integration/packaging/new_machine_check.sh
 
 # ---- Earlier releases ----
 
@@ -156,14 +157,14 @@ $(RELEASED): $(BUILD)/releases/%.built: tests/releases/build
 	@$< '$(BUILD)' $* > $@
 # $(1): script, $(2): its argument, $(3): further prerequisites.
 define compatibility_rule
-run-integration-long: $(B)/logs/tests/integration/test_$(1)-$(2).log
-$(B)/logs/tests/integration/test_$(1)-$(2).log: $(call scripts,$(1)) $(PROGRAMS) $(3) \
+run-integration-long: $(B)/logs/tests/integration/compat/test_$(1)-$(2).log
+$(B)/logs/tests/integration/compat/test_$(1)-$(2).log: $(call scripts,$(1)) $(PROGRAMS) $(3) \
   $(wildcard tests/releases/*.[ch]) $(call texts,tests/releases tests/integration/shell)
 	@$$(TEST) -t 900 $$@ $$< $(2)
 endef
 ifeq ($(VARIANT),release)
-  $(foreach s,upgrade promises,$(foreach r,$(RELEASES),$(eval $(call compatibility_rule,$s,$r,$(BUILD)/releases/$r.built $(B)/$(LIBREAL)))))
-  $(foreach l,$(if $(RELEASES),python javascript ruby go elixir),$(eval $(call compatibility_rule,package_promises,$l,$(call texts,client/$l))))
+  $(foreach s,upgrade compatibility,$(foreach r,$(RELEASES),$(eval $(call compatibility_rule,$s,$r,$(BUILD)/releases/$r.built $(B)/$(LIBREAL)))))
+  $(foreach l,$(if $(RELEASES),python javascript ruby go elixir),$(eval $(call compatibility_rule,package_compatibility,$l,$(call texts,client/$l))))
 else
   $(foreach r,$(lastword $(RELEASES)),$(eval $(call compatibility_rule,upgrade,$r,$(BUILD)/releases/$r.built)))
 endif

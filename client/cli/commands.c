@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "raft_fsm/base/nearest.h"
+#include "raft_fsm/base/suggest.h"
 
 #define TOOL_COMMAND_ENTRY(name) &command_##name,
 const struct tool_command *const commands[] = {TOOL_COMMANDS(TOOL_COMMAND_ENTRY) NULL};

@@ -84,7 +84,7 @@ extern const struct tool_command *const commands[];
  * number of words taken is in @words_out. */
 const struct tool_command *commands_find(int argc, char **argv, int *words_out);
 
-/* The name that is nearest to @words, or NULL; see raft_fsm/base/nearest.h. */
+/* The name that is nearest to @words, or NULL; see raft_fsm/base/suggest.h. */
 const char *commands_nearest(const char *words);
 
 /* The flags that every command takes, before and after its name: their places in the table. */

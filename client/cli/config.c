@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "client/cli/commands.h"
-#include "client/cli/lines_in.h"
+#include "client/cli/input/line_reader.h"
 #include "client/cli/tool_start.h"
-#include "raft_fsm/base/nearest.h"
+#include "raft_fsm/base/suggest.h"
 
 #define LINE_BYTES 512
 

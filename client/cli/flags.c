@@ -9,7 +9,7 @@
 #include "client/cli/table.h"
 #include "client/cli/tool_start.h"
 #include "raft_fsm/base/assert.h"
-#include "raft_fsm/base/nearest.h"
+#include "raft_fsm/base/suggest.h"
 
 #define FLAGS_MAX 48u
 

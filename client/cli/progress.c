@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "rpc/ask/os.h"
+#include "rpc/client/os.h"
 
 #define DRAW_MS   100u
 #define BAR_WIDTH 30u

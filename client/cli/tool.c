@@ -7,9 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/cli/patience.h"
+#include "client/cli/diagnose.h"
 #include "client/cli/token_file.h"
-#include "client/lib/pin.h"
+#include "client/lib/core/cluster_pin.h"
 
 int tool_usage(const struct tool *tool, const char *format, ...)
 {

@@ -112,7 +112,7 @@ int tool_usage(const struct tool *tool, const char *format, ...)
 int tool_confirm(const struct tool *tool, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Opens the handle, and pins it to one cluster for `cluster` commands (client/lib/pin.h). False: the error was printed. */
+/* Opens the handle, and pins it to one cluster for `cluster` commands (client/lib/core/cluster_pin.h). False: the error was printed. */
 bool tool_connect(struct tool *tool);
 
 /* Makes a further one, as kth_client_open() does; @name is for the logs of nodes. */

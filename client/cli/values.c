@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "client/cli/tool.h"
-#include "rpc/json/typed.h"
+#include "rpc/json/user_input.h"
 
 /* Decimal digits only: no sign, no blank, no overflow. */
 static bool digits_read(const char **text, uint64_t *number_out)

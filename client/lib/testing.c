@@ -11,8 +11,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "client/lib/program.h"
-#include "rpc/ask/os.h"
+#include "client/lib/core/spawn.h"
+#include "rpc/client/os.h"
 
 #define TIMEOUT_MS_DEFAULT 30000u
 #define LOOK_MS            2

@@ -6,7 +6,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "node/access/deeds.h"
+#include "node/access/audit_event.h"
 #include "node/log/log.h"
 
 #define LINE_MAX_BYTES (1u << 20) /* a thousand jobs, each in a queue of its own */

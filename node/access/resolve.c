@@ -1,6 +1,6 @@
 #include "node/access/resolve.h"
 
-#include "node/access/stand_ins.h"
+#include "node/access/scoped_ids.h"
 
 enum verdict { VERDICT_UNKNOWN, VERDICT_ALLOWED, VERDICT_DENIED };
 

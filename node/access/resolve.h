@@ -1,14 +1,14 @@
 /* resolve.h - resolves an id in a command to a job or a batch that the caller may use.
  *
  * An id can belong to another team, while the caller's own job or batch is stored under a scoped id, its stand-in
- * (stand_ins.h). Several users share one stand-in, so the permission is checked on whichever id is chosen. If the caller may use
+ * (scoped_ids.h). Several users share one stand-in, so the permission is checked on whichever id is chosen. If the caller may use
  * neither, the result is an id that nothing has: the state machine then answers "not found", and the caller learns nothing.
  *
  * Each function replaces *@id_inout. It returns KTH_OK, KTH_ERR_NOMEM, or KTH_ERR_REFUSED if that last id is taken too. Pure. */
 #ifndef KTH_NODE_ACCESS_RESOLVE_H
 #define KTH_NODE_ACCESS_RESOLVE_H
 
-#include "node/access/admit.h"
+#include "node/access/authorize.h"
 
 enum resolve_kind {
     RESOLVE_JOB,

@@ -7,10 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/config/config_inside.h"
+#include "node/config/config_internal.h"
 #include "raft_fsm/base/assert.h"
-#include "raft_fsm/base/nearest.h"
-#include "rpc/json/typed.h"
+#include "raft_fsm/base/suggest.h"
+#include "rpc/json/user_input.h"
 
 #define KIB           1024ull
 #define MIB           (1024ull * 1024)

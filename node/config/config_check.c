@@ -1,4 +1,4 @@
-#include "node/config/config_inside.h"
+#include "node/config/config_internal.h"
 
 #include <stdio.h>
 #include <string.h>

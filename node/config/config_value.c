@@ -1,11 +1,11 @@
-#include "node/config/config_inside.h"
+#include "node/config/config_internal.h"
 
 #include <ctype.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
 
-#include "rpc/json/typed.h"
+#include "rpc/json/user_input.h"
 
 /* Decimal digits only, no sign, no overflow. Returns what follows them, or NULL. */
 static const char *number_parse(const char *text, uint64_t *number_out)

@@ -5,7 +5,7 @@
 #ifndef KTH_NODE_CRON_CALENDAR_H
 #define KTH_NODE_CRON_CALENDAR_H
 
-#include "node/replica/planner.h"
+#include "node/interfaces/planner.h"
 
 #define ZONE_FOLDER "/usr/share/zoneinfo"
 #define ZONES_KEPT  32u

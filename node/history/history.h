@@ -6,7 +6,7 @@
 #ifndef KTH_NODE_HISTORY_HISTORY_H
 #define KTH_NODE_HISTORY_HISTORY_H
 
-#include "node/history/names.h"
+#include "node/history/top_names.h"
 #include "raft_fsm/command/result.h"
 #include "raft_fsm/fsm.h"
 

@@ -1,4 +1,4 @@
-#include "node/peers/peers_state.h"
+#include "node/peers/peers_internal.h"
 
 #include <stdio.h>
 #include <stdlib.h>

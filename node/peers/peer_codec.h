@@ -89,12 +89,12 @@ struct peer_room {
     uint64_t bytes; /* not 0 */
 };
 
-/* Each node tells the others by what they know its pass (node/replica/passes.c). */
+/* Each node tells the others by what they know its pass (node/replica/cluster/node_tokens.c). */
 struct peer_pass {
     uint8_t hash[PEER_PASS_BYTES]; /* SHA-256 of it */
 };
 
-/* What a node says of itself: bytes that the replica passes on (raft_fsm/command/history_queries.h). */
+/* What a node says of itself: bytes that the replica passes on (raft_fsm/command/types/history_queries.h). */
 struct peer_vitals {
     struct slice bytes; /* 1 to PEER_VITALS_MAX */
 };

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/peers/peers_state.h"
+#include "node/peers/peers_internal.h"
 #include "raft_fsm/base/assert.h"
 #include "rpc/net/status_uv.h"
 

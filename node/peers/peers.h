@@ -12,8 +12,8 @@
 #include <stdbool.h>
 #include <uv.h>
 
+#include "node/interfaces/net.h"
 #include "node/peers/peer_codec.h"
-#include "node/replica/net.h"
 #include "rpc/net/tls.h"
 
 struct peers;

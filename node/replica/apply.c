@@ -1,7 +1,7 @@
 /* apply.c - committed entries go into the state machine, and their results to whoever proposed them. */
 #include <stdlib.h>
 
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/result.h"
 

@@ -1,5 +1,5 @@
 /* options.c - what a replica is started with, checked. */
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 
 #define RAFT_VERSION_TESTED 2201
 

@@ -3,7 +3,7 @@
  * those of the list in README.md. */
 #include <stdlib.h>
 
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "raft_fsm/base/assert.h"
 
 static void step_message(struct replica *r, struct raft_message *message)

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "raft_fsm/base/assert.h"
 
 #define NOTE_SIZE    512

@@ -11,11 +11,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "node/interfaces/disk.h"
+#include "node/interfaces/net.h"
+#include "node/interfaces/planner.h"
 #include "node/peers/peer_codec.h"
-#include "node/replica/disk.h"
-#include "node/replica/due_heap.h"
-#include "node/replica/net.h"
-#include "node/replica/planner.h"
+#include "node/replica/blocking/due_heap.h"
 #include "raft_fsm/fsm.h"
 
 struct replica;
@@ -82,7 +82,7 @@ struct replica_time {
     uint64_t wall_ms; /* since the epoch; may jump */
 };
 
-/* Recovers from disk (synchronously) and starts, or waits to be founded (see founding.h). @now is
+/* Recovers from disk (synchronously) and starts, or waits to be founded (see bootstrap.h). @now is
  * the time at start. KTH_ERR_REFUSED: the folder belongs to another cluster or node. */
 enum kth_status replica_start(const struct replica_options *options, struct replica_time now,
                               struct replica **replica_out, struct error *err);

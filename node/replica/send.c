@@ -2,7 +2,7 @@
  * they are filled in from the log, and cut into frames of bounded size (guard m). */
 #include <stdlib.h>
 
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "raft_fsm/base/assert.h"
 
 static bool send_frame(struct replica *r, uint64_t to, const struct raft_message *message)

@@ -1,5 +1,5 @@
 /* status.c - what an operator wants to see of a replica. */
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 
 static void copy_text(char *to, size_t size, const char *from, size_t from_size)
 {

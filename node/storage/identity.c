@@ -1,5 +1,5 @@
 #include "node/storage/identity.h"
-#include "node/storage/advice.h"
+#include "node/storage/repair_hints.h"
 
 #include <string.h>
 

@@ -10,7 +10,7 @@
 
 #include <stdbool.h>
 
-#include "node/replica/disk.h"
+#include "node/interfaces/disk.h"
 #include "raft_fsm/base/cluster_id.h"
 
 #define DATA_FORMAT_VERSION 1u

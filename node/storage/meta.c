@@ -1,5 +1,5 @@
 #include "node/storage/meta.h"
-#include "node/storage/advice.h"
+#include "node/storage/repair_hints.h"
 
 #include "node/storage/small_file.h"
 #include "raft_fsm/base/assert.h"

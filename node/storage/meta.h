@@ -7,7 +7,7 @@
 #ifndef KTH_NODE_STORAGE_META_H
 #define KTH_NODE_STORAGE_META_H
 
-#include "node/replica/disk.h"
+#include "node/interfaces/disk.h"
 
 struct meta {
     struct disk *disk;

@@ -2,7 +2,7 @@
 #ifndef KTH_NODE_STORAGE_SMALL_FILE_H
 #define KTH_NODE_STORAGE_SMALL_FILE_H
 
-#include "node/replica/disk.h"
+#include "node/interfaces/disk.h"
 
 #define SMALL_FILE_BYTES  512u
 #define SMALL_FILE_FIELDS 16u /* where the fields begin; magic and version are before them */

@@ -1,5 +1,5 @@
 #include "node/storage/snapshot_file.h"
-#include "node/storage/advice.h"
+#include "node/storage/repair_hints.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -7,7 +7,7 @@
 #ifndef KTH_NODE_STORAGE_SNAPSHOT_FILE_H
 #define KTH_NODE_STORAGE_SNAPSHOT_FILE_H
 
-#include "node/replica/disk.h"
+#include "node/interfaces/disk.h"
 
 #define SNAPSHOT_CONFIGURATION_MAX 4096u
 #define SNAPSHOT_PIECE_MAX         (8u * 1024 * 1024)

@@ -1,7 +1,7 @@
 /* apply.c - an entry: all of it is framed soundly or none of it is applied; then one result each. */
 #include "raft_fsm/apply/commands.h"
-#include "raft_fsm/apply/transition_chain.h"
 #include "raft_fsm/command/layout.h"
+#include "raft_fsm/state/transition_chain.h"
 
 #define DRAIN_PER_BATCH   64u /* pieces of an ended snapshot's memory freed with each entry */
 #define DRAIN_PER_COMMAND 2u

@@ -1,9 +1,9 @@
 /* apply_batch.c - batches are opened, closed, cancelled and deleted; and who may join one. */
 #include "raft_fsm/apply/commands.h"
-#include "raft_fsm/apply/transition.h"
-#include "raft_fsm/apply/transition_batch.h"
-#include "raft_fsm/apply/transition_tombstone.h"
 #include "raft_fsm/command/content.h"
+#include "raft_fsm/state/transition.h"
+#include "raft_fsm/state/transition_batch.h"
+#include "raft_fsm/state/transition_tombstone.h"
 #include "raft_fsm/view/member_scan.h"
 #include "raft_fsm/view/view.h"
 

@@ -1,11 +1,11 @@
 /* apply_claim.c - gives jobs to a session under leases; idempotent by (session, claim number). */
 #include "raft_fsm/apply/commands.h"
-#include "raft_fsm/apply/gate.h"
-#include "raft_fsm/apply/transition.h"
-#include "raft_fsm/apply/transition_queue.h"
-#include "raft_fsm/apply/transition_session.h"
 #include "raft_fsm/command/job_options.h"
 #include "raft_fsm/queue/weights.h"
+#include "raft_fsm/state/queue_limits.h"
+#include "raft_fsm/state/transition.h"
+#include "raft_fsm/state/transition_queue.h"
+#include "raft_fsm/state/transition_session.h"
 
 #define CLAIMED_BYTES_ABOUT 64u /* of a claimed job in a result, beside its strings */
 

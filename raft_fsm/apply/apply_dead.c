@@ -1,8 +1,8 @@
 /* apply_dead.c - one thing done to all discarded jobs that match: a bounded number for each command,
  * each job once. */
 #include "raft_fsm/apply/commands.h"
-#include "raft_fsm/apply/transition.h"
-#include "raft_fsm/apply/transition_keys.h"
+#include "raft_fsm/state/transition.h"
+#include "raft_fsm/state/transition_keys.h"
 #include "raft_fsm/view/dead_scan.h"
 
 #define SCAN_MAX 5000u

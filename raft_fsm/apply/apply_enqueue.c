@@ -1,12 +1,12 @@
 /* apply_enqueue.c - new jobs. Each job of a command stands for itself. */
 #include "raft_fsm/apply/commands.h"
-#include "raft_fsm/apply/own_ids.h"
-#include "raft_fsm/apply/transition.h"
-#include "raft_fsm/apply/transition_keys.h"
-#include "raft_fsm/apply/transition_queue.h"
-#include "raft_fsm/apply/transition_tombstone.h"
 #include "raft_fsm/command/content.h"
 #include "raft_fsm/command/job_options.h"
+#include "raft_fsm/state/generated_ids.h"
+#include "raft_fsm/state/transition.h"
+#include "raft_fsm/state/transition_keys.h"
+#include "raft_fsm/state/transition_queue.h"
+#include "raft_fsm/state/transition_tombstone.h"
 
 /* An id that is known: the same job again, or another one under its id. @state: 0 if that was removed. */
 static struct outcome known(bool is_same, uint8_t state)

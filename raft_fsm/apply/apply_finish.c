@@ -3,9 +3,9 @@
  * A lease ends when the log says so: until a tick has expired it, its token is good, however late
  * the clock is. The same verb with the same token again is answered again and changes nothing. */
 #include "raft_fsm/apply/commands.h"
-#include "raft_fsm/apply/transition.h"
-#include "raft_fsm/apply/transition_session.h"
-#include "raft_fsm/apply/transition_tombstone.h"
+#include "raft_fsm/state/transition.h"
+#include "raft_fsm/state/transition_session.h"
+#include "raft_fsm/state/transition_tombstone.h"
 
 enum kth_status lease_find(const struct fsm *fsm, const struct kth_id *id, uint64_t token,
                            enum job_end verb, uint32_t *slot_out)

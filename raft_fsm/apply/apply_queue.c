@@ -1,7 +1,7 @@
 /* apply_queue.c - what an operator does to a queue: settings, deletion, purge. */
 #include "raft_fsm/apply/commands.h"
-#include "raft_fsm/apply/transition.h"
-#include "raft_fsm/apply/transition_queue.h"
+#include "raft_fsm/state/transition.h"
+#include "raft_fsm/state/transition_queue.h"
 #include "raft_fsm/view/view.h"
 
 static const char no_queue[] = "no queue has that name";

@@ -8,9 +8,9 @@
 #include <xxhash.h>
 
 #include "raft_fsm/apply/commands.h"
-#include "raft_fsm/apply/own_ids.h"
-#include "raft_fsm/apply/transition_schedule.h"
 #include "raft_fsm/command/content.h"
+#include "raft_fsm/state/generated_ids.h"
+#include "raft_fsm/state/transition_schedule.h"
 
 #define WHY_NONE "no schedule has that name"
 

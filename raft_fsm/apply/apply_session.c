@@ -1,7 +1,7 @@
 /* apply_session.c - sessions come, give signs of life, and end. */
 #include "raft_fsm/apply/commands.h"
-#include "raft_fsm/apply/transition.h"
-#include "raft_fsm/apply/transition_session.h"
+#include "raft_fsm/state/transition.h"
+#include "raft_fsm/state/transition_session.h"
 
 static void put_opened(const struct session *session, uint8_t version, struct buffer *out)
 {

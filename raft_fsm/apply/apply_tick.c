@@ -3,15 +3,15 @@
  *
  * The cost depends on what is due, not on how many leases or jobs there are. */
 #include "raft_fsm/apply/commands.h"
-#include "raft_fsm/apply/gate.h"
-#include "raft_fsm/apply/idle.h"
-#include "raft_fsm/apply/keep.h"
-#include "raft_fsm/apply/transition.h"
-#include "raft_fsm/apply/transition_batch.h"
-#include "raft_fsm/apply/transition_chain.h"
-#include "raft_fsm/apply/transition_queue.h"
-#include "raft_fsm/apply/transition_session.h"
-#include "raft_fsm/apply/transition_tombstone.h"
+#include "raft_fsm/state/idle_queues.h"
+#include "raft_fsm/state/queue_limits.h"
+#include "raft_fsm/state/retention.h"
+#include "raft_fsm/state/transition.h"
+#include "raft_fsm/state/transition_batch.h"
+#include "raft_fsm/state/transition_chain.h"
+#include "raft_fsm/state/transition_queue.h"
+#include "raft_fsm/state/transition_session.h"
+#include "raft_fsm/state/transition_tombstone.h"
 
 static void lose(struct fsm *fsm, uint32_t slot, uint8_t event)
 {

@@ -4,7 +4,7 @@
  * There are so few that they take what room they need, also of a state that is full: the door can always be
  * closed. */
 #include "raft_fsm/apply/commands.h"
-#include "raft_fsm/apply/transition_user.h"
+#include "raft_fsm/state/transition_user.h"
 
 #define WHY_NONE "no user has that name"
 

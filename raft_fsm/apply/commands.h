@@ -5,9 +5,9 @@
 #ifndef KTH_RAFT_FSM_APPLY_COMMANDS_H
 #define KTH_RAFT_FSM_APPLY_COMMANDS_H
 
-#include "raft_fsm/apply/state.h"
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/result.h"
+#include "raft_fsm/state/state.h"
 
 #define X(type, number, name, ...) \
     void apply_##name(struct fsm *fsm, const struct command *command, struct buffer *out);

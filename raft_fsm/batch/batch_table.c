@@ -3,7 +3,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "raft_fsm/base/key_hash.h"
+#include "raft_fsm/base/containers/key_hash.h"
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/job.h"
 

@@ -8,12 +8,12 @@
 
 #include <stddef.h>
 
-#include "raft_fsm/base/blob.h"
-#include "raft_fsm/base/hash_index.h"
-#include "raft_fsm/base/pages.h"
-#include "raft_fsm/base/slot_list.h"
+#include "raft_fsm/base/containers/blob.h"
+#include "raft_fsm/base/containers/hash_index.h"
+#include "raft_fsm/base/containers/pages.h"
+#include "raft_fsm/base/containers/slot_list.h"
 #include "raft_fsm/base/word_hash.h"
-#include "raft_fsm/command/batch_commands.h"
+#include "raft_fsm/command/types/batch_commands.h"
 
 #define BATCH_WORDS 50u /* see base/word_hash.h */
 

@@ -8,10 +8,10 @@
 
 #include <stddef.h>
 
-#include "raft_fsm/base/hash_index.h"
-#include "raft_fsm/base/pages.h"
-#include "raft_fsm/base/slot_list.h"
-#include "raft_fsm/time/timer_heap.h"
+#include "raft_fsm/base/containers/hash_index.h"
+#include "raft_fsm/base/containers/pages.h"
+#include "raft_fsm/base/containers/slot_list.h"
+#include "raft_fsm/base/containers/timer_heap.h"
 
 struct chain_edge {
     uint32_t first;  /* slot of the job that goes first, + 1; 0: not in use */

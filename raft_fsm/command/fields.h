@@ -9,7 +9,7 @@
 #define KTH_RAFT_FSM_COMMAND_FIELDS_H
 
 #include "raft_fsm/command/job.h"
-#include "raft_fsm/command/queue_commands.h"
+#include "raft_fsm/command/types/queue_commands.h"
 
 /* What FIELDS_...() is given: `it` points to the struct, `to` to the buffer, `from` to the reader. */
 #define PUT_FIELD(kind, field) put_field_##kind(to, &it->field)

@@ -4,7 +4,7 @@
 
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/base/text.h"
-#include "raft_fsm/command/user_commands.h"
+#include "raft_fsm/command/types/user_commands.h"
 
 #define OPTION_HEADER_BYTES 4u
 #define UNIQUE_FIXED_BYTES  10u

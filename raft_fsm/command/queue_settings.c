@@ -1,7 +1,7 @@
 #include <stddef.h>
 
 #include "raft_fsm/base/limits.h"
-#include "raft_fsm/command/queue_commands.h"
+#include "raft_fsm/command/types/queue_commands.h"
 
 _Static_assert(KTH_RATE_COUNT_MAX == 1000000 && KTH_RATE_PERIOD_MS_MAX == 86400000, "texts");
 _Static_assert(KTH_LEASE_MS_MIN == 1000 && KTH_LEASE_MS_MAX == 86400000, "texts");

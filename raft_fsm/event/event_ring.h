@@ -4,8 +4,8 @@
 #ifndef KTH_RAFT_FSM_EVENT_EVENT_RING_H
 #define KTH_RAFT_FSM_EVENT_EVENT_RING_H
 
+#include "raft_fsm/base/containers/pages.h"
 #include "raft_fsm/base/job_id.h"
-#include "raft_fsm/base/pages.h"
 #include "raft_fsm/base/word_hash.h"
 
 #define EVENT_WORDS 5u /* see base/word_hash.h */

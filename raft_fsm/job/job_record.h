@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "raft_fsm/base/blob.h"
+#include "raft_fsm/base/containers/blob.h"
 #include "raft_fsm/base/job_id.h"
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/command/job.h"

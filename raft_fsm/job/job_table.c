@@ -1,6 +1,6 @@
 #include "raft_fsm/job/job_table.h"
 
-#include "raft_fsm/base/key_hash.h"
+#include "raft_fsm/base/containers/key_hash.h"
 
 void job_table_init(struct job_table *table, struct cow *cow)
 {

@@ -4,9 +4,9 @@
 #ifndef KTH_RAFT_FSM_JOB_JOB_TABLE_H
 #define KTH_RAFT_FSM_JOB_JOB_TABLE_H
 
-#include "raft_fsm/base/hash_index.h"
-#include "raft_fsm/base/pages.h"
-#include "raft_fsm/base/slot_list.h"
+#include "raft_fsm/base/containers/hash_index.h"
+#include "raft_fsm/base/containers/pages.h"
+#include "raft_fsm/base/containers/slot_list.h"
 #include "raft_fsm/job/job_record.h"
 
 struct job_side {

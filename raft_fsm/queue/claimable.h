@@ -6,7 +6,7 @@
 #ifndef KTH_RAFT_FSM_QUEUE_CLAIMABLE_H
 #define KTH_RAFT_FSM_QUEUE_CLAIMABLE_H
 
-#include "raft_fsm/base/slot_list.h"
+#include "raft_fsm/base/containers/slot_list.h"
 
 struct bucket {
     uint16_t priority;

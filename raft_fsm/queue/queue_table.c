@@ -1,6 +1,6 @@
 #include "raft_fsm/queue/queue_table.h"
 
-#include "raft_fsm/base/key_hash.h"
+#include "raft_fsm/base/containers/key_hash.h"
 
 void queue_table_init(struct queue_table *table, struct cow *cow)
 {

@@ -9,18 +9,18 @@
 
 #include <stddef.h>
 
-#include "raft_fsm/base/blob.h"
 #include "raft_fsm/base/bytes.h"
-#include "raft_fsm/base/hash_index.h"
+#include "raft_fsm/base/containers/blob.h"
+#include "raft_fsm/base/containers/hash_index.h"
+#include "raft_fsm/base/containers/name_order.h"
+#include "raft_fsm/base/containers/pages.h"
+#include "raft_fsm/base/containers/slot_list.h"
+#include "raft_fsm/base/containers/timer_heap.h"
 #include "raft_fsm/base/limits.h"
-#include "raft_fsm/base/name_order.h"
-#include "raft_fsm/base/pages.h"
-#include "raft_fsm/base/slot_list.h"
 #include "raft_fsm/base/word_hash.h"
 #include "raft_fsm/command/job.h"
 #include "raft_fsm/queue/claimable.h"
 #include "raft_fsm/queue/rate.h"
-#include "raft_fsm/time/timer_heap.h"
 
 #define QUEUE_WORDS 30u /* see base/word_hash.h */
 

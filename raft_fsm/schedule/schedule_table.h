@@ -6,14 +6,14 @@
 
 #include <stddef.h>
 
-#include "raft_fsm/base/blob.h"
 #include "raft_fsm/base/bytes.h"
+#include "raft_fsm/base/containers/blob.h"
+#include "raft_fsm/base/containers/name_order.h"
+#include "raft_fsm/base/containers/pages.h"
+#include "raft_fsm/base/containers/slot_list.h"
 #include "raft_fsm/base/limits.h"
-#include "raft_fsm/base/name_order.h"
-#include "raft_fsm/base/pages.h"
-#include "raft_fsm/base/slot_list.h"
 #include "raft_fsm/base/word_hash.h"
-#include "raft_fsm/command/schedule_commands.h"
+#include "raft_fsm/command/types/schedule_commands.h"
 
 #define SCHEDULE_WORDS 108u /* see base/word_hash.h */
 

@@ -1,6 +1,6 @@
 #include "raft_fsm/session/session_table.h"
 
-#include "raft_fsm/base/key_hash.h"
+#include "raft_fsm/base/containers/key_hash.h"
 
 _Static_assert(KTH_CLAIM_WINDOW == 64, "claim_bits has one bit for each number of the window");
 

@@ -8,11 +8,11 @@
 #include <stddef.h>
 
 #include "raft_fsm/base/bytes.h"
-#include "raft_fsm/base/hash_index.h"
+#include "raft_fsm/base/containers/hash_index.h"
+#include "raft_fsm/base/containers/pages.h"
+#include "raft_fsm/base/containers/slot_list.h"
 #include "raft_fsm/base/job_id.h"
 #include "raft_fsm/base/limits.h"
-#include "raft_fsm/base/pages.h"
-#include "raft_fsm/base/slot_list.h"
 #include "raft_fsm/base/word_hash.h"
 
 #define SESSION_WORDS 25u /* see base/word_hash.h */

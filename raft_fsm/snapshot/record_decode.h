@@ -5,8 +5,8 @@
 #ifndef KTH_RAFT_FSM_SNAPSHOT_RECORD_DECODE_H
 #define KTH_RAFT_FSM_SNAPSHOT_RECORD_DECODE_H
 
-#include "raft_fsm/apply/state.h"
 #include "raft_fsm/snapshot/snapshot_format.h"
+#include "raft_fsm/state/state.h"
 
 struct head {
     struct fsm_core core;

@@ -4,11 +4,11 @@
  * (see base/cow.h); nothing else of the state is read by fsm_snapshot_write(). */
 #include <stdlib.h>
 
-#include "raft_fsm/apply/state.h"
-#include "raft_fsm/command/session_commands.h"
+#include "raft_fsm/command/types/session_commands.h"
 #include "raft_fsm/snapshot/chunk.h"
 #include "raft_fsm/snapshot/snapshot_format.h"
 #include "raft_fsm/snapshot/user_record.h"
+#include "raft_fsm/state/state.h"
 
 #define TIDY_PIECES 2048u /* a fraction of a millisecond */
 

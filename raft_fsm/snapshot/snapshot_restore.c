@@ -2,21 +2,21 @@
  * sound: chunk checksums, bounds, references, unique ids and stamps, counts, and the digest. */
 #include <stdlib.h>
 
-#include "raft_fsm/apply/state.h"
-#include "raft_fsm/apply/transition.h"
-#include "raft_fsm/apply/transition_batch.h"
-#include "raft_fsm/apply/transition_chain.h"
-#include "raft_fsm/apply/transition_event.h"
-#include "raft_fsm/apply/transition_keys.h"
-#include "raft_fsm/apply/transition_queue.h"
-#include "raft_fsm/apply/transition_schedule.h"
-#include "raft_fsm/apply/transition_session.h"
-#include "raft_fsm/apply/transition_tombstone.h"
 #include "raft_fsm/base/memory.h"
 #include "raft_fsm/snapshot/chunk.h"
 #include "raft_fsm/snapshot/order_sort.h"
 #include "raft_fsm/snapshot/record_decode.h"
 #include "raft_fsm/snapshot/user_record.h"
+#include "raft_fsm/state/state.h"
+#include "raft_fsm/state/transition.h"
+#include "raft_fsm/state/transition_batch.h"
+#include "raft_fsm/state/transition_chain.h"
+#include "raft_fsm/state/transition_event.h"
+#include "raft_fsm/state/transition_keys.h"
+#include "raft_fsm/state/transition_queue.h"
+#include "raft_fsm/state/transition_schedule.h"
+#include "raft_fsm/state/transition_session.h"
+#include "raft_fsm/state/transition_tombstone.h"
 
 struct fsm_restore {
     struct fsm *fsm;

@@ -1,6 +1,6 @@
 #include "raft_fsm/snapshot/user_record.h"
 
-#include "raft_fsm/apply/transition_user.h"
+#include "raft_fsm/state/transition_user.h"
 
 size_t user_record_encode(const struct user *user, uint8_t to[USER_RECORD_BYTES_MAX])
 {

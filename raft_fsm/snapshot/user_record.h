@@ -3,7 +3,7 @@
 #ifndef KTH_RAFT_FSM_SNAPSHOT_USER_RECORD_H
 #define KTH_RAFT_FSM_SNAPSHOT_USER_RECORD_H
 
-#include "raft_fsm/apply/state.h"
+#include "raft_fsm/state/state.h"
 
 #define USER_TOKEN_BYTES (16u + KTH_TOKEN_HASH_BYTES)
 #define USER_RECORD_BYTES_MAX \

@@ -1,8 +1,8 @@
 #include "raft_fsm/tombstone/tombstone_table.h"
 
-#include "raft_fsm/base/key_hash.h"
+#include "raft_fsm/base/containers/key_hash.h"
+#include "raft_fsm/base/containers/slot_list.h"
 #include "raft_fsm/base/limits.h"
-#include "raft_fsm/base/slot_list.h"
 #include "raft_fsm/command/job.h"
 
 void tombstone_table_init(struct tombstone_table *table, struct cow *cow)

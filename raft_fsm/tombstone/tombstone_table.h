@@ -5,9 +5,9 @@
 #ifndef KTH_RAFT_FSM_TOMBSTONE_TOMBSTONE_TABLE_H
 #define KTH_RAFT_FSM_TOMBSTONE_TOMBSTONE_TABLE_H
 
-#include "raft_fsm/base/hash_index.h"
+#include "raft_fsm/base/containers/hash_index.h"
+#include "raft_fsm/base/containers/record_queue.h"
 #include "raft_fsm/base/job_id.h"
-#include "raft_fsm/base/record_queue.h"
 #include "raft_fsm/base/word_hash.h"
 
 #define TOMBSTONE_WORDS 6u /* see base/word_hash.h */

@@ -3,7 +3,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "raft_fsm/command/user_commands.h"
+#include "raft_fsm/command/types/user_commands.h"
 
 void user_table_init(struct user_table *table, struct cow *cow)
 {

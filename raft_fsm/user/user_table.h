@@ -7,11 +7,11 @@
 #include <stddef.h>
 
 #include "raft_fsm/base/bytes.h"
-#include "raft_fsm/base/hash_index.h"
+#include "raft_fsm/base/containers/hash_index.h"
+#include "raft_fsm/base/containers/name_order.h"
+#include "raft_fsm/base/containers/pages.h"
+#include "raft_fsm/base/containers/slot_list.h"
 #include "raft_fsm/base/limits.h"
-#include "raft_fsm/base/name_order.h"
-#include "raft_fsm/base/pages.h"
-#include "raft_fsm/base/slot_list.h"
 #include "raft_fsm/base/word_hash.h"
 
 #define USER_COST       4500u /* bytes that a user counts for in the size of the state */

@@ -1,7 +1,7 @@
 #include "raft_fsm/view/dead_scan.h"
 
 #include "raft_fsm/job/job_errors.h"
-#include "raft_fsm/view/sight.h"
+#include "raft_fsm/view/visibility.h"
 
 #define CURSOR_VERSION 1u    /* has the id of the last job passed */
 #define CURSOR_SEEN    2u    /* has its slot, since not all that were passed may be seen */

@@ -8,8 +8,8 @@
 #ifndef KTH_RAFT_FSM_VIEW_DEAD_SCAN_H
 #define KTH_RAFT_FSM_VIEW_DEAD_SCAN_H
 
-#include "raft_fsm/apply/state.h"
 #include "raft_fsm/command/command.h"
+#include "raft_fsm/state/state.h"
 
 #define DEAD_CURSOR_BYTES 25u
 

@@ -3,7 +3,7 @@
 #define KTH_RAFT_FSM_VIEW_ERROR_KIND_H
 
 #include "raft_fsm/base/bytes.h"
-#include "raft_fsm/command/search_queries.h"
+#include "raft_fsm/command/types/search_queries.h"
 
 /* The first line of @reason that is not empty, without what stands around it; behind the calls that Python puts first. */
 struct slice error_line(struct slice reason);

@@ -8,8 +8,8 @@
 #ifndef KTH_RAFT_FSM_VIEW_JOB_SCAN_H
 #define KTH_RAFT_FSM_VIEW_JOB_SCAN_H
 
-#include "raft_fsm/apply/state.h"
 #include "raft_fsm/command/command.h"
+#include "raft_fsm/state/state.h"
 
 #define JOB_CURSOR_BYTES 29u
 

@@ -1,6 +1,6 @@
 #include "raft_fsm/view/member_scan.h"
 
-#include "raft_fsm/view/sight.h"
+#include "raft_fsm/view/visibility.h"
 
 bool member_scan_begin(struct member_scan *scan, const struct fsm *fsm, const struct batch *batch,
                        uint32_t steps, struct slice cursor)

@@ -18,9 +18,6 @@ struct member_scan {
 bool member_scan_begin(struct member_scan *scan, const struct fsm *fsm, const struct batch *batch,
                        uint32_t steps, struct slice cursor);
 
-/* Returns true if a scan from @cursor would begin at completed, cancelled or discarded members. */
-bool member_cursor_is_at_finished(struct slice cursor);
-
 /* As job_scan_next(). */
 uint32_t member_scan_next(struct member_scan *scan);
 

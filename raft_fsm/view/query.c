@@ -1,7 +1,7 @@
 /* query.c - a query in, one result out. */
 #include "raft_fsm/fsm.h"
-#include "raft_fsm/view/sight.h"
 #include "raft_fsm/view/view.h"
+#include "raft_fsm/view/visibility.h"
 
 void fsm_query(const struct fsm *fsm, struct slice query, const struct fsm_sight *sight,
                struct buffer *result)

@@ -1,12 +1,12 @@
 /* view.h - answers to queries: read the state, never change it. For each line of QUERY_TABLE there is a view_NAME(), which
  * gets the body of the query and appends exactly one result. Where rows are of several queues it leaves out what the asker
- * does not see; all else has been settled by sight_narrow() (sight.h). Owner's thread. */
+ * does not see; all else has been settled by sight_narrow() (visibility.h). Owner's thread. */
 #ifndef KTH_RAFT_FSM_VIEW_VIEW_H
 #define KTH_RAFT_FSM_VIEW_VIEW_H
 
-#include "raft_fsm/apply/state.h"
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/result.h"
+#include "raft_fsm/state/state.h"
 
 /* The job at @slot as the outside sees it; it points into the state. */
 void view_job_fill(const struct fsm *fsm, uint32_t slot, struct kth_job *view_out);

@@ -1,6 +1,6 @@
 /* view_batches.c - batches with their counts; the youngest first, for those are asked for. */
-#include "raft_fsm/view/sight.h"
 #include "raft_fsm/view/view.h"
+#include "raft_fsm/view/visibility.h"
 
 #define PAGE_BYTES   (4u * 1024 * 1024) /* a page ends early here, but has one row */
 #define CURSOR_BYTES 12u /* u64 number of the last one, u32 slot: where to look for it first */

@@ -1,8 +1,8 @@
 /* view_before.c - what came before a job: the members of the batch that it follows, or the jobs that it waited for. */
-#include "raft_fsm/apply/transition_batch.h"
 #include "raft_fsm/command/job_options.h"
-#include "raft_fsm/view/sight.h"
+#include "raft_fsm/state/transition_batch.h"
 #include "raft_fsm/view/view.h"
+#include "raft_fsm/view/visibility.h"
 
 #define PAGE_BYTES   (4u * 1024 * 1024) /* a page ends early here, but has one row */
 #define CURSOR_BYTES 20u /* u64 place of the last one, u32 its slot, u64 rows given */

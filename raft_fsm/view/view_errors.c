@@ -1,7 +1,7 @@
 /* view_errors.c - thousands of failures are a few errors: jobs that match, grouped by worker and kind of error. */
 #include <stdlib.h>
 
-#include "raft_fsm/base/key_hash.h"
+#include "raft_fsm/base/containers/key_hash.h"
 #include "raft_fsm/base/memory.h"
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/job/job_errors.h"

@@ -2,8 +2,8 @@
  *
  * One look goes over SCAN_MAX events at most: what it did not reach is for the next page, which the
  * cursor leads to, so that a filter that fits little costs no more than one that fits all. */
-#include "raft_fsm/view/sight.h"
 #include "raft_fsm/view/view.h"
+#include "raft_fsm/view/visibility.h"
 
 #define SCAN_MAX 65536u /* SIGHT_ROWS_MAX if not all may be seen */
 #define STEP_EVENTS \

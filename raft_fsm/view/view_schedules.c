@@ -1,7 +1,7 @@
 /* view_schedules.c - schedules by name, and what became of their last occurrences. */
 #include "raft_fsm/base/assert.h"
-#include "raft_fsm/view/sight.h"
 #include "raft_fsm/view/view.h"
+#include "raft_fsm/view/visibility.h"
 
 #define PAGE_BYTES (4u * 1024 * 1024) /* a page ends early here, but has one row */
 

@@ -2,8 +2,8 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "raft_fsm/view/sight.h"
 #include "raft_fsm/view/view.h"
+#include "raft_fsm/view/visibility.h"
 
 #define SESSION_CURSOR_BYTES 12u /* u64 number, u32 slot: where to look for it first */
 #define OLDEST_BUCKETS_MAX   64u

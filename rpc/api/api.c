@@ -6,16 +6,16 @@
 
 #include "raft_fsm/base/limits.h"
 #include "rpc/api/access.h"
-#include "rpc/api/claim.h"
-#include "rpc/api/inside.h"
+#include "rpc/api/api_internal.h"
+#include "rpc/api/auth.h"
+#include "rpc/api/pending_claim.h"
 #include "rpc/api/problem.h"
 #include "rpc/api/routes.h"
-#include "rpc/api/sign_in.h"
-#include "rpc/ask/os.h"
+#include "rpc/client/os.h"
 #include "rpc/http/origin.h"
 #include "rpc/http/target.h"
 #include "rpc/json/json_read.h"
-#include "rpc/json/typed.h"
+#include "rpc/json/user_input.h"
 #include "rpc/net/address.h"
 
 #define CONNECTIONS_A_VISITOR 8u

@@ -4,7 +4,7 @@
 #ifndef KTH_RPC_API_API_H
 #define KTH_RPC_API_API_H
 
-#include "rpc/ask/token.h"
+#include "rpc/client/values/token.h"
 #include "rpc/http/http.h"
 
 struct api;
@@ -20,7 +20,7 @@ struct api_options {
     bool local_only;
     const char *hosts; /* names beside those that it knows: "a.example,b.example". Outlives it */
     struct token pass; /* the node's own, to ask for itself, or for a user whom it knows */
-    int (*open_fd)(void *context); /* see uplink.h */
+    int (*open_fd)(void *context); /* see node_conn.h */
     void *context;
     bool names_each; /* see calls.h */
     struct http_limits limits;

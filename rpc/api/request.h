@@ -7,10 +7,10 @@
 #ifndef KTH_RPC_API_REQUEST_H
 #define KTH_RPC_API_REQUEST_H
 
-#include "rpc/api/fields.h"
+#include "rpc/api/parse/fields.h"
 #include "rpc/api/problem.h"
-#include "rpc/api/uplink.h"
-#include "rpc/ask/cursor.h"
+#include "rpc/api/upstream/node_conn.h"
+#include "rpc/client/values/cursor.h"
 #include "rpc/http/exchange.h"
 #include "rpc/json/json_write.h"
 #include "rpc/net/ring.h"
@@ -31,7 +31,7 @@ struct api_request {
     struct ring link; /* in api->requests */
     struct exchange *exchange;
     const struct route *route;
-    struct visitor *visitor;       /* who asks (sign_in.h); NULL: that does not matter */
+    struct visitor *visitor;       /* who asks (auth.h); NULL: that does not matter */
     char client[ADDRESS_SHOW_MAX]; /* where he is: `from` of each call that is made for him */
     void (*let_in)(struct api_request *request);
     bool by_cookie;                        /* he is a browser that has signed in */

@@ -4,7 +4,7 @@
 #ifndef KTH_RPC_HTTP_CONNECTION_H
 #define KTH_RPC_HTTP_CONNECTION_H
 
-#include "rpc/http/inside.h"
+#include "rpc/http/http_internal.h"
 
 /* libmicrohttpd's callback: a connection begins, or is closed. @context: the http. */
 void connection_on_change(void *context, struct MHD_Connection *base, void **place,

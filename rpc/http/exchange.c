@@ -5,7 +5,7 @@
 
 #include "raft_fsm/base/assert.h"
 #include "rpc/http/connection.h"
-#include "rpc/http/inside.h"
+#include "rpc/http/http_internal.h"
 #include "rpc/http/target.h"
 
 #define HEADERS_MAX (8u * 1024) /* of one answer: libmicrohttpd has room for about as many */

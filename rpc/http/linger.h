@@ -6,7 +6,7 @@
 #ifndef KTH_RPC_HTTP_LINGER_H
 #define KTH_RPC_HTTP_LINGER_H
 
-#include "rpc/http/inside.h"
+#include "rpc/http/http_internal.h"
 
 #define LINGER_PART 16u   /* such a part of the connections; beyond, the oldest is closed */
 #define LINGER_MS   5000u /* each */

@@ -2,8 +2,8 @@
 
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/job_options.h"
-#include "raft_fsm/command/schedule_commands.h"
-#include "rpc/ask/payload.h"
+#include "raft_fsm/command/types/schedule_commands.h"
+#include "rpc/client/values/payload.h"
 #include "rpc/json/payload_json.h"
 
 static struct slice slice_from(struct kth_bytes bytes)

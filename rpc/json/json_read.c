@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "raft_fsm/base/assert.h"
-#include "raft_fsm/base/nearest.h"
+#include "raft_fsm/base/suggest.h"
 #include "rpc/json/json_string.h"
 
 /* ---- Strings ---- */

@@ -4,7 +4,7 @@
 
 #include "raft_fsm/base/text.h"
 #include "rpc/json/json_read.h"
-#include "rpc/json/typed.h"
+#include "rpc/json/user_input.h"
 
 /* True if @bytes are one JSON value. Around an object or array there may be what editors and shells leave there, a line end
  * say; " 1" is a text that somebody wrote so. */

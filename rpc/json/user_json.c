@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "rpc/ask/user_rights.h"
+#include "rpc/client/values/user_rights.h"
 
 void user_json_rights(struct json_out *out, struct slice rights)
 {

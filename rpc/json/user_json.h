@@ -2,7 +2,7 @@
 #ifndef KTH_RPC_JSON_USER_JSON_H
 #define KTH_RPC_JSON_USER_JSON_H
 
-#include "raft_fsm/command/user_commands.h"
+#include "raft_fsm/command/types/user_commands.h"
 #include "rpc/json/json_write.h"
 
 /* "rights": ["enqueue,claim:mail.*"] */

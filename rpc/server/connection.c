@@ -6,7 +6,7 @@
 #include "rpc/net/address.h"
 #include "rpc/server/greeting.h"
 #include "rpc/server/handlers.h"
-#include "rpc/server/parts.h"
+#include "rpc/server/server_internal.h"
 
 #define END_MS         5000u /* for the other side to take the last bytes and to end */
 #define END_DRAIN_MS   1000u

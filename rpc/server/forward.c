@@ -7,7 +7,7 @@
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/command.h"
 #include "rpc/server/handlers.h"
-#include "rpc/server/parts.h"
+#include "rpc/server/server_internal.h"
 
 #define BACKOFF_MS 100u /* after a link that never became ready */
 

@@ -7,7 +7,7 @@
 #include "raft_fsm/command/command.h"
 #include "rpc/net/secret.h"
 #include "rpc/net/status_uv.h"
-#include "rpc/server/parts.h"
+#include "rpc/server/server_internal.h"
 
 #define KEEPALIVE_S   10u
 #define UNACKED_MS    10000u

@@ -6,7 +6,7 @@
 #include "raft_fsm/base/assert.h"
 #include "rpc/net/address.h"
 #include "rpc/net/secret.h"
-#include "rpc/server/parts.h"
+#include "rpc/server/server_internal.h"
 
 /* So small a part of all connections may wait for a second look that the others do not miss it. */
 #define DOUBTS_PART 64u

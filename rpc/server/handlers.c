@@ -5,7 +5,7 @@
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/command.h"
 #include "rpc/server/greeting.h"
-#include "rpc/server/parts.h"
+#include "rpc/server/server_internal.h"
 
 #define FLAGS_KNOWN (FRAME_FLAG_FORWARDED | FRAME_FLAG_STALE)
 

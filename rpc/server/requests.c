@@ -4,7 +4,7 @@
 
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/command.h"
-#include "rpc/server/parts.h"
+#include "rpc/server/server_internal.h"
 
 #define POOL_FREE_MAX 4096u
 

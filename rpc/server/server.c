@@ -8,7 +8,7 @@
 #include "raft_fsm/base/assert.h"
 #include "rpc/net/address.h"
 #include "rpc/server/greeting.h"
-#include "rpc/server/parts.h"
+#include "rpc/server/server_internal.h"
 
 #define RELIEVE_MS        100u /* from one connection that is closed for others to the next */
 #define RELIEVE_BYTES_MIN (1024u * 1024)

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "node/access/admit.h"
+#include "node/access/authorize.h"
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/result.h"
 

@@ -12,7 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "node/heap.h"
+#include "node/system/heap_prefault.h"
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/result.h"

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "node/heap.h"
+#include "node/system/heap_prefault.h"
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/command.h"
 #include "tests/support/cluster_mem.h"

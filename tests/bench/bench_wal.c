@@ -10,8 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/storage/disk_uv.h"
-#include "node/storage/wal.h"
+#include "node/storage/disk/disk_uv.h"
+#include "node/storage/wal/wal.h"
 
 #define SAMPLES_MAX   100000u
 #define IN_FLIGHT_MAX 4u

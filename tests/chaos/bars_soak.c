@@ -8,7 +8,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "client/cli/chaos_load.h"
+#include "client/cli/loadtest/chaos_load.h"
 #include "tests/chaos/bars.h"
 #include "tests/chaos/faults.h"
 #include "tests/chaos/figures.h"

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/access/admit.h"
-#include "node/service.h"
+#include "node/access/authorize.h"
+#include "node/service/service.h"
 #include "raft_fsm/command/job_options.h"
 #include "raft_fsm/command/result.h"
 #include "tests/fuzz/requests.h"

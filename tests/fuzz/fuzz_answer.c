@@ -1,15 +1,15 @@
 /* fuzz_answer.c - whatever a node answers to the client library.
  *
  * The first byte says how the rest is read. 0: as a result, given to the public calls that ask for such a one
- * (the engine below them, share.h, is replaced by the functions here); what they return is read through.
+ * (the engine below them, shared_engine.h, is replaced by the functions here); what they return is read through.
  * 1: as frames {u8 type, u16 size, payload} with a right header and checksum, in pieces. 2: as bytes of a
  * connection. */
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/client.h"
+#include "client/lib/core/client.h"
 #include "raft_fsm/base/bytes.h"
-#include "rpc/ask/protocol.h"
+#include "rpc/client/protocol.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

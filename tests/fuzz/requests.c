@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "node/access/stand_ins.h"
+#include "node/access/scoped_ids.h"
 #include "raft_fsm/command/decode.h"
 #include "raft_fsm/command/fields.h"
 #include "raft_fsm/command/job_options.h"

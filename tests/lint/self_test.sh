@@ -117,7 +117,7 @@ fault format 'a type that its comment tore from the name' \
 fault layers 'the protocol includes the state machine' \
   "add rpc/wire/a.h '#include \"raft_fsm/fsm.h\"'" 'rpc/wire may not include raft_fsm/fsm.h'
 fault layers 'the client includes the state machine' \
-  "add client/a.c '#include \"raft_fsm/view/view.h\"'" 'client may not include raft_fsm/view/view.h'
+  "add client/lib/a.c '#include \"raft_fsm/view/view.h\"'" 'client/lib may not include raft_fsm/view/view.h'
 fault layers 'the state machine includes the protocol' \
   "add raft_fsm/a.c '#include \"rpc/wire/frame.h\"'" 'raft_fsm may not include rpc/wire/frame.h'
 fault layers 'the node looks into the state machine' \
@@ -130,6 +130,10 @@ fault layers 'a product file includes a test' \
   "add node/a.c '#include \"tests/support/a.h\"'" 'node may not include tests/support/a.h'
 fault layers 'an include that is not written from the root' \
   "add node/main.c '#include \"sum.h\"'" 'from the root'
+fault layers 'a directory without a layer' "mkdir node/new; add node/new/a.c ''" 'node/new has no line'
+fault layers 'a cycle in the list of layers' \
+  "sed -i 's|^raft_fsm/base$|& rpc/wire|' tests/lint/layers.txt" 'rpc/wire must be listed before raft_fsm/base'
+fault layers 'an overfull directory' "for n in {1..33}; do add rpc/wire/\$n.h ''; done" 'rpc/wire has more than 32 source files'
 fault headers 'a header that needs another' "add rpc/wire/a.h 'uint8_t wire_version(void);'" 'uint8_t'
 fault headers 'a header without a guard' "add rpc/wire/a.h 'struct frame { int length; };'" 'redefinition'
 fault headers 'a public header that is no C++' \
@@ -138,7 +142,7 @@ fault banned 'an unbounded copy' "add node/main.c 'void f(char *a) { strcpy(a, a
 fault banned 'a float in the state machine' "add raft_fsm/base/sum.c 'float f;'" "'float' is not used here"
 fault banned 'a clock in the state machine' "add raft_fsm/base/sum.c '#include <time.h>'" "'time' is not used here"
 fault banned 'an open end' "add node/main.c '/* TO''DO: later */'" "'TO""DO' is not used here"
-fault banned 'a door beside the one that is watched' "add node/web.c 'void f(void) { replica_submit(); }'" "'replica_submit' is not used here"
+fault banned 'a door beside the one that is watched' "add node/http_thread.c 'void f(void) { replica_submit(); }'" "'replica_submit' is not used here"
 fault markdown 'a function that is gone' "add README.md 'Call \`sum_gone()\`.'" 'sum_gone(), which is not in the sources: README.md'
 fault markdown 'two titles' "add README.md '# Another'" '2 titles'
 fault markdown 'no title' "add notes.md 'text'" 'notes.md: 0 titles'

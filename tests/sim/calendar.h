@@ -2,7 +2,7 @@
 #ifndef KTH_TESTS_SIM_CALENDAR_H
 #define KTH_TESTS_SIM_CALENDAR_H
 
-#include "node/replica/planner.h"
+#include "node/interfaces/planner.h"
 
 extern struct planner calendar_sim;
 

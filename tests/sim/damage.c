@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/replica/inside.h"
-#include "node/storage/wal_format.h"
-#include "node/storage/wal_inside.h"
+#include "node/replica/replica_internal.h"
+#include "node/storage/wal/wal_format.h"
+#include "node/storage/wal/wal_internal.h"
 #include "tests/sim/nemesis.h"
 #include "tests/sim/sim.h"
 #include "tests/support/lost_end.h"

@@ -1,6 +1,6 @@
 #include "tests/sim/door.h"
 
-#include "node/access/admit.h"
+#include "node/access/authorize.h"
 #include "raft_fsm/base/assert.h"
 #include "tests/sim/sim.h"
 

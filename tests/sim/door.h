@@ -16,7 +16,7 @@ struct door { /* of a node, for as long as it lives */
     struct caller *callers[PORT_CLIENTS_MAX]; /* who are connected */
 };
 
-/* Judges @call at its node, which is up, as node/service.c does; the client is logged in if it is not yet. KTH_OK: it
+/* Judges @call at its node, which is up, as node/service/service.c does; the client is logged in if it is not yet. KTH_OK: it
  * may be carried out, as @call->request is then. */
 enum kth_status door_admit(struct sim *sim, struct call *call);
 

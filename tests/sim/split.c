@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/result.h"
 #include "tests/sim/sim.h"

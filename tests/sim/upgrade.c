@@ -2,7 +2,7 @@
  * and gets up again by itself is new as well. */
 #include "tests/sim/upgrade.h"
 
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "tests/sim/sim.h"
 
 #define TURN_MS  700u /* from one node to the next */

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "raft_fsm/base/assert.h"
 #include "tests/model/compare.h"
 #include "tests/sim/sim.h"

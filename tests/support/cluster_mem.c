@@ -6,8 +6,8 @@
 
 #include <xxhash.h>
 
-#include "node/replica/inside.h"
-#include "node/storage/aside.h"
+#include "node/replica/replica_internal.h"
+#include "node/storage/quarantine.h"
 #include "raft_fsm/base/assert.h"
 #include "tests/support/cluster_net.h"
 

@@ -16,7 +16,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "node/replica/disk.h"
+#include "node/interfaces/disk.h"
 
 #define DISK_MEM_SECTOR 512u
 

@@ -1,6 +1,6 @@
 #include "tests/support/keeper.h"
 
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "raft_fsm/command/result.h"
 #include "tests/support/decoded.h"
 

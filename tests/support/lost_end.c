@@ -1,8 +1,8 @@
 #include "tests/support/lost_end.h"
 
-#include "node/replica/inside.h"
-#include "node/storage/wal_format.h"
-#include "node/storage/wal_inside.h"
+#include "node/replica/replica_internal.h"
+#include "node/storage/wal/wal_format.h"
+#include "node/storage/wal/wal_internal.h"
 #include "raft_fsm/base/assert.h"
 
 uint64_t lost_end_first(struct cluster *cluster, uint64_t id)

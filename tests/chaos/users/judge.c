@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <uv.h>
 
-#include "node/storage/data_dir.h"
-#include "node/storage/disk_uv.h"
-#include "node/storage/wal.h"
+#include "node/storage/disk/data_dir.h"
+#include "node/storage/disk/disk_uv.h"
+#include "node/storage/wal/wal.h"
 #include "raft_fsm/base/assert.h"
 #include "tests/chaos/users/world.h"
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "raft_fsm/base/assert.h"
-#include "rpc/ask/dial.h"
+#include "rpc/client/dial.h"
 #include "tests/chaos/users/world.h"
 
 #define RETRY_MS_MAX      200u

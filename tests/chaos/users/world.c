@@ -7,7 +7,7 @@
 #include <time.h>
 
 #include "raft_fsm/base/assert.h"
-#include "rpc/ask/endpoints.h"
+#include "rpc/client/endpoints.h"
 #include "tests/sim/upgrade.h"
 
 #define TIMERS_MAX 4096u

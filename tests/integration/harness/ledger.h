@@ -3,7 +3,7 @@
 #ifndef KTH_TESTS_INTEGRATION_HARNESS_LEDGER_H
 #define KTH_TESTS_INTEGRATION_HARNESS_LEDGER_H
 
-#include "client/cli/chaos_load.h"
+#include "client/cli/loadtest/chaos_load.h"
 #include "tests/integration/harness/cluster.h"
 
 struct ledger_options {

@@ -1,4 +1,4 @@
-# Prints the public API of the Elixir package on ERL_LIBS, in the format that test_package_promises.sh describes.
+# Prints the public API of the Elixir package on ERL_LIBS, in the format that test_package_compatibility.sh describes.
 # Everything with documentation is public.
 :ok = Application.load(:kathikon)
 

@@ -1,4 +1,4 @@
-// Prints the public API of the Go packages in the given directories, in the format that test_package_promises.sh describes.
+// Prints the public API of the Go packages in the given directories, in the format that test_package_compatibility.sh describes.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// Prints the public API of the JavaScript package in ./node_modules, in the format that test_package_promises.sh describes. The
+// Prints the public API of the JavaScript package in ./node_modules, in the format that test_package_compatibility.sh describes. The
 // TypeScript declarations say what is public. Classes, functions and methods are listed only if they also exist at run time.
 import {readFileSync} from "node:fs";
 import {createRequire} from "node:module";

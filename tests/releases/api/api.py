@@ -1,4 +1,4 @@
-"""Prints the public API of the Python package on PYTHONPATH, in the format that test_package_promises.sh describes."""
+"""Prints the public API of the Python package on PYTHONPATH, in the format that test_package_compatibility.sh describes."""
 import dataclasses
 import inspect
 import re

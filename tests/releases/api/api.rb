@@ -1,6 +1,6 @@
 # frozen_string_literal: true
 
-# Prints the public API of the Ruby package on RUBYLIB, in the format that test_package_promises.sh describes.
+# Prints the public API of the Ruby package on RUBYLIB, in the format that test_package_compatibility.sh describes.
 require "active_job"
 require "kathikon"
 require "kathikon/testing"

@@ -1,6 +1,6 @@
 /* I18: equal entries make equal states: each node comes to the digest of the witness, which is never restored. (That
  * a command does alone what it does in its batch is compared in witness.c.) */
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "tests/sim/sim.h"
 
 static void node(struct sim *sim, void *self, uint64_t id, const struct replica *r)

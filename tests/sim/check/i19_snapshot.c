@@ -1,6 +1,6 @@
 /* I19: what a node would restore from a snapshot of its state is that state, and a node that was restored goes on
  * like one that never was, as the witness: also in what it thinks is due, which is in no digest. */
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "tests/sim/sim.h"
 
 #define TURNS_BETWEEN 4u

@@ -1,5 +1,5 @@
 /* I20: every counter and index of the state machine equals its own recount. */
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "tests/sim/sim.h"
 
 struct turns {

@@ -1,6 +1,6 @@
 /* I22: an entry that one node has applied is the same on every node for ever, and of the same term. (One leader a
  * term, and terms and votes that are kept, hold in every test of the cluster in memory: see cluster_mem.c.) */
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "tests/sim/sim.h"
 
 static void node(struct sim *sim, void *self, uint64_t id, const struct replica *r)

@@ -2,8 +2,8 @@
  * for others, and a few segments that are not full. */
 #include <string.h>
 
-#include "node/replica/inside.h"
-#include "node/storage/wal_format.h"
+#include "node/replica/replica_internal.h"
+#include "node/storage/wal/wal_format.h"
 #include "tests/sim/sim.h"
 
 #define ENTRIES_KEPT 16u /* whatever their size */

@@ -2,9 +2,9 @@
 #include <stdlib.h>
 
 #include "node/access/caller.h"
-#include "node/backups.h"
-#include "node/replica/inside.h"
-#include "node/service.h"
+#include "node/replica/replica_internal.h"
+#include "node/service/backups.h"
+#include "node/service/service.h"
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/result.h"
 #include "tests/support/cluster_mem.h"

@@ -1,6 +1,6 @@
 /* What the client port is told of a node's replica: who answers a request, and then whether its caller may. */
 #include "node/access/caller.h"
-#include "node/service.h"
+#include "node/service/service.h"
 #include "tests/support/cluster_mem.h"
 #include "tests/support/decoded.h"
 #include "tests/support/test.h"

@@ -1,5 +1,5 @@
 /* What nodes have said of themselves is kept, with its age, for as many as a cluster may have. */
-#include "node/vitals.h"
+#include "node/service/vitals.h"
 #include "raft_fsm/command/result.h"
 #include "tests/support/test.h"
 

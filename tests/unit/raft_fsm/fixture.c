@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raft_fsm/apply/state.h"
 #include "raft_fsm/snapshot/chunk.h"
+#include "raft_fsm/state/state.h"
 
 #define SNAPSHOT_MAX (64u << 20)
 

@@ -2,8 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raft_fsm/apply/state.h"
 #include "raft_fsm/job/job_history.h"
+#include "raft_fsm/state/state.h"
 #include "tests/support/test.h"
 #include "tests/unit/raft_fsm/fixture.h"
 

@@ -5,8 +5,8 @@
  * that each opens what the other wrote. */
 #include <stdlib.h>
 
-#include "raft_fsm/apply/state.h"
 #include "raft_fsm/job/job_history.h"
+#include "raft_fsm/state/state.h"
 #include "tests/support/golden.h"
 #include "tests/unit/raft_fsm/every_record.h"
 

@@ -2,8 +2,8 @@
  * by what it says. The state is falsified in memory, its digest made right again, and then written. */
 #include <stdlib.h>
 
-#include "raft_fsm/apply/state.h"
 #include "raft_fsm/snapshot/snapshot_format.h"
+#include "raft_fsm/state/state.h"
 #include "tests/support/test.h"
 #include "tests/unit/raft_fsm/fixture.h"
 

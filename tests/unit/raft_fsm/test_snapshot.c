@@ -4,8 +4,8 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-#include "raft_fsm/apply/state.h"
 #include "raft_fsm/snapshot/snapshot_format.h"
+#include "raft_fsm/state/state.h"
 #include "tests/support/test.h"
 #include "tests/unit/raft_fsm/fixture.h"
 #include "tests/unit/raft_fsm/random_batch.h"

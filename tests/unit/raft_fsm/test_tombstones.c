@@ -1,5 +1,5 @@
 /* Removed jobs: what is remembered of them takes no job's place, is bounded, and is restored as it was. */
-#include "raft_fsm/apply/state.h"
+#include "raft_fsm/state/state.h"
 #include "tests/support/test.h"
 #include "tests/unit/raft_fsm/fixture.h"
 

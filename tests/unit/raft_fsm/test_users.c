@@ -1,8 +1,8 @@
 /* Users, their rights and tokens: set, found, deleted, limited, and the same after a restore. */
 #include <stdio.h>
 
-#include "raft_fsm/apply/state.h"
 #include "raft_fsm/snapshot/user_record.h"
+#include "raft_fsm/state/state.h"
 #include "tests/support/test.h"
 #include "tests/unit/raft_fsm/fixture.h"
 

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/cli/args_file.h"
+#include "client/cli/jobs/args_file.h"
 #include "tests/support/test.h"
 
 #define BYTES(text) text, sizeof(text) - 1

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/cli/job_line.h"
+#include "client/cli/jobs/job_line.h"
 #include "tests/support/test.h"
 
 static struct job_line line;

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/cli/move.h"
+#include "client/cli/cluster/move.h"
 #include "tests/support/test.h"
 
 #define NODES 6

@@ -4,7 +4,7 @@
 
 #include <unistd.h>
 
-#include "client/cli/line_read.h"
+#include "client/cli/input/json_line.h"
 #include "client/cli/output.h"
 #include "tests/support/test.h"
 

@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/cli/cluster/ready.h"
 #include "client/cli/commands.h"
-#include "client/cli/ready.h"
 #include "tests/support/fake_server.h"
 #include "tests/support/test.h"
 

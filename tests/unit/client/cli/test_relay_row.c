@@ -2,9 +2,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/cli/relay_db.h"
-#include "client/lib/enqueue.h"
-#include "client/lib/spool.h"
+#include "client/cli/relay/relay_db.h"
+#include "client/lib/calls/enqueue.h"
+#include "client/lib/core/spool.h"
 #include "raft_fsm/base/limits.h"
 #include "tests/support/golden.h"
 #include "tests/support/test.h"

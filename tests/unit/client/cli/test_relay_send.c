@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/cli/relay_send.h"
+#include "client/cli/relay/relay_send.h"
 #include "raft_fsm/base/text.h"
 #include "tests/support/test.h"
 

@@ -1,7 +1,7 @@
 /* When the relay ends by itself. */
 #include <stdio.h>
 
-#include "client/cli/relay_serve.h"
+#include "client/cli/relay/relay_serve.h"
 #include "tests/support/test.h"
 
 /* A source with one row, which nobody sees who does not look everywhere. */

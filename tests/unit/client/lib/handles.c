@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "client/lib/worker_inside.h"
+#include "client/lib/worker/worker_internal.h"
 #include "tests/support/test.h"
 
 static struct kth_client *client_open(const char *nodes, uint32_t timeout_ms, uint32_t connect_ms)

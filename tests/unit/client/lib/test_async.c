@@ -2,7 +2,7 @@
 #include <poll.h>
 #include <string.h>
 
-#include "rpc/ask/os.h"
+#include "rpc/client/os.h"
 #include "tests/support/fake_server.h"
 #include "tests/support/test.h"
 #include "tests/support/use_virtual_clock.h"

@@ -7,7 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "client/lib/pin.h"
+#include "client/lib/core/cluster_pin.h"
 #include "tests/support/fake_server.h"
 #include "tests/support/test.h"
 #include "tests/unit/client/lib/handles.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "rpc/ask/os.h"
+#include "rpc/client/os.h"
 #include "tests/support/fake_server.h"
 #include "tests/support/prng.h"
 #include "tests/support/test.h"

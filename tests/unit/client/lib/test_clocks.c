@@ -5,8 +5,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "client/lib/client.h"
-#include "rpc/ask/os.h"
+#include "client/lib/core/client.h"
+#include "rpc/client/os.h"
 #include "tests/support/fake_server.h"
 #include "tests/support/hang.h"
 #include "tests/support/test.h"

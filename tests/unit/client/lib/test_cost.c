@@ -4,7 +4,7 @@
 #include <semaphore.h>
 #include <stdlib.h>
 
-#include "rpc/ask/os.h"
+#include "rpc/client/os.h"
 #include "tests/support/fake_server.h"
 #include "tests/support/hang.h"
 #include "tests/support/instructions.h"
@@ -14,7 +14,7 @@
 #define FEW  256u
 #define MANY 65536u
 
-/* The library's clock, in place of rpc/ask/os.c: an hour would pass while instructions are
+/* The library's clock, in place of rpc/client/os.c: an hour would pass while instructions are
  * counted. */
 uint64_t os_now_ms(void)
 {

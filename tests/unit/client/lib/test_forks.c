@@ -8,7 +8,7 @@
 
 #include <kathikon/worker.h>
 
-#include "client/lib/client.h"
+#include "client/lib/core/client.h"
 #include "tests/support/fake_server.h"
 #include "tests/support/hang.h"
 #include "tests/support/test.h"

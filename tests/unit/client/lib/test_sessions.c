@@ -4,8 +4,8 @@
 #include <pthread.h>
 #include <unistd.h>
 
-#include "client/lib/worker_inside.h"
-#include "rpc/ask/os.h"
+#include "client/lib/worker/worker_internal.h"
+#include "rpc/client/os.h"
 #include "tests/support/fake_server.h"
 #include "tests/support/test.h"
 #include "tests/support/use_virtual_clock.h"

@@ -5,7 +5,7 @@
 #include <stdatomic.h>
 #include <unistd.h>
 
-#include "client/lib/worker_inside.h"
+#include "client/lib/worker/worker_internal.h"
 #include "tests/support/fake_server.h"
 #include "tests/support/hang.h"
 #include "tests/support/test.h"

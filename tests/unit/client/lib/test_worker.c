@@ -10,8 +10,8 @@
 
 #include <kathikon/worker.h>
 
-#include "client/lib/worker_inside.h"
-#include "rpc/ask/os.h"
+#include "client/lib/worker/worker_internal.h"
+#include "rpc/client/os.h"
 #include "tests/support/fake_server.h"
 #include "tests/support/test.h"
 #include "tests/support/use_virtual_clock.h"

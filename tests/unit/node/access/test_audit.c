@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "node/access/deeds.h"
+#include "node/access/audit_event.h"
 #include "tests/support/decoded.h"
 #include "tests/support/test.h"
 #include "tests/unit/node/access/world.h"

@@ -1,6 +1,6 @@
 /* Which job or batch an id names after admission, when two teams use the same id. */
-#include "node/access/admit.h"
-#include "node/access/stand_ins.h"
+#include "node/access/authorize.h"
+#include "node/access/scoped_ids.h"
 #include "raft_fsm/command/job_options.h"
 #include "tests/unit/node/access/world.h"
 

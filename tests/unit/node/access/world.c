@@ -1,6 +1,6 @@
 #include "tests/unit/node/access/world.h"
 
-#include "raft_fsm/command/schedule_commands.h"
+#include "raft_fsm/command/types/schedule_commands.h"
 
 struct fsm *world;
 static uint64_t applied;

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/config/config_inside.h"
+#include "node/config/config_internal.h"
 #include "node/node.h"
 #include "tests/support/test.h"
 

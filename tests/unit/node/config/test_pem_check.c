@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/config/config_inside.h"
+#include "node/config/config_internal.h"
 #include "tests/support/test.h"
 
 #define PEM(name, text) "-----BEGIN " name "-----\n" text "\n-----END " name "-----\n"

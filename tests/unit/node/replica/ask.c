@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "raft_fsm/apply/state.h"
+#include "raft_fsm/state/state.h"
 #include "tests/support/decoded.h"
 
 static uint64_t answers_so_far;

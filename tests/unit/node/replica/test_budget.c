@@ -1,6 +1,6 @@
 /* How much one turn of the loop does, in steps, whatever clients ask for. */
 
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "tests/unit/node/replica/one_cluster.h"
 
 #define JOBS     5000u /* in one queue */

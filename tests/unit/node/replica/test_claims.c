@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "tests/unit/node/replica/one_cluster.h"
 
 #define WAITERS 4u

@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "tests/support/cluster_mem.h"
 #include "tests/support/keeper.h"
 #include "tests/support/sanitizers.h"

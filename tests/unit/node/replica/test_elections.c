@@ -1,7 +1,7 @@
 /* Two stories that a replicated log must survive: figure 8 of the Raft paper (an entry of an earlier term lies on a
  * majority, and may still be lost), and a node that stands for election on what its disk does not have. */
 
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "tests/unit/node/replica/one_cluster.h"
 
 #define ROUND_MS 500u

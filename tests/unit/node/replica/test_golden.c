@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/replica/restore.h"
-#include "node/storage/disk_view.h"
+#include "node/replica/startup/restore.h"
+#include "node/storage/disk/disk_view.h"
 #include "node/storage/snapshot_file.h"
 #include "raft_fsm/snapshot/chunk.h"
 #include "tests/support/test.h"

@@ -2,7 +2,7 @@
  * real; the words of nodes 2 and 3 are put into its ear by the test, and what it says is caught. */
 #include <stdlib.h>
 
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "tests/unit/node/replica/one_cluster.h"
 
 #define SELF 1u

@@ -1,6 +1,6 @@
 /* For how long a member has been behind, by the leader's notes. */
 
-#include "node/replica/lag.h"
+#include "node/replica/log/lag.h"
 #include "tests/support/test.h"
 
 /* A log that grows by ten entries a second, looked at ten times a second. */

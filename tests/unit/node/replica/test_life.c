@@ -1,6 +1,6 @@
 /* Losing and handing over the lead, stopping, restarts of all, full disks, and turns with nothing to do. */
 
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "tests/unit/node/replica/one_cluster.h"
 
 static int setup(void **state)

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "node/replica/log_cache.h"
+#include "node/replica/log/log_cache.h"
 #include "tests/support/test.h"
 
 static struct log_cache cache;

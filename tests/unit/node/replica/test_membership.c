@@ -1,7 +1,7 @@
 /* Members come and go on a running cluster: added, promoted, removed, replaced. */
 #include <string.h>
 
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "node/storage/snapshot_format.h"
 #include "tests/unit/node/replica/one_cluster.h"
 

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "node/replica/proposer.h"
+#include "node/replica/log/proposer.h"
 #include "raft_fsm/command/command.h"
 #include "tests/support/test.h"
 

@@ -1,7 +1,7 @@
 /* Queries that wait at the leader: answered when there is news, when their time is over, or when it no
  * longer leads; and what a crowd of them costs the others, in steps. */
 
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "tests/support/decoded.h"
 #include "tests/unit/node/replica/one_cluster.h"
 

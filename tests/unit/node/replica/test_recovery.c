@@ -1,6 +1,6 @@
 /* What a node makes of its folder: snapshot and log that fit each other, that do not, and that cannot. */
 
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "tests/support/disk_mem.h"
 #include "tests/support/test.h"
 

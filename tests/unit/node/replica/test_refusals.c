@@ -1,6 +1,6 @@
 /* What a leader refuses, and what becomes of what the core refuses to the leader. */
 
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "tests/unit/node/replica/one_cluster.h"
 
 static struct replica *replica;

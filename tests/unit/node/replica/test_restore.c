@@ -2,9 +2,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/replica/inside.h"
-#include "node/replica/restore.h"
-#include "node/replica/verify.h"
+#include "node/replica/replica_internal.h"
+#include "node/replica/startup/restore.h"
+#include "node/replica/startup/verify.h"
 #include "tests/support/test.h"
 #include "tests/unit/node/replica/ask.h"
 

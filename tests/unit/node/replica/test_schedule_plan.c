@@ -1,6 +1,6 @@
 /* What a leader proposes for a schedule that is due: on time, late, and much too late. */
 
-#include "node/replica/schedule_plan.h"
+#include "node/replica/time/schedule_plan.h"
 #include "tests/support/test.h"
 
 #define MINUTE_MS 60000u

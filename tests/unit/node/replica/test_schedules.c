@@ -1,7 +1,7 @@
 /* Schedules in a cluster whose leaders come and go: one job for each occurrence. */
 #include <stdio.h>
 
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "tests/support/decoded.h"
 #include "tests/unit/node/replica/one_cluster.h"
 

@@ -1,6 +1,6 @@
 /* Followers whose log ends before the leader's begins, and what may be lost on the way of a snapshot to them. */
 
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "tests/support/sanitizers.h"
 #include "tests/unit/node/replica/one_cluster.h"
 

@@ -1,6 +1,6 @@
 /* How much memory the state may take: as much as the smallest voter has, on each node alike. */
 
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "tests/unit/node/replica/one_cluster.h"
 
 #define MIB   (1024u * 1024)

@@ -1,6 +1,6 @@
 /* What a node says of itself reaches all others, and none that would not know the message. */
 
-#include "node/replica/inside.h"
+#include "node/replica/replica_internal.h"
 #include "tests/unit/node/replica/one_cluster.h"
 
 static bool count(void *context, uint64_t from, uint64_t to, const uint8_t *frame, size_t size)

@@ -1,6 +1,6 @@
 /* Lines of waiting claims, against a naive list, and deadlines. */
 
-#include "node/replica/waiters.h"
+#include "node/replica/blocking/waiters.h"
 #include "tests/support/prng.h"
 #include "tests/support/test.h"
 

@@ -1,6 +1,6 @@
 /* Queries that are held: who is woken by what, and when their time is over, against a naive list. */
 
-#include "node/replica/watchers.h"
+#include "node/replica/blocking/watchers.h"
 #include "raft_fsm/command/job.h"
 #include "tests/support/prng.h"
 #include "tests/support/test.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "node/storage/direct_file.h"
+#include "node/storage/disk/direct_file.h"
 #include "tests/support/prng.h"
 #include "tests/support/test.h"
 

@@ -18,9 +18,9 @@
 
 #include <cmocka.h>
 
-#include "node/storage/disk_uv.h"
+#include "node/storage/disk/disk_uv.h"
 #include "node/storage/meta.h"
-#include "node/storage/wal.h"
+#include "node/storage/wal/wal.h"
 
 #define SEGMENT_BYTES (64u * 1024)
 #define KILLS         40u

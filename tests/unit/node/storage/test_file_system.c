@@ -10,8 +10,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "node/storage/disk_uv.h"
-#include "node/storage/file_system.h"
+#include "node/storage/disk/disk_uv.h"
+#include "node/storage/disk/file_system.h"
 #include "tests/support/test.h"
 
 #define PAGE_BYTES 4096u

@@ -6,7 +6,7 @@
 #include "node/storage/identity.h"
 #include "node/storage/meta.h"
 #include "node/storage/snapshot_format.h"
-#include "node/storage/wal_format.h"
+#include "node/storage/wal/wal_format.h"
 #include "tests/support/disk_mem.h"
 #include "tests/support/test.h"
 

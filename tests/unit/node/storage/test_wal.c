@@ -1,7 +1,7 @@
 /* The log while all goes well, and when the disk fails or is full. */
 #include <string.h>
 
-#include "node/storage/wal_format.h"
+#include "node/storage/wal/wal_format.h"
 #include "tests/unit/node/storage/wal_rig.h"
 
 #define LOG_TEST(name) RIG_TEST(name, setup, teardown)

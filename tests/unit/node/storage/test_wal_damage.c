@@ -3,7 +3,7 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "node/storage/wal_format.h"
+#include "node/storage/wal/wal_format.h"
 #include "tests/unit/node/storage/wal_rig.h"
 
 #define LOG_TEST(name) RIG_TEST(name, setup, teardown)

@@ -2,7 +2,7 @@
 #ifndef KTH_TESTS_UNIT_NODE_STORAGE_WAL_RIG_H
 #define KTH_TESTS_UNIT_NODE_STORAGE_WAL_RIG_H
 
-#include "node/storage/wal.h"
+#include "node/storage/wal/wal.h"
 #include "tests/support/disk_mem.h"
 #include "tests/support/test.h"
 

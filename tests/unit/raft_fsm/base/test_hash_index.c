@@ -1,7 +1,7 @@
 #include <stdlib.h>
 
-#include "raft_fsm/base/hash_index.h"
-#include "raft_fsm/base/slot_list.h"
+#include "raft_fsm/base/containers/hash_index.h"
+#include "raft_fsm/base/containers/slot_list.h"
 #include "tests/support/prng.h"
 #include "tests/support/test.h"
 

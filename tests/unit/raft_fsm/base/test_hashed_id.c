@@ -1,8 +1,8 @@
 
 
 #include "raft_fsm/base/hashed_id.h"
-#include "raft_fsm/command/batch_commands.h"
-#include "raft_fsm/command/schedule_commands.h"
+#include "raft_fsm/command/types/batch_commands.h"
+#include "raft_fsm/command/types/schedule_commands.h"
 #include "tests/support/test.h"
 
 static void expect_id(struct kth_id id, const char *wanted)

@@ -1,7 +1,7 @@
 /* Hashes of ids and names: who does not know the secret cannot make many with the same one. */
 #include <string.h>
 
-#include "raft_fsm/base/key_hash.h"
+#include "raft_fsm/base/containers/key_hash.h"
 #include "tests/support/test.h"
 
 #define IDS 1000u

@@ -1,7 +1,7 @@
 #include <stdio.h>
 
-#include "raft_fsm/base/name_order.h"
-#include "raft_fsm/base/slot_list.h"
+#include "raft_fsm/base/containers/name_order.h"
+#include "raft_fsm/base/containers/slot_list.h"
 #include "tests/support/test.h"
 
 #define NAMES 5000u

@@ -1,7 +1,7 @@
 #include <string.h>
 
-#include "raft_fsm/base/blob.h"
-#include "raft_fsm/base/pages.h"
+#include "raft_fsm/base/containers/blob.h"
+#include "raft_fsm/base/containers/pages.h"
 #include "tests/support/test.h"
 
 struct record {

@@ -1,6 +1,6 @@
 /* A queue of records: in order, found by their places, and as it was for whoever reads a frozen one. */
 
-#include "raft_fsm/base/record_queue.h"
+#include "raft_fsm/base/containers/record_queue.h"
 #include "tests/support/test.h"
 
 #define PLACES (1u << 31)

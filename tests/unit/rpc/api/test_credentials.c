@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "raft_fsm/base/text.h"
-#include "rpc/api/credentials.h"
+#include "rpc/api/parse/credentials.h"
 #include "tests/support/prng.h"
 #include "tests/support/test.h"
 

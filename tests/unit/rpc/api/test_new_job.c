@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "rpc/api/new_job.h"
+#include "rpc/api/parse/new_job.h"
 #include "rpc/json/json_read.h"
 #include "tests/support/test.h"
 

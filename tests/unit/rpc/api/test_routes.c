@@ -1,6 +1,6 @@
 /* Which route a request takes, and the id that a key stands for. */
 
-#include "rpc/api/key_id.h"
+#include "rpc/api/parse/idempotency_key.h"
 #include "rpc/api/routes.h"
 #include "tests/support/test.h"
 

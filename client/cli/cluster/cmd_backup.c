@@ -1,0 +1,372 @@
+/* cmd_backup.c - kathikon cluster backup: the whole state as one file, which gets its name when it is whole; or as a
+ * stream, to standard output, a pipe or a device. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <libgen.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "client/cli/cluster/stale_warning.h"
+#include "client/cli/commands.h"
+#include "client/cli/output.h"
+#include "client/lib/core/cluster_pin.h"
+#include "rpc/client/os.h"
+
+#define TRIES 3 /* nodes may go away half-way */
+
+/* Written with a sync after each so many bytes: one of the whole file at the end would keep the disk from a node
+ * beside it. */
+#define SYNC_BYTES (8u * 1024 * 1024)
+
+static const char *from; /* NULL: any node of the cluster */
+
+static const struct tool_flag backup_flags[] = {
+    {"from", "HOST:PORT", "take the backup from this node (a random node of the cluster)",
+     .text = &from},
+    {"stale", .help = "take what the node has, even if it has no leader or is fenced off"},
+    TOOL_FLAGS_END};
+
+struct backup_file {
+    const char *path;    /* as it was given */
+    bool streams;        /* what was written cannot be taken back */
+    char name[PATH_MAX]; /* which it gets; a link stays one */
+    char part[PATH_MAX]; /* which it has until then */
+    int fd;
+    int error; /* errno of a write that failed */
+    uint64_t bytes;
+    uint64_t bytes_synced;
+    uint32_t timeout_ms; /* how long the reader of a stream may take no bytes */
+};
+
+/* The partial file that a signal removes. It is reset before the name is given up, because another backup may then take it. */
+static const char *_Atomic part_owned;
+
+static void on_signal(int number)
+{
+    const char *part = part_owned;
+    part_owned = NULL;
+    if (part != NULL) (void)unlink(part);
+    sigset_t only;
+    (void)sigemptyset(&only);
+    (void)sigaddset(&only, number);
+    (void)pthread_sigmask(SIG_UNBLOCK, &only, NULL);
+    (void)raise(number); /* SA_RESETHAND has restored the default action */
+    /* cppcheck-suppress unreachableCode ; raise() can return */
+    _exit(128 + number); /* the kernel ignores that action for process 1 of a container */
+}
+
+/* Removes @part if a signal ends the process. Ignored signals stay ignored, as nohup expects. */
+static void part_guard(const char *part)
+{
+    static const int numbers[] = {SIGTERM, SIGINT, SIGHUP};
+    struct sigaction action = {.sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND};
+    (void)sigfillset(&action.sa_mask);
+    part_owned = part;
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
+        struct sigaction before;
+        if (sigaction(numbers[i], NULL, &before) != 0 || before.sa_handler == SIG_IGN) continue;
+        (void)sigaction(numbers[i], &action, NULL);
+    }
+}
+
+/* Pipes and the like have nothing to sync. */
+static bool file_sync(struct backup_file *file)
+{
+    file->bytes_synced = file->bytes;
+    return fdatasync(file->fd) == 0 || (file->streams && errno == EINVAL);
+}
+
+/* Writes some bytes to a stream, like write(). Fails with ETIMEDOUT if its reader takes nothing. The descriptor may be shared with
+ * other programs, so it stays blocking; a pipe that is writable has room for PIPE_BUF bytes. */
+static ssize_t stream_write(const struct backup_file *file, const char *bytes, size_t size)
+{
+    struct pollfd writable = {.fd = file->fd, .events = POLLOUT};
+    int ready = poll(&writable, 1, file->timeout_ms < INT_MAX ? (int)file->timeout_ms : INT_MAX);
+    if (ready == 0) errno = ETIMEDOUT;
+    return ready > 0 ? write(file->fd, bytes, size < PIPE_BUF ? size : PIPE_BUF) : -1;
+}
+
+static int bytes_write(void *context, const void *bytes, size_t size)
+{
+    struct backup_file *file = context;
+    const char *at = bytes;
+    while (size > 0) {
+        ssize_t n = file->streams ? stream_write(file, at, size) : write(file->fd, at, size);
+        if (n < 0 && (errno == EINTR || errno == EAGAIN)) continue;
+        if (n <= 0) {
+            file->error = n < 0 ? errno : EIO;
+            return -1;
+        }
+        at += n;
+        size -= (size_t)n;
+        file->bytes += (uint64_t)n;
+    }
+    if (file->bytes - file->bytes_synced < SYNC_BYTES || file_sync(file)) return 0;
+    file->error = errno;
+    return -1;
+}
+
+/* Syncs what was written, gives it its name, and syncs that. */
+static bool file_publish(struct backup_file *file)
+{
+    char folder[PATH_MAX];
+    if (!file_sync(file)) return false;
+    if (file->streams) return true;
+    part_owned = NULL;
+    if (rename(file->part, file->name) != 0) return false;
+    (void)snprintf(folder, sizeof(folder), "%s", file->name);
+    const char *parent = dirname(folder); /* NOLINT(concurrency-mt-unsafe): one thread */
+    int fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0) return false;
+    int result = fsync(fd);
+    (void)close(fd);
+    return result == 0;
+}
+
+/* Discards what an earlier try wrote to the file. */
+static bool file_rewind(struct backup_file *file)
+{
+    if (file->streams) return true;
+    file->bytes = file->bytes_synced = 0;
+    if (ftruncate(file->fd, 0) == 0 && lseek(file->fd, 0, SEEK_SET) == 0) return true;
+    file->error = errno;
+    return false;
+}
+
+static enum kth_status download(struct kth_client *client, uint64_t index, struct backup_file *file,
+                                uint64_t *index_out)
+{
+    enum kth_status status = KTH_ERR_NOT_FOUND;
+    for (int i = 0; i < TRIES && status == KTH_ERR_NOT_FOUND; i++) {
+        if (file->streams && file->bytes > 0) break; /* a stream cannot start again */
+        if (!file_rewind(file)) return KTH_ERR_IO;
+        status = kth_backup(client, index, bytes_write, file, index_out);
+    }
+    return status;
+}
+
+/* Gets the index that the backup must cover. Finding the cluster took @spent_ms, which counts toward --timeout. */
+static enum kth_status index_get(const struct tool *tool, uint64_t spent_ms, uint64_t *index_out)
+{
+    struct kth_stats stats;
+    if (spent_ms < tool->timeout_ms) {
+        kth_client_set_timeout(tool->client, tool->timeout_ms - (uint32_t)spent_ms);
+    }
+    kth_client_set_stale(tool->client, tool_given(tool, "stale"));
+    enum kth_status status = kth_stats(tool->client, &stats);
+    if (status == KTH_OK) *index_out = stats.applied_index;
+    kth_client_set_timeout(tool->client, 0);
+    return status;
+}
+
+/* Downloads through a second handle, because the first one stays with the leader. With --stale no leader is involved, and the
+ * node that gave the index also gives the bytes. */
+static int fetch(struct tool *tool, uint64_t spent_ms, struct backup_file *file,
+                 uint64_t *index_out)
+{
+    struct kth_client *second = NULL;
+    const char *why = "";
+    uint64_t index = 0;
+    const char *nodes = from != NULL ? from : tool->nodes;
+    if (!tool_given(tool, "stale") &&
+        tool_open(nodes, tool->timeout_ms, "kathikon backup", &second, &why) != KTH_OK) {
+        tool_say("--from: %s", why);
+        return TOOL_USAGE;
+    }
+    enum kth_status status = index_get(tool, spent_ms, &index);
+    if (status != KTH_OK) {
+        kth_client_close(second, 0);
+        return tool_failed(tool, "cluster backup", status);
+    }
+    if (second == NULL) stale_warn(tool);
+    if (second == NULL && index == 0) {
+        tool_say(
+            "cluster backup: the node has applied nothing since it started, so the backup would be "
+            "empty. Stop the node and copy its data directory instead");
+        return TOOL_REFUSED;
+    }
+    struct kth_client *client = second != NULL ? second : tool->client;
+    pin_set(client, pin_get(tool->client));
+    status = download(client, index, file, index_out);
+    if (status != KTH_OK && file->error == ETIMEDOUT) {
+        tool_say("cluster backup: the output took no bytes for the time of --timeout");
+        status = KTH_ERR_TIMEOUT;
+    } else if (status != KTH_OK && file->error != 0) {
+        tool_say("%s: %s", file->path, strerror(file->error)); /* NOLINT(concurrency-mt-unsafe) */
+    } else if (status != KTH_OK) {
+        tool_say("cluster backup: %s", kth_client_error(client));
+    }
+    kth_client_close(second, 0);
+    /* KTH_ERR_NOT_FOUND means here that the node was lost during the transfer. */
+    return status == KTH_ERR_NOT_FOUND ? TOOL_UNREACHABLE : tool_exit_of(status);
+}
+
+static int report(const struct tool *tool, const struct backup_file *file, uint64_t index)
+{
+    if (file->streams) {
+        tool_say("%s: %" PRIu64 " bytes, up to entry %" PRIu64, file->path, file->bytes, index);
+        return TOOL_OK;
+    }
+    if (tool->json) {
+        output_open();
+        output_text("file", file->path);
+        output_number("bytes", file->bytes);
+        output_number("index", index);
+        return output_close() ? TOOL_OK : TOOL_REFUSED;
+    }
+    (void)printf("%s: %" PRIu64 " bytes, up to entry %" PRIu64 "\n", file->path, file->bytes,
+                 index);
+    return TOOL_OK;
+}
+
+/* Opens the unfinished file for this process alone: another backup of that name could write into it, or give it
+ * its name, at any time. False: said why. */
+static bool part_open(struct backup_file *file)
+{
+    struct stat mine;
+    struct stat there;
+    for (;;) {
+        file->fd = open(file->part, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+        if (file->fd < 0) {
+            tool_say("%s: %s", file->part, strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
+            return false;
+        }
+        if (flock(file->fd, LOCK_EX | LOCK_NB) != 0) {
+            tool_say("%s: another backup writes to it", file->part);
+            break;
+        }
+        if (fstat(file->fd, &mine) == 0 && stat(file->part, &there) == 0 &&
+            mine.st_ino == there.st_ino && mine.st_dev == there.st_dev) {
+            return true;
+        }
+        (void)close(file->fd); /* the other one has just given it its name */
+    }
+    (void)close(file->fd);
+    return false;
+}
+
+/* "-", and what is there and is no file: it gets the bytes, and keeps its name. */
+static bool is_stream(const char *path)
+{
+    struct stat there;
+    struct stat out;
+    if (strcmp(path, "-") == 0) return true;
+    if (stat(path, &there) != 0) return false;
+    if (!S_ISREG(there.st_mode)) return !S_ISDIR(there.st_mode);
+    return fstat(STDOUT_FILENO, &out) == 0 && there.st_ino == out.st_ino &&
+           there.st_dev == out.st_dev; /* /dev/stdout, say */
+}
+
+/* Returns true if stderr leads into the stream at @path, as it does under nohup or after 2>&1. */
+static bool takes_messages(const char *path)
+{
+    struct stat out;
+    struct stat messages;
+    int result = strcmp(path, "-") == 0 ? fstat(STDOUT_FILENO, &out) : stat(path, &out);
+    return result == 0 && !S_ISCHR(out.st_mode) && fstat(STDERR_FILENO, &messages) == 0 &&
+           out.st_ino == messages.st_ino && out.st_dev == messages.st_dev;
+}
+
+/* Opens a device or a named pipe. Fails with ETIMEDOUT if a pipe gets no reader. */
+static int named_stream_open(const struct backup_file *file)
+{
+    struct stat there;
+    uint64_t until_ms = os_now_ms() + file->timeout_ms;
+    bool is_pipe = stat(file->path, &there) == 0 && S_ISFIFO(there.st_mode);
+    do {
+        /* cppcheck-suppress knownConditionTrueFalse ; it does not know S_ISFIFO() */
+        int fd = open(file->path, O_WRONLY | O_CLOEXEC | (is_pipe ? O_NONBLOCK : 0));
+        /* cppcheck-suppress knownConditionTrueFalse ; likewise */
+        if (fd >= 0 || !is_pipe || errno != ENXIO) return fd;
+        (void)poll(NULL, 0, 20);
+    } while (os_now_ms() < until_ms);
+    errno = ETIMEDOUT;
+    return -1;
+}
+
+static bool stream_open(struct backup_file *file)
+{
+    bool out = strcmp(file->path, "-") == 0;
+    file->streams = true;
+    file->fd = out ? dup(STDOUT_FILENO) : named_stream_open(file);
+    if (file->fd >= 0 && isatty(file->fd) != 1) return true;
+    file->error = file->fd < 0 ? errno : 0;
+    if (file->error == ETIMEDOUT) {
+        tool_say("%s: no program opened this pipe for reading within --timeout", file->path);
+        return false;
+    }
+    tool_say("%s: %s", file->path,
+             file->fd < 0
+                 ? strerror(errno) /* NOLINT(concurrency-mt-unsafe): one thread */
+                 : "a backup is no text for a terminal: name a file, or a command behind |");
+    if (file->fd >= 0) (void)close(file->fd);
+    return false;
+}
+
+/* Finds the names; asks before a file is lost. Anything but TOOL_OK: it was said. */
+static int names_find(const struct tool *tool, struct backup_file *file)
+{
+    int code = TOOL_OK;
+    if (access(file->path, F_OK) == 0) {
+        code = tool_confirm(tool, "%s is there and will be replaced", file->path);
+    }
+    if (realpath(file->path, file->name) == NULL) {
+        (void)snprintf(file->name, sizeof(file->name), "%s", file->path);
+    }
+    int size = snprintf(file->part, sizeof(file->part), "%s.part", file->name);
+    if (size < 0 || (size_t)size >= sizeof(file->part) || strlen(file->path) >= PATH_MAX) {
+        return tool_usage(tool, "FILE is too long");
+    }
+    return code;
+}
+
+static int backup_run(struct tool *tool)
+{
+    struct backup_file file = {.fd = -1};
+    uint64_t index = 0;
+    if (!tool_read(tool)) return TOOL_USAGE;
+    file.path = tool->argv[0];
+    file.timeout_ms = tool->timeout_ms;
+    bool streams = is_stream(file.path);
+    if (streams && takes_messages(file.path)) {
+        tool_say("cluster backup: stderr leads into the backup and would damage it; redirect "
+                 "stderr elsewhere");
+        return TOOL_USAGE;
+    }
+    int code = streams ? TOOL_OK : names_find(tool, &file);
+    if (code != TOOL_OK) return code;
+    if (from != NULL && tool_given(tool, "stale")) tool->nodes = from;
+    uint64_t start_ms = os_now_ms();
+    if (!tool_connect(tool)) return TOOL_USAGE;
+    uint64_t spent_ms = os_now_ms() - start_ms;
+    if (!(streams ? stream_open(&file) : part_open(&file))) {
+        return file.error == ETIMEDOUT ? TOOL_UNREACHABLE : TOOL_REFUSED;
+    }
+    if (!streams) part_guard(file.part);
+    code = fetch(tool, spent_ms, &file, &index);
+    if (code == TOOL_OK && !file_publish(&file)) {
+        tool_say("%s: %s", file.path, strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
+        code = TOOL_REFUSED;
+    }
+    part_owned = NULL;
+    if (code != TOOL_OK && !streams) (void)unlink(file.part);
+    (void)close(file.fd);
+    return code == TOOL_OK ? report(tool, &file, index) : code;
+}
+
+const struct tool_command command_cluster_backup = {
+    "cluster backup", "FILE",
+    "write a backup to a file (- is stdout), while the cluster serves\n"
+    "The backup holds everything that was acknowledged before. `kathikond --verify FILE` checks\n"
+    "it; `kathikond --restore FILE` starts a new cluster from it. If --nodes lists a cluster that\n"
+    "--force-new-cluster created and the cluster that it replaced, the new one is backed up.\n"
+    "--timeout limits the time without progress, not the whole backup.\n",
+    backup_flags, backup_run};

@@ -1,0 +1,228 @@
+/* cmd_cluster.c - kathikon queues, stats, cluster status: the whole at a glance. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "client/cli/cluster/members.h"
+#include "client/cli/commands.h"
+#include "client/cli/diagnose.h"
+#include "client/cli/output.h"
+#include "client/cli/shared_flags.h"
+#include "client/lib/calls/member_lag.h"
+#include "client/lib/calls/paused_queues.h"
+
+static int queues_print(const struct tool *tool, const struct kth_queue_list *list,
+                        const bool *paused)
+{
+    if (tool->json) {
+        output_open();
+        output_array("queues");
+        for (size_t i = 0; i < list->count; i++) {
+            const struct kth_queue *queue = &list->queues[i];
+            output_object(NULL);
+            output_text("name", queue->name);
+            output_counts("counts", queue->counts);
+            output_number("oldest_available_ms", queue->oldest_available_ms);
+            output_bool("paused", paused[i]);
+            output_object_end();
+        }
+        output_array_end();
+        output_text("cursor", list->cursor);
+        return output_close() ? TOOL_OK : TOOL_REFUSED;
+    }
+    struct table table;
+    table_init(&table, "QUEUE,>SCHEDULED,>AVAILABLE,>EXECUTING,>RETRYABLE,>COMPLETED,>CANCELLED,"
+                       ">DISCARDED,PAUSED");
+    for (size_t i = 0; i < list->count; i++) {
+        table_cell(&table, "%s", list->queues[i].name);
+        for (int state = 1; state < KTH_JOB_STATE_COUNT; state++) {
+            table_cell(&table, "%" PRIu64, list->queues[i].counts[state]);
+        }
+        table_cell(&table, "%s", paused[i] ? "yes" : "-");
+        if (paused[i]) table_color(&table, COLOR_YELLOW);
+    }
+    table_print(&table);
+    if (list->cursor != NULL) tool_say("there are more: --cursor %s", list->cursor);
+    return TOOL_OK;
+}
+
+static int queues_run(struct tool *tool)
+{
+    if (!tool_begin(tool)) return TOOL_USAGE;
+    struct kth_queue_list *list = NULL;
+    enum kth_status status = kth_queues(tool->client, page.limit, page.cursor, &list);
+    if (status != KTH_OK) return tool_failed(tool, "queues", status);
+    bool *paused = output_need(calloc(list->count + 1, sizeof(*paused)));
+    status = paused_find(tool->client, list->queues, list->count, paused);
+    int code =
+        status == KTH_OK ? queues_print(tool, list, paused) : tool_failed(tool, "queues", status);
+    free(paused);
+    kth_queue_list_free(list);
+    return code;
+}
+
+const struct tool_command command_queues = {"queues", "", "list queues with their jobs by state",
+                                            page_flags, queues_run};
+
+static int stats_json(const struct kth_stats *stats)
+{
+    char digest[17];
+    output_open();
+    (void)snprintf(digest, sizeof(digest), "%016" PRIx64, stats->digest);
+    output_counts("counts", stats->counts);
+    output_number("queues", stats->queues);
+    output_number("sessions", stats->sessions);
+    output_number("tombstones", stats->tombstones);
+    output_number("enqueued", stats->enqueued);
+    output_number("completed_total", stats->completed_total);
+    output_number("failed_total", stats->failed_total);
+    output_number("expired_total", stats->expired_total);
+    output_number("applied_index", stats->applied_index);
+    output_number("wall_ms", stats->wall_ms);
+    output_number("lease_ms", stats->lease_ms);
+    output_number("state_bytes", stats->state_bytes);
+    output_text("digest", digest);
+    output_number("level", stats->level);
+    output_number("level_known", stats->level_known);
+    return output_close() ? TOOL_OK : TOOL_REFUSED;
+}
+
+static void stats_print(const struct kth_stats *stats)
+{
+    for (int state = 1; state < KTH_JOB_STATE_COUNT; state++) {
+        (void)printf("%-16s%" PRIu64 "\n", kth_job_state_text(state), stats->counts[state]);
+    }
+    (void)printf("%-16s%" PRIu64 "\n%-16s%" PRIu64 "\n%-16s%" PRIu64 "\n%-16s%" PRIu64 "\n",
+                 "queues", stats->queues, "sessions", stats->sessions, "enqueued ever",
+                 stats->enqueued, "applied index", stats->applied_index);
+    (void)printf("%-16s%" PRIu64 " KiB\n%-16s%016" PRIx64 "\n%-16s%" PRIu32 "\n", "memory",
+                 stats->state_bytes / 1024, "digest", stats->digest, "feature level", stats->level);
+}
+
+static int stats_run(struct tool *tool)
+{
+    struct kth_stats stats;
+    if (!tool_begin(tool)) return TOOL_USAGE;
+    kth_client_set_stale(tool->client, tool_given(tool, "stale"));
+    enum kth_status status = kth_stats(tool->client, &stats);
+    if (status != KTH_OK) return tool_failed(tool, "stats", status);
+    if (tool->json) return stats_json(&stats);
+    stats_print(&stats);
+    return TOOL_OK;
+}
+
+const struct tool_command command_stats = {"stats", "", "show the counts of the whole cluster",
+                                           stale_flags, stats_run};
+
+static void member_put(const struct kth_member *member, uint64_t lag_ms)
+{
+    output_object(NULL);
+    output_number("id", member->id);
+    output_bool("voter", member->voter);
+    output_bool("standby", member->standby);
+    output_bool("leader", member->leader);
+    output_bool("self", member->self);
+    output_bool("connected", member->connected);
+    output_text("state", member->state);
+    output_number("term", member->term);
+    output_number("last_index", member->last_index);
+    output_number("applied_index", member->applied_index);
+    output_known("lag_ms", lag_ms != LAG_UNKNOWN, lag_ms);
+    output_text("peer_address", member->peer_address);
+    output_text("client_address", member->client_address);
+    output_object_end();
+}
+
+static void number_or_dash(struct table *table, bool known, uint64_t number, const char *unit)
+{
+    if (known) {
+        table_cell(table, "%" PRIu64 "%s", number, unit);
+    } else {
+        table_cell(table, "-");
+    }
+}
+
+static void members_print(const struct kth_member_list *list, const uint64_t *lag_ms)
+{
+    struct table table;
+    table_init(&table, "NODE,ROLE,CONNECTED,>LAST,PEERS,CLIENTS,>BEHIND");
+    for (size_t i = 0; i < list->count; i++) {
+        const struct kth_member *member = &list->members[i];
+        const char *clients = member->client_address;
+        table_cell(&table, "%" PRIu64 "%s", member->id, member->self ? " *" : "");
+        table_cell(&table, "%s", member_role_text(member));
+        table_cell(&table, "%s", member->connected ? "yes" : "no");
+        number_or_dash(&table, member->last_index != 0, member->last_index, "");
+        table_cell(&table, "%s", member->peer_address);
+        table_cell(&table, "%s", clients[0] == '\0' ? "-" : clients);
+        number_or_dash(&table, lag_ms[i] != LAG_UNKNOWN, (lag_ms[i] + 999) / 1000, " s");
+    }
+    table_print(&table);
+    (void)puts("* the node that answered");
+}
+
+#define LEVEL_ASK_MS 2000u /* one that hangs must not hold up the rest */
+
+/* At which feature level the cluster works, and the highest one that it could: the same but after an upgrade
+ * of all nodes. Both 0: the node that answers does not know yet. */
+static void levels_find(const struct tool *tool, const struct kth_member_list *list,
+                        uint32_t *level_out, uint32_t *possible_out)
+{
+    char why[WHY_SIZE];
+    struct kth_stats stats = {.level = 0};
+    kth_client_set_stale(tool->client, true); /* also without a leader */
+    if (kth_stats(tool->client, &stats) != KTH_OK) stats = (struct kth_stats){.level = 0};
+    *level_out = *possible_out = stats.level;
+    uint32_t timeout_ms = tool->timeout_ms < LEVEL_ASK_MS ? tool->timeout_ms : LEVEL_ASK_MS;
+    uint32_t possible = 0;
+    if (stats.level_known > stats.level && level_of_all(list, timeout_ms, &possible, why) &&
+        possible > stats.level) {
+        *possible_out = possible;
+    }
+}
+
+static int status_run(struct tool *tool)
+{
+    struct kth_member_list *list = NULL;
+    uint32_t level = 0;
+    uint32_t possible = 0;
+    int code = TOOL_OK;
+    if (!tool_begin(tool)) return TOOL_USAGE;
+    enum kth_status status = kth_cluster(tool->client, &list);
+    if (status != KTH_OK) return tool_failed(tool, "cluster status", status);
+    uint64_t *lag_ms = output_need(calloc(list->count + 1, sizeof(*lag_ms)));
+    lags_find(tool->client, list, lag_ms);
+    levels_find(tool, list, &level, &possible);
+    if (leader_check(list)) possible = level; /* the first leader of a new cluster raises it */
+    if (tool->json) {
+        output_open();
+        output_array("members");
+        for (size_t i = 0; i < list->count; i++) {
+            member_put(&list->members[i], lag_ms[i]);
+        }
+        output_array_end();
+        output_number("level", level);
+        output_number("level_possible", possible);
+        code = output_close() ? TOOL_OK : TOOL_REFUSED;
+    } else {
+        members_print(list, lag_ms);
+        if (possible > level) {
+            (void)printf("All nodes know feature level %" PRIu32
+                         ", and the cluster works at %" PRIu32
+                         ": kathikon cluster upgrade switches on what is new\n",
+                         possible, level);
+        }
+    }
+    free(lag_ms);
+    kth_member_list_free(list);
+    return code;
+}
+
+const struct tool_command command_cluster_status = {
+    "cluster status", "",
+    "show the nodes, and who leads\n"
+    "LAST is the end of each node's log, as far as the answering node knows it. BEHIND is the age\n"
+    "of the first entry that a node lacks, as the leader said within the last 5 s. A joining node\n"
+    "gets all data first, and then its vote. An emptied node has lost its data folder, and takes\n"
+    "no part until `kathikon cluster replace` takes it back.\n",
+    NULL, status_run};

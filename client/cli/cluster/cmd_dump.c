@@ -1,0 +1,135 @@
+/* cmd_dump.c - kathikon cluster dump: queues, schedules and jobs as JSON lines, for another version or another
+ * system. `kathikon cluster load` reads them (cmd_load.c). */
+#include <stdio.h>
+
+#include "client/cli/cluster/dump_jobs.h"
+#include "client/cli/cluster/stale_warning.h"
+#include "client/cli/commands.h"
+#include "client/cli/output.h"
+#include "client/cli/shared_flags.h"
+
+#define PAGE 1000u
+
+static enum kth_status line_end(void)
+{
+    return output_close() ? KTH_OK : KTH_ERR_IO;
+}
+
+/* What was deleted since it was listed is passed over. */
+static enum kth_status or_gone(enum kth_status status)
+{
+    return status == KTH_ERR_NOT_FOUND ? KTH_OK : status;
+}
+
+static enum kth_status queue_put(void *context, const struct kth_queue *queue)
+{
+    const struct tool *tool = context;
+    struct kth_queue_info *info = NULL;
+    enum kth_status status = kth_queue(tool->client, queue->name, &info);
+    if (status != KTH_OK) return or_gone(status);
+    output_open();
+    output_text("kind", "queue");
+    output_text("name", queue->name);
+#define X(width, field, mask) output_number(#field, info->settings.field);
+    KTH_QUEUE_FIELDS(X)
+#undef X
+    kth_queue_info_free(info);
+    return line_end();
+}
+
+static enum kth_status schedule_put(const struct tool *tool, const char *name)
+{
+    struct kth_schedule_list *list = NULL;
+    enum kth_status status = kth_schedule(tool->client, name, &list);
+    if (status != KTH_OK) return or_gone(status);
+    const struct kth_schedule *schedule = &list->schedules[0];
+    output_open();
+    output_text("kind", "schedule");
+    output_text("name", name);
+    output_text("cron", schedule->cron);
+    output_text("zone", schedule->zone);
+    output_number("missed", schedule->missed);
+    output_bool("skip_overlap", schedule->skip_overlap);
+    output_bool("paused", schedule->paused);
+    output_text("queue", schedule->queue);
+    output_text("worker", schedule->worker);
+    output_bytes("args", &schedule->args);
+    output_number("priority", schedule->priority);
+    output_number("max_attempts", schedule->max_attempts);
+    output_number("lease_ms", schedule->lease_ms);
+    const struct kth_job like = {.options = schedule->options};
+    dump_options_put(&like, 0);
+    kth_schedule_list_free(list);
+    return line_end();
+}
+
+static enum kth_status schedules_put(const struct tool *tool)
+{
+    char *cursor = NULL;
+    struct kth_schedule_list *list = NULL;
+    enum kth_status status;
+    do {
+        struct kth_schedule_list *before = list;
+        status = kth_schedules(tool->client, PAGE, cursor, &list);
+        kth_schedule_list_free(before);
+        if (status != KTH_OK) return status;
+        for (size_t i = 0; i < list->count && status == KTH_OK; i++) {
+            status = schedule_put(tool, list->schedules[i].name);
+        }
+        cursor = list->cursor;
+    } while (status == KTH_OK && cursor != NULL);
+    kth_schedule_list_free(list);
+    return status;
+}
+
+/* What somebody who loads it has to know. */
+static int result_tell(const struct dump_jobs *jobs)
+{
+    tool_say("%llu jobs", (unsigned long long)(jobs->jobs - jobs->late));
+    if (jobs->late > 0) {
+        tool_say("%llu further lines are of jobs that came or went back during the dump: some "
+                 "stand there twice, and are stored once",
+                 (unsigned long long)jobs->late);
+    }
+    if (jobs->members > 0) {
+        tool_say("%llu of them are in batches, which a dump does not hold: cluster backup does",
+                 (unsigned long long)jobs->members);
+    }
+    if (jobs->moved == 0) return TOOL_OK;
+    tool_say(
+        "cluster dump: jobs were started or ended during the dump, which may have them as they "
+        "were before, so that `cluster load` runs them again: stop workers, and dump again");
+    return TOOL_REFUSED;
+}
+
+static int dump_run(struct tool *tool)
+{
+    struct dump_jobs jobs;
+    if (!tool_begin(tool)) return TOOL_USAGE;
+    kth_client_set_stale(tool->client, tool_given(tool, "stale"));
+    if (tool_given(tool, "stale")) stale_warn(tool);
+    enum kth_status status = dump_jobs_begin(&jobs, tool);
+    if (status == KTH_OK) status = dump_queues_each(tool, queue_put, tool);
+    if (status == KTH_OK) status = schedules_put(tool);
+    if (status == KTH_OK) status = dump_jobs_put(&jobs);
+    dump_jobs_end(&jobs);
+    if (ferror(stdout) != 0 || fflush(stdout) != 0) {
+        tool_say("cluster dump: the output cannot be written");
+        return TOOL_REFUSED;
+    }
+    if (status == KTH_ERR_BEHIND) {
+        tool_say("cluster dump: more happened to jobs than the dump could follow, so some may be "
+                 "missing: dump again when less does, or without producers and workers");
+        return TOOL_REFUSED;
+    }
+    return status == KTH_OK ? result_tell(&jobs) : tool_failed(tool, "cluster dump", status);
+}
+
+const struct tool_command command_cluster_dump = {
+    "cluster dump", "",
+    "print queues, schedules and jobs as JSON lines\n"
+    "Use it to move to another version or another system. For backups `cluster backup` is\n"
+    "better: it is faster, holds everything, and workers need not stop. With --stale it reads\n"
+    "a node that was left behind when another one was made a new cluster: `cluster load`\n"
+    "gives the new cluster the jobs that it lacks.\n",
+    stale_flags, dump_run};

@@ -1,0 +1,435 @@
+/* cmd_load.c - kathikon cluster load: what `cluster dump` printed, into a cluster. Jobs keep their ids, so that
+ * it may be run again. Jobs that had ended are left out: they have nothing to do, unless one failed for which
+ * another waits until it is retried. Such a one is stored and cancelled, and so is a job whose last attempt was
+ * running: nobody knows how that ended, and only a person may give it one more. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/cluster/dump_line.h"
+#include "client/cli/commands.h"
+#include "client/cli/input/line_reader.h"
+#include "client/lib/calls/enqueue_traced.h"
+#include "rpc/json/imported_job.h"
+
+#define GROUP_MAX       200u               /* jobs sent together */
+#define GROUP_BYTES_MAX (4u * 1024 * 1024) /* of their lines */
+
+struct load {
+    struct tool *tool;
+    uint64_t number; /* of the line */
+    int error;       /* errno of a read that failed */
+    struct kth_new_job jobs[GROUP_MAX];
+    const char *traces[GROUP_MAX];     /* theirs; NULL: it has none */
+    struct dump_line lines[GROUP_MAX]; /* theirs; the next one holds what is read */
+    size_t count;
+    size_t bytes;
+    FILE *later; /* jobs that wait for others which are not there yet */
+    uint64_t later_count;
+    bool changed;          /* one of them is another now than it was: it may be stored yet */
+    struct buffer awaited; /* ids that others wait for; sorted after the first round */
+    FILE *failed;          /* jobs that were cancelled or discarded, or on their last attempt */
+    enum { FIRST, REVIVING, AGAIN, LAST } round;
+    enum kth_status refused; /* why the last one was that cannot be stored */
+    uint64_t stored;
+    uint64_t existing;
+    uint64_t ended;
+    uint64_t members; /* of batches */
+    uint64_t others;  /* queues and schedules */
+    bool jobs_only;
+};
+
+/* ---- Lines ---- */
+
+static enum kth_status wrong(const struct load *load, const char *why)
+{
+    tool_say("line %llu: %s", (unsigned long long)load->number, why);
+    return KTH_ERR_INVALID;
+}
+
+static enum kth_status failed(const struct load *load, enum kth_status status)
+{
+    tool_say("line %llu: %s", (unsigned long long)load->number,
+             kth_client_error(load->tool->client));
+    return status;
+}
+
+static enum kth_status queue_take(struct load *load, struct dump_line *line)
+{
+    struct kth_queue_settings settings;
+    const char *name = dump_line_text(line, DUMP_NAME);
+    const char *why = name == NULL ? "a queue without a name" : dump_line_queue(line, &settings);
+    if (why != NULL) return wrong(load, why);
+    enum kth_status status =
+        kth_queue_set(load->tool->client, name, KTH_QUEUE_ALL, &settings, NULL);
+    if (status != KTH_OK) return failed(load, status);
+    load->others++;
+    return KTH_OK;
+}
+
+static enum kth_status schedule_take(struct load *load, struct dump_line *line)
+{
+    struct kth_new_schedule schedule;
+    uint64_t missed = 0;
+    kth_new_schedule_init(&schedule);
+    const char *why = dump_line_job(line, &schedule.job);
+    schedule.name = dump_line_text(line, DUMP_NAME);
+    schedule.cron = dump_line_text(line, DUMP_CRON);
+    schedule.zone = dump_line_text(line, DUMP_ZONE);
+    schedule.skip_overlap = dump_line_is_true(line, DUMP_SKIP_OVERLAP);
+    if (why == NULL && (schedule.name == NULL || schedule.cron == NULL ||
+                        !line_number(line->values[DUMP_MISSED], KTH_MISSED_ALL, &missed))) {
+        why = "name, cron or missed is missing";
+    }
+    if (why != NULL) return wrong(load, why);
+    schedule.missed = (uint8_t)missed;
+    struct kth_client *client = load->tool->client;
+    enum kth_status status = kth_schedule_set(client, &schedule, NULL);
+    if (status == KTH_OK && dump_line_is_true(line, DUMP_PAUSED)) {
+        status = kth_schedule_pause(client, schedule.name, true);
+    }
+    if (status != KTH_OK) return failed(load, status);
+    load->others++;
+    return KTH_OK;
+}
+
+/* ---- Jobs ---- */
+
+static enum kth_status keep(FILE *file, struct slice object)
+{
+    bool kept = fwrite(object.data, 1, object.size, file) == object.size;
+    if (kept && fputc('\n', file) != EOF) return KTH_OK;
+    tool_say("no room for a temporary file");
+    return KTH_ERR_IO;
+}
+
+/* True: no attempt is left behind the one that was running. */
+static bool is_last_run(const struct dump_line *line, const char *state)
+{
+    uint64_t attempts = 0;
+    uint64_t most = 0;
+    return strcmp(state, "executing") == 0 &&
+           line_number(line->values[DUMP_ATTEMPTS], UINT32_MAX, &attempts) &&
+           line_number(line->values[DUMP_MAX_ATTEMPTS], UINT16_MAX, &most) &&
+           old_job_attempts((uint16_t)most, attempts, true) == 0;
+}
+
+static void say_last_run(const struct kth_id *id)
+{
+    char text[KTH_ID_TEXT_SIZE];
+    kth_id_format(id, text);
+    tool_say("job %s is stored as a cancelled one, since its last attempt was running: "
+             "`kathikon retry %s` runs it again",
+             text, text);
+}
+
+/* A job that failed, and for which others wait, is stored for a time that never comes. */
+static enum kth_status fail_again(struct load *load, size_t index)
+{
+    struct dump_line *line = &load->lines[index];
+    const struct kth_id *id = &load->jobs[index].id;
+    struct kth_client *client = load->tool->client;
+    struct kth_job *job = NULL;
+    enum kth_status status = kth_get(client, id, &job);
+    if (status == KTH_ERR_NOT_FOUND) return KTH_OK; /* it was stored once, and removed since */
+    if (status == KTH_OK && job->state == KTH_JOB_SCHEDULED &&
+        job->available_at_ms == OLD_JOB_NEVER_MS) {
+        status = kth_cancel(client, id, false, NULL);
+        if (status == KTH_OK && is_last_run(line, dump_line_text(line, DUMP_STATE))) {
+            say_last_run(id);
+        }
+    }
+    if (status != KTH_OK) (void)failed(load, status);
+    kth_job_free(job);
+    return status;
+}
+
+/* Says why; what speaks against this job alone does not keep the others from being stored. */
+static enum kth_status refuse(struct load *load, const struct kth_new_job *job)
+{
+    char id[KTH_ID_TEXT_SIZE];
+    kth_id_format(&job->id, id);
+    tool_say("job %s: %s", id, job->error[0] != '\0' ? job->error : kth_status_text(job->status));
+    load->refused = job->status;
+    return job->status == KTH_ERR_NOT_FOUND || job->status == KTH_ERR_DUPLICATE ? KTH_OK
+                                                                                : job->status;
+}
+
+/* Only one of those that wanted a key for some time had it still, and the dump cannot always tell which. */
+static enum kth_status without_key(struct load *load, size_t index)
+{
+    char id[KTH_ID_TEXT_SIZE];
+    kth_id_format(&load->jobs[index].id, id);
+    tool_say("job %s is stored without its unique key: %s", id, load->jobs[index].error);
+    load->changed = true;
+    load->later_count++;
+    struct line *line = &load->lines[index].line;
+    struct buffer without;
+    struct json_cursor cursor;
+    struct slice key;
+    struct slice value;
+    buffer_init(&without, line->object.size);
+    json_members(line->object, &cursor);
+    while (json_next_member(&cursor, &key, &value)) {
+        if (json_key_is(key, "unique_key")) continue;
+        buffer_put_u8(&without, without.size == 0 ? '{' : ',');
+        buffer_put(&without, key.data - 1, key.size + 2); /* with its quotes */
+        buffer_put_u8(&without, ':');
+        buffer_put(&without, value.data, value.size);
+    }
+    buffer_put_u8(&without, '}');
+    enum kth_status status =
+        without.failed ? KTH_ERR_NOMEM : keep(load->later, buffer_slice(&without));
+    buffer_release(&without);
+    return status;
+}
+
+/* What became of the job at @index. It is tried again if those that it waits for may come behind it. */
+static enum kth_status outcome(struct load *load, size_t index)
+{
+    const struct kth_new_job *job = &load->jobs[index];
+    bool existed =
+        job->status == KTH_ERR_EXISTS || job->status == KTH_ERR_CONFLICT; /* changed since */
+    if (job->status == KTH_ERR_DUPLICATE && job->unique_until != KTH_UNIQUE_DONE) {
+        return without_key(load, index);
+    }
+    if (!existed && job->status != KTH_OK) {
+        bool waits = job->status == KTH_ERR_NOT_FOUND && job->after_count > 0;
+        if (!waits || load->round == LAST) return refuse(load, job);
+        load->later_count++;
+        return keep(load->later, load->lines[index].line.object);
+    }
+    load->existing += existed;
+    load->stored += !existed;
+    return load->round == REVIVING ? fail_again(load, index) : KTH_OK;
+}
+
+static enum kth_status group_send(struct load *load)
+{
+    enum kth_status status = KTH_OK;
+    if (load->count > 0) {
+        status = traced_enqueue(load->tool->client, load->jobs, load->traces, load->count);
+    }
+    if (status != KTH_OK) (void)failed(load, status);
+    for (size_t i = 0; i < load->count; i++) {
+        if (status == KTH_OK) status = outcome(load, i);
+        line_close(&load->lines[i].line);
+    }
+    load->count = 0;
+    load->bytes = 0;
+    return status;
+}
+
+static int by_bytes(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(struct kth_id));
+}
+
+/* Once the first round is over. */
+static bool is_awaited(const struct load *load, const struct kth_id *id)
+{
+    size_t count = load->awaited.size / sizeof(*id);
+    return count > 0 && bsearch(id, load->awaited.data, count, sizeof(*id), by_bytes) != NULL;
+}
+
+/* True if the job has nothing to do here. */
+static bool is_left_out(struct load *load, const struct dump_line *line, const struct kth_id *id,
+                        const char *state, enum kth_status *status_out)
+{
+    bool last_run = is_last_run(line, state);
+    bool came_to_nothing =
+        last_run || strcmp(state, "cancelled") == 0 || strcmp(state, "discarded") == 0;
+    *status_out = KTH_OK;
+    if (load->round == REVIVING) {
+        bool wanted = last_run || is_awaited(load, id);
+        if (wanted) load->ended--;
+        return !wanted;
+    }
+    if (!came_to_nothing && strcmp(state, "completed") != 0) return false;
+    load->ended++;
+    load->members += last_run && line->values[DUMP_BATCH].size > 0;
+    if (came_to_nothing) *status_out = keep(load->failed, line->line.object);
+    return true;
+}
+
+/* *@kept_out: the job waits to be sent, and its line with it. */
+static enum kth_status job_take(struct load *load, struct dump_line *line, bool *kept_out)
+{
+    struct kth_new_job *job = &load->jobs[load->count];
+    const char *state = dump_line_text(line, DUMP_STATE);
+    const char *id_text = dump_line_text(line, DUMP_ID);
+    struct kth_id id;
+    uint64_t attempts = 0;
+    uint64_t at_ms = 0;
+    enum kth_status status;
+    if (state == NULL) return wrong(load, "state is missing");
+    if (id_text == NULL || !kth_id_parse(id_text, &id)) return wrong(load, "id is none");
+    if (is_left_out(load, line, &id, state, &status)) return status;
+    const char *why = dump_line_job(line, job);
+    if (why == NULL) why = dump_line_after(line, job);
+    if (why == NULL) why = dump_line_trace(line, &load->traces[load->count]);
+    if (why == NULL && (!line_number(line->values[DUMP_ATTEMPTS], UINT32_MAX, &attempts) ||
+                        !line_number(line->values[DUMP_AVAILABLE_AT_MS], UINT64_MAX, &at_ms))) {
+        why = "attempts or available_at_ms is missing or no number";
+    }
+    if (why != NULL) return wrong(load, why);
+    job->id = id;
+    load->members += line->values[DUMP_BATCH].size > 0;
+    if (load->round == FIRST) {
+        buffer_put(&load->awaited, job->after, job->after_count * sizeof(id));
+    }
+    if (load->round == REVIVING) { /* a retry gives it all its attempts again */
+        job->unique_key = NULL;
+        job->after_count = 0;
+        at_ms = OLD_JOB_NEVER_MS;
+    } else {
+        job->max_attempts =
+            old_job_attempts(job->max_attempts, attempts, strcmp(state, "executing") == 0);
+    }
+    if (load->round == REVIVING || strcmp(state, "scheduled") == 0 ||
+        strcmp(state, "retryable") == 0) {
+        job->schedule_at_ms = at_ms;
+    }
+    load->count++;
+    load->bytes += line->line.object.size;
+    *kept_out = true;
+    return KTH_OK;
+}
+
+static enum kth_status line_take(struct load *load, struct slice text)
+{
+    struct dump_line *line = &load->lines[load->count];
+    struct error err;
+    enum kth_status status;
+    bool kept = false;
+    if (dump_line_open(line, text, &err) != KTH_OK) return wrong(load, err.text);
+    const char *kind = dump_line_text(line, DUMP_KIND);
+    if (kind != NULL && strcmp(kind, "queue") == 0) {
+        status = load->jobs_only ? KTH_OK : queue_take(load, line);
+    } else if (kind != NULL && strcmp(kind, "schedule") == 0) {
+        status = load->jobs_only ? KTH_OK : schedule_take(load, line);
+    } else if (kind != NULL && strcmp(kind, "job") == 0) {
+        status = job_take(load, line, &kept);
+    } else {
+        status = wrong(load, "kind is none of queue, schedule and job");
+    }
+    if (!kept) line_close(&line->line);
+    if (load->count < GROUP_MAX && load->bytes < GROUP_BYTES_MAX) return status;
+    return group_send(load);
+}
+
+/* Takes all lines of @file from where it stands, and sends what they hold. */
+static enum kth_status file_take(struct load *load, FILE *file)
+{
+    struct lines_in in;
+    struct slice text;
+    enum kth_status status = KTH_OK;
+    load->number = 0;
+    lines_in_init(&in, fileno(file), SIZE_MAX / 2);
+    while (status == KTH_OK && lines_in_next(&in, &text)) {
+        load->number++;
+        status = line_take(load, text);
+    }
+    if (status == KTH_OK) status = group_send(load);
+    if (in.error != 0) load->error = in.error;
+    lines_in_release(&in);
+    return status;
+}
+
+/* The same for a temporary file, from its beginning; closes it. */
+static enum kth_status kept_take(struct load *load, FILE *file)
+{
+    enum kth_status status = KTH_ERR_IO;
+    if (fflush(file) == 0 && fseek(file, 0, SEEK_SET) == 0) {
+        status = file_take(load, file);
+    } else {
+        tool_say("no room for a temporary file");
+    }
+    (void)fclose(file);
+    return status;
+}
+
+/* The jobs that had failed and are waited for; then those that wait, again and again while it gets on. */
+static enum kth_status later_take(struct load *load)
+{
+    if (load->awaited.failed) return KTH_ERR_NOMEM;
+    if (load->awaited.size > 0) {
+        qsort(load->awaited.data, load->awaited.size / sizeof(struct kth_id), sizeof(struct kth_id),
+              by_bytes);
+    }
+    load->round = REVIVING;
+    enum kth_status status = kept_take(load, load->failed);
+    load->failed = NULL;
+    load->round = AGAIN;
+    while (status == KTH_OK && load->later_count > 0) {
+        FILE *file = load->later;
+        uint64_t before = load->later_count;
+        load->later = tmpfile();
+        load->later_count = 0;
+        load->changed = false;
+        if (load->later == NULL) {
+            tool_say("no room for a temporary file");
+            (void)fclose(file);
+            return KTH_ERR_IO;
+        }
+        status = kept_take(load, file);
+        if (load->later_count >= before && !load->changed) {
+            load->round = LAST; /* which says what is left, and why */
+        }
+    }
+    return status == KTH_OK ? load->refused : status;
+}
+
+static const struct tool_flag flags[] = {
+    {"jobs-only", .help = "leave the cluster's queues and schedules as they are"}, TOOL_FLAGS_END};
+
+static int load_run(struct tool *tool)
+{
+    static struct load load; /* too large for the stack */
+    enum kth_status status = KTH_OK;
+    if (!tool_read(tool)) return TOOL_USAGE;
+    load.jobs_only = tool_given(tool, "jobs-only");
+    FILE *file = strcmp(tool->argv[0], "-") == 0 ? stdin : fopen(tool->argv[0], "re");
+    if (file == NULL) {
+        tool_say("%s: %s", tool->argv[0], strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
+        return TOOL_USAGE;
+    }
+    load.tool = tool;
+    load.later = tmpfile();
+    load.failed = tmpfile();
+    buffer_init(&load.awaited, SIZE_MAX);
+    if (load.later == NULL || load.failed == NULL) {
+        tool_say("no room for a temporary file: %s",
+                 strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
+        return TOOL_REFUSED;
+    }
+    if (!tool_connect(tool)) status = KTH_ERR_INVALID;
+    if (status == KTH_OK) status = file_take(&load, file);
+    uint64_t members = load.members;
+    bool bad = load.error != 0;
+    if (bad) {
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): the tool has one thread */
+        tool_say("%s cannot be read to its end: %s", tool->argv[0], strerror(load.error));
+    }
+    if (file != stdin) (void)fclose(file);
+    if (status == KTH_OK) status = later_take(&load);
+    if (load.later != NULL) (void)fclose(load.later);
+    if (load.failed != NULL) (void)fclose(load.failed);
+    buffer_release(&load.awaited);
+    tool_say("%llu queues and schedules, %llu jobs; %llu jobs were there already, %llu had ended "
+             "and are left out",
+             (unsigned long long)load.others, (unsigned long long)load.stored,
+             (unsigned long long)load.existing, (unsigned long long)load.ended);
+    if (members > 0) {
+        tool_say("%llu jobs were in batches and are not any more", (unsigned long long)members);
+    }
+    return bad ? TOOL_REFUSED : tool_exit_of(status);
+}
+
+const struct tool_command command_cluster_load = {
+    "cluster load", "FILE",
+    "store the jobs that `cluster dump` printed\n"
+    "Jobs keep their ids, so after an error run the command again. Jobs that had ended are left\n"
+    "out.\n",
+    flags, load_run};

@@ -1,0 +1,214 @@
+/* cmd_members.c - kathikon cluster add, remove, replace, transfer, snapshot: changes of the cluster itself. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "client/cli/cluster/members.h"
+#include "client/cli/commands.h"
+#include "client/cli/output.h"
+
+#define LOOK_MS    200u /* between two looks at a node that catches up */
+#define GONE_AFTER 10u  /* looks in which it is no member */
+
+/* Says how it ended: in @words, or as JSON with @id (0: none) and whether anything was done. */
+static int report(const struct tool *tool, enum kth_status status, uint64_t id, bool changed,
+                  const char *words)
+{
+    if (status != KTH_OK) return tool_failed(tool, tool->command->name, status);
+    if (!tool->json) {
+        (void)puts(words);
+        return TOOL_OK;
+    }
+    output_open();
+    if (id != 0) output_number("id", id);
+    output_bool("changed", changed);
+    return output_close() ? TOOL_OK : TOOL_REFUSED;
+}
+
+static bool node_read(const struct tool *tool, uint64_t *id_out)
+{
+    return value_number("NODE", tool->argv[0], 1, INT64_MAX, id_out);
+}
+
+/* ---- Until a node has its vote ---- */
+
+static const struct tool_flag wait_flags[] = {
+    {"no-wait", .help = "do not wait until the node has caught up and has a vote"}, TOOL_FLAGS_END};
+
+/* As long as it takes: the state may be large. Whoever interrupts this loses nothing. A standby has no vote to
+ * wait for, unless it was just @given one, which not every node knows yet. */
+static int wait_for_vote(const struct tool *tool, uint64_t id, bool given)
+{
+    const struct timespec pause = {.tv_nsec = LOOK_MS * 1000000L};
+    bool said = false;
+    if (tool_given(tool, "no-wait")) return TOOL_OK;
+    for (unsigned missed = 0; missed < GONE_AFTER;) {
+        struct kth_member_list *list = NULL;
+        enum kth_status status = kth_cluster(tool->client, &list);
+        if (status != KTH_OK) return tool_failed(tool, "cluster status", status);
+        const struct kth_member *member = member_find(list, id);
+        bool stays = member != NULL && member->standby && !given;
+        bool done = stays || (member != NULL && member->voter);
+        missed = member == NULL ? missed + 1 : 0; /* a node that lags may not know of it yet */
+        kth_member_list_free(list);
+        if (stays) {
+            tool_say("node %" PRIu64 " is a standby, and stays one: kathikon cluster role %" PRIu64
+                     " voter",
+                     id, id);
+        }
+        if (done) return TOOL_OK;
+        if (!said && !tool->json) {
+            tool_say("node %" PRIu64 " is a member, and gets all data; after that it gets its vote",
+                     id);
+        }
+        said = true;
+        (void)nanosleep(&pause, NULL);
+    }
+    tool_say("node %" PRIu64 " was removed meanwhile, and is no member any more", id);
+    return TOOL_REFUSED;
+}
+
+/* ---- The commands ---- */
+
+static int add_run(struct tool *tool)
+{
+    uint64_t id = 0;
+    bool changed = false;
+    if (!tool_read(tool) || !node_read(tool, &id) || !tool_connect(tool)) return TOOL_USAGE;
+    enum kth_status status = kth_cluster_add(tool->client, id, tool->argv[1], &changed);
+    int code = status == KTH_OK ? wait_for_vote(tool, id, false) : TOOL_OK;
+    return code != TOOL_OK
+               ? code
+               : report(tool, status, id, changed,
+                        changed ? "the node is a member" : "the node was a member already");
+}
+
+const struct tool_command command_cluster_add = {
+    "cluster add", "NODE HOST:PORT",
+    "add a node to the cluster\n"
+    "The node must run already, with join = yes and an empty data folder. Other nodes reach it\n"
+    "at HOST:PORT. It gets all data first, and then its vote.\n",
+    wait_flags, add_run};
+
+static int remove_run(struct tool *tool)
+{
+    uint64_t id = 0;
+    bool changed = false;
+    if (!tool_read(tool) || !node_read(tool, &id)) return TOOL_USAGE;
+    int code =
+        tool_confirm(tool, "node %" PRIu64 " leaves the cluster, which has one copy less", id);
+    if (code != TOOL_OK) return code;
+    if (!tool_connect(tool)) return TOOL_USAGE;
+    enum kth_status status = kth_cluster_remove(tool->client, id, &changed);
+    return report(tool, status, id, changed,
+                  changed ? "the node is no member any more: stop it" : "the node is no member");
+}
+
+const struct tool_command command_cluster_remove = {
+    "cluster remove", "NODE",
+    "remove a node from the cluster; asks first\n"
+    "If the node leads, it hands the lead over first. Stop it afterwards.\n",
+    NULL, remove_run};
+
+/* Where the cluster knows node @id; false: it does not. */
+static bool address_find(const struct tool *tool, uint64_t id, char *address, size_t size,
+                         int *code_out)
+{
+    struct kth_member_list *list = NULL;
+    enum kth_status status = kth_cluster(tool->client, &list);
+    if (status != KTH_OK) {
+        *code_out = tool_failed(tool, "cluster status", status);
+        return false;
+    }
+    const struct kth_member *member = member_find(list, id);
+    (void)snprintf(address, size, "%s", member == NULL ? "" : member->peer_address);
+    kth_member_list_free(list);
+    if (address[0] != '\0') return true;
+    tool_say("node %" PRIu64 " is no member: give the address where it runs now", id);
+    *code_out = TOOL_NOT_FOUND;
+    return false;
+}
+
+static int replace_run(struct tool *tool)
+{
+    char address[256];
+    uint64_t id = 0;
+    bool changed = false;
+    int code = TOOL_OK;
+    if (!tool_read(tool) || !node_read(tool, &id) || !tool_connect(tool)) return TOOL_USAGE;
+    if (tool->argc == 2) {
+        (void)snprintf(address, sizeof(address), "%s", tool->argv[1]);
+    } else if (!address_find(tool, id, address, sizeof(address), &code)) {
+        return code;
+    }
+    enum kth_status status = kth_cluster_replace(tool->client, id, address, &changed);
+    if (status == KTH_OK) code = wait_for_vote(tool, id, false);
+    return code != TOOL_OK
+               ? code
+               : report(tool, status, id, changed,
+                        changed ? "the new data folder has taken the place of the old one"
+                                : "nothing to do: the cluster knows the data folder of this node");
+}
+
+const struct tool_command command_cluster_replace = {
+    "cluster replace", "NODE [HOST:PORT]",
+    "take back a node that has lost its data\n"
+    "The node must run already, with an empty data folder, at its old address or at HOST:PORT.\n",
+    wait_flags, replace_run};
+
+static int role_run(struct tool *tool)
+{
+    uint64_t id = 0;
+    bool changed = false;
+    if (!tool_read(tool) || !node_read(tool, &id)) return TOOL_USAGE;
+    bool voter = strcmp(tool->argv[1], "voter") == 0;
+    if (!voter && strcmp(tool->argv[1], "standby") != 0) {
+        return tool_usage(tool, "the role is voter or standby");
+    }
+    if (!tool_connect(tool)) return TOOL_USAGE;
+    enum kth_status status = kth_cluster_role(tool->client, id, voter, &changed);
+    int code = voter && status == KTH_OK ? wait_for_vote(tool, id, true) : TOOL_OK;
+    if (code != TOOL_OK) return code;
+    const char *now = voter ? "the node is a voter" : "the node is a standby";
+    const char *before = voter ? "the node was a voter already" : "the node was a standby already";
+    return report(tool, status, id, changed, changed ? now : before);
+}
+
+const struct tool_command command_cluster_role = {
+    "cluster role", "NODE voter|standby",
+    "give a node its vote, or take the vote away\n"
+    "A standby has all data and serves clients, but no majority needs it, and it never leads.\n"
+    "Use it for a node at another site, or one that will go soon.\n",
+    wait_flags, role_run};
+
+static int transfer_run(struct tool *tool)
+{
+    uint64_t id = 0;
+    bool changed = false;
+    if (!tool_read(tool)) return TOOL_USAGE;
+    if (tool->argc == 1 && !node_read(tool, &id)) return TOOL_USAGE;
+    if (!tool_connect(tool)) return TOOL_USAGE;
+    enum kth_status status = kth_cluster_transfer(tool->client, id, &changed);
+    return report(tool, status, id, changed,
+                  changed ? "the lead was handed over" : "the node leads already");
+}
+
+const struct tool_command command_cluster_transfer = {
+    "cluster transfer", "[NODE]",
+    "hand the lead to another node\n"
+    "Without NODE the lead goes to the node that has the most of the log.\n",
+    NULL, transfer_run};
+
+static int snapshot_run(struct tool *tool)
+{
+    bool changed = false;
+    if (!tool_begin(tool)) return TOOL_USAGE;
+    enum kth_status status = kth_cluster_snapshot(tool->client, &changed);
+    return report(tool, status, 0, changed,
+                  changed ? "the leader has taken a snapshot"
+                          : "nothing to do: the last snapshot has everything");
+}
+
+const struct tool_command command_cluster_snapshot = {
+    "cluster snapshot", "", "tell the leader to take a snapshot now", NULL, snapshot_run};

@@ -1,0 +1,149 @@
+/* cmd_move.c - kathikon cluster move: other nodes vote and lead, as in another data centre, while clients are at work. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <time.h>
+
+#include "client/cli/cluster/members.h"
+#include "client/cli/cluster/move.h"
+#include "client/cli/commands.h"
+#include "client/cli/diagnose.h"
+#include "client/cli/output.h"
+#include "client/lib/core/cluster_pin.h"
+#include "rpc/client/os.h"
+
+#define LOOK_MS 200u /* between two looks */
+#define BEGIN_MS \
+    5000u /* for which it looks before it refuses: a new leader knows little of the others */
+#define STUCK_MS 60000u /* without a step, after which it gives up half-way */
+
+struct moving {
+    const struct tool *tool;
+    struct move move;
+    bool agreed;  /* somebody was asked, and said yes */
+    bool changed; /* something was done */
+    uint64_t until_ms;
+    enum kth_status status; /* of the last try */
+    char why[WHY_SIZE];
+};
+
+static bool is_leaders(const struct kth_member_list *list)
+{
+    const struct kth_member *self = member_answering(list);
+    return self != NULL && self->leader;
+}
+
+/* The leader's list: the handle may talk to another node, which passes on what it is asked. */
+static enum kth_status look(struct moving *moving, struct kth_member_list **list_out)
+{
+    struct kth_client *client = moving->tool->client;
+    struct kth_member_list *list = NULL;
+    struct kth_stats ignored;
+    enum kth_status status = kth_stats(client, &ignored); /* returns once somebody leads */
+    if (status == KTH_OK) status = kth_cluster(client, &list);
+    if (status != KTH_OK) {
+        (void)snprintf(moving->why, sizeof(moving->why), "%s", kth_client_error(client));
+        return status;
+    }
+    const struct kth_member *leader = member_leading(list);
+    if (leader != NULL && leader->client_address[0] != '\0' && !is_leaders(list)) {
+        struct kth_member_list *here = list;
+        const struct node_probe probe = {leader->client_address, pin_get(client),
+                                         moving->tool->timeout_ms, "kathikon cluster move"};
+        status = members_ask(&probe, &list, moving->why);
+        kth_member_list_free(here);
+        if (status != KTH_OK) return status;
+    }
+    if (is_leaders(list)) {
+        *list_out = list;
+        return KTH_OK;
+    }
+    kth_member_list_free(list);
+    (void)snprintf(moving->why, sizeof(moving->why), "the lead changes");
+    return KTH_ERR_UNAVAILABLE;
+}
+
+/* The next step. False: there is none, or nobody wants it, and *@code_out is what to end with. */
+static bool go_on(struct moving *moving, const struct kth_member_list *list, int *code_out)
+{
+    static const char *const done[] = {"", "votes", "leads", "is a standby"};
+    struct kth_client *client = moving->tool->client;
+    uint64_t id = 0;
+    bool changed = false;
+    enum move_step step = move_next(&moving->move, list, &id);
+    if (step == MOVE_DONE) return false;
+    if (!moving->agreed) {
+        char text[MOVE_TEXT_SIZE];
+        move_describe(&moving->move, list, text);
+        *code_out = tool_confirm(moving->tool, "%s", text);
+        if (*code_out != TOOL_OK) return false;
+        moving->agreed = true;
+        moving->until_ms = os_now_ms() + STUCK_MS;
+    }
+    moving->status = step == MOVE_LEAD ? kth_cluster_transfer(client, id, &changed)
+                                       : kth_cluster_role(client, id, step == MOVE_VOTE, &changed);
+    if (moving->status != KTH_OK) {
+        (void)snprintf(moving->why, sizeof(moving->why), "%s", kth_client_error(client));
+    } else if (changed) {
+        moving->changed = true;
+        moving->until_ms = os_now_ms() + STUCK_MS;
+        if (!moving->tool->json) tool_say("node %" PRIu64 " %s", id, done[step]);
+    } else {
+        (void)snprintf(moving->why, sizeof(moving->why), "node %" PRIu64 " has no vote yet", id);
+    }
+    return true;
+}
+
+/* True if it is of no use to try again: it was said, and *@code_out is what to end with. */
+static bool is_over(const struct moving *moving, int *code_out)
+{
+    enum kth_status status = moving->status;
+    bool passes = status != KTH_ERR_REFUSED && status != KTH_ERR_VERSION &&
+                  status != KTH_ERR_NOT_FOUND && status != KTH_ERR_NOMEM;
+    if (passes && os_now_ms() < moving->until_ms && !patience_is_over(moving->tool)) return false;
+    tool_say("cluster move: %s", moving->why);
+    if (moving->changed) tool_say("some steps are done: the same command does the rest");
+    *code_out = status == KTH_OK ? TOOL_UNREACHABLE : tool_exit_of(status);
+    return true;
+}
+
+static int move(struct moving *moving)
+{
+    const struct timespec pause = {.tv_nsec = LOOK_MS * 1000000L};
+    int code = TOOL_OK;
+    for (;;) {
+        struct kth_member_list *list = NULL;
+        uint64_t until_ms = moving->until_ms;
+        moving->status = look(moving, &list);
+        if (moving->status == KTH_OK) moving->status = move_check(&moving->move, list, moving->why);
+        bool more = moving->status != KTH_OK || go_on(moving, list, &code);
+        kth_member_list_free(list);
+        if (!more || is_over(moving, &code)) return code;
+        if (moving->until_ms == until_ms) (void)nanosleep(&pause, NULL); /* no step was done */
+    }
+}
+
+static int move_run(struct tool *tool)
+{
+    struct moving moving = {.tool = tool};
+    if (!tool_read(tool) || !move_read(tool->argv[0], &moving.move)) return TOOL_USAGE;
+    if (!tool_connect(tool)) return TOOL_USAGE;
+    moving.until_ms = os_now_ms() + BEGIN_MS;
+    int code = move(&moving);
+    if (code != TOOL_OK) return code;
+    if (!tool->json) {
+        (void)puts(moving.changed ? "the nodes vote, and one of them leads" : "they vote already");
+        return TOOL_OK;
+    }
+    output_open();
+    output_bool("changed", moving.changed);
+    return output_close() ? TOOL_OK : TOOL_REFUSED;
+}
+
+const struct tool_command command_cluster_move = {
+    "cluster move", "NODE,NODE,...",
+    "let these nodes vote and lead, and no others; asks first\n"
+    "For a planned switch to the standbys in another data centre, and back. Clients go on\n"
+    "meanwhile. The other voters become standbys, which keep all data. A node that lacks more "
+    "than\n"
+    "1,000 entries of the log is refused. After any failure, give the same command again.\n",
+    NULL, move_run};

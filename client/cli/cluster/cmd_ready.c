@@ -1,0 +1,193 @@
+/* cmd_ready.c - kathikon cluster wait: until nodes are ready. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "client/cli/cluster/ready.h"
+#include "client/cli/commands.h"
+#include "client/cli/diagnose.h"
+#include "client/cli/output.h"
+#include "client/lib/core/cluster_pin.h"
+#include "rpc/client/os.h"
+
+#define WAIT_MS     600000u
+#define WAIT_MS_MAX (24u * 3600 * 1000)
+#define LOOK_MS     200u /* between two looks */
+#define ANSWER_MS \
+    2000u            /* for one answer: a node that hangs must not use up the time of the others */
+#define LAST_MS 500u /* for one shortly before the end: no time at all would be no reason to tell */
+#define SAY_MS  3000u  /* after which it says what it waits for */
+#define GONE_MS 10000u /* a node that is rebuilt is no member for a moment */
+
+static uint64_t wait_ms = WAIT_MS;
+
+static const struct tool_flag ready_flags[] = {
+    {"for", "DURATION", "wait no longer than that (10m)", .ms = {INTO(wait_ms), 0, WAIT_MS_MAX}},
+    TOOL_FLAGS_END};
+
+/* What is waited for: node @id, the node at @address, or with neither all members. */
+struct wait {
+    struct kth_client *client;
+    uint64_t id;
+    const char *address;
+    uint64_t until_ms;
+    uint64_t entry;         /* the last that a node has to have applied; 0: that of now */
+    uint64_t missing_ms;    /* since when node @id is no member; 0: it is */
+    size_t count;           /* of the nodes that are ready */
+    enum kth_status status; /* of what the cluster was asked last */
+    char why[WHY_SIZE + 320];
+};
+
+static uint32_t answer_ms(const struct wait *wait)
+{
+    uint64_t now_ms = os_now_ms();
+    if (now_ms + LAST_MS >= wait->until_ms) return LAST_MS;
+    return now_ms + ANSWER_MS < wait->until_ms ? ANSWER_MS : (uint32_t)(wait->until_ms - now_ms);
+}
+
+static enum ready look_at_node(struct wait *wait, uint64_t id, const char *address)
+{
+    char why[WHY_SIZE] = "the others do not know its address yet";
+    char name[32] = "the node";
+    enum ready ready = READY_NO;
+    if (address[0] != '\0') {
+        const struct node_probe probe = {address, pin_get(wait->client), answer_ms(wait),
+                                         "kathikon wait"};
+        ready = ready_ask(&probe, id, wait->entry, why);
+    }
+    if (id != 0) (void)snprintf(name, sizeof(name), "node %" PRIu64, id);
+    if (ready == READY_YES) {
+        wait->count++;
+    } else {
+        (void)snprintf(wait->why, sizeof(wait->why), "%s is not ready: %s", name, why);
+    }
+    return ready;
+}
+
+static enum ready look_at_members(struct wait *wait, const struct kth_member_list *list)
+{
+    enum ready all = READY_YES;
+    bool found = false;
+    for (size_t i = 0; i < list->count && all != READY_NO; i++) {
+        const struct kth_member *member = &list->members[i];
+        if (wait->id != 0 && member->id != wait->id) continue;
+        enum ready ready = look_at_node(wait, member->id, member->client_address);
+        if (ready > all) all = ready;
+        found = true;
+    }
+    if (found) {
+        wait->missing_ms = 0;
+        return all;
+    }
+    if (wait->missing_ms == 0) wait->missing_ms = os_now_ms();
+    (void)snprintf(wait->why, sizeof(wait->why), "node %" PRIu64 " is no member", wait->id);
+    return READY_NO;
+}
+
+static enum ready look(struct wait *wait)
+{
+    struct kth_member_list *list = NULL;
+    struct kth_stats stats;
+    wait->count = 0;
+    kth_client_set_timeout(wait->client, answer_ms(wait));
+    wait->status = kth_stats(wait->client, &stats); /* the leader answers: the cluster serves */
+    if (wait->status == KTH_OK) wait->status = kth_cluster(wait->client, &list);
+    if (wait->status != KTH_OK) {
+        wait->missing_ms = 0; /* nobody says that it is no member */
+        (void)snprintf(wait->why, sizeof(wait->why), "the cluster does not answer: %s",
+                       kth_client_error(wait->client));
+        return READY_NO;
+    }
+    if (wait->entry == 0) wait->entry = stats.applied_index;
+    enum ready ready =
+        wait->address != NULL ? look_at_node(wait, 0, wait->address) : look_at_members(wait, list);
+    kth_member_list_free(list);
+    /* The log goes on: a node that is there has caught up with where it ended then. */
+    if (ready == READY_NO) wait->entry = 0;
+    return ready;
+}
+
+/* NODE: a number, or an address. */
+static bool node_read(const struct tool *tool, struct wait *wait)
+{
+    if (tool->argc == 0) return true;
+    wait->address = tool->argv[0];
+    if (wait->address[strspn(wait->address, "0123456789")] != '\0') return true;
+    wait->address = NULL;
+    return value_number("NODE", tool->argv[0], 1, INT64_MAX, &wait->id);
+}
+
+/* True if asking again is of no use: that was said, and *@code_out is what to end with. */
+static bool is_hopeless(const struct tool *tool, const struct wait *wait, int *code_out)
+{
+    if (wait->missing_ms != 0 && os_now_ms() - wait->missing_ms >= GONE_MS) {
+        tool_say("cluster wait: %s", wait->why);
+        *code_out = TOOL_NOT_FOUND;
+        return true;
+    }
+    /* All else may pass: a node that starts or stops gives many answers. */
+    bool refused = wait->status == KTH_ERR_REFUSED || wait->status == KTH_ERR_VERSION;
+    if (!refused && (wait->status == KTH_OK || !patience_is_over(tool))) return false;
+    *code_out = tool_failed(tool, "cluster wait", wait->status);
+    return true;
+}
+
+static int wait_for(const struct tool *tool, struct wait *wait)
+{
+    const struct timespec pause = {.tv_nsec = LOOK_MS * 1000000L};
+    char said[sizeof(wait->why)] = "";
+    uint64_t say_ms = os_now_ms() + SAY_MS;
+    int code = TOOL_OK;
+    while (look(wait) != READY_YES) {
+        uint64_t now_ms = os_now_ms();
+        if (is_hopeless(tool, wait, &code)) return code;
+        if (now_ms >= wait->until_ms) {
+            tool_say("cluster wait: the time is over, and %s", wait->why);
+            return TOOL_UNREACHABLE;
+        }
+        if (now_ms >= say_ms && strcmp(said, wait->why) != 0) {
+            tool_say("waits: %s", wait->why);
+            (void)snprintf(said, sizeof(said), "%s", wait->why);
+        }
+        (void)nanosleep(&pause, NULL);
+    }
+    return TOOL_OK;
+}
+
+static int report(const struct tool *tool, const struct wait *wait)
+{
+    if (tool->json) {
+        output_open();
+        output_number("ready", wait->count);
+        return output_close() ? TOOL_OK : TOOL_REFUSED;
+    }
+    if (wait->id != 0 || wait->address != NULL) {
+        (void)printf("node %s is ready\n", tool->argv[0]);
+    } else {
+        (void)printf(wait->count == 1 ? "the only node is ready\n" : "all %zu nodes are ready\n",
+                     wait->count);
+    }
+    return TOOL_OK;
+}
+
+static int ready_run(struct tool *tool)
+{
+    struct wait wait = {.id = 0};
+    if (!tool_read(tool) || !node_read(tool, &wait)) return TOOL_USAGE;
+    wait.until_ms = os_now_ms() + wait_ms;
+    /* The cluster survey in tool_connect() waits for a part of the timeout, and must end within --for. */
+    uint64_t limit_ms = wait_ms > LAST_MS ? wait_ms : LAST_MS;
+    if (tool->timeout_ms > limit_ms) tool->timeout_ms = (uint32_t)limit_ms;
+    if (!tool_connect(tool)) return TOOL_USAGE;
+    wait.client = tool->client;
+    int code = wait_for(tool, &wait);
+    return code == TOOL_OK ? report(tool, &wait) : code;
+}
+
+const struct tool_command command_cluster_wait = {
+    "cluster wait", "[NODE]",
+    "wait until all nodes are ready, or one of them\n"
+    "NODE is a number, or the host:port of a client port. A node is ready if it serves clients,\n"
+    "has its vote, and has caught up with the leader: then the next node may be restarted.\n",
+    ready_flags, ready_run};

@@ -1,0 +1,106 @@
+#include "client/cli/cluster/members.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "client/lib/core/cluster_pin.h"
+
+const struct kth_member *member_find(const struct kth_member_list *list, uint64_t id)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        if (list->members[i].id == id) return &list->members[i];
+    }
+    return NULL;
+}
+
+const struct kth_member *member_leading(const struct kth_member_list *list)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        if (list->members[i].leader) return &list->members[i];
+    }
+    return NULL;
+}
+
+const struct kth_member *member_answering(const struct kth_member_list *list)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        if (list->members[i].self) return &list->members[i];
+    }
+    return NULL;
+}
+
+const char *member_role_text(const struct kth_member *member)
+{
+    if (member->leader) return "leader";
+    if (strcmp(member->state, "emptied") == 0) return "emptied";         /* it takes no part */
+    if (strcmp(member->state, "left behind") == 0) return "left behind"; /* nor does this one */
+    return member->voter ? "voter" : member->standby ? "standby" : "joining";
+}
+
+enum kth_status members_ask(const struct node_probe *probe, struct kth_member_list **list_out,
+                            char why_out[WHY_SIZE])
+{
+    struct kth_client *client = NULL;
+    struct kth_member_list *list = NULL;
+    const char *why = "";
+    enum kth_status status =
+        tool_open(probe->address, probe->timeout_ms, probe->name, &client, &why);
+    if (status == KTH_OK) {
+        pin_set(client, 0); /* a node that is in no cluster yet may answer, too */
+        status = kth_cluster(client, &list);
+        why = kth_client_error(client);
+    }
+    uint64_t found = status == KTH_OK ? pin_get(client) : 0;
+    if (status != KTH_OK) {
+        (void)snprintf(why_out, WHY_SIZE, "%s", why);
+    } else if (found != 0 && found != probe->cluster_id) {
+        (void)snprintf(why_out, WHY_SIZE,
+                       "it belongs to cluster %016" PRIx64 ", not to cluster %016" PRIx64, found,
+                       probe->cluster_id);
+        kth_member_list_free(list);
+        status = KTH_ERR_CONFLICT;
+    } else {
+        *list_out = list;
+    }
+    kth_client_close(client, 0);
+    return status;
+}
+
+static bool level_ask(const struct kth_member *member, uint32_t timeout_ms, uint32_t *level_out,
+                      char why_out[WHY_SIZE])
+{
+    struct kth_client *client = NULL;
+    struct kth_stats stats;
+    const char *why = "its client port is not known";
+    enum kth_status status = KTH_ERR_UNAVAILABLE;
+    if (member->client_address[0] != '\0') {
+        status = tool_open(member->client_address, timeout_ms, "kathikon upgrade", &client, &why);
+    }
+    if (status == KTH_OK) {
+        kth_client_set_stale(client, true); /* that node, and no other, is to answer */
+        status = kth_stats(client, &stats);
+        why = kth_client_error(client);
+    }
+    if (status == KTH_OK) {
+        *level_out = stats.level_known;
+    } else {
+        (void)snprintf(why_out, WHY_SIZE, "node %" PRIu64 " does not say what it knows: %s",
+                       member->id, why);
+    }
+    if (client != NULL) kth_client_close(client, 0);
+    return status == KTH_OK;
+}
+
+bool level_of_all(const struct kth_member_list *members, uint32_t timeout_ms, uint32_t *level_out,
+                  char why_out[WHY_SIZE])
+{
+    uint32_t lowest = UINT32_MAX;
+    for (size_t i = 0; i < members->count; i++) {
+        uint32_t level = 0;
+        if (!level_ask(&members->members[i], timeout_ms, &level, why_out)) return false;
+        if (level < lowest) lowest = level;
+    }
+    *level_out = lowest;
+    return true;
+}

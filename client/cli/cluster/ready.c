@@ -1,0 +1,42 @@
+#include "client/cli/cluster/ready.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "client/cli/cluster/members.h"
+
+enum ready ready_look(const struct kth_member_list *list, uint64_t id, uint64_t entry,
+                      char why_out[WHY_SIZE])
+{
+    const struct kth_member *self = member_answering(list);
+    const struct kth_member *leader = member_leading(list);
+    const char *why = "";
+    enum ready ready = READY_NO;
+    if (self == NULL) {
+        why = "it belongs to no cluster: it is new, or its data folder is";
+    } else if (id != 0 && self->id != id) {
+        (void)snprintf(why_out, WHY_SIZE, "at its address node %" PRIu64 " answers", self->id);
+        return READY_NO;
+    } else if (leader == NULL || !leader->connected) {
+        why = "it has no connection to a leader";
+    } else if (!self->voter && !self->standby) {
+        why = "it has no vote yet";
+    } else if (self->applied_index < entry) {
+        why = "it has not caught up with the leader yet";
+        ready = READY_BEHIND;
+    } else {
+        ready = READY_YES;
+    }
+    (void)snprintf(why_out, WHY_SIZE, "%s", why);
+    return ready;
+}
+
+enum ready ready_ask(const struct node_probe *probe, uint64_t id, uint64_t entry,
+                     char why_out[WHY_SIZE])
+{
+    struct kth_member_list *list = NULL;
+    if (members_ask(probe, &list, why_out) != KTH_OK) return READY_NO;
+    enum ready ready = ready_look(list, id, entry, why_out);
+    kth_member_list_free(list);
+    return ready;
+}

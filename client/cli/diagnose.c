@@ -1,0 +1,196 @@
+#include "client/cli/diagnose.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/port_probe.h"
+#include "client/lib/core/client.h"
+#include "rpc/client/os.h"
+
+#define LOOK_MS      1000u /* without an answer: looks what is wrong, and tells a person */
+#define SAY_MS       5000u /* tells others, who need not hear of a fail-over */
+#define PORT_MS      300u  /* for one node */
+#define PORTS_MS_MAX 1000u /* for all of them */
+#define LOOKS_MAX    10u   /* the last one comes after a quarter of an hour */
+
+static struct {
+    struct kth_client *client;
+    uint64_t call;     /* the last that was submitted */
+    uint64_t since_ms; /* no node has taken it */
+    uint64_t look_ms;  /* when to probe the ports next */
+    uint32_t looks;    /* probes so far; each one doubles the pause */
+    bool over;         /* none of the ports will ever do */
+    bool said;
+    char found[ENDPOINT_TEXT_SIZE + 128];
+} patience; /* the tool has one thread, and waits for one thing */
+
+/* Why a port that speaks so never serves this client; NULL: it may. */
+static const char *misfit(enum port_speaks speaks)
+{
+    bool tls = patience.client->tls != NULL;
+    if (speaks == PORT_HTTP) {
+        return "is an HTTP port; a node's client port is wanted, 7600 unless it was set";
+    }
+    if (speaks == PORT_TLS && !tls) {
+        return "speaks TLS alone; KATHIKON_TLS_CA must name the certificate of its authority";
+    }
+    if (speaks == PORT_CLIENTS && tls) return "speaks no TLS, for which KATHIKON_TLS_CA asks";
+    return NULL;
+}
+
+/* Asks the ports themselves. True: none of them will ever do. */
+static bool look(const struct endpoints *endpoints)
+{
+    uint32_t misfits = 0;
+    uint64_t until_ms = os_now_ms() + PORTS_MS_MAX;
+    for (uint32_t i = 0; i < endpoints->count && os_now_ms() < until_ms; i++) {
+        const struct endpoint *node = &endpoints->nodes[i];
+        char address[ENDPOINT_TEXT_SIZE];
+        enum port_speaks speaks = port_ask(node->host, node->port, PORT_MS);
+        const char *why = misfit(speaks);
+        if (why != NULL) misfits++;
+        if (speaks == PORT_CLOSES) {
+            why =
+                "closes connections without a word; is it the port for clients (7600 by default)?";
+        }
+        if (why == NULL || patience.found[0] != '\0') continue;
+        endpoint_show(node, address);
+        (void)snprintf(patience.found, sizeof(patience.found), "%s %s", address, why);
+    }
+    return misfits == endpoints->count;
+}
+
+static void say(const struct calls *calls)
+{
+    char address[ENDPOINT_TEXT_SIZE];
+    endpoint_show(&calls->endpoints.nodes[calls->node], address);
+    patience.said = true;
+    if (patience.found[0] != '\0') {
+        tool_say("waits for a node: %s", patience.found);
+    } else if (calls->trouble[0] != '\0') {
+        tool_say("waits for a node: %s", calls->trouble);
+    } else {
+        tool_say("waits for a node: %s does not answer yet", address);
+    }
+}
+
+/* A node has it and does not answer: it may be busy with it, or know no leader. */
+static void say_slow(const struct calls *calls)
+{
+    char address[ENDPOINT_TEXT_SIZE];
+    endpoint_show(&calls->endpoints.nodes[calls->node], address);
+    patience.said = true;
+    tool_say("waits for an answer of %s; kathikon cluster status tells if there is a leader",
+             address);
+}
+
+/* No node has taken the request since patience.since_ms. Returns when to look again. */
+static uint64_t wait_on(struct calls *calls, uint64_t now_ms, bool person)
+{
+    if (now_ms >= patience.look_ms) {
+        patience.over = look(&calls->endpoints);
+        /* A port that was too slow for this probe may answer a later one. */
+        bool again = patience.found[0] == '\0' && ++patience.looks < LOOKS_MAX;
+        patience.look_ms = again ? os_now_ms() + (LOOK_MS << patience.looks) : UINT64_MAX;
+        if (patience.over) {
+            calls_give_up(calls);
+            return now_ms;
+        }
+    }
+    uint64_t say_ms = patience.since_ms + (person ? LOOK_MS : SAY_MS);
+    if (!patience.said && now_ms >= say_ms) say(calls);
+    return patience.said || patience.look_ms < say_ms ? patience.look_ms : say_ms;
+}
+
+static uint64_t watch(void *context, uint64_t now_ms, uint64_t due_ms)
+{
+    struct calls *calls = context;
+    const struct open_calls *open = &calls->open;
+    bool person = isatty(STDERR_FILENO) == 1;
+    bool taken = calls->dial.state == DIAL_OPEN && open->sent.count > 0;
+    bool long_call = taken && open->sent.count == open->sent_slow_count; /* as it was asked to be */
+    if (taken && calls->trouble[0] == '\0') patience.found[0] = '\0';
+    if (long_call || patience.call != open->number) {
+        patience.call = open->number;
+        patience.since_ms = now_ms;
+    }
+    if (long_call || (taken && (patience.said || !person))) return due_ms;
+    uint64_t next_ms = patience.since_ms + LOOK_MS;
+    if (now_ms >= next_ms && taken) {
+        say_slow(calls);
+        return due_ms;
+    }
+    if (now_ms >= next_ms) next_ms = wait_on(calls, now_ms, person);
+    return next_ms < due_ms ? next_ms : due_ms;
+}
+
+void patience_begin(const struct tool *tool)
+{
+    /* These ask again and again, and say themselves what is wrong. */
+    if (tool->command == &command_work || tool->command == &command_relay ||
+        tool->command == &command_top) {
+        return;
+    }
+    patience.client = tool->client;
+    tool->client->share.watch_context = &tool->client->share.calls;
+    tool->client->share.watch = watch;
+}
+
+const char *patience_words(void)
+{
+    return patience.found;
+}
+
+bool patience_is_over(const struct tool *tool)
+{
+    return patience.over || endpoints_are_http(&tool->client->share.calls.endpoints);
+}
+
+bool patience_is_alone(const struct tool *tool)
+{
+    const struct calls *calls = &tool->client->share.calls;
+    return tool->nodes == NULL && calls->trouble[0] != '\0' &&
+           calls->trouble_tells == TROUBLE_AWAY && calls->dial.state != DIAL_OPEN;
+}
+
+bool leader_check(const struct kth_member_list *list)
+{
+    size_t voters = 0;
+    size_t there = 0;
+    for (size_t i = 0; i < list->count; i++) {
+        const struct kth_member *member = &list->members[i];
+        if (member->leader) return false;
+        if (strcmp(member->state, "left behind") == 0) {
+            tool_say("node %" PRIu64 " was left behind: another one was made a new cluster, which "
+                     "serves instead",
+                     member->id);
+            return true;
+        }
+        if (!member->voter) continue;
+        voters++;
+        there += member->self || member->connected;
+    }
+    if (there > voters / 2) {
+        tool_say("no node leads now: one is being elected");
+    } else {
+        tool_say(
+            "no node leads: of %zu voters %zu %s there, and %zu are needed; no job is taken or "
+            "given out until then",
+            voters, there, there == 1 ? "is" : "are", voters / 2 + 1);
+    }
+    return true;
+}
+
+void patience_leader(const struct tool *tool)
+{
+    struct kth_member_list *list = NULL;
+    const struct calls *calls = &tool->client->share.calls;
+    if (calls->trouble[0] != '\0' && calls->trouble_tells == TROUBLE_AWAY) return;
+    kth_client_set_timeout(tool->client, LOOK_MS);
+    if (kth_cluster(tool->client, &list) != KTH_OK) return;
+    (void)leader_check(list);
+    kth_member_list_free(list);
+}

@@ -1,0 +1,70 @@
+#include "client/cli/input/json_line.h"
+
+#include <string.h>
+
+enum kth_status line_open(struct line *line, struct slice text, struct error *err)
+{
+    struct slice value;
+    enum kth_status status = json_check(text, JSON_DEPTH_MAX, &value, err);
+    if (status != KTH_OK) return status;
+    if (json_type(value) != JSON_OBJECT) {
+        return error_set(err, KTH_ERR_FORMAT, "a JSON object is wanted");
+    }
+    /* What a text means is no longer than its quotes and what is between them, with a zero at its end. */
+    buffer_init(&line->memory, 2 * value.size);
+    if (!buffer_reserve(&line->memory, 2 * value.size)) {
+        return error_set(err, KTH_ERR_NOMEM, "out of memory");
+    }
+    buffer_put(&line->memory, value.data, value.size);
+    line->object = buffer_slice(&line->memory);
+    return KTH_OK;
+}
+
+void line_close(struct line *line)
+{
+    buffer_release(&line->memory);
+    line->object = slice_of(NULL, 0);
+}
+
+static bool is_text(struct slice value)
+{
+    return value.size > 0 && json_type(value) == JSON_TEXT;
+}
+
+const char *line_text(struct line *line, struct slice value)
+{
+    size_t begin = line->memory.size;
+    if (!is_text(value) || !json_text(value, &line->memory)) return NULL;
+    buffer_put_u8(&line->memory, 0);
+    if (line->memory.failed) return NULL;
+    const char *text = (const char *)line->memory.data + begin;
+    return strlen(text) == line->memory.size - begin - 1 ? text : NULL;
+}
+
+bool line_bytes(struct line *line, struct slice value, const void **data_out, size_t *size_out)
+{
+    static const char *const keys[] = {"base64"};
+    struct slice base64;
+    struct error ignored;
+    size_t begin = line->memory.size;
+    bool good = false;
+    if (is_text(value)) {
+        good = json_text(value, &line->memory);
+    } else if (value.size > 0 && json_type(value) == JSON_OBJECT &&
+               json_pick(value, keys, 1, &base64, &ignored) == KTH_OK && is_text(base64)) {
+        good = json_base64(base64, &line->memory);
+    }
+    if (!good) return false;
+    *data_out = line->memory.data + begin;
+    *size_out = line->memory.size - begin;
+    return true;
+}
+
+bool line_number(struct slice value, uint64_t most, uint64_t *number_out)
+{
+    uint64_t number = 0;
+    if (is_text(value)) value = slice_of(value.data + 1, value.size - 2);
+    if (!json_u64(value, &number) || number > most) return false;
+    *number_out = number;
+    return true;
+}

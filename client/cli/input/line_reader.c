@@ -1,0 +1,163 @@
+#include "client/cli/input/line_reader.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "raft_fsm/base/json_escape.h"
+
+#define READ_BYTES (8u * 1024)
+
+void lines_in_init(struct lines_in *in, int fd, size_t line_max)
+{
+    *in = (struct lines_in){.fd = fd, .line_max = line_max};
+    buffer_init(&in->text, SIZE_MAX);
+}
+
+void lines_in_release(struct lines_in *in)
+{
+    buffer_release(&in->text);
+}
+
+/* What the file's first bytes say. Text that begins with ASCII, as JSON does, has a zero beside its first letter in
+ * UTF-16. */
+static enum lines_coding coding_of(const uint8_t *bytes, size_t size)
+{
+    if (size < 2) return LINES_UTF8;
+    if (memcmp(bytes, "\xff\xfe", 2) == 0) return LINES_UTF16_LE;
+    if (memcmp(bytes, "\xfe\xff", 2) == 0) return LINES_UTF16_BE;
+    if ((bytes[0] == 0) == (bytes[1] == 0)) return LINES_UTF8;
+    return bytes[1] == 0 ? LINES_UTF16_LE : LINES_UTF16_BE;
+}
+
+static uint32_t unit_at(const struct lines_in *in, const uint8_t *at)
+{
+    return in->coding == LINES_UTF16_LE ? (uint32_t)(at[0] | at[1] << 8)
+                                        : (uint32_t)(at[0] << 8 | at[1]);
+}
+
+/* Appends whole characters and returns how many bytes they took. A half of a pair alone becomes the bytes that UTF-8
+ * does not allow, so that whoever reads the line says so. */
+static size_t take_utf16(struct lines_in *in, const uint8_t *bytes, size_t size)
+{
+    size_t at = 0;
+    while (size - at >= 2) {
+        uint32_t unit = unit_at(in, bytes + at);
+        if (unit >= 0xd800 && unit < 0xdc00) {
+            if (size - at < 4) break;
+            uint32_t second = unit_at(in, bytes + at + 2);
+            if (second >= 0xdc00 && second < 0xe000) {
+                unit = 0x10000 + ((unit - 0xd800) << 10) + (second - 0xdc00);
+                at += 2;
+            }
+        }
+        uint8_t character[4];
+        buffer_put(&in->text, character, utf8_put(unit, character));
+        at += 2;
+    }
+    return at;
+}
+
+/* Takes what was read, of which the last bytes may have to wait for others. */
+static void take_bytes(struct lines_in *in, const uint8_t *bytes, size_t size)
+{
+    if (in->coding == LINES_UNKNOWN) {
+        if (size < sizeof(in->left) && !in->over) {
+            memcpy(in->left, bytes, size);
+            in->left_size = size;
+            return;
+        }
+        in->coding = coding_of(bytes, size);
+    }
+    if (in->coding == LINES_UTF8) {
+        buffer_put(&in->text, bytes, size);
+        in->left_size = 0;
+        return;
+    }
+    size_t at = take_utf16(in, bytes, size);
+    in->left_size = size - at;
+    memcpy(in->left, bytes + at, in->left_size);
+    if (in->over) buffer_put(&in->text, in->left, in->left_size);
+}
+
+void lines_in_decode(struct slice file, struct buffer *text_out)
+{
+    struct lines_in in;
+    lines_in_init(&in, -1, file.size);
+    in.over = true;
+    take_bytes(&in, file.data, file.size);
+    *text_out = in.text;
+}
+
+static void fill(struct lines_in *in)
+{
+    uint8_t bytes[sizeof(in->left) + READ_BYTES];
+    size_t left = in->left_size;
+    ssize_t got;
+    memcpy(bytes, in->left, left);
+    do {
+        got = read(in->fd, bytes + left, READ_BYTES);
+    } while (got < 0 && errno == EINTR);
+    if (got < 0) in->error = errno;
+    if (got <= 0) in->over = true;
+    if (got > 0) in->bytes += (uint64_t)got;
+    take_bytes(in, bytes, left + (got > 0 ? (size_t)got : 0));
+    if (in->text.failed) {
+        in->error = ENOMEM;
+        in->over = true;
+    }
+}
+
+/* Moves what is left to the beginning; of a line that is too long no more than shows it is kept. */
+static void make_room(struct lines_in *in)
+{
+    struct buffer *text = &in->text;
+    size_t left = text->size - in->used;
+    if (left > in->line_max + 1) left = in->line_max + 1;
+    if (left > 0) memmove(text->data, text->data + in->used, left);
+    text->size = left;
+    in->used = 0;
+    in->searched = left;
+}
+
+/* Without a carriage return at its end, and a byte-order mark at its beginning: also in the middle of a file that was
+ * put together from several. */
+static struct slice bare(struct slice line)
+{
+    if (line.size > 0 && line.data[line.size - 1] == '\r') line.size--;
+    if (line.size < 3 || memcmp(line.data, "\xef\xbb\xbf", 3) != 0) return line;
+    return slice_of(line.data + 3, line.size - 3);
+}
+
+bool lines_in_next(struct lines_in *in, struct slice *line_out)
+{
+    for (;;) {
+        struct buffer *text = &in->text;
+        const uint8_t *end = NULL;
+        if (in->searched < text->size) {
+            end = memchr(text->data + in->searched, '\n', text->size - in->searched);
+        }
+        if (end == NULL && !in->over) {
+            make_room(in);
+            fill(in);
+            continue;
+        }
+        if (end == NULL && (in->error != 0 || in->used == text->size)) return false;
+        size_t size = (size_t)((end != NULL ? end : text->data + text->size) - text->data);
+        *line_out = bare(slice_of(text->data + in->used, size - in->used));
+        in->used = in->searched = end != NULL ? size + 1 : size;
+        return true;
+    }
+}
+
+bool lines_in_pauses(const struct lines_in *in)
+{
+    struct pollfd fd = {.fd = in->fd, .events = POLLIN};
+    if (in->over) return false;
+    if (in->searched < in->text.size &&
+        memchr(in->text.data + in->searched, '\n', in->text.size - in->searched) != NULL) {
+        return false;
+    }
+    return poll(&fd, 1, 0) == 0;
+}

@@ -1,0 +1,115 @@
+#include "client/cli/input/object_reader.h"
+
+#include <string.h>
+
+void objects_in_init(struct objects_in *in, int fd, size_t size_max)
+{
+    *in = (struct objects_in){.number = 0};
+    lines_in_init(&in->lines, fd, size_max);
+    buffer_init(&in->object, SIZE_MAX);
+}
+
+void objects_in_release(struct objects_in *in)
+{
+    lines_in_release(&in->lines);
+    buffer_release(&in->object);
+}
+
+static struct slice trimmed(struct slice text)
+{
+    while (text.size > 0 && strchr(" \t\r", text.data[0]) != NULL && text.data[0] != '\0') {
+        text = slice_of(text.data + 1, text.size - 1);
+    }
+    while (text.size > 0 && strchr(" \t\r", text.data[text.size - 1]) != NULL &&
+           text.data[text.size - 1] != '\0') {
+        text.size--;
+    }
+    return text;
+}
+
+/* True if the first line that is not blank begins an array, or an object that goes on in the next one. */
+static bool begins_spread(struct slice line)
+{
+    uint8_t last = line.data[line.size - 1];
+    bool goes_on = last == '{' || last == '[' || last == ',' || last == ':';
+    return line.data[0] == '[' || (line.data[0] == '{' && goes_on);
+}
+
+/* Takes a byte of an object; true: it was its last one. */
+static bool take_byte(struct objects_in *in, uint8_t byte)
+{
+    buffer_put_u8(&in->object, byte);
+    if (in->in_text) {
+        in->in_text = in->escaped || byte != '"';
+        in->escaped = !in->escaped && byte == '\\';
+        return false;
+    }
+    in->in_text = byte == '"';
+    if (byte == '{' || byte == '[') in->depth++;
+    if (byte == '}' || byte == ']') in->depth--;
+    return in->depth == 0;
+}
+
+static bool give(struct objects_in *in, struct slice *object_out, uint64_t *number_out)
+{
+    *object_out = buffer_slice(&in->object);
+    *number_out = in->began;
+    in->began = 0;
+    return true;
+}
+
+/* Goes on in the line at hand. True: an object has ended, or something else than one begins. */
+static bool gather(struct objects_in *in, struct slice *object_out, uint64_t *number_out)
+{
+    while (in->rest.size > 0) {
+        uint8_t byte = in->rest.data[0];
+        if (in->began == 0 && byte != '{') {
+            if (byte == '\0' || strchr(" \t\r,[]", byte) == NULL) {
+                *object_out = in->rest;
+                *number_out = in->number;
+                in->rest = slice_of(NULL, 0);
+                return true;
+            }
+            in->rest = slice_of(in->rest.data + 1, in->rest.size - 1);
+            continue;
+        }
+        if (in->began == 0) {
+            buffer_clear(&in->object);
+            in->began = in->number;
+            in->depth = 0;
+        }
+        in->rest = slice_of(in->rest.data + 1, in->rest.size - 1);
+        if (take_byte(in, byte)) return give(in, object_out, number_out);
+    }
+    if (in->began == 0) return false;
+    buffer_put_u8(&in->object, '\n');
+    return in->object.size > in->lines.line_max && give(in, object_out, number_out);
+}
+
+bool objects_in_next(struct objects_in *in, struct slice *object_out, uint64_t *number_out)
+{
+    bool first = in->number == 0;
+    while (!in->spread || !gather(in, object_out, number_out)) {
+        struct slice line;
+        if (!lines_in_next(&in->lines, &line)) {
+            /* One that does not end is given as far as it goes. */
+            return in->began != 0 && in->lines.error == 0 && give(in, object_out, number_out);
+        }
+        in->number++;
+        in->rest = trimmed(line);
+        if (in->rest.size == 0 && in->began == 0) continue;
+        if (first) in->spread = begins_spread(in->rest);
+        first = false;
+        if (in->spread) continue;
+        *object_out = in->rest;
+        *number_out = in->number;
+        in->rest = slice_of(NULL, 0);
+        return true;
+    }
+    return true;
+}
+
+bool objects_in_pauses(const struct objects_in *in)
+{
+    return in->rest.size == 0 && lines_in_pauses(&in->lines);
+}

@@ -1,0 +1,60 @@
+#include "client/cli/jobs/args_file.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "client/cli/input/line_reader.h"
+#include "client/cli/tool.h"
+#include "rpc/json/json_read.h"
+#include "rpc/json/user_input.h"
+
+#define ARGS_MAX (1024u * 1024)
+
+static bool bytes_read(const char *path, struct buffer *bytes)
+{
+    bool is_stdin = strcmp(path, "-") == 0;
+    FILE *file = is_stdin ? stdin : fopen(path, "re");
+    if (file == NULL) {
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): the tool has one thread */
+        tool_say("--args-file: cannot read '%s': %s", path, strerror(errno));
+        return false;
+    }
+    uint8_t *to = buffer_grow(bytes, ARGS_MAX + 1);
+    if (to != NULL) bytes->size = fread(to, 1, ARGS_MAX + 1, file);
+    bool bad = to == NULL || ferror(file) != 0;
+    if (!is_stdin) (void)fclose(file);
+    if (!bad && bytes->size <= ARGS_MAX) return true;
+    tool_say("--args-file: '%s' %s", path, bad ? "cannot be read" : "is over 1 MiB");
+    return false;
+}
+
+/* True if @text, which is @file as UTF-8, is JSON that its worker could not read as it was saved. */
+static bool is_marked_json(struct slice file, struct slice text, struct slice *json_out)
+{
+    struct error ignored;
+    bool is_marked = text.size >= 3 && memcmp(text.data, "\xef\xbb\xbf", 3) == 0;
+    return (is_marked || !slice_equal(file, text)) &&
+           json_check(typed_bare(text), JSON_DEPTH_MAX, json_out, &ignored) == KTH_OK;
+}
+
+bool args_file_read(const char *path, struct buffer *args_out)
+{
+    struct buffer text;
+    struct slice json;
+    buffer_init(args_out, ARGS_MAX + 1);
+    if (!bytes_read(path, args_out)) {
+        buffer_release(args_out);
+        return false;
+    }
+    lines_in_decode(buffer_slice(args_out), &text);
+    if (is_marked_json(buffer_slice(args_out), buffer_slice(&text), &json)) {
+        memmove(text.data, json.data, json.size);
+        text.size = json.size;
+        buffer_release(args_out);
+        *args_out = text;
+        return true;
+    }
+    buffer_release(&text);
+    return true;
+}

@@ -1,0 +1,270 @@
+/* cmd_cron.c - kathikon cron: schedules. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/jobs/job_flags.h"
+#include "client/cli/output.h"
+#include "client/cli/shared_flags.h"
+#include "rpc/json/user_input.h"
+
+static const char *const missed_names[] = {"skip", "once", "all"};
+
+/* ---- Show ---- */
+
+static void past_put(const struct kth_schedule_past *past)
+{
+    output_object(NULL);
+    output_number("occurrence_ms", past->occurrence_ms);
+    output_number("at_ms", past->at_ms);
+    output_text("outcome", kth_schedule_outcome_text(past->outcome));
+    output_number("missed", past->missed);
+    output_id("job", &past->job);
+    output_object_end();
+}
+
+static void schedule_put(const struct kth_schedule *schedule)
+{
+    output_text("name", schedule->name);
+    output_text("cron", schedule->cron);
+    output_text("zone", schedule->zone);
+    output_text("missed", missed_names[schedule->missed % 3]);
+    output_bool("skip_overlap", schedule->skip_overlap);
+    output_bool("paused", schedule->paused);
+    bool is_due = schedule->due_at_ms != 0 && schedule->due_at_ms != KTH_NEVER;
+    output_known("due_at_ms", is_due, schedule->due_at_ms);
+    output_number("jobs", schedule->jobs);
+    output_text("queue", schedule->queue);
+    output_text("worker", schedule->worker);
+    output_bytes("args", &schedule->args);
+    output_number("priority", schedule->priority);
+    output_number("max_attempts", schedule->max_attempts);
+    output_number("lease_ms", schedule->lease_ms);
+    output_array("past");
+    for (uint32_t i = 0; i < schedule->past_count; i++) {
+        past_put(&schedule->past[i]);
+    }
+    output_array_end();
+}
+
+static const char *due_text(const struct kth_schedule *schedule, char text[TIME_TEXT_SIZE])
+{
+    if (schedule->paused) return "paused";
+    if (schedule->due_at_ms == KTH_NEVER) return "never";
+    return time_text(schedule->due_at_ms, text);
+}
+
+static void schedule_print(const struct kth_schedule *schedule)
+{
+    char due[TIME_TEXT_SIZE];
+    char at[TIME_TEXT_SIZE];
+    char id[KTH_ID_TEXT_SIZE];
+    char args[84];
+    (void)printf("%-14s%s\n%-14s%s\n%-14s%s\n%-14s%s\n%-14s%s\n%-14s%s\n%-14s%s\n%-14s%s\n", "name",
+                 schedule->name, "cron", schedule->cron, "zone", schedule->zone, "next",
+                 due_text(schedule, due), "queue", schedule->queue, "worker", schedule->worker,
+                 "args", plain_text(&schedule->args, 80, args), "missed",
+                 missed_names[schedule->missed % 3]);
+    (void)printf("%-14s%s\n%-14s%" PRIu64 "\n", "overlap",
+                 schedule->skip_overlap ? "skip" : "allow", "jobs made", schedule->jobs);
+    for (uint32_t i = 0; i < schedule->past_count; i++) {
+        const struct kth_schedule_past *past = &schedule->past[i];
+        id[0] = '\0';
+        if (!kth_id_is_zero(&past->job)) kth_id_format(&past->job, id);
+        (void)printf("  %s  %s", time_text(past->at_ms, at),
+                     kth_schedule_outcome_text(past->outcome));
+        if (past->missed > 0) (void)printf(" %" PRIu32, past->missed);
+        (void)printf("  %s\n", id);
+    }
+}
+
+static int list_print(const struct tool *tool, const struct kth_schedule_list *list)
+{
+    if (tool->json) {
+        output_open();
+        output_array("schedules");
+        for (size_t i = 0; i < list->count; i++) {
+            output_object(NULL);
+            schedule_put(&list->schedules[i]);
+            output_object_end();
+        }
+        output_array_end();
+        output_text("cursor", list->cursor);
+        return output_close() ? TOOL_OK : TOOL_REFUSED;
+    }
+    struct table table;
+    table_init(&table, "NAME,CRON,ZONE,NEXT,QUEUE,WORKER,>JOBS");
+    for (size_t i = 0; i < list->count; i++) {
+        const struct kth_schedule *schedule = &list->schedules[i];
+        char due[TIME_TEXT_SIZE];
+        table_cell(&table, "%s", schedule->name);
+        table_cell(&table, "%s", schedule->cron);
+        table_cell(&table, "%s", schedule->zone);
+        table_cell(&table, "%s", due_text(schedule, due));
+        table_cell(&table, "%s", schedule->queue);
+        table_cell(&table, "%s", schedule->worker);
+        table_cell(&table, "%" PRIu64, schedule->jobs);
+    }
+    table_print(&table);
+    if (list->cursor != NULL) tool_say("there are more: --cursor %s", list->cursor);
+    return TOOL_OK;
+}
+
+static int list_run(struct tool *tool)
+{
+    if (!tool_begin(tool)) return TOOL_USAGE;
+    struct kth_schedule_list *found = NULL;
+    enum kth_status status = kth_schedules(tool->client, page.limit, page.cursor, &found);
+    if (status != KTH_OK) return tool_failed(tool, "cron list", status);
+    int code = list_print(tool, found);
+    kth_schedule_list_free(found);
+    return code;
+}
+
+/* ---- One schedule ---- */
+
+const struct tool_command command_cron_list = {"cron list", "", "list the schedules", page_flags,
+                                               list_run};
+
+static int show_run(struct tool *tool)
+{
+    struct kth_schedule_list *found = NULL;
+    if (!tool_begin(tool)) return TOOL_USAGE;
+    const char *name = tool->argv[0];
+    enum kth_status status = kth_schedule(tool->client, name, &found);
+    if (status != KTH_OK) return tool_failed(tool, name, status);
+    int code = TOOL_OK;
+    if (tool->json) {
+        output_open();
+        schedule_put(&found->schedules[0]);
+        code = output_close() ? TOOL_OK : TOOL_REFUSED;
+    } else {
+        schedule_print(&found->schedules[0]);
+    }
+    kth_schedule_list_free(found);
+    return code;
+}
+
+const struct tool_command command_cron_show = {
+    "cron show", "NAME", "show a schedule with its job and its last times", NULL, show_run};
+
+static int pause_or_resume(struct tool *tool)
+{
+    bool paused = tool->command == &command_cron_pause;
+    if (!tool_begin(tool)) return TOOL_USAGE;
+    enum kth_status status = kth_schedule_pause(tool->client, tool->argv[0], paused);
+    return output_done(tool, "schedule", status, paused ? "paused" : "resumed");
+}
+
+const struct tool_command command_cron_pause = {"cron pause", "NAME", "make no jobs for now", NULL,
+                                                pause_or_resume};
+const struct tool_command command_cron_resume = {"cron resume", "NAME", "make jobs again", NULL,
+                                                 pause_or_resume};
+
+static int delete_run(struct tool *tool)
+{
+    if (!tool_read(tool)) return TOOL_USAGE;
+    const char *name = tool->argv[0];
+    int code = tool_confirm(tool, "the schedule '%.128s' is deleted", name);
+    if (code != TOOL_OK) return code;
+    if (!tool_connect(tool)) return TOOL_USAGE;
+    enum kth_status status = kth_schedule_delete(tool->client, name);
+    return output_done(tool, "schedule", status, "deleted");
+}
+
+const struct tool_command command_cron_delete = {"cron delete", "NAME",
+                                                 "delete a schedule; asks first", NULL, delete_run};
+
+static struct kth_id id_to_run;
+
+static const struct tool_flag run_flags[] = {
+    {"id", "ID", "the id of the job: sent again, it makes no second one", .id = &id_to_run},
+    TOOL_FLAGS_END};
+
+static int run_run(struct tool *tool)
+{
+    char text[KTH_ID_TEXT_SIZE];
+    uint8_t state = 0;
+    if (!tool_begin(tool)) return TOOL_USAGE;
+    const char *name = tool->argv[0];
+    enum kth_status status = kth_schedule_run(tool->client, name, &id_to_run, &state);
+    kth_id_format(&id_to_run, text);
+    if (status == KTH_ERR_UNKNOWN) {
+        tool_say("to be sure, run it again with --id %s: that makes no second job", text);
+    }
+    if (status != KTH_OK) return tool_failed(tool, name, status);
+    if (tool->json) {
+        output_open();
+        output_text("schedule", name);
+        output_text("id", text);
+        output_text("state", state == 0 ? "gone" : kth_job_state_text(state));
+        return output_close() ? TOOL_OK : TOOL_REFUSED;
+    }
+    return printf("%s\n", text) < 0 ? TOOL_REFUSED : TOOL_OK;
+}
+
+const struct tool_command command_cron_run = {
+    "cron run", "NAME", "make a job of a schedule now, and print its id", run_flags, run_run};
+
+/* ---- Set ---- */
+
+static struct kth_new_schedule asked;
+
+static bool missed_take(const char *text)
+{
+    for (uint8_t i = 0; i < 3; i++) {
+        if (strcmp(text, missed_names[i]) != 0) continue;
+        asked.missed = i;
+        return true;
+    }
+    tool_say("--missed: '%s' is not one of skip, once, all", text);
+    return false;
+}
+
+static bool overlap_take(const char *text)
+{
+    asked.skip_overlap = strcmp(text, "skip") == 0;
+    if (asked.skip_overlap || strcmp(text, "allow") == 0) return true;
+    tool_say("--overlap: '%s' is not one of allow, skip", text);
+    return false;
+}
+
+static const struct tool_flag set_flags[] = {
+    {"worker", "NAME", "the worker of the jobs; required", .text = &job_given.job.worker},
+    JOB_FLAGS,
+    {"zone", "ZONE", "the time zone, such as Europe/Berlin (UTC)", .text = &asked.zone},
+    {"missed", "RULE", "jobs of missed times: skip, once (one job, the default) or all",
+     "skip|once|all", .take = missed_take},
+    {"overlap", "RULE", "while the job before still runs: allow (the default) or skip the next",
+     "allow|skip", .take = overlap_take},
+    TOOL_FLAGS_END};
+
+static int set_run(struct tool *tool)
+{
+    bool changed = false;
+    kth_new_schedule_init(&asked);
+    job_flags_begin();
+    if (!tool_read(tool)) return TOOL_USAGE;
+    asked.job = *job_flags_end(tool);
+    if (asked.job.worker == NULL) return tool_usage(tool, "--worker is missing");
+    if (!job_flags_agree(tool)) return TOOL_USAGE;
+    asked.name = tool->argv[0];
+    struct slice plain = typed_plain(slice_text(tool->argv[1]));
+    char *cron = tool->argv[1] + (plain.data - (const uint8_t *)tool->argv[1]);
+    cron[plain.size] = '\0';
+    asked.cron = cron;
+    for (char *at = cron; *at != '\0'; at++) { /* as crontabs have them */
+        if (*at == '\t') *at = ' ';
+    }
+    if (!tool_connect(tool)) return TOOL_USAGE;
+    enum kth_status status = kth_schedule_set(tool->client, &asked, &changed);
+    return output_done(tool, "schedule", status, changed ? "set" : "as it was");
+}
+
+const struct tool_command command_cron_set = {
+    "cron set", "NAME CRON",
+    "create or change a schedule\n"
+    "CRON is one argument of five fields (minute, hour, day, month, weekday) or @hourly,\n"
+    "@daily, @weekly, @monthly, @yearly.\n",
+    set_flags, set_run};

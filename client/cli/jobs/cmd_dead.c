@@ -1,0 +1,178 @@
+/* cmd_dead.c - kathikon dead list, retry, delete: the dead-letter set. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/jobs/job_pages.h"
+#include "client/cli/output.h"
+
+#define LIMIT_DEFAULT 100u
+#define LIMIT_MAX     1000u
+
+struct dead {
+    bool retry; /* else delete */
+    struct kth_dead_filter filter;
+    uint64_t limit;
+    const char *cursor;
+    bool keep_attempts;
+};
+
+/* The words of the last error, which is why it is here. */
+static struct kth_bytes last_error(const struct kth_job *job)
+{
+    static const struct kth_bytes none = {.data = "-", .size = 1};
+    return job->error_count == 0 ? none : job->errors[job->error_count - 1].reason;
+}
+
+static int list_json(const struct found *found)
+{
+    output_open();
+    output_array("jobs");
+    for (size_t i = 0; i < found->count; i++) {
+        const struct kth_job *job = found->jobs[i];
+        struct kth_bytes error = last_error(job);
+        output_object(NULL);
+        output_id("id", &job->id);
+        output_bytes("queue", &job->queue);
+        output_bytes("worker", &job->worker);
+        output_number("attempts", job->attempts);
+        output_number("discarded_at_ms", job->discarded_at_ms);
+        output_bytes("error", &error);
+        output_object_end();
+    }
+    output_array_end();
+    output_text("cursor", found->cursor);
+    return output_close() ? TOOL_OK : TOOL_REFUSED;
+}
+
+static int list_print(const struct found *found)
+{
+    struct table table;
+    table_init(&table, "!ID,QUEUE,WORKER,DISCARDED,ERROR");
+    for (size_t i = 0; i < found->count; i++) {
+        const struct kth_job *job = found->jobs[i];
+        struct kth_bytes error = last_error(job);
+        table_id(&table, &job->id);
+        table_bytes(&table, &job->queue, 32);
+        table_bytes(&table, &job->worker, 32);
+        table_time(&table, job->discarded_at_ms);
+        table_bytes(&table, &error, 80);
+    }
+    table_print(&table);
+    if (found->cursor != NULL) tool_say("there may be more: --cursor %s", found->cursor);
+    return TOOL_OK;
+}
+
+static enum kth_status dead_page(struct kth_client *client, const void *filter, uint32_t limit,
+                                 const char *cursor, struct kth_job_list **list_out)
+{
+    return kth_dead_list(client, filter, limit, cursor, list_out);
+}
+
+static int list_all(struct tool *tool, const struct dead *dead)
+{
+    struct found found = {.cursor = dead->cursor};
+    enum kth_status status =
+        found_all(tool, dead_page, &dead->filter, (uint32_t)dead->limit, &found);
+    if (status != KTH_OK) return tool_failed(tool, "dead list", status);
+    int code = tool->json ? list_json(&found) : list_print(&found);
+    found_free(&found);
+    return code;
+}
+
+/* How many discarded jobs there are that could match. */
+static int most(struct tool *tool, const struct dead *dead, uint64_t *count_out)
+{
+    struct kth_queue_info *info = NULL;
+    struct kth_stats stats;
+    enum kth_status status;
+    if (dead->filter.queue != NULL) {
+        status = kth_queue(tool->client, dead->filter.queue, &info);
+        if (status == KTH_OK) *count_out = info->queue.counts[KTH_JOB_DISCARDED];
+        kth_queue_info_free(info);
+    } else {
+        status = kth_stats(tool->client, &stats);
+        if (status == KTH_OK) *count_out = stats.counts[KTH_JOB_DISCARDED];
+    }
+    return status == KTH_OK ? TOOL_OK : tool_failed(tool, "dead", status);
+}
+
+static int run_all(struct tool *tool, const struct dead *dead)
+{
+    struct kth_dead_run run;
+    bool retry = dead->retry;
+    const char *verb = retry ? "retried" : "deleted";
+    uint64_t count = 0;
+    uint64_t done = 0;
+    int code = most(tool, dead, &count);
+    if (code != TOOL_OK) return code;
+    code = tool_confirm(tool, "at most %" PRIu64 " discarded jobs, those that match, are %s", count,
+                        verb);
+    if (code != TOOL_OK) return code;
+    kth_dead_run_init(&run);
+    run.action = retry ? KTH_DEAD_RETRY : KTH_DEAD_DELETE;
+    run.keep_attempts = dead->keep_attempts;
+    run.filter = dead->filter;
+    do {
+        enum kth_status status = kth_dead_run(tool->client, &run);
+        if (status != KTH_OK) {
+            tool_say("%" PRIu64 " jobs were done before that", done);
+            return tool_failed(tool, "dead", status);
+        }
+        done += run.done;
+    } while (run.more);
+    if (tool->json) {
+        output_open();
+        output_number(verb, done);
+        return output_close() ? TOOL_OK : TOOL_REFUSED;
+    }
+    (void)printf("%" PRIu64 " %s\n", done, verb);
+    return TOOL_OK;
+}
+
+static struct dead asked = {.limit = LIMIT_DEFAULT};
+
+#define FILTER_FLAGS                                                                  \
+    {"queue", "NAME", "only jobs of this queue", .text = &asked.filter.queue},        \
+        {"worker", "NAME", "only jobs of this worker", .text = &asked.filter.worker}, \
+        {"error", "WORDS", "only jobs whose last error contains these words",         \
+         .text = &asked.filter.error},                                                \
+        {"since", "TIME", "only jobs that were discarded at this time or later",      \
+         .time_ms = &asked.filter.from_ms},                                           \
+    {                                                                                 \
+        "until", "TIME", "only jobs that were discarded before this time",            \
+            .time_ms = &asked.filter.to_ms                                            \
+    }
+
+static const struct tool_flag list_flags[] = {
+    FILTER_FLAGS,
+    {"limit", "N", "how many to print (100; up to 1000)",
+     .number = {INTO(asked.limit), 1, LIMIT_MAX}},
+    {"cursor", "CURSOR", "print the next page: the last one ended with this cursor",
+     .text = &asked.cursor},
+    TOOL_FLAGS_END};
+static const struct tool_flag retry_flags[] = {
+    FILTER_FLAGS,
+    {"keep-attempts", .help = "keep the number of attempts; else it starts at 0"},
+    TOOL_FLAGS_END};
+static const struct tool_flag delete_flags[] = {FILTER_FLAGS, TOOL_FLAGS_END};
+
+static int list_run(struct tool *tool)
+{
+    return tool_begin(tool) ? list_all(tool, &asked) : TOOL_USAGE;
+}
+
+static int change_run(struct tool *tool)
+{
+    if (!tool_begin(tool)) return TOOL_USAGE;
+    asked.retry = tool->command == &command_dead_retry;
+    asked.keep_attempts = asked.retry && tool_given(tool, "keep-attempts");
+    return run_all(tool, &asked);
+}
+
+const struct tool_command command_dead_list = {
+    "dead list", "", "list discarded jobs with their last error", list_flags, list_run};
+const struct tool_command command_dead_retry = {
+    "dead retry", "", "make discarded jobs available again; asks first", retry_flags, change_run};
+const struct tool_command command_dead_delete = {
+    "dead delete", "", "remove discarded jobs; asks first", delete_flags, change_run};

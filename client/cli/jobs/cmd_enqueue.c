@@ -1,0 +1,147 @@
+/* cmd_enqueue.c - kathikon enqueue: one job from the command line. */
+#include <stdio.h>
+#include <string.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/jobs/args_file.h"
+#include "client/cli/jobs/job_flags.h"
+#include "client/cli/output.h"
+
+#define DELAY_MAX (10ull * 365 * 86400000)
+
+static struct {
+    const char *args_file;
+    const char *jsonl;
+    const char *spool;
+    struct kth_id after[KTH_AFTER];
+} asked;
+
+/* ID,ID,... */
+static bool after_take(const char *text)
+{
+    char id[64];
+    size_t count = 0;
+    do {
+        size_t size = strcspn(text, ",");
+        if (count == KTH_AFTER) {
+            tool_say("--after: a job can wait for at most %d others", KTH_AFTER);
+            return false;
+        }
+        (void)snprintf(id, sizeof(id), "%.*s", (int)(size < sizeof(id) ? size : sizeof(id) - 1),
+                       text);
+        if (!value_id("--after", id, &asked.after[count++])) return false;
+        text += size;
+    } while (*text++ == ',');
+    job_given.job.after = asked.after;
+    job_given.job.after_count = count;
+    return true;
+}
+
+static bool if_failed_take(const char *text)
+{
+    if (job_if_failed_read(text, &job_given.job.if_failed)) return true;
+    tool_say("--if-failed: '%s' is not one of cancel, run, wait", text);
+    return false;
+}
+
+static bool batch_take(const char *text)
+{
+    struct kth_new_job *job = &job_given.job;
+    return value_id("--batch", text, &job->batch) &&
+           value_insider(&job->member, &job->member_token);
+}
+
+static const struct tool_flag flags[] = {
+    JOB_FLAGS,
+    {"args-file", "FILE", "read the arguments from a file (- is stdin)", .text = &asked.args_file},
+    {"in", "DURATION", "run the job after this time",
+     .ms = {INTO(job_given.job.schedule_in_ms), 0, DELAY_MAX}},
+    {"at", "TIME", "run the job at this time: 2026-11-25T12:00:00Z",
+     .time_ms = &job_given.job.schedule_at_ms},
+    {"id", "ID", "the id of the job: sent again, it makes no second job", .id = &job_given.job.id},
+    {"batch", "ID", "make the job a member of this batch", .take = batch_take},
+    {"after", "ID,...", "run the job when these jobs are completed, at most 64",
+     .take = after_take},
+    {"if-failed", "RULE", "if one is discarded or cancelled: cancel (default), run or wait",
+     "cancel|run|wait", .take = if_failed_take},
+    {"spool", "DIR",
+     "if no node can be reached, write the job to this folder, for kathikon relay --spool",
+     .text = &asked.spool},
+    {"jsonl", "FILE", "store a job for each line of the file (- is stdin); see above",
+     .text = &asked.jsonl},
+    TOOL_FLAGS_END};
+
+static int job_print(const struct tool *tool, const struct kth_new_job *job)
+{
+    char text[KTH_ID_TEXT_SIZE];
+    kth_id_format(&job->id, text);
+    if (!tool->json) return printf("%s\n", text) < 0 ? TOOL_REFUSED : TOOL_OK;
+    output_open();
+    output_text("id", text);
+    output_text("outcome", enqueue_outcome(job));
+    output_text("state", enqueue_state(job));
+    return output_close() ? TOOL_OK : TOOL_REFUSED;
+}
+
+static int enqueue_one(struct tool *tool, struct kth_new_job *job)
+{
+    struct buffer args;
+    buffer_init(&args, 1);
+    if (asked.args_file != NULL) {
+        if (!args_file_read(asked.args_file, &args)) return TOOL_USAGE;
+        job->args = args.data;
+        job->args_size = args.size;
+    }
+    int code = TOOL_USAGE;
+    if (enqueue_connect(tool, asked.spool)) {
+        enum kth_status status = kth_enqueue(tool->client, job);
+        if (status == KTH_ERR_SPOOLED) {
+            tool_say("the cluster did not take the job; it waits in %s for a relay", asked.spool);
+            status = KTH_OK;
+        }
+        code = status == KTH_OK ? job_print(tool, job) : tool_failed(tool, "enqueue", status);
+        if (status == KTH_ERR_UNKNOWN) {
+            char text[KTH_ID_TEXT_SIZE];
+            kth_id_format(&job->id, text);
+            tool_say("to be sure, run it again with --id %s: that makes no second job", text);
+        }
+    }
+    buffer_release(&args);
+    return code;
+}
+
+/* Once all flags are read; false: said which of them mean nothing beside each other. */
+static bool flags_agree(const struct tool *tool)
+{
+    return tool_excludes(tool, "in", "at") && tool_excludes(tool, "args", "args-file") &&
+           tool_excludes(tool, "jsonl", "args-file") && tool_excludes(tool, "jsonl", "id") &&
+           tool_needs(tool, "if-failed", "after");
+}
+
+static int enqueue_run(struct tool *tool)
+{
+    job_flags_begin();
+    if (!tool_flags(tool) || !flags_agree(tool)) return TOOL_USAGE;
+    struct kth_new_job *job = job_flags_end(tool);
+    if (asked.jsonl != NULL) {
+        if (tool->argc > 0) return tool_usage(tool, "--jsonl takes its jobs from the file alone");
+        return enqueue_lines(tool, asked.jsonl, asked.spool, job);
+    }
+    if (tool->argc > 1 && job->args == NULL) {
+        return tool_usage(tool,
+                          "a job's arguments stand behind --args: kathikon enqueue %s --args '%s'",
+                          tool->argv[0], tool->argv[1]);
+    }
+    if (!tool_arguments(tool, 1, 1) || !job_flags_agree(tool)) return TOOL_USAGE;
+    job->worker = tool->argv[0];
+    return enqueue_one(tool, job);
+}
+
+const struct tool_command command_enqueue = {
+    "enqueue", "WORKER",
+    "store jobs and print their ids\n"
+    "With --jsonl each line is an object: worker (required), args, queue, priority,\n"
+    "max_attempts, lease_ms, schedule_at_ms, schedule_in_ms, tags, meta, unique_key,\n"
+    "unique_until, unique_replace, after, if_failed, batch, id. A line with an id may be sent\n"
+    "again without making a second job. Flags hold for lines without that key.\n",
+    flags, enqueue_run};

@@ -1,0 +1,256 @@
+/* cmd_enqueue_lines.c - kathikon enqueue --jsonl: a job from each object of a file, any number of them, with bounded
+ * memory. Lines that cannot be read, and jobs that are refused, are named; the others are stored. Jobs of a stream that
+ * pauses are stored at once. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/input/object_reader.h"
+#include "client/cli/jobs/job_line.h"
+#include "client/cli/output.h"
+#include "client/cli/progress.h"
+#include "client/lib/calls/enqueue.h"
+
+#define GROUP_MAX       500u               /* jobs sent together */
+#define GROUP_BYTES_MAX (4u * 1024 * 1024) /* of their lines */
+#define LINE_MAX_BYTES  (4u * 1024 * 1024)
+
+const char *enqueue_outcome(const struct kth_new_job *job)
+{
+    if (job->status == KTH_ERR_SPOOLED) return "spooled";
+    return job->status == KTH_ERR_EXISTS ? "exists" : "new";
+}
+
+const char *enqueue_state(const struct kth_new_job *job)
+{
+    if (job->status == KTH_ERR_SPOOLED) return "unknown";
+    return job->state == 0 ? "gone" : kth_job_state_text(job->state);
+}
+
+bool enqueue_connect(struct tool *tool, const char *spool)
+{
+    if (!tool_connect(tool)) return false;
+    if (spool == NULL || kth_client_set_spool(tool->client, spool) == KTH_OK) return true;
+    tool_say("--spool: %s", kth_client_error(tool->client));
+    return false;
+}
+
+struct lines {
+    struct tool *tool;
+    const struct kth_new_job *common; /* what all lines have */
+    struct objects_in in;
+    struct progress progress;
+    struct kth_new_job jobs[GROUP_MAX];
+    struct job_line lines[GROUP_MAX];
+    uint64_t numbers[GROUP_MAX]; /* of these lines */
+    size_t count;
+    size_t bytes;
+    uint64_t created;
+    uint64_t existing;
+    uint64_t spooled;
+    uint64_t refused;
+    uint64_t open; /* may be stored or not */
+    uint64_t first_open;
+    uint64_t last_sent; /* of these lines, the last one */
+};
+
+static void line_refuse(struct lines *reader, uint64_t number, const char *why)
+{
+    progress_clear(&reader->progress);
+    tool_say("line %llu: %s", (unsigned long long)number, why);
+    reader->refused++;
+}
+
+static void job_print(const struct lines *reader, const char *id, uint64_t number,
+                      const char *outcome, const char *state)
+{
+    if (reader->tool->json) {
+        output_open();
+        output_text("id", id);
+        output_number("line", number);
+        output_text("outcome", outcome);
+        output_text("state", state);
+        (void)output_close();
+    } else {
+        (void)puts(id);
+    }
+}
+
+/* No node has answered for it: it may be stored, and only with this id it is not stored twice. */
+static void job_leave(struct lines *reader, const struct kth_new_job *job, uint64_t number)
+{
+    char text[KTH_ID_TEXT_SIZE];
+    kth_id_format(&job->id, text);
+    if (reader->open++ == 0) reader->first_open = number;
+    if (reader->tool->json) {
+        job_print(reader, text, number, "open", "unknown");
+        return;
+    }
+    progress_clear(&reader->progress);
+    tool_say("line %llu: it is not known if this job was stored; send it again with \"id\":\"%s\"",
+             (unsigned long long)number, text);
+}
+
+static void job_report(struct lines *reader, const struct kth_new_job *job, uint64_t number)
+{
+    char text[KTH_ID_TEXT_SIZE];
+    if (job->status == KTH_ERR_UNKNOWN) {
+        job_leave(reader, job, number);
+        return;
+    }
+    if (job->status != KTH_OK && job->status != KTH_ERR_EXISTS && job->status != KTH_ERR_SPOOLED) {
+        line_refuse(reader, number,
+                    job->error[0] != '\0' ? job->error : kth_status_text(job->status));
+        return;
+    }
+    if (job->status == KTH_ERR_EXISTS) {
+        reader->existing++;
+    } else if (job->status == KTH_ERR_SPOOLED) {
+        reader->spooled++;
+    } else {
+        reader->created++;
+    }
+    kth_id_format(&job->id, text);
+    job_print(reader, text, number, enqueue_outcome(job), enqueue_state(job));
+}
+
+/* Sends what has gathered: side by side if it takes several requests, unless a job waits for others, which may be before it. */
+static enum kth_status group_send(struct lines *reader)
+{
+    enum kth_status status = KTH_OK;
+    bool ordered = false;
+    for (size_t i = 0; i < reader->count; i++) {
+        ordered = ordered || reader->jobs[i].after_count > 0;
+    }
+    for (size_t i = 0, end = 0; status == KTH_OK && end < reader->count;) {
+        struct kth_new_job *jobs = &reader->jobs[end];
+        size_t left = reader->count - end;
+        size_t together = ordered ? enqueue_fits(jobs, left) : left;
+        status = kth_enqueue_many(reader->tool->client, jobs, together);
+        for (end += together; i < end; i++) {
+            job_report(reader, &reader->jobs[i], reader->numbers[i]);
+        }
+        reader->last_sent = reader->numbers[end - 1];
+    }
+    for (size_t i = 0; i < reader->count; i++) {
+        job_line_close(&reader->lines[i]);
+    }
+    reader->count = 0;
+    reader->bytes = 0;
+    return status;
+}
+
+/* What people mean who give a file that is none of JSON: a header and rows of cells. */
+static bool is_table(struct slice text)
+{
+    return text.data[0] != '{' && (memchr(text.data, ',', text.size) != NULL ||
+                                   memchr(text.data, ';', text.size) != NULL ||
+                                   memchr(text.data, '\t', text.size) != NULL);
+}
+
+/* False: there is no use in reading on. */
+static bool object_take(struct lines *reader, struct slice text, uint64_t number)
+{
+    struct error err;
+    struct kth_new_job *job = &reader->jobs[reader->count];
+    bool first =
+        reader->count + reader->created + reader->existing + reader->refused + reader->spooled == 0;
+    if (text.size > LINE_MAX_BYTES) {
+        line_refuse(reader, number, "longer than 4 MiB");
+        return !reader->in.spread;
+    }
+    if (first && !reader->in.spread && is_table(text)) {
+        line_refuse(reader, number,
+                    "this looks like a table (CSV); a JSON object for each job is wanted: "
+                    "{\"worker\":\"mail.send\",\"args\":{\"to\":\"ada@example.org\"}}");
+        return false;
+    }
+    *job = *reader->common;
+    if (job_line_open(&reader->lines[reader->count], text, job, &err) != KTH_OK) {
+        line_refuse(reader, number, err.text);
+        return true;
+    }
+    if (kth_id_is_zero(&job->id)) kth_id_new(&job->id);
+    reader->numbers[reader->count++] = number;
+    reader->bytes += text.size;
+    return true;
+}
+
+/* Reads and sends all; KTH_ERR_IO: the ids cannot be printed. */
+static enum kth_status objects_take(struct lines *reader)
+{
+    enum kth_status status = KTH_OK;
+    struct slice text;
+    uint64_t number = 0;
+    bool good = true;
+    while (good && status == KTH_OK && objects_in_next(&reader->in, &text, &number)) {
+        good = object_take(reader, text, number);
+        bool pauses = objects_in_pauses(&reader->in);
+        if (pauses || reader->count == GROUP_MAX || reader->bytes >= GROUP_BYTES_MAX) {
+            status = group_send(reader);
+        }
+        if (status == KTH_OK && ((pauses && fflush(stdout) != 0) || ferror(stdout) != 0)) {
+            status = KTH_ERR_IO;
+        }
+        progress_show(&reader->progress, reader->in.lines.bytes,
+                      reader->created + reader->existing);
+    }
+    return status == KTH_OK ? group_send(reader) : status;
+}
+
+static int lines_run(struct lines *reader)
+{
+    enum kth_status status = objects_take(reader);
+    int error = reader->in.lines.error;
+    progress_clear(&reader->progress);
+    if (error != 0) {
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): the tool has one thread */
+        tool_say("--jsonl: the file could not be read to its end: %s", strerror(error));
+    }
+    tool_say("%llu new, %llu existed already, %llu refused", (unsigned long long)reader->created,
+             (unsigned long long)reader->existing, (unsigned long long)reader->refused);
+    if (reader->spooled > 0) {
+        tool_say("the cluster did not take %llu further ones; they wait in the spool for a relay",
+                 (unsigned long long)reader->spooled);
+    }
+    if (status == KTH_ERR_IO && ferror(stdout) != 0) {
+        tool_say("the ids cannot be printed; the lines behind line %llu were not sent",
+                 (unsigned long long)reader->in.number);
+        return TOOL_REFUSED;
+    }
+    if (reader->open > 0) {
+        tool_say("it is not known if %llu lines from line %llu on were stored",
+                 (unsigned long long)reader->open, (unsigned long long)reader->first_open);
+    }
+    if (status != KTH_OK) {
+        tool_say("the lines behind line %llu were not sent", (unsigned long long)reader->last_sent);
+        return tool_failed(reader->tool, "enqueue", status);
+    }
+    return reader->refused == 0 && error == 0 ? TOOL_OK : TOOL_REFUSED;
+}
+
+int enqueue_lines(struct tool *tool, const char *path, const char *spool,
+                  const struct kth_new_job *common)
+{
+    static struct lines reader; /* too large for the stack */
+    struct stat about;
+    int fd = strcmp(path, "-") == 0 ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): the tool has one thread */
+        tool_say("--jsonl: cannot read '%s': %s", path, strerror(errno));
+        return TOOL_USAGE;
+    }
+    reader.tool = tool;
+    reader.common = common;
+    objects_in_init(&reader.in, fd, LINE_MAX_BYTES);
+    bool sized = fstat(fd, &about) == 0 && S_ISREG(about.st_mode);
+    progress_begin(&reader.progress, sized ? (uint64_t)about.st_size : 0);
+    int code = enqueue_connect(tool, spool) ? lines_run(&reader) : TOOL_USAGE;
+    objects_in_release(&reader.in);
+    if (fd != STDIN_FILENO) (void)close(fd);
+    return code;
+}

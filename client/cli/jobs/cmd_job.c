@@ -1,0 +1,340 @@
+/* cmd_job.c - kathikon show, jobs, cancel. */
+#include <stdio.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/jobs/job_pages.h"
+#include "client/cli/output.h"
+
+#define PAGE_DEFAULT 50u
+#define PAGE_MAX     1000u
+#define TEXT_WIDTH   200u
+
+/* A field that is only there if it is set. */
+static void time_put(const char *key, uint64_t ms)
+{
+    if (ms != 0) output_number(key, ms);
+}
+
+static const char *until_text(const struct kth_unique *unique, char text[32])
+{
+    if (unique->until == KTH_UNIQUE_START) return "start";
+    if (unique->until == KTH_UNIQUE_DONE) return "done";
+    (void)snprintf(text, 32, "%llums", (unsigned long long)unique->span_ms);
+    return text;
+}
+
+static void options_put(const struct kth_job *job)
+{
+    struct kth_unique unique;
+    struct kth_id of;
+    char text[32];
+    output_tags(job);
+    if (kth_job_rerun_of(job, &of)) output_id("rerun_of", &of);
+    if (job->percent > 0 || job->note.size > 0) {
+        output_object("progress");
+        output_number("percent", job->percent);
+        output_bytes("note", &job->note);
+        output_object_end();
+    }
+    if (!kth_job_unique(job, &unique)) return;
+    output_bytes("unique_key", &unique.key);
+    output_text("unique_until", until_text(&unique, text));
+}
+
+/* Its batch, and what it was to run after. */
+static void ties_put(const struct kth_job *job)
+{
+    struct kth_id ids[KTH_AFTER];
+    if (kth_job_batch(job, ids)) output_id("batch", ids);
+    output_ids("after", ids, kth_job_after(job, ids, NULL));
+}
+
+static void errors_put(const struct kth_job *job)
+{
+    output_array("errors");
+    for (uint32_t i = 0; i < job->error_count; i++) {
+        output_object(NULL);
+        output_number("at_ms", job->errors[i].at_ms);
+        output_number("attempt", job->errors[i].attempt);
+        output_bytes("reason", &job->errors[i].reason);
+        output_object_end();
+    }
+    output_array_end();
+    output_number("errors_dropped", job->errors_dropped);
+}
+
+static void history_put(const struct kth_job *job)
+{
+    output_array("history");
+    for (uint32_t i = 0; i < job->history_count; i++) {
+        const struct kth_job_history *event = &job->history[i];
+        output_object(NULL);
+        output_number("at_ms", event->at_ms);
+        output_text("event", kth_job_event_text(event->event));
+        output_text("from", event->from == 0 ? NULL : kth_job_state_text(event->from));
+        output_text("to", kth_job_state_text(event->to));
+        output_number("session", event->who);
+        output_object_end();
+    }
+    output_array_end();
+    output_number("history_dropped", job->history_dropped);
+}
+
+static void job_put(const struct kth_job *job, bool whole)
+{
+    output_id("id", &job->id);
+    output_text("state", kth_job_state_text(job->state));
+    output_bytes("queue", &job->queue);
+    output_bytes("worker", &job->worker);
+    output_number("priority", job->priority);
+    output_number("attempts", job->attempts);
+    output_number("max_attempts", job->max_attempts);
+    output_number("lease_ms", job->lease_ms);
+    output_bool("cancel_requested", job->cancel_requested);
+    output_number("seq", job->seq);
+    time_put("inserted_at_ms", job->inserted_at_ms);
+    time_put("scheduled_at_ms", job->scheduled_at_ms);
+    time_put("available_at_ms", job->available_at_ms);
+    time_put("started_at_ms", job->started_at_ms);
+    time_put("completed_at_ms", job->completed_at_ms);
+    time_put("cancelled_at_ms", job->cancelled_at_ms);
+    time_put("discarded_at_ms", job->discarded_at_ms);
+    options_put(job);
+    if (!whole) return;
+    ties_put(job);
+    output_bytes("args", &job->args);
+    output_bytes("result", &job->result);
+    errors_put(job);
+    history_put(job);
+}
+
+static void line_bytes(const char *name, const struct kth_bytes *bytes)
+{
+    if (bytes->size > 0) {
+        char text[TEXT_WIDTH + 4];
+        (void)printf("%-14s%s\n", name, plain_text(bytes, TEXT_WIDTH, text));
+    }
+}
+
+static void line_time(const char *name, uint64_t ms)
+{
+    if (ms != 0) {
+        char text[TIME_TEXT_SIZE];
+        (void)printf("%-14s%s\n", name, time_text(ms, text));
+    }
+}
+
+static void line_id(const char *name, const struct kth_id *id)
+{
+    char text[KTH_ID_TEXT_SIZE];
+    kth_id_format(id, text);
+    (void)printf("%-14s%s\n", name, text);
+}
+
+/* What it was to run after, and what happens if one of these fails. */
+static void after_print(const struct kth_job *job)
+{
+    static const char *const rules[] = {"it is cancelled", "it runs all the same", "it waits"};
+    struct kth_id ids[KTH_AFTER];
+    uint8_t if_failed = 0;
+    size_t count = kth_job_after(job, ids, &if_failed);
+    for (size_t i = 0; i < count; i++) {
+        line_id(i == 0 ? "runs after" : "", &ids[i]);
+    }
+    if (count > 0) (void)printf("%-14s%s\n", "if one fails", rules[if_failed]);
+}
+
+static void options_print(const struct kth_job *job)
+{
+    struct kth_bytes tags[KTH_JOB_TAGS_MAX];
+    struct kth_bytes meta = kth_job_meta(job);
+    struct kth_unique unique;
+    struct kth_id of;
+    char key[TEXT_WIDTH + 4];
+    uint32_t count = kth_job_tags(job, tags);
+    for (uint32_t i = 0; i < count; i++) {
+        line_bytes(i == 0 ? "tags" : "", &tags[i]);
+    }
+    line_bytes("meta", &meta);
+    if (kth_job_unique(job, &unique)) {
+        char text[32];
+        (void)printf("%-14s%s (until %s)\n", "unique key", plain_text(&unique.key, TEXT_WIDTH, key),
+                     until_text(&unique, text));
+    }
+    if (kth_job_rerun_of(job, &of)) line_id("rerun of", &of);
+    if (kth_job_batch(job, &of)) line_id("batch", &of);
+    if (job->percent > 0 || job->note.size > 0) {
+        (void)printf("%-14s%u %% %s\n", "progress", job->percent,
+                     plain_text(&job->note, TEXT_WIDTH, key));
+    }
+}
+
+static void job_print(const struct kth_job *job)
+{
+    char id[KTH_ID_TEXT_SIZE];
+    char text[TEXT_WIDTH + 4];
+    char at[TIME_TEXT_SIZE];
+    kth_id_format(&job->id, id);
+    (void)printf("%-14s%s\n%-14s%s%s%s%s\n", "id", id, "state",
+                 output_paint(output_state_color(job->state)), kth_job_state_text(job->state),
+                 output_plain(), job->cancel_requested ? " (cancel requested)" : "");
+    line_bytes("queue", &job->queue);
+    line_bytes("worker", &job->worker);
+    line_bytes("args", &job->args);
+    line_bytes("result", &job->result);
+    options_print(job);
+    after_print(job);
+    (void)printf("%-14s%u\n%-14s%u of %u\n", "priority", job->priority, "attempts", job->attempts,
+                 job->max_attempts);
+    line_time("inserted", job->inserted_at_ms);
+    line_time("scheduled", job->scheduled_at_ms);
+    line_time("available", job->available_at_ms);
+    line_time("started", job->started_at_ms);
+    line_time("completed", job->completed_at_ms);
+    line_time("cancelled", job->cancelled_at_ms);
+    line_time("discarded", job->discarded_at_ms);
+    for (uint32_t i = 0; i < job->error_count; i++) {
+        (void)printf("%-14s%s attempt %u: %s\n", i == 0 ? "errors" : "",
+                     time_text(job->errors[i].at_ms, at), job->errors[i].attempt,
+                     plain_text(&job->errors[i].reason, TEXT_WIDTH, text));
+    }
+    for (uint32_t i = 0; i < job->history_count; i++) {
+        const struct kth_job_history *event = &job->history[i];
+        (void)printf("%-14s%s %s -> %s\n", i == 0 ? "history" : "", time_text(event->at_ms, at),
+                     kth_job_event_text(event->event), kth_job_state_text(event->to));
+    }
+}
+
+static int show_run(struct tool *tool)
+{
+    struct kth_id id;
+    struct kth_job *job = NULL;
+    int code = TOOL_OK;
+    if (!tool_begin_with_id(tool, &id)) return TOOL_USAGE;
+    enum kth_status status = kth_get(tool->client, &id, &job);
+    if (status != KTH_OK) return tool_failed(tool, tool->argv[0], status);
+    if (!tool->json) {
+        job_print(job);
+    } else {
+        output_open();
+        job_put(job, true);
+        if (!output_close()) code = TOOL_REFUSED;
+    }
+    kth_job_free(job);
+    return code;
+}
+
+const struct tool_command command_show = {
+    "show", "ID", "show one job with its errors and its history", NULL, show_run};
+
+/* @mixed: they are in several states, which are shown. */
+static int jobs_print(const struct tool *tool, const struct found *found, bool mixed)
+{
+    if (tool->json) {
+        output_open();
+        output_array("jobs");
+        for (size_t i = 0; i < found->count; i++) {
+            output_object(NULL);
+            job_put(found->jobs[i], false);
+            output_object_end();
+        }
+        output_array_end();
+        output_text("cursor", found->cursor);
+        return output_close() ? TOOL_OK : TOOL_REFUSED;
+    }
+    struct table table;
+    table_init(&table, mixed ? "!ID,WORKER,>PRIORITY,>ATTEMPTS,INSERTED,STATE"
+                             : "!ID,WORKER,>PRIORITY,>ATTEMPTS,INSERTED");
+    for (size_t i = 0; i < found->count; i++) {
+        const struct kth_job *job = found->jobs[i];
+        table_id(&table, &job->id);
+        table_bytes(&table, &job->worker, 40);
+        table_cell(&table, "%u", job->priority);
+        table_cell(&table, "%u/%u", job->attempts, job->max_attempts);
+        table_time(&table, job->inserted_at_ms);
+        if (mixed) table_cell(&table, "%s", kth_job_state_text(job->state));
+    }
+    table_print(&table);
+    if (found->cursor != NULL) tool_say("there are more: --cursor %s", found->cursor);
+    return TOOL_OK;
+}
+
+static enum kth_status jobs_page(struct kth_client *client, const void *filter, uint32_t limit,
+                                 const char *cursor, struct kth_job_list **list_out)
+{
+    return kth_find(client, filter, limit, cursor, list_out);
+}
+
+static enum kth_status batch_page(struct kth_client *client, const void *batch, uint32_t limit,
+                                  const char *cursor, struct kth_job_list **list_out)
+{
+    return kth_batch_jobs(client, batch, limit, cursor, list_out);
+}
+
+static struct {
+    struct kth_job_filter filter;
+    struct kth_id batch;
+    uint32_t limit;
+    const char *cursor;
+} asked = {.filter.state = KTH_JOB_AVAILABLE, .limit = PAGE_DEFAULT};
+
+static const struct tool_flag jobs_flags[] = {
+    {"queue", "NAME", "the queue (default)", .text = &asked.filter.queue},
+    {"state", "STATE", "the state (available)", TOOL_STATES, .state = &asked.filter.state},
+    {"worker", "NAME", "only jobs of this worker", .text = &asked.filter.worker},
+    {"tag", "TAG", "only jobs with this tag", .text = &asked.filter.tag},
+    {"batch", "ID", "the jobs of this batch, in all queues and states", .id = &asked.batch},
+    {"limit", "N", "how many to print (50; up to 1000)",
+     .number = {INTO(asked.limit), 1, PAGE_MAX}},
+    {"cursor", "CURSOR", "print the next page: the last one ended with this cursor",
+     .text = &asked.cursor},
+    TOOL_FLAGS_END};
+
+static int jobs_run(struct tool *tool)
+{
+    if (!tool_read(tool) || !tool_excludes(tool, "batch", "queue") ||
+        !tool_excludes(tool, "batch", "state") || !tool_excludes(tool, "batch", "worker") ||
+        !tool_excludes(tool, "batch", "tag") || !tool_connect(tool)) {
+        return TOOL_USAGE;
+    }
+    struct found found = {.cursor = asked.cursor};
+    bool of_batch = tool_given(tool, "batch");
+    enum kth_status status = of_batch
+                                 ? found_all(tool, batch_page, &asked.batch, asked.limit, &found)
+                                 : found_all(tool, jobs_page, &asked.filter, asked.limit, &found);
+    if (status != KTH_OK) return tool_failed(tool, "jobs", status);
+    int code = jobs_print(tool, &found, of_batch);
+    found_free(&found);
+    return code;
+}
+
+const struct tool_command command_jobs = {
+    "jobs", "", "list jobs of one queue and state, a page at a time", jobs_flags, jobs_run};
+
+static const struct tool_flag cancel_flags[] = {
+    {"request", .help = "if the job runs, ask its worker to stop"}, TOOL_FLAGS_END};
+
+static int cancel_run(struct tool *tool)
+{
+    struct kth_id id;
+    uint8_t state = 0;
+    if (!tool_begin_with_id(tool, &id)) return TOOL_USAGE;
+    enum kth_status status = kth_cancel(tool->client, &id, tool_given(tool, "request"), &state);
+    if (status == KTH_ERR_EXECUTING) {
+        int code = tool_failed(tool, tool->argv[0], status);
+        tool_say("with --request its worker is asked to stop");
+        return code;
+    }
+    if (status != KTH_OK) return tool_failed(tool, tool->argv[0], status);
+    if (tool->json) {
+        output_open();
+        output_id("id", &id);
+        output_text("state", kth_job_state_text(state));
+        return output_close() ? TOOL_OK : TOOL_REFUSED;
+    }
+    (void)puts(state == KTH_JOB_CANCELLED ? "cancelled" : "cancel requested");
+    return TOOL_OK;
+}
+
+const struct tool_command command_cancel = {"cancel", "ID", "cancel a job that does not run",
+                                            cancel_flags, cancel_run};

@@ -1,0 +1,158 @@
+/* cmd_job_admin.c - kathikon retry, rerun, delete, change: what an operator does to single jobs. */
+#include <stdio.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/output.h"
+
+#define DELAY_MAX_MS (10ull * 365 * 24 * 60 * 60 * 1000)
+
+/* Says where the job is now. */
+static int state_print(const struct tool *tool, const struct kth_id *id, uint8_t state)
+{
+    char text[KTH_ID_TEXT_SIZE];
+    if (tool->json) {
+        output_open();
+        output_id("id", id);
+        output_text("state", kth_job_state_text(state));
+        return output_close() ? TOOL_OK : TOOL_REFUSED;
+    }
+    kth_id_format(id, text);
+    (void)printf("%s: %s\n", text, kth_job_state_text(state));
+    return TOOL_OK;
+}
+
+static const struct tool_flag retry_flags[] = {
+    {"keep-attempts", .help = "keep the number of attempts; else it starts at 0"}, TOOL_FLAGS_END};
+
+static int retry_run(struct tool *tool)
+{
+    int code = TOOL_OK;
+    if (!tool_begin(tool)) return TOOL_USAGE;
+    bool keep = tool_given(tool, "keep-attempts");
+    for (int i = 0; i < tool->argc && code == TOOL_OK; i++) {
+        struct kth_id id;
+        uint8_t state = 0;
+        if (!value_id("ID", tool->argv[i], &id)) return TOOL_USAGE;
+        enum kth_status status = kth_retry(tool->client, &id, keep, &state);
+        code = status == KTH_OK ? state_print(tool, &id, state)
+                                : tool_failed(tool, tool->argv[i], status);
+    }
+    return code;
+}
+
+const struct tool_command command_retry = {
+    "retry", "ID...",
+    "make retryable, discarded or cancelled jobs available at once\n"
+    "The attempts of a job that has ended start again at 0, unless --keep-attempts is given.\n",
+    retry_flags, retry_run};
+
+static int rerun_run(struct tool *tool)
+{
+    int code = TOOL_OK;
+    if (!tool_begin(tool)) return TOOL_USAGE;
+    for (int i = 0; i < tool->argc && code == TOOL_OK; i++) {
+        struct kth_id of;
+        struct kth_id id = {{0}};
+        char text[KTH_ID_TEXT_SIZE];
+        if (!value_id("ID", tool->argv[i], &of)) return TOOL_USAGE;
+        enum kth_status status = kth_rerun(tool->client, &of, &id, NULL);
+        if (status != KTH_OK) return tool_failed(tool, tool->argv[i], status);
+        kth_id_format(&id, text);
+        if (!tool->json) {
+            (void)puts(text);
+        } else {
+            output_open();
+            output_text("id", text);
+            output_id("rerun_of", &of);
+            if (!output_close()) code = TOOL_REFUSED;
+        }
+    }
+    return code;
+}
+
+const struct tool_command command_rerun = {"rerun", "ID...",
+                                           "make new jobs like finished ones, and print their ids\n"
+                                           "The old ones stay as they are.\n",
+                                           NULL, rerun_run};
+
+static int delete_one(struct tool *tool, const char *text)
+{
+    struct kth_id id;
+    if (!value_id("ID", text, &id)) return TOOL_USAGE;
+    enum kth_status status = kth_delete(tool->client, &id);
+    if (status != KTH_OK) return tool_failed(tool, text, status);
+    if (tool->json) {
+        output_open();
+        output_id("deleted", &id);
+        return output_close() ? TOOL_OK : TOOL_REFUSED;
+    }
+    (void)printf("%s: deleted\n", text);
+    return TOOL_OK;
+}
+
+static int delete_run(struct tool *tool)
+{
+    if (!tool_read(tool)) return TOOL_USAGE;
+    int code = tool_confirm(tool, "%d jobs are deleted for good", tool->argc);
+    if (code != TOOL_OK) return code;
+    if (!tool_connect(tool)) return TOOL_USAGE;
+    for (int i = 0; i < tool->argc && code == TOOL_OK; i++) {
+        code = delete_one(tool, tool->argv[i]);
+    }
+    return code;
+}
+
+const struct tool_command command_delete = {"delete", "ID...", "remove finished jobs; asks first",
+                                            NULL, delete_run};
+
+/* What the cluster's clock says, by which jobs become due: that of this machine may be another. It is read from the
+ * last command, so that one is sent for it, which changes nothing. */
+static enum kth_status clock_ask(struct tool *tool, uint64_t *now_ms_out)
+{
+    struct kth_id nobody;
+    struct kth_stats stats = {.wall_ms = 0};
+    kth_id_new(&nobody);
+    enum kth_status status = kth_delete(tool->client, &nobody);
+    if (status == KTH_OK || status == KTH_ERR_NOT_FOUND) status = kth_stats(tool->client, &stats);
+    if (status == KTH_OK) *now_ms_out = stats.wall_ms;
+    return status;
+}
+
+static struct kth_change asked;
+static uint64_t in_ms;
+
+static const struct tool_flag change_flags[] = {
+    {"priority", "N", "the new priority, 0 to 65535, higher runs first",
+     .number = {INTO(asked.priority), 0, UINT16_MAX}},
+    {"queue", "NAME", "move the job to the end of this queue", .text = &asked.queue},
+    {"at", "TIME", "run the job at this time: 2026-11-25T12:00:00Z",
+     .time_ms = &asked.schedule_at_ms},
+    {"in", "DURATION", "run the job after this time", .ms = {INTO(in_ms), 1, DELAY_MAX_MS}},
+    {"now", .help = "run the job at once"},
+    TOOL_FLAGS_END};
+
+static int change_run(struct tool *tool)
+{
+    struct kth_id id;
+    uint8_t state = 0;
+    kth_change_init(&asked);
+    if (!tool_read(tool) || !tool_excludes(tool, "at", "in") || !tool_excludes(tool, "at", "now") ||
+        !tool_excludes(tool, "in", "now") || !value_id("ID", tool->argv[0], &id) ||
+        !tool_connect(tool)) {
+        return TOOL_USAGE;
+    }
+    asked.priority_set = tool_given(tool, "priority");
+    asked.schedule_set =
+        tool_given(tool, "at") || tool_given(tool, "in") || tool_given(tool, "now");
+    enum kth_status status = KTH_OK;
+    if (in_ms > 0) {
+        status = clock_ask(tool, &asked.schedule_at_ms);
+        asked.schedule_at_ms += in_ms;
+    }
+    if (status == KTH_OK) status = kth_change_job(tool->client, &id, &asked, &state);
+    if (status != KTH_OK) return tool_failed(tool, tool->argv[0], status);
+    return state_print(tool, &id, state);
+}
+
+const struct tool_command command_change = {
+    "change", "ID", "change priority, queue or time of a job that waits", change_flags, change_run};

@@ -1,0 +1,174 @@
+/* cmd_wait_events.c - kathikon wait, events. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/output.h"
+#include "client/cli/shared_flags.h"
+
+#define HOLD_MS  10000u /* how long one call of --follow blocks */
+#define PAGE_MAX 1000u
+
+/* ---- wait ---- */
+
+static int job_write(const struct tool *tool, const struct kth_job *job)
+{
+    int code = TOOL_OK;
+    if (tool->json) {
+        output_open();
+        output_id("id", &job->id);
+        output_text("state", kth_job_state_text(job->state));
+        output_bytes("result", &job->result);
+        if (!output_close()) code = TOOL_REFUSED;
+    } else if (fwrite(job->result.data, 1, job->result.size, stdout) != job->result.size) {
+        code = TOOL_REFUSED;
+    }
+    if (code != TOOL_OK) return code;
+    if (job->state == KTH_JOB_CANCELLED) return TOOL_CANCELLED;
+    return job->state == KTH_JOB_DISCARDED ? TOOL_DISCARDED : TOOL_OK;
+}
+
+static int wait_run(struct tool *tool)
+{
+    struct kth_id id;
+    struct kth_job *job = NULL;
+    if (!tool_begin_with_id(tool, &id)) return TOOL_USAGE;
+    enum kth_status status = kth_wait(tool->client, &id, waiting_ms, &job);
+    if (status != KTH_OK) return tool_failed(tool, tool->argv[0], status);
+    int code = job_write(tool, job);
+    kth_job_free(job);
+    return code;
+}
+
+const struct tool_command command_wait = {
+    "wait", "ID",
+    "wait until a job has ended and print its result\n"
+    "Exit code: 0 completed, 6 cancelled, 7 discarded, 4 the job did not end in that time.\n",
+    waiting_flags, wait_run};
+
+/* ---- events ---- */
+
+static bool event_write(const struct tool *tool, const struct kth_event *event)
+{
+    char at[TIME_TEXT_SIZE];
+    char id[KTH_ID_TEXT_SIZE];
+    const char *from = event->from == 0 ? "-" : kth_job_state_text(event->from);
+    if (tool->json) {
+        output_open();
+        output_number("seq", event->seq);
+        output_number("at_ms", event->at_ms);
+        output_id("job", &event->job);
+        output_text("queue", event->queue);
+        output_text("event", kth_job_event_text(event->event));
+        output_text("from", event->from == 0 ? NULL : from);
+        output_text("to", kth_job_state_text(event->to));
+        return output_close();
+    }
+    kth_id_format(&event->job, id);
+    return printf("%" PRIu64 "  %s  %s  %s  %s  %s > %s\n", event->seq, time_text(event->at_ms, at),
+                  id, event->queue, kth_job_event_text(event->event), from,
+                  kth_job_state_text(event->to)) > 0;
+}
+
+struct follow {
+    struct kth_events_options options;
+    bool forever;
+    uint64_t left; /* events to show yet */
+};
+
+/* False: it could not be written. */
+static bool list_write(const struct tool *tool, const struct kth_event_list *list)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        if (!event_write(tool, &list->events[i])) return false;
+    }
+    return fflush(stdout) == 0;
+}
+
+/* Where the events end now: who does not follow is shown those up to here, however many come meanwhile. */
+static enum kth_status end_find(struct tool *tool, uint64_t *end_out)
+{
+    struct kth_events_options options;
+    struct kth_event_list *list = NULL;
+    kth_events_options_init(&options);
+    options.cursor = KTH_EVENTS_NOW;
+    enum kth_status status = kth_events(tool->client, &options, &list);
+    if (status != KTH_OK) return status;
+    *end_out = list->cursor;
+    kth_event_list_free(list);
+    return KTH_OK;
+}
+
+/* Shows the next page. *@over_out: it was the last that is wanted, or there is. */
+static int page_show(struct tool *tool, struct follow *follow, uint64_t end, bool *over_out)
+{
+    struct kth_events_options *options = &follow->options;
+    struct kth_event_list *list = NULL;
+    options->limit = follow->left < PAGE_MAX ? (uint32_t)follow->left : PAGE_MAX;
+    options->wait_ms = follow->forever ? HOLD_MS : 0;
+    enum kth_status status = kth_events(tool->client, options, &list);
+    *over_out = false;
+    if (status != KTH_OK) {
+        int code = tool_failed(tool, "events", status);
+        return status == KTH_ERR_BEHIND && follow->forever ? TOOL_OK
+                                                           : code; /* it goes on behind the gap */
+    }
+    bool more = list->cursor < end && list->cursor != options->cursor;
+    int code = list_write(tool, list) ? TOOL_OK : TOOL_REFUSED;
+    follow->left -= list->count;
+    options->cursor = list->cursor;
+    kth_event_list_free(list);
+    *over_out = follow->left == 0 || (!follow->forever && !more);
+    return code;
+}
+
+static int events_show(struct tool *tool, struct follow *follow)
+{
+    uint64_t end = UINT64_MAX;
+    bool over = false;
+    int code = TOOL_OK;
+    if (!follow->forever) {
+        enum kth_status status = end_find(tool, &end);
+        if (status != KTH_OK) return tool_failed(tool, "events", status);
+    }
+    while (code == TOOL_OK && !over) {
+        code = page_show(tool, follow, end, &over);
+    }
+    return code;
+}
+
+static struct follow asked = {.left = UINT64_MAX};
+
+static bool from_take(const char *text)
+{
+    uint64_t *cursor = &asked.options.cursor;
+    if (strcmp(text, "now") != 0) return value_number("--from", text, 0, UINT64_MAX - 1, cursor);
+    *cursor = KTH_EVENTS_NOW;
+    return true;
+}
+
+static const struct tool_flag events_flags[] = {
+    {"follow", .help = "wait for further events and print them"},
+    {"from", "CURSOR", "begin behind the event with this number, or now", .take = from_take},
+    {"queue", "NAME", "only events of jobs in this queue", .text = &asked.options.queue},
+    {"state", "STATE", "only events that brought a job into this state", TOOL_STATES,
+     .state = &asked.options.state},
+    {"job", "ID", "only events of this job", .id = &asked.options.job},
+    {"limit", "N", "end after N events", .number = {INTO(asked.left), 1, UINT64_MAX - 1}},
+    TOOL_FLAGS_END};
+
+static int events_run(struct tool *tool)
+{
+    kth_events_options_init(&asked.options);
+    if (!tool_begin(tool)) return TOOL_USAGE;
+    asked.forever = tool_given(tool, "follow");
+    return events_show(tool, &asked);
+}
+
+const struct tool_command command_events = {
+    "events", "",
+    "show what happened to jobs, the oldest first\n"
+    "Each line is an event; with --json it is an object. It begins with the number that --from\n"
+    "takes.\n",
+    events_flags, events_run};

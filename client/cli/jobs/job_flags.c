@@ -1,0 +1,83 @@
+#include "client/cli/jobs/job_flags.h"
+
+#include <string.h>
+
+#include "raft_fsm/base/limits.h"
+#include "rpc/json/user_input.h"
+
+#define SPAN_MAX 315360000000ull
+
+struct job_given job_given;
+
+bool job_until_read(const char *option, const char *text, struct kth_new_job *job)
+{
+    if (strcmp(text, "start") == 0 || strcmp(text, "done") == 0) {
+        job->unique_until = text[0] == 's' ? KTH_UNIQUE_START : KTH_UNIQUE_DONE;
+        job->unique_ms = 0;
+        return true;
+    }
+    job->unique_until = KTH_UNIQUE_SPAN;
+    return value_duration(option, text, 1, SPAN_MAX, &job->unique_ms);
+}
+
+bool job_if_failed_read(const char *text, uint8_t *if_failed_out)
+{
+    static const char *const names[] = {"cancel", "run", "wait"}; /* enum kth_if_failed */
+    for (uint8_t i = 0; i < 3; i++) {
+        if (strcmp(text, names[i]) != 0) continue;
+        *if_failed_out = i;
+        return true;
+    }
+    return false;
+}
+
+void job_flags_begin(void)
+{
+    job_given = (struct job_given){.args = NULL};
+    kth_new_job_init(&job_given.job);
+}
+
+bool job_tag_take(const char *text)
+{
+    struct kth_new_job *job = &job_given.job;
+    if (job->tag_count == KTH_JOB_TAGS_MAX) {
+        tool_say("--tag: a job has at most %d of them", KTH_JOB_TAGS_MAX);
+        return false;
+    }
+    job_given.tags[job->tag_count++] = text;
+    job->tags = job_given.tags;
+    return true;
+}
+
+bool job_until_take(const char *text)
+{
+    return job_until_read("--unique-until", text, &job_given.job);
+}
+
+/* No queue has blanks in its name, and what comes from a table often ends in one. */
+static const char *queue_of(const char *text)
+{
+    static char name[KTH_QUEUE_NAME_MAX + 1]; /* the tool has one thread, and one such flag */
+    struct slice bare = typed_bare(slice_text(text));
+    if (bare.size > KTH_QUEUE_NAME_MAX) return text; /* the cluster refuses it */
+    memcpy(name, bare.data, bare.size);
+    name[bare.size] = '\0';
+    return name;
+}
+
+struct kth_new_job *job_flags_end(const struct tool *tool)
+{
+    struct kth_new_job *job = &job_given.job;
+    job->args = job_given.args;
+    job->args_size = job_given.args == NULL ? 0 : strlen(job_given.args);
+    job->meta = job_given.meta;
+    job->meta_size = job_given.meta == NULL ? 0 : strlen(job_given.meta);
+    if (job_given.queue != NULL) job->queue = queue_of(job_given.queue);
+    job->unique_replace = tool_given(tool, "replace");
+    return job;
+}
+
+bool job_flags_agree(const struct tool *tool)
+{
+    return tool_needs(tool, "unique-until", "unique") && tool_needs(tool, "replace", "unique");
+}

@@ -1,0 +1,70 @@
+#include "client/cli/jobs/job_pages.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "client/cli/output.h"
+
+#define PAGE_JOBS 20000u /* the cluster looks at so many for one page: see kth_find() */
+
+/* A page, of which the one before it was the @pages th. */
+static void say_progress(uint64_t pages, size_t count)
+{
+    if (isatty(STDERR_FILENO) != 1) return;
+    (void)fprintf(stderr, "\r\033[Klooked at %llu jobs, found %zu",
+                  (unsigned long long)pages * PAGE_JOBS, count);
+    (void)fflush(stderr);
+}
+
+static void clear_progress(uint64_t pages)
+{
+    if (pages > 1 && isatty(STDERR_FILENO) == 1) (void)fputs("\r\033[K", stderr);
+}
+
+/* Only the last list may be empty: its cursor is wanted. */
+static void take_list(struct found *found, struct kth_job_list *list)
+{
+    if (found->list_count > 0 && found->lists[found->list_count - 1]->count == 0) {
+        kth_job_list_free(found->lists[--found->list_count]);
+    }
+    found->lists[found->list_count++] = list;
+    for (size_t i = 0; i < list->count; i++) {
+        found->jobs[found->count++] = &list->jobs[i];
+    }
+    found->cursor = list->cursor;
+}
+
+enum kth_status found_all(const struct tool *tool, found_page *page, const void *filter,
+                          uint32_t limit, struct found *found_inout)
+{
+    struct found found = {.cursor = found_inout->cursor};
+    enum kth_status status = KTH_OK;
+    uint64_t pages = 0;
+    found.jobs = output_need(calloc(limit, sizeof(*found.jobs)));
+    found.lists = output_need(calloc((size_t)limit + 1, sizeof(struct kth_job_list *)));
+    do {
+        struct kth_job_list *list = NULL;
+        uint32_t left = limit - (uint32_t)found.count;
+        if (pages > 0) say_progress(pages, found.count);
+        status = page(tool->client, filter, left, found.cursor, &list);
+        if (status == KTH_OK) take_list(&found, list);
+        pages++;
+    } while (status == KTH_OK && found.cursor != NULL && found.count < limit);
+    clear_progress(pages);
+    if (status == KTH_OK) {
+        *found_inout = found;
+    } else {
+        found_free(&found);
+    }
+    return status;
+}
+
+void found_free(struct found *found)
+{
+    for (size_t i = 0; i < found->list_count; i++) {
+        kth_job_list_free(found->lists[i]);
+    }
+    free(found->lists);
+    free(found->jobs);
+}

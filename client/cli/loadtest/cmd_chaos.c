@@ -1,0 +1,464 @@
+/* cmd_chaos.c - kathikon chaos: a fail-over test for those who run a cluster. It lets nodes be killed and paused
+ * by commands that it is given, one at a time and only while all others are well, keeps a load of its own
+ * going, and says what was lost and for how long nobody was served. */
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/loadtest/chaos_load.h"
+#include "client/cli/output.h"
+
+#define STRIKES_MAX 100000u
+#define COMMAND_MS  60000u  /* a command that takes longer is ended */
+#define BACK_MS     60000u  /* after a fault the cluster is to serve within this */
+#define WHOLE_MS    300000u /* and to be complete again within this */
+#define DRAIN_MS    120000u
+#define NODES_MAX   16u
+
+enum target { TARGET_LEADER, TARGET_FOLLOWER, TARGET_ANY };
+static const char *const target_names[] = {"leader", "follower", "any"};
+
+enum hurt { HURT_KILL, HURT_PAUSE, HURT_TRANSFER, HURT_COUNT };
+static const char *const hurt_words[HURT_COUNT] = {"was killed", "was paused", "handed over"};
+
+struct node {
+    uint64_t id;
+    char address[272]; /* where clients reach it */
+};
+
+struct chaos {
+    struct tool *tool;
+    const char *kill;
+    const char *start;
+    const char *pause;
+    const char *resume;
+    enum target target;
+    uint64_t for_ms;
+    uint64_t every_ms;
+    uint64_t hold_ms;
+    uint64_t rate;
+    char queue[64];
+    struct chaos_load *load;
+    unsigned counts[HURT_COUNT];
+    unsigned strikes;
+    uint64_t *outages; /* STRIKES_MAX */
+    char trouble[256]; /* why it ended early; "" if it did not */
+};
+
+static volatile sig_atomic_t stop_asked;
+
+static void on_stop_signal(int number)
+{
+    (void)number;
+    stop_asked = 1;
+}
+
+/* ---- Commands ---- */
+
+static _Noreturn void command_exec(const char *command, const struct node *node)
+{
+    char id[24];
+    char host[sizeof(node->address)];
+    (void)setpgid(0, 0);
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+    (void)signal(SIGINT, SIG_DFL);
+    (void)signal(SIGTERM, SIG_DFL);
+    (void)snprintf(id, sizeof(id), "%" PRIu64, node->id);
+    (void)snprintf(host, sizeof(host), "%s", node->address);
+    char *colon = strrchr(host, ':');
+    if (colon != NULL) *colon = '\0';
+    if (dup2(STDERR_FILENO, STDOUT_FILENO) < 0) _exit(126); /* results are ours alone */
+    /* NOLINTBEGIN(concurrency-mt-unsafe): a process that was just forked has one thread */
+    if (setenv("KATHIKON_NODE", id, 1) != 0 || setenv("KATHIKON_HOST", host, 1) != 0 ||
+        setenv("KATHIKON_ADDRESS", node->address, 1) != 0) {
+        _exit(126);
+    }
+    /* NOLINTEND(concurrency-mt-unsafe) */
+    (void)execl("/bin/sh", "sh", "-c", command, (char *)NULL);
+    _exit(127);
+}
+
+/* Runs it for @node, and waits. False: it failed, and chaos->trouble says so. */
+static bool command_run(struct chaos *chaos, const char *flag, const char *command,
+                        const struct node *node)
+{
+    uint64_t end_ms = chaos_now_ms() + COMMAND_MS;
+    int how = 0;
+    pid_t pid = fork();
+    if (pid == 0) command_exec(command, node);
+    while (pid > 0 && waitpid(pid, &how, WNOHANG) == 0) {
+        if (chaos_now_ms() >= end_ms) (void)kill(-pid, SIGKILL);
+        chaos_pause_ms(2);
+    }
+    if (pid > 0 && WIFEXITED(how) && WEXITSTATUS(how) == 0) return true;
+    (void)snprintf(chaos->trouble, sizeof(chaos->trouble),
+                   "the command of --%s failed for node %" PRIu64 " (%s %d)", flag, node->id,
+                   WIFSIGNALED(how) ? "signal" : "exit code",
+                   WIFSIGNALED(how) ? WTERMSIG(how) : WEXITSTATUS(how));
+    return false;
+}
+
+/* ---- Nodes ---- */
+
+/* Every voter is connected, and one leads: then one of them may be hurt. */
+static bool is_whole(const struct kth_member_list *list)
+{
+    size_t leaders = 0;
+    for (size_t i = 0; i < list->count; i++) {
+        const struct kth_member *member = &list->members[i];
+        if (member->leader) leaders++;
+        if (member->voter && !member->connected && !member->self) return false;
+        if (member->client_address[0] == '\0') return false;
+    }
+    return leaders == 1;
+}
+
+static bool is_target(const struct chaos *chaos, const struct kth_member *member)
+{
+    if (!member->voter || chaos->target == TARGET_ANY) return member->voter;
+    return member->leader == (chaos->target == TARGET_LEADER);
+}
+
+/* One of those that the target means, in turn. False: the cluster is not whole. */
+static bool node_pick(const struct chaos *chaos, struct node *node_out)
+{
+    struct kth_member_list *list = NULL;
+    const struct kth_member *found[NODES_MAX];
+    size_t count = 0;
+    if (kth_cluster(chaos->tool->client, &list) != KTH_OK) return false;
+    for (size_t i = 0; is_whole(list) && i < list->count && count < NODES_MAX; i++) {
+        if (is_target(chaos, &list->members[i])) found[count++] = &list->members[i];
+    }
+    if (count > 0) {
+        const struct kth_member *member = found[chaos->strikes % count];
+        node_out->id = member->id;
+        (void)snprintf(node_out->address, sizeof(node_out->address), "%s", member->client_address);
+    }
+    kth_member_list_free(list);
+    return count > 0;
+}
+
+static bool node_wait(struct chaos *chaos, struct node *node_out)
+{
+    uint64_t end_ms = chaos_now_ms() + WHOLE_MS;
+    while (!node_pick(chaos, node_out)) {
+        if (stop_asked != 0) return false;
+        if (chaos_now_ms() >= end_ms) {
+            (void)snprintf(chaos->trouble, sizeof(chaos->trouble),
+                           "a node has been missing for %u s: nothing further was hurt",
+                           WHOLE_MS / 1000);
+            return false;
+        }
+        chaos_pause_ms(50);
+    }
+    return true;
+}
+
+/* ---- Faults ---- */
+
+static bool transfer(struct chaos *chaos)
+{
+    enum kth_status status = kth_cluster_transfer(chaos->tool->client, 0, NULL);
+    if (status == KTH_OK) return true;
+    (void)snprintf(chaos->trouble, sizeof(chaos->trouble), "the lead was not handed over: %s",
+                   kth_client_error(chaos->tool->client));
+    return false;
+}
+
+/* False: it did not work; chaos->trouble says so, and the node is as it was. */
+static bool hurt(struct chaos *chaos, const struct node *node, enum hurt how)
+{
+    if (how == HURT_TRANSFER) return transfer(chaos);
+    if (how == HURT_KILL) return command_run(chaos, "kill", chaos->kill, node);
+    if (command_run(chaos, "pause", chaos->pause, node)) return true;
+    (void)command_run(chaos, "resume", chaos->resume, node);
+    return false;
+}
+
+static bool mend(struct chaos *chaos, const struct node *node, enum hurt how)
+{
+    if (how == HURT_PAUSE) return command_run(chaos, "resume", chaos->resume, node);
+    if (how == HURT_TRANSFER || chaos->start == NULL) return true;
+    return command_run(chaos, "start", chaos->start, node);
+}
+
+/* Hurts the node, measures, and mends it whatever happened. */
+static bool strike(struct chaos *chaos, const struct node *node, enum hurt how)
+{
+    uint64_t begin_ms = chaos_now_ms();
+    if (!hurt(chaos, node, how)) {
+        /* A command that failed may have done its work all the same: no node is left down for that. */
+        char trouble[sizeof(chaos->trouble)];
+        memcpy(trouble, chaos->trouble, sizeof(trouble));
+        (void)mend(chaos, node, how);
+        memcpy(chaos->trouble, trouble, sizeof(trouble));
+        return false;
+    }
+    uint64_t served_ms = chaos_load_wait(chaos->load, chaos_now_ms(), BACK_MS);
+    uint64_t hurt_ms = chaos_now_ms() - begin_ms;
+    if (how != HURT_TRANSFER && hurt_ms < chaos->hold_ms) {
+        chaos_pause_ms((uint32_t)(chaos->hold_ms - hurt_ms));
+    }
+    bool mended = mend(chaos, node, how);
+    if (served_ms == 0) {
+        (void)snprintf(chaos->trouble, sizeof(chaos->trouble),
+                       "nobody was served for %u s after node %" PRIu64 " %s", BACK_MS / 1000,
+                       node->id, hurt_words[how]);
+        return false;
+    }
+    chaos->counts[how]++;
+    chaos->outages[chaos->strikes++] = served_ms - begin_ms;
+    if (!chaos->tool->json) {
+        tool_say("node %" PRIu64 " %s: served again after %" PRIu64 " ms", node->id,
+                 hurt_words[how], served_ms - begin_ms);
+    }
+    return mended;
+}
+
+/* What was asked for, in turn. */
+static enum hurt hurt_pick(const struct chaos *chaos)
+{
+    enum hurt kinds[HURT_COUNT];
+    unsigned count = 0;
+    if (chaos->kill != NULL) kinds[count++] = HURT_KILL;
+    if (chaos->pause != NULL) kinds[count++] = HURT_PAUSE;
+    if (count == 0 || tool_given(chaos->tool, "transfer")) kinds[count++] = HURT_TRANSFER;
+    return kinds[chaos->strikes % count];
+}
+
+static void strikes_run(struct chaos *chaos)
+{
+    uint64_t end_ms = chaos_now_ms() + chaos->for_ms;
+    uint64_t next_ms = chaos_now_ms() + 1000; /* the load has begun by then */
+    while (stop_asked == 0 && chaos_now_ms() < end_ms && chaos->strikes < STRIKES_MAX) {
+        struct node node = {.id = 0};
+        if (chaos_now_ms() < next_ms) {
+            chaos_pause_ms(20);
+            continue;
+        }
+        next_ms += chaos->every_ms;
+        if (!node_wait(chaos, &node)) break;
+        if (!strike(chaos, &node, hurt_pick(chaos))) break;
+    }
+}
+
+/* ---- The verdict ---- */
+
+static int order(const void *a, const void *b)
+{
+    uint64_t left = *(const uint64_t *)a;
+    uint64_t right = *(const uint64_t *)b;
+    return (left > right) - (left < right);
+}
+
+/* The smallest value that @percent of them do not pass; sorted. */
+static uint64_t percentile(const uint64_t *values, size_t count, size_t percent)
+{
+    return count == 0 ? 0 : values[(count * percent + 99) / 100 - 1];
+}
+
+static void verdict_print(const struct chaos *chaos, const struct chaos_verdict *verdict,
+                          const char *word)
+{
+    uint64_t p50 = percentile(chaos->outages, chaos->strikes, 50);
+    uint64_t p99 = percentile(chaos->outages, chaos->strikes, 99);
+    uint64_t max = percentile(chaos->outages, chaos->strikes, 100);
+    if (chaos->tool->json) {
+        output_open();
+        output_text("verdict", word);
+        output_text("trouble", chaos->trouble);
+        output_number("kills", chaos->counts[HURT_KILL]);
+        output_number("pauses", chaos->counts[HURT_PAUSE]);
+        output_number("transfers", chaos->counts[HURT_TRANSFER]);
+        output_number("enqueued", verdict->enqueued);
+        output_number("completed", verdict->completed);
+        output_number("lost", verdict->lost);
+        output_number("doubled", verdict->doubled);
+        output_number("repeated", verdict->repeated);
+        output_number("refused", verdict->refused);
+        output_object("unavailable_ms");
+        output_number("p50", p50);
+        output_number("p99", p99);
+        output_number("max", max);
+        output_object_end();
+        (void)output_close();
+        return;
+    }
+    (void)printf("verdict      %s\nfaults       %u kills, %u pauses, %u transfers\n"
+                 "jobs         %" PRIu64 " acknowledged, %" PRIu64 " completed\n"
+                 "lost         %" PRIu64 "\ndoubled      %" PRIu64 "\nrepeated     %" PRIu64
+                 "\nrefused      %" PRIu64 "\nunavailable  p50 %" PRIu64 " ms, p99 %" PRIu64
+                 " ms, max %" PRIu64 " ms\n",
+                 word, chaos->counts[HURT_KILL], chaos->counts[HURT_PAUSE],
+                 chaos->counts[HURT_TRANSFER], verdict->enqueued, verdict->completed, verdict->lost,
+                 verdict->doubled, verdict->repeated, verdict->refused, p50, p99, max);
+}
+
+/* The queue was made for this run: it goes with its jobs. */
+static void queue_remove(const struct chaos *chaos)
+{
+    struct kth_client *client = chaos->tool->client;
+    struct kth_purge purge;
+    kth_purge_init(&purge);
+    purge.state = KTH_JOB_COMPLETED;
+    do {
+        if (kth_queue_purge(client, chaos->queue, &purge) != KTH_OK) break;
+    } while (purge.more);
+    enum kth_status status = kth_queue_delete(client, chaos->queue);
+    if (status != KTH_OK && status != KTH_ERR_NOT_FOUND) {
+        tool_say("queue '%s' stays: %s", chaos->queue, kth_client_error(client));
+    }
+}
+
+static int finish(struct chaos *chaos)
+{
+    struct chaos_verdict verdict;
+    bool known = chaos_load_end(chaos->load, DRAIN_MS, &verdict);
+    bool broken = verdict.lost > 0 || verdict.doubled > 0;
+    bool whole = known && chaos->trouble[0] == '\0' && chaos->strikes > 0;
+    if (chaos->trouble[0] != '\0') tool_say("%s", chaos->trouble);
+    if (!known) tool_say("the cluster does not say what became of the jobs");
+    if (chaos->strikes > 0) qsort(chaos->outages, chaos->strikes, sizeof(uint64_t), order);
+    verdict_print(chaos, &verdict, broken ? "broken" : whole ? "kept" : "unfinished");
+    if (broken) return TOOL_BROKEN; /* the queue stays, to be looked into */
+    if (!known) return TOOL_UNREACHABLE;
+    queue_remove(chaos);
+    return whole ? TOOL_OK : TOOL_REFUSED;
+}
+
+/* ---- Arguments ---- */
+
+static struct chaos asked = {.for_ms = 60000, .every_ms = 10000, .hold_ms = 2000, .rate = 200};
+
+static bool target_take(const char *text)
+{
+    for (unsigned i = 0; i < sizeof(target_names) / sizeof(target_names[0]); i++) {
+        if (strcmp(text, target_names[i]) != 0) continue;
+        asked.target = (enum target)i;
+        return true;
+    }
+    tool_say("--target is leader, follower or any, not '%s'", text);
+    return false;
+}
+
+static const struct tool_flag flags[] = {
+    {"kill", "COMMAND", "this command kills a node", .text = &asked.kill},
+    {"start", "COMMAND", "this command starts it again, unless systemd does", .text = &asked.start},
+    {"pause", "COMMAND", "this command stops a node's process without ending it",
+     .text = &asked.pause},
+    {"resume", "COMMAND", "this command lets the process go on", .text = &asked.resume},
+    {"transfer", .help = "tell the leader to hand over to another node"},
+    {"target", "WHO", "which node is hurt: leader (the default), follower or any",
+     "leader|follower|any", .take = target_take},
+    {"for", "DURATION", "how long the test goes on (1m)",
+     .ms = {INTO(asked.for_ms), 1000, 86400000}},
+    {"every", "DURATION", "the time from one fault to the next, at least (10s)",
+     .ms = {INTO(asked.every_ms), 100, 86400000}},
+    {"hold", "DURATION", "how long a node stays hurt, at least (2s)",
+     .ms = {INTO(asked.hold_ms), 0, 600000}},
+    {"rate", "N", "how many jobs to store and do in a second (200)",
+     .number = {INTO(asked.rate), 1, 10000}},
+    TOOL_FLAGS_END};
+
+/* False: it was said what is missing. */
+static bool arguments_check(const struct chaos *chaos)
+{
+    if (chaos->kill == NULL && chaos->pause == NULL && !tool_given(chaos->tool, "transfer")) {
+        (void)tool_usage(chaos->tool, "--kill, --pause or --transfer says what is done to a node");
+        return false;
+    }
+    if ((chaos->pause == NULL) != (chaos->resume == NULL)) {
+        (void)tool_usage(chaos->tool, "--pause and --resume belong together");
+        return false;
+    }
+    if (chaos->start != NULL && chaos->kill == NULL) {
+        (void)tool_usage(chaos->tool, "--start is for nodes that --kill has killed");
+        return false;
+    }
+    if (chaos->kill == NULL && chaos->pause == NULL &&
+        (tool_given(chaos->tool, "target") || tool_given(chaos->tool, "hold"))) {
+        (void)tool_usage(chaos->tool, "--target and --hold are for --kill and --pause");
+        return false;
+    }
+    return true;
+}
+
+/* Enough nodes that one may be missing; and somebody said yes. */
+static int permission(const struct chaos *chaos)
+{
+    struct kth_member_list *list = NULL;
+    size_t voters = 0;
+    enum kth_status status = kth_cluster(chaos->tool->client, &list);
+    if (status != KTH_OK) return tool_failed(chaos->tool, "chaos", status);
+    for (size_t i = 0; i < list->count; i++) {
+        if (list->members[i].voter) voters++;
+    }
+    kth_member_list_free(list);
+    if (voters < 3) {
+        tool_say("chaos: this cluster has %zu voters, and three are needed to go on without one",
+                 voters);
+        return TOOL_REFUSED;
+    }
+    return tool_confirm(chaos->tool,
+                        "nodes of this cluster of %zu are %s, one at a time, every %" PRIu64
+                        " s for %" PRIu64 " s; all its users will notice",
+                        voters,
+                        chaos->kill != NULL    ? "killed"
+                        : chaos->pause != NULL ? "paused"
+                                               : "made to hand over",
+                        chaos->every_ms / 1000, chaos->for_ms / 1000);
+}
+
+static int chaos_run(struct chaos *chaos)
+{
+    const struct sigaction action = {.sa_handler = on_stop_signal};
+    uint64_t jobs = (chaos->for_ms + WHOLE_MS + BACK_MS) / 1000 * chaos->rate;
+    struct kth_id id;
+    char text[KTH_ID_TEXT_SIZE];
+    kth_id_new(&id);
+    kth_id_format(&id, text);
+    (void)snprintf(chaos->queue, sizeof(chaos->queue), "chaos-%s", text);
+    const struct chaos_load_options options = {
+        .nodes = chaos->tool->nodes,
+        .queue = chaos->queue,
+        .per_second = (uint32_t)chaos->rate,
+        .jobs_max = jobs > CHAOS_JOBS_MAX ? CHAOS_JOBS_MAX : (uint32_t)jobs,
+    };
+    (void)sigaction(SIGINT, &action, NULL);
+    (void)sigaction(SIGTERM, &action, NULL);
+    chaos->outages = output_need(calloc(STRIKES_MAX, sizeof(uint64_t)));
+    chaos->load = chaos_load_start(&options);
+    int code = TOOL_REFUSED;
+    if (chaos->load != NULL) {
+        strikes_run(chaos);
+        code = finish(chaos);
+    }
+    chaos_load_free(chaos->load);
+    free(chaos->outages);
+    return code;
+}
+
+static int chaos_main(struct tool *tool)
+{
+    asked.tool = tool;
+    if (!tool_read(tool) || !arguments_check(&asked)) return TOOL_USAGE;
+    if (asked.for_ms / 1000 * asked.rate > CHAOS_JOBS_MAX) {
+        return tool_usage(tool, "--for and --rate make more than %u jobs", CHAOS_JOBS_MAX);
+    }
+    if (!tool_connect(tool)) return TOOL_USAGE;
+    int code = permission(&asked);
+    return code == TOOL_OK ? chaos_run(&asked) : code;
+}
+
+const struct tool_command command_chaos = {
+    "chaos", "",
+    "hurt nodes on purpose, and see whether jobs are lost\n"
+    "Commands run with /bin/sh and find the node in KATHIKON_NODE (its number), KATHIKON_HOST\n"
+    "and KATHIKON_ADDRESS (host:port for clients).\n",
+    flags, chaos_main};

@@ -1,0 +1,116 @@
+/* cmd_relay.c - kathikon relay: makes jobs of the rows that an application inserts in its own transactions, and of the files that
+ * producers wrote while no node could be reached. Each has its job's id, so whatever dies on the way, it may be sent again. */
+#include <stdio.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/relay/relay_outbox.h"
+#include "client/cli/relay/relay_serve.h"
+#include "client/cli/relay/relay_spool.h"
+
+#define TABLE       "kathikon_outbox"
+#define POLL_MS     20u
+#define POLL_MS_MAX 3600000u
+
+static struct {
+    const char *from;
+    const char *spool;
+    const char *group;
+    const char *table;
+    struct relay_times times;
+} asked = {.table = TABLE, .times.poll_ms = POLL_MS};
+
+static const struct tool_flag flags[] = {
+    {"from", "TEXT", "postgresql://USER@HOST/NAME; '' takes PGHOST and the like",
+     .text = &asked.from},
+    {"spool", "DIR", "the folder of producers that could reach no node; it is made",
+     .text = &asked.spool},
+    {"group", "NAME", "let the members of this group write to the folder", .text = &asked.group},
+    {"schema", .help = "print the SQL that makes the relay's tables, for psql"},
+    {"table", "NAME", "the table with the rows (" TABLE "), or SCHEMA.NAME", .text = &asked.table},
+    {"poll", "DURATION", "how often to look for jobs (20ms)",
+     .ms = {INTO(asked.times.poll_ms), 1, POLL_MS_MAX}},
+    {"exit-when-idle", "DURATION", "end after this time without a job",
+     .ms = {INTO(asked.times.idle_ms), 1, POLL_MS_MAX}},
+    {"status",
+     .help = "print how many rows or files wait, for how long, and how many were refused"},
+    TOOL_FLAGS_END};
+
+static int schema_print(void)
+{
+    struct slice text = relay_db_schema();
+    return fwrite(text.data, 1, text.size, stdout) == text.size ? TOOL_OK : TOOL_REFUSED;
+}
+
+static bool flags_agree(const struct tool *tool)
+{
+    static const char *const with_source[] = {"from", "spool", "poll", "exit-when-idle", "status"};
+    for (size_t i = 0; i < sizeof(with_source) / sizeof(*with_source); i++) {
+        if (!tool_excludes(tool, "schema", with_source[i])) return false;
+    }
+    return tool_excludes(tool, "from", "spool") && tool_needs(tool, "table", "from") &&
+           tool_needs(tool, "group", "spool") && tool_excludes(tool, "status", "poll") &&
+           tool_excludes(tool, "status", "exit-when-idle") &&
+           tool_excludes(tool, "status", "group");
+}
+
+static int source_run(struct tool *tool, const struct relay_source *source)
+{
+    if (tool_given(tool, "status")) return relay_status_show(tool, source);
+    return tool_connect(tool) ? relay_serve(tool, source, &asked.times) : TOOL_USAGE;
+}
+
+static int wrong(const struct error *err)
+{
+    tool_say("relay: %s", err->text);
+    return err->status == KTH_ERR_INVALID ? TOOL_USAGE : TOOL_REFUSED;
+}
+
+static int outbox_run(struct tool *tool)
+{
+    static struct relay_outbox outbox; /* too large for the stack */
+    struct error err;
+    if (relay_db_init(&outbox.db, asked.from, asked.table, &err) != KTH_OK) {
+        return wrong(&err);
+    }
+    outbox.db.stop = relay_stop();
+    if (relay_db_shows_password(&outbox.db)) {
+        tool_say("relay: everybody on this machine can read the password in --from; PGPASSFILE is "
+                 "the place for it");
+    }
+    const struct relay_source source = relay_outbox_source(&outbox);
+    int code = source_run(tool, &source);
+    relay_db_release(&outbox.db);
+    return code;
+}
+
+static int spool_run(struct tool *tool)
+{
+    static struct relay_spool spool; /* too large for the stack */
+    struct error err;
+    if (relay_spool_init(&spool, asked.spool, asked.group, &err) != KTH_OK) {
+        return wrong(&err);
+    }
+    spool.makes = !tool_given(tool, "status");
+    const struct relay_source source = relay_spool_source(&spool);
+    int code = source_run(tool, &source);
+    relay_spool_release(&spool);
+    return code;
+}
+
+static int relay_run(struct tool *tool)
+{
+    if (!tool_read(tool) || !flags_agree(tool)) return TOOL_USAGE;
+    if (tool_given(tool, "schema")) return schema_print();
+    if (asked.spool != NULL) return spool_run(tool);
+    if (asked.from != NULL) return outbox_run(tool);
+    return tool_usage(tool, "--from or --spool is missing, or --schema");
+}
+
+const struct tool_command command_relay = {
+    "relay", "",
+    "make jobs from rows in PostgreSQL, or from a spool on this machine\n"
+    "With --from: the application inserts a row in its transaction. The row becomes a job if\n"
+    "and only if the transaction is committed. `kathikon relay --schema | psql` makes the\n"
+    "tables, once. Relays on two machines take turns.\n"
+    "With --spool: producers that can reach no node write jobs to the folder.\n",
+    flags, relay_run};

@@ -1,0 +1,480 @@
+#include "client/cli/relay/relay_db.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/lib/core/bulk_call.h"
+#include "rpc/client/os.h"
+#include "rpc/client/values/safe_text.h"
+
+#define STATEMENT_MAX (1024u * 1024)
+#define REFUSED       "kathikon_refused"
+#define VERSION_MIN   130000  /* of the server: gen_random_uuid() */
+#define LOCK_CLASS    1802788 /* of the advisory lock; the other half is the table's number */
+#define WAIT_STEP_MS  1000    /* between two looks whether it is to stop */
+#define STOP_MS       5000u   /* what a database may take then */
+#define COLUMNS       "seq, id, worker, args, queue, priority, run_at, options, created_at"
+/* Of a row. PostgreSQL refuses to subtract an infinite time. */
+#define AGE_S                         \
+    "CASE WHEN isfinite(created_at) " \
+    "THEN greatest(extract(epoch FROM now() - created_at), 0)::bigint ELSE 0 END"
+
+/* The compiler does not tell make that it reads this file: the Makefile does. */
+__asm__(".section .rodata\n"
+        ".balign 8\n"
+        "relay_sql_size: .quad relay_sql_end - relay_sql_text\n"
+        "relay_sql_text: .incbin \"client/cli/relay/relay.sql\"\n"
+        "relay_sql_end:\n"
+        ".previous\n");
+
+extern const uint64_t relay_sql_size __attribute__((visibility("hidden")));
+extern const uint8_t relay_sql_text[] __attribute__((visibility("hidden")));
+
+struct slice relay_db_schema(void)
+{
+    return slice_of(relay_sql_text, relay_sql_size);
+}
+
+/* ---- Names ---- */
+
+/* Appends @name as SQL has it. False: it cannot be one. */
+static bool name_put(char to[RELAY_TABLE_MAX], const char *name, size_t length)
+{
+    size_t used = strlen(to);
+    if (length == 0 || length > 63 || strcspn(name, "\"'\\") < length) return false;
+    return snprintf(to + used, RELAY_TABLE_MAX - used, "\"%.*s\"", (int)length, name) > 0;
+}
+
+/* What was refused lies beside the outbox, in the same schema. */
+static bool names_make(struct relay_db *db, const char *table)
+{
+    const char *dot = strchr(table, '.');
+    if (dot != NULL) {
+        if (!name_put(db->outbox, table, (size_t)(dot - table))) return false;
+        db->outbox[strlen(db->outbox)] = '.';
+        memcpy(db->refused, db->outbox, sizeof(db->refused));
+        table = dot + 1;
+    }
+    return name_put(db->outbox, table, strlen(table)) &&
+           name_put(db->refused, REFUSED, strlen(REFUSED));
+}
+
+/* libpq's words for people, which may be several lines with tabs, as one. */
+static void line_take(const char *words, char line[ERROR_TEXT_SIZE])
+{
+    char copy[ERROR_TEXT_SIZE];
+    (void)snprintf(copy, sizeof(copy), "%s", words);
+    size_t size = strlen(copy);
+    for (size_t i = 0; i < size; i++) {
+        if (copy[i] == '\n' || copy[i] == '\t') copy[i] = ' ';
+    }
+    while (size > 0 && copy[size - 1] == ' ') {
+        size--;
+    }
+    words_set(line, ERROR_TEXT_SIZE, slice_of(copy, size), "the connection was lost");
+}
+
+enum kth_status relay_db_init(struct relay_db *db, const char *from, const char *table,
+                              struct error *err)
+{
+    memset(db, 0, sizeof(*db));
+    if (relay_from_read(from, db->from, err) != KTH_OK) return err->status;
+    if (!names_make(db, table)) {
+        return error_set(err, KTH_ERR_INVALID, "'%s' is no name of a table", table);
+    }
+    db->pq = relay_pq_load(err);
+    if (db->pq == NULL) return err->status;
+    buffer_init(&db->statement, STATEMENT_MAX);
+    buffer_init(&db->again, STATEMENT_MAX);
+    char *why = NULL;
+    PQconninfoOption *options = NULL;
+    bool is_address = strstr(db->from, "://") != NULL;
+    if (!is_address && strchr(db->from, '=') == NULL) return KTH_OK; /* a database's name */
+    options = db->pq->PQconninfoParse(db->from, &why);
+    if (options == NULL) {
+        /* libpq repeats what its words are about. */
+        bool may_tell = !is_address && strstr(db->from, "password") == NULL && why != NULL;
+        (void)error_set(err, KTH_ERR_INVALID, "--from cannot be read: " RELAY_FROM_WORDS);
+        if (may_tell) line_take(why, err->text);
+        db->pq->PQfreemem(why);
+        return KTH_ERR_INVALID;
+    }
+    db->pq->PQconninfoFree(options);
+    return KTH_OK;
+}
+
+bool relay_db_shows_password(const struct relay_db *db)
+{
+    bool shown = false;
+    PQconninfoOption *options = db->pq->PQconninfoParse(db->from, NULL);
+    for (PQconninfoOption *at = options; at != NULL && at->keyword != NULL; at++) {
+        if (strcmp(at->keyword, "password") == 0 && at->val != NULL) shown = true;
+    }
+    db->pq->PQconninfoFree(options);
+    return shown;
+}
+
+static void let_go(struct relay_db *db)
+{
+    if (db->taken != NULL) db->pq->PQclear(db->taken);
+    if (db->connection != NULL) db->pq->PQfinish(db->connection);
+    db->taken = NULL;
+    db->connection = NULL;
+    db->count = 0;
+}
+
+void relay_db_release(struct relay_db *db)
+{
+    if (db->pq != NULL) let_go(db);
+    buffer_release(&db->statement);
+    buffer_release(&db->again);
+}
+
+/* ---- Statements. Nothing is prepared, and a setting holds for its transaction: so it works behind a pooler ---- */
+
+static enum kth_status fail(struct relay_db *db, const char *words, const char *hint,
+                            struct error *err)
+{
+    char line[ERROR_TEXT_SIZE];
+    line_take(words, line);
+    let_go(db);
+    return error_set(err, KTH_ERR_IO, "%s%s", line, hint);
+}
+
+static enum kth_status fail_result(struct relay_db *db, const PGresult *result, struct error *err)
+{
+    const char *words = db->pq->PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
+    const char *code = db->pq->PQresultErrorField(result, PG_DIAG_SQLSTATE);
+    bool no_table = code != NULL && strcmp(code, "42P01") == 0;  /* undefined_table */
+    bool bad_data = code != NULL && strncmp(code, "22", 2) == 0; /* data exceptions */
+    if (words == NULL) words = db->pq->PQerrorMessage(db->connection);
+    (void)fail(db, words, no_table ? "; kathikon relay --schema makes it" : "", err);
+    if (bad_data) err->status = KTH_ERR_FORMAT;
+    return err->status;
+}
+
+/* Waits until PQgetResult() does not block. False: the connection is lost, or somebody wants to stop. */
+static bool result_wait(struct relay_db *db)
+{
+    int wait_ms = 1;
+    uint64_t stop_ms = 0;
+    struct pollfd polled = {.fd = db->pq->PQsocket(db->connection), .events = POLLIN};
+    while (db->pq->PQisBusy(db->connection) != 0) {
+        int ready = poll(&polled, 1, wait_ms);
+        if (ready < 0 && errno != EINTR) return false;
+        /* Also if nothing came: of a large TLS record libpq takes a part at a time, and poll() does not see the rest. */
+        if (db->pq->PQconsumeInput(db->connection) == 0) return false;
+        wait_ms = ready > 0 ? 0 : wait_ms * 2 + (wait_ms == 0);
+        if (wait_ms > WAIT_STEP_MS) wait_ms = WAIT_STEP_MS;
+        if (db->stop == NULL || *db->stop == 0) continue;
+        if (stop_ms == 0) stop_ms = os_now_ms() + STOP_MS;
+        if (os_now_ms() >= stop_ms) return false;
+    }
+    return true;
+}
+
+/* Runs db->statement, which may be several. *@result_out (NULL: nobody wants it) is that of the last one. */
+static enum kth_status run(struct relay_db *db, PGresult **result_out, struct error *err)
+{
+    PGresult *last = NULL;
+    enum kth_status status = KTH_OK;
+    buffer_put_u8(&db->statement, 0);
+    if (db->statement.failed) return fail(db, "out of memory", "", err);
+    if (db->pq->PQsendQuery(db->connection, (const char *)db->statement.data) == 0) {
+        return fail(db, db->pq->PQerrorMessage(db->connection), "", err);
+    }
+    while (status == KTH_OK) {
+        if (!result_wait(db)) {
+            status = fail(db, db->pq->PQerrorMessage(db->connection), "", err);
+            break;
+        }
+        PGresult *result = db->pq->PQgetResult(db->connection);
+        if (result == NULL) break;
+        if (last != NULL) db->pq->PQclear(last);
+        last = result;
+        ExecStatusType what = db->pq->PQresultStatus(result);
+        if (what != PGRES_COMMAND_OK && what != PGRES_TUPLES_OK) {
+            status = fail_result(db, result, err);
+        }
+    }
+    if (status == KTH_OK && result_out != NULL) {
+        *result_out = last;
+    } else if (last != NULL) {
+        db->pq->PQclear(last);
+    }
+    return status;
+}
+
+static void put(struct buffer *to, const char *format, ...) __attribute__((format(printf, 2, 3)));
+static void put(struct buffer *to, const char *format, ...)
+{
+    char text[2048]; /* the longest statement that is no list has 1,500 bytes */
+    va_list args;
+    va_start(args, format);
+    int size = vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    buffer_put(to, text, (size_t)size < sizeof(text) ? (size_t)size : sizeof(text) - 1);
+}
+
+static uint64_t number_at(const struct relay_db *db, const PGresult *result, int row, int column)
+{
+    return strtoull(db->pq->PQgetvalue(result, row, column), NULL, 10);
+}
+
+/* ---- The connection ---- */
+
+static void notice_drop(void *context, const char *words)
+{
+    (void)context;
+    (void)words;
+}
+
+static PGconn *connect_to(const struct relay_db *db)
+{
+    /* What stands before dbname is a default that @from may change (PQconnectdbParams). A database that is cut off is
+     * noticed after 15 s: unanswered data by tcp_user_timeout, silence by keepalives. */
+    static const char *const keys[] = {
+        "connect_timeout",           "tcp_user_timeout", "keepalives_idle", "keepalives_interval",
+        "fallback_application_name", "dbname",           "client_encoding", NULL};
+    const char *const values[] = {"5",      "15000", "10", "5", "kathikon-relay",
+                                  db->from, "UTF8",  NULL};
+    return db->pq->PQconnectdbParams(keys, values, 1);
+}
+
+/* A replica takes no deletes, and an old server has not all that the tables need. */
+static enum kth_status server_check(struct relay_db *db, struct error *err)
+{
+    PGresult *result = NULL;
+    buffer_clear(&db->statement);
+    put(&db->statement,
+        "SELECT pg_is_in_recovery()::int, current_setting('server_version_num')::int");
+    enum kth_status status = run(db, &result, err);
+    if (status != KTH_OK) return status;
+    bool replica = number_at(db, result, 0, 0) == 1;
+    bool old = number_at(db, result, 0, 1) < VERSION_MIN;
+    db->pq->PQclear(result);
+    if (replica) return fail(db, "this server is a replica; the primary is wanted", "", err);
+    if (old) return fail(db, "this server is older than PostgreSQL 13", "", err);
+    return KTH_OK;
+}
+
+enum kth_status relay_db_open(struct relay_db *db, bool *new_out, struct error *err)
+{
+    *new_out = false;
+    if (db->connection != NULL) return KTH_OK;
+    db->connection = connect_to(db);
+    if (db->connection == NULL) return fail(db, "out of memory", "", err);
+    if (db->pq->PQstatus(db->connection) != CONNECTION_OK) {
+        return fail(db, db->pq->PQerrorMessage(db->connection), "", err);
+    }
+    (void)db->pq->PQsetNoticeProcessor(db->connection, notice_drop, NULL);
+    enum kth_status status = server_check(db, err);
+    if (status == KTH_OK && db->again.size > 0) {
+        buffer_clear(&db->statement);
+        buffer_put(&db->statement, db->again.data, db->again.size);
+        status = run(db, NULL, err);
+        if (status == KTH_OK) buffer_clear(&db->again);
+    }
+    *new_out = status == KTH_OK;
+    return status;
+}
+
+/* ---- A turn ---- */
+
+enum kth_status relay_db_look(struct relay_db *db, uint64_t from, uint64_t *first_out,
+                              struct error *err)
+{
+    PGresult *result = NULL;
+    buffer_clear(&db->statement);
+    put(&db->statement, "SELECT seq FROM %s WHERE seq > %llu ORDER BY seq LIMIT 1", db->outbox,
+        (unsigned long long)from);
+    enum kth_status status = run(db, &result, err);
+    if (status != KTH_OK) return status;
+    *first_out = db->pq->PQntuples(result) > 0 ? number_at(db, result, 0, 0) : 0;
+    db->pq->PQclear(result);
+    return KTH_OK;
+}
+
+/* The columns of take_put(). */
+enum { SEQ, ID, WORKER, ARGS, QUEUE, PRIORITY, RUN_AT, OPTIONS, AGE };
+
+/* Who holds the lock is asked for first, and once. Rows are cut where they would not fit one request (bulk_call.h): further ones
+ * could arrive before them. Times are cut to ms before they are numbers, which all versions of PostgreSQL do alike. A lost
+ * delete is made again, so that nobody has to wait for the disk. */
+static void take_put(const struct relay_db *db, uint64_t from, struct buffer *to)
+{
+    put(to,
+        "BEGIN; SET LOCAL idle_in_transaction_session_timeout = 15000; "
+        "SET LOCAL synchronous_commit = off; "
+        "SELECT seq, id, worker, args, queue, priority, CASE WHEN run_at IS NULL THEN '' "
+        "WHEN isfinite(run_at) THEN "
+        "(extract(epoch FROM date_trunc('milliseconds', run_at)) * 1000)::bigint::text "
+        "ELSE run_at::text END, options, " AGE_S " FROM "
+        "(SELECT *, row_number() OVER (ORDER BY seq) AS place, sum(128 + octet_length(worker) + "
+        "octet_length(args) + octet_length(queue) + coalesce(octet_length(options::text), 0)) "
+        "OVER (ORDER BY seq) AS bytes FROM (SELECT * FROM %s WHERE "
+        "(SELECT pg_try_advisory_xact_lock(%d, '%s'::regclass::oid::int)) AND seq > %llu "
+        "ORDER BY seq LIMIT %u) AS next) AS sized WHERE place = 1 OR bytes <= %u ORDER BY seq",
+        db->outbox, LOCK_CLASS, db->outbox, (unsigned long long)from, RELAY_ROWS_MAX,
+        MANY_REQUEST_BYTES);
+}
+
+static void row_read(const struct relay_db *db, int at, struct relay_row *row_out)
+{
+    const char *texts[AGE];
+    for (int column = 0; column < AGE; column++) {
+        texts[column] = db->pq->PQgetvalue(db->taken, at, column);
+    }
+    *row_out = (struct relay_row){
+        .seq = number_at(db, db->taken, at, SEQ),
+        .id = texts[ID],
+        .worker = texts[WORKER],
+        .args = slice_of(texts[ARGS], (size_t)db->pq->PQgetlength(db->taken, at, ARGS)),
+        .queue = texts[QUEUE],
+        .priority = texts[PRIORITY],
+        .run_at = texts[RUN_AT],
+        .options = slice_of(texts[OPTIONS], (size_t)db->pq->PQgetlength(db->taken, at, OPTIONS)),
+    };
+}
+
+enum kth_status relay_db_take(struct relay_db *db, uint64_t from, struct error *err)
+{
+    buffer_clear(&db->statement);
+    take_put(db, from, &db->statement);
+    db->count = 0;
+    enum kth_status status = run(db, &db->taken, err);
+    if (status != KTH_OK) return status;
+    db->count = (size_t)db->pq->PQntuples(db->taken);
+    for (size_t i = 0; i < db->count; i++) {
+        row_read(db, (int)i, &db->rows[i]);
+    }
+    db->oldest_s = db->count > 0 ? number_at(db, db->taken, 0, AGE) : 0;
+    return KTH_OK;
+}
+
+static bool is_gone(const struct relay_outcome *outcome)
+{
+    return outcome->fate != RELAY_STAYS && outcome->fate != RELAY_REFUSED;
+}
+
+/* Also by their ids: if it is made again later, another row may have the number, since a server that took over was
+ * behind. */
+static void delete_put(const struct relay_db *db, const struct relay_outcome *outcomes,
+                       struct buffer *to)
+{
+    const char *comma = "";
+    put(to, "DELETE FROM %s WHERE seq = ANY('{", db->outbox);
+    for (size_t i = 0; i < db->count; i++) {
+        if (!is_gone(&outcomes[i])) continue;
+        put(to, "%s%llu", comma, (unsigned long long)db->rows[i].seq);
+        comma = ",";
+    }
+    put(to, "}') AND id = ANY('{");
+    comma = "";
+    for (size_t i = 0; i < db->count; i++) {
+        if (!is_gone(&outcomes[i])) continue;
+        put(to, "%s%s", comma, db->rows[i].id);
+        comma = ",";
+    }
+    put(to, "}')");
+}
+
+/* Puts a row aside with the reason. */
+static enum kth_status refuse(struct relay_db *db, const struct relay_row *row, const char *why,
+                              struct error *err)
+{
+    char *literal = db->pq->PQescapeLiteral(db->connection, why, strlen(why));
+    if (literal == NULL) return fail(db, db->pq->PQerrorMessage(db->connection), "", err);
+    buffer_clear(&db->statement);
+    put(&db->statement,
+        "WITH gone AS (DELETE FROM %s WHERE seq = %llu RETURNING *) "
+        "INSERT INTO %s (" COLUMNS ", why) SELECT " COLUMNS ", %s FROM gone",
+        db->outbox, (unsigned long long)row->seq, db->refused, literal);
+    db->pq->PQfreemem(literal);
+    return run(db, NULL, err);
+}
+
+enum kth_status relay_db_sift(struct relay_db *db, uint64_t from, struct relay_sifted *sifted_out,
+                              struct error *err)
+{
+    PGresult *result = NULL;
+    *sifted_out = (struct relay_sifted){0};
+    buffer_clear(&db->statement);
+    /* Statements that are sent together are one transaction, and now() is its begin. */
+    put(&db->statement,
+        "DO $relay$ DECLARE place bigint; BEGIN "
+        "FOR place IN SELECT seq FROM %s WHERE seq > %llu ORDER BY seq LIMIT %u LOOP BEGIN "
+        "PERFORM convert_to(concat(worker, args, queue, options), 'UTF8') FROM %s "
+        "WHERE seq = place; "
+        "EXCEPTION WHEN data_exception THEN "
+        "WITH gone AS (DELETE FROM %s WHERE seq = place RETURNING *) "
+        "INSERT INTO %s (" COLUMNS ", why) SELECT " COLUMNS ", "
+        "regexp_replace(SQLERRM, '[^ -~]', '?', 'g') FROM gone; "
+        "END; END LOOP; END $relay$; "
+        "SELECT count(*) OVER (), seq, id, why FROM %s WHERE refused_at = now() "
+        "ORDER BY seq LIMIT 1",
+        db->outbox, (unsigned long long)from, RELAY_ROWS_MAX, db->outbox, db->outbox, db->refused,
+        db->refused);
+    enum kth_status status = run(db, &result, err);
+    if (status != KTH_OK) return status;
+    if (db->pq->PQntuples(result) > 0) {
+        sifted_out->rows = number_at(db, result, 0, 0);
+        sifted_out->seq = number_at(db, result, 0, 1);
+        (void)snprintf(sifted_out->id, sizeof(sifted_out->id), "%s",
+                       db->pq->PQgetvalue(result, 0, 2));
+        (void)snprintf(sifted_out->why, sizeof(sifted_out->why), "%s",
+                       db->pq->PQgetvalue(result, 0, 3));
+    }
+    db->pq->PQclear(result);
+    return KTH_OK;
+}
+
+enum kth_status relay_db_settle(struct relay_db *db, const struct relay_outcome *outcomes,
+                                struct error *err)
+{
+    size_t gone = 0;
+    buffer_clear(&db->again);
+    for (size_t i = 0; i < db->count; i++) {
+        if (is_gone(&outcomes[i])) gone++;
+    }
+    if (gone > 0) delete_put(db, outcomes, &db->again);
+    for (size_t i = 0; i < db->count; i++) {
+        if (outcomes[i].fate != RELAY_REFUSED) continue;
+        enum kth_status status = refuse(db, &db->rows[i], outcomes[i].why, err);
+        if (status != KTH_OK) return status;
+    }
+    buffer_clear(&db->statement);
+    buffer_put(&db->statement, db->again.data, db->again.size);
+    put(&db->statement, "; COMMIT");
+    enum kth_status status = run(db, NULL, err);
+    if (status != KTH_OK) return status;
+    buffer_clear(&db->again);
+    db->pq->PQclear(db->taken);
+    db->taken = NULL;
+    db->count = 0;
+    return KTH_OK;
+}
+
+enum kth_status relay_db_status(struct relay_db *db, struct relay_status *status_out,
+                                struct error *err)
+{
+    PGresult *result = NULL;
+    buffer_clear(&db->statement);
+    put(&db->statement,
+        "SELECT count(*), coalesce(max(" AGE_S "), 0), "
+        "(SELECT count(*) FROM %s) FROM %s",
+        db->refused, db->outbox);
+    enum kth_status status = run(db, &result, err);
+    if (status != KTH_OK) return status;
+    *status_out = (struct relay_status){
+        .waiting = number_at(db, result, 0, 0),
+        .oldest_s = number_at(db, result, 0, 1),
+        .refused = number_at(db, result, 0, 2),
+    };
+    db->pq->PQclear(result);
+    return KTH_OK;
+}

@@ -1,0 +1,70 @@
+#include "client/cli/relay/relay_dsn.h"
+
+#include <string.h>
+
+#include "rpc/json/user_input.h"
+
+#define SCHEME_END "://"
+
+/* "host:5432,[::1]:5432": no port that is none. */
+static bool ports_are_numbers(const char *hosts, size_t size)
+{
+    bool in_brackets = false;
+    for (size_t i = 0; i < size; i++) {
+        if (hosts[i] == '[' || hosts[i] == ']') in_brackets = hosts[i] == '[';
+        if (hosts[i] != ':' || in_brackets) continue;
+        size_t digits = strspn(hosts + i + 1, "0123456789");
+        i += digits;
+        if (i + 1 < size && hosts[i + 1] != ',') return false;
+    }
+    return true;
+}
+
+/* libpq takes what stands before the first @ for user and password if no / comes first (conninfo_uri_parse_options() in its
+ * fe-connect.c), and looks at nothing of the rest. */
+static bool is_clear(const char *address)
+{
+    size_t end = strcspn(address, "?");
+    size_t user = strcspn(address, "@/");
+    bool has_user = address[user] == '@';
+    const char *hosts = has_user ? address + user + 1 : address;
+    if (has_user && user > end) end = user + 1 + strcspn(hosts, "?");
+    size_t left = end - (size_t)(hosts - address);
+    return memchr(hosts, '@', left) == NULL && ports_are_numbers(hosts, strcspn(hosts, "/?"));
+}
+
+/* Cuts "+psycopg2" out of the scheme, which ends at @colon. False: it is another database's. */
+static bool scheme_take(char *text, char *colon)
+{
+    size_t name = strcspn(text, "+:");
+    if (strncmp(text, "postgresql", name) != 0 || name < strlen("postgres")) return false;
+    memmove(text + name, colon, strlen(colon) + 1);
+    return true;
+}
+
+enum kth_status relay_from_read(const char *from, char text_out[RELAY_FROM_MAX], struct error *err)
+{
+    struct slice plain = typed_plain(slice_text(from));
+    if (plain.size >= RELAY_FROM_MAX) {
+        return error_set(err, KTH_ERR_INVALID, "--from is longer than %u bytes",
+                         RELAY_FROM_MAX - 1);
+    }
+    memcpy(text_out, plain.data, plain.size);
+    text_out[plain.size] = '\0';
+    char *colon = strstr(text_out, SCHEME_END);
+    bool is_address = colon != NULL && strcspn(text_out, "= ") > (size_t)(colon - text_out);
+    if (is_address && !scheme_take(text_out, colon)) {
+        return error_set(err, KTH_ERR_INVALID,
+                         "--from is the address of something else: " RELAY_FROM_WORDS);
+    }
+    if (is_address && !is_clear(strstr(text_out, SCHEME_END) + strlen(SCHEME_END))) {
+        return error_set(err, KTH_ERR_INVALID,
+                         "--from has a character in its password that ends it there: write %%40 "
+                         "for @, %%2F for / and %%3A for :, or put the password into PGPASSFILE");
+    }
+    bool is_name = !is_address && strchr(text_out, '=') == NULL;
+    if (is_name && strchr(text_out, ':') != NULL && strchr(text_out, '@') != NULL) {
+        return error_set(err, KTH_ERR_INVALID, "--from has no scheme: " RELAY_FROM_WORDS);
+    }
+    return KTH_OK;
+}

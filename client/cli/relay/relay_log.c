@@ -1,0 +1,80 @@
+#include "client/cli/relay/relay_log.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "client/cli/output.h"
+#include "rpc/client/os.h"
+#include "rpc/client/values/safe_text.h"
+
+#define LINE_MAX_BYTES 1024u
+
+static const struct {
+    const char *name;
+    const char *level;
+    const char *priority; /* as sd-daemon(3) has it */
+} events[RELAY_EVENTS] = {
+    [RELAY_CONNECTED] = {"connected", "info", "<6>"},
+    [RELAY_DB_AWAY] = {"db_away", "warning", "<4>"},
+    [RELAY_SPOOL_AWAY] = {"spool_away", "warning", "<4>"},
+    [RELAY_CLUSTER_AWAY] = {"cluster_away", "warning", "<4>"},
+    [RELAY_PUT_ASIDE] = {"refused", "warning", "<4>"},
+    [RELAY_BEHIND] = {"behind", "warning", "<4>"},
+    [RELAY_DID] = {"did", "info", "<6>"},
+};
+
+static uint64_t said_ms[RELAY_EVENTS]; /* the tool has one thread; 0: not since it was over */
+
+/* systemd names the file that it reads, as "device:inode" (systemd.exec(5), JOURNAL_STREAM). */
+static bool is_journal(void)
+{
+    char own[64];
+    struct stat file;
+    const char *stream = getenv("JOURNAL_STREAM"); /* NOLINT(concurrency-mt-unsafe) */
+    if (stream == NULL || fstat(STDERR_FILENO, &file) != 0) return false;
+    (void)snprintf(own, sizeof(own), "%llu:%llu", (unsigned long long)file.st_dev,
+                   (unsigned long long)file.st_ino);
+    return strcmp(own, stream) == 0;
+}
+
+static void line_write(enum relay_event event, const char *format, va_list args)
+    __attribute__((format(printf, 2, 0)));
+static void line_write(enum relay_event event, const char *format, va_list args)
+{
+    char text[LINE_MAX_BYTES];
+    char plain[LINE_MAX_BYTES];
+    char at[TIME_TEXT_SIZE];
+    (void)vsnprintf(text, sizeof(text), format, args);
+    words_set(plain, sizeof(plain), slice_text(text), "");
+    (void)fprintf(stderr, "%stime=%s level=%s part=relay event=%s %s\n",
+                  is_journal() ? events[event].priority : "", time_text(os_wall_ms(), at),
+                  events[event].level, events[event].name, plain);
+}
+
+void relay_log(enum relay_event event, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    line_write(event, format, args);
+    va_end(args);
+}
+
+void relay_log_seldom(enum relay_event event, const char *format, ...)
+{
+    va_list args;
+    uint64_t now_ms = os_now_ms();
+    if (said_ms[event] != 0 && now_ms - said_ms[event] < RELAY_LOG_MS) return;
+    said_ms[event] = now_ms;
+    va_start(args, format);
+    line_write(event, format, args);
+    va_end(args);
+}
+
+void relay_log_over(enum relay_event event)
+{
+    said_ms[event] = 0;
+}

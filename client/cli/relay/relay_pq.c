@@ -1,0 +1,38 @@
+#include "client/cli/relay/relay_pq.h"
+
+#include <dlfcn.h>
+#include <stddef.h>
+#include <string.h>
+
+#define LIBRARY "libpq.so.5" /* its interface since PostgreSQL 8.2 */
+
+static const struct {
+    const char *name;
+    size_t place;
+} functions[] = {
+#define X(name) {#name, offsetof(struct relay_pq, name)},
+    RELAY_PQ_FUNCTIONS(X)
+#undef X
+};
+
+const struct relay_pq *relay_pq_load(struct error *err)
+{
+    static struct relay_pq pq; /* the tool has one thread */
+    void *library = dlopen(LIBRARY, RTLD_NOW | RTLD_LOCAL);
+    if (library == NULL) {
+        (void)error_set(err, KTH_ERR_NOT_FOUND,
+                        "PostgreSQL's client library is missing: apt install libpq5 (%s)",
+                        dlerror()); /* NOLINT(concurrency-mt-unsafe): the tool has one thread */
+        return NULL;
+    }
+    for (size_t i = 0; i < sizeof(functions) / sizeof(*functions); i++) {
+        void *address = dlsym(library, functions[i].name);
+        if (address == NULL) {
+            (void)error_set(err, KTH_ERR_VERSION, "%s has no %s", LIBRARY, functions[i].name);
+            return NULL;
+        }
+        /* It becomes a function's by its bytes: ISO C has no cast for that (dlsym(3)). */
+        memcpy((char *)&pq + functions[i].place, &address, sizeof(address));
+    }
+    return &pq;
+}

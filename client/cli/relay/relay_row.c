@@ -1,0 +1,69 @@
+#include "client/cli/relay/relay_row.h"
+
+#include "raft_fsm/base/limits.h"
+
+/* The database's checks refuse all of this in the application's own transaction; but they may have been changed. */
+
+static bool priority_read(const char *text, uint16_t *priority_out)
+{
+    uint64_t priority = 0;
+    if (!json_u64(slice_text(text), &priority) || priority > KTH_PRIORITY_MAX) return false;
+    *priority_out = (uint16_t)priority;
+    return true;
+}
+
+/* What is before 1970 runs at once, as all that is past. */
+static bool time_read(const char *text, uint64_t *ms_out)
+{
+    *ms_out = 0;
+    if (text[0] == '\0' || text[0] == '-') return true;
+    return json_u64(slice_text(text), ms_out) && *ms_out <= KTH_TIME_MS_MAX;
+}
+
+/* Each try has to be the same job. */
+static enum kth_status line_job(struct slice text, struct job_line *line,
+                                struct kth_new_job *job_out, struct error *err)
+{
+    struct kth_new_job job;
+    const char *why = NULL;
+    kth_new_job_init(&job);
+    job.queue = ""; /* the default one */
+    enum kth_status status = job_line_open(line, text, &job, err);
+    if (status != KTH_OK) return status;
+    if (kth_id_is_zero(&job.id)) why = "id: is missing; a second try would make a second job";
+    if (job.schedule_in_ms != 0) why = "schedule_in_ms would begin anew: say schedule_at_ms";
+    if (why == NULL) {
+        *job_out = job;
+        return KTH_OK;
+    }
+    job_line_close(line);
+    return error_set(err, KTH_ERR_INVALID, "%s", why);
+}
+
+enum kth_status relay_row_job(const struct relay_row *row, struct job_line *line,
+                              struct kth_new_job *job_out, struct error *err)
+{
+    struct kth_new_job job;
+    if (row->line.size > 0) return line_job(row->line, line, job_out, err);
+    kth_new_job_init(&job);
+    job.worker = row->worker;
+    job.queue = row->queue;
+    job.args = row->args.data;
+    job.args_size = row->args.size;
+    if (!kth_id_parse(row->id, &job.id) || kth_id_is_zero(&job.id)) {
+        return error_set(err, KTH_ERR_INVALID, "id: a UUID that is not zero is wanted");
+    }
+    if (!priority_read(row->priority, &job.priority)) {
+        return error_set(err, KTH_ERR_INVALID, "priority: a number from 0 to 65535 is wanted");
+    }
+    if (!time_read(row->run_at, &job.schedule_at_ms)) {
+        return error_set(err, KTH_ERR_INVALID, "run_at: a time up to the year 9999 is wanted");
+    }
+    *line = (struct job_line){.tags = {NULL}};
+    if (row->options.size > 0) {
+        enum kth_status status = job_line_options(line, row->options, &job, err);
+        if (status != KTH_OK) return status;
+    }
+    *job_out = job;
+    return KTH_OK;
+}

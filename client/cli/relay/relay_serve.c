@@ -1,0 +1,273 @@
+#include "client/cli/relay/relay_serve.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "client/cli/output.h"
+#include "client/cli/relay/relay_watermark.h"
+#include "rpc/client/os.h"
+
+#define PAUSE_MS_MIN 50u /* after a failure; it doubles */
+#define PAUSE_MS_MAX 2000u
+#define ANSWER_MS    2000u
+#define STEP_MS      250u /* of a pause: how soon a signal is heard */
+#define BEHIND_S     60u
+#define LATE_MS      (RELAY_MARK_MS + 1000u) /* a relay that works has taken a late row by then */
+
+struct relay {
+    const struct relay_source *source;
+    uint64_t busy_ms;  /* when it last saw a row */
+    uint64_t said_ms;  /* when it last said what it did */
+    uint64_t pause_ms; /* after the next failure */
+    uint64_t clear_ms; /* when it last knew that no row waited; 0: never */
+    bool ends;         /* after the next look, if that finds no row anywhere */
+    uint64_t counts[RELAY_FATES];
+    struct relay_cluster cluster;
+    struct relay_turn turn;
+    struct relay_outcome outcomes[RELAY_ROWS_MAX];
+};
+
+static volatile sig_atomic_t stop_asked;
+
+static void on_signal(int number)
+{
+    (void)number;
+    stop_asked = 1;
+}
+
+const volatile sig_atomic_t *relay_stop(void)
+{
+    return &stop_asked;
+}
+
+/* ---- The cluster ---- */
+
+/* The database waits meanwhile, and not for ever: a longer --timeout does not hold. */
+static void timeout_set(const struct tool *tool, uint32_t most_ms)
+{
+    bool shorter = tool->timeout_ms > 0 && tool->timeout_ms < most_ms;
+    kth_client_set_timeout(tool->client, shorter ? tool->timeout_ms : most_ms);
+}
+
+static enum kth_status cluster_enqueue(void *context, struct kth_new_job *jobs, size_t count)
+{
+    const struct tool *tool = context;
+    timeout_set(tool, RELAY_SEND_MS);
+    return kth_enqueue_many(tool->client, jobs, count);
+}
+
+static bool cluster_answers(void *context)
+{
+    const struct tool *tool = context;
+    struct kth_member_list *list = NULL;
+    timeout_set(tool, ANSWER_MS);
+    if (kth_cluster(tool->client, &list) != KTH_OK) return false;
+    kth_member_list_free(list);
+    return true;
+}
+
+/* ---- A turn ---- */
+
+/* The first row that has @fate; -1: none has. */
+static ssize_t row_find(const struct relay *relay, enum relay_fate fate)
+{
+    for (size_t i = 0; i < relay->turn.count; i++) {
+        if (relay->outcomes[i].fate == fate) return (ssize_t)i;
+    }
+    return -1;
+}
+
+static void aside_tell(uint64_t rows, const char *words)
+{
+    relay_log(RELAY_PUT_ASIDE, "rows=%llu %s", (unsigned long long)rows, words);
+}
+
+/* A row is as old as its transaction, which may have been long; it has waited at most since the source was last empty. */
+static void behind_tell(const struct relay *relay)
+{
+    uint64_t oldest_s = (os_now_ms() - relay->clear_ms) / 1000;
+    if (relay->turn.oldest_s < oldest_s) oldest_s = relay->turn.oldest_s;
+    if (oldest_s > BEHIND_S) {
+        relay_log_seldom(RELAY_BEHIND, "oldest_s=%llu", (unsigned long long)oldest_s);
+    }
+}
+
+/* Says what somebody should look at. */
+static void turn_tell(struct relay *relay, enum kth_status status, const uint64_t *counts)
+{
+    ssize_t refused = row_find(relay, RELAY_REFUSED);
+    ssize_t stays = row_find(relay, RELAY_STAYS);
+    if (refused >= 0) {
+        char name[RELAY_WORDS_MAX];
+        char words[RELAY_WORDS_MAX + ERROR_TEXT_SIZE];
+        relay->source->name(relay->source->context, (size_t)refused, name);
+        (void)snprintf(words, sizeof(words), "%s why=%s", name, relay->outcomes[refused].why);
+        aside_tell(counts[RELAY_REFUSED], words);
+    }
+    if (status == KTH_OK) {
+        relay_log_over(RELAY_CLUSTER_AWAY);
+    } else if (stays >= 0) {
+        relay_log_seldom(RELAY_CLUSTER_AWAY, "rows=%llu why=%s",
+                         (unsigned long long)counts[RELAY_STAYS], relay->outcomes[stays].why);
+    }
+    bool more = status != KTH_OK || relay->turn.count == RELAY_ROWS_MAX;
+    if (more) {
+        behind_tell(relay);
+    } else if (relay->turn.count > 0) { /* else another relay is at it */
+        relay->clear_ms = os_now_ms();
+    }
+}
+
+/* Sends what was taken. *@sent_out: the cluster has answered for all of it. */
+static enum kth_status turn_run(struct relay *relay, bool *sent_out, struct error *err)
+{
+    const struct relay_source *source = relay->source;
+    uint64_t counts[RELAY_FATES] = {0};
+    enum kth_status status =
+        relay_send(&relay->cluster, relay->turn.rows, relay->turn.count, relay->outcomes);
+    for (size_t i = 0; i < relay->turn.count; i++) {
+        counts[relay->outcomes[i].fate]++;
+    }
+    turn_tell(relay, status, counts);
+    *sent_out = status == KTH_OK;
+    status = source->settle(source->context, relay->outcomes, err);
+    for (size_t fate = 0; status == KTH_OK && fate < RELAY_FATES; fate++) {
+        relay->counts[fate] += counts[fate];
+    }
+    return status;
+}
+
+/* One look, and a turn if there are rows. *@next_ms_out: when to look again, unless that is @poll_ms. */
+static enum kth_status step(struct relay *relay, uint64_t *next_ms_out, struct error *err)
+{
+    const struct relay_source *source = relay->source;
+    char opened[RELAY_WORDS_MAX];
+    bool sent = true;
+    enum kth_status status = source->open(source->context, opened, err);
+    if (status != KTH_OK) return status;
+    if (opened[0] != '\0') {
+        relay_log_over(source->away);
+        relay_log(RELAY_CONNECTED, "%s", opened);
+    }
+    status = source->take(source->context, relay->ends, &relay->turn, err);
+    if (status != KTH_OK) return status;
+    if (relay->turn.count > 0 || relay->turn.aside > 0) *next_ms_out = 0;
+    if (!relay->turn.waits) {
+        relay->clear_ms = os_now_ms();
+        return KTH_OK;
+    }
+    if (relay->turn.aside > 0) {
+        aside_tell(relay->turn.aside, relay->turn.aside_words);
+        relay->counts[RELAY_REFUSED] += relay->turn.aside;
+    } else {
+        status = turn_run(relay, &sent, err);
+    }
+    relay->busy_ms = os_now_ms();
+    return status == KTH_OK && !sent ? KTH_ERR_UNAVAILABLE : status;
+}
+
+/* ---- The service ---- */
+
+static void rest(uint64_t ms)
+{
+    uint64_t until_ms = os_now_ms() + ms;
+    for (uint64_t now_ms = os_now_ms(); now_ms < until_ms && !stop_asked; now_ms = os_now_ms()) {
+        uint64_t step_ms = until_ms - now_ms < STEP_MS ? until_ms - now_ms : STEP_MS;
+        struct timespec span = {.tv_nsec = (long)(step_ms * 1000000)};
+        (void)nanosleep(&span, NULL);
+    }
+}
+
+static void did_tell(struct relay *relay, bool now)
+{
+    const uint64_t *counts = relay->counts;
+    uint64_t now_ms = os_now_ms();
+    uint64_t sum =
+        counts[RELAY_NEW] + counts[RELAY_KNOWN] + counts[RELAY_DUPLICATE] + counts[RELAY_REFUSED];
+    if (!now && now_ms - relay->said_ms < RELAY_LOG_MS) return;
+    relay->said_ms = now_ms;
+    if (sum == 0) return;
+    relay_log(RELAY_DID, "new=%llu known=%llu duplicate=%llu refused=%llu",
+              (unsigned long long)counts[RELAY_NEW], (unsigned long long)counts[RELAY_KNOWN],
+              (unsigned long long)counts[RELAY_DUPLICATE],
+              (unsigned long long)counts[RELAY_REFUSED]);
+    memset(relay->counts, 0, sizeof(relay->counts));
+}
+
+int relay_serve(struct tool *tool, const struct relay_source *source,
+                const struct relay_times *times)
+{
+    static struct relay relay; /* too large for the stack */
+    struct error err;
+    struct sigaction action = {.sa_handler = on_signal};
+    (void)sigaction(SIGINT, &action, NULL);
+    (void)sigaction(SIGTERM, &action, NULL);
+    relay.source = source;
+    relay.cluster = (struct relay_cluster){tool, cluster_enqueue, cluster_answers, os_now_ms};
+    relay.busy_ms = relay.said_ms = os_now_ms();
+    relay.pause_ms = PAUSE_MS_MIN;
+    while (!stop_asked) {
+        uint64_t next_ms = times->poll_ms;
+        enum kth_status status = step(&relay, &next_ms, &err);
+        /* Another relay may have put the row aside, and then the next look succeeds. */
+        bool lasts = relay.pause_ms == PAUSE_MS_MAX;
+        if (status == KTH_ERR_IO || (status == KTH_ERR_FORMAT && lasts)) {
+            relay_log_seldom(source->away, "why=%s", err.text);
+        }
+        if (status == KTH_OK) {
+            relay.pause_ms = PAUSE_MS_MIN;
+        } else {
+            next_ms = relay.pause_ms;
+            relay.pause_ms *= 2;
+            if (relay.pause_ms > PAUSE_MS_MAX) relay.pause_ms = PAUSE_MS_MAX;
+        }
+        did_tell(&relay, false);
+        bool idle =
+            times->idle_ms > 0 && status == KTH_OK && os_now_ms() - relay.busy_ms >= times->idle_ms;
+        if (idle && relay.ends) break;
+        relay.ends = idle;
+        rest(idle ? 0 : next_ms);
+    }
+    did_tell(&relay, true);
+    return TOOL_OK;
+}
+
+/* ---- --status ---- */
+
+/* A transaction that was long leaves old rows for a moment: what is old must still be there after it. */
+static enum kth_status status_take(const struct relay_source *source,
+                                   struct relay_status *found_out, struct error *err)
+{
+    uint64_t until_ms = os_now_ms() + LATE_MS;
+    enum kth_status status = source->status(source->context, found_out, err);
+    while (status == KTH_OK && found_out->oldest_s >= BEHIND_S && os_now_ms() < until_ms) {
+        rest(STEP_MS);
+        status = source->status(source->context, found_out, err);
+    }
+    return status;
+}
+
+int relay_status_show(const struct tool *tool, const struct relay_source *source)
+{
+    char opened[RELAY_WORDS_MAX];
+    struct error err;
+    struct relay_status found;
+    enum kth_status status = source->open(source->context, opened, &err);
+    if (status == KTH_OK) status = status_take(source, &found, &err);
+    if (status != KTH_OK) {
+        tool_say("relay: %s", err.text);
+        return TOOL_UNREACHABLE;
+    }
+    if (tool->json) {
+        output_open();
+        output_number("waiting", found.waiting);
+        output_number("oldest_s", found.oldest_s);
+        output_number("refused", found.refused);
+        return output_close() ? TOOL_OK : TOOL_REFUSED;
+    }
+    (void)printf("waiting  %llu\noldest   %llu s\nrefused  %llu\n",
+                 (unsigned long long)found.waiting, (unsigned long long)found.oldest_s,
+                 (unsigned long long)found.refused);
+    return TOOL_OK;
+}

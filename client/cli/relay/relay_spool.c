@@ -1,0 +1,409 @@
+#include "client/cli/relay/relay_spool.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "client/lib/core/spool.h"
+#include "rpc/client/os.h"
+
+#define REFUSED      "refused"
+#define LEFT_S       3600             /* so old a file is that a producer began and did not end */
+#define NAMED_MS_MIN 1000000000000ull /* since 1970: 13 digits */
+#define NO_GROUP     ((gid_t)-1)
+#define TEXT_BYTES   (SPOOL_BYTES_MAX + 1)
+
+/* ---- The folder ---- */
+
+enum kth_status relay_spool_init(struct relay_spool *spool, const char *path, const char *group,
+                                 struct error *err)
+{
+    const struct group *found = NULL;
+    if (group != NULL) found = getgrnam(group); /* NOLINT(concurrency-mt-unsafe): one thread */
+    if (group != NULL && found == NULL) {
+        return error_set(err, KTH_ERR_INVALID, "--group: there is no group '%s'", group);
+    }
+    spool->path = path;
+    spool->group = found != NULL ? found->gr_gid : NO_GROUP;
+    spool->folder = -1;
+    buffer_init(&spool->text, TEXT_BYTES);
+    if (buffer_reserve(&spool->text, TEXT_BYTES - 1)) return KTH_OK;
+    return error_set(err, KTH_ERR_NOMEM, "out of memory");
+}
+
+/* Ends the turn, and with it the lock. */
+static void folder_close(struct relay_spool *spool)
+{
+    if (spool->folder >= 0) (void)close(spool->folder);
+    spool->folder = -1;
+    spool->file_count = spool->row_count = 0;
+}
+
+void relay_spool_release(struct relay_spool *spool)
+{
+    folder_close(spool);
+    buffer_release(&spool->text);
+}
+
+/* Opens the folder @name in @at, and makes it if it is not there. Returns -1 and errno if that fails. */
+static int folder_open(const struct relay_spool *spool, int at, const char *name)
+{
+    bool is_new = spool->makes && mkdirat(at, name, 0700) == 0;
+    int fd = openat(at, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0 || spool->group == NO_GROUP) return fd;
+    struct stat about;
+    bool is_right = !is_new && fstat(fd, &about) == 0 && about.st_gid == spool->group &&
+                    (about.st_mode & 07777) == 02770;
+    /* Who gives a file away loses its set-group-ID bit: so the mode comes second. */
+    if (is_right || (fchown(fd, (uid_t)-1, spool->group) == 0 && fchmod(fd, 02770) == 0)) return fd;
+    int error = errno;
+    (void)close(fd);
+    errno = error;
+    return -1;
+}
+
+static enum kth_status spool_source_open(void *context, char words_out[RELAY_WORDS_MAX],
+                                         struct error *err)
+{
+    struct relay_spool *spool = context;
+    words_out[0] = '\0';
+    folder_close(spool);
+    spool->folder = folder_open(spool, AT_FDCWD, spool->path);
+    if (spool->folder < 0) {
+        spool->known = false;
+        return error_sys(err, errno, "cannot use the folder %s", spool->path);
+    }
+    if (!spool->known) (void)snprintf(words_out, RELAY_WORDS_MAX, "spool=%s", spool->path);
+    spool->known = true;
+    return KTH_OK;
+}
+
+/* ---- The names in it ---- */
+
+static bool is_of_jobs(const char *name)
+{
+    size_t size = strlen(name);
+    size_t end = strlen(SPOOL_END);
+    return size > end && strcmp(name + size - end, SPOOL_END) == 0;
+}
+
+static int name_order(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
+/* Sorts what there is, and forgets all but the first. */
+static void names_sort(struct relay_spool *spool)
+{
+    qsort(spool->names, spool->name_count, sizeof(*spool->names), name_order);
+    if (spool->name_count > SPOOL_NAMES) spool->name_count = SPOOL_NAMES;
+}
+
+static void name_keep(struct relay_spool *spool, const char *name)
+{
+    if (spool->name_count == 2 * SPOOL_NAMES) names_sort(spool);
+    (void)snprintf(spool->names[spool->name_count++], sizeof(*spool->names), "%s", name);
+}
+
+/* A producer that was killed has left it. */
+static void left_remove(int folder, const char *name)
+{
+    struct stat about;
+    if (fstatat(folder, name, &about, AT_SYMLINK_NOFOLLOW) == 0 &&
+        about.st_mtime + LEFT_S < (time_t)(os_wall_ms() / 1000)) {
+        (void)unlinkat(folder, name, 0);
+    }
+}
+
+/* By its name; 0 for what a person has named. */
+static uint64_t age_s(const char *name)
+{
+    uint64_t ms = strtoull(name, NULL, 10);
+    uint64_t now_ms = os_wall_ms();
+    return ms > NAMED_MS_MIN && ms < now_ms ? (now_ms - ms) / 1000 : 0;
+}
+
+/* Counts the files of jobs in @name of the spool, with the age of the oldest; @keeper (NULL: nobody) keeps their names. */
+static enum kth_status look(const struct relay_spool *spool, const char *name,
+                            struct relay_spool *keeper, struct relay_status *found,
+                            struct error *err)
+{
+    const struct dirent *entry = NULL;
+    int fd = openat(spool->folder, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *stream = fd >= 0 ? fdopendir(fd) : NULL;
+    *found = (struct relay_status){.waiting = 0};
+    if (stream == NULL) {
+        if (fd < 0 && errno == ENOENT) return KTH_OK;
+        if (fd >= 0) (void)close(fd);
+        return error_sys(err, errno, "cannot read the folder %s/%s", spool->path, name);
+    }
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): the tool has one thread */
+    while ((entry = readdir(stream)) != NULL) {
+        if (!is_of_jobs(entry->d_name)) continue;
+        if (entry->d_name[0] == '.') {
+            if (keeper != NULL) left_remove(spool->folder, entry->d_name);
+            continue;
+        }
+        uint64_t old_s = age_s(entry->d_name);
+        found->waiting++;
+        if (old_s > found->oldest_s) found->oldest_s = old_s;
+        if (keeper != NULL) name_keep(keeper, entry->d_name);
+    }
+    (void)closedir(stream);
+    return KTH_OK;
+}
+
+/* ---- Its files ---- */
+
+/* Appends the file to the text. KTH_ERR_NOT_FOUND: another relay was faster. KTH_ERR_LIMIT: no room is left in this turn.
+ * KTH_ERR_FORMAT: it cannot be read, ever. */
+static enum kth_status file_load(struct relay_spool *spool, const char *name, struct error *err)
+{
+    struct stat about;
+    struct buffer *text = &spool->text;
+    /* A producer's link could name what only the relay may read; and a pipe would hold it up. */
+    int fd = openat(spool->folder, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0 && errno == ENOENT) return KTH_ERR_NOT_FOUND;
+    if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM)) {
+        return error_sys(err, errno, "cannot read a file of the spool");
+    }
+    if (fd < 0) return error_set(err, KTH_ERR_FORMAT, "the relay may not read it");
+    enum kth_status status = KTH_OK;
+    if (fstat(fd, &about) != 0 || !S_ISREG(about.st_mode)) {
+        status = error_set(err, KTH_ERR_FORMAT, "it is no file");
+    } else if (about.st_size > (off_t)SPOOL_BYTES_MAX) {
+        status = error_set(err, KTH_ERR_FORMAT,
+                           "it is larger than 8 MiB; kathikon enqueue --jsonl takes it");
+    } else if ((size_t)about.st_size > SPOOL_BYTES_MAX - text->size) {
+        status = KTH_ERR_LIMIT;
+    }
+    for (ssize_t got = 1; status == KTH_OK && got != 0;) {
+        got = read(fd, text->data + text->size, SPOOL_BYTES_MAX - text->size);
+        if (got > 0) text->size += (size_t)got;
+        if (got < 0 && errno != EINTR) status = error_sys(err, errno, "it cannot be read");
+    }
+    (void)close(fd);
+    return status;
+}
+
+/* Makes a row of each line behind @begin. False: there are too many. */
+static bool rows_make(struct relay_spool *spool, size_t begin)
+{
+    const uint8_t *at = spool->text.data + begin;
+    const uint8_t *end = spool->text.data + spool->text.size;
+    while (at < end) {
+        const uint8_t *line_end = memchr(at, '\n', (size_t)(end - at));
+        if (line_end == NULL) line_end = end;
+        if (line_end > at) {
+            if (spool->row_count == RELAY_ROWS_MAX) return false;
+            spool->rows[spool->row_count++] =
+                (struct relay_row){.line = slice_of(at, (size_t)(line_end - at))};
+        }
+        at = line_end + 1;
+    }
+    return true;
+}
+
+/* Adds a file to the turn; what it returns is as from file_load(). */
+static enum kth_status file_take(struct relay_spool *spool, const char *name, struct error *err)
+{
+    size_t begin = spool->text.size;
+    size_t first = spool->row_count;
+    enum kth_status status = file_load(spool, name, err);
+    if (status == KTH_OK && !rows_make(spool, begin)) {
+        status = first > 0 ? KTH_ERR_LIMIT
+                           : error_set(err, KTH_ERR_FORMAT,
+                                       "it has more than 1,000 lines; kathikon enqueue --jsonl "
+                                       "takes it");
+    }
+    if (status != KTH_OK) {
+        spool->text.size = begin;
+        spool->row_count = first;
+        return status;
+    }
+    spool->files[spool->file_count++] = (struct relay_spool_file){name, first, spool->row_count};
+    return KTH_OK;
+}
+
+/* Keeps what is refused: the file @name as it is, or these @lines of it. The reasons come first, in a file beside it, so that
+ * there are no jobs without them. */
+static enum kth_status refuse(const struct relay_spool *spool, const char *name,
+                              const struct buffer *lines, struct slice why, struct error *err)
+{
+    char to[NAME_MAX + 1];
+    char why_to[NAME_MAX + 1];
+    int folder = folder_open(spool, spool->folder, REFUSED);
+    if (folder < 0) return error_sys(err, errno, "cannot use the folder %s/" REFUSED, spool->path);
+    (void)snprintf(to, sizeof(to), "%s", name);
+    if (faccessat(folder, to, F_OK, AT_SYMLINK_NOFOLLOW) == 0) spool_name(to); /* it is taken */
+    (void)snprintf(why_to, sizeof(why_to), "%.*s.why", (int)(strlen(to) - strlen(SPOOL_END)), to);
+    enum kth_status status = spool_write(folder, why_to, why, err);
+    if (status == KTH_OK && lines != NULL) {
+        status = spool_write(folder, to, buffer_slice(lines), err);
+    } else if (status == KTH_OK && renameat(spool->folder, name, folder, to) != 0) {
+        status = error_sys(err, errno, "cannot move %s to " REFUSED, name);
+    }
+    (void)close(folder);
+    return status;
+}
+
+/* Puts a whole file aside that cannot be read, as @err says. */
+static enum kth_status file_refuse(const struct relay_spool *spool, const char *name,
+                                   struct relay_turn *turn_out, struct error *err)
+{
+    char why[ERROR_TEXT_SIZE + 1];
+    (void)snprintf(why, sizeof(why), "%s\n", err->text);
+    turn_out->aside = 1;
+    (void)snprintf(turn_out->aside_words, sizeof(turn_out->aside_words), "file=%s why=%s", name,
+                   err->text);
+    return refuse(spool, name, NULL, slice_text(why), err);
+}
+
+/* ---- A turn ---- */
+
+/* False: another relay is at it. A file system that knows no locks does without: two relays do no harm. */
+static bool lock(const struct relay_spool *spool)
+{
+    return flock(spool->folder, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK;
+}
+
+static enum kth_status spool_source_take(void *context, bool all, struct relay_turn *turn_out,
+                                         struct error *err)
+{
+    (void)all; /* it always does */
+    struct relay_spool *spool = context;
+    struct relay_status found;
+    enum kth_status status = KTH_OK;
+    *turn_out = (struct relay_turn){.count = 0};
+    if (spool->name_next == spool->name_count) {
+        spool->name_next = spool->name_count = 0;
+        status = look(spool, ".", spool, &found, err);
+        names_sort(spool);
+    }
+    if (status != KTH_OK || spool->name_count == 0) return status;
+    turn_out->waits = true;
+    if (!lock(spool)) {
+        spool->name_next = spool->name_count; /* look again */
+        return KTH_OK;
+    }
+    buffer_clear(&spool->text);
+    turn_out->oldest_s = age_s(spool->names[spool->name_next]);
+    while (spool->name_next < spool->name_count && spool->row_count < RELAY_ROWS_MAX &&
+           spool->file_count < RELAY_ROWS_MAX) {
+        const char *name = spool->names[spool->name_next];
+        status = file_take(spool, name, err);
+        if (status == KTH_ERR_FORMAT && spool->file_count > 0) break; /* alone, the next time */
+        if (status == KTH_ERR_LIMIT) break;
+        spool->name_next++;
+        if (status == KTH_ERR_FORMAT) return file_refuse(spool, name, turn_out, err);
+        if (status != KTH_OK && status != KTH_ERR_NOT_FOUND) return status;
+    }
+    turn_out->rows = spool->rows;
+    turn_out->count = spool->row_count;
+    return KTH_OK;
+}
+
+static void spool_source_name(void *context, size_t row, char words_out[RELAY_WORDS_MAX])
+{
+    const struct relay_spool *spool = context;
+    const struct relay_spool_file *file = spool->files;
+    while (row >= file->end) {
+        file++;
+    }
+    (void)snprintf(words_out, RELAY_WORDS_MAX, "file=%s", file->name);
+}
+
+static void line_put(struct buffer *to, struct slice line)
+{
+    buffer_put(to, line.data, line.size);
+    buffer_put_u8(to, '\n');
+}
+
+/* Keeps what was refused, and of the file what stays: jobs that were answered for are not sent again, for one day the
+ * cluster forgets their ids. */
+static enum kth_status file_settle(const struct relay_spool *spool,
+                                   const struct relay_spool_file *file,
+                                   const struct relay_outcome *outcomes, struct error *err)
+{
+    struct buffer stay;
+    struct buffer refused;
+    struct buffer why;
+    bool changes = false;
+    enum kth_status status = KTH_OK;
+    buffer_init(&stay, 2 * SPOOL_BYTES_MAX);
+    buffer_init(&refused, 2 * SPOOL_BYTES_MAX);
+    buffer_init(&why, 2 * SPOOL_BYTES_MAX);
+    for (size_t i = file->begin; i < file->end; i++) {
+        if (outcomes[i].fate == RELAY_STAYS) {
+            line_put(&stay, spool->rows[i].line);
+            continue;
+        }
+        changes = true;
+        if (outcomes[i].fate != RELAY_REFUSED) continue;
+        line_put(&refused, spool->rows[i].line);
+        line_put(&why, slice_text(outcomes[i].why));
+    }
+    if (stay.failed || refused.failed || why.failed) {
+        status = error_set(err, KTH_ERR_IO, "out of memory");
+    } else if (refused.size > 0) {
+        status = refuse(spool, file->name, &refused, buffer_slice(&why), err);
+    }
+    if (status == KTH_OK && stay.size > 0 && changes) {
+        status = spool_write(spool->folder, file->name, buffer_slice(&stay), err);
+    } else if (status == KTH_OK && stay.size == 0 && unlinkat(spool->folder, file->name, 0) != 0 &&
+               errno != ENOENT) {
+        status = error_sys(err, errno, "cannot delete %s", file->name);
+    }
+    buffer_release(&stay);
+    buffer_release(&refused);
+    buffer_release(&why);
+    return status;
+}
+
+static enum kth_status spool_source_settle(void *context, const struct relay_outcome *outcomes,
+                                           struct error *err)
+{
+    struct relay_spool *spool = context;
+    enum kth_status status = KTH_OK;
+    for (size_t i = 0; i < spool->file_count; i++) {
+        struct error other;
+        enum kth_status one = file_settle(spool, &spool->files[i], outcomes, &other);
+        if (one == KTH_OK || status != KTH_OK) continue;
+        status = one;
+        *err = other;
+    }
+    for (size_t i = 0; i < spool->row_count; i++) {
+        if (outcomes[i].fate == RELAY_STAYS) spool->name_next = spool->name_count; /* look again */
+    }
+    folder_close(spool);
+    return status;
+}
+
+static enum kth_status spool_source_status(void *context, struct relay_status *status_out,
+                                           struct error *err)
+{
+    const struct relay_spool *spool = context;
+    struct relay_status refused;
+    enum kth_status status = look(spool, ".", NULL, status_out, err);
+    if (status == KTH_OK) status = look(spool, REFUSED, NULL, &refused, err);
+    if (status == KTH_OK) status_out->refused = refused.waiting;
+    return status;
+}
+
+struct relay_source relay_spool_source(struct relay_spool *spool)
+{
+    return (struct relay_source){spool,
+                                 RELAY_SPOOL_AWAY,
+                                 spool_source_open,
+                                 spool_source_take,
+                                 spool_source_name,
+                                 spool_source_settle,
+                                 spool_source_status};
+}

@@ -1,0 +1,208 @@
+/* cmd_users.c - kathikon users, whoami: who may do what, and who one is to the cluster. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/output.h"
+#include "client/cli/users/user_pages.h"
+#include "client/lib/core/client.h"
+#include "rpc/net/secret.h"
+
+/* --- for both --- */
+
+static void put_rights(const char *rights)
+{
+    output_array("rights");
+    while (strcmp(rights, "none") != 0 && rights[0] != '\0') {
+        char right[256];
+        size_t size = strcspn(rights, " ");
+        (void)snprintf(right, sizeof(right), "%.*s", (int)size, rights);
+        output_text(NULL, right);
+        rights += size;
+        rights += strspn(rights, " ");
+    }
+    output_array_end();
+}
+
+static void put_token(const char *key, const struct kth_user_token *token)
+{
+    char id[12];
+    (void)snprintf(id, sizeof(id), "%08" PRIx32, token->id);
+    output_object(key);
+    output_text("id", id);
+    output_number("created_at_ms", token->created_at_ms);
+    output_known("expires_at_ms", token->expires_at_ms != 0, token->expires_at_ms);
+    output_object_end();
+}
+
+static const char columns[] = "!USER,RIGHTS,!TOKEN,!EXPIRES";
+
+/* One line for each token; who and what stands on the first. @token NULL: none. */
+static void add_line(struct table *table, const char *name, const char *rights,
+                     enum output_color color, const struct kth_user_token *token)
+{
+    table_cell(table, "%s", name);
+    table_cell(table, "%s", rights);
+    table_color(table, color);
+    if (token == NULL) {
+        table_cell(table, "-");
+        table_cell(table, "-");
+        return;
+    }
+    table_cell(table, "%08" PRIx32, token->id);
+    if (token->expires_at_ms == 0) {
+        table_cell(table, "never");
+    } else {
+        table_time(table, token->expires_at_ms);
+    }
+}
+
+/* --- users --- */
+
+static void add_user(struct table *table, const struct kth_user *user)
+{
+    bool open = strcmp(user->name, USERS_ANONYMOUS) == 0 && user_may_all(user);
+    add_line(table, user->name, user->rights, open ? COLOR_RED : COLOR_NONE,
+             user->token_count == 0 ? NULL : &user->tokens[0]);
+    for (uint32_t i = 1; i < user->token_count; i++) {
+        add_line(table, "", "", COLOR_NONE, &user->tokens[i]);
+    }
+}
+
+/* Whoever shows no token comes first. */
+static int print_table(const struct users_found *found)
+{
+    struct table table;
+    const struct kth_user *anonymous = users_find(found, USERS_ANONYMOUS);
+    table_init(&table, columns);
+    if (anonymous != NULL) add_user(&table, anonymous);
+    for (size_t i = 0; i < found->count; i++) {
+        if (found->users[i] != anonymous) add_user(&table, found->users[i]);
+    }
+    table_print(&table);
+    return TOOL_OK;
+}
+
+static int print_json(const struct users_found *found)
+{
+    output_open();
+    output_array("users");
+    for (size_t i = 0; i < found->count; i++) {
+        const struct kth_user *user = found->users[i];
+        output_object(NULL);
+        output_text("name", user->name);
+        put_rights(user->rights);
+        output_array("tokens");
+        for (uint32_t k = 0; k < user->token_count; k++) {
+            put_token(NULL, &user->tokens[k]);
+        }
+        output_array_end();
+        output_object_end();
+    }
+    output_array_end();
+    return output_close() ? TOOL_OK : TOOL_REFUSED;
+}
+
+static int users_run(struct tool *tool)
+{
+    static struct users_found found;
+    int code = TOOL_OK;
+    if (!tool_begin(tool)) return TOOL_USAGE;
+    if (!users_find_all(tool, &found, &code)) return code;
+    code = tool->json ? print_json(&found) : print_table(&found);
+    users_free(&found);
+    return code;
+}
+
+const struct tool_command command_users = {
+    "users", "",
+    "list users with their rights and tokens\n"
+    "Whoever shows no token is the user `anonymous`. Without the right `cluster` you see only\n"
+    "yourself.\n",
+    NULL, users_run};
+
+/* --- whoami --- */
+
+/* Who asks. No answer says that: who may not everything sees himself alone, and for the others it follows from what
+ * they show. */
+struct self {
+    const char *name; /* NULL: it is no user, or that of a certificate */
+    const char *instead;
+    const char *rights;
+    const struct kth_user_token *token;
+};
+
+static void find_token(const struct users_found *found, uint32_t id, struct self *self)
+{
+    for (size_t i = 0; i < found->count; i++) {
+        const struct kth_user *user = found->users[i];
+        for (uint32_t k = 0; k < user->token_count; k++) {
+            if (user->tokens[k].id != id) continue;
+            *self = (struct self){user->name, NULL, user->rights, &user->tokens[k]};
+        }
+    }
+}
+
+static bool is_pass(struct slice token)
+{
+    size_t size = strlen(SECRET_PASS_START) + SECRET_DIGITS;
+    return token.size == size && secret_is(SECRET_PASS_START, token);
+}
+
+static struct self find_self(const struct users_found *found, struct slice token)
+{
+    struct self self = {.name = NULL};
+    uint8_t hash[SECRET_HASH_BYTES];
+    if (is_pass(token)) return (struct self){.instead = "(a node)", .rights = "cluster"};
+    if (secret_hash(token, hash)) find_token(found, user_token_id(hash), &self);
+    if (self.name != NULL) return self;
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): the tool has one thread */
+    bool certified = getenv("KATHIKON_TLS_CERT") != NULL;
+    const struct kth_user *user = certified ? NULL : users_find(found, USERS_ANONYMOUS);
+    if (found->count == 1) user = found->users[0];
+    if (user != NULL) return (struct self){user->name, NULL, user->rights, NULL};
+    return (struct self){.instead = "(a certificate)", .rights = "cluster"};
+}
+
+static int print_self(const struct tool *tool, const struct self *self)
+{
+    struct table table;
+    if (tool->json) {
+        output_open();
+        output_text("name", self->name);
+        put_rights(self->rights);
+        if (self->token == NULL) {
+            output_text("token", NULL);
+        } else {
+            put_token("token", self->token);
+        }
+        return output_close() ? TOOL_OK : TOOL_REFUSED;
+    }
+    table_init(&table, columns);
+    add_line(&table, self->name == NULL ? self->instead : self->name, self->rights, COLOR_NONE,
+             self->token);
+    table_print(&table);
+    return TOOL_OK;
+}
+
+static int whoami_run(struct tool *tool)
+{
+    static struct users_found found;
+    struct token token = {0};
+    struct error err;
+    int code = TOOL_OK;
+    if (!tool_begin(tool)) return TOOL_USAGE;
+    if (!users_find_all(tool, &found, &code)) return code;
+    /* One that can no longer be read was good a moment ago. */
+    (void)credential_get(&tool->client->credential, &token, &err);
+    struct self self = find_self(&found, token_slice(&token));
+    token_wipe(&token);
+    code = print_self(tool, &self);
+    users_free(&found);
+    return code;
+}
+
+const struct tool_command command_whoami = {
+    "whoami", "", "show which user you are, and your rights", NULL, whoami_run};

@@ -1,0 +1,64 @@
+#include "client/cli/users/user_pages.h"
+
+#include <string.h>
+
+int users_failed(const struct tool *tool, const char *what, enum kth_status status)
+{
+    int code = tool_failed(tool, what, status);
+    if (status == KTH_ERR_VERSION) {
+        tool_say("once all nodes run a release that has them, kathikon cluster upgrade switches "
+                 "them on");
+    }
+    return code;
+}
+
+void users_free(struct users_found *found)
+{
+    for (size_t i = 0; i < found->page_count; i++) {
+        kth_user_list_free(found->pages[i]);
+    }
+    found->page_count = 0;
+}
+
+bool users_find_all(struct tool *tool, struct users_found *found_out, int *code_out)
+{
+    const char *cursor = NULL;
+    found_out->count = found_out->page_count = 0;
+    do {
+        struct kth_user_list *page = NULL;
+        enum kth_status status = kth_users(tool->client, USERS_PAGE, cursor, &page);
+        if (status != KTH_OK) {
+            *code_out = users_failed(tool, tool->command->name, status);
+            users_free(found_out);
+            return false;
+        }
+        found_out->pages[found_out->page_count++] = page;
+        for (size_t i = 0; i < page->count && i < USERS_PAGE; i++) {
+            found_out->users[found_out->count++] = &page->users[i];
+        }
+        cursor = page->cursor;
+    } while (cursor != NULL && found_out->page_count < USERS_PAGES_MAX);
+    return true;
+}
+
+const struct kth_user *users_find(const struct users_found *found, const char *name)
+{
+    for (size_t i = 0; i < found->count; i++) {
+        if (strcmp(found->users[i]->name, name) == 0) return found->users[i];
+    }
+    return NULL;
+}
+
+/* Such a right may stand beside others. */
+bool user_may_all(const struct kth_user *user)
+{
+    static const char all[] = "cluster";
+    const char *at = strstr(user->rights, all);
+    while (at != NULL) {
+        bool begins = at == user->rights || at[-1] == ' ';
+        const char *end = at + strlen(all);
+        if (begins && (*end == '\0' || *end == ' ')) return true;
+        at = strstr(end, all);
+    }
+    return false;
+}

@@ -1,0 +1,319 @@
+#include "client/cli/work/child.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "client/cli/work/keeper.h"
+#include "client/lib/core/spawn.h"
+#include "raft_fsm/base/limits.h"
+#include "raft_fsm/base/text.h"
+#include "rpc/client/os.h"
+
+#define SETTINGS     6
+#define SETTING_SIZE (KTH_WORKER_NAME_MAX + 32)
+
+static void close_fd(int *fd)
+{
+    if (*fd >= 0) (void)close(*fd);
+    *fd = -1;
+}
+
+/* ---- Start ---- */
+
+static void write_settings(const struct kth_claimed *job, char settings[SETTINGS][SETTING_SIZE])
+{
+    char id[KTH_ID_TEXT_SIZE];
+    char batch[KTH_ID_TEXT_SIZE] = "";
+    kth_id_format(&job->id, id);
+    if (!kth_id_is_zero(&job->batch)) kth_id_format(&job->batch, batch);
+    (void)snprintf(settings[0], SETTING_SIZE, "KATHIKON_JOB_ID=%s", id);
+    (void)snprintf(settings[1], SETTING_SIZE, "KATHIKON_WORKER=%s", job->worker);
+    (void)snprintf(settings[2], SETTING_SIZE, "KATHIKON_QUEUE=%s", job->queue);
+    (void)snprintf(settings[3], SETTING_SIZE, "KATHIKON_ATTEMPT=%u", (unsigned)job->attempt);
+    (void)snprintf(settings[4], SETTING_SIZE, "KATHIKON_TOKEN=%" PRIu64, job->token);
+    (void)snprintf(settings[5], SETTING_SIZE, "KATHIKON_BATCH=%s", batch);
+}
+
+/* All signals are blocked meanwhile: one that is meant for the worker is not the keeper's. */
+static bool start_keeper(const struct keeper_order *order)
+{
+    sigset_t all;
+    sigset_t before;
+    (void)sigfillset(&all);
+    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
+    pid_t pid = fork();
+    if (pid == 0) keeper_run(order);
+    int error = errno;
+    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+    errno = error;
+    return pid > 0;
+}
+
+/* Hears whether there is a command. */
+static bool is_started(struct child *child)
+{
+    struct keeper_word word = {.says = KEEPER_FAILED, .value = ECHILD};
+    while (recv(child->keeper, &word, sizeof word, 0) < 0 && errno == EINTR) {
+        /* again */
+    }
+    child->pid = word.value;
+    if (word.says == KEEPER_STARTED) return true;
+    errno = word.value;
+    return false;
+}
+
+/* @ends: three pipes and a socket pair, ours first; all -1 before. */
+static bool open_ends(int ends[8])
+{
+    int pipes[6];
+    for (int i = 0; i < 3; i++) {
+        if (pipe2(pipes, O_CLOEXEC) != 0) return false;
+        ends[2 * i] = pipes[i == 0 ? 1 : 0]; /* we write to its stdin, and read the others */
+        ends[2 * i + 1] = pipes[i == 0 ? 0 : 1];
+        if (fcntl(ends[2 * i], F_SETFL, O_NONBLOCK) != 0) return false;
+    }
+    return socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends + 6) == 0;
+}
+
+/* False: errno says why. */
+static bool start(struct child *child, const char *command, char *const *last_words)
+{
+    char settings[SETTINGS][SETTING_SIZE];
+    char *list[SETTINGS];
+    int ends[8] = {-1, -1, -1, -1, -1, -1, -1, -1};
+    write_settings(child->job, settings);
+    for (int i = 0; i < SETTINGS; i++) {
+        list[i] = settings[i];
+    }
+    char **environment = program_environment(list, SETTINGS);
+    bool good = environment != NULL && open_ends(ends);
+    if (good) {
+        good = start_keeper(&(struct keeper_order){
+            .command = command,
+            .last_words = last_words,
+            .environment = environment,
+            .standard = {ends[1], ends[3], ends[5]},
+            .socket = ends[7],
+            .lease_ms = child->job->lease_ms,
+        });
+    }
+    int error = errno;
+    for (int i = 1; i < 8; i += 2) {
+        close_fd(&ends[i]);
+    }
+    free(environment);
+    child->in = ends[0];
+    child->out = ends[2];
+    child->err = ends[4];
+    child->keeper = ends[6];
+    errno = error;
+    return good && is_started(child);
+}
+
+struct child *child_start(const char *command, char *const *last_words,
+                          const struct kth_claimed *job)
+{
+    struct child *child = malloc(sizeof *child);
+    if (child == NULL) return NULL;
+    memset(child, 0, offsetof(struct child, result));
+    child->job = job;
+    if (start(child, command, last_words)) return child;
+    int error = errno;
+    child_free(child);
+    errno = error;
+    return NULL;
+}
+
+/* ---- While it runs ---- */
+
+static void feed(struct child *child)
+{
+    const char *args = child->job->args;
+    while (child->args_sent < child->job->args_size) {
+        ssize_t n =
+            write(child->in, args + child->args_sent, child->job->args_size - child->args_sent);
+        if (n < 0 && errno == EAGAIN) return;
+        if (n < 0 && errno == EINTR) continue;
+        if (n <= 0) break; /* it does not want them: that is its right */
+        child->args_sent += (size_t)n;
+    }
+    close_fd(&child->in);
+}
+
+/* The end of what it said on stderr is what tells why it failed. */
+static void keep_errors(struct child *child, const char *bytes, size_t size)
+{
+    if (size > CHILD_ERRORS_MAX) {
+        bytes += size - CHILD_ERRORS_MAX;
+        size = CHILD_ERRORS_MAX;
+        child->errors_cut = true;
+    }
+    size_t keep = CHILD_ERRORS_MAX - size;
+    if (child->errors_size > keep) {
+        memmove(child->errors, child->errors + child->errors_size - keep, keep);
+        child->errors_size = keep;
+        child->errors_cut = true;
+    }
+    memcpy(child->errors + child->errors_size, bytes, size);
+    child->errors_size += size;
+}
+
+static void keep_result(struct child *child, const char *bytes, size_t size)
+{
+    size_t room = CHILD_RESULT_MAX - child->result_size;
+    if (size > room) {
+        child->result_cut = true;
+        size = room;
+    }
+    memcpy(child->result + child->result_size, bytes, size);
+    child->result_size += size;
+}
+
+/* Reads one piece, @most bytes at most, of stdout or stderr. */
+static size_t listen_to(struct child *child, int *fd, size_t most)
+{
+    ssize_t n = read(*fd, child->piece, most < CHILD_PIECE ? most : CHILD_PIECE);
+    if (n < 0 && (errno == EAGAIN || errno == EINTR)) return 0;
+    if (n <= 0) {
+        close_fd(fd);
+        return 0;
+    }
+    if (fd == &child->err) {
+        keep_errors(child, child->piece, (size_t)n);
+    } else {
+        keep_result(child, child->piece, (size_t)n);
+    }
+    return (size_t)n;
+}
+
+/* What was in the pipe when all was over: a process that left the session may go on writing. */
+static void listen_last(struct child *child, int *fd)
+{
+    int left = 0;
+    if (*fd < 0 || ioctl(*fd, FIONREAD, &left) != 0) return;
+    for (size_t size = 1; left > 0 && size > 0; left -= (int)size) {
+        size = listen_to(child, fd, (size_t)left);
+    }
+}
+
+/* The keeper's last word. Without one it was killed: the command too, and the rest of it is our part. */
+static void take_end(struct child *child)
+{
+    struct keeper_word word = {.says = 0};
+    /* A socket that is closed before it has read all says so first, once, and then gives what it had sent. */
+    while (recv(child->keeper, &word, sizeof word, 0) < 0 &&
+           (errno == EINTR || errno == ECONNRESET)) {
+        /* again */
+    }
+    if (word.says != KEEPER_ENDED) {
+        (void)kill(-child->pid, SIGKILL);
+        word.value = W_EXITCODE(0, SIGKILL);
+    }
+    child->how = word.value;
+    listen_last(child, &child->out);
+    listen_last(child, &child->err);
+}
+
+void child_signal(const struct child *child, int number)
+{
+    (void)send(child->keeper, &number, sizeof number, MSG_NOSIGNAL);
+}
+
+static void hold(struct child *child)
+{
+    uint64_t now_ms = os_now_ms();
+    if (now_ms < child->held_at_ms + child->job->lease_ms / 4) return;
+    child->held_at_ms = now_ms;
+    child_signal(child, 0);
+}
+
+bool child_serve(struct child *child, int ms)
+{
+    struct pollfd polled[] = {
+        {.fd = child->in, .events = POLLOUT},
+        {.fd = child->out, .events = POLLIN},
+        {.fd = child->err, .events = POLLIN},
+        {.fd = child->keeper, .events = POLLIN},
+    };
+    hold(child);
+    if (poll(polled, 4, ms) <= 0) return false;
+    if (polled[0].revents != 0) feed(child);
+    if (polled[1].revents != 0) (void)listen_to(child, &child->out, CHILD_PIECE);
+    if (polled[2].revents != 0) (void)listen_to(child, &child->err, CHILD_PIECE);
+    if (polled[3].revents == 0) return false;
+    take_end(child);
+    return true;
+}
+
+void child_free(struct child *child)
+{
+    if (child == NULL) return;
+    close_fd(&child->keeper);
+    close_fd(&child->in);
+    close_fd(&child->out);
+    close_fd(&child->err);
+    free(child);
+}
+
+/* ---- Its last words ---- */
+
+/* Where the words begin, and whole characters with them: the first may have been cut. */
+static struct slice errors_of(const struct child *child)
+{
+    struct slice words = slice_of(child->errors, child->errors_size);
+    for (int i = 0; i < 3 && child->errors_cut && words.size > 0 && (words.data[0] & 0xC0) == 0x80;
+         i++) {
+        words = slice_of(words.data + 1, words.size - 1);
+    }
+    while (words.size > 0 && strchr(" \r\n", words.data[words.size - 1]) != NULL) {
+        words.size--;
+    }
+    return words;
+}
+
+const char *child_reason(const struct child *child, char reason[CHILD_REASON_MAX])
+{
+    struct slice words = errors_of(child);
+    int used = 0;
+    if (WIFSIGNALED(child->how)) {
+        int number = WTERMSIG(child->how);
+        const char *name = sigdescr_np(number);
+        used = snprintf(reason, CHILD_REASON_MAX, "killed by signal %d (%s)", number,
+                        name == NULL ? "unknown" : name);
+    } else {
+        used = snprintf(reason, CHILD_REASON_MAX, "exit code %d", WEXITSTATUS(child->how));
+    }
+    char *at = reason + used;
+    const char *last = at;
+    if (words.size > 0) {
+        memcpy(at, ": ", 2);
+        at += 2;
+        last = at;
+    }
+    while (words.size > 0) {
+        uint8_t first = words.data[0];
+        size_t size = text_sequence(words);
+        bool control = (first < ' ' && first != '\n' && first != '\t') || first == 0x7f;
+        if (size == 0 || control) {
+            *at++ = '?';
+            size = 1;
+        } else {
+            memcpy(at, words.data, size);
+            at += size;
+        }
+        if (first == '\n') last = at;
+        words = slice_of(words.data + size, words.size - size);
+    }
+    *at = '\0';
+    return last;
+}

@@ -1,0 +1,352 @@
+/* cmd_work.c - kathikon work: a worker of the library (worker.h) whose handler runs a command for each job.
+ *
+ * The handler's thread serves the command, and tells it when to end: because its lease is gone, a cancel was
+ * requested, or the grace time is over. All else - claims, leases, reports - is the library's. */
+#include <errno.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <kathikon/worker.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/table.h"
+#include "client/cli/tool_start.h"
+#include "client/cli/work/child.h"
+#include "client/cli/work/crash_report.h"
+#include "client/lib/worker/worker_internal.h"
+
+#define SLOTS_MAX         256u
+#define QUEUES_MAX        64u
+#define LOOK_MS           100 /* how often a command's lease is looked at */
+#define EXIT_PERMANENT    100
+#define EXIT_NOT_RUNNABLE 126 /* of the shell: the program may not be run */
+#define EXIT_NOT_FOUND    127 /* and: there is none */
+#define WORDS_MAX         300u
+
+/* The end of a worker: after the grace time commands get SIGTERM, 2 s later SIGKILL, and the last second is for
+ * telling the cluster. With the default that is less than the 10 s after which `docker stop` kills. */
+#define GRACE_MS_DEFAULT 6000u
+#define LAST_MS          1000u
+#define ENDING_MS        (2000u + LAST_MS)
+
+struct work {
+    struct tool *tool;
+    const char *command;
+    char *last_words[6]; /* see keeper.h */
+    const char *queues[QUEUES_MAX];
+    uint16_t weights[QUEUES_MAX];
+    size_t queue_count;
+    bool weighted;
+    uint32_t lease_ms; /* 0: each job's own */
+    uint64_t slots_max;
+    uint64_t jobs_max; /* 0: no end */
+    uint64_t idle_ms;  /* 0: never */
+    uint64_t grace_ms;
+    atomic_uint running;
+    atomic_bool told_stop;
+};
+
+/* ---- Signals ---- */
+
+static struct kth_worker *_Atomic worker; /* NULL: there is none any more */
+static unsigned ending_s;
+static volatile sig_atomic_t stops;
+
+/* Nothing outlasts the end: commands end with this process, and the cluster gives their jobs to others. */
+static void on_alarm(int number)
+{
+    (void)number;
+    _exit(TOOL_OK);
+}
+
+static void on_stop(int number)
+{
+    if (stops == 0) {
+        stops = 1;
+        kth_worker_stop(worker);
+        (void)alarm(ending_s);
+    } else if (number != SIGHUP) { /* a session that is closed may send several */
+        kth_worker_stop_within(worker, LAST_MS);
+        (void)alarm(2);
+    }
+}
+
+static void take_signals(const struct work *work)
+{
+    struct sigaction stop = {.sa_handler = on_stop};
+    struct sigaction last = {.sa_handler = on_alarm};
+    struct sigaction before;
+    (void)sigfillset(&stop.sa_mask);
+    ending_s = (unsigned)((work->grace_ms + ENDING_MS + 999) / 1000);
+    (void)sigaction(SIGALRM, &last, NULL);
+    (void)sigaction(SIGTERM, &stop, NULL);
+    (void)sigaction(SIGINT, &stop, NULL);
+    /* Not with nohup(1). */
+    if (sigaction(SIGHUP, NULL, &before) == 0 && before.sa_handler != SIG_IGN) {
+        (void)sigaction(SIGHUP, &stop, NULL);
+    }
+    /* Keepers tell by their sockets how commands ended. So nobody waits for a child, and the first process of a
+     * container, to which all orphans come, leaves no zombies. */
+    (void)signal(SIGCHLD, SIG_IGN);
+}
+
+/* ---- One job ---- */
+
+/* A line for people, whole even if several threads have one. */
+static void say_job(const struct kth_claimed *job, const char *words)
+{
+    char id[KTH_ID_TEXT_SIZE];
+    kth_id_format(&job->id, id);
+    flockfile(stderr);
+    tool_say("job %s: %s", id, words);
+    funlockfile(stderr);
+}
+
+static void say_stop(struct work *work)
+{
+    if (atomic_exchange(&work->told_stop, true)) return;
+    flockfile(stderr);
+    tool_say("%u jobs still run; the worker waits for them", atomic_load(&work->running));
+    funlockfile(stderr);
+}
+
+/* What the command is to be told now; 0: nothing. */
+static int signal_due(const struct kth_task *task)
+{
+    uint32_t left_ms = kth_task_grace_ms(task);
+    if (kth_task_lost(task) || left_ms <= LAST_MS) return SIGKILL;
+    return left_ms <= ENDING_MS || kth_task_cancelled(task) ? SIGTERM : 0;
+}
+
+/* Why a command has ended. What it did by itself counts, also if no node answered until its lease was over: the token
+ * decides. */
+enum ending { BY_ITSELF, LEASE_GONE, GRACE_OVER };
+
+static enum ending serve(struct work *work, const struct kth_task *task, struct child *child)
+{
+    int told = 0;
+    enum ending ending = BY_ITSELF;
+    while (!child_serve(child, LOOK_MS)) {
+        int due = signal_due(task);
+        if (kth_task_grace_ms(task) != UINT32_MAX) say_stop(work);
+        if (due == 0 || due == told || told == SIGKILL) continue;
+        if (kth_task_lost(task)) {
+            ending = LEASE_GONE;
+        } else if (kth_task_grace_ms(task) <= ENDING_MS) {
+            ending = GRACE_OVER;
+        }
+        child_signal(child, due);
+        told = due;
+    }
+    return ending;
+}
+
+static void complete(struct kth_task *task, const struct child *child)
+{
+    char words[96];
+    if (kth_task_result(task, child->result, child->result_size) != KTH_OK) {
+        kth_task_fail(task, "the worker has no memory for the result", NULL);
+    }
+    if (!child->result_cut) return;
+    (void)snprintf(words, sizeof words, "only the first %u bytes of its output are its result",
+                   CHILD_RESULT_MAX);
+    say_job(child->job, words);
+}
+
+static void fail(struct kth_task *task, const struct child *child)
+{
+    struct kth_fail_options options;
+    char reason[CHILD_REASON_MAX];
+    char line[WORDS_MAX + 4];
+    char words[WORDS_MAX + 128];
+    const struct kth_claimed *job = child->job;
+    int code = WIFEXITED(child->how) ? WEXITSTATUS(child->how) : -1;
+    const char *last = child_reason(child, reason);
+    kth_fail_options_init(&options);
+    options.confirm_cancel = kth_task_cancelled(task);
+    options.permanent = code == EXIT_PERMANENT;
+    kth_task_fail(task, reason, &options);
+    if (code == EXIT_NOT_FOUND || code == EXIT_NOT_RUNNABLE) kth_task_back_off(task);
+    (void)snprintf(words, sizeof words, "attempt %u of %u failed: %.*s%s%s", (unsigned)job->attempt,
+                   (unsigned)job->max_attempts, (int)strcspn(reason, ":"), reason,
+                   *last == '\0' ? "" : ": ",
+                   plain_text(&(struct kth_bytes){last, strlen(last)}, WORDS_MAX, line));
+    say_job(job, words);
+}
+
+static void run_job(struct kth_task *task, void *data)
+{
+    struct work *work = data;
+    struct child *child = child_start(work->command, work->last_words, kth_task_job(task));
+    if (child == NULL) {
+        char words[128];
+        char why[64];
+        (void)snprintf(words, sizeof words, "cannot run the command: %s",
+                       strerror_r(errno, why, sizeof why));
+        say_job(kth_task_job(task), words);
+        kth_task_release(task); /* this machine is in trouble, not the job */
+        return;
+    }
+    (void)atomic_fetch_add(&work->running, 1);
+    enum ending ending = serve(work, task, child);
+    (void)atomic_fetch_sub(&work->running, 1);
+    if (ending == LEASE_GONE) {
+        say_job(child->job, "its lease is gone; its command is ended");
+    } else if (ending == GRACE_OVER) {
+        kth_task_release(task);
+    } else if (WIFEXITED(child->how) && WEXITSTATUS(child->how) == 0) {
+        complete(task, child);
+    } else {
+        fail(task, child);
+    }
+    child_free(child);
+}
+
+/* ---- After kill -9 ---- */
+
+static void prepare_last_words(struct work *work)
+{
+    static char name[] = "kathikon";
+    static char option[] = "--nodes";
+    static char command[] = "work";
+    static char flag[] = LAST_WORDS_FLAG;
+    size_t count = 0;
+    work->last_words[count++] = name;
+    if (work->tool->nodes != NULL) {
+        work->last_words[count++] = option;
+        work->last_words[count++] =
+            strdup(work->tool->nodes); /* NULL ends the list: it says nothing */
+    }
+    work->last_words[count++] = command;
+    work->last_words[count] = flag;
+}
+
+/* ---- The worker ---- */
+
+static void on_words(void *data, const char *words)
+{
+    (void)data;
+    flockfile(stderr);
+    tool_say("%s", words);
+    funlockfile(stderr);
+}
+
+static int work_run(struct work *work)
+{
+    struct kth_worker_options options;
+    struct kth_worker *mine = NULL;
+    const char *why = "";
+    if (!tool_hand_on()) return TOOL_REFUSED;
+    if (!tool_connect(work->tool)) return TOOL_USAGE; /* says what is wrong with the settings */
+    kth_client_close(work->tool->client, 0);
+    work->tool->client = NULL;
+    prepare_last_words(work);
+    kth_worker_options_init(&options);
+    options.nodes = work->tool->nodes;
+    options.name = "kathikon";
+    options.queues = work->queues;
+    options.queue_count = work->queue_count;
+    if (work->weighted) options.weights = work->weights;
+    options.concurrency = (uint32_t)work->slots_max;
+    options.lease_ms = work->lease_ms;
+    options.grace_ms = (uint32_t)work->grace_ms + ENDING_MS;
+    enum kth_status status = kth_worker_open(&options, &mine, &why);
+    if (status == KTH_OK) {
+        mine->keeper.needless = true; /* each command has one */
+        kth_worker_listen(mine, on_words, work);
+        kth_worker_end_after(mine, work->jobs_max, work->idle_ms);
+        status = kth_worker_handle_others(mine, run_job, work, 0);
+        worker = mine;
+        take_signals(work);
+        if (status == KTH_OK) status = kth_worker_run(mine);
+        why = kth_worker_error(mine);
+    }
+    bool good = status == KTH_OK || status == KTH_ERR_BUSY;
+    if (!good) tool_say("claim: %s", why);
+    worker = NULL;
+    kth_worker_close(mine);
+    return good ? TOOL_OK : TOOL_REFUSED;
+}
+
+/* ---- Its flags ---- */
+
+static struct work asked = {.slots_max = 1, .grace_ms = GRACE_MS_DEFAULT};
+
+/* "a,b" are two queues in strict order, "a=5,b=2" two with weights; one without has 0. False: said
+ * what is wrong. */
+static bool queues_take(const char *text)
+{
+    static char names[8192]; /* of all lists that were given, for as long as the tool runs */
+    static size_t used;
+    int length = snprintf(names + used, sizeof(names) - used, "%s", text);
+    bool fits = length >= 0 && (size_t)length < sizeof(names) - used;
+    char *rest = fits ? names + used : NULL;
+    char *name;
+    used += fits ? (size_t)length + 1 : 0;
+    while ((name = strsep(&rest, ",")) != NULL) {
+        char *weight = name;
+        uint64_t number = 0;
+        name = strsep(&weight, "=");
+        fits = fits && name[0] != '\0' && asked.queue_count < QUEUES_MAX;
+        if (!fits) break;
+        if (weight != NULL && !value_number("--queue: weight", weight, 1, 1000, &number)) {
+            return false;
+        }
+        if (weight != NULL) asked.weighted = true;
+        asked.weights[asked.queue_count] = (uint16_t)number;
+        asked.queues[asked.queue_count++] = name;
+    }
+    if (!fits) {
+        tool_say("--queue: one to %u names, with commas between them, are wanted", QUEUES_MAX);
+    }
+    return fits;
+}
+
+static const struct tool_flag flags[] = {
+    {"exec", "COMMAND", "run this command with /bin/sh for each job", .text = &asked.command},
+    {"queue", "NAME[=N][,...]", "claim from these queues, in this order or by weight (default)",
+     .take = queues_take},
+    {"concurrency", "N", "how many jobs to run at a time, 1 to 256 (1)",
+     .number = {INTO(asked.slots_max), 1, SLOTS_MAX}},
+    {"lease", "DURATION", "the lease of each job, in the place of its own",
+     .ms = {INTO(asked.lease_ms), 1000, 86400000}},
+    {"max-jobs", "N", "end after N jobs", .number = {INTO(asked.jobs_max), 1, UINT64_MAX}},
+    {"exit-when-idle", "DURATION", "end after this time without a job",
+     .ms = {INTO(asked.idle_ms), 1, 86400000}},
+    {"grace", "DURATION", "when told to end, let jobs run on for this time (6s)",
+     .ms = {INTO(asked.grace_ms), 0, 86400000}},
+    TOOL_FLAGS_END};
+
+static int work_command(struct tool *tool)
+{
+    int code;
+    if (last_words(tool, &code)) return code;
+    if (!tool_flags(tool) || !tool_arguments(tool, 0, 0)) return TOOL_USAGE;
+    if (asked.command == NULL) return tool_usage(tool, "--exec COMMAND is wanted");
+    if (asked.queue_count == 0) asked.queues[asked.queue_count++] = "default";
+    /* A command's own `kathikon enqueue` finds the same cluster, unless the environment names another.
+     * NOLINTNEXTLINE(concurrency-mt-unsafe): one thread */
+    if (tool->nodes != NULL) (void)setenv("KATHIKON_NODES", tool->nodes, 0);
+    asked.tool = tool;
+    return work_run(&asked);
+}
+
+const struct tool_command command_work = {
+    "work", "--exec COMMAND",
+    "claim jobs and run a command for each\n"
+    "With --queue critical=5,default=2 five of seven jobs come from critical while both queues\n"
+    "have some.\n\n"
+    "The command reads the job's arguments from stdin. KATHIKON_JOB_ID, KATHIKON_WORKER,\n"
+    "KATHIKON_QUEUE, KATHIKON_ATTEMPT, KATHIKON_TOKEN and KATHIKON_BATCH are in its\n"
+    "environment, and KATHIKON_NODES with the worker's --nodes if it was not set. If the exit\n"
+    "code is 0 the job is completed, with the first 64 KiB of stdout as result. 100 discards the\n"
+    "job. Any other code fails it, with the end of stderr as reason. All processes that the\n"
+    "command started end with it.\n\n"
+    "After SIGTERM, SIGINT or SIGHUP the worker claims no more jobs. It waits for --grace, and\n"
+    "then gives back the jobs that still run. After a second signal it does not wait.\n",
+    flags, work_command};

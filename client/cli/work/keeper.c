@@ -1,0 +1,216 @@
+#include "client/cli/work/keeper.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "rpc/client/os.h"
+
+#define SOCKET     3
+#define ROUNDS_MAX 2000 /* of 1 ms, for processes that were killed to be gone */
+
+static void say(enum keeper_says says, int value)
+{
+    const struct keeper_word word = {(int)says, value};
+    (void)send(SOCKET, &word, sizeof word, MSG_NOSIGNAL);
+}
+
+/* Leaves the worker's descriptors, other commands' pipes among them, which would never end else. */
+static void take_descriptors(const struct keeper_order *order)
+{
+    for (int i = 0; i < 3; i++) {
+        if (dup2(order->standard[i], i) < 0) _exit(1);
+    }
+    if (order->socket != SOCKET && dup3(order->socket, SOCKET, O_CLOEXEC) < 0) _exit(1);
+    if (close_range(SOCKET + 1, ~0u, 0) == 0) return;
+    struct rlimit files = {
+        .rlim_cur = 0}; /* a kernel before 5.9, or a filter that does not know the call */
+    (void)getrlimit(RLIMIT_NOFILE, &files);
+    for (int i = SOCKET + 1; (rlim_t)i < files.rlim_cur; i++) {
+        (void)close(i);
+    }
+}
+
+static _Noreturn void run_command(const struct keeper_order *order, int failure)
+{
+    sigset_t none;
+    (void)setsid();
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* should somebody kill the keeper */
+    (void)signal(SIGPIPE, SIG_DFL);
+    (void)sigemptyset(&none);
+    (void)sigprocmask(SIG_SETMASK, &none, NULL); /* NOLINT(concurrency-mt-unsafe): one thread */
+    (void)execle("/bin/sh", "sh", "-c", order->command, (char *)NULL, order->environment);
+    int error = errno;
+    (void)!write(failure, &error, sizeof error);
+    _exit(127);
+}
+
+/* 0: errno says why. */
+static pid_t start_command(const struct keeper_order *order)
+{
+    int failure[2]; /* closed by execle() */
+    int error = 0;
+    if (pipe2(failure, O_CLOEXEC) != 0) return 0;
+    pid_t pid = fork();
+    if (pid == 0) run_command(order, failure[1]);
+    if (pid < 0) error = errno;
+    (void)close(failure[1]);
+    if (pid > 0 && read(failure[0], &error, sizeof error) > 0) (void)waitpid(pid, NULL, 0);
+    (void)close(failure[0]);
+    errno = error;
+    return error == 0 ? pid : 0;
+}
+
+/* Reaps orphans. True: @pid has ended; it stays a zombie, so that nobody else gets the number of its session. */
+static bool has_ended(pid_t pid, int *how_out)
+{
+    for (;;) {
+        siginfo_t info = {.si_pid = 0};
+        if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) != 0) {
+            *how_out = W_EXITCODE(255, 0); /* nobody can say how: it has not succeeded */
+            return true;
+        }
+        if (info.si_pid == 0) return false;
+        if (info.si_pid != pid) {
+            (void)waitpid(info.si_pid, NULL, 0);
+            continue;
+        }
+        *how_out = info.si_code == CLD_EXITED ? W_EXITCODE(info.si_status, 0)
+                                              : W_EXITCODE(0, info.si_status);
+        return true;
+    }
+}
+
+/* The number that @name is; 0: it is none. */
+static pid_t read_pid(const char *name)
+{
+    pid_t pid = 0;
+    for (; *name >= '0' && *name <= '9'; name++) {
+        pid = 10 * pid + (*name - '0');
+    }
+    return *name == '\0' ? pid : 0;
+}
+
+/* Signals each process of @session, and returns how many there are. */
+static unsigned signal_session(pid_t session, int number)
+{
+    union {
+        struct dirent64 first; /* for its alignment */
+        char bytes[8192];
+    } entries;
+    unsigned count = 0;
+    int proc = open("/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    ssize_t size;
+    while ((size = getdents64(proc, &entries, sizeof entries)) > 0) {
+        for (ssize_t at = 0; at < size;) {
+            const struct dirent64 *entry = (const void *)(entries.bytes + at);
+            pid_t pid = read_pid(entry->d_name);
+            at += entry->d_reclen;
+            if (pid == 0 || getsid(pid) != session) continue;
+            (void)kill(pid, number);
+            count++;
+        }
+    }
+    (void)close(proc);
+    return count;
+}
+
+/* True: there are children that live. */
+static bool reap(void)
+{
+    pid_t pid;
+    while ((pid = waitpid(-1, NULL, WNOHANG)) > 0) {
+        /* the next one */
+    }
+    return pid == 0;
+}
+
+/* The first group at once, so that none of it slips away by forking. What lives then is in another group, or has left
+ * the session. */
+static void end_session(pid_t session)
+{
+    (void)kill(-session, SIGKILL);
+    for (int i = 0; i < ROUNDS_MAX && reap() && signal_session(session, SIGKILL) > 0; i++) {
+        (void)poll(NULL, 0, 1);
+    }
+}
+
+static int left_ms(uint64_t until_ms)
+{
+    uint64_t now_ms = os_now_ms();
+    return now_ms < until_ms ? (int)(until_ms - now_ms) : 0; /* a lease has 24 hours at most */
+}
+
+/* Until the command @pid has ended, or is to be killed because its lease is over. False: the worker is gone. */
+static bool wait_end(pid_t pid, int children, uint32_t lease_ms, int *how_out)
+{
+    uint64_t until_ms = os_now_ms() + lease_ms;
+    struct pollfd polled[] = {{.fd = SOCKET, .events = POLLIN}, {.fd = children, .events = POLLIN}};
+    while (!has_ended(pid, how_out)) {
+        struct signalfd_siginfo child;
+        int number = 0;
+        int ready = poll(polled, 2, left_ms(until_ms));
+        if (ready == 0) {
+            *how_out = W_EXITCODE(0, SIGKILL);
+            return true;
+        }
+        (void)!read(children, &child, sizeof child);
+        if (ready < 0 || polled[0].revents == 0) continue;
+        if (recv(SOCKET, &number, sizeof number, 0) != (ssize_t)sizeof number) return false;
+        until_ms = os_now_ms() + lease_ms;
+        if (number == 0) continue;
+        if (number == SIGKILL) (void)kill(-pid, SIGKILL);
+        (void)signal_session(pid, number);
+    }
+    return true;
+}
+
+void keeper_take_name(void)
+{
+    const char *from = "job-keeper";
+    (void)prctl(PR_SET_NAME, from);
+    for (char *at = program_invocation_name; *at != '\0'; at++) {
+        *at = *from;
+        if (*from != '\0') from++;
+    }
+}
+
+_Noreturn void keeper_run(const struct keeper_order *order)
+{
+    sigset_t child;
+    int how = 0;
+    keeper_take_name();
+    (void)prctl(PR_SET_CHILD_SUBREAPER, 1);
+    (void)setsid();
+    (void)signal(SIGCHLD, SIG_DFL);
+    take_descriptors(order);
+    (void)sigemptyset(&child);
+    (void)sigaddset(&child, SIGCHLD);
+    int children = signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
+    pid_t pid = children < 0 ? 0 : start_command(order);
+    if (pid == 0) {
+        say(KEEPER_FAILED, errno);
+        _exit(1);
+    }
+    for (int i = 0; i < 3; i++) {
+        (void)close(i);
+    }
+    say(KEEPER_STARTED, pid);
+    bool ended = wait_end(pid, children, order->lease_ms, &how);
+    end_session(pid);
+    if (ended) {
+        say(KEEPER_ENDED, how);
+    } else {
+        (void)execve("/proc/self/exe", order->last_words, order->environment);
+    }
+    _exit(0);
+}

@@ -1,0 +1,210 @@
+/* async.c - the handle of the asynchronous API on its loop: when the engine is stepped, and the end. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "client/lib/async/async_internal.h"
+#include "rpc/client/os.h"
+
+#define IN_FLIGHT_DEFAULT 4096u
+#define GOODBYE_MS        1000u /* for the end of the session, when the handle is closed */
+
+static void rearm(struct kth_async *async);
+
+void kth_async_options_init(struct kth_async_options *options)
+{
+    struct kth_client_options defaults;
+    if (options == NULL) return;
+    kth_client_options_init(&defaults);
+    *options = (struct kth_async_options){
+        .size = sizeof *options,
+        .timeout_ms = defaults.timeout_ms,
+        .connect_timeout_ms = defaults.connect_timeout_ms,
+        .in_flight_max = IN_FLIGHT_DEFAULT,
+    };
+}
+
+/* ---- The end ---- */
+
+static void on_pump_closed(struct pump *pump)
+{
+    struct kth_async *async = RING_OWNER(pump, struct kth_async, pump);
+    void (*closed)(void *data) = async->closed;
+    void *data = async->closed_data;
+    client_session_clear(&async->session);
+    tls_free(async->tls);
+    credential_release(&async->credential);
+    free(async);
+    if (closed != NULL) closed(data);
+}
+
+static void on_goodbye(struct call *call)
+{
+    struct kth_async *async = call->owner;
+    async->goodbye_over = true;
+}
+
+/* Ends what is open, and then the session, so that others have its jobs at once. */
+static void begin_end(struct kth_async *async)
+{
+    struct call *goodbye = &async->goodbye;
+    while (!ring_is_empty(&async->open)) {
+        struct operation *newest = RING_OWNER(async->open.previous, struct operation, in_open);
+        operation_settle(newest, "the handle was closed");
+        operation_end(newest);
+    }
+    call_init(goodbye, KTH_COMMAND_BYTES_MAX);
+    goodbye->owner = async;
+    goodbye->done = on_goodbye;
+    goodbye->deadline_ms = os_now_ms() + GOODBYE_MS;
+    async->goodbye_over = !client_session_is_known(&async->session);
+    if (async->goodbye_over) return;
+    command_encode_session_end(&goodbye->command,
+                               &(struct command_session_end){.session = async->session.id});
+    calls_submit(&async->calls, goodbye);
+}
+
+static void end(struct kth_async *async)
+{
+    call_release(&async->goodbye);
+    calls_release(&async->calls);
+    tickets_release(&async->tickets);
+    pump_close(&async->pump, on_pump_closed);
+}
+
+void kth_async_close(struct kth_async *async, void (*closed)(void *data), void *data)
+{
+    if (async == NULL || async->closing) return;
+    async->closing = true;
+    async->closed = closed;
+    async->closed_data = data;
+    pump_soon(&async->pump);
+}
+
+/* ---- The loop ---- */
+
+/* Callbacks may begin calls, abandon them or close the handle; each shows at the next look. */
+static void step(struct kth_async *async)
+{
+    struct ring settled; /* without those that callbacks add: they wait for the next turn */
+    if (!async->closing || async->ending) calls_step(&async->calls);
+    ring_init(&settled);
+    ring_move(&settled, &async->settled);
+    while (!ring_is_empty(&settled) && !async->closing) {
+        operation_end(RING_OWNER(settled.previous, struct operation, in_settled));
+    }
+    if (async->closing && !async->ending) {
+        async->ending = true;
+        begin_end(async);
+    }
+    if (async->ending && async->goodbye_over) {
+        end(async);
+    } else {
+        rearm(async);
+    }
+}
+
+/* In a child of fork() whose parent uses the handle: connection, session and calls are the parent's. No callback
+ * tells of them here, for the parent's does. */
+static void step_elsewhere(struct kth_async *async)
+{
+    if (!async->closing) {
+        pump_rest(&async->pump);
+        return;
+    }
+    while (!ring_is_empty(&async->open)) {
+        struct operation *newest = RING_OWNER(async->open.previous, struct operation, in_open);
+        newest->done = NULL;
+        operation_settle(newest, HOME_WORDS);
+        operation_end(newest);
+    }
+    calls_drop(&async->calls);
+    tickets_release(&async->tickets);
+    pump_close(&async->pump, on_pump_closed);
+}
+
+static void on_step(struct pump *pump)
+{
+    struct kth_async *async = RING_OWNER(pump, struct kth_async, pump);
+    if (home_is_elsewhere(&async->home)) {
+        step_elsewhere(async);
+    } else {
+        step(async);
+    }
+}
+
+static void rearm(struct kth_async *async)
+{
+    uint64_t due_ms = ring_is_empty(&async->settled) ? UINT64_MAX : 0;
+    /* A connection that is idle keeps no loop alive. */
+    pump_rearm(&async->pump, due_ms, async->tickets.count > 0 || async->ending);
+}
+
+/* ---- The beginning ---- */
+
+/* The same reading of options as the blocking handle's: endpoints, name and time-outs are taken from one
+ * that is opened for it. */
+enum kth_status kth_async_open(uv_loop_t *loop, const struct kth_async_options *options,
+                               struct kth_async **async_out, const char **error_out)
+{
+    struct kth_async_options defaults;
+    struct kth_client_options plain;
+    struct kth_client *model = NULL;
+    kth_async_options_init(&defaults);
+    if (options == NULL) options = &defaults;
+    kth_client_options_init(&plain);
+    if (loop == NULL || async_out == NULL || options->size != sizeof *options) {
+        if (error_out != NULL) {
+            *error_out = "loop or async_out is NULL, or kth_async_options_init() was not called";
+        }
+        return KTH_ERR_MISUSE;
+    }
+    plain.nodes = options->nodes;
+    plain.timeout_ms = options->timeout_ms;
+    plain.connect_timeout_ms = options->connect_timeout_ms;
+    plain.name = options->name;
+    plain.session_ttl_ms = options->session_ttl_ms;
+    plain.tls_ca = options->tls_ca;
+    plain.tls_cert = options->tls_cert;
+    plain.tls_key = options->tls_key;
+    enum kth_status status = kth_client_open(&plain, &model, error_out);
+    if (status != KTH_OK) return status;
+    struct kth_async *async = calloc(1, sizeof *async);
+    if (async == NULL) {
+        kth_client_close(model, 0);
+        if (error_out != NULL) *error_out = "no memory for a handle";
+        return KTH_ERR_NOMEM;
+    }
+    ring_init(&async->open);
+    ring_init(&async->settled);
+    tickets_init(&async->tickets);
+    async->why = "";
+    async->timeout_ms = model->timeout_ms_default;
+    async->session_ttl_ms = model->session_ttl_ms;
+    async->open_max = options->in_flight_max == 0 ? IN_FLIGHT_DEFAULT : options->in_flight_max;
+    (void)snprintf(async->name, sizeof async->name, "%s", model->name);
+    async->calls.endpoints = model->share.calls.endpoints;
+    calls_init(&async->calls, async->name, model->share.calls.connect_timeout_ms);
+    async->calls.dial.program = CLIENT_PROGRAM;
+    async->tls = model->tls; /* handed over */
+    async->calls.dial.tls = async->tls;
+    model->tls = NULL;
+    async->credential = model->credential; /* likewise */
+    model->credential = (struct credential){0};
+    async->calls.dial.get_token = credential_get;
+    async->calls.dial.token_context = &async->credential;
+    kth_client_close(model, 0);
+    pump_init(&async->pump, loop, &async->calls, on_step);
+    *async_out = async;
+    return KTH_OK;
+}
+
+const char *kth_async_error(const struct kth_async *async)
+{
+    return async == NULL ? "no handle: NULL was given" : async->why;
+}
+
+size_t kth_async_open_count(const struct kth_async *async)
+{
+    return async == NULL ? 0 : async->tickets.count;
+}

@@ -1,0 +1,55 @@
+/* auth.c - a program says who it is, on each kind of handle. */
+#include "client/lib/async/async_internal.h"
+#include "client/lib/worker/worker_internal.h"
+
+enum kth_status kth_client_set_token(struct kth_client *client, const char *token)
+{
+    struct error err = {.status = KTH_OK};
+    if (client == NULL) return KTH_ERR_MISUSE;
+    share_lock(&client->share);
+    enum kth_status status = credential_set(&client->credential, token, &err);
+    share_unlock(&client->share);
+    return client_fail(client, status, "%s", err.text);
+}
+
+enum kth_status kth_client_set_token_file(struct kth_client *client, const char *path)
+{
+    struct error err = {.status = KTH_OK};
+    if (client == NULL) return KTH_ERR_MISUSE;
+    if (path == NULL) return client_fail(client, KTH_ERR_MISUSE, "path is NULL");
+    share_lock(&client->share);
+    enum kth_status status = credential_set_file(&client->credential, path, &err);
+    share_unlock(&client->share);
+    return client_fail(client, status, "%s", err.text);
+}
+
+enum kth_status kth_worker_set_token(struct kth_worker *worker, const char *token)
+{
+    if (worker == NULL) return KTH_ERR_MISUSE;
+    enum kth_status status = kth_client_set_token(worker->client, token);
+    return worker_fail(worker, status, "%s", kth_client_error(worker->client));
+}
+
+enum kth_status kth_worker_set_token_file(struct kth_worker *worker, const char *path)
+{
+    if (worker == NULL) return KTH_ERR_MISUSE;
+    enum kth_status status = kth_client_set_token_file(worker->client, path);
+    return worker_fail(worker, status, "%s", kth_client_error(worker->client));
+}
+
+enum kth_status kth_async_set_token(struct kth_async *async, const char *token)
+{
+    if (async == NULL) return KTH_ERR_MISUSE;
+    async->err.text[0] = '\0';
+    enum kth_status status = credential_set(&async->credential, token, &async->err);
+    return async_refuse(async, status, async->err.text);
+}
+
+enum kth_status kth_async_set_token_file(struct kth_async *async, const char *path)
+{
+    if (async == NULL) return KTH_ERR_MISUSE;
+    if (path == NULL) return async_refuse(async, KTH_ERR_MISUSE, "path is NULL");
+    async->err.text[0] = '\0';
+    enum kth_status status = credential_set_file(&async->credential, path, &async->err);
+    return async_refuse(async, status, async->err.text);
+}

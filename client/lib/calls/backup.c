@@ -1,0 +1,225 @@
+/* backup.c - downloads a snapshot from one node, piece by piece, and only from the cluster that the index belongs to. */
+#include <inttypes.h>
+#include <time.h>
+
+#include "client/lib/core/cluster_pin.h"
+#include "rpc/client/call_events.h"
+#include "rpc/client/os.h"
+
+#define PAUSE_MS_MIN 20u
+#define PAUSE_MS_MAX 1000u
+
+struct download {
+    struct kth_client *client;
+    struct query_backup query;
+    struct call call; /* holds the bytes of result.piece */
+    struct backup_result result;
+    uint64_t cluster_id; /* 0: the first cluster that answers */
+    bool stale;
+};
+
+/* What is known about a node that has no snapshot for the index yet. */
+struct wait {
+    uint64_t applied;     /* the highest applied index of any node asked so far */
+    uint64_t counter;     /* the node's last progress counter; 0: none yet */
+    uint64_t since_ms;    /* the last progress, or the last change of node */
+    uint64_t deadline_ms; /* one timeout after the last progress; 0: no answer yet */
+    bool behind;          /* the node has not applied the index */
+};
+
+/* Finds the cluster to download from: the pinned one, the one whose kth_stats() gave @index, or the forced one among the listed. */
+static enum kth_status cluster_choose(struct kth_client *client, uint64_t index, uint64_t *id_out)
+{
+    struct survey survey;
+    *id_out = pin_get(client);
+    if (*id_out != 0) return KTH_OK;
+    enum kth_status status = pin_survey(client, PIN_FOR_BACKUP, &survey);
+    if (status != KTH_OK) return status;
+    uint64_t successor = survey_successor(&survey);
+    share_lock(&client->share);
+    uint64_t source = index != 0 && index == client->stats_index ? client->stats_cluster_id : 0;
+    share_unlock(&client->share);
+    if (source != 0 && successor != 0 && source != successor) {
+        return client_fail(client, KTH_ERR_CONFLICT,
+                           "index %" PRIu64 " came from cluster %016" PRIx64
+                           ", but cluster %016" PRIx64 " has replaced it: list only the nodes of "
+                           "one cluster",
+                           index, source, successor);
+    }
+    *id_out = source != 0 ? source : successor;
+    return KTH_OK;
+}
+
+static void call_begin(const struct download *download, struct call *call, bool stale)
+{
+    call_init(call, KTH_COMMAND_BYTES_MAX);
+    call->any_node = true;
+    call->stale = stale;
+    call->cluster_id = download->cluster_id;
+}
+
+static enum kth_status piece_request(struct download *download)
+{
+    call_release(&download->call);
+    call_begin(download, &download->call, download->stale);
+    command_encode_query_backup(&download->call.command, &download->query);
+    download->call.stall_ms = download->client->timeout_ms;
+    client_run_all(download->client, &download->call, 1, client_deadline_ms(download->client, 0));
+    return download->call.status;
+}
+
+/* Gets the piece at query.offset into download->result. */
+static enum kth_status piece_get(struct download *download)
+{
+    enum kth_status status = piece_request(download);
+    if (status == KTH_ERR_INVALID && download->stale) {
+        download->stale = false; /* older releases reject the flag, and serve without it */
+        status = piece_request(download);
+    }
+    if (status != KTH_OK) return client_fail(download->client, status, "%s", download->call.words);
+    download->cluster_id = download->call.answered_by;
+    if (backup_result_decode(download->call.body, &download->result)) return KTH_OK;
+    return client_fail_format(download->client, "a backup");
+}
+
+/* ---- Until the snapshot exists ---- */
+
+static enum kth_status applied_get(const struct download *download, uint64_t *applied_out)
+{
+    struct call call;
+    struct stats_result stats = {.applied_index = 0};
+    call_begin(download, &call, true);
+    command_encode_query_plain(&call.command, QUERY_STATS);
+    enum kth_status status = client_ask(download->client, &call);
+    if (status == KTH_OK && stats_result_decode(call.body, &stats) != KTH_OK) {
+        status = client_fail_format(download->client, "stats");
+    }
+    call_release(&call);
+    if (status == KTH_OK) *applied_out = stats.applied_index;
+    return status;
+}
+
+/* Extends the deadline if the node has made progress. Leaves a node that is stuck before the index, because another listed node
+ * may have applied it. */
+static enum kth_status progress_check(const struct download *download, struct wait *wait)
+{
+    struct kth_client *client = download->client;
+    uint64_t applied = 0;
+    enum kth_status status = applied_get(download, &applied);
+    if (status != KTH_OK) return status;
+    uint64_t now_ms = os_now_ms();
+    uint64_t counter = download->result.index;
+    wait->behind = applied < download->query.index;
+    bool advanced = wait->counter != 0 && counter != wait->counter;
+    if (wait->behind) {
+        advanced = advanced || applied > wait->applied;
+    } else if (counter == 0) {
+        advanced = true; /* older releases have no counter while they write */
+    }
+    wait->counter = counter;
+    if (applied > wait->applied) wait->applied = applied;
+    if (advanced || wait->deadline_ms == 0) {
+        wait->since_ms = now_ms;
+        wait->deadline_ms = client_deadline_ms(client, 0);
+    } else if (wait->behind && now_ms - wait->since_ms >= client->timeout_ms / 8) {
+        wait->since_ms = now_ms;
+        share_lock(&client->share);
+        if (calls_try_another(&client->share.calls, now_ms)) wait->counter = 0;
+        share_unlock(&client->share);
+    }
+    return KTH_OK;
+}
+
+static enum kth_status stall_fail(const struct download *download, const struct wait *wait)
+{
+    struct kth_client *client = download->client;
+    uint32_t timeout_ms = client->timeout_ms;
+    if (!wait->behind) {
+        return client_fail(
+            client, KTH_ERR_TIMEOUT,
+            "no progress for %u ms: the node has stopped writing its snapshot; check "
+            "its disk, or use another node",
+            timeout_ms);
+    }
+    return client_fail(client, KTH_ERR_TIMEOUT,
+                       "no progress for %u ms: the node has applied entry %" PRIu64
+                       ", but the backup needs entry %" PRIu64
+                       "; check its connection to the leader, or use another node",
+                       timeout_ms, wait->applied, download->query.index);
+}
+
+/* Polls for the first piece while the node catches up and writes the snapshot. Each request gets the whole timeout, so a
+ * request that times out is a fault of the node or the network, and keeps its own error. */
+static enum kth_status first_piece_get(struct download *download)
+{
+    struct wait wait = {.since_ms = os_now_ms()};
+    uint64_t end_ms = wait.since_ms + CLIENT_SNAPSHOT_MS_MAX;
+    uint32_t pause_max_ms = download->client->timeout_ms / 8;
+    if (pause_max_ms > PAUSE_MS_MAX) pause_max_ms = PAUSE_MS_MAX;
+    for (uint32_t pause_ms = PAUSE_MS_MIN;; pause_ms *= 2) {
+        enum kth_status status = piece_get(download);
+        if (status == KTH_OK && download->result.file_bytes > 0) return KTH_OK;
+        if (status == KTH_OK) status = progress_check(download, &wait);
+        if (status != KTH_OK) return status;
+        if (pause_ms > pause_max_ms) pause_ms = pause_max_ms;
+        uint64_t next_ms = os_now_ms() + pause_ms;
+        if (next_ms >= wait.deadline_ms) return stall_fail(download, &wait);
+        if (next_ms >= end_ms) {
+            return client_fail(download->client, KTH_ERR_TIMEOUT,
+                               "the node did not finish its snapshot within an hour");
+        }
+        const struct timespec pause = os_time_of(pause_ms);
+        (void)nanosleep(&pause, NULL);
+    }
+}
+
+/* ---- The transfer ---- */
+
+static enum kth_status next_piece_get(struct download *download, uint64_t file_bytes)
+{
+    struct kth_client *client = download->client;
+    enum kth_status status = piece_get(download);
+    if (status == KTH_OK && download->result.file_bytes != file_bytes) {
+        return client_fail(client, KTH_ERR_NOT_FOUND,
+                           "the node continued with a different snapshot: start again");
+    }
+    if (status != KTH_ERR_TIMEOUT) return status;
+    return client_fail(client, status,
+                       "the transfer stalled after %" PRIu64 " of %" PRIu64 " bytes: %s",
+                       download->query.offset, file_bytes, download->call.words);
+}
+
+static enum kth_status transfer(struct download *download, kth_backup_sink *sink, void *context)
+{
+    const struct slice *piece = &download->result.piece;
+    enum kth_status status = first_piece_get(download);
+    uint64_t file_bytes = download->result.file_bytes;
+    download->query.index = download->result.index;
+    while (status == KTH_OK) {
+        download->query.offset += piece->size;
+        if (download->query.offset > file_bytes) {
+            return client_fail_format(download->client, "a backup");
+        }
+        if (sink(context, piece->data, piece->size) != 0) {
+            return client_fail(download->client, KTH_ERR_IO, "the sink stopped the backup");
+        }
+        if (download->query.offset == file_bytes) break;
+        status = next_piece_get(download, file_bytes);
+    }
+    return status;
+}
+
+enum kth_status kth_backup(struct kth_client *client, uint64_t index, kth_backup_sink *sink,
+                           void *context, uint64_t *index_out)
+{
+    if (!client_begin(client)) return KTH_ERR_MISUSE;
+    if (sink == NULL) return client_fail(client, KTH_ERR_MISUSE, "sink is NULL");
+    struct download download = {.client = client, .query.index = index, .stale = client->stale};
+    enum kth_status status = cluster_choose(client, index, &download.cluster_id);
+    if (status != KTH_OK) return status;
+    call_init(&download.call, KTH_COMMAND_BYTES_MAX);
+    status = transfer(&download, sink, context);
+    call_release(&download.call);
+    if (status == KTH_OK && index_out != NULL) *index_out = download.result.index;
+    return status;
+}

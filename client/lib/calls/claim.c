@@ -1,0 +1,224 @@
+/* claim.c - jobs under leases. A claim keeps its number until it is answered, however often it is sent,
+ * so that the jobs of an answer that was lost come again. */
+#include <stdlib.h>
+
+#include "client/lib/core/lists.h"
+#include "raft_fsm/base/text.h"
+#include "raft_fsm/command/job_options.h"
+#include "rpc/client/os.h"
+#include "rpc/client/values/payload.h"
+
+void kth_claim_options_init(struct kth_claim_options *options)
+{
+    if (options != NULL) *options = (struct kth_claim_options){.size = sizeof *options};
+}
+
+/* ---- Answers ---- */
+
+static struct slice meta_of(const struct claimed_job *job)
+{
+    struct slice meta = slice_of(NULL, 0);
+    if (job->options.size > 0) (void)job_option_find(job->options, JOB_OPTION_META, &meta);
+    return meta;
+}
+
+/* One damaged job must not keep the others of its claim from their workers. */
+static void put_args(char **at, const struct claimed_job *job, struct kth_claimed *claimed)
+{
+    bool good = payload_unpack(job->args, job->args_raw, *at);
+    claimed->status = good ? KTH_OK : KTH_ERR_CORRUPT;
+    claimed->args_size = good ? payload_size(job->args, job->args_raw) : 0;
+    claimed->args = *at;
+    (*at)[claimed->args_size] = '\0';
+    *at += claimed->args_size + 1;
+}
+
+/* Arguments may lie packed in the answer. */
+static size_t more_for_args(struct reader *reader)
+{
+    struct claimed_job job;
+    return claimed_job_next(reader, &job) ? payload_size(job.args, job.args_raw) : 0;
+}
+
+static bool take_claimed(struct reader *reader, void *to, char **texts)
+{
+    struct kth_claimed *claimed = to;
+    struct claimed_job job;
+    if (!claimed_job_next(reader, &job)) return false;
+    *claimed = (struct kth_claimed){
+        .id = job.id,
+        .token = job.token,
+        .lease_ms = job.lease_ms,
+        .attempt = job.attempt,
+        .max_attempts = job.max_attempts,
+        .priority = job.priority,
+        .inserted_at_ms = job.inserted_at_ms,
+        .scheduled_at_ms = job.scheduled_at_ms,
+        .queue = text_put(texts, job.queue),
+        .worker = text_put(texts, job.worker),
+        .meta_size = meta_of(&job).size,
+    };
+    claimed->meta = text_put(texts, meta_of(&job));
+    put_args(texts, &job, claimed);
+    (void)job_batch_find(job.options, &claimed->batch);
+    return true;
+}
+
+const struct list_kind list_claimed = {LIST_ALL,     sizeof(struct kth_claimed),
+                                       take_claimed, more_for_args,
+                                       "a claim",    "the jobs; the next claim gets them"};
+
+void kth_claimed_list_free(struct kth_claimed_list *list)
+{
+    free(list);
+}
+
+static bool take_held(struct reader *reader, void *to, char **texts)
+{
+    struct held_lease held;
+    (void)texts;
+    if (!held_lease_next(reader, &held)) return false;
+    *(struct kth_held *)to = (struct kth_held){
+        .id = held.id,
+        .token = held.token,
+        .cancel_requested = (held.flags & HELD_CANCEL_REQUESTED) != 0,
+    };
+    return true;
+}
+
+const struct list_kind list_held = {LIST_LEASES, sizeof(struct kth_held), take_held,
+                                    NULL,        "a heartbeat",           "the leases"};
+
+void kth_held_list_free(struct kth_held_list *list)
+{
+    free(list);
+}
+
+/* ---- Claim ---- */
+
+struct claim {
+    struct command_claim command;
+    uint64_t wait_until_ms; /* of this piece of the wait */
+};
+
+/* Each sending says what is left of the wait. */
+static bool prepare(struct call *call, uint64_t now_ms)
+{
+    struct claim *claim = call->context;
+    claim->command.wait_ms = call_wait_left_ms(claim->wait_until_ms, now_ms);
+    buffer_clear(&call->command);
+    command_encode_claim(&call->command, &claim->command);
+    return !call->command.failed;
+}
+
+static enum kth_status refuse(enum kth_status status, const char *why, const char **why_out)
+{
+    *why_out = why;
+    return status;
+}
+
+enum kth_status client_claim_read(const struct kth_claim_options *options,
+                                  struct command_claim *command, const char **why_out)
+{
+    *command = (struct command_claim){
+        .count_max = options->count_max == 0 ? 1 : options->count_max,
+        .lease_ms = options->lease_ms,
+        .queue_count = 1,
+        .queues = {slice_text("default")},
+    };
+    if (options->size != sizeof *options) {
+        return refuse(KTH_ERR_MISUSE, "options.size is wrong: call kth_claim_options_init() first",
+                      why_out);
+    }
+    if (command->count_max > KTH_CLAIM_COUNT_MAX) {
+        return refuse(KTH_ERR_INVALID, "count_max is over the limit of 1000", why_out);
+    }
+    if (options->lease_ms != 0 &&
+        (options->lease_ms < KTH_LEASE_MS_MIN || options->lease_ms > KTH_LEASE_MS_MAX)) {
+        return refuse(KTH_ERR_INVALID, "lease_ms is neither 0 nor 1000 to 86400000", why_out);
+    }
+    if (options->wait_ms > KTH_WAIT_MS_MAX) {
+        return refuse(KTH_ERR_INVALID, "wait_ms is over the limit of 600000", why_out);
+    }
+    if (options->queues == NULL) return KTH_OK;
+    if (options->queue_count < 1 || options->queue_count > KTH_CLAIM_QUEUES_MAX) {
+        return refuse(KTH_ERR_INVALID, "queue_count is not 1 to 64", why_out);
+    }
+    command->queue_count = (uint16_t)options->queue_count;
+    for (size_t i = 0; i < options->queue_count; i++) {
+        command->queues[i] = slice_text(options->queues[i] == NULL ? "" : options->queues[i]);
+        if (!text_is_queue_name(command->queues[i])) {
+            return refuse(KTH_ERR_INVALID,
+                          "one of queues is no queue name: 1 to 128 bytes of [A-Za-z0-9._:/-]",
+                          why_out);
+        }
+        if (options->weights == NULL) continue;
+        if (options->weights[i] > KTH_WEIGHT_MAX) {
+            return refuse(KTH_ERR_INVALID, "one of weights is over the limit of 1000", why_out);
+        }
+        command->weights[i] = options->weights[i];
+    }
+    return KTH_OK;
+}
+
+/* With a session that is open and in this thread's hands. */
+static enum kth_status run_claim(struct kth_client *client, struct client_session *session,
+                                 struct claim *claim, uint64_t deadline_ms,
+                                 struct kth_claimed_list **list_out)
+{
+    struct call call;
+    claim->command.session = session->id;
+    claim->command.claim_no = session->claim_no;
+    call_init(&call, KTH_COMMAND_BYTES_MAX);
+    call.prepare = prepare;
+    call.context = claim;
+    enum kth_status status = client_run(client, &call, deadline_ms);
+    if (status == KTH_OK) {
+        status = client_unread(client, list_read(call.body, &list_claimed, list_out),
+                               list_claimed.what, list_claimed.lack);
+    }
+    share_lock(&client->share);
+    client_session_claimed(session, status, *list_out);
+    share_unlock(&client->share);
+    if (status == KTH_ERR_SESSION) client_session_forget(client, session);
+    call_release(&call);
+    return status;
+}
+
+enum kth_status kth_claim(struct kth_client *client, const struct kth_claim_options *options,
+                          struct kth_claimed_list **list_out)
+{
+    struct kth_claim_options defaults;
+    struct claim claim = {.wait_until_ms = 0};
+    const char *why = NULL;
+    if (!client_begin(client)) return KTH_ERR_MISUSE;
+    if (list_out == NULL) return client_fail(client, KTH_ERR_MISUSE, "list_out is NULL");
+    kth_claim_options_init(&defaults);
+    if (options == NULL) options = &defaults;
+    enum kth_status status = client_claim_read(options, &claim.command, &why);
+    if (status != KTH_OK) return client_fail(client, status, "%s", why);
+
+    uint64_t deadline_ms = client_deadline_ms(client, options->wait_ms);
+    uint64_t wait_until_ms = os_now_ms() + options->wait_ms;
+    struct client_session *session = client_lane_take(client, deadline_ms);
+    if (session == NULL) {
+        return client_fail(client, KTH_ERR_TIMEOUT, "64 other threads claim with this handle");
+    }
+    /* The session would end during a long wait: it gives a sign of life between pieces of it. */
+    for (bool again = true; again;) {
+        struct kth_claimed_list *list = NULL;
+        bool repeated = session->in_doubt;
+        status = client_session_open(client, session, deadline_ms);
+        claim.wait_until_ms = client_piece_ms(client->session_ttl_ms, os_now_ms(), wait_until_ms);
+        if (status == KTH_OK) status = run_claim(client, session, &claim, deadline_ms, &list);
+        again = status == KTH_OK && list->count == 0 &&
+                client_waits_on(repeated, claim.wait_until_ms, os_now_ms(), wait_until_ms);
+        if (again) {
+            kth_claimed_list_free(list);
+        } else if (status == KTH_OK) {
+            *list_out = list;
+        }
+    }
+    client_lane_put(client, session);
+    return status;
+}

@@ -1,0 +1,251 @@
+/* heartbeat.c - signs of life of all sessions of a handle at once: heartbeats, which renew their leases, and openings,
+ * which bring an operator's wish. */
+#include <stdlib.h>
+
+#include "client/lib/core/lists.h"
+#include "rpc/client/os.h"
+
+struct beat {
+    struct client_session *session;
+    struct kth_id id; /* that it had then */
+    uint64_t number;  /* likewise */
+    uint64_t asked_ms;
+    const struct call *call;
+    struct kth_held_list *list;
+};
+
+struct beats {
+    size_t count;
+    struct beat of[CLIENT_LANES_MAX];
+    struct call calls[CLIENT_LANES_MAX];
+};
+
+/* What is asked of each session. */
+typedef void encode_beat(const struct kth_client *client, const struct kth_id *session,
+                         struct buffer *to);
+
+/* Takes the sessions that are open, none of them out of the hands of a thread that claims: all that is
+ * read here stays while it is open. */
+static void begin_beats(struct kth_client *client, struct beats *beats, encode_beat *encode)
+{
+    share_lock(&client->share);
+    for (size_t i = 0; i < CLIENT_LANES_MAX; i++) {
+        struct client_session *session = &client->lanes[i];
+        struct call *call = &beats->calls[beats->count];
+        if (!session->open) continue;
+        beats->of[beats->count++] = (struct beat){
+            .session = session,
+            .id = session->id,
+            .number = session->number,
+            .asked_ms = os_now_ms(),
+            .call = call,
+        };
+        call_init(call, KTH_COMMAND_BYTES_MAX);
+        encode(client, &session->id, &call->command);
+    }
+    share_unlock(&client->share);
+}
+
+/* It needs no other sign of life for a while. */
+static void note_beat(struct kth_client *client, const struct beat *beat)
+{
+    share_lock(&client->share);
+    client_session_beaten(beat->session, &beat->id, beat->asked_ms);
+    share_unlock(&client->share);
+}
+
+static struct beats *beats_new(struct kth_client *client)
+{
+    struct beats *beats = calloc(1, sizeof *beats);
+    if (beats == NULL) (void)client_fail(client, KTH_ERR_NOMEM, "no memory for the request");
+    return beats;
+}
+
+static void beats_free(struct beats *beats)
+{
+    for (size_t i = 0; i < beats->count; i++) {
+        kth_held_list_free(beats->of[i].list);
+        call_release(&beats->calls[i]);
+    }
+    free(beats);
+}
+
+/* ---- Heartbeats ---- */
+
+static void encode_heartbeat(const struct kth_client *client, const struct kth_id *session,
+                             struct buffer *to)
+{
+    (void)client;
+    command_encode_heartbeat(to, &(struct command_heartbeat){.session = *session});
+}
+
+/* Nobody works on what no claim was answered with, and this heartbeat has renewed it. It goes back, unless a
+ * thread claims with the session: it may be on its way to that one. */
+static void drop_unheard(struct kth_client *client, struct beat *beat, uint64_t deadline_ms)
+{
+    struct client_session *session = beat->session;
+    size_t known = beat->list->count;
+    share_lock(&client->share);
+    if (kth_id_equal(&session->id, &beat->id)) {
+        known = given_find(&session->given, beat->list, beat->asked_ms);
+    }
+    bool mine = !session->busy && known < beat->list->count;
+    if (mine) session->busy = true;
+    share_unlock(&client->share);
+    if (!mine) return;
+    client_end_leases(client, beat->list->leases + known, beat->list->count - known, NULL,
+                      deadline_ms);
+    beat->list->count = known;
+    client_lane_put(client, session);
+}
+
+/* All sessions are ended: true. One that has ended makes place for another, unless a thread claims with
+ * it, which then hears of it itself. */
+static bool take_beats(struct kth_client *client, struct beats *beats, enum kth_status *status)
+{
+    size_t ended = 0;
+    for (size_t i = 0; i < beats->count; i++) {
+        struct beat *beat = &beats->of[i];
+        if (beat->call->status == KTH_ERR_SESSION) {
+            ended++;
+            client_session_ended(client, beat->session, &beat->id);
+        } else if (*status != KTH_OK) {
+            continue;
+        } else if (beat->call->status != KTH_OK) {
+            *status = client_fail(client, beat->call->status, "%s", beat->call->words);
+        } else {
+            note_beat(client, beat);
+            *status = client_unread(client, list_read(beat->call->body, &list_held, &beat->list),
+                                    list_held.what, list_held.lack);
+        }
+    }
+    return ended == beats->count;
+}
+
+/* The leases of all sessions as one list; the only one is given as it is. */
+static enum kth_status join_lists(struct kth_client *client, struct beats *beats,
+                                  struct kth_held_list **list_out)
+{
+    size_t held = 0;
+    if (beats->count == 1) {
+        *list_out = beats->of[0].list;
+        beats->of[0].list = NULL;
+        return KTH_OK;
+    }
+    for (size_t i = 0; i < beats->count; i++) {
+        if (beats->of[i].list != NULL) held += beats->of[i].list->count;
+    }
+    struct kth_held_list *list = malloc(sizeof *list + held * sizeof(struct kth_held));
+    if (list == NULL) return client_fail(client, KTH_ERR_NOMEM, "no memory for the leases");
+    list->count = 0;
+    list->leases = (struct kth_held *)(list + 1);
+    for (size_t i = 0; i < beats->count; i++) {
+        const struct kth_held_list *part = beats->of[i].list;
+        for (size_t j = 0; part != NULL && j < part->count; j++) {
+            list->leases[list->count++] = part->leases[j];
+        }
+    }
+    *list_out = list;
+    return KTH_OK;
+}
+
+/* A handle that has no session yet opens one. */
+static enum kth_status begin_heartbeats(struct kth_client *client, struct beats *beats,
+                                        uint64_t deadline_ms)
+{
+    begin_beats(client, beats, encode_heartbeat);
+    if (beats->count > 0) return KTH_OK;
+    struct client_session *session = client_lane_take(client, deadline_ms);
+    if (session == NULL) {
+        return client_fail(client, KTH_ERR_TIMEOUT, "64 other threads claim with this handle");
+    }
+    enum kth_status status = client_session_open(client, session, deadline_ms);
+    client_lane_put(client, session);
+    if (status != KTH_OK) return status;
+    begin_beats(client, beats, encode_heartbeat);
+    if (beats->count > 0) return KTH_OK;
+    return client_fail(client, KTH_ERR_SESSION, "the session has ended");
+}
+
+enum kth_status kth_heartbeat(struct kth_client *client, struct kth_held_list **list_out)
+{
+    if (!client_begin(client)) return KTH_ERR_MISUSE;
+    if (list_out == NULL) return client_fail(client, KTH_ERR_MISUSE, "list_out is NULL");
+    struct beats *beats = beats_new(client);
+    if (beats == NULL) return KTH_ERR_NOMEM;
+    uint64_t deadline_ms = client_deadline_ms(client, 0);
+    enum kth_status status = begin_heartbeats(client, beats, deadline_ms);
+    client_run_all(client, beats->calls, beats->count, deadline_ms);
+    if (status == KTH_OK && take_beats(client, beats, &status)) {
+        status = client_fail(client, KTH_ERR_SESSION, "%s", beats->calls[0].words);
+    }
+    for (size_t i = 0; i < beats->count; i++) {
+        if (beats->of[i].list != NULL) drop_unheard(client, &beats->of[i], deadline_ms);
+    }
+    if (status == KTH_OK) status = join_lists(client, beats, list_out);
+    beats_free(beats);
+    return status;
+}
+
+/* ---- Wishes ---- */
+
+_Static_assert((int)KTH_WISH_QUIET == (int)SESSION_WISH_QUIET, "users have the same numbers");
+_Static_assert((int)KTH_WISH_STOP == (int)SESSION_WISH_STOP, "likewise");
+
+static void encode_opening(const struct kth_client *client, const struct kth_id *session,
+                           struct buffer *to)
+{
+    client_open_encode(client->name, client->session_ttl_ms, session, SESSION_OPEN_VERSION, to);
+}
+
+/* A session that has another number than before had ended, and was opened anew just now. */
+static enum kth_status take_wish(struct kth_client *client, const struct beat *beat, int *wish,
+                                 bool *heard)
+{
+    struct session_opened opened;
+    if (beat->call->status == KTH_ERR_VERSION) { /* feature level 1 knows no wishes */
+        *heard = false;
+        return KTH_OK;
+    }
+    if (beat->call->status != KTH_OK) {
+        return client_fail(client, beat->call->status, "%s", beat->call->words);
+    }
+    if (session_opened_decode(beat->call->body, SESSION_OPEN_VERSION, &opened) != KTH_OK) {
+        return client_fail_format(client, "an opening");
+    }
+    if (opened.number != beat->number) {
+        client_session_ended(client, beat->session, &beat->id);
+        return client_fail(client, KTH_ERR_SESSION, "the session had ended");
+    }
+    note_beat(client, beat);
+    if (opened.wish > *wish) *wish = opened.wish;
+    return KTH_OK;
+}
+
+enum kth_status client_wish(struct kth_client *client, int *wish_out, bool *heard_out)
+{
+    enum kth_status status = KTH_OK;
+    int wish = KTH_WISH_NONE;
+    struct beats *beats = beats_new(client);
+    if (beats == NULL) return KTH_ERR_NOMEM;
+    begin_beats(client, beats, encode_opening);
+    bool heard = beats->count > 0;
+    client_run_all(client, beats->calls, beats->count, client_deadline_ms(client, 0));
+    for (size_t i = 0; i < beats->count; i++) {
+        enum kth_status one = take_wish(client, &beats->of[i], &wish, &heard);
+        if (one != KTH_OK) status = one;
+    }
+    beats_free(beats);
+    if (status != KTH_OK) return status;
+    *wish_out = wish;
+    *heard_out = heard;
+    return KTH_OK;
+}
+
+enum kth_status kth_wish(struct kth_client *client, int *wish_out)
+{
+    bool heard = false;
+    if (!client_begin(client)) return KTH_ERR_MISUSE;
+    if (wish_out == NULL) return client_fail(client, KTH_ERR_MISUSE, "wish_out is NULL");
+    return client_wish(client, wish_out, &heard);
+}

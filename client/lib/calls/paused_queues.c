@@ -1,0 +1,37 @@
+#include "client/lib/calls/paused_queues.h"
+
+#include <stdlib.h>
+
+/* What the answer says of one queue. */
+static enum kth_status take(const struct call *call, bool *paused_out)
+{
+    struct queue_result found;
+    *paused_out = false;
+    if (call->status == KTH_ERR_NOT_FOUND) return KTH_OK;
+    if (call->status != KTH_OK) return call->status;
+    if (queue_result_decode(call->body, &found) != KTH_OK) return KTH_ERR_FORMAT;
+    *paused_out = found.settings.paused != 0;
+    return KTH_OK;
+}
+
+enum kth_status paused_find(struct kth_client *client, const struct kth_queue *queues, size_t count,
+                            bool *paused_out)
+{
+    enum kth_status status = KTH_OK;
+    if (count == 0) return KTH_OK;
+    struct call *calls = calloc(count, sizeof *calls);
+    if (calls == NULL) return client_fail(client, KTH_ERR_NOMEM, "no memory for the queues");
+    for (size_t i = 0; i < count; i++) {
+        const struct command_queue_name query = {.queue = slice_text(queues[i].name)};
+        client_query(client, &calls[i]);
+        command_encode_queue_name(&calls[i].command, QUERY_QUEUE, &query);
+    }
+    client_run_all(client, calls, count, client_deadline_ms(client, 0));
+    for (size_t i = 0; i < count; i++) {
+        enum kth_status one = take(&calls[i], &paused_out[i]);
+        if (one != KTH_OK) status = client_fail(client, one, "%s", calls[i].words);
+        call_release(&calls[i]);
+    }
+    free(calls);
+    return status;
+}

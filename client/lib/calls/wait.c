@@ -1,0 +1,167 @@
+/* wait.c - calls that wait for something to happen: the end of a job, events. Both are queries, so that
+ * they are simply asked again after a fail-over, for the time that is left. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/lib/core/lists.h"
+#include "raft_fsm/base/text.h"
+#include "rpc/client/os.h"
+
+struct follow {
+    uint64_t until_ms; /* os_now_ms() */
+    struct query_wait wait;
+    struct query_events events;
+};
+
+static bool prepare_wait(struct call *call, uint64_t now_ms)
+{
+    struct follow *follow = call->context;
+    follow->wait.wait_ms = call_wait_left_ms(follow->until_ms, now_ms);
+    buffer_clear(&call->command);
+    command_encode_query_wait(&call->command, &follow->wait);
+    return !call->command.failed;
+}
+
+static bool prepare_events(struct call *call, uint64_t now_ms)
+{
+    struct follow *follow = call->context;
+    follow->events.wait_ms = call_wait_left_ms(follow->until_ms, now_ms);
+    buffer_clear(&call->command);
+    command_encode_query_events(&call->command, &follow->events);
+    return !call->command.failed;
+}
+
+static bool has_ended(const struct kth_job *job)
+{
+    return job->state == KTH_JOB_COMPLETED || job->state == KTH_JOB_CANCELLED ||
+           job->state == KTH_JOB_DISCARDED;
+}
+
+enum kth_status kth_wait(struct kth_client *client, const struct kth_id *id, uint32_t wait_ms,
+                         struct kth_job **job_out)
+{
+    struct follow follow = {.until_ms = os_now_ms() + wait_ms};
+    if (!client_begin(client)) return KTH_ERR_MISUSE;
+    if (id == NULL || job_out == NULL) {
+        return client_fail(client, KTH_ERR_MISUSE, "id or job_out is NULL");
+    }
+    follow.wait.id = *id;
+    uint64_t deadline_ms = client_deadline_ms(client, wait_ms);
+    for (;;) {
+        struct kth_job *job = NULL;
+        struct call call;
+        call_init(&call, KTH_COMMAND_BYTES_MAX);
+        call.prepare = prepare_wait;
+        call.context = &follow;
+        (void)prepare_wait(&call, os_now_ms());
+        enum kth_status status = client_run(client, &call, deadline_ms);
+        if (status == KTH_OK) status = client_job_decode(client, call.body, "a wait", &job);
+        call_release(&call);
+        if (status != KTH_OK) return status;
+        if (has_ended(job)) {
+            *job_out = job;
+            return KTH_OK;
+        }
+        kth_job_free(job);
+        if (os_now_ms() >= follow.until_ms) {
+            return client_fail(client, KTH_ERR_TIMEOUT, "the job has not ended");
+        }
+    }
+}
+
+void kth_events_options_init(struct kth_events_options *options)
+{
+    if (options != NULL) *options = (struct kth_events_options){.size = sizeof *options};
+}
+
+static bool take_event(struct reader *reader, void *to, char **texts)
+{
+    struct event_row row;
+    if (!event_row_next(reader, &row)) return false;
+    *(struct kth_event *)to = (struct kth_event){
+        .seq = row.seq,
+        .at_ms = row.at_ms,
+        .job = row.job,
+        .queue = text_put(texts, row.queue),
+        .event = row.event,
+        .from = row.from,
+        .to = row.to,
+    };
+    return true;
+}
+
+static const struct list_kind events = {
+    LIST_ALL, sizeof(struct kth_event), take_event, NULL, "events", "the events"};
+
+static enum kth_status read_events(struct slice body, struct events_result *result_out,
+                                   struct kth_event_list **list_out)
+{
+    struct reader reader;
+    reader_init(&reader, body);
+    if (!events_result_next(&reader, result_out)) return KTH_ERR_FORMAT;
+    enum kth_status status =
+        list_read(read_slice(&reader, reader_left(&reader)), &events, list_out);
+    if (status == KTH_OK) (*list_out)->cursor = result_out->cursor;
+    return status;
+}
+
+static enum kth_status events_check(struct kth_client *client,
+                                    const struct kth_events_options *options)
+{
+    if (options == NULL || options->size != sizeof *options) {
+        return client_fail(client, KTH_ERR_MISUSE,
+                           "options->size is wrong: call kth_events_options_init() first");
+    }
+    if (options->state < 0 || options->state >= KTH_JOB_STATE_COUNT) {
+        return client_fail(client, KTH_ERR_INVALID, "state is not one of enum kth_job_state");
+    }
+    if (options->queue != NULL && strlen(options->queue) > KTH_QUEUE_NAME_MAX) {
+        return client_fail(client, KTH_ERR_INVALID, "queue is longer than 128 bytes");
+    }
+    return KTH_OK;
+}
+
+enum kth_status kth_events(struct kth_client *client, struct kth_events_options *options,
+                           struct kth_event_list **list_out)
+{
+    struct events_result result = {.behind = false};
+    struct kth_event_list *list = NULL;
+    struct call call;
+    if (!client_begin(client)) return KTH_ERR_MISUSE;
+    if (list_out == NULL) return client_fail(client, KTH_ERR_MISUSE, "list_out is NULL");
+    enum kth_status status = events_check(client, options);
+    if (status != KTH_OK) return status;
+    struct follow follow = {.until_ms = os_now_ms() + options->wait_ms};
+    follow.events = (struct query_events){
+        .cursor = options->cursor,
+        .limit = options->limit == 0 ? KTH_PAGE_MAX : options->limit,
+        .state = (uint8_t)options->state,
+        .job = options->job,
+        .queue = slice_text(options->queue == NULL ? "" : options->queue),
+    };
+    client_query(client, &call);
+    call.prepare = prepare_events;
+    call.context = &follow;
+    (void)prepare_events(&call, os_now_ms());
+    status = client_run(client, &call, client_deadline_ms(client, options->wait_ms));
+    if (status == KTH_OK) {
+        status = read_events(call.body, &result, &list);
+        status = client_unread(client, status, "events", "the events");
+    }
+    call_release(&call);
+    if (status != KTH_OK) return status;
+    if (result.behind) {
+        free(list);
+        options->cursor = result.cursor;
+        return client_fail(client, KTH_ERR_BEHIND,
+                           "events after the cursor are gone; the oldest that is kept is %llu",
+                           (unsigned long long)result.cursor + 1);
+    }
+    *list_out = list;
+    return KTH_OK;
+}
+
+void kth_event_list_free(struct kth_event_list *list)
+{
+    free(list);
+}

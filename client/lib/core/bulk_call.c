@@ -1,0 +1,176 @@
+#include "client/lib/core/bulk_call.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "raft_fsm/base/assert.h"
+#include "rpc/client/os.h"
+
+struct part {
+    struct call call;
+    size_t *indexes;
+    size_t count;
+    bool busy;
+};
+
+struct run {
+    struct kth_client *client;
+    struct waiter waiter;
+    const struct many *many;
+    struct part parts[MANY_REQUESTS];
+    size_t next; /* item */
+    uint64_t deadline_ms;
+    enum kth_status status;
+    char words[CALL_WORDS_SIZE];
+};
+
+static void note_failure(struct run *run, enum kth_status status, const char *words)
+{
+    if (run->status != KTH_OK) return;
+    run->status = status;
+    (void)snprintf(run->words, sizeof run->words, "%s", words);
+}
+
+static void fail_part(struct run *run, struct part *part, enum kth_status status, const char *words)
+{
+    note_failure(run, status, words);
+    for (size_t i = 0; i < part->count; i++) {
+        run->many->leave(run->many, part->indexes[i], status, words);
+    }
+}
+
+/* Every item must be answered for before the first is believed. */
+static bool is_whole(struct slice body, size_t count)
+{
+    struct reader reader;
+    struct item_result result;
+    reader_init(&reader, body);
+    if (read_u16(&reader) != count) return false;
+    for (size_t i = 0; i < count; i++) {
+        if (!item_result_next(&reader, &result)) return false;
+    }
+    return reader_done(&reader);
+}
+
+bool many_take_body(const struct many *many, const size_t *indexes, size_t count, struct slice body)
+{
+    struct reader reader;
+    struct item_result result;
+    if (!is_whole(body, count)) return false;
+    reader_init(&reader, body);
+    (void)read_u16(&reader);
+    for (size_t i = 0; i < count; i++) {
+        bool there = item_result_next(&reader, &result);
+        KTH_ASSERT(there);
+        many->take(many, indexes[i], &result);
+    }
+    return true;
+}
+
+static void take_answer(struct run *run, struct part *part)
+{
+    char words[96];
+    if (part->call.status != KTH_OK) {
+        fail_part(run, part, part->call.status, part->call.words);
+        return;
+    }
+    if (many_take_body(run->many, part->indexes, part->count, part->call.body)) return;
+    (void)snprintf(words, sizeof words, "the node's answer to %s cannot be read", run->many->what);
+    fail_part(run, part, KTH_ERR_UNKNOWN, words);
+}
+
+/* Gathers the next items and sends them, if there are any. */
+static void begin_part(struct run *run, struct part *part)
+{
+    const struct many *many = run->many;
+    size_t bytes = 0;
+    part->count = 0;
+    for (; run->next < many->count && part->count < many->request_count_max; run->next++) {
+        size_t item = many->bytes(many, run->next);
+        if (item == 0) continue;
+        if (part->count > 0 && bytes + item > MANY_REQUEST_BYTES) break;
+        bytes += item;
+        part->indexes[part->count++] = run->next;
+    }
+    if (part->count == 0) return;
+    buffer_clear(&part->call.command);
+    if (!buffer_reserve(&part->call.command, bytes + COMMAND_HEADER_BYTES + 8) ||
+        !many->encode(many, part->indexes, part->count, &part->call.command) ||
+        part->call.command.failed) {
+        fail_part(run, part, KTH_ERR_NOMEM, "no memory for the request");
+        return;
+    }
+    part->call.deadline_ms = run->deadline_ms;
+    part->busy = true;
+    share_submit(&run->client->share, &run->waiter, &part->call);
+}
+
+/* Returns how many requests are on their way. */
+static size_t begin_parts(struct run *run, size_t part_count)
+{
+    size_t busy = 0;
+    for (size_t i = 0; i < part_count; i++) {
+        struct part *part = &run->parts[i];
+        if (!part->busy && run->status == KTH_OK) begin_part(run, part);
+        if (part->busy) busy++;
+    }
+    return busy;
+}
+
+/* Blocks until one of the requests is over. */
+static void end_part(struct run *run, size_t part_count)
+{
+    const struct call *call = share_take(&run->client->share, &run->waiter);
+    for (size_t i = 0; i < part_count; i++) {
+        struct part *part = &run->parts[i];
+        if (call != &part->call) continue;
+        part->busy = false;
+        take_answer(run, part);
+    }
+}
+
+static void fail_rest(struct run *run)
+{
+    for (; run->next < run->many->count; run->next++) {
+        if (run->many->bytes(run->many, run->next) == 0) continue;
+        run->many->leave(run->many, run->next, KTH_ERR_UNKNOWN,
+                         "not tried: a request before it failed");
+    }
+}
+
+enum kth_status many_run(struct kth_client *client, const struct many *many)
+{
+    struct run *run = calloc(1, sizeof *run);
+    size_t per_request =
+        many->count < many->request_count_max ? many->count : many->request_count_max;
+    size_t part_count = 0;
+    if (run == NULL) return client_fail(client, KTH_ERR_NOMEM, "no memory for the request");
+    run->client = client;
+    run->many = many;
+    waiter_init(&run->waiter);
+    run->deadline_ms =
+        many->timeout_ms > 0 ? os_now_ms() + many->timeout_ms : client_deadline_ms(client, 0);
+    size_t wanted = many->count == 1 ? 1 : MANY_REQUESTS;
+    for (; part_count < wanted && per_request > 0; part_count++) {
+        struct part *part = &run->parts[part_count];
+        call_init(&part->call, KTH_COMMAND_BYTES_MAX);
+        part->indexes = calloc(per_request, sizeof *part->indexes);
+        if (part->indexes == NULL) break;
+    }
+    if (part_count < wanted && per_request > 0) {
+        note_failure(run, KTH_ERR_NOMEM, "no memory for the request");
+    }
+    while (begin_parts(run, part_count) > 0) {
+        end_part(run, part_count);
+    }
+    fail_rest(run);
+    waiter_release(&run->waiter);
+    for (size_t i = 0; i < part_count; i++) {
+        call_release(&run->parts[i].call);
+        free(run->parts[i].indexes);
+    }
+    enum kth_status status = run->status;
+    if (status != KTH_OK) (void)client_fail(client, status, "%s", run->words);
+    free(run);
+    return status;
+}

@@ -1,0 +1,475 @@
+/* client.c - the handle: opened, closed, and what all its calls share. */
+#include "client/lib/core/client.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdarg.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "raft_fsm/base/text.h"
+#include "rpc/client/new_id.h"
+#include "rpc/client/os.h"
+#include "rpc/client/values/safe_text.h"
+
+#define TIMEOUT_MS_DEFAULT         30000u
+#define TIMEOUT_MS_MAX             (24u * 60 * 60 * 1000)
+#define CONNECT_TIMEOUT_MS_DEFAULT 2000u
+#define WAIT_SLACK_MS              50u
+#define NODES_DEFAULT              "127.0.0.1:7600"
+#define NODES_VARIABLE             "KATHIKON_NODES"
+
+/* Words about an open that failed have no handle to live in. */
+static _Thread_local char open_error[ENDPOINTS_WHY_SIZE + 64];
+
+/* What this thread's last call that failed said, and of which handle it was. */
+static _Thread_local struct {
+    uint64_t client;
+    char words[CLIENT_ERROR_SIZE];
+} last_error;
+
+static atomic_uint_fast64_t client_count;
+
+void kth_client_options_init(struct kth_client_options *options)
+{
+    if (options == NULL) return;
+    *options = (struct kth_client_options){
+        .size = sizeof *options,
+        .timeout_ms = TIMEOUT_MS_DEFAULT,
+        .connect_timeout_ms = CONNECT_TIMEOUT_MS_DEFAULT,
+    };
+}
+
+static enum kth_status open_fail(enum kth_status status, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+static enum kth_status open_fail(enum kth_status status, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(open_error, sizeof open_error, format, arguments);
+    va_end(arguments);
+    return status;
+}
+
+static uint32_t value_or(uint32_t value, uint32_t otherwise, uint32_t most)
+{
+    if (value == 0) return otherwise;
+    return value < most ? value : most;
+}
+
+static void set_name(struct kth_client *client, const char *name)
+{
+    struct slice text = slice_text(name != NULL ? name : program_invocation_short_name);
+    if (text.size == 0 || !text_is_printable_utf8(text)) text = slice_text("libkathikon");
+    words_set(client->name, sizeof client->name, text, "libkathikon");
+}
+
+/* As any library does that reads its environment: who changes it meanwhile has to wait. */
+static const char *option_or(const char *option, const char *variable)
+{
+    if (option == NULL) option = getenv(variable); /* NOLINT(concurrency-mt-unsafe): see above */
+    return option == NULL || option[0] == '\0' ? NULL : option;
+}
+
+static enum kth_status open_tls(const struct kth_client_options *options, struct tls **tls_out)
+{
+    struct error err = {.status = KTH_OK};
+    const struct tls_files files = {
+        .ca = option_or(options->tls_ca, "KATHIKON_TLS_CA"),
+        .cert = option_or(options->tls_cert, "KATHIKON_TLS_CERT"),
+        .key = option_or(options->tls_key, "KATHIKON_TLS_KEY"),
+    };
+    if (files.ca == NULL && files.cert == NULL && files.key == NULL) return KTH_OK;
+    if (files.ca == NULL || (files.cert == NULL) != (files.key == NULL)) {
+        return open_fail(KTH_ERR_INVALID, "tls_cert and tls_key belong together, and want tls_ca");
+    }
+    enum kth_status status = tls_new(&files, tls_out, &err);
+    return status == KTH_OK ? KTH_OK : open_fail(status, "%s", err.text);
+}
+
+enum kth_status kth_client_open(const struct kth_client_options *options,
+                                struct kth_client **client_out, const char **error_out)
+{
+    struct kth_client_options defaults;
+    char why[ENDPOINTS_WHY_SIZE];
+    uint64_t seed = 0;
+    open_error[0] = '\0';
+    if (error_out != NULL) *error_out = open_error;
+    if (client_out == NULL) return open_fail(KTH_ERR_MISUSE, "client_out is NULL");
+    kth_client_options_init(&defaults);
+    if (options == NULL) options = &defaults;
+    if (options->size != sizeof *options) {
+        return open_fail(KTH_ERR_MISUSE,
+                         "options.size is %zu: call kth_client_options_init() first",
+                         options->size);
+    }
+    struct kth_client *client = calloc(1, sizeof *client);
+    if (client == NULL) return open_fail(KTH_ERR_NOMEM, "no memory for a client");
+    const char *nodes = option_or(options->nodes, NODES_VARIABLE);
+    if (nodes == NULL) nodes = NODES_DEFAULT;
+    os_random_fill(&seed, sizeof seed);
+    enum kth_status status = endpoints_parse(nodes, seed, &client->share.calls.endpoints, why);
+    if (status != KTH_OK) {
+        free(client);
+        return open_fail(status, "%s%s", why,
+                         nodes == options->nodes ? "" : " (from " NODES_VARIABLE ")");
+    }
+    status = open_tls(options, &client->tls);
+    if (status == KTH_OK) {
+        struct error err = {.status = KTH_OK};
+        status = credential_init(&client->credential, &err);
+        if (status != KTH_OK) (void)open_fail(status, "%s", err.text);
+    }
+    if (status != KTH_OK) {
+        tls_free(client->tls);
+        free(client);
+        return status;
+    }
+    client->timeout_ms_default = value_or(options->timeout_ms, TIMEOUT_MS_DEFAULT, TIMEOUT_MS_MAX);
+    client->timeout_ms = client->timeout_ms_default;
+    client->session_ttl_ms = options->session_ttl_ms;
+    set_name(client, options->name);
+    calls_init(&client->share.calls, client->name,
+               value_or(options->connect_timeout_ms, CONNECT_TIMEOUT_MS_DEFAULT, TIMEOUT_MS_MAX));
+    client->share.calls.dial.program = CLIENT_PROGRAM;
+    client->share.calls.dial.tls = client->tls;
+    client->share.calls.dial.get_token = credential_get;
+    client->share.calls.dial.token_context = &client->credential;
+    client->number = atomic_fetch_add(&client_count, 1) + 1;
+    share_init(&client->share);
+    *client_out = client;
+    return KTH_OK;
+}
+
+/* All at once: one that gets no answer does not keep the others. */
+static void end_sessions(struct kth_client *client, uint32_t timeout_ms)
+{
+    size_t count = 0;
+    struct call *calls = timeout_ms > 0 ? calloc(CLIENT_LANES_MAX, sizeof *calls) : NULL;
+    if (calls == NULL) return;
+    for (size_t i = 0; i < CLIENT_LANES_MAX; i++) {
+        struct command_session_end end = {.session = client->lanes[i].id};
+        if (!client_session_is_known(&client->lanes[i])) continue;
+        call_init(&calls[count], KTH_COMMAND_BYTES_MAX);
+        command_encode_session_end(&calls[count++].command, &end);
+    }
+    client_run_all(client, calls, count, os_now_ms() + timeout_ms);
+    while (count > 0) {
+        call_release(&calls[--count]);
+    }
+    free(calls);
+}
+
+void kth_client_close(struct kth_client *client, uint32_t timeout_ms)
+{
+    if (client == NULL) return;
+    if (home_is_elsewhere(&client->home)) {
+        /* What a thread of the parent was changing at the fork stays as it is. */
+        if (!share_drop(&client->share)) return;
+    } else {
+        end_sessions(client, timeout_ms);
+        share_release(&client->share);
+    }
+    for (size_t i = 0; i < CLIENT_LANES_MAX; i++) {
+        client_session_clear(&client->lanes[i]);
+    }
+    tls_free(client->tls);
+    credential_release(&client->credential);
+    if (client->spare.is_set) (void)close(client->spare.folder);
+    free(client);
+}
+
+const char *kth_client_error(const struct kth_client *client)
+{
+    if (client == NULL) return "no client: NULL was given";
+    return last_error.client == client->number ? last_error.words : "";
+}
+
+void kth_client_set_timeout(struct kth_client *client, uint32_t timeout_ms)
+{
+    if (client == NULL) return;
+    client->timeout_ms = value_or(timeout_ms, client->timeout_ms_default, TIMEOUT_MS_MAX);
+}
+
+void kth_client_set_stale(struct kth_client *client, bool stale)
+{
+    if (client != NULL) client->stale = stale;
+}
+
+void kth_id_new(struct kth_id *id_out)
+{
+    if (id_out != NULL) new_id(id_out);
+}
+
+/* ---- Shared by the public calls ---- */
+
+bool home_enter(struct home *home)
+{
+    uint_fast64_t now = os_family();
+    uint_fast64_t before = atomic_load_explicit(&home->family, memory_order_relaxed);
+    if (before == 0 && atomic_compare_exchange_strong(&home->family, &before, now)) return true;
+    return before == now;
+}
+
+bool home_is_elsewhere(const struct home *home)
+{
+    uint_fast64_t family = atomic_load(&home->family);
+    return family != 0 && family != os_family();
+}
+
+uint64_t client_deadline_ms(const struct kth_client *client, uint32_t wait_ms)
+{
+    return os_now_ms() + client->timeout_ms + wait_ms;
+}
+
+bool client_begin(struct kth_client *client)
+{
+    if (client == NULL) return false;
+    last_error.client = client->number;
+    last_error.words[0] = '\0';
+    if (home_enter(&client->home)) return true;
+    (void)client_fail(client, KTH_ERR_MISUSE, HOME_WORDS);
+    return false;
+}
+
+enum kth_status client_fail(struct kth_client *client, enum kth_status status, const char *format,
+                            ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    last_error.client = client->number;
+    (void)vsnprintf(last_error.words, sizeof last_error.words, format, arguments);
+    va_end(arguments);
+    return status;
+}
+
+void client_run_all(struct kth_client *client, struct call *calls, size_t count,
+                    uint64_t deadline_ms)
+{
+    struct waiter waiter;
+    waiter_init(&waiter);
+    for (size_t i = 0; i < count; i++) {
+        calls[i].deadline_ms = deadline_ms;
+        share_submit(&client->share, &waiter, &calls[i]);
+    }
+    for (size_t i = 0; i < count; i++) {
+        (void)share_take(&client->share, &waiter);
+    }
+    waiter_release(&waiter);
+}
+
+enum kth_status client_run(struct kth_client *client, struct call *call, uint64_t deadline_ms)
+{
+    client_run_all(client, call, 1, deadline_ms);
+    if (call->status == KTH_OK) return KTH_OK;
+    return client_fail(client, call->status, "%s", call->words);
+}
+
+enum kth_status client_ask(struct kth_client *client, struct call *call)
+{
+    return client_run(client, call, client_deadline_ms(client, 0));
+}
+
+enum kth_status client_tell(struct kth_client *client, struct call *call)
+{
+    enum kth_status status = client_ask(client, call);
+    call_release(call);
+    return status;
+}
+
+void client_query(const struct kth_client *client, struct call *call)
+{
+    call_init(call, KTH_COMMAND_BYTES_MAX);
+    call->stale = client->stale;
+}
+
+enum kth_status client_fail_format(struct kth_client *client, const char *what)
+{
+    return client_fail(client, KTH_ERR_FORMAT, "the node's answer to %s cannot be read", what);
+}
+
+enum kth_status client_unread(struct kth_client *client, enum kth_status status, const char *what,
+                              const char *lack)
+{
+    if (status == KTH_ERR_FORMAT) return client_fail_format(client, what);
+    if (status == KTH_ERR_NOMEM) return client_fail(client, status, "no memory for %s", lack);
+    return status;
+}
+
+void client_open_encode(const char *name, uint32_t ttl_ms, const struct kth_id *session,
+                        uint8_t version, struct buffer *to)
+{
+    char host[HOST_NAME_MAX + 1] = "";
+    struct slice host_text;
+    (void)gethostname(host, sizeof host - 1);
+    host_text = slice_text(host);
+    host_text.size = text_cut(host_text, KTH_SESSION_NAME_MAX);
+    if (!text_is_printable_utf8(host_text)) host_text.size = 0;
+    struct command_session_open open = {
+        .session = *session,
+        .name = slice_text(name),
+        .host = host_text,
+        .pid = (uint32_t)getpid(),
+        .ttl_ms = ttl_ms,
+        .version = version,
+    };
+    command_encode_session_open(to, &open);
+}
+
+void client_session_encode(const char *name, uint32_t ttl_ms, struct client_session *session,
+                           struct buffer *to)
+{
+    if (kth_id_is_zero(&session->id)) {
+        os_random_fill(session->id.bytes, sizeof session->id.bytes);
+        session->id.bytes[0] |= 1; /* never zero */
+        session->claim_no = 1;
+    }
+    client_open_encode(name, ttl_ms, &session->id, COMMAND_VERSION, to);
+}
+
+/* Inside the lock; NULL: all are busy. */
+static struct client_session *lane_find(struct kth_client *client)
+{
+    struct client_session *found = NULL;
+    for (size_t i = 0; i < CLIENT_LANES_MAX; i++) {
+        struct client_session *lane = &client->lanes[i];
+        if (lane->busy) continue;
+        if (lane->in_doubt) return lane;
+        if (found == NULL) found = lane;
+    }
+    return found;
+}
+
+struct client_session *client_lane_take(struct kth_client *client, uint64_t deadline_ms)
+{
+    struct client_session *found = NULL;
+    int cancel = 0;
+    (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel); /* see shared_engine.c */
+    share_lock(&client->share);
+    while (found == NULL) {
+        found = lane_find(client);
+        if (found != NULL || os_now_ms() >= deadline_ms) break;
+        const struct timespec until = os_time_of(deadline_ms);
+        (void)pthread_cond_clockwait(&client->share.lanes_changed, &client->share.lock,
+                                     CLOCK_MONOTONIC, &until);
+    }
+    if (found != NULL) found->busy = true;
+    share_unlock(&client->share);
+    (void)pthread_setcancelstate(cancel, NULL);
+    return found;
+}
+
+void client_lane_put(struct kth_client *client, struct client_session *session)
+{
+    share_lock(&client->share);
+    session->busy = false;
+    (void)pthread_cond_signal(&client->share.lanes_changed);
+    share_unlock(&client->share);
+}
+
+uint32_t client_sign_ms(uint32_t ttl_ms)
+{
+    return (ttl_ms == 0 ? KTH_SESSION_TTL_MS_DEFAULT : ttl_ms) / 3;
+}
+
+bool client_session_is_fresh(const struct client_session *session, uint32_t ttl_ms, uint64_t now_ms)
+{
+    return session->open && now_ms < session->sign_ms + client_sign_ms(ttl_ms);
+}
+
+void client_session_claimed(struct client_session *session, enum kth_status status,
+                            const struct kth_claimed_list *list)
+{
+    if (status == KTH_ERR_UNKNOWN || status == KTH_ERR_FORMAT || status == KTH_ERR_NOMEM) {
+        session->in_doubt = true;
+    }
+    if (status != KTH_OK || list == NULL) return;
+    session->claim_no++;
+    session->in_doubt = false;
+    given_add(&session->given, list, os_now_ms());
+}
+
+bool client_session_opened(struct client_session *session, struct slice answer, uint64_t asked_ms)
+{
+    uint64_t number = answer.size >= 8 ? get_u64(answer.data) : 0;
+    bool had_ended = session->open && number != session->number;
+    session->open = true;
+    session->number = number;
+    session->sign_ms = asked_ms;
+    return !had_ended;
+}
+
+void client_session_beaten(struct client_session *session, const struct kth_id *id,
+                           uint64_t asked_ms)
+{
+    if (session->open && kth_id_equal(&session->id, id)) session->sign_ms = asked_ms;
+}
+
+uint64_t client_piece_ms(uint32_t ttl_ms, uint64_t now_ms, uint64_t until_ms)
+{
+    uint64_t piece_ms = now_ms + client_sign_ms(ttl_ms);
+    return piece_ms < until_ms ? piece_ms : until_ms;
+}
+
+/* A node that did not wait is not asked again and again. */
+bool client_waits_on(bool repeated, uint64_t piece_ms, uint64_t now_ms, uint64_t until_ms)
+{
+    if (repeated) return now_ms < until_ms;
+    return piece_ms < until_ms && now_ms + WAIT_SLACK_MS >= piece_ms;
+}
+
+enum kth_status client_session_open(struct kth_client *client, struct client_session *session,
+                                    uint64_t deadline_ms)
+{
+    struct call call;
+    uint64_t now_ms = os_now_ms();
+    if (client_session_is_fresh(session, client->session_ttl_ms, now_ms)) return KTH_OK;
+    call_init(&call, KTH_COMMAND_BYTES_MAX);
+    client_session_encode(client->name, client->session_ttl_ms, session, &call.command);
+    enum kth_status status = client_run(client, &call, deadline_ms);
+    if (status == KTH_OK) {
+        share_lock(&client->share);
+        bool same = client_session_opened(session, call.body, now_ms);
+        share_unlock(&client->share);
+        if (!same) {
+            status = client_fail(client, KTH_ERR_SESSION, "the session had ended");
+            client_session_forget(client, session);
+        }
+    } else {
+        share_lock(&client->share);
+        client_session_claimed(session, status, NULL);
+        share_unlock(&client->share);
+    }
+    call_release(&call);
+    return status;
+}
+
+void client_session_clear(struct client_session *session)
+{
+    given_release(&session->given);
+    *session = (struct client_session){0};
+}
+
+bool client_session_is_known(const struct client_session *session)
+{
+    return session->open || session->in_doubt;
+}
+
+void client_session_forget(struct kth_client *client, struct client_session *session)
+{
+    share_lock(&client->share);
+    client_session_clear(session);
+    session->busy = true;
+    share_unlock(&client->share);
+}
+
+void client_session_ended(struct kth_client *client, struct client_session *session,
+                          const struct kth_id *id)
+{
+    share_lock(&client->share);
+    if (!session->busy && kth_id_equal(&session->id, id)) client_session_clear(session);
+    share_unlock(&client->share);
+}

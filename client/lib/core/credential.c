@@ -1,0 +1,74 @@
+#include "client/lib/core/credential.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define TOKEN_VARIABLE "KATHIKON_TOKEN"
+#define FILE_VARIABLE  "KATHIKON_TOKEN_FILE"
+#define USER_VARIABLE  "KATHIKON_USER_TOKEN"
+
+/* A command that `kathikon work` runs finds the number of its job's lease under the same name, and the token of the
+ * worker's user in USER_VARIABLE. That is read last: what such a command sets by itself counts. */
+static bool is_of_job(const char *token)
+{
+    return strspn(token, "0123456789") == strlen(token);
+}
+
+enum kth_status credential_init(struct credential *credential, struct error *err)
+{
+    *credential = (struct credential){0};
+    /* NOLINTBEGIN(concurrency-mt-unsafe): as any library does that reads its environment */
+    const char *token = getenv(TOKEN_VARIABLE);
+    const char *file = getenv(FILE_VARIABLE);
+    const char *user = getenv(USER_VARIABLE);
+    /* NOLINTEND(concurrency-mt-unsafe) */
+    if (token != NULL && !is_of_job(token)) {
+        return token_parse(slice_text(token), TOKEN_VARIABLE, &credential->token, err);
+    }
+    if (file != NULL && file[0] != '\0') return credential_set_file(credential, file, err);
+    if (user == NULL || user[0] == '\0') return KTH_OK;
+    return token_parse(slice_text(user), USER_VARIABLE, &credential->token, err);
+}
+
+void credential_release(struct credential *credential)
+{
+    token_wipe(&credential->token);
+    free(credential->file);
+    credential->file = NULL;
+}
+
+enum kth_status credential_set(struct credential *credential, const char *token, struct error *err)
+{
+    struct token taken = {0};
+    if (token != NULL) {
+        enum kth_status status = token_parse(slice_text(token), "what was given", &taken, err);
+        if (status != KTH_OK) return status;
+    }
+    credential_release(credential);
+    credential->token = taken;
+    token_wipe(&taken);
+    return KTH_OK;
+}
+
+enum kth_status credential_set_file(struct credential *credential, const char *path,
+                                    struct error *err)
+{
+    /* Read at once, so that who gives it hears what is wrong with it. */
+    struct token token = {0};
+    enum kth_status status = token_read(path, &token, err);
+    token_wipe(&token);
+    if (status != KTH_OK) return status;
+    char *file = strdup(path);
+    if (file == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory for a path");
+    credential_release(credential);
+    credential->file = file;
+    return KTH_OK;
+}
+
+bool credential_get(void *context, struct token *token_out, struct error *err)
+{
+    const struct credential *credential = context;
+    if (credential->file != NULL) return token_read(credential->file, token_out, err) == KTH_OK;
+    *token_out = credential->token;
+    return true;
+}

@@ -1,0 +1,172 @@
+#include "client/lib/core/shared_engine.h"
+
+#include <limits.h>
+#include <poll.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "raft_fsm/base/assert.h"
+#include "rpc/client/os.h"
+
+#define AGAIN_MS 10 /* for a poll that nobody can wake, since there was no descriptor */
+
+void share_init(struct share *share)
+{
+    share->wake_fd = -1;
+    (void)pthread_mutex_init(&share->lock, NULL);
+    (void)pthread_cond_init(&share->lanes_changed, NULL);
+}
+
+void share_release(struct share *share)
+{
+    KTH_ASSERT(share->driver == NULL);
+    KTH_ASSERT(share->asleep == NULL);
+    calls_release(&share->calls);
+    if (share->wake_fd >= 0) (void)close(share->wake_fd);
+    (void)pthread_cond_destroy(&share->lanes_changed);
+    (void)pthread_mutex_destroy(&share->lock);
+}
+
+/* Lock and condition are left as they are: to destroy one that others wait for is to wait for them. */
+bool share_drop(struct share *share)
+{
+    if (pthread_mutex_trylock(&share->lock) != 0) return false;
+    calls_drop(&share->calls);
+    if (share->wake_fd >= 0) (void)close(share->wake_fd);
+    return true;
+}
+
+void share_lock(struct share *share)
+{
+    int failed = pthread_mutex_lock(&share->lock);
+    KTH_ASSERT(failed == 0);
+}
+
+void share_unlock(struct share *share)
+{
+    int failed = pthread_mutex_unlock(&share->lock);
+    KTH_ASSERT(failed == 0);
+}
+
+void waiter_init(struct waiter *waiter)
+{
+    *waiter = (struct waiter){0};
+    (void)pthread_cond_init(&waiter->changed, NULL);
+}
+
+void waiter_release(struct waiter *waiter)
+{
+    KTH_ASSERT(waiter->over.first == NULL);
+    (void)pthread_cond_destroy(&waiter->changed);
+}
+
+/* Inside the lock, in whichever thread drives. */
+static void note_over(struct call *call)
+{
+    struct waiter *waiter = call->owner;
+    call_list_add(&waiter->over, call);
+    (void)pthread_cond_signal(&waiter->changed);
+}
+
+static void wake_driver(struct share *share)
+{
+    if (share->wake_fd >= 0) (void)eventfd_write(share->wake_fd, 1);
+}
+
+/* A thread that was cancelled in here would never hand on the lock or the connection: it is cancelled when
+ * its call is over. */
+static int cancel_put_off(void)
+{
+    int before = 0;
+    (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
+    return before;
+}
+
+void share_submit(struct share *share, struct waiter *waiter, struct call *call)
+{
+    short events = 0;
+    int cancel = cancel_put_off();
+    call->owner = waiter;
+    call->done = note_over;
+    share_lock(share);
+    calls_submit(&share->calls, call);
+    if (share->driver != NULL) {
+        calls_push(&share->calls);
+        (void)calls_wait_fd(&share->calls, &events);
+        if (events != share->polled_events || calls_due_ms(&share->calls) < share->polled_due_ms) {
+            wake_driver(share);
+        }
+    }
+    share_unlock(share);
+    (void)pthread_setcancelstate(cancel, NULL);
+}
+
+/* Polls without the lock, until @waiter has a call that is over. */
+static void drive(struct share *share, const struct waiter *waiter)
+{
+    /* Made here, since a child of fork() must not share it with its parent. */
+    if (share->wake_fd < 0) share->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    calls_step(&share->calls);
+    while (waiter->over.first == NULL) {
+        struct pollfd polled[2] = {{0}, {.fd = share->wake_fd, .events = POLLIN}};
+        uint64_t now_ms = os_now_ms();
+        uint64_t due_ms = calls_due_ms(&share->calls);
+        if (share->watch != NULL) due_ms = share->watch(share->watch_context, now_ms, due_ms);
+        int timeout = -1;
+        if (due_ms != UINT64_MAX) {
+            uint64_t left = due_ms > now_ms ? due_ms - now_ms : 0;
+            timeout = left > INT_MAX ? INT_MAX : (int)left;
+        }
+        if (share->wake_fd < 0 && (timeout < 0 || timeout > AGAIN_MS)) timeout = AGAIN_MS;
+        polled[0].fd = calls_wait_fd(&share->calls, &polled[0].events);
+        share->polled_events = polled[0].events;
+        share->polled_due_ms = due_ms;
+        share_unlock(share);
+        (void)poll(polled, 2, timeout);
+        share_lock(share);
+        if (polled[1].revents != 0) {
+            eventfd_t count = 0;
+            (void)eventfd_read(share->wake_fd, &count);
+        }
+        calls_step(&share->calls);
+    }
+}
+
+static void sleep_until_called(struct share *share, struct waiter *waiter)
+{
+    waiter->previous = NULL;
+    waiter->next = share->asleep;
+    if (waiter->next != NULL) waiter->next->previous = waiter;
+    share->asleep = waiter;
+    (void)pthread_cond_wait(&waiter->changed, &share->lock);
+    if (waiter->next != NULL) waiter->next->previous = waiter->previous;
+    if (waiter->previous != NULL) {
+        waiter->previous->next = waiter->next;
+    } else {
+        share->asleep = waiter->next;
+    }
+}
+
+struct call *share_take(struct share *share, struct waiter *waiter)
+{
+    int cancel = cancel_put_off();
+    share_lock(share);
+    while (waiter->over.first == NULL) {
+        if (share->driver != NULL) {
+            sleep_until_called(share, waiter);
+            continue;
+        }
+        share->driver = waiter;
+        drive(share, waiter);
+        share->driver = NULL;
+    }
+    /* Who leaves sees to it that somebody drives for those who stay. */
+    if (share->driver == NULL && share->asleep != NULL) {
+        (void)pthread_cond_signal(&share->asleep->changed);
+    }
+    struct call *call = waiter->over.first;
+    call_list_remove(&waiter->over, call);
+    share_unlock(share);
+    (void)pthread_setcancelstate(cancel, NULL);
+    return call;
+}

@@ -1,0 +1,84 @@
+#include "client/lib/core/spool_fallback.h"
+
+#include <stdatomic.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "client/lib/core/bulk_call.h"
+#include "client/lib/core/spool.h"
+#include "rpc/client/os.h"
+
+#define TRY_MS 1000u /* while no node answers: between two tries, and for each of them */
+
+enum kth_status kth_client_set_spool(struct kth_client *client, const char *folder)
+{
+    struct error err;
+    int opened = -1;
+    if (!client_begin(client)) return KTH_ERR_MISUSE;
+    if (folder == NULL) return client_fail(client, KTH_ERR_MISUSE, "folder is NULL");
+    enum kth_status status = spool_open(folder, &opened, &err);
+    if (status != KTH_OK) return client_fail(client, status, "%s", err.text);
+    if (client->spare.is_set) (void)close(client->spare.folder);
+    client->spare.folder = opened;
+    client->spare.is_set = true;
+    return KTH_OK;
+}
+
+/* What is sent later has to be the same content as the first try, and a delay would begin anew. */
+static void times_fix(struct kth_new_job *jobs, size_t count)
+{
+    uint64_t now_ms = os_wall_ms();
+    for (size_t i = 0; i < count; i++) {
+        if (jobs[i].schedule_at_ms == 0 && jobs[i].schedule_in_ms != 0) {
+            jobs[i].schedule_at_ms = now_ms + jobs[i].schedule_in_ms;
+        }
+        jobs[i].schedule_in_ms = 0;
+    }
+}
+
+static bool all_answered(const struct kth_new_job *jobs, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (jobs[i].status == KTH_ERR_UNKNOWN) return false;
+    }
+    return true;
+}
+
+static bool is_away(enum kth_status status)
+{
+    return status == KTH_ERR_UNKNOWN || status == KTH_ERR_TIMEOUT ||
+           status == KTH_ERR_UNAVAILABLE || status == KTH_ERR_CLOSED;
+}
+
+static bool has_no_room(enum kth_status status)
+{
+    return status == KTH_ERR_MEMORY || status == KTH_ERR_NOSPACE;
+}
+
+enum kth_status spare_enqueue(struct kth_client *client, struct kth_new_job *jobs,
+                              struct many *many)
+{
+    struct error err;
+    struct spare *spare = &client->spare;
+    uint64_t now_ms = os_now_ms();
+    uint64_t try_ms = atomic_load(&spare->try_ms);
+    times_fix(jobs, many->count);
+    if (now_ms < try_ms && spool_jobs(spare->folder, jobs, many->count, &err) == KTH_OK &&
+        all_answered(jobs, many->count)) {
+        return KTH_OK;
+    }
+    if (try_ms != 0 && now_ms >= try_ms) {
+        atomic_store(&spare->try_ms, now_ms + 2 * TRY_MS); /* the other threads spool meanwhile */
+        many->timeout_ms = TRY_MS;
+    }
+    enum kth_status status = many_run(client, many);
+    atomic_store(&spare->try_ms, is_away(status) ? os_now_ms() + TRY_MS : 0);
+    if (status != KTH_OK && !is_away(status) && !has_no_room(status)) return status;
+    if (spool_jobs(spare->folder, jobs, many->count, &err) != KTH_OK) {
+        if (status == KTH_OK) return KTH_OK; /* each job has its own reason */
+        char words[CLIENT_ERROR_SIZE];
+        (void)snprintf(words, sizeof words, "%s", kth_client_error(client));
+        return client_fail(client, status, "%s; nor is it spooled: %s", words, err.text);
+    }
+    return all_answered(jobs, many->count) ? KTH_OK : status;
+}

@@ -1,0 +1,291 @@
+/* worker.c - the worker's handle, its threads and its end. One thread claims (the caller's), one renews,
+ * the others run handlers. All use one handle, so what they ask is pipelined on one connection. */
+#include <kathikon/worker.h>
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "client/lib/worker/worker_internal.h"
+#include "raft_fsm/base/limits.h"
+#include "rpc/client/os.h"
+
+#define CONCURRENCY_DEFAULT 4u
+#define GRACE_MS_DEFAULT    25000u
+#define CALL_MS             5000u /* of one call; what matters is called again */
+
+/* ---- Opening ---- */
+
+void kth_worker_options_init(struct kth_worker_options *options)
+{
+    if (options == NULL) return;
+    *options = (struct kth_worker_options){
+        .size = sizeof *options,
+        .concurrency = CONCURRENCY_DEFAULT,
+        .grace_ms = GRACE_MS_DEFAULT,
+    };
+}
+
+static const char *fault_of(const struct kth_worker_options *options)
+{
+    struct kth_claim_options claim;
+    struct command_claim command;
+    const char *why = NULL;
+    if (options->concurrency > WORKER_CONCURRENCY_MAX) return "concurrency is over 256";
+    kth_claim_options_init(&claim);
+    claim.queues = options->queues;
+    claim.queue_count = options->queue_count;
+    claim.weights = options->weights;
+    claim.lease_ms = options->lease_ms;
+    return client_claim_read(&claim, &command, &why) == KTH_OK ? NULL : why;
+}
+
+static void keep_options(struct kth_worker *worker, const struct kth_worker_options *options)
+{
+    worker->concurrency = options->concurrency == 0 ? CONCURRENCY_DEFAULT : options->concurrency;
+    worker->grace_ms = options->grace_ms;
+    worker->lease_ms = options->lease_ms;
+    worker->weighted = options->queues != NULL && options->weights != NULL;
+    worker->queue_count = options->queues == NULL ? 1 : options->queue_count;
+    for (size_t i = 0; i < worker->queue_count; i++) {
+        const char *name = options->queues == NULL ? "default" : options->queues[i];
+        (void)snprintf(worker->queue_names[i], sizeof worker->queue_names[i], "%s", name);
+        worker->queues[i] = worker->queue_names[i];
+        if (options->queues != NULL && options->weights != NULL) {
+            worker->weights[i] = options->weights[i];
+        }
+    }
+}
+
+/* Waits end by the clock that leases have: the time of day may be set back by an hour. */
+static void init_lock(struct kth_worker *worker)
+{
+    pthread_condattr_t clock;
+    (void)pthread_condattr_init(&clock);
+    (void)pthread_condattr_setclock(&clock, CLOCK_MONOTONIC);
+    (void)pthread_mutex_init(&worker->lock, NULL);
+    (void)pthread_cond_init(&worker->ready, &clock);
+    (void)pthread_cond_init(&worker->changed, &clock);
+    (void)pthread_condattr_destroy(&clock);
+}
+
+enum kth_status kth_worker_open(const struct kth_worker_options *options,
+                                struct kth_worker **worker_out, const char **error_out)
+{
+    struct kth_worker_options defaults;
+    struct kth_client_options plain;
+    const char *unused = NULL;
+    if (error_out == NULL) error_out = &unused;
+    kth_worker_options_init(&defaults);
+    if (options == NULL) options = &defaults;
+    if (worker_out == NULL || options->size != sizeof *options) {
+        *error_out = "worker_out is NULL, or kth_worker_options_init() was not called";
+        return KTH_ERR_MISUSE;
+    }
+    const char *fault = fault_of(options);
+    if (fault != NULL) {
+        *error_out = fault;
+        return KTH_ERR_INVALID;
+    }
+    struct kth_worker *worker = calloc(1, sizeof *worker);
+    if (worker == NULL) {
+        *error_out = "no memory for a worker";
+        return KTH_ERR_NOMEM;
+    }
+    keep_options(worker, options);
+    kth_client_options_init(&plain);
+    plain.nodes = options->nodes;
+    plain.name = options->name;
+    plain.timeout_ms = CALL_MS;
+    plain.tls_ca = options->tls_ca;
+    plain.tls_cert = options->tls_cert;
+    plain.tls_key = options->tls_key;
+    enum kth_status status = kth_client_open(&plain, &worker->client, error_out);
+    if (status != KTH_OK) {
+        free(worker);
+        return status;
+    }
+    worker_keeper_init(&worker->keeper, options);
+    init_lock(worker);
+    ring_init(&worker->tasks_free);
+    ring_init(&worker->tasks_ready);
+    for (uint32_t i = 0; i < 2 * worker->concurrency; i++) {
+        worker->tasks[i].worker = worker;
+        ring_add(&worker->tasks_free, &worker->tasks[i].in_state);
+    }
+    *worker_out = worker;
+    return KTH_OK;
+}
+
+static int compare_handlers(const void *a, const void *b)
+{
+    return strcmp(((const struct worker_handler *)a)->name,
+                  ((const struct worker_handler *)b)->name);
+}
+
+enum kth_status kth_worker_handle(struct kth_worker *worker, const char *name, kth_handler *handler,
+                                  void *data, uint32_t time_limit_ms)
+{
+    if (worker == NULL) return KTH_ERR_MISUSE;
+    worker->error[0] = '\0';
+    if (name == NULL || handler == NULL || worker->started) {
+        return worker_fail(worker, KTH_ERR_MISUSE,
+                           "name or handler is NULL, or kth_worker_run() was called");
+    }
+    if (name[0] == '\0' || strlen(name) > KTH_WORKER_NAME_MAX) {
+        return worker_fail(worker, KTH_ERR_INVALID, "name is not 1 to 255 bytes long");
+    }
+    const struct worker_handler *known = worker_handler_find(worker, name);
+    if (known != NULL && known != &worker->others) {
+        return worker_fail(worker, KTH_ERR_EXISTS, "'%s' has a handler already", name);
+    }
+    if (worker->handler_count == WORKER_HANDLERS_MAX) {
+        return worker_fail(worker, KTH_ERR_LIMIT, "there are 64 handlers, which is the most");
+    }
+    struct worker_handler *at = &worker->handlers[worker->handler_count++];
+    (void)snprintf(at->name, sizeof at->name, "%s", name);
+    at->run = handler;
+    at->data = data;
+    at->time_limit_ms = time_limit_ms;
+    qsort(worker->handlers, worker->handler_count, sizeof *at, compare_handlers);
+    return KTH_OK;
+}
+
+enum kth_status kth_worker_handle_others(struct kth_worker *worker, kth_handler *handler,
+                                         void *data, uint32_t time_limit_ms)
+{
+    if (worker == NULL) return KTH_ERR_MISUSE;
+    worker->error[0] = '\0';
+    if (handler == NULL || worker->started) {
+        return worker_fail(worker, KTH_ERR_MISUSE,
+                           "handler is NULL, or kth_worker_run() was called");
+    }
+    if (worker->others.run != NULL) {
+        return worker_fail(worker, KTH_ERR_EXISTS, "all other names have a handler already");
+    }
+    worker->others =
+        (struct worker_handler){.run = handler, .data = data, .time_limit_ms = time_limit_ms};
+    return KTH_OK;
+}
+
+void kth_worker_end_after(struct kth_worker *worker, uint64_t jobs_max, uint64_t idle_ms)
+{
+    if (worker == NULL || worker->started) return;
+    worker->end.jobs_max = jobs_max;
+    worker->end.idle_ms = idle_ms;
+}
+
+/* ---- Words for people ---- */
+
+void kth_worker_listen(struct kth_worker *worker, kth_worker_listener *listener, void *data)
+{
+    if (worker == NULL || worker->started) return;
+    worker->listener = listener;
+    worker->listener_data = data;
+}
+
+/* ---- Threads ---- */
+
+static enum kth_status start_threads(struct kth_worker *worker)
+{
+    bool good = true;
+    (void)pthread_mutex_lock(&worker->lock);
+    while (good && worker->thread_count < worker->concurrency) {
+        good = worker_add_thread(worker);
+    }
+    (void)pthread_mutex_unlock(&worker->lock);
+    if (!good) return worker_fail(worker, KTH_ERR_NOMEM, "no thread for a handler");
+    if (pthread_create(&worker->beat_thread, NULL, worker_beat, worker) != 0) {
+        return worker_fail(worker, KTH_ERR_NOMEM, "no thread for heartbeats");
+    }
+    worker->beats = true;
+    return KTH_OK;
+}
+
+/* ---- The end ---- */
+
+/* Waits until each job has ended and was reported, or the grace time is over. Inside the lock. */
+static void drain(struct kth_worker *worker)
+{
+    while (worker->open > 0) {
+        uint64_t now_ms = os_now_ms();
+        uint64_t until_ms = atomic_load(&worker->stop_by_ms); /* may become earlier */
+        if (now_ms >= until_ms) break;
+        uint64_t left = until_ms - now_ms;
+        worker_wait(worker, left < WORKER_AGAIN_MS ? (uint32_t)left : WORKER_AGAIN_MS);
+    }
+}
+
+/* What still runs goes back: true if there is any. What has ended is reported, if that can be done soon. Inside the
+ * lock. */
+static bool give_back(struct kth_worker *worker)
+{
+    uint64_t until_ms = os_now_ms() + WORKER_LAST_MS;
+    bool any = worker->busy + worker->hung > 0;
+    for (uint32_t i = 0; i < 2 * worker->concurrency; i++) {
+        struct kth_task *task = &worker->tasks[i];
+        if (task->state == TASK_FREE || task->state == TASK_ENDED) continue;
+        if (!atomic_exchange(&task->lost, true)) worker_give_back(worker, task->job);
+    }
+    while ((worker->back.count > 0 || worker->open > worker->busy + worker->hung) &&
+           os_now_ms() < until_ms) {
+        worker_wait(worker, WORKER_AGAIN_MS);
+    }
+    for (uint32_t i = 0; i < 2 * worker->concurrency; i++) {
+        if (worker->tasks[i].state == TASK_ENDED) atomic_store(&worker->tasks[i].lost, true);
+    }
+    return any;
+}
+
+enum kth_status kth_worker_run(struct kth_worker *worker)
+{
+    if (worker == NULL) return KTH_ERR_MISUSE;
+    worker->error[0] = '\0';
+    if (!home_enter(&worker->home)) return worker_fail(worker, KTH_ERR_MISUSE, HOME_WORDS);
+    if (worker->started) return worker_fail(worker, KTH_ERR_MISUSE, "a worker runs once");
+    worker->started = true;
+    worker_keeper_start(worker);
+    enum kth_status status = start_threads(worker);
+    if (status == KTH_OK) status = worker_claim(worker);
+    kth_worker_stop(worker);
+    (void)pthread_mutex_lock(&worker->lock);
+    drain(worker);
+    bool busy = give_back(worker);
+    (void)pthread_mutex_unlock(&worker->lock);
+    worker_keeper_dismiss(&worker->keeper);
+    if (status != KTH_OK || !busy) return status;
+    return worker_fail(worker, KTH_ERR_BUSY, "handlers still ran after grace_ms");
+}
+
+void kth_worker_close(struct kth_worker *worker)
+{
+    if (worker == NULL) return;
+    if (home_is_elsewhere(&worker->home)) {
+        worker_keeper_release(&worker->keeper, false);
+        kth_client_close(worker->client, 0); /* threads and jobs are the parent's */
+        free(worker);
+        return;
+    }
+    (void)pthread_mutex_lock(&worker->lock);
+    worker->over = true;
+    (void)pthread_cond_broadcast(&worker->ready);
+    (void)pthread_cond_broadcast(&worker->changed);
+    (void)pthread_mutex_unlock(&worker->lock);
+    for (uint32_t i = 0; i < worker->thread_count; i++) {
+        (void)pthread_join(worker->threads[i].id, NULL); /* no longer changes */
+    }
+    /* A job whose thread was ended by a handler just now: it went back when the grace time was over. */
+    for (uint32_t i = 0; i < 2 * worker->concurrency; i++) {
+        if (worker->tasks[i].state != TASK_FREE) worker_let_go(worker, &worker->tasks[i]);
+    }
+    if (worker->beats) (void)pthread_join(worker->beat_thread, NULL);
+    worker_keeper_release(&worker->keeper, true);
+    kth_client_close(worker->client, WORKER_LAST_MS);
+    (void)pthread_cond_destroy(&worker->ready);
+    (void)pthread_cond_destroy(&worker->changed);
+    (void)pthread_mutex_destroy(&worker->lock);
+    free(worker);
+}

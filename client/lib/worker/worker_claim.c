@@ -1,0 +1,223 @@
+/* worker_claim.c - the worker's jobs: as many are claimed as handlers are free, and when none is. */
+#include <stdlib.h>
+
+#include "client/lib/worker/worker_internal.h"
+#include "rpc/client/os.h"
+
+#define WAIT_MS 1000u /* of a claim: a stop is noticed after it */
+
+/* How many jobs it may claim now. Inside the lock. */
+static uint32_t places_free(const struct kth_worker *worker)
+{
+    const struct worker_end *end = &worker->end;
+    uint32_t room = 2 * worker->concurrency - worker->open;
+    uint32_t count = worker->concurrency - worker->busy;
+    if (atomic_load(&worker->quiet) || worker->back.count > 0) return 0;
+    if (worker->hung >= worker->concurrency) return 0;
+    if (os_now_ms() < worker->trouble.until_ms) return 0;
+    if (count > room) count = room;
+    if (count > 1 && worker->trouble.pause_ms > 0) count = 1; /* to try */
+    if (end->jobs_max != 0 && end->jobs_max - end->begun < count) {
+        count = (uint32_t)(end->jobs_max - end->begun);
+    }
+    return count;
+}
+
+/* A handler that goes on after its job has failed keeps its thread, but not its place: another thread takes that. When all
+ * places have hung, the worker claims nothing more, so none is wanted. Inside the lock. */
+static void free_places(struct kth_worker *worker)
+{
+    for (uint32_t i = 0; i < 2 * worker->concurrency; i++) {
+        struct kth_task *task = &worker->tasks[i];
+        uint32_t hung = worker->hung + 1;
+        if (task->state != TASK_RUNNING || !task->overdue_told) continue;
+        bool wanted =
+            hung < worker->concurrency && worker->thread_count - hung < worker->concurrency;
+        if (wanted && !worker_add_thread(worker)) break; /* a little later */
+        if (hung == worker->concurrency) worker->hung_at_ms = os_now_ms();
+        worker->hung = hung;
+        worker->busy--;
+        task->hangs = true;
+        task->state = TASK_ENDED;
+    }
+}
+
+/* Its handlers have taken all its threads, and do not return. Inside the lock. */
+static bool is_stuck(const struct kth_worker *worker)
+{
+    return worker->hung >= worker->concurrency && worker->open == worker->hung &&
+           os_now_ms() >= worker->hung_at_ms + WORKER_PATIENCE_MS;
+}
+
+/* All that it was to do is done. Inside the lock. */
+static bool is_finished(const struct kth_worker *worker)
+{
+    const struct worker_end *end = &worker->end;
+    if (worker->open > 0 || worker->back.count > 0) return false;
+    if (end->jobs_max != 0 && end->begun >= end->jobs_max) return true;
+    uint64_t since_ms = end->idle_since_ms;
+    if (end->idle_ms == 0 || since_ms == 0) return false;
+    if (since_ms < worker->trouble.until_ms) since_ms = worker->trouble.until_ms;
+    return os_now_ms() >= since_ms + end->idle_ms;
+}
+
+/* How many jobs there is room for, once there is any; 0: it is to stop, and @stuck_out says whether by necessity. */
+static uint32_t wait_free(struct kth_worker *worker, bool *stuck_out)
+{
+    uint32_t count = 0;
+    bool stuck = false;
+    (void)pthread_mutex_lock(&worker->lock);
+    while (count == 0 && !stuck && !worker_is_stopping(worker) && !is_finished(worker)) {
+        free_places(worker);
+        count = places_free(worker);
+        stuck = is_stuck(worker);
+        if (count == 0 && !stuck) worker_wait(worker, WORKER_AGAIN_MS);
+    }
+    (void)pthread_mutex_unlock(&worker->lock);
+    *stuck_out = stuck;
+    return count;
+}
+
+/* Inside the lock. */
+static void begin_task(struct kth_worker *worker, struct worker_jobs *jobs, size_t index,
+                       uint64_t asked_at_ms)
+{
+    struct kth_task *task = RING_OWNER(worker->tasks_free.next, struct kth_task, in_state);
+    const struct kth_claimed *job = &jobs->list->jobs[index];
+    struct worker_trouble *trouble = &worker->trouble;
+    jobs->users++;
+    task->number = ++worker->task_number;
+    task->jobs = jobs;
+    task->job = job;
+    task->begun_at_ms = os_now_ms();
+    task->due_at_ms = 0;
+    task->outcome = OUTCOME_COMPLETE;
+    task->backs_off = false;
+    task->overdue = false;
+    task->overdue_told = false;
+    task->hangs = false;
+    task->progress_new = false;
+    atomic_store(&task->cancelled, false);
+    atomic_store(&task->lost, false);
+    atomic_store(&task->lease_until_ms, asked_at_ms + job->lease_ms);
+    task->state = TASK_READY;
+    ring_remove(&task->in_state);
+    ring_add(&worker->tasks_ready, &task->in_state);
+    worker->busy++;
+    worker->open++;
+    worker->end.begun++;
+    if (trouble->pause_ms > 0) trouble->until_ms = task->begun_at_ms + trouble->pause_ms;
+    if (job->lease_ms < worker->lease_shortest_ms || worker->open == 1) {
+        worker->lease_shortest_ms = job->lease_ms;
+    }
+    (void)pthread_cond_signal(&worker->ready);
+}
+
+/* A claim whose answer was lost is made again, and then gives what it gave before: there may be no place. */
+static void begin_or_give_back(struct kth_worker *worker, struct worker_jobs *jobs, size_t index,
+                               uint64_t asked_at_ms)
+{
+    (void)pthread_mutex_lock(&worker->lock);
+    if (!ring_is_empty(&worker->tasks_free) && worker->busy < worker->concurrency &&
+        !worker_is_stopping(worker) && !atomic_load(&worker->quiet)) {
+        begin_task(worker, jobs, index, asked_at_ms);
+    } else {
+        worker_give_back(worker, &jobs->list->jobs[index]);
+    }
+    (void)pthread_mutex_unlock(&worker->lock);
+}
+
+static void take_jobs(struct kth_worker *worker, struct kth_claimed_list *list,
+                      uint64_t asked_at_ms)
+{
+    struct worker_jobs *jobs = calloc(1, sizeof *jobs);
+    worker_keeper_tell(worker);
+    if (jobs == NULL) {
+        (void)pthread_mutex_lock(&worker->lock);
+        for (size_t i = 0; i < list->count; i++) {
+            worker_give_back(worker, &list->jobs[i]);
+        }
+        (void)pthread_mutex_unlock(&worker->lock);
+        kth_claimed_list_free(list);
+        return;
+    }
+    *jobs = (struct worker_jobs){.list = list, .users = 1};
+    for (size_t i = 0; i < list->count; i++) {
+        begin_or_give_back(worker, jobs, i, asked_at_ms);
+    }
+    worker_leave_jobs(worker, jobs);
+}
+
+/* The time without jobs begins with the first claim. */
+static void begin_idle(struct kth_worker *worker, uint64_t asked_at_ms)
+{
+    (void)pthread_mutex_lock(&worker->lock);
+    if (worker->end.idle_since_ms == 0) worker->end.idle_since_ms = asked_at_ms;
+    (void)pthread_mutex_unlock(&worker->lock);
+}
+
+static bool is_refusal(enum kth_status status)
+{
+    return status == KTH_ERR_VERSION || status == KTH_ERR_REFUSED || status == KTH_ERR_INVALID ||
+           status == KTH_ERR_MISUSE;
+}
+
+/* Whoever was served may be again: a token is replaced, or a right given back. False: there is no use in waiting longer. */
+static bool bears_refusal(struct kth_worker *worker, bool served, uint64_t *refused_at_ms)
+{
+    uint64_t now_ms = os_now_ms();
+    if (*refused_at_ms == 0) *refused_at_ms = now_ms;
+    if (!served || now_ms >= *refused_at_ms + WORKER_PATIENCE_MS) return false;
+    worker_tell_away(worker, "claim", kth_client_error(worker->client));
+    uint64_t until_ms = now_ms + WORKER_REFUSED_MS;
+    while (os_now_ms() < until_ms && !worker_is_stopping(worker)) {
+        worker_pause(worker, WORKER_AGAIN_MS);
+    }
+    return true;
+}
+
+enum kth_status worker_claim(struct kth_worker *worker)
+{
+    struct kth_claim_options options;
+    uint64_t asked_at_ms = 0;   /* leases of this claim cannot be older */
+    uint64_t refused_at_ms = 0; /* the first refusal after the last answer; 0: there is none */
+    bool served = false;
+    bool stuck = false;
+    kth_claim_options_init(&options);
+    options.queues = worker->queues;
+    options.queue_count = worker->queue_count;
+    if (worker->weighted) options.weights = worker->weights;
+    options.lease_ms = worker->lease_ms;
+    options.wait_ms = WAIT_MS;
+    if (worker->end.idle_ms != 0 && worker->end.idle_ms < WAIT_MS) {
+        options.wait_ms = (uint32_t)worker->end.idle_ms;
+    }
+    for (;;) {
+        struct kth_claimed_list *list = NULL;
+        options.count_max = wait_free(worker, &stuck);
+        if (stuck) {
+            return worker_fail(worker, KTH_ERR_TIMEOUT,
+                               "all handlers have exceeded their time limit, and do not return");
+        }
+        if (options.count_max == 0) return KTH_OK;
+        /* One whose answer was lost is the same claim again: its jobs have been leased since then. */
+        if (asked_at_ms == 0) asked_at_ms = os_now_ms();
+        enum kth_status status = kth_claim(worker->client, &options, &list);
+        begin_idle(worker, asked_at_ms);
+        if (status == KTH_OK) {
+            take_jobs(worker, list, asked_at_ms);
+        } else if (status == KTH_ERR_SESSION) {
+            worker_lose(worker, os_now_ms(), NULL);
+        } else if (is_refusal(status)) {
+            if (bears_refusal(worker, served, &refused_at_ms)) continue;
+            return worker_fail(worker, status, "%s", kth_client_error(worker->client));
+        } else {
+            worker_tell_away(worker, "claim", kth_client_error(worker->client));
+            worker_pause(worker, WORKER_AGAIN_MS);
+            continue;
+        }
+        asked_at_ms = 0;
+        refused_at_ms = 0;
+        served = true;
+    }
+}

@@ -1,0 +1,273 @@
+/* worker_heartbeat.c - the thread beside the handlers: leases are renewed, cancels and losses noted, time limits kept; what
+ * the worker does not run goes back to the cluster, and an operator is obeyed. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/lib/worker/worker_internal.h"
+#include "raft_fsm/base/assert.h"
+#include "rpc/client/os.h"
+
+#define TICK_MS     100u   /* how often leases and time limits are looked at */
+#define PROGRESS_MS 1000u  /* how often what handlers say about their progress is passed on */
+#define BEAT_MS_MAX 20000u /* however long the leases are: a session ends after 60 s of silence */
+
+static int compare_held(const void *a, const void *b)
+{
+    const struct kth_held *one = a;
+    const struct kth_held *other = b;
+    if (one->token != other->token) return one->token < other->token ? -1 : 1;
+    return memcmp(&one->id, &other->id, sizeof one->id);
+}
+
+static const struct kth_held *held_find(const struct kth_held_list *list,
+                                        const struct kth_claimed *job)
+{
+    const struct kth_held wanted = {.id = job->id, .token = job->token};
+    if (list == NULL) return NULL;
+    return bsearch(&wanted, list->leases, list->count, sizeof wanted, compare_held);
+}
+
+void worker_lose(struct kth_worker *worker, uint64_t asked_at_ms, struct kth_held_list *held)
+{
+    if (held != NULL) qsort(held->leases, held->count, sizeof *held->leases, compare_held);
+    (void)pthread_mutex_lock(&worker->lock);
+    for (uint32_t i = 0; i < 2 * worker->concurrency; i++) {
+        struct kth_task *task = &worker->tasks[i];
+        if (task->state == TASK_FREE || task->begun_at_ms >= asked_at_ms) continue;
+        const struct kth_held *lease = held_find(held, task->job);
+        if (lease == NULL) {
+            atomic_store(&task->lost, true);
+            continue;
+        }
+        atomic_store(&task->lease_until_ms, asked_at_ms + task->job->lease_ms);
+        if (lease->cancel_requested) atomic_store(&task->cancelled, true);
+    }
+    (void)pthread_mutex_unlock(&worker->lock);
+}
+
+/* A task over its limit that the cluster has not heard of. */
+struct overdue {
+    struct kth_task *task;
+    uint64_t number; /* of the job that it had */
+    struct kth_id id;
+    uint64_t token;
+    uint32_t limit_ms;
+};
+
+/* A handler over its limit: its job fails now, whatever it does later. Looks from task *@at on, and leaves
+ * it behind the one that was found. False: there is none. */
+static bool find_overdue(struct kth_worker *worker, uint32_t *at, struct overdue *overdue_out)
+{
+    bool found = false;
+    uint64_t now_ms = os_now_ms();
+    (void)pthread_mutex_lock(&worker->lock);
+    for (; *at < 2 * worker->concurrency && !found; ++*at) {
+        struct kth_task *task = &worker->tasks[*at];
+        if (task->state == TASK_RUNNING && task->due_at_ms != 0 && now_ms >= task->due_at_ms) {
+            task->due_at_ms = 0;
+            task->overdue = !atomic_exchange(&task->lost, true);
+        }
+        if (task->state == TASK_FREE || !task->overdue || task->overdue_told) continue;
+        *overdue_out = (struct overdue){task, task->number, task->job->id, task->job->token,
+                                        task->time_limit_ms};
+        found = true;
+    }
+    (void)pthread_mutex_unlock(&worker->lock);
+    return found;
+}
+
+static void end_overdue(struct kth_worker *worker)
+{
+    struct overdue overdue;
+    uint32_t at = 0;
+    while (find_overdue(worker, &at, &overdue)) {
+        struct kth_fail_options options;
+        char reason[96];
+        (void)snprintf(reason, sizeof reason, "the handler exceeded its time limit of %u ms",
+                       (unsigned)overdue.limit_ms);
+        kth_fail_options_init(&options);
+        options.reason = reason;
+        enum kth_status status =
+            kth_fail(worker->client, &overdue.id, overdue.token, &options, NULL);
+        if (worker_is_open(status)) return; /* again with the next tick: leases come first */
+        (void)pthread_mutex_lock(&worker->lock);
+        if (overdue.task->number == overdue.number) overdue.task->overdue_told = true;
+        (void)pthread_cond_broadcast(&worker->changed);
+        (void)pthread_mutex_unlock(&worker->lock);
+    }
+}
+
+struct progress {
+    struct kth_task *task;
+    uint64_t number; /* of the job that it had */
+    struct kth_id id;
+    uint64_t token;
+    uint8_t percent;
+    char note[KTH_NOTE_MAX + 1];
+};
+
+/* Takes what one handler has said, and the cluster has not heard; as find_overdue(). */
+static bool take_progress(struct kth_worker *worker, uint32_t *at, struct progress *progress_out)
+{
+    bool found = false;
+    (void)pthread_mutex_lock(&worker->lock);
+    for (; *at < 2 * worker->concurrency && !found; ++*at) {
+        struct kth_task *task = &worker->tasks[*at];
+        if (task->state != TASK_RUNNING || !task->progress_new) continue;
+        *progress_out = (struct progress){.task = task,
+                                          .number = task->number,
+                                          .id = task->job->id,
+                                          .token = task->job->token,
+                                          .percent = task->percent};
+        memcpy(progress_out->note, task->note, sizeof task->note);
+        task->progress_new = false;
+        found = true;
+    }
+    (void)pthread_mutex_unlock(&worker->lock);
+    return found;
+}
+
+/* One that no node took is tried again in a second, unless there is a newer one by then. A refusal means
+ * that the job is lost, of which heartbeats tell, or that the words cannot be shown. */
+static void tell_progress(struct kth_worker *worker)
+{
+    struct progress progress;
+    uint32_t at = 0;
+    while (take_progress(worker, &at, &progress)) {
+        enum kth_status status = kth_progress(worker->client, &progress.id, progress.token,
+                                              progress.percent, progress.note);
+        if (!worker_is_open(status)) continue;
+        (void)pthread_mutex_lock(&worker->lock);
+        if (progress.task->number == progress.number) progress.task->progress_new = true;
+        (void)pthread_mutex_unlock(&worker->lock);
+        return;
+    }
+}
+
+/* ---- What goes back ---- */
+
+void worker_give_back(struct kth_worker *worker, const struct kth_claimed *job)
+{
+    struct worker_back *back = &worker->back;
+    KTH_ASSERT(back->count < sizeof back->leases / sizeof *back->leases);
+    back->leases[back->count++] = (struct kth_held){.id = job->id, .token = job->token};
+    back->fresh = true;
+    (void)pthread_cond_broadcast(&worker->changed);
+}
+
+/* Forgets the first @count but those whose call got no answer. */
+static void keep_open(struct kth_worker *worker, const struct call *calls, size_t count)
+{
+    struct worker_back *back = &worker->back;
+    size_t kept = 0;
+    (void)pthread_mutex_lock(&worker->lock);
+    for (size_t i = 0; i < back->count; i++) {
+        if (i < count && !worker_is_open(calls[i].status)) continue;
+        back->leases[kept++] = back->leases[i];
+    }
+    back->count = kept;
+    (void)pthread_cond_broadcast(&worker->changed);
+    (void)pthread_mutex_unlock(&worker->lock);
+}
+
+/* What got no answer stays for the next time. */
+static void send_back(struct kth_worker *worker)
+{
+    (void)pthread_mutex_lock(&worker->lock);
+    size_t count = worker->back.count; /* these stay where they are: others only add */
+    worker->back.fresh = false;
+    (void)pthread_mutex_unlock(&worker->lock);
+    struct call *calls = count > 0 ? calloc(count, sizeof *calls) : NULL;
+    if (calls == NULL) return;
+    for (size_t i = 0; i < count; i++) {
+        const struct kth_held *lease = &worker->back.leases[i];
+        call_init(&calls[i], KTH_COMMAND_BYTES_MAX);
+        command_encode_release(&calls[i].command,
+                               &(struct command_release){lease->id, lease->token});
+    }
+    client_run_all(worker->client, calls, count, os_now_ms() + WORKER_LAST_MS);
+    keep_open(worker, calls, count);
+    for (size_t i = 0; i < count; i++) {
+        call_release(&calls[i]);
+    }
+    free(calls);
+}
+
+/* ---- Wishes: kathikon workers quiet, kathikon workers stop ---- */
+
+/* Asks now and then, busy or not, and obeys. True: that was a sign of life, and there is nothing for which a heartbeat is
+ * needed as well. */
+static bool hear(struct kth_worker *worker)
+{
+    int wish = KTH_WISH_NONE;
+    bool heard = false;
+    uint64_t now_ms = os_now_ms();
+    if (worker->wish_at_ms == 0) worker->wish_at_ms = now_ms; /* it has just begun */
+    if (now_ms < worker->wish_at_ms + client_sign_ms(worker->client->session_ttl_ms)) return false;
+    worker->wish_at_ms = now_ms;
+    if (client_wish(worker->client, &wish, &heard) != KTH_OK) return false;
+    if (wish >= KTH_WISH_QUIET) worker_quiet(worker);
+    if (wish >= KTH_WISH_STOP) kth_worker_stop(worker);
+    /* Who claims nothing more needs heartbeats to give back what an answer that was lost had brought. */
+    (void)pthread_mutex_lock(&worker->lock);
+    bool idle = worker->open == 0 && !atomic_load(&worker->quiet);
+    (void)pthread_mutex_unlock(&worker->lock);
+    return heard && idle;
+}
+
+/* ---- The thread ---- */
+
+uint32_t worker_beat_every_ms(uint32_t open, uint32_t lease_shortest_ms)
+{
+    uint32_t every_ms = open > 0 ? lease_shortest_ms / 3 : BEAT_MS_MAX;
+    return every_ms < BEAT_MS_MAX ? every_ms : BEAT_MS_MAX;
+}
+
+/* Until the next tick, or until something is to go back. */
+static void wait_tick(struct kth_worker *worker)
+{
+    uint64_t until_ms = os_now_ms() + TICK_MS;
+    (void)pthread_mutex_lock(&worker->lock);
+    for (uint64_t now = os_now_ms(); now < until_ms; now = os_now_ms()) {
+        if ((worker->over && worker->open == 0) || worker->back.fresh) break;
+        worker_wait(worker, (uint32_t)(until_ms - now));
+    }
+    (void)pthread_mutex_unlock(&worker->lock);
+}
+
+void *worker_beat(void *argument)
+{
+    struct kth_worker *worker = argument;
+    uint64_t beat_at_ms = os_now_ms();
+    uint64_t progress_at_ms = 0;
+    bool over = false;
+    while (!over) {
+        wait_tick(worker);
+        (void)worker_keeper_reap(&worker->keeper);
+        send_back(worker); /* before a heartbeat renews what nobody runs */
+        end_overdue(worker);
+        if (hear(worker)) beat_at_ms = os_now_ms();
+        (void)pthread_mutex_lock(&worker->lock);
+        uint32_t every_ms = worker_beat_every_ms(worker->open, worker->lease_shortest_ms);
+        over = worker->over && worker->open == 0;
+        bool due = os_now_ms() - beat_at_ms >= every_ms;
+        (void)pthread_mutex_unlock(&worker->lock);
+        if (!over && !due && os_now_ms() - progress_at_ms >= PROGRESS_MS) {
+            tell_progress(worker);
+            progress_at_ms = os_now_ms();
+        }
+        if (over || !due) continue;
+        struct kth_held_list *held = NULL;
+        uint64_t asked_at_ms = os_now_ms();
+        enum kth_status status = kth_heartbeat(worker->client, &held);
+        if (status == KTH_OK || status == KTH_ERR_SESSION) {
+            beat_at_ms = asked_at_ms;
+            worker_lose(worker, asked_at_ms, held);
+        } else {
+            worker_tell_away(worker, "heartbeat", kth_client_error(worker->client));
+        }
+        kth_held_list_free(held);
+    }
+    return NULL;
+}

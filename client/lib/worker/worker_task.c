@@ -1,0 +1,445 @@
+/* worker_task.c - one job in its handler, what is reported of it, and the threads for that. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/lib/core/client.h"
+#include "client/lib/worker/worker_internal.h"
+#include "raft_fsm/base/text.h"
+#include "rpc/client/os.h"
+
+#define REPORT_MS    5000u /* of one try */
+#define PAUSE_MS     1000u /* the first one of a worker in trouble */
+#define PAUSE_MS_MAX 60000u
+
+/* A job of a name without a handler here goes back for AGAIN_MS, and fails when the name was met UNKNOWN_MS ago. */
+#define AGAIN_MS   10000u
+#define UNKNOWN_MS 600000u
+#define TELL_MS    60000u
+
+/* ---- What handlers call ---- */
+
+const struct kth_claimed *kth_task_job(const struct kth_task *task)
+{
+    return task->job;
+}
+
+bool kth_task_cancelled(const struct kth_task *task)
+{
+    return atomic_load(&task->cancelled);
+}
+
+bool kth_task_lost(const struct kth_task *task)
+{
+    if (atomic_load(&task->lost)) return true;
+    if (os_now_ms() < atomic_load(&task->lease_until_ms)) return false;
+    /* Who was told so has stopped in the middle: it stays so, and the cluster, which may still have the lease, is
+     * told. */
+    struct kth_worker *worker = task->worker;
+    (void)pthread_mutex_lock(&worker->lock);
+    if (!atomic_exchange(&worker->tasks[task - worker->tasks].lost, true)) {
+        worker_give_back(worker, task->job);
+    }
+    (void)pthread_mutex_unlock(&worker->lock);
+    return true;
+}
+
+uint32_t kth_task_grace_ms(const struct kth_task *task)
+{
+    uint64_t by_ms = atomic_load(&task->worker->stop_by_ms);
+    uint64_t now_ms = os_now_ms();
+    if (by_ms == 0) return UINT32_MAX;
+    return by_ms > now_ms ? (uint32_t)(by_ms - now_ms) : 0;
+}
+
+enum kth_status kth_task_result(struct kth_task *task, const void *result, size_t result_size)
+{
+    uint8_t *copy = NULL;
+    if (task == NULL || (result == NULL && result_size > 0)) return KTH_ERR_MISUSE;
+    if (result_size > KTH_RESULT_MAX) return KTH_ERR_TOO_LARGE;
+    if (result_size > 0) {
+        copy = malloc(result_size);
+        if (copy == NULL) return KTH_ERR_NOMEM;
+        memcpy(copy, result, result_size);
+    }
+    free(task->result);
+    task->result = copy;
+    task->result_size = result_size;
+    return KTH_OK;
+}
+
+void kth_task_progress(struct kth_task *task, uint8_t percent, const char *note)
+{
+    struct slice text = slice_text(note == NULL ? "" : note);
+    text.size = text_cut(text, KTH_NOTE_MAX);
+    (void)pthread_mutex_lock(&task->worker->lock);
+    task->percent = percent < 100 ? percent : 100;
+    if (text.size > 0) memcpy(task->note, text.data, text.size);
+    task->note[text.size] = '\0';
+    task->progress_new = true;
+    (void)pthread_mutex_unlock(&task->worker->lock);
+}
+
+void kth_task_fail(struct kth_task *task, const char *reason,
+                   const struct kth_fail_options *options)
+{
+    kth_fail_options_init(&task->fail);
+    if (options != NULL && options->size == sizeof *options) task->fail = *options;
+    struct slice text = client_reason(reason);
+    if (text.size > 0) memcpy(task->reason, text.data, text.size);
+    task->reason[text.size] = '\0';
+    task->fail.reason = task->reason;
+    task->outcome = OUTCOME_FAIL;
+}
+
+void kth_task_snooze(struct kth_task *task, uint64_t delay_ms)
+{
+    task->delay_ms = delay_ms;
+    task->outcome = OUTCOME_SNOOZE;
+}
+
+void kth_task_release(struct kth_task *task)
+{
+    task->outcome = OUTCOME_RELEASE;
+    task->backs_off = true;
+}
+
+void kth_task_back_off(struct kth_task *task)
+{
+    task->backs_off = true;
+}
+
+/* ---- One job ---- */
+
+void worker_leave_jobs(struct kth_worker *worker, struct worker_jobs *jobs)
+{
+    (void)pthread_mutex_lock(&worker->lock);
+    bool last = --jobs->users == 0;
+    (void)pthread_mutex_unlock(&worker->lock);
+    if (!last) return;
+    kth_claimed_list_free(jobs->list);
+    free(jobs);
+}
+
+void worker_let_go(struct kth_worker *worker, struct kth_task *task)
+{
+    struct worker_jobs *jobs = task->jobs;
+    free(task->result);
+    task->result = NULL;
+    task->result_size = 0;
+    (void)pthread_mutex_lock(&worker->lock);
+    task->state = TASK_FREE;
+    if (task->hangs) worker->hung--;
+    task->hangs = false;
+    ring_remove(&task->in_state);
+    ring_add(&worker->tasks_free, &task->in_state);
+    worker->open--;
+    worker->end.idle_since_ms = os_now_ms();
+    (void)pthread_cond_broadcast(&worker->changed);
+    (void)pthread_mutex_unlock(&worker->lock);
+    worker_leave_jobs(worker, jobs);
+}
+
+/* Its handler's place is free: the next job may be claimed. */
+static void leave_place(struct kth_task *task)
+{
+    struct kth_worker *worker = task->worker;
+    (void)pthread_mutex_lock(&worker->lock);
+    if (task->state == TASK_RUNNING) {
+        task->state = TASK_ENDED;
+        worker->busy--;
+        (void)pthread_cond_broadcast(&worker->changed);
+    }
+    (void)pthread_mutex_unlock(&worker->lock);
+}
+
+static void encode_report(struct kth_task *task, struct buffer *to)
+{
+    const struct kth_claimed *job = task->job;
+    struct command_fail fail;
+    switch (task->outcome) {
+    case OUTCOME_COMPLETE:
+        command_encode_complete(to,
+                                &(struct finish_item){
+                                    .id = job->id,
+                                    .token = job->token,
+                                    .result = slice_of(task->result, task->result_size),
+                                },
+                                1);
+        break;
+    case OUTCOME_FAIL:
+        client_fail_read(&task->fail, &job->id, job->token, &fail);
+        command_encode_fail(to, &fail);
+        break;
+    case OUTCOME_SNOOZE:
+        command_encode_snooze(to, &(struct command_snooze){job->id, job->token, task->delay_ms});
+        break;
+    case OUTCOME_RELEASE:
+        command_encode_release(to, &(struct command_release){job->id, job->token});
+        break;
+    }
+}
+
+/* The words about a refusal are put into @reason. */
+static enum kth_status report_once(struct kth_task *task, char *reason, size_t reason_size)
+{
+    struct waiter waiter;
+    struct call call;
+    struct share *share = &task->worker->client->share;
+    waiter_init(&waiter);
+    call_init(&call, KTH_COMMAND_BYTES_MAX);
+    encode_report(task, &call.command);
+    call.deadline_ms = os_now_ms() + REPORT_MS;
+    share_submit(share, &waiter, &call);
+    leave_place(task); /* the next claim follows the report without waiting for its answer */
+    (void)share_take(share, &waiter);
+    enum kth_status status = call.status;
+    (void)snprintf(reason, reason_size, "its outcome was refused: %.200s", call.words);
+    if (worker_is_open(status)) worker_tell_away(task->worker, "report", call.words);
+    call_release(&call);
+    waiter_release(&waiter);
+    return status;
+}
+
+static void tell_refusal(struct kth_task *task, const char *reason)
+{
+    char id[KTH_ID_TEXT_SIZE];
+    kth_id_format(&task->job->id, id);
+    worker_tell(task->worker, "job %s: %s", id, reason);
+}
+
+/* Until a node has answered, also when the lease should be over by this machine's clock: that of the
+ * cluster stands still without a leader, and the token decides. A report that was refused for its content
+ * becomes a failure. False: the cluster has taken neither. */
+static bool report(struct kth_task *task)
+{
+    bool taken = true;
+    uint64_t begun_ms = os_now_ms();
+    for (bool refused = false; !atomic_load(&task->lost);) {
+        char reason[256];
+        enum kth_status status = report_once(task, reason, sizeof reason);
+        if (worker_is_open(status)) {
+            worker_pause(task->worker, WORKER_AGAIN_MS);
+            continue;
+        }
+        /* A token that has ended is replaced; the job waits for it. */
+        if (status == KTH_ERR_REFUSED && os_now_ms() < begun_ms + WORKER_PATIENCE_MS) {
+            worker_tell_away(task->worker, "report", reason);
+            worker_pause(task->worker, WORKER_REFUSED_MS);
+            continue;
+        }
+        taken = status == KTH_OK;
+        if (!taken) tell_refusal(task, reason);
+        if (refused || (status != KTH_ERR_INVALID && status != KTH_ERR_TOO_LARGE)) break;
+        refused = true;
+        struct kth_fail_options options;
+        kth_fail_options_init(&options);
+        options.permanent = true; /* the next attempt would say the same */
+        kth_task_fail(task, reason, &options);
+    }
+    leave_place(task);
+    return taken;
+}
+
+/* A handler over its limit is reported by the thread that renews leases. False: it has not been, and the lease is
+ * over by the clock. */
+static bool wait_for_word(struct kth_task *task)
+{
+    struct kth_worker *worker = task->worker;
+    (void)pthread_mutex_lock(&worker->lock);
+    while (task->overdue && !task->overdue_told &&
+           os_now_ms() < atomic_load(&task->lease_until_ms)) {
+        worker_wait(worker, WORKER_AGAIN_MS);
+    }
+    bool told = !task->overdue || task->overdue_told;
+    (void)pthread_mutex_unlock(&worker->lock);
+    return told;
+}
+
+/* What a job tells of the worker. Those that were begun before the last pause tell nothing new. Inside the lock. */
+static void learn(struct kth_worker *worker, const struct kth_task *task)
+{
+    struct worker_trouble *trouble = &worker->trouble;
+    if (task->outcome == OUTCOME_RELEASE) worker->end.begun--; /* it has not run */
+    if (task->begun_at_ms <= trouble->since_ms || atomic_load(&task->lost)) return;
+    if (!task->backs_off) {
+        trouble->pause_ms = 0;
+        trouble->until_ms = 0;
+        return;
+    }
+    trouble->pause_ms = trouble->pause_ms == 0 ? PAUSE_MS : 2 * trouble->pause_ms;
+    if (trouble->pause_ms > PAUSE_MS_MAX) trouble->pause_ms = PAUSE_MS_MAX;
+    trouble->since_ms = os_now_ms();
+    trouble->until_ms = trouble->since_ms + trouble->pause_ms;
+}
+
+/* The handler has returned, or ended its thread. */
+static void finish(struct kth_task *task)
+{
+    struct kth_worker *worker = task->worker;
+    (void)pthread_mutex_lock(&worker->lock);
+    task->due_at_ms = 0;
+    learn(worker, task);
+    (void)pthread_mutex_unlock(&worker->lock);
+    bool taken = report(task) && wait_for_word(task);
+    if (!taken) {
+        /* Heartbeats would renew its lease, and nobody run it. If it is somebody else's, nothing happens. */
+        (void)pthread_mutex_lock(&worker->lock);
+        worker_give_back(worker, task->job);
+        (void)pthread_mutex_unlock(&worker->lock);
+    }
+    worker_let_go(worker, task);
+}
+
+/* ---- Threads ---- */
+
+static void *run_tasks(void *argument);
+
+struct run {
+    struct worker_thread *thread;
+    struct kth_task *task;
+};
+
+/* The thread ends: by pthread_exit() in the handler, or by somebody's pthread_cancel(). */
+static void on_thread_end(void *argument)
+{
+    const struct run *run = argument;
+    struct worker_thread *thread = run->thread;
+    struct kth_worker *worker = thread->worker;
+    kth_task_fail(run->task, "the handler ended its thread", NULL);
+    finish(run->task);
+    for (bool followed = false; !followed;) {
+        (void)pthread_mutex_lock(&worker->lock);
+        followed = worker->over;
+        if (!followed) {
+            pthread_t next;
+            thread->follows = true;
+            thread->before = thread->id;
+            followed = pthread_create(&next, NULL, run_tasks, thread) == 0;
+            if (followed) thread->id = next;
+        }
+        (void)pthread_mutex_unlock(&worker->lock);
+        if (!followed) worker_pause(worker, WORKER_AGAIN_MS);
+    }
+}
+
+static void run_handler(struct worker_thread *thread, struct kth_task *task,
+                        const struct worker_handler *handler)
+{
+    struct kth_worker *worker = thread->worker;
+    struct run run = {thread, task};
+    if (handler->time_limit_ms > 0) {
+        (void)pthread_mutex_lock(&worker->lock);
+        task->time_limit_ms = handler->time_limit_ms;
+        task->due_at_ms = os_now_ms() + handler->time_limit_ms;
+        (void)pthread_mutex_unlock(&worker->lock);
+    }
+    pthread_cleanup_push(on_thread_end, &run);
+    (void)pthread_setcancelstate(PTHREAD_CANCEL_ENABLE, NULL);
+    handler->run(task, handler->data);
+    pthread_testcancel(); /* one that came just now was meant for this job, not for the next */
+    (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, NULL);
+    pthread_cleanup_pop(0);
+}
+
+/* If there are too many names, the last place is for all others. Inside the lock. */
+static struct worker_unknown *meet(struct kth_worker *worker, const char *name, uint64_t now_ms)
+{
+    for (size_t i = 0; i < worker->unknown_count; i++) {
+        if (strcmp(worker->unknown[i].name, name) == 0) return &worker->unknown[i];
+    }
+    if (worker->unknown_count == WORKER_UNKNOWN_MAX) {
+        return &worker->unknown[WORKER_UNKNOWN_MAX - 1];
+    }
+    struct worker_unknown *unknown = &worker->unknown[worker->unknown_count++];
+    unknown->met_at_ms = now_ms;
+    (void)snprintf(unknown->name, sizeof unknown->name, "%s", name);
+    return unknown;
+}
+
+/* Others may have a handler, or this worker's next release. So the job goes back for so many ms; 0: that has lasted too long, and
+ * it fails. */
+static uint32_t waits_for(struct kth_worker *worker, const char *name)
+{
+    uint64_t now_ms = os_now_ms();
+    (void)pthread_mutex_lock(&worker->lock);
+    struct worker_unknown *unknown = meet(worker, name, now_ms);
+    bool fails = now_ms - unknown->met_at_ms >= UNKNOWN_MS;
+    bool tells = unknown->told_at_ms == 0 || now_ms - unknown->told_at_ms >= TELL_MS;
+    if (tells) unknown->told_at_ms = now_ms;
+    if (!fails) worker->end.begun--; /* it has not run */
+    (void)pthread_mutex_unlock(&worker->lock);
+    if (tells) {
+        worker_tell(worker, "this worker has no handler for '%s': such jobs %s", name,
+                    fails ? "fail" : "go back for 10 s");
+    }
+    return fails ? 0 : AGAIN_MS;
+}
+
+static void wait_for_handler(struct kth_task *task)
+{
+    char reason[KTH_WORKER_NAME_MAX + 64];
+    uint32_t delay_ms = waits_for(task->worker, task->job->worker);
+    if (delay_ms > 0) {
+        kth_task_snooze(task, delay_ms);
+        return;
+    }
+    (void)snprintf(reason, sizeof reason, "this worker has no handler for '%s'", task->job->worker);
+    kth_task_fail(task, reason, NULL);
+}
+
+static void task_run(struct worker_thread *thread, struct kth_task *task)
+{
+    const struct worker_handler *handler = worker_handler_find(task->worker, task->job->worker);
+    if (kth_task_lost(task)) {
+        /* It waited for a thread too long: somebody else has it. */
+    } else if (handler == NULL) {
+        wait_for_handler(task);
+    } else if (task->job->status != KTH_OK) {
+        struct kth_fail_options options;
+        kth_fail_options_init(&options);
+        options.permanent = true;
+        kth_task_fail(task, "its arguments were stored damaged", &options);
+    } else {
+        run_handler(thread, task, handler);
+    }
+    finish(task);
+}
+
+static void *run_tasks(void *argument)
+{
+    struct worker_thread *thread = argument;
+    struct kth_worker *worker = thread->worker;
+    (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE,
+                                 NULL); /* handlers may be cancelled, we may not */
+    (void)pthread_mutex_lock(&worker->lock);
+    bool follows = thread->follows;
+    pthread_t before = thread->before;
+    (void)pthread_mutex_unlock(&worker->lock);
+    if (follows) (void)pthread_join(before, NULL);
+    (void)pthread_mutex_lock(&worker->lock);
+    for (;;) {
+        if (ring_is_empty(&worker->tasks_ready)) {
+            if (worker->over) break;
+            (void)pthread_cond_wait(&worker->ready, &worker->lock);
+            continue;
+        }
+        struct kth_task *task = RING_OWNER(worker->tasks_ready.next, struct kth_task, in_state);
+        ring_remove(&task->in_state);
+        task->state = TASK_RUNNING;
+        (void)pthread_mutex_unlock(&worker->lock);
+        task_run(thread, task);
+        (void)pthread_mutex_lock(&worker->lock);
+    }
+    (void)pthread_mutex_unlock(&worker->lock);
+    return NULL;
+}
+
+bool worker_add_thread(struct kth_worker *worker)
+{
+    struct worker_thread *thread = &worker->threads[worker->thread_count];
+    thread->worker = worker;
+    if (pthread_create(&thread->id, NULL, run_tasks, thread) != 0) return false;
+    worker->thread_count++;
+    return true;
+}

@@ -1,0 +1,210 @@
+#include "node/access/audit_event.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "rpc/json/user_json.h"
+
+/* A deed, as text or as JSON. */
+struct line {
+    struct json_out *json; /* NULL: text */
+    bool weighs;
+    char *text; /* of DEED_TEXT_SIZE bytes */
+    size_t size;
+};
+
+static void put(struct line *line, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+static void put(struct line *line, const char *format, ...)
+{
+    size_t room = DEED_TEXT_SIZE - line->size;
+    va_list args;
+    va_start(args, format);
+    int size = vsnprintf(line->text + line->size, room, format, args);
+    va_end(args);
+    if (size < 0) return;
+    line->size += (size_t)size < room ? (size_t)size : room - 1;
+}
+
+static void put_name(struct line *line, const char *key, struct slice name)
+{
+    if (name.size == 0) return;
+    if (line->json != NULL) {
+        json_add_text(line->json, key, name);
+    } else {
+        put(line, "%s%s=%.*s", line->size > 0 ? " " : "", key, (int)name.size,
+            (const char *)name.data);
+    }
+}
+
+static void put_number(struct line *line, const char *key, uint64_t number)
+{
+    if (line->json != NULL) {
+        json_add_u64(line->json, key, number);
+    } else {
+        put(line, " %s=%llu", key, (unsigned long long)number);
+    }
+}
+
+/* A token by its id; 0: there is none. */
+static void put_token(struct line *line, const char *key, uint32_t id)
+{
+    char text[9];
+    if (id == 0) return;
+    (void)snprintf(text, sizeof(text), "%08x", id);
+    put_name(line, key, slice_text(text));
+}
+
+static void put_id(struct line *line, const char *key, const struct kth_id *id)
+{
+    char text[KTH_ID_TEXT_SIZE];
+    kth_id_format(id, text);
+    line->weighs = false; /* there may be thousands of them */
+    put_name(line, key, slice_text(text));
+}
+
+static void put_user(struct line *line, const struct command_user_set *set)
+{
+    put_name(line, "name", set->name);
+    if (line->json == NULL) return;
+    if ((set->what & USER_SET_RIGHTS) != 0) user_json_rights(line->json, set->rights);
+    if ((set->what & USER_ADD_TOKEN) != 0) put_token(line, "added", user_token_id(set->hash));
+}
+
+/* What belongs to no queue. */
+static void put_rest(struct line *line, const struct command *command)
+{
+    switch (command->type) {
+    case COMMAND_USER_SET: put_user(line, &command->user_set); break;
+    case COMMAND_USER_DELETE:
+        put_name(line, "name", command->user_delete.name);
+        put_token(line, "revoked", command->user_delete.token);
+        break;
+    case COMMAND_LEVEL: put_number(line, "level", command->level.level); break;
+    case QUERY_CHANGE:
+        put_number(line, "action", command->query_change.action);
+        put_number(line, "node", command->query_change.id);
+        break;
+    default: break;
+    }
+}
+
+/* ---- Lists, which a line of text has no room for ---- */
+
+static void list_id(struct json_out *json, const struct kth_id *id)
+{
+    char text[KTH_ID_TEXT_SIZE];
+    kth_id_format(id, text);
+    json_put_text(json, slice_text(text));
+}
+
+/* New jobs, and their queues: each name once if the jobs of a queue stand together. */
+static void list_made(struct json_out *json, const struct command_enqueue *made)
+{
+    struct command_enqueue jobs = *made;
+    struct job_spec spec;
+    struct slice last = {.size = 0};
+    enum kth_status sound;
+    const char *why;
+    json_put_key(json, "jobs");
+    json_open_array(json);
+    while (enqueue_next(&jobs, &spec, NULL, &sound, &why)) {
+        list_id(json, &spec.id);
+    }
+    json_close_array(json);
+    json_put_key(json, "queues");
+    json_open_array(json);
+    for (jobs = *made; enqueue_next(&jobs, &spec, NULL, &sound, &why);) {
+        if (sound != KTH_OK || slice_equal(spec.queue, last)) continue;
+        json_put_text(json, spec.queue);
+        last = spec.queue;
+    }
+    json_close_array(json);
+}
+
+static void list_ended(struct json_out *json, struct command_complete items)
+{
+    struct finish_item item;
+    enum kth_status sound;
+    const char *why;
+    json_put_key(json, "jobs");
+    json_open_array(json);
+    while (complete_next(&items, &item, &sound, &why)) {
+        list_id(json, &item.id);
+    }
+    json_close_array(json);
+}
+
+static void list_claimed(struct json_out *json, const struct command_claim *claim)
+{
+    json_put_key(json, "queues");
+    json_open_array(json);
+    for (uint16_t i = 0; i < claim->queue_count; i++) {
+        json_put_text(json, claim->queues[i]);
+    }
+    json_close_array(json);
+}
+
+static void put_list(const struct line *line, const struct command *command)
+{
+    struct command_enqueue made;
+    const char *why;
+    if (line->json == NULL) return;
+    switch (command->type) {
+    case COMMAND_ENQUEUE: list_made(line->json, &command->enqueue); break;
+    case COMMAND_BATCH_ADD:
+        if (command_decode_enqueue(command->batch_add.jobs, &made, &why) != KTH_OK) break;
+        list_made(line->json, &made);
+        break;
+    case COMMAND_CLAIM: list_claimed(line->json, &command->claim); break;
+    case COMMAND_COMPLETE: list_ended(line->json, command->complete); break;
+    default: break;
+    }
+}
+
+/* One for each word of the column `object` in command_table.h. */
+#define PUT_JOB(body, field)      put_id(line, "job", &command->body.field)
+#define PUT_JOBS(body, field)     put_list(line, command)
+#define PUT_QUEUE(body, field)    put_name(line, "queue", command->body.field)
+#define PUT_QUEUES(body, field)   put_list(line, command)
+#define PUT_SCHEDULE(body, field) put_name(line, "schedule", command->body.field)
+#define PUT_BATCH(body, field)    put_id(line, "batch", &command->body.field)
+#define PUT_SESSION(body, field)  put_id(line, "session", &command->body.field)
+#define PUT_TOTALS(body, field)   (void)0
+#define PUT_NOTHING(body, field)  put_rest(line, command)
+
+static void describe(struct line *line, const struct caller *caller, const struct command *command)
+{
+    put_name(line, "user", slice_text(caller->name));
+    put_token(line, "token", caller->token);
+    put_name(line, "client", slice_text(caller->client));
+    put_name(line, "command", slice_text(command_info(command->type)->name));
+    switch (command->type) {
+#define X(type, number, name, body, since, kind, verb, object, field) \
+    case type: PUT_##object(body, field); break;
+        ALL_TABLES(X)
+#undef X
+    default: break;
+    }
+}
+
+void deed_describe(struct deed *deed, const struct caller *caller, const struct command *command)
+{
+    struct line line = {.weighs = true, .text = deed->text};
+    deed->text[0] = '\0';
+    describe(&line, caller, command);
+    deed->weighs = line.weighs;
+}
+
+void deed_put_json(struct json_out *json, const struct caller *caller,
+                   const struct command *command)
+{
+    struct line line = {.json = json};
+    describe(&line, caller, command);
+}
+
+bool deed_counts(const struct command *command)
+{
+    bool first = command->type != QUERY_BACKUP || command->query_backup.offset == 0;
+    return command_is_told(command->type) && first;
+}

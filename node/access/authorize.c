@@ -1,0 +1,427 @@
+#include "node/access/authorize.h"
+
+#include "node/access/resolve.h"
+#include "node/access/scoped_ids.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "raft_fsm/base/assert.h"
+#include "raft_fsm/base/features.h"
+
+/* Where a second id stands in the body of a command, behind that of its object. */
+#define BESIDE_ID_AT (COMMAND_HEADER_BYTES + sizeof(struct kth_id))
+
+/* ---- Refusals ---- */
+
+static const char *deed_of(uint8_t verbs)
+{
+    if ((verbs & COMMAND_VERB_INSPECT) != 0) return "inspect";
+    if ((verbs & COMMAND_VERB_ENQUEUE) != 0) return "enqueue to";
+    if ((verbs & COMMAND_VERB_CLAIM) != 0) return "claim from";
+    return "manage";
+}
+
+/* "user 'ci' may not claim from queue 'mail'". @kind and @name say what. */
+static enum kth_status refuse(const struct admission *a, uint8_t verbs, const char *kind,
+                              struct slice name, struct error *err)
+{
+    char who[KTH_USER_NAME_MAX + 16];
+    bool anonymous = caller_is_anonymous(a->caller);
+    (void)snprintf(who, sizeof(who), "user '%s'", a->caller->name);
+    return error_set(err, KTH_ERR_REFUSED, "%s may not %s %s%s%.*s%s",
+                     anonymous ? "who shows no token (KATHIKON_TOKEN)" : who, deed_of(verbs), kind,
+                     name.size > 0 ? " '" : "", (int)name.size,
+                     name.size > 0 ? (const char *)name.data : "", name.size > 0 ? "'" : "");
+}
+
+/* ---- Names ---- */
+
+static enum kth_status on_queue(const struct admission *a, uint8_t verbs, struct slice queue,
+                                struct error *err)
+{
+    if (rights_allow(&a->caller->rights, verbs, queue)) return KTH_OK;
+    return refuse(a, verbs, queue.size > 0 ? "queue" : "all queues", queue, err);
+}
+
+static enum kth_status on_any(const struct admission *a, uint8_t verbs, struct error *err)
+{
+    if ((a->caller->rights.somewhere & verbs) != 0) return KTH_OK;
+    return refuse(a, verbs, "any queue", slice_of(NULL, 0), err);
+}
+
+/* ---- Ids ---- */
+
+/* Puts @id in the place of the one at @offset. */
+static enum kth_status put_id(struct admission *a, size_t offset, const struct kth_id *id,
+                              struct error *err)
+{
+    if (a->own.size == 0) {
+        buffer_init(&a->own, KTH_COMMAND_BYTES_MAX);
+        buffer_put(&a->own, a->bytes.data, a->bytes.size);
+        if (a->own.failed) return error_set(err, KTH_ERR_NOMEM, "no memory for the command");
+        a->bytes = buffer_slice(&a->own);
+    }
+    KTH_ASSERT(offset + KTH_ID_BYTES <= a->own.size);
+    memcpy(a->own.data + offset, id->bytes, KTH_ID_BYTES);
+    return KTH_OK;
+}
+
+static struct kth_id id_at(const struct admission *a, size_t offset)
+{
+    struct kth_id id;
+    KTH_ASSERT(offset + KTH_ID_BYTES <= a->bytes.size);
+    memcpy(id.bytes, a->bytes.data + offset, KTH_ID_BYTES);
+    return id;
+}
+
+/* Resolves the id at @offset, which names the job or batch on which the command acts. */
+static enum kth_status on_target(struct admission *a, enum resolve_kind kind, uint8_t verbs,
+                                 size_t offset, struct error *err)
+{
+    const struct kth_id id = id_at(a, offset);
+    struct kth_id resolved = id;
+    enum kth_status status = resolve_target(a, kind, verbs, &resolved, err);
+    if (status != KTH_OK || kth_id_equal(&resolved, &id)) return status;
+    return put_id(a, offset, &resolved, err);
+}
+
+/* Resolves the id at @offset, which names a job to wait for or a batch to join. */
+static enum kth_status on_reference(struct admission *a, enum resolve_kind kind, uint8_t verbs,
+                                    size_t offset, struct error *err)
+{
+    const struct kth_id id = id_at(a, offset);
+    struct kth_id resolved = id;
+    enum kth_status status = resolve_reference(a, kind, verbs, &resolved, err);
+    if (status != KTH_OK || kth_id_equal(&resolved, &id)) return status;
+    return put_id(a, offset, &resolved, err);
+}
+
+/* ---- Jobs that are made ---- */
+
+/* Where @place, in the command as it came, stands in what is carried out. */
+static size_t offset_of(const struct admission *a, const uint8_t *place)
+{
+    return (size_t)(place - a->command->bytes.data);
+}
+
+static enum kth_status option_jobs(struct admission *a, uint8_t verbs, struct slice value,
+                                   struct error *err)
+{
+    enum kth_status status = KTH_OK;
+    for (size_t at = 1; status == KTH_OK && at < value.size; at += sizeof(struct kth_id)) {
+        status = on_reference(a, RESOLVE_JOB, verbs, offset_of(a, value.data + at), err);
+    }
+    return status;
+}
+
+static enum kth_status on_options(struct admission *a, struct slice options, struct error *err)
+{
+    struct slice value;
+    enum kth_status status = KTH_OK;
+    if (options.size == 0) return KTH_OK;
+#define OPTION_NOTHING(option, verbs) /* it names nothing */
+#define OPTION_KEY(option, verbs) \
+    if (job_option_find(options, option, &value)) a->asks_for_keys = true;
+#define OPTION_BATCH(option, verbs)                                   \
+    if (status == KTH_OK && job_option_find(options, option, &value)) \
+        status = on_reference(a, RESOLVE_BATCH_TO_JOIN, verbs, offset_of(a, value.data), err);
+#define OPTION_ORIGIN(option, verbs)                                  \
+    if (status == KTH_OK && job_option_find(options, option, &value)) \
+        status = error_set(err, KTH_ERR_REFUSED,                      \
+                           "a new job cannot set rerun_of; rerun the job instead");
+#define OPTION_JOBS(option, verbs)                                    \
+    if (status == KTH_OK && job_option_find(options, option, &value)) \
+        status = option_jobs(a, verbs, value, err);
+#define X(option, object, verb) OPTION_##object(JOB_OPTION_##option, COMMAND_VERB_##verb)
+    JOB_OPTION_TABLE(X)
+#undef X
+    return status;
+}
+
+/* True if nobody else may keep the caller from an id: those who may enqueue everywhere have theirs in common. */
+static bool has_stand_ins(const struct admission *a)
+{
+    return (a->caller->rights.everywhere & COMMAND_VERB_ENQUEUE) == 0 &&
+           feature_at(fsm_level(a->fsm), FEATURE_SPACES);
+}
+
+/* The id of a job that is made stands before @content. */
+static enum kth_status on_new_job(struct admission *a, const struct job_spec *spec,
+                                  struct slice content, struct error *err)
+{
+    struct kth_id other;
+    bool is_later = a->command->type != COMMAND_ENQUEUE && a->command->type != COMMAND_BATCH_ADD;
+    if (is_later || !has_stand_ins(a)) return KTH_OK; /* what is made later has no id yet */
+    enum kth_status status = stand_in_of(a->caller, &spec->id, &other, err);
+    if (status != KTH_OK) return status;
+    if (!stand_in_is_wanted(a->caller, a->fsm, spec, content, &other)) return KTH_OK;
+    return put_id(a, offset_of(a, content.data) - KTH_ID_BYTES, &other, err);
+}
+
+/* Each job. Those that the state machine will refuse name nothing. */
+static enum kth_status on_jobs_of(struct admission *a, struct command_enqueue jobs,
+                                  struct error *err)
+{
+    struct job_spec spec;
+    struct slice content;
+    enum kth_status sound;
+    const char *why;
+    while (enqueue_next(&jobs, &spec, &content, &sound, &why)) {
+        if (sound != KTH_OK) continue;
+        enum kth_status status = on_queue(a, COMMAND_VERB_ENQUEUE, spec.queue, err);
+        if (status == KTH_OK) status = on_options(a, spec.options, err);
+        if (status == KTH_OK) status = on_new_job(a, &spec, content, err);
+        if (status != KTH_OK) return status;
+    }
+    return KTH_OK;
+}
+
+/* @bytes: a whole ENQUEUE inside of another command, which the decoder has looked at. */
+static enum kth_status on_jobs_in(struct admission *a, struct slice bytes, struct error *err)
+{
+    struct command_enqueue jobs;
+    const char *why = NULL;
+    enum kth_status status = command_decode_enqueue(bytes, &jobs, &why);
+    if (status != KTH_OK) return error_set(err, status, "%s", why);
+    return on_jobs_of(a, jobs, err);
+}
+
+/* ---- Things that are there ---- */
+
+/* Who may claim or manage everywhere uses sessions as they are: operators end workers. The others have some of their
+ * own, since a claim that is repeated gives what its session holds, whatever queues it names. */
+static enum kth_status own_session(struct admission *a, struct error *err)
+{
+    uint8_t verbs = COMMAND_VERB_CLAIM | COMMAND_VERB_MANAGE;
+    struct kth_id id = id_at(a, COMMAND_HEADER_BYTES);
+    struct kth_id own;
+    if ((a->caller->rights.everywhere & verbs) != 0) return KTH_OK;
+    enum kth_status status = stand_in_of_session(a->caller, &id, &own, err);
+    return status == KTH_OK ? put_id(a, COMMAND_HEADER_BYTES, &own, err) : status;
+}
+
+static bool has_batch(const struct admission *a, const struct kth_id *id)
+{
+    struct slice queue;
+    return fsm_batch_queue(a->fsm, id, &queue);
+}
+
+/* Like a job that is made: its id may be that of another one. */
+static enum kth_status on_new_batch(struct admission *a, const struct kth_id *id, struct error *err)
+{
+    struct slice queue;
+    struct kth_id other;
+    if (a->command->batch_open.owner.size > 0) {
+        return error_set(err, KTH_ERR_REFUSED, "only the cluster says who owns a batch");
+    }
+    if (!has_stand_ins(a)) return KTH_OK;
+    enum kth_status status = stand_in_of(a->caller, id, &other, err);
+    if (status != KTH_OK) return status;
+    bool is_others = fsm_batch_queue(a->fsm, id, &queue) && queue.size > 0 &&
+                     !rights_allow(&a->caller->rights, COMMAND_VERB_SOME, queue);
+    return is_others || has_batch(a, &other) ? put_id(a, COMMAND_HEADER_BYTES, &other, err)
+                                             : KTH_OK;
+}
+
+/* A query for what the caller may not see finds what he made under that id, if there is something. */
+static enum kth_status on_sought(struct admission *a, uint8_t verbs, struct error *err)
+{
+    const struct rights *rights = &a->caller->rights;
+    struct kth_id id;
+    struct kth_id other;
+    struct slice queue;
+    uint16_t type = a->command->type;
+    bool is_job = type == QUERY_JOB || type == QUERY_WAIT || type == QUERY_BEFORE;
+    bool is_batch = type == QUERY_BATCH || type == QUERY_MEMBERS;
+    if ((!is_job && !is_batch) || (rights->everywhere & verbs) != 0) return KTH_OK;
+    if (a->fsm == NULL) return KTH_OK; /* the node is starting, and will say so */
+    id = id_at(a, COMMAND_HEADER_BYTES);
+    bool is_there =
+        is_job ? fsm_job_queue(a->fsm, &id, &queue) : fsm_batch_queue(a->fsm, &id, &queue);
+    if (is_there && (queue.size == 0 || rights_allow(rights, verbs, queue))) return KTH_OK;
+    enum kth_status status = stand_in_of(a->caller, &id, &other, err);
+    if (status != KTH_OK) return status;
+    is_there = is_job ? fsm_job_is_known(a->fsm, &other) : has_batch(a, &other);
+    return is_there ? put_id(a, COMMAND_HEADER_BYTES, &other, err) : KTH_OK;
+}
+
+static enum kth_status on_finished(struct admission *a, uint8_t verbs, struct error *err)
+{
+    struct command_complete items = a->command->complete;
+    size_t end = a->bytes.size; /* of the items, which are the last in the command */
+    struct finish_item item;
+    enum kth_status status = KTH_OK;
+    enum kth_status sound;
+    const char *why;
+    size_t left = items.items.size;
+    while (status == KTH_OK && complete_next(&items, &item, &sound, &why)) {
+        status = on_target(a, RESOLVE_JOB, verbs, end - left, err); /* its first field */
+        left = items.items.size;
+    }
+    return status;
+}
+
+/* ---- One for each word of the column `object` in command_table.h ---- */
+
+static enum kth_status ask_job(struct admission *a, uint8_t verbs, struct error *err)
+{
+    enum kth_status status = on_any(a, verbs, err);
+    if (status != KTH_OK) return status;
+    return on_target(a, RESOLVE_JOB, verbs, COMMAND_HEADER_BYTES, err);
+}
+
+static enum kth_status ask_jobs(struct admission *a, uint8_t verbs, struct error *err)
+{
+    enum kth_status status = on_any(a, verbs, err);
+    return status == KTH_OK ? on_finished(a, verbs, err) : status;
+}
+
+static enum kth_status ask_queues(struct admission *a, uint8_t verbs, struct error *err)
+{
+    const struct command_claim *claim = &a->command->claim;
+    if (a->command->type == COMMAND_ENQUEUE) return on_jobs_of(a, a->command->enqueue, err);
+    if (a->command->type == COMMAND_BATCH_ADD) {
+        return on_jobs_in(a, a->command->batch_add.jobs, err);
+    }
+    KTH_ASSERT(a->command->type == COMMAND_CLAIM);
+    for (uint16_t i = 0; i < claim->queue_count; i++) {
+        enum kth_status status = on_queue(a, verbs, claim->queues[i], err);
+        if (status != KTH_OK) return status;
+    }
+    return own_session(a, err);
+}
+
+static enum kth_status ask_schedule(const struct admission *a, uint8_t verbs, struct slice name,
+                                    struct error *err)
+{
+    if (rights_allow(&a->caller->rights, verbs, name)) return KTH_OK;
+    return refuse(a, verbs, "schedule", name, err);
+}
+
+static enum kth_status ask_batch(struct admission *a, uint8_t verbs, const struct kth_id *id,
+                                 struct error *err)
+{
+    enum kth_status status = on_any(a, verbs, err);
+    if (status != KTH_OK) return status;
+    if (a->command->type == COMMAND_BATCH_OPEN) return on_new_batch(a, id, err);
+    return on_target(a, RESOLVE_BATCH, verbs, COMMAND_HEADER_BYTES, err);
+}
+
+static enum kth_status ask_session(struct admission *a, uint8_t verbs, struct error *err)
+{
+    if (a->command->type == COMMAND_SESSION_WISH) return on_queue(a, verbs, slice_of(NULL, 0), err);
+    bool ends_others = a->command->type == COMMAND_SESSION_END &&
+                       (a->caller->rights.everywhere & COMMAND_VERB_MANAGE) != 0;
+    enum kth_status status = ends_others ? KTH_OK : on_any(a, verbs, err);
+    return status == KTH_OK ? own_session(a, err) : status;
+}
+
+static enum kth_status ask_cluster(const struct admission *a, struct error *err)
+{
+    return error_set(err, KTH_ERR_REFUSED, "user '%s' may not use %s: it takes the right 'cluster'",
+                     a->caller->name, command_info(a->command->type)->name);
+}
+
+static enum kth_status beside_queue(const struct admission *a, uint8_t verbs, struct slice name,
+                                    struct error *err)
+{
+    return name.size == 0 ? KTH_OK : on_queue(a, verbs, name, err);
+}
+
+static enum kth_status beside_made(struct admission *a, struct slice job, struct error *err)
+{
+    return job.size == 0 ? KTH_OK : on_jobs_in(a, job, err);
+}
+
+/* What the command names beside that: one for each object of BESIDE_TABLE. */
+static enum kth_status ask_beside(struct admission *a, struct error *err)
+{
+    const struct command *command = a->command;
+    enum kth_status status = KTH_OK;
+#define BESIDE_QUEUE(name, verb) beside_queue(a, verb, name, err)
+#define BESIDE_MADE(job, verb)   beside_made(a, job, err)
+#define BESIDE_BATCH(id, verb)   on_reference(a, RESOLVE_BATCH_TO_JOIN, verb, BESIDE_ID_AT, err)
+#define BESIDE_NEW(id, verb)     KTH_OK
+#define BESIDE_INSIDER(id, verb) KTH_OK /* see resolve.c */
+#define BESIDE_FILTER(id, verb)  KTH_OK
+#define X(of, body, field, object, verb)         \
+    if (status == KTH_OK && command->type == of) \
+        status = BESIDE_##object(command->body.field, COMMAND_VERB_##verb);
+    BESIDE_TABLE(X)
+#undef X
+    return status;
+}
+
+static enum kth_status ask_object(struct admission *a, uint8_t verbs, struct error *err)
+{
+    const struct command *command = a->command;
+    switch (command->type) {
+#define ASK_JOB(body, field)      ask_job(a, verbs, err)
+#define ASK_JOBS(body, field)     ask_jobs(a, verbs, err)
+#define ASK_QUEUE(body, field)    on_queue(a, verbs, command->body.field, err)
+#define ASK_QUEUES(body, field)   ask_queues(a, verbs, err)
+#define ASK_SCHEDULE(body, field) ask_schedule(a, verbs, command->body.field, err)
+#define ASK_BATCH(body, field)    ask_batch(a, verbs, &command->body.field, err)
+#define ASK_SESSION(body, field)  ask_session(a, verbs, err)
+#define ASK_NOTHING(body, field)  ask_cluster(a, err)
+#define X(type, number, name, body, since, kind, verb, object, field) \
+    case type: return ASK_##object(body, field);
+        COMMAND_TABLE(X)
+#undef X
+    default: return ask_cluster(a, err);
+    }
+}
+
+/* Whoever pauses a queue is named with it, by the node: a client could name anybody. */
+static enum kth_status sign(struct admission *a, struct error *err)
+{
+    struct command_queue_pause pause = a->command->queue_pause;
+    bool is_known = !caller_is_anonymous(a->caller);
+    pause.by = slice_of(a->caller->name, is_known ? a->caller->name_size : 0);
+    buffer_init(&a->own, KTH_COMMAND_BYTES_MAX);
+    command_encode_queue_pause(&a->own, &pause);
+    if (a->own.failed) return error_set(err, KTH_ERR_NOMEM, "no memory for the command");
+    a->bytes = buffer_slice(&a->own);
+    return KTH_OK;
+}
+
+/* A replaced id can make a valid command invalid: a batch and its outer batch can turn out to be the same. */
+static enum kth_status decode_rewritten(struct admission *a, struct error *err)
+{
+    const char *why = NULL;
+    if (a->own.size == 0) return KTH_OK;
+    enum kth_status status = command_decode(a->bytes, &a->rewritten, &why);
+    return status == KTH_OK ? KTH_OK : error_set(err, status, "%s", why);
+}
+
+static enum kth_status authorize(struct admission *a, struct error *err)
+{
+    uint8_t verbs = (uint8_t)command_info(a->command->type)->verb;
+    if (a->command->type == COMMAND_QUEUE_PAUSE) {
+        enum kth_status status = sign(a, err);
+        if (status != KTH_OK) return status;
+    }
+    if (verbs == COMMAND_VERB_NOBODY) {
+        return error_set(err, KTH_ERR_REFUSED, "only a leader proposes that");
+    }
+    if (caller_may_all(a->caller) || verbs == COMMAND_VERB_ANYBODY) return KTH_OK;
+    if ((verbs & COMMAND_VERB_CLUSTER) != 0) return ask_cluster(a, err);
+    if (!command_is_query(a->command->type)) {
+        enum kth_status status = ask_object(a, verbs, err);
+        return status == KTH_OK ? ask_beside(a, err) : status;
+    }
+    /* What a node says of itself is of all queues. */
+    if (a->command->type == QUERY_NODE) return on_queue(a, verbs, slice_of(NULL, 0), err);
+    enum kth_status status = on_any(a, verbs, err);
+    return status == KTH_OK ? on_sought(a, verbs, err) : status;
+}
+
+enum kth_status admit(struct admission *a, struct error *err)
+{
+    enum kth_status status = authorize(a, err);
+    if (status == KTH_OK) status = decode_rewritten(a, err);
+    if (status != KTH_OK || !spaces_are_needed(a)) return status;
+    status = spaces_tell(a, err);
+    return status == KTH_OK ? decode_rewritten(a, err) : status;
+}

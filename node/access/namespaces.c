@@ -1,0 +1,78 @@
+#include "node/access/authorize.h"
+
+#include "raft_fsm/base/features.h"
+
+struct own_spaces {
+    struct key_spaces base; /* must be first */
+    const struct rights *rights;
+};
+
+static struct slice find(const struct key_spaces *base, struct slice queue)
+{
+    const struct own_spaces *own = (const struct own_spaces *)(const void *)base;
+    return rights_space(own->rights, queue);
+}
+
+/* A batch that makes no job gets an owner. */
+static void put_batch(struct buffer *to, const struct admission *a)
+{
+    struct command_batch_open open = admission_command(a)->batch_open;
+    open.owner = rights_home(&a->caller->rights);
+    command_encode_batch_open_owned(to, &open);
+}
+
+/* The command as it is to be carried out, with spaces. */
+static void put_jobs(struct buffer *to, const struct admission *a, const struct key_spaces *spaces)
+{
+    const struct command *command = admission_command(a);
+    struct buffer job;
+    if (command->type != COMMAND_SCHEDULE_SET) {
+        bool is_inside = command->type == COMMAND_BATCH_ADD; /* a whole enqueue stands at its end */
+        size_t head = is_inside ? a->bytes.size - command->batch_add.jobs.size : 0;
+        buffer_put(to, a->bytes.data, head);
+        command_put_spaces(to, slice_of(a->bytes.data + head, a->bytes.size - head), spaces);
+        if (!to->failed) put_u32(to->data, (uint32_t)(to->size - COMMAND_HEADER_BYTES));
+        return;
+    }
+    struct command_schedule_set set = command->schedule_set;
+    buffer_init(&job, KTH_COMMAND_BYTES_MAX);
+    command_put_spaces(&job, set.job, spaces);
+    set.job = buffer_slice(&job);
+    command_encode_schedule_set(to, &set);
+    if (job.failed) to->failed = true;
+    buffer_release(&job);
+}
+
+static bool is_owned(const struct admission *a)
+{
+    return a->command->type == COMMAND_BATCH_OPEN && a->command->batch_open.job.size == 0 &&
+           rights_home(&a->caller->rights).size > 0;
+}
+
+bool spaces_are_needed(const struct admission *a)
+{
+    return (is_owned(a) || a->asks_for_keys) && feature_at(fsm_level(a->fsm), FEATURE_SPACES);
+}
+
+enum kth_status spaces_tell(struct admission *a, struct error *err)
+{
+    const struct own_spaces own = {{find}, &a->caller->rights};
+    struct buffer told;
+    buffer_init(&told, KTH_COMMAND_BYTES_MAX);
+    if (is_owned(a)) {
+        put_batch(&told, a);
+    } else {
+        put_jobs(&told, a, &own.base);
+    }
+    if (told.failed) {
+        buffer_release(&told);
+        return error_set(err, KTH_ERR_INVALID,
+                         "the jobs are too large together, with %u bytes for each unique key: send "
+                         "fewer at once",
+                         KTH_PATTERN_MAX);
+    }
+    buffer_release(&a->own);
+    a->own = told;
+    a->bytes = buffer_slice(&a->own);
+    return KTH_OK;
+}

@@ -1,0 +1,65 @@
+#include "node/access/scoped_ids.h"
+
+#include <string.h>
+
+#include "raft_fsm/base/assert.h"
+#include "rpc/net/secret.h"
+
+/* All of them begin with these bytes, and no user can enqueue under such an id. */
+static const uint8_t mark[] = {'o', 'w', 'n', 0};
+
+static enum kth_status hash_of(struct slice owner, const struct kth_id *id,
+                               uint8_t hash_out[SECRET_HASH_BYTES], struct error *err)
+{
+    uint8_t text[KTH_PATTERN_MAX + 1 + sizeof(*id)] = {0};
+    KTH_ASSERT(owner.size <= KTH_PATTERN_MAX);
+    if (owner.size > 0) memcpy(text, owner.data, owner.size);
+    memcpy(text + owner.size + 1, id->bytes, sizeof(*id));
+    if (secret_sha256(slice_of(text, owner.size + 1 + sizeof(*id)), hash_out)) return KTH_OK;
+    return error_set(err, KTH_ERR_NOMEM, "no memory for a hash");
+}
+
+static enum kth_status stand_in_under(struct slice pattern, const struct kth_id *id,
+                                      struct kth_id *id_out, struct error *err)
+{
+    uint8_t hash[SECRET_HASH_BYTES];
+    enum kth_status status = hash_of(pattern, id, hash, err);
+    if (status != KTH_OK) return status;
+    memcpy(id_out->bytes, mark, sizeof(mark));
+    memcpy(id_out->bytes + sizeof(mark), hash, sizeof(*id) - sizeof(mark));
+    return KTH_OK;
+}
+
+enum kth_status stand_in_of(const struct caller *caller, const struct kth_id *id,
+                            struct kth_id *id_out, struct error *err)
+{
+    return stand_in_under(rights_home(&caller->rights), id, id_out, err);
+}
+
+enum kth_status stand_in_of_nobody(const struct kth_id *id, struct kth_id *id_out,
+                                   struct error *err)
+{
+    return stand_in_under(slice_of(NULL, 0), id, id_out, err);
+}
+
+enum kth_status stand_in_of_session(const struct caller *caller, const struct kth_id *id,
+                                    struct kth_id *id_out, struct error *err)
+{
+    uint8_t hash[SECRET_HASH_BYTES];
+    enum kth_status status = hash_of(caller_name(caller), id, hash, err);
+    if (status == KTH_OK) memcpy(id_out->bytes, hash, sizeof(*id_out));
+    return status;
+}
+
+bool stand_in_is_wanted(const struct caller *caller, const struct fsm *fsm,
+                        const struct job_spec *spec, struct slice content,
+                        const struct kth_id *stand_in)
+{
+    struct slice queue;
+    if (fsm_job_is_same(fsm, spec, content)) return false; /* it is sent again */
+    if (fsm_job_queue(fsm, &spec->id, &queue)) {
+        return !rights_allow(&caller->rights, COMMAND_VERB_SOME, queue);
+    }
+    return fsm_job_is_known(fsm, stand_in) || fsm_job_is_known(fsm, &spec->id) ||
+           memcmp(spec->id.bytes, mark, sizeof(mark)) == 0;
+}

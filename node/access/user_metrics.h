@@ -1,0 +1,20 @@
+/* user_metrics.h - users as a monitoring system sees them: who is connected, and when the first token ends. Loop thread. */
+#ifndef KTH_NODE_ACCESS_USER_METRICS_H
+#define KTH_NODE_ACCESS_USER_METRICS_H
+
+#include "node/access/access.h"
+#include "node/metrics/metrics.h"
+
+/* Counts connections by user: the first @count_max names, sorted, which are valid until the loop turns. Returns how many there
+ * are. */
+uint32_t census_take(const struct access *access, struct metric_user *rows_out, uint32_t count_max);
+
+struct census_end { /* kept from one look to the next: there may be thousands of users */
+    uint64_t users_index;
+    uint64_t first_ms;
+};
+
+/* When the first of all tokens ends that have not ended yet; 0: none does. */
+uint64_t census_first_end_ms(struct census_end *kept, const struct fsm *fsm, uint64_t now_ms);
+
+#endif

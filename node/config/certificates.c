@@ -1,0 +1,18 @@
+#include "node/config/certificates.h"
+
+enum kth_status certificates_open(const struct config *config, struct tls **tls_out,
+                                  struct error *err)
+{
+    char name[TLS_NODE_NAME_MAX];
+    bool has_peers = config->listen_peer[0] != '\0'; /* who will look at the name */
+    const struct tls_files files = {
+        .ca = config->tls_ca,
+        .cert = config->tls_cert,
+        .key = config->tls_key,
+        .name = has_peers ? name : NULL,
+    };
+    *tls_out = NULL;
+    if (config->tls_ca[0] == '\0') return KTH_OK;
+    tls_node_name(config->node_id, name);
+    return tls_new(&files, tls_out, err);
+}

@@ -1,0 +1,146 @@
+#include "node/offline/offline.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "node/replica/startup/restore.h"
+#include "node/replica/startup/verify.h"
+#include "node/storage/disk/disk_view.h"
+#include "node/storage/disk/offline_disk.h"
+#include "node/system/process.h"
+
+#define LL(number) ((unsigned long long)(number))
+
+static enum node_exit fail(const char *what, const struct error *err)
+{
+    (void)fprintf(stderr, "kathikond: %s: %s\n", what, err->text);
+    return NODE_EXIT_DATA;
+}
+
+void offline_time_text(uint64_t wall_ms, char text[LOG_TIME_SIZE])
+{
+    (void)log_time(wall_ms, text);
+    memcpy(text + strcspn(text, "."), "Z", 2); /* in the place of the milliseconds */
+}
+
+/* ---- Restore ---- */
+
+static enum kth_status restore(const struct config *config, struct disk *disk,
+                               struct restored *restored, struct error *err)
+{
+    struct replica_member members[CONFIG_MEMBERS_MAX];
+    struct replica_options options;
+    struct disk_single backup;
+    replica_options_init(&options);
+    for (uint32_t i = 0; i < config->members.count; i++) {
+        members[i] = (struct replica_member){.id = config->members.at[i].id,
+                                             .address = config->members.at[i].address};
+    }
+    options.id = config->node_id;
+    options.members = members;
+    options.member_count = config->members.count;
+    options.disk = disk;
+    options.segment_bytes = (uint32_t)config->segment_size;
+    options.seed = process_seed();
+    enum kth_status status = disk_single_open(config->path, &backup, err);
+    if (status != KTH_OK) return status;
+    status = restore_folder(&options, &backup.disk, DISK_SINGLE_NAME, restored, err);
+    disk_single_close(&backup);
+    return status;
+}
+
+enum node_exit offline_restore(const struct config *config)
+{
+    struct folder folder;
+    struct error err;
+    struct restored restored = {0};
+    char when[LOG_TIME_SIZE] = "";
+    enum kth_status status = folder_open(&folder, config->data, false, &err);
+    if (status != KTH_OK) return fail("cannot restore", &err);
+    status = restore(config, disk_uv_disk(folder.disk), &restored, &err);
+    folder_close(&folder);
+    if (status != KTH_OK) return fail("cannot restore", &err);
+    offline_time_text(restored.wall_ms, when);
+    (void)printf("restored  state of %s, entry %llu, digest %016llx\n"
+                 "next      the same on the other members of the new cluster, then start all\n",
+                 when, LL(restored.index), LL(restored.digest));
+    return NODE_EXIT_OK;
+}
+
+/* ---- Verify ---- */
+
+static void print_snapshot(const struct verified *found)
+{
+    if (found->snapshot_index == 0) return;
+    (void)printf("snapshot  entry %llu, digest %016llx\n", LL(found->snapshot_index),
+                 LL(found->snapshot_digest));
+}
+
+static void print_state(const struct verified *found)
+{
+    char when[LOG_TIME_SIZE];
+    offline_time_text(found->wall_ms, when);
+    (void)printf("state     of %s, %llu KiB in memory, digest %016llx\nsound\n", when,
+                 LL(found->state_bytes / 1024), LL(found->digest));
+}
+
+static void print_folder(const struct verified *found)
+{
+    if (found->cluster_id == 0) {
+        (void)printf("node      %llu, restored from a backup and not started yet\n",
+                     LL(found->node_id));
+    } else {
+        (void)printf("node      %llu of cluster %016llx\n", LL(found->node_id),
+                     LL(found->cluster_id));
+    }
+    (void)printf("term      %llu, vote for node %llu\n", LL(found->term), LL(found->voted_for));
+    print_snapshot(found);
+    if (found->last_index < found->first_index) {
+        (void)puts("log       empty");
+    } else {
+        (void)printf("log       entries %llu to %llu\n", LL(found->first_index),
+                     LL(found->last_index));
+    }
+    print_state(found);
+}
+
+static enum kth_status verify_a_folder(const char *path, struct verified *found, struct error *err)
+{
+    struct replica_options options;
+    struct folder folder;
+    enum kth_status status = folder_open(&folder, path, true, err);
+    if (status != KTH_OK) return status;
+    replica_options_init(&options);
+    status = verify_folder(&options, disk_uv_disk(folder.disk), found, err);
+    folder_close(&folder);
+    return status;
+}
+
+static enum kth_status verify_a_file(const char *path, struct verified *found, struct error *err)
+{
+    struct disk_single file;
+    enum kth_status status = disk_single_open(path, &file, err);
+    if (status != KTH_OK) return status;
+    status = verify_backup(NULL, &file.disk, DISK_SINGLE_NAME, found, err);
+    disk_single_close(&file);
+    return status;
+}
+
+enum node_exit offline_verify(const char *path)
+{
+    struct stat about;
+    struct error err;
+    struct verified found = {0};
+    bool is_folder = stat(path, &about) == 0 && S_ISDIR(about.st_mode);
+    enum kth_status status =
+        is_folder ? verify_a_folder(path, &found, &err) : verify_a_file(path, &found, &err);
+    if (status != KTH_OK) return fail(path, &err);
+    if (is_folder) {
+        print_folder(&found);
+    } else {
+        print_snapshot(&found);
+        print_state(&found);
+    }
+    return NODE_EXIT_OK;
+}

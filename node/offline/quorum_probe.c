@@ -1,0 +1,135 @@
+#include "node/offline/quorum_probe.h"
+
+#include "node/config/certificates.h"
+#include "node/peers/peers.h"
+#include "node/service/service.h"
+
+#define PATIENCE_MS 5000u /* as long as a node has to say hello */
+
+struct asking {
+    const struct identity *identity;
+    const struct members *members;
+    uint64_t there[MEMBERS_MAX]; /* the voters that could go on */
+    uint32_t count;
+    struct peers *peers;
+    uv_loop_t loop;
+    uv_timer_t timer;
+};
+
+static void hello_fill(void *context, struct peer_hello *hello)
+{
+    const struct asking *asking = context;
+    /* It says nothing of the configurations that it knows: nobody has to follow from it. */
+    hello->membership = PEER_MEMBER_FULL;
+    hello->cluster_id = asking->identity->cluster_id;
+    hello->instance = asking->identity->instance;
+    hello->wall_ms = node_time().wall_ms;
+}
+
+static void on_stopped(void *context)
+{
+    struct asking *asking = context;
+    asking->peers = NULL;
+    uv_close((uv_handle_t *)&asking->timer, NULL);
+}
+
+static void on_time_over(uv_timer_t *timer)
+{
+    struct asking *asking = timer->data;
+    peers_stop(asking->peers, on_stopped, asking);
+}
+
+static bool are_most(const struct asking *asking)
+{
+    return asking->count > members_voters(asking->members) / 2;
+}
+
+static bool is_there(const struct asking *asking, uint64_t id)
+{
+    for (uint32_t i = 0; i < asking->count; i++) {
+        if (asking->there[i] == id) return true;
+    }
+    return false;
+}
+
+/* One that is left behind, or that was emptied, has no vote to give. */
+static bool hello_check(void *context, const struct peer_hello *hello, struct error *why)
+{
+    struct asking *asking = context;
+    const struct member *member = members_look(asking->members, hello->from);
+    bool is_voter = member != NULL && member->voter && member->instance == hello->instance &&
+                    hello->membership == PEER_MEMBER_FULL &&
+                    hello->cluster_id == asking->identity->cluster_id;
+    (void)error_set(why, KTH_ERR_REFUSED, "it has answered"); /* so no connection opens */
+    if (!is_voter || is_there(asking, hello->from)) return false;
+    asking->there[asking->count++] = hello->from;
+    /* Not from within this call. */
+    if (are_most(asking)) (void)uv_timer_start(&asking->timer, on_time_over, 0, 0);
+    return false;
+}
+
+static enum kth_status start(struct asking *asking, const struct config *config,
+                             const struct tls *tls, struct error *err)
+{
+    struct peers_member others[MEMBERS_MAX];
+    struct peers_options options = {
+        .loop = &asking->loop,
+        .self_id = config->node_id,
+        .listen = "127.0.0.1:0", /* nobody is to call back */
+        .insecure = config->insecure,
+        .tls = tls,
+        .members = others,
+        .hello_ms = PATIENCE_MS,
+        .context = asking,
+        .hello_fill = hello_fill,
+        .hello_check = hello_check,
+    };
+    for (uint32_t i = 0; i < asking->members->count; i++) {
+        const struct member *member = &asking->members->at[i];
+        if (!member->voter || member->id == config->node_id) continue;
+        others[options.member_count++] = (struct peers_member){member->id, member->address};
+    }
+    if (options.member_count == 0) return KTH_OK;
+    enum kth_status status = peers_start(&options, &asking->peers, err);
+    if (status != KTH_OK) return status;
+    (void)uv_timer_init(&asking->loop, &asking->timer);
+    asking->timer.data = asking;
+    (void)uv_timer_start(&asking->timer, on_time_over, PATIENCE_MS, 0);
+    return KTH_OK;
+}
+
+static enum kth_status refuse(const struct asking *asking, struct error *err)
+{
+    char nodes[MEMBERS_MAX * 24] = "";
+    size_t used = 0;
+    for (uint32_t i = 0; i < asking->count; i++) {
+        used += (size_t)snprintf(nodes + used, sizeof(nodes) - used, "%s%llu", i > 0 ? ", " : "",
+                                 (unsigned long long)asking->there[i]);
+    }
+    return error_set(
+        err, KTH_ERR_REFUSED,
+        "most voters of this cluster are there (%.80s), and nothing was changed: start "
+        "this node as it is, and the cluster goes on. If it is to end all the same, "
+        "stop them first. For a copy to try things with, restore a backup",
+        nodes);
+}
+
+enum kth_status old_voters_check(const struct config *config, const struct identity *identity,
+                                 const struct members *members, struct error *err)
+{
+    struct asking asking = {.identity = identity, .members = members};
+    const struct member *self = members_look(members, config->node_id);
+    struct tls *tls = NULL;
+    if (self != NULL && self->voter) asking.there[asking.count++] = self->id;
+    enum kth_status status = certificates_open(config, &tls, err);
+    if (status != KTH_OK) return status;
+    if (uv_loop_init(&asking.loop) != 0) {
+        tls_free(tls);
+        return error_set(err, KTH_ERR_NOMEM, "no event loop");
+    }
+    status = start(&asking, config, tls, err);
+    (void)uv_run(&asking.loop, UV_RUN_DEFAULT);
+    (void)uv_loop_close(&asking.loop);
+    tls_free(tls);
+    return status == KTH_OK && are_most(&asking) ? refuse(&asking, err) : status;
+}

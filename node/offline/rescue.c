@@ -1,0 +1,230 @@
+#include "node/offline/offline.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/offline/quorum_probe.h"
+#include "node/replica/cluster/members.h"
+#include "node/storage/disk/offline_disk.h"
+#include "node/storage/identity.h"
+#include "node/storage/meta.h"
+#include "node/storage/quarantine.h"
+#include "node/storage/snapshot_file.h"
+#include "node/storage/wal/wal.h"
+#include "node/system/process.h"
+#include "raft_fsm/command/command.h"
+
+static enum node_exit fail(const struct error *err)
+{
+    (void)fprintf(stderr, "kathikond: %s\n", err->text);
+    return NODE_EXIT_DATA;
+}
+
+/* Never 0. */
+static uint64_t number_draw(void)
+{
+    uint64_t number = process_seed();
+    return number == 0 ? 1 : number;
+}
+
+/* ---- What a folder holds ---- */
+
+struct log_end {
+    uint64_t index;
+    uint64_t term;
+    uint64_t wall_ms;       /* of the last entry with commands; 0: the log has none */
+    struct members members; /* of the newest configuration; none: it cannot be read */
+};
+
+static void members_take(struct log_end *end, struct slice configuration)
+{
+    if (members_decode(configuration, &end->members) != KTH_OK) end->members.count = 0;
+}
+
+static void entry_seen(void *context, const struct wal_entry *entry)
+{
+    struct log_end *end = context;
+    struct entry_header header;
+    struct reader ignored;
+    end->index = entry->index;
+    end->term = entry->term;
+    if (entry->type == WAL_ENTRY_CHANGE) {
+        members_take(end, entry->payload);
+    } else if (entry_decode(entry->payload, &header, &ignored) == KTH_OK) {
+        end->wall_ms = header.wall_ms;
+    }
+}
+
+static void ignore_durable(void *context, uint64_t op)
+{
+    (void)context;
+    (void)op;
+}
+
+static void say_fatal(void *context, const struct error *err)
+{
+    (void)context;
+    (void)fprintf(stderr, "kathikond: %s\n", err->text);
+}
+
+static void say_note(void *context, const char *text)
+{
+    (void)context;
+    (void)fprintf(stderr, "kathikond: %s\n", text);
+}
+
+/* How far the folder's log goes, or the snapshot if there is no log behind it. On an error @end_out tells
+ * what was read before. */
+static enum kth_status end_find(struct disk *disk, const struct config *config,
+                                struct log_end *end_out, struct error *err)
+{
+    struct wal_options options = {
+        .disk = disk,
+        .segment_bytes = (uint32_t)config->segment_size,
+        .seed = number_draw(),
+        .on_durable = ignore_durable,
+        .on_fatal = say_fatal,
+        .on_note = say_note,
+    };
+    struct snapshot_meta *meta = calloc(1, sizeof(*meta));
+    struct wal *wal = NULL;
+    if (meta == NULL) return error_set(err, KTH_ERR_NOMEM, "out of memory");
+    if (snapshot_newest(disk, meta, err) == KTH_OK) {
+        *end_out = (struct log_end){.index = meta->index, .term = meta->term};
+        members_take(end_out, slice_of(meta->configuration, meta->configuration_size));
+    }
+    free(meta);
+    options.context = end_out;
+    enum kth_status status = wal_open(&options, entry_seen, &wal, err);
+    wal_close(wal);
+    return status;
+}
+
+/* ---- --rejoin ---- */
+
+static void look(void *context, const char *name)
+{
+    bool *found = context;
+    if (identity_is_data(name)) *found = true;
+}
+
+/* False if this node is all there is, or seems to be: nobody could rebuild it then. What its log says counts for more than
+ * `join`, which stays in the settings of a node when all others have left. */
+static bool has_others(struct disk *disk, const struct config *config)
+{
+    struct log_end end = {.index = 0};
+    struct error ignored;
+    bool found = false;
+    (void)disk->ops->list(disk, look, &found, &ignored);
+    /* What can be read of it, damaged as it may be. In an empty folder a look would begin a log. */
+    if (found) (void)end_find(disk, config, &end, &ignored);
+    if (end.members.count > 0) return end.members.count > 1;
+    return config->members.count > 1 || config->join;
+}
+
+static enum kth_status put_aside(struct disk *disk, const struct config *config,
+                                 uint32_t *files_out, struct error *err)
+{
+    if (!has_others(disk, config)) {
+        return error_set(
+            err, KTH_ERR_REFUSED,
+            "this node is its whole cluster, as far as its data and settings tell: nobody "
+            "could rebuild it, and nothing was changed. Restore a backup into a new folder "
+            "(kathikond --restore). If others have its jobs, start it with an empty folder and "
+            "join = yes");
+    }
+    return aside_put(disk, config->node_id, number_draw(), files_out, err);
+}
+
+enum node_exit rescue_rejoin(const struct config *config)
+{
+    struct folder folder;
+    struct error err;
+    uint32_t files = 0;
+    if (folder_open(&folder, config->data, false, &err) != KTH_OK) return fail(&err);
+    enum kth_status status = put_aside(disk_uv_disk(folder.disk), config, &files, &err);
+    folder_close(&folder);
+    if (status != KTH_OK) return fail(&err);
+    (void)printf("%u files are put aside as %s/" ASIDE_PREFIX
+                 "*; delete them when the node has its "
+                 "vote again.\nStart node %llu now: it is rebuilt from the others by itself.\n",
+                 files, config->data, (unsigned long long)config->node_id);
+    return NODE_EXIT_OK;
+}
+
+/* ---- --force-new-cluster ---- */
+
+static void explain(const struct config *config, const struct identity *identity,
+                    const struct log_end *end)
+{
+    char which[2 * CONFIG_PATH_MAX + 64]; /* as this command was told which node it is */
+    if (config->file[0] != '\0') {
+        (void)snprintf(which, sizeof(which), "--config %s", config->file);
+    } else {
+        (void)snprintf(which, sizeof(which), "--data %s --node_id %llu", config->data,
+                       (unsigned long long)config->node_id);
+    }
+    char when[LOG_TIME_SIZE] = "an unknown time";
+    if (end->wall_ms != 0) offline_time_text(end->wall_ms, when);
+    (void)fprintf(
+        stderr,
+        "kathikond: nothing was changed. This is for a cluster that has lost most of its voters "
+        "for "
+        "good.\n"
+        "Node %llu of cluster %016llx would go on alone, as a new cluster, with what its log "
+        "holds:\n"
+        "up to entry %llu of term %llu; the last job or change is of %s.\n"
+        "Jobs that were acknowledged after that are lost; what was\n"
+        "acknowledged before may be done once more. Run this on each node that is left, and force "
+        "the "
+        "one\n"
+        "whose entry has the highest term, and the highest number in it. The others must not run "
+        "with "
+        "their\n"
+        "old data again: kathikond --rejoin each, then kathikon cluster add.\n"
+        "If this is what you want:\n\n"
+        "    kathikond %s --force-new-cluster %016llx\n",
+        (unsigned long long)config->node_id, (unsigned long long)identity->cluster_id,
+        (unsigned long long)end->index, (unsigned long long)end->term, when, which,
+        (unsigned long long)identity->cluster_id);
+}
+
+static enum node_exit force(struct disk *disk, const struct config *config)
+{
+    struct identity identity;
+    struct log_end end = {.index = 0};
+    struct error err;
+    char name[32];
+    if (identity_read(disk, &identity, &err) != KTH_OK) return fail(&err);
+    if (identity.cluster_id == 0 || identity.founding || identity.node_id != config->node_id) {
+        (void)error_set(&err, KTH_ERR_REFUSED,
+                        "'%.150s' is not the folder of a member with node_id %llu", config->data,
+                        (unsigned long long)config->node_id);
+        return fail(&err);
+    }
+    if (end_find(disk, config, &end, &err) != KTH_OK) return fail(&err);
+    (void)snprintf(name, sizeof(name), "%016llx", (unsigned long long)identity.cluster_id);
+    if (strcmp(name, config->force_cluster) != 0) {
+        explain(config, &identity, &end);
+        return NODE_EXIT_USAGE;
+    }
+    if (old_voters_check(config, &identity, &end.members, &err) != KTH_OK) return fail(&err);
+    identity.cluster_id = cluster_id_after(identity.cluster_id, number_draw());
+    identity.forced = true;
+    identity.left_by = 0;
+    if (identity_write(disk, &identity, &err) != KTH_OK) return fail(&err);
+    (void)printf("Start node %llu now: it goes on alone, as cluster %016llx, after entry %llu.\n",
+                 (unsigned long long)config->node_id, (unsigned long long)identity.cluster_id,
+                 (unsigned long long)end.index);
+    return NODE_EXIT_OK;
+}
+
+enum node_exit rescue_force(const struct config *config)
+{
+    struct folder folder;
+    struct error err;
+    if (folder_open(&folder, config->data, false, &err) != KTH_OK) return fail(&err);
+    enum node_exit exit = force(disk_uv_disk(folder.disk), config);
+    folder_close(&folder);
+    return exit;
+}

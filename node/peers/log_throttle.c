@@ -1,0 +1,46 @@
+#include "node/peers/log_throttle.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#define WINDOW_MS 10000u
+#define TEXT_MAX  512u
+
+static const uint32_t count_max[NOTE_CLASSES] = {
+    [NOTE_MEMBER] = 100,
+    [NOTE_STRANGER] = 5,
+    [NOTE_DEBUG] = 20,
+};
+
+void notes_init(struct notes *notes, void (*on_note)(void *context, int level, const char *text),
+                void *context)
+{
+    *notes = (struct notes){.on_note = on_note, .context = context};
+}
+
+void notes_say(struct notes *notes, uint64_t now_ms, enum note_class class, int level,
+               const char *format, ...)
+{
+    char text[TEXT_MAX];
+    va_list args;
+    if (notes->on_note == NULL) return;
+    if (level >= NOTE_FINE) class = NOTE_DEBUG;
+    struct note_window *window = &notes->windows[class];
+    if (now_ms - window->start_ms >= WINDOW_MS) {
+        window->start_ms = now_ms;
+        window->count = 0;
+    }
+    if (window->count >= count_max[class]) {
+        window->left_out++;
+        return;
+    }
+    window->count++;
+    va_start(args, format);
+    int used = vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    if (window->left_out > 0 && used >= 0 && (size_t)used < sizeof(text)) {
+        (void)snprintf(text + used, sizeof(text) - (size_t)used, " left_out=%u", window->left_out);
+        window->left_out = 0;
+    }
+    notes->on_note(notes->context, level, text);
+}

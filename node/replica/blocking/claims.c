@@ -1,0 +1,230 @@
+/* claims.c - claims that may wait. One that finds nothing does not enter the log: it waits in memory
+ * until a job comes, and is proposed then; with an enqueue to a queue with waiters it goes into the
+ * same entry, so that handing over a job costs one commit. */
+#include <stdlib.h>
+
+#include "node/replica/replica_internal.h"
+#include "raft_fsm/base/assert.h"
+#include "raft_fsm/command/result.h"
+
+#define BURST_MAX 1024u
+
+/* What proposal.own.state says. */
+enum { CLAIM_NONE = 0, CLAIM_WAITS = PROPOSAL_CLAIM_WAITS /* own.copy is its struct waiter */ };
+
+static struct waiter *waiter_of(const struct proposal *proposal)
+{
+    return proposal->own.state == CLAIM_WAITS ? (void *)proposal->own.copy : NULL;
+}
+
+static void waiter_end(struct replica *r, struct waiter *waiter)
+{
+    waiter->proposal->own.state = CLAIM_NONE;
+    waiter->proposal->own.copy = NULL;
+    waiters_remove(&r->waiters, waiter);
+}
+
+static void answer_empty(struct replica *r, struct waiter *waiter)
+{
+    struct proposal *proposal = waiter->proposal;
+    waiter_end(r, waiter);
+    struct buffer *result = &r->results;
+    buffer_clear(result);
+    size_t begin = result_begin(result, COMMAND_CLAIM);
+    buffer_put_u16(result, 0);
+    result_end(result, begin);
+    proposal->done(proposal, KTH_OK, buffer_slice(result));
+}
+
+static bool is_settled(const struct replica *r, const struct command_claim *claim)
+{
+    return fsm_claim_is_settled(r->fsm, &claim->session, claim->claim_no);
+}
+
+/* True if proposing the claim now would get something, without overtaking who waits already. */
+static bool is_worth_proposing(const struct replica *r, const struct command_claim *claim)
+{
+    for (uint16_t i = 0; i < claim->queue_count; i++) {
+        if (!fsm_has_claimable(r->fsm, claim->queues[i])) continue;
+        const struct waiter_queue *line = waiters_queue_find(&r->waiters, claim->queues[i]);
+        if (line == NULL || waiters_queue_first(line) == NULL) return true;
+    }
+    return is_settled(r, claim);
+}
+
+static void propose(struct replica *r, struct waiter *waiter, struct waiter_queue *woken_by)
+{
+    waiters_propose(&r->waiters, waiter, woken_by);
+    proposer_append(&r->proposer, waiter->command, waiter->proposal);
+}
+
+enum kth_status claims_submit(struct replica *r, const struct command *command,
+                              struct proposal *proposal)
+{
+    const struct command_claim *claim = &command->claim;
+    bool now = is_worth_proposing(r, claim);
+    if (now && claim->wait_ms == 0) {
+        proposer_append(&r->proposer, command->bytes, proposal);
+        return KTH_OK;
+    }
+    if (waiters_is_full(&r->waiters)) return KTH_ERR_OVERLOADED;
+    struct waiter *waiter =
+        waiters_add(&r->waiters, proposal, command->bytes, claim, r->now.mono_ms + claim->wait_ms);
+    proposal->own.state = CLAIM_WAITS;
+    proposal->own.copy = (uint8_t *)waiter;
+    if (now) {
+        proposer_append(&r->proposer, command->bytes, proposal);
+        return KTH_OK;
+    }
+    waiters_idle(&r->waiters, waiter);
+    /* What is on its way may hold its answer: the same claim sent before, or a job for it. */
+    uint64_t pending = proposer_pending(&r->proposer);
+    if (pending > 0) {
+        waiters_recheck_after(&r->waiters, waiter, pending);
+    } else {
+        waiters_arm(&r->waiters, waiter);
+    }
+    return KTH_OK;
+}
+
+/* One job of an enqueue goes to the line of @queue. */
+static void follow_one(struct replica *r, struct slice queue)
+{
+    struct waiter_queue *line = waiters_queue_find(&r->waiters, queue);
+    if (line == NULL || !fsm_queue_is_open(r->fsm, queue)) return;
+    if (line->enqueue != r->enqueue_number) {
+        line->enqueue = r->enqueue_number;
+        line->room = 0;
+    }
+    if (line->room > 0) {
+        line->room--; /* the claim that follows already takes this one, too */
+        return;
+    }
+    struct waiter *waiter = waiters_queue_first(line);
+    if (waiter == NULL || !proposer_has_room(&r->proposer, waiter->command.size)) return;
+    line->room = waiter->claim.count_max - 1;
+    propose(r, waiter, NULL);
+}
+
+void claims_follow(struct replica *r, struct command_enqueue jobs)
+{
+    if (waiters_first_idle(&r->waiters) == NULL) return;
+    r->enqueue_number++;
+    struct job_spec spec;
+    enum kth_status status;
+    while (enqueue_next(&jobs, &spec, NULL, &status, NULL)) {
+        bool at_once = spec.schedule_at_ms == 0 && spec.schedule_in_ms == 0;
+        if (status == KTH_OK && at_once) follow_one(r, spec.queue);
+    }
+}
+
+static bool is_empty(struct slice result)
+{
+    struct result_header header;
+    if (result_decode(result, &header) != KTH_OK || header.status != KTH_OK) return false;
+    struct reader body;
+    reader_init(&body, header.body);
+    return read_u16(&body) == 0 && !body.failed;
+}
+
+bool claims_result(struct replica *r, struct proposal *proposal, struct slice result)
+{
+    struct waiter *waiter = waiter_of(proposal);
+    if (waiter == NULL) return false;
+    if (!is_empty(result) || is_settled(r, &waiter->claim)) {
+        waiter_end(r, waiter);
+        return false;
+    }
+    if (r->phase != PHASE_RUNNING || !replica_is_leader(r)) {
+        enum kth_status status = replica_is_leader(r) ? KTH_ERR_SHUTDOWN : KTH_ERR_NOT_LEADER;
+        waiter_end(r, waiter);
+        proposal->done(proposal, status, slice_of(NULL, 0));
+        return true;
+    }
+    waiters_idle(&r->waiters, waiter);
+    waiters_arm(&r->waiters, waiter);
+    return true;
+}
+
+/* Proposes claims of a woken queue: one first, then twice as many each time that jobs are left. */
+static bool wake(struct replica *r, struct waiter_queue *queue)
+{
+    if (queue->outstanding > 0) return true; /* their results will tell */
+    struct slice name = slice_of(queue->name, queue->name_size);
+    if (!fsm_has_claimable(r->fsm, name)) return false;
+    for (uint32_t i = 0; i < queue->burst; i++) {
+        struct waiter *waiter = waiters_queue_first(queue);
+        if (waiter == NULL || !proposer_has_room(&r->proposer, waiter->command.size)) break;
+        propose(r, waiter, queue);
+    }
+    if (queue->burst < BURST_MAX) queue->burst *= 2;
+    return queue->outstanding > 0 || waiters_queue_first(queue) != NULL;
+}
+
+void claims_applied(struct replica *r)
+{
+    struct slice name;
+    while (fsm_take_woken(r->fsm, &name)) {
+        waiters_wake(&r->waiters, name);
+    }
+    struct waiter *waiter;
+    uint64_t over = proposer_over(&r->proposer);
+    while ((waiter = waiters_take_recheck(&r->waiters, over)) != NULL) {
+        if (is_settled(r, &waiter->claim) &&
+            proposer_has_room(&r->proposer, waiter->command.size)) {
+            propose(r, waiter, NULL);
+        } else {
+            waiters_arm(&r->waiters, waiter);
+        }
+    }
+    for (uint32_t left = r->waiters.hot_count; left > 0; left--) {
+        struct waiter_queue *queue = waiters_take_hot(&r->waiters);
+        if (wake(r, queue)) {
+            waiters_put_hot(&r->waiters, queue);
+        } else {
+            waiters_let_go(&r->waiters, queue);
+        }
+    }
+}
+
+void claims_expire(struct replica *r)
+{
+    struct waiter *waiter;
+    while ((waiter = waiters_expired(&r->waiters, r->now.mono_ms)) != NULL) {
+        answer_empty(r, waiter);
+    }
+}
+
+static void cool_all(struct replica *r)
+{
+    struct waiter_queue *queue;
+    while ((queue = waiters_take_hot(&r->waiters)) != NULL) {
+        waiters_let_go(&r->waiters, queue);
+    }
+}
+
+void claims_answer_idle(struct replica *r, enum kth_status status)
+{
+    cool_all(r);
+    struct waiter *waiter;
+    while ((waiter = waiters_first_idle(&r->waiters)) != NULL) {
+        struct proposal *proposal = waiter->proposal;
+        waiter_end(r, waiter);
+        proposal->done(proposal, status, slice_of(NULL, 0));
+    }
+}
+
+void claims_forget_idle(struct replica *r)
+{
+    cool_all(r);
+    struct waiter *waiter;
+    while ((waiter = waiters_first_idle(&r->waiters)) != NULL) {
+        waiter_end(r, waiter);
+    }
+}
+
+void claims_forget(struct replica *r, struct proposal *proposal)
+{
+    struct waiter *waiter = waiter_of(proposal);
+    if (waiter != NULL) waiter_end(r, waiter);
+}

@@ -1,0 +1,299 @@
+/* reads.c - queries of clients, once the entry that they rode on is applied: answered, or held at the leader
+ * until there is something to tell.
+ *
+ * A held query costs nothing until something happens to what it asks for (watchers.h); then it is looked at
+ * again, and when its time is over it is answered as things stand. A client asks again after a fail-over; what
+ * it waited for is then found by the first look.
+ *
+ * Each kind of query stands in a line of its own, so that none holds up the others. While there are commands, the
+ * lines whose queries may be much work get a part of the loop's time only. */
+#include <stdlib.h>
+
+#include "node/replica/replica_internal.h"
+#include "raft_fsm/command/command.h"
+
+/* So many steps take as long as the way of an answer, and of its query, through the node; and so many bytes of it
+ * as long as one. */
+#define ANSWER_STEPS 128u
+#define STEP_BYTES   256u
+
+/* Of a line, while there are commands: a tenth of the loop's time or less. A turn of a loop that is busy is long,
+ * also where others take the processor from it: without the second bound reads would get most of what is left. */
+#define SHARE_STEPS_PER_MS   1024u
+#define SHARE_STEPS_PER_TURN 256u
+#define SHARE_SAVED_MAX      4096u
+#define MOMENT_MS            5u /* without any command: then it gets all of it */
+
+void reads_init(struct replica *r)
+{
+    for (unsigned line = 0; line < READ_LINES; line++) {
+        r->reads.steps[line].limit = READ_STEPS_PER_TURN;
+    }
+    watchers_init(&r->reads.watchers, r->options.watchers_max);
+}
+
+static struct slice query_of(const struct proposal *proposal)
+{
+    return slice_of(proposal->own.copy, proposal->own.copy_size);
+}
+
+static uint16_t type_of(const struct proposal *proposal)
+{
+    return command_type_peek(query_of(proposal));
+}
+
+static enum read_line line_of(const struct proposal *proposal)
+{
+    uint16_t type = type_of(proposal);
+    if (type == QUERY_EVENTS) return READ_EVENTS;
+    return command_info(type)->kind == COMMAND_KIND_LONG ? READ_PAGES : READ_SMALL;
+}
+
+static void stand_in_line(struct replica *r, struct proposal *proposal)
+{
+    proposal_list_add(&r->reads.due[line_of(proposal)], proposal);
+}
+
+void reads_count(struct replica *r, enum read_line line, uint64_t looked, size_t bytes)
+{
+    budget_take(&r->reads.steps[line], ANSWER_STEPS + looked + bytes / STEP_BYTES);
+}
+
+static void answer(struct replica *r, struct proposal *proposal, enum kth_status status)
+{
+    struct buffer *result = &r->results;
+    enum read_line line = line_of(proposal);
+    uint64_t before = fsm_steps(r->fsm);
+    buffer_clear(result);
+    if (status == KTH_OK) {
+        fsm_query(r->fsm, query_of(proposal), proposal->sight, result);
+        if (result->failed) status = KTH_ERR_NOMEM;
+    }
+    reads_count(r, line, fsm_steps(r->fsm) - before, result->size);
+    proposal_forget_query(proposal);
+    proposal->done(proposal, status, status == KTH_OK ? buffer_slice(result) : slice_of(NULL, 0));
+}
+
+/* ---- Holding ---- */
+
+static struct watch watch_for(const struct command *query)
+{
+    if (query->type == QUERY_WAIT) return watch_id(WATCH_END, &query->query_wait.id);
+    if (query->type == QUERY_BATCH) return watch_id(WATCH_BATCH, &query->query_batch.id);
+    const struct query_events *events = &query->query_events;
+    if (!kth_id_is_zero(&events->job)) return watch_id(WATCH_JOB, &events->job);
+    return watch_events(events->queue, events->state);
+}
+
+static void wake(struct watchers *watchers, struct watch watch, uint64_t seq)
+{
+    watchers_wake(watchers, &watch, seq);
+}
+
+static void hear(void *context, const struct fsm_news *news)
+{
+    struct watchers *watchers = context;
+    struct slice any = slice_of(NULL, 0);
+    if (news->queue.size == 0) {
+        wake(watchers, watch_id(WATCH_BATCH, &news->id), 0);
+        return;
+    }
+    if (watchers->counts[WATCH_END] > 0 && news->state >= KTH_JOB_COMPLETED) {
+        wake(watchers, watch_id(WATCH_END, &news->id), news->seq);
+    }
+    if (watchers->counts[WATCH_JOB] > 0) {
+        wake(watchers, watch_id(WATCH_JOB, &news->id), news->seq);
+    }
+    if (watchers->counts[WATCH_EVENTS] == 0) return;
+    wake(watchers, watch_events(news->queue, news->state), news->seq);
+    wake(watchers, watch_events(news->queue, 0), news->seq);
+    wake(watchers, watch_events(any, news->state), news->seq);
+    wake(watchers, watch_events(any, 0), news->seq);
+}
+
+void reads_listen(struct replica *r)
+{
+    fsm_listen(r->fsm, r->reads.watchers.count > 0 ? hear : NULL, &r->reads.watchers);
+}
+
+/* KTH_OK: the query may be held. */
+static enum kth_status may_hold(const struct replica *r)
+{
+    if (r->phase != PHASE_RUNNING) return KTH_ERR_SHUTDOWN;
+    if (!replica_is_leader(r)) return KTH_ERR_NOT_LEADER;
+    return watchers_is_full(&r->reads.watchers) ? KTH_ERR_OVERLOADED : KTH_OK;
+}
+
+/* True if the query has to wait and need not be answered now. */
+static bool hold(struct replica *r, struct proposal *proposal, enum kth_status *status_out)
+{
+    struct command query;
+    struct due *due = &proposal->own.due;
+    uint64_t cursor = 0;
+    uint16_t type = type_of(proposal);
+    if (command_info(type)->kind != COMMAND_KIND_WAITS) return false;
+    if (command_decode(query_of(proposal), &query, NULL) != KTH_OK) return false;
+    if (due->due_ms == 0) due->due_ms = r->now.mono_ms + command_wait_ms(&query);
+    if (r->now.mono_ms >= due->due_ms) return false;
+    if (!fsm_query_waits(r->fsm, &query, proposal->sight, &cursor)) return false;
+    if (type == QUERY_EVENTS) query_events_move(proposal->own.copy, cursor);
+    if (type == QUERY_EVENTS &&
+        cursor < fsm_event_last(r->fsm)) { /* that was enough for one look */
+        stand_in_line(r, proposal);
+        return true;
+    }
+    *status_out = may_hold(r);
+    if (*status_out != KTH_OK) return false;
+    struct watch watch = watch_for(&query);
+    watchers_add(&r->reads.watchers, proposal, &watch);
+    proposal->own.state = PROPOSAL_WATCHES;
+    return true;
+}
+
+/* One that was held stands in line again: no event before @seq (0: none at all) was one that it asks for. */
+static bool let_go(struct replica *r, struct proposal *proposal, uint64_t seq)
+{
+    if (proposal == NULL) return false;
+    proposal->own.state = 0;
+    if (type_of(proposal) == QUERY_EVENTS) {
+        query_events_move(proposal->own.copy, seq > 0 ? seq - 1 : fsm_event_last(r->fsm));
+    }
+    stand_in_line(r, proposal);
+    return true;
+}
+
+static bool refuse_one(struct replica *r, enum kth_status status)
+{
+    struct proposal *proposal = watchers_take_any(&r->reads.watchers);
+    if (proposal == NULL) return false;
+    proposal->own.state = 0;
+    answer(r, proposal, status);
+    return true;
+}
+
+/* Takes one that something happened to, and one whose time is over. False: there is none. After the lead is lost
+ * it refuses them one by one: they are asked anew at the next leader. */
+static bool let_some_go(struct replica *r)
+{
+    struct watchers *watchers = &r->reads.watchers;
+    uint64_t seq = 0;
+    if (!replica_is_leader(r)) return refuse_one(r, KTH_ERR_NOT_LEADER);
+    struct proposal *proposal = watchers_take_woken(watchers, &seq);
+    bool woken = let_go(r, proposal, seq);
+    proposal = watchers_take_expired(watchers, r->now.mono_ms, &seq);
+    return let_go(r, proposal, seq) || woken;
+}
+
+/* ---- Answering ---- */
+
+static bool look(struct replica *r, enum read_line line)
+{
+    struct proposal *proposal = proposal_list_take(&r->reads.due[line]);
+    if (proposal == NULL) return false;
+    enum kth_status status = KTH_OK;
+    uint64_t before = fsm_steps(r->fsm);
+    bool held = hold(r, proposal, &status);
+    budget_take(&r->reads.steps[line], 1 + fsm_steps(r->fsm) - before);
+    if (!held) answer(r, proposal, status);
+    return true;
+}
+
+void reads_answer(struct replica *r)
+{
+    struct budget *steps = r->reads.steps;
+    bool more = true;
+    while (more && budget_has_room(&steps[READ_SMALL])) {
+        more = let_some_go(r);
+        if (more) budget_take(&steps[READ_SMALL], 1);
+        more |= look(r, READ_SMALL);
+    }
+    for (unsigned line = READ_EVENTS; line < READ_LINES; line++) {
+        while (budget_has_room(&steps[line]) && look(r, line)) {
+        }
+    }
+}
+
+void reads_free(struct replica *r, struct entry *batch)
+{
+    struct proposal *proposal;
+    while ((proposal = proposal_list_take(&batch->reads)) != NULL) {
+        stand_in_line(r, proposal);
+    }
+}
+
+static uint64_t smaller(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+uint64_t reads_next_turn(struct replica *r)
+{
+    struct reads *reads = &r->reads;
+    uint64_t now_ms = r->now.mono_ms;
+    if (proposer_has_commands(&r->proposer)) reads->alone_ms = now_ms + MOMENT_MS;
+    uint64_t saved = reads->saved + (now_ms - reads->paid_ms) * SHARE_STEPS_PER_MS;
+    uint64_t share = smaller(saved, SHARE_STEPS_PER_TURN);
+    reads->saved = smaller(saved - share, SHARE_SAVED_MAX);
+    reads->paid_ms = now_ms;
+    if (now_ms >= reads->alone_ms) share = READ_STEPS_PER_TURN;
+    return budget_pay(&reads->steps[READ_SMALL], READ_STEPS_PER_TURN) +
+           budget_pay(&reads->steps[READ_EVENTS], share) +
+           budget_pay(&reads->steps[READ_PAGES], share);
+}
+
+uint64_t reads_due_ms(const struct replica *r)
+{
+    const struct reads *reads = &r->reads;
+    const struct watchers *watchers = &reads->watchers;
+    uint64_t due_ms = due_heap_ms(&watchers->deadlines);
+    bool lost = watchers->count > 0 && !replica_is_leader(r);
+    if (reads->due[READ_SMALL].first != NULL || watchers_has_woken(watchers) || lost) return 0;
+    for (unsigned line = READ_EVENTS; line < READ_LINES; line++) {
+        if (reads->due[line].first == NULL) continue;
+        if (budget_has_room(&reads->steps[line])) return 0;
+        if (due_ms > r->now.mono_ms + 1) due_ms = r->now.mono_ms + 1;
+    }
+    return due_ms;
+}
+
+/* ---- Ends ---- */
+
+void reads_refuse(struct replica *r, enum kth_status status)
+{
+    while (refuse_one(r, status)) {
+    }
+}
+
+static struct proposal *take_due(struct reads *reads)
+{
+    struct proposal *proposal = NULL;
+    for (unsigned line = 0; line < READ_LINES && proposal == NULL; line++) {
+        proposal = proposal_list_take(&reads->due[line]);
+    }
+    return proposal;
+}
+
+void reads_end(struct replica *r)
+{
+    struct proposal *proposal;
+    while ((proposal = take_due(&r->reads)) != NULL) {
+        answer(r, proposal, KTH_ERR_SHUTDOWN);
+    }
+}
+
+void reads_forget(struct replica *r, struct proposal *proposal)
+{
+    if (proposal->own.state != PROPOSAL_WATCHES) return;
+    proposal->own.state = 0;
+    watchers_remove(&r->reads.watchers, proposal);
+}
+
+void reads_forget_all(struct replica *r)
+{
+    struct proposal *proposal;
+    while ((proposal = watchers_take_any(&r->reads.watchers)) != NULL ||
+           (proposal = take_due(&r->reads)) != NULL) {
+        proposal->own.state = 0;
+        proposal_forget_query(proposal);
+    }
+}

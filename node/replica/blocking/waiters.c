@@ -1,0 +1,296 @@
+#include "node/replica/blocking/waiters.h"
+
+#include <stdlib.h>
+#include <xxhash.h>
+
+#include "raft_fsm/base/assert.h"
+
+#define BUCKETS_MIN 64u
+
+void waiters_init(struct waiters *waiters, uint32_t count_max, uint64_t hash_seed)
+{
+    *waiters = (struct waiters){.count_max = count_max, .hash_seed = hash_seed};
+    TAILQ_INIT(&waiters->idle);
+    TAILQ_INIT(&waiters->rechecks);
+    STAILQ_INIT(&waiters->hots);
+}
+
+void waiters_release(struct waiters *waiters)
+{
+    KTH_ASSERT(waiters->count == 0);
+    KTH_ASSERT(waiters->queue_count == 0);
+    due_heap_release(&waiters->deadlines);
+    free(waiters->buckets);
+    waiters_init(waiters, waiters->count_max, waiters->hash_seed);
+}
+
+/* ---- Deadlines ---- */
+
+void waiters_arm(struct waiters *waiters, struct waiter *waiter)
+{
+    KTH_ASSERT(!waiter->proposed);
+    if (waiter->deadline.place == 0) due_heap_add(&waiters->deadlines, &waiter->deadline);
+}
+
+struct waiter *waiters_expired(const struct waiters *waiters, uint64_t now_ms)
+{
+    const struct due *first = due_heap_first(&waiters->deadlines, now_ms);
+    return first == NULL ? NULL : first->owner;
+}
+
+uint64_t waiters_deadline_ms(const struct waiters *waiters)
+{
+    return due_heap_ms(&waiters->deadlines);
+}
+
+/* ---- Queues by name ---- */
+
+static struct waiter_queue **bucket_of(const struct waiters *waiters, uint64_t hash)
+{
+    return &waiters->buckets[hash & (waiters->bucket_count - 1)];
+}
+
+static void buckets_grow(struct waiters *waiters)
+{
+    uint32_t old_count = waiters->bucket_count;
+    struct waiter_queue **old = waiters->buckets;
+    waiters->bucket_count = old_count == 0 ? BUCKETS_MIN : old_count * 2;
+    waiters->buckets = calloc(waiters->bucket_count, sizeof(struct waiter_queue *));
+    KTH_ASSERT(waiters->buckets != NULL);
+    for (uint32_t i = 0; i < old_count; i++) {
+        while (old[i] != NULL) {
+            struct waiter_queue *queue = old[i];
+            old[i] = queue->bucket_next;
+            struct waiter_queue **bucket = bucket_of(waiters, queue->hash);
+            queue->bucket_next = *bucket;
+            *bucket = queue;
+        }
+    }
+    free(old);
+}
+
+static struct waiter_queue *queue_find(const struct waiters *waiters, struct slice name,
+                                       uint64_t hash)
+{
+    if (waiters->bucket_count == 0) return NULL;
+    struct waiter_queue *queue = *bucket_of(waiters, hash);
+    while (queue != NULL && !slice_equal(slice_of(queue->name, queue->name_size), name)) {
+        queue = queue->bucket_next;
+    }
+    return queue;
+}
+
+static uint64_t name_hash(const struct waiters *waiters, struct slice name)
+{
+    return XXH3_64bits_withSeed(name.data, name.size, waiters->hash_seed);
+}
+
+struct waiter_queue *waiters_queue_find(const struct waiters *waiters, struct slice name)
+{
+    if (waiters->queue_count == 0) return NULL;
+    return queue_find(waiters, name, name_hash(waiters, name));
+}
+
+struct waiter *waiters_queue_first(const struct waiter_queue *queue)
+{
+    const struct waiter_link *first = TAILQ_FIRST(&queue->line);
+    return first == NULL ? NULL : first->waiter;
+}
+
+static struct waiter_queue *queue_get(struct waiters *waiters, struct slice name)
+{
+    KTH_ASSERT(name.size <= KTH_QUEUE_NAME_MAX);
+    uint64_t hash = name_hash(waiters, name);
+    struct waiter_queue *queue = queue_find(waiters, name, hash);
+    if (queue != NULL) return queue;
+    if (waiters->queue_count >= waiters->bucket_count) buckets_grow(waiters);
+    queue = calloc(1, sizeof(*queue));
+    KTH_ASSERT(queue != NULL);
+    TAILQ_INIT(&queue->line);
+    queue->hash = hash;
+    queue->burst = 1;
+    queue->name_size = (uint8_t)name.size;
+    if (name.size > 0) memcpy(queue->name, name.data, name.size);
+    struct waiter_queue **bucket = bucket_of(waiters, hash);
+    queue->bucket_next = *bucket;
+    *bucket = queue;
+    waiters->queue_count++;
+    return queue;
+}
+
+/* Frees @queue if nothing holds it any more. */
+static void queue_settle(struct waiters *waiters, struct waiter_queue *queue)
+{
+    if (!TAILQ_EMPTY(&queue->line) || queue->outstanding > 0 || queue->hot) return;
+    struct waiter_queue **at = bucket_of(waiters, queue->hash);
+    while (*at != queue) {
+        at = &(*at)->bucket_next;
+    }
+    *at = queue->bucket_next;
+    waiters->queue_count--;
+    free(queue);
+}
+
+void waiters_wake(struct waiters *waiters, struct slice name)
+{
+    struct waiter_queue *queue = waiters_queue_find(waiters, name);
+    if (queue != NULL && !queue->hot) waiters_put_hot(waiters, queue);
+}
+
+struct waiter_queue *waiters_take_hot(struct waiters *waiters)
+{
+    struct waiter_queue *queue = STAILQ_FIRST(&waiters->hots);
+    if (queue == NULL) return NULL;
+    STAILQ_REMOVE_HEAD(&waiters->hots, hots);
+    waiters->hot_count--;
+    return queue; /* still marked, so that it stays while the caller decides */
+}
+
+void waiters_put_hot(struct waiters *waiters, struct waiter_queue *queue)
+{
+    queue->hot = true;
+    STAILQ_INSERT_TAIL(&waiters->hots, queue, hots);
+    waiters->hot_count++;
+}
+
+void waiters_let_go(struct waiters *waiters, struct waiter_queue *queue)
+{
+    queue->hot = false;
+    queue->burst = 1;
+    queue_settle(waiters, queue);
+}
+
+/* ---- Lines ---- */
+
+/* Links @link into its line behind all that arrived earlier. Those who come back were near the
+ * front; those who arrive belong at the end. */
+static void line_enter(struct waiter_queue *queue, struct waiter_link *link)
+{
+    uint64_t number = link->waiter->deadline.number;
+    const struct waiter_link *last = TAILQ_LAST(&queue->line, waiter_line);
+    link->queue = queue;
+    if (last == NULL || last->waiter->deadline.number < number) {
+        TAILQ_INSERT_TAIL(&queue->line, link, place);
+        return;
+    }
+    struct waiter_link *behind = TAILQ_FIRST(&queue->line);
+    while (behind->waiter->deadline.number < number) {
+        behind = TAILQ_NEXT(behind, place);
+    }
+    TAILQ_INSERT_BEFORE(behind, link, place);
+}
+
+static void line_leave(struct waiters *waiters, struct waiter_link *link)
+{
+    struct waiter_queue *queue = link->queue;
+    TAILQ_REMOVE(&queue->line, link, place);
+    link->queue = NULL;
+    queue_settle(waiters, queue);
+}
+
+static void recheck_clear(struct waiters *waiters, struct waiter *waiter)
+{
+    if (waiter->recheck == 0) return;
+    waiter->recheck = 0;
+    TAILQ_REMOVE(&waiters->rechecks, waiter, rechecks);
+}
+
+void waiters_recheck_after(struct waiters *waiters, struct waiter *waiter, uint64_t batch)
+{
+    const struct waiter *last = TAILQ_LAST(&waiters->rechecks, waiter_rechecks);
+    KTH_ASSERT(batch > 0);
+    KTH_ASSERT(waiter->recheck == 0);
+    KTH_ASSERT(last == NULL || last->recheck <= batch);
+    waiter->recheck = batch;
+    TAILQ_INSERT_TAIL(&waiters->rechecks, waiter, rechecks);
+}
+
+struct waiter *waiters_take_recheck(struct waiters *waiters, uint64_t batch)
+{
+    struct waiter *waiter = TAILQ_FIRST(&waiters->rechecks);
+    if (waiter == NULL || waiter->recheck > batch) return NULL;
+    recheck_clear(waiters, waiter);
+    return waiter;
+}
+
+/* ---- One waiter's life ---- */
+
+struct waiter *waiters_add(struct waiters *waiters, struct proposal *proposal, struct slice command,
+                           const struct command_claim *claim, uint64_t deadline_ms)
+{
+    KTH_ASSERT(!waiters_is_full(waiters));
+    size_t links = claim->queue_count * sizeof(struct waiter_link);
+    struct waiter *waiter = malloc(sizeof(*waiter) + links + command.size);
+    KTH_ASSERT(waiter != NULL);
+    *waiter = (struct waiter){
+        .proposal = proposal,
+        .deadline = {.due_ms = deadline_ms, .number = ++waiters->number_last, .owner = waiter},
+        .proposed = true,
+    };
+    uint8_t *copy = (uint8_t *)waiter->links + links;
+    memcpy(copy, command.data, command.size);
+    waiter->command = slice_of(copy, command.size);
+    waiter->claim = *claim;
+    for (uint16_t i = 0; i < claim->queue_count; i++) {
+        size_t offset = (size_t)(claim->queues[i].data - command.data);
+        waiter->claim.queues[i].data = copy + offset;
+        waiter->links[i] = (struct waiter_link){.waiter = waiter};
+    }
+    waiters->count++;
+    return waiter;
+}
+
+static void woken_by_clear(struct waiters *waiters, struct waiter *waiter)
+{
+    struct waiter_queue *queue = waiter->woken_by;
+    if (queue == NULL) return;
+    waiter->woken_by = NULL;
+    KTH_ASSERT(queue->outstanding > 0);
+    queue->outstanding--;
+    queue_settle(waiters, queue);
+}
+
+void waiters_idle(struct waiters *waiters, struct waiter *waiter)
+{
+    KTH_ASSERT(waiter->proposed);
+    waiter->proposed = false;
+    for (uint16_t i = 0; i < waiter->claim.queue_count; i++) {
+        line_enter(queue_get(waiters, waiter->claim.queues[i]), &waiter->links[i]);
+    }
+    woken_by_clear(waiters, waiter);
+    TAILQ_INSERT_TAIL(&waiters->idle, waiter, idle);
+}
+
+/* Out of its lines, the heap and the lists of idle ones. */
+static void leave(struct waiters *waiters, struct waiter *waiter)
+{
+    due_heap_remove(&waiters->deadlines, &waiter->deadline);
+    recheck_clear(waiters, waiter);
+    for (uint16_t i = 0; i < waiter->claim.queue_count; i++) {
+        line_leave(waiters, &waiter->links[i]);
+    }
+    TAILQ_REMOVE(&waiters->idle, waiter, idle);
+    waiter->proposed = true;
+}
+
+void waiters_propose(struct waiters *waiters, struct waiter *waiter, struct waiter_queue *queue)
+{
+    KTH_ASSERT(!waiter->proposed);
+    if (queue != NULL) queue->outstanding++;
+    leave(waiters, waiter);
+    waiter->woken_by = queue;
+}
+
+struct waiter *waiters_first_idle(const struct waiters *waiters)
+{
+    return TAILQ_FIRST(&waiters->idle);
+}
+
+void waiters_remove(struct waiters *waiters, struct waiter *waiter)
+{
+    if (!waiter->proposed) leave(waiters, waiter);
+    woken_by_clear(waiters, waiter);
+    KTH_ASSERT(waiters->count > 0);
+    waiters->count--;
+    free(waiter);
+}

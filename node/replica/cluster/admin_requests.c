@@ -1,0 +1,477 @@
+/* admin_requests.c - what operators ask of the cluster itself (QUERY_CHANGE), one thing at a time, at the leader.
+ *
+ * What is still to be done follows from how things are, and is looked at anew in each turn. So a request
+ * that is repeated, here or at the next leader, goes on where it was, or is done already. */
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/replica/replica_internal.h"
+#include "raft_fsm/command/result.h"
+
+#define CHANGE_MS  15000u /* for all of it; clients wait for longer */
+#define STALLED_MS 500u   /* between checks of a snapshot that makes no progress */
+#define WORDS_SIZE 256u
+
+/* ---- Answers ---- */
+
+/* With what is in r->results. */
+static void answer_result(struct replica *r, struct proposal *proposal)
+{
+    proposal_forget_query(proposal);
+    proposal->done(proposal, KTH_OK, buffer_slice(&r->results));
+}
+
+static void answer(struct replica *r, struct proposal *proposal, enum kth_status status,
+                   const char *text)
+{
+    buffer_clear(&r->results);
+    if (status == KTH_OK) {
+        change_result_encode(&r->results, r->changes.now.changed ? CHANGE_MADE : CHANGE_NONE);
+    } else {
+        result_encode_status(&r->results, QUERY_CHANGE, status, text);
+    }
+    answer_result(r, proposal);
+}
+
+/* Ends the change that is on; whoever asked may have gone. */
+static void finish(struct replica *r, enum kth_status status, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+static void finish(struct replica *r, enum kth_status status, const char *format, ...)
+{
+    char text[WORDS_SIZE];
+    va_list list;
+    va_start(list, format);
+    (void)vsnprintf(text, sizeof(text), format, list);
+    va_end(list);
+    struct proposal *asker = proposal_list_take(&r->changes.now.asker);
+    bool met = r->changes.now.address[0] != '\0';
+    r->changes.now.action = 0;
+    r->changes.now.address[0] = '\0';
+    r->taking.wanted = false;
+    if (met) neighbours_follow(r); /* it may be none of ours */
+    if (asker != NULL) answer(r, asker, status, text);
+}
+
+static void answer_list(struct proposal_list *list, enum kth_status status)
+{
+    struct proposal *proposal;
+    while ((proposal = proposal_list_take(list)) != NULL) {
+        proposal_forget_query(proposal);
+        proposal->done(proposal, status, slice_of(NULL, 0));
+    }
+}
+
+void changes_answer_all(struct replica *r, enum kth_status status)
+{
+    r->changes.now.action = 0;
+    if (r->changes.now.address[0] != '\0') {
+        r->changes.now.address[0] = '\0';
+        neighbours_follow(r);
+    }
+    answer_list(&r->changes.now.asker, status);
+    answer_list(&r->changes.asked, status);
+}
+
+static void forget(struct proposal_list *list)
+{
+    struct proposal *proposal;
+    while ((proposal = proposal_list_take(list)) != NULL) {
+        proposal_forget_query(proposal);
+    }
+}
+
+void changes_forget_all(struct replica *r)
+{
+    forget(&r->changes.now.asker);
+    forget(&r->changes.asked);
+}
+
+/* ---- Giving the lead away ---- */
+
+static void on_transferred(void *context, enum kth_status status)
+{
+    struct replica *r = context;
+    uint64_t leader = replica_leader_id(r);
+    unsigned long long id = r->changes.now.id;
+    if (r->changes.now.action != CLUSTER_TRANSFER) return;
+    if (status == KTH_OK && (id == 0 || leader == id)) {
+        r->changes.now.changed = true;
+        finish(r, KTH_OK, "done");
+    } else if (status == KTH_OK) {
+        finish(r, KTH_ERR_STATE, "node %llu leads now, not node %llu: ask again",
+               (unsigned long long)leader, id);
+    } else {
+        finish(r, KTH_ERR_TIMEOUT, "node %llu did not take the lead within %u ms: node %llu has it",
+               id, r->options.election_timeout_ms, (unsigned long long)r->options.id);
+    }
+}
+
+static void transfer(struct replica *r)
+{
+    uint64_t id = r->changes.now.id;
+    const struct member *member = members_look(&r->members, id);
+    if (r->hand_over.done == on_transferred) return; /* it will tell */
+    if (r->hand_over.done != NULL) {
+        finish(r, KTH_ERR_SHUTDOWN, "the node that leads is stopping: ask again");
+    } else if (id == r->options.id) {
+        finish(r, KTH_OK, "it leads already");
+    } else if (id != 0 && member == NULL) {
+        finish(r, KTH_ERR_NOT_FOUND, "node %llu is no member of the cluster",
+               (unsigned long long)id);
+    } else if (id != 0 && !member->voter) {
+        finish(r, KTH_ERR_STATE,
+               "node %llu has no vote, and cannot lead: see kathikon cluster role",
+               (unsigned long long)id);
+    } else if (r->peer_count == 0) {
+        finish(r, KTH_ERR_STATE, "there is no other node to lead");
+    } else {
+        hand_over_start(r, id, on_transferred, r);
+    }
+}
+
+/* ---- Members ---- */
+
+static void submit(struct replica *r, struct members *next)
+{
+    enum kth_status status = membership_submit(r, next);
+    if (status == KTH_OK) {
+        r->changes.now.changed = true;
+    } else if (status == KTH_ERR_EXISTS) {
+        finish(r, status, "another member has the address %s", r->changes.now.address);
+    } else if (status == KTH_ERR_TOO_LARGE) {
+        finish(r, status, "the addresses of all members are too long together");
+    } /* else it is tried again */
+}
+
+static void on_stepped_aside(void *context, enum kth_status status)
+{
+    struct replica *r = context;
+    /* If it worked, whoever asked is sent to the new leader, which removes this node. */
+    if (r->changes.now.action == 0 || status == KTH_OK) return;
+    finish(r, KTH_ERR_TIMEOUT,
+           "node %llu leads, and no other node could take the lead within %u ms",
+           (unsigned long long)r->options.id, r->options.election_timeout_ms);
+}
+
+/* True once member change->id is out of the way of what follows. */
+static bool take_out(struct replica *r)
+{
+    struct change *change = &r->changes.now;
+    const struct member *member = members_look(&r->members, change->id);
+    if (member == NULL) return r->raft.configuration_uncommitted_index == 0;
+    if (member->voter && members_voters(&r->members) == 1) {
+        finish(r, KTH_ERR_STATE, "node %llu is the only voter: add another one first",
+               (unsigned long long)change->id);
+    } else if (change->id == r->options.id) {
+        if (r->hand_over.done == NULL) hand_over_start(r, 0, on_stepped_aside, r);
+    } else if (membership_is_free(r, change->id, &change->why)) {
+        struct members next = r->members;
+        members_remove(&next, change->id);
+        submit(r, &next);
+    }
+    return false;
+}
+
+/* The node that is to be added, if it is there and nothing speaks against it. */
+static const struct peer *meet(struct replica *r)
+{
+    struct change *change = &r->changes.now;
+    const struct peer *peer = replica_peer(r, change->id);
+    if (!r->has_port) {
+        finish(r, KTH_ERR_REFUSED,
+               "node %llu has no port for other nodes: start it again with listen_peer = HOST:PORT",
+               (unsigned long long)r->options.id);
+        return NULL;
+    }
+    if (peer != NULL && peer->heard && peer_is_connected(r, peer->id)) {
+        return peer;
+    }
+    if (change->why.status == KTH_OK) {
+        (void)error_set(&change->why, KTH_ERR_TIMEOUT,
+                        "node %llu does not answer at %s: start it there with join = yes",
+                        (unsigned long long)change->id, change->address);
+    }
+    return NULL;
+}
+
+/* The place of @id among the standbys that are rebuilt; of 0: a free one. NULL: there is none. */
+static uint64_t *standby_find(struct replica *r, uint64_t id)
+{
+    for (uint32_t i = 0; i < MEMBERS_MAX; i++) {
+        if (r->changes.standbys[i] == id) return &r->changes.standbys[i];
+    }
+    return NULL;
+}
+
+static void standby_note(struct replica *r, uint64_t id, bool stays)
+{
+    uint64_t *place = standby_find(r, id);
+    if (place == NULL && stays) place = standby_find(r, 0);
+    if (place != NULL) *place = stays ? id : 0;
+}
+
+static void bring_in(struct replica *r)
+{
+    struct change *change = &r->changes.now;
+    const struct peer *peer = meet(r);
+    if (peer == NULL) return;
+    if (r->members.count == REPLICA_MEMBERS_MAX) {
+        finish(r, KTH_ERR_LIMIT, "there are %u members, which is the most", REPLICA_MEMBERS_MAX);
+    } else if (membership_is_free(r, 0, &change->why)) {
+        struct members next = r->members;
+        struct member member = {.id = change->id,
+                                .instance = peer->heard_instance,
+                                .stays = change->action == CLUSTER_REPLACE &&
+                                         standby_find(r, change->id) != NULL};
+        memcpy(member.address, change->address, sizeof(member.address));
+        members_add(&next, &member);
+        submit(r, &next);
+    }
+}
+
+static void add(struct replica *r)
+{
+    struct change *change = &r->changes.now;
+    const struct member *member = members_look(&r->members, change->id);
+    if (member == NULL) {
+        bring_in(r);
+    } else if (strcmp(member->address, change->address) != 0) {
+        finish(r, KTH_ERR_EXISTS, "node %llu is a member already, at %s",
+               (unsigned long long)change->id, member->address);
+    } else if (r->raft.configuration_uncommitted_index == 0) {
+        finish(r, KTH_OK, "done");
+    }
+}
+
+/* It is taken out only when its new folder has been met. What it was is known only to the leader that took it
+ * out: if the lead changes just then, a standby comes in as a node that gets a vote. */
+static void replace(struct replica *r)
+{
+    struct change *change = &r->changes.now;
+    const struct member *member = members_look(&r->members, change->id);
+    if (change->address[0] == '\0') {
+        finish(r, KTH_ERR_NOT_FOUND, "node %llu is no member: to add it, its address is needed",
+               (unsigned long long)change->id);
+        return;
+    }
+    if (member == NULL) {
+        bring_in(r);
+        return;
+    }
+    if (r->raft.configuration_uncommitted_index != 0) return;
+    if (change->id == r->options.id) {
+        finish(r, KTH_OK, "it leads, and has all there is");
+        return;
+    }
+    const struct peer *peer = meet(r);
+    if (peer == NULL) return;
+    if (peer->heard_instance == member->instance && strcmp(member->address, change->address) == 0) {
+        finish(r, KTH_OK, "done");
+    } else {
+        standby_note(r, change->id, member->stays);
+        (void)take_out(r);
+    }
+}
+
+static bool wants_rebuilding(const struct replica *r, const struct peer *peer)
+{
+    const struct member *member = members_look(&r->members, peer->id);
+    if (!peer->heard || (peer->heard_flags & PEER_HELLO_REJOIN) == 0) return false;
+    return member == NULL || peer->heard_instance != member->instance;
+}
+
+/* A node that was started to be rebuilt asks for it by itself. It may be out already: the leader that took
+ * it out had no time to bring it in again. They take turns, for one may have to wait for another. */
+static void replace_who_asks(struct replica *r)
+{
+    const struct peer *next = NULL;
+    bool is_behind = false; /* the one whose turn was last */
+    for (uint32_t i = 0; i < r->peer_count; i++) {
+        const struct peer *peer = &r->peers[i];
+        if (wants_rebuilding(r, peer)) {
+            if (next == NULL) next = peer;
+            if (is_behind) {
+                next = peer;
+                break;
+            }
+        }
+        if (peer->id == r->changes.rebuilt_last) is_behind = true;
+    }
+    if (next == NULL) return;
+    r->changes.rebuilt_last = next->id;
+    r->changes.now = (struct change){
+        .action = CLUSTER_REPLACE,
+        .id = next->id,
+        .deadline_ms = r->now.mono_ms + CHANGE_MS,
+    };
+    memcpy(r->changes.now.address, next->address, sizeof(next->address));
+}
+
+void changes_refused(struct replica *r, uint64_t from, const struct error *why)
+{
+    if (r->changes.now.address[0] == '\0' || r->changes.now.id != from) return;
+    r->changes.now.why = *why;
+}
+
+/* ---- Roles ---- */
+
+/* A vote comes by itself once the member may have it: see membership_promote(). */
+static void give_role(struct replica *r, bool voter)
+{
+    struct change *change = &r->changes.now;
+    const struct member *member = members_look(&r->members, change->id);
+    if (member == NULL) {
+        finish(r, KTH_ERR_NOT_FOUND, "node %llu is no member of the cluster",
+               (unsigned long long)change->id);
+    } else if (member->stays == !voter && (voter || !member->voter)) {
+        if (r->raft.configuration_uncommitted_index == 0) finish(r, KTH_OK, "done");
+    } else if (!voter && member->voter && members_voters(&r->members) == 1) {
+        finish(r, KTH_ERR_STATE, "node %llu is the only voter", (unsigned long long)change->id);
+    } else if (!voter && change->id == r->options.id) {
+        if (r->hand_over.done == NULL) hand_over_start(r, 0, on_stepped_aside, r);
+    } else if (membership_is_free(r, voter ? 0 : change->id, &change->why)) {
+        struct members next = r->members;
+        struct member *changed = members_find(&next, change->id);
+        changed->stays = !voter;
+        if (!voter) changed->voter = false;
+        submit(r, &next);
+    }
+}
+
+/* ---- A snapshot ---- */
+
+static void snapshot(struct replica *r)
+{
+    struct change *change = &r->changes.now;
+    if (r->snapshot.index >= change->index) {
+        r->taking.wanted = false;
+        /* Whoever was told that it is being written asks again. */
+        bool is_awaited = change->asker.first == NULL && r->now.mono_ms < change->deadline_ms;
+        if (!is_awaited) finish(r, KTH_OK, "done");
+        return;
+    }
+    if (r->taking.busy) {
+        r->taking.wanted = r->taking.meta.index < change->index;
+        if (r->now.mono_ms < change->deadline_ms) return;
+        uint64_t progress = replica_snapshot_progress(r, change->index);
+        if (progress == change->progress) { /* no answer, so the client's timeout ends the wait */
+            change->deadline_ms = r->now.mono_ms + STALLED_MS;
+            return;
+        }
+        change->progress = progress;
+        struct proposal *asker = proposal_list_take(&change->asker);
+        change->deadline_ms = r->now.mono_ms + CHANGE_MS;
+        if (asker == NULL) return;
+        buffer_clear(&r->results);
+        change_result_encode(&r->results, CHANGE_UNDER_WAY);
+        answer_result(r, asker);
+        return;
+    }
+    struct error why;
+    if (replica_snapshot_failed(r, &why)) {
+        finish(r, why.status, "%s", why.text);
+        return;
+    }
+    change->changed = true;
+    r->taking.wanted = true;
+    (void)error_set(&change->why, KTH_ERR_TIMEOUT, "the leader could not begin with it");
+}
+
+/* ---- One at a time ---- */
+
+static const char *action_text(uint8_t action)
+{
+    switch ((enum cluster_action)action) {
+    case CLUSTER_ADD: return "the adding of";
+    case CLUSTER_REMOVE: return "the removal of";
+    case CLUSTER_REPLACE: return "the replacement of";
+    case CLUSTER_TRANSFER: return "a transfer of the lead to";
+    case CLUSTER_SNAPSHOT: return "a snapshot by";
+    case CLUSTER_STANDBY:
+    case CLUSTER_VOTER: return "another role for";
+    }
+    return "";
+}
+
+static void begin(struct replica *r, struct proposal *proposal)
+{
+    struct change *change = &r->changes.now;
+    struct command command;
+    const char *why = "";
+    struct slice query = slice_of(proposal->own.copy, proposal->own.copy_size);
+    enum kth_status status = command_decode(query, &command, &why);
+    if (status != KTH_OK) {
+        answer(r, proposal, status, why);
+        return;
+    }
+    /* One that nobody waits for makes room: it is asked for again, if only by the node that it is about. */
+    if (change->action != 0 && change->asker.first != NULL) {
+        char text[WORDS_SIZE];
+        (void)snprintf(text, sizeof(text), "%s node %llu is under way: ask again when it is done",
+                       action_text(change->action), (unsigned long long)change->id);
+        answer(r, proposal, KTH_ERR_BUSY, text);
+        return;
+    }
+    bool is_same =
+        change->action == CLUSTER_SNAPSHOT && command.query_change.action == CLUSTER_SNAPSHOT;
+    *change = (struct change){
+        .action = command.query_change.action,
+        .id = command.query_change.id,
+        .index = is_same ? change->index : r->applied_index,
+        .changed = is_same && change->changed,
+        .progress = is_same ? change->progress : 0,
+        .deadline_ms = r->now.mono_ms + CHANGE_MS,
+    };
+    struct slice address = command.query_change.address;
+    const struct member *member = members_look(&r->members, change->id);
+    if (address.size > 0) {
+        memcpy(change->address, address.data, address.size); /* the decoder knows the limit */
+    } else if (change->action == CLUSTER_REPLACE && member != NULL) {
+        memcpy(change->address, member->address, sizeof(change->address));
+    }
+    if (change->action == CLUSTER_SNAPSHOT) { /* there may be room by now */
+        r->taking.again_ms = r->taking.failed_ms = 0;
+    }
+    proposal_list_add(&change->asker, proposal);
+    neighbours_follow(r);
+}
+
+static void go_on(struct replica *r)
+{
+    switch ((enum cluster_action)r->changes.now.action) {
+    case CLUSTER_TRANSFER: transfer(r); break;
+    case CLUSTER_SNAPSHOT: snapshot(r); break;
+    case CLUSTER_ADD: add(r); break;
+    case CLUSTER_REMOVE:
+        standby_note(r, r->changes.now.id, false);
+        if (take_out(r)) finish(r, KTH_OK, "done");
+        break;
+    case CLUSTER_REPLACE: replace(r); break;
+    case CLUSTER_STANDBY: give_role(r, false); break;
+    case CLUSTER_VOTER: give_role(r, true); break;
+    }
+    if (r->changes.now.action != 0 && r->now.mono_ms >= r->changes.now.deadline_ms) {
+        finish(r, KTH_ERR_TIMEOUT, "not done within %u ms: %s", CHANGE_MS, r->changes.now.why.text);
+    }
+}
+
+void changes_run(struct replica *r)
+{
+    struct proposal *proposal;
+    if (!replica_is_leader(r)) {
+        memset(r->changes.standbys, 0, sizeof(r->changes.standbys));
+        if (r->changes.now.action == CLUSTER_TRANSFER) {
+            answer_list(&r->changes.asked, KTH_ERR_NOT_LEADER);
+        } else {
+            changes_answer_all(r, KTH_ERR_NOT_LEADER);
+        }
+    }
+    while ((proposal = proposal_list_take(&r->changes.asked)) != NULL) {
+        begin(r, proposal);
+    }
+    if (!replica_is_leader(r) && r->changes.now.action == 0) return;
+    if (r->changes.now.action == 0) replace_who_asks(r);
+    if (r->changes.now.action != 0) go_on(r);
+    if (replica_is_leader(r)) membership_promote(r);
+}

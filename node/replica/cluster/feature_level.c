@@ -1,0 +1,77 @@
+/* feature_level.c - feature levels: a new cluster begins at the newest one, and the leader of an older one says when it
+ * can rise. Nobody but an operator raises the level of a cluster that is there already: no node can go back to
+ * an earlier release after that. */
+#include "node/replica/replica_internal.h"
+#include "raft_fsm/base/assert.h"
+
+/* Bit 0 of the features is libraft's. Releases that know level 1 alone leave the others 0. */
+#define LEVEL_SHIFT 8u
+#define LEVEL_FIRST 1u
+
+uint16_t levels_tell(const struct replica *r, uint16_t features)
+{
+    uint64_t level = fsm_level_known(r->fsm);
+    KTH_ASSERT(level < 1u << LEVEL_SHIFT);
+    return (uint16_t)(features | level << LEVEL_SHIFT);
+}
+
+void levels_hear(struct peer *peer, uint16_t features)
+{
+    uint32_t level = features >> LEVEL_SHIFT;
+    peer->level_known = (uint8_t)(level == 0 ? LEVEL_FIRST : level);
+}
+
+void levels_lead(struct replica *r)
+{
+    r->levels.noted = r->levels.begun = 0;
+    for (uint32_t i = 0; i < r->peer_count; i++) {
+        r->peers[i].level_known = 0;
+    }
+}
+
+void levels_found(struct replica *r)
+{
+    uint32_t level = (uint32_t)fsm_level_known(r->fsm);
+    if (!r->levels.founds || fsm_applied_index(r->fsm) > 0 || level <= fsm_level(r->fsm)) return;
+    struct buffer command;
+    buffer_init(&command, 64);
+    command_encode_level(&command, &(struct command_level){.level = level});
+    if (!command.failed) {
+        proposer_append(&r->proposer, buffer_slice(&command), NULL);
+        r->levels.begun = level;
+    }
+    r->levels.noted = level; /* it rises by itself */
+    buffer_release(&command);
+}
+
+uint64_t levels_ahead(const struct replica *r)
+{
+    uint64_t level = fsm_level(r->fsm);
+    return level > r->levels.begun ? level : r->levels.begun;
+}
+
+uint32_t levels_possible(const struct replica *r)
+{
+    uint64_t lowest = r->ready ? fsm_level_known(r->fsm) : 0;
+    for (uint32_t i = 0; i < r->members.count && lowest > 0; i++) {
+        uint64_t id = r->members.at[i].id;
+        uint64_t level = id == r->options.id ? lowest : 0;
+        for (uint32_t k = 0; k < r->peer_count; k++) {
+            if (r->peers[k].id == id) level = r->peers[k].level_known;
+        }
+        if (level < lowest) lowest = level;
+    }
+    return (uint32_t)lowest;
+}
+
+void levels_look(struct replica *r)
+{
+    if (fsm_level(r->fsm) >= r->levels.begun) r->levels.begun = 0;
+    uint32_t level = levels_possible(r);
+    if (level <= r->levels.noted || level <= fsm_level(r->fsm)) return;
+    r->levels.noted = level;
+    replica_note(r, 2,
+                 "event=upgrade_possible level=%u text=\"all nodes know feature level %u, and the "
+                 "cluster works at %llu: kathikon cluster upgrade switches on what is new\"",
+                 level, level, (unsigned long long)fsm_level(r->fsm));
+}

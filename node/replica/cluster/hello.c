@@ -1,0 +1,158 @@
+/* hello.c - what nodes say when they meet: of which cluster they are, which members they know, and what
+ * their clocks show; and who is welcome.
+ *
+ * A node that was away may know an old configuration, and whoever leads now may not be in it. So a node
+ * that has a later configuration in its log is let in, whether we know it or not; and one that is in
+ * none of ours, nor has a later one, is not. */
+#include "node/replica/replica_internal.h"
+
+void replica_hello_fill(struct replica *r, struct peer_hello *hello)
+{
+    uint8_t membership = founding_membership(&r->founding);
+    const struct member *to = members_look(&r->committed, hello->to);
+    hello->from = r->options.id;
+    hello->membership = membership;
+    hello->cluster_id = membership == PEER_MEMBER_NEW ? 0 : r->founding.cluster_id;
+    hello->wall_ms = r->now.wall_ms;
+    hello->instance = r->instance;
+    hello->committed = r->configuration_index;
+    hello->configuration = r->members_index;
+    if (hello->configuration < hello->committed) hello->configuration = hello->committed;
+    hello->client_address = r->options.client_address;
+    hello->peer_address = slice_text(r->own_address);
+    hello->flags = r->rejoin && membership == PEER_MEMBER_NEW ? PEER_HELLO_REJOIN : 0;
+    if (to != NULL) {
+        hello->flags |= PEER_HELLO_KNOWN;
+        hello->to_instance = to->instance;
+    }
+    behind_tell(r, hello);
+}
+
+static void clock_compare(struct replica *r, struct peer *peer, uint64_t wall_ms)
+{
+    uint64_t own = r->now.wall_ms;
+    uint64_t apart = own > wall_ms ? own - wall_ms : wall_ms - own;
+    bool far = apart > WALL_APART_MS;
+    peer->wall_ahead_ms = (int64_t)(wall_ms - r->now.mono_ms);
+    peer->wall_heard_ms = r->now.mono_ms;
+    if (far == peer->clock_far) return;
+    peer->clock_far = far;
+    replica_note(r, far ? 1 : 2, "%s peer=%llu apart_ms=%llu",
+                 far ? "event=clocks_far_apart" : "event=clocks_agree",
+                 (unsigned long long)peer->id, (unsigned long long)apart);
+}
+
+uint64_t replica_wall_ms(const struct replica *r)
+{
+    int64_t ahead_ms[WALL_MAX];
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < r->peer_count && count < WALL_MAX - 1; i++) {
+        const struct peer *peer = &r->peers[i];
+        bool told =
+            peer->wall_heard_ms != 0 && r->now.mono_ms - peer->wall_heard_ms <= WALL_KEPT_MS;
+        if (peer->voter && told) ahead_ms[count++] = peer->wall_ahead_ms;
+    }
+    return wall_now_ms(&r->wall, ahead_ms, count, members_voters(&r->members), r->now.mono_ms);
+}
+
+/* ---- What a hello says of us ---- */
+
+/* A later configuration than ours is without us, or has another folder in our place. */
+static void hear_of_removal(struct replica *r, const struct peer_hello *hello)
+{
+    bool known = (hello->flags & PEER_HELLO_KNOWN) != 0 && hello->to_instance == r->instance;
+    if (known || r->removed || hello->committed <= r->members_index) return;
+    if (members_look(&r->members, r->options.id) == NULL) return; /* it is being added */
+    r->removed = true;
+    r->members_stale = true; /* it stops to bother the others */
+    replica_note(r, 1,
+                 "event=removed text=\"this node is no member of its cluster any more: stop it; "
+                 "to bring it back, run kathikon cluster add\"");
+    if (r->options.on_role != NULL) r->options.on_role(r->options.context);
+}
+
+/* A cluster has taken this new node in, or knows another folder of it. */
+static void hear_of_invitation(struct replica *r, const struct peer_hello *hello)
+{
+    if (hello->membership != PEER_MEMBER_FULL || (hello->flags & PEER_HELLO_KNOWN) == 0) return;
+    if (r->instance != 0 && hello->to_instance == r->instance) {
+        founding_invited(&r->founding, hello->cluster_id);
+    } else {
+        founding_emptied(&r->founding);
+    }
+}
+
+/* ---- Who is welcome ---- */
+
+static enum kth_status check_cluster(const struct replica *r, const struct peer_hello *hello,
+                                     struct error *why)
+{
+    if (hello->to != r->options.id) {
+        return error_set(why, KTH_ERR_REFUSED, "it wants node %llu, and this is node %llu",
+                         (unsigned long long)hello->to, (unsigned long long)r->options.id);
+    }
+    if (hello->cluster_id == 0 || r->founding.state == FOUNDING_NEW) return KTH_OK;
+    if (hello->cluster_id == r->founding.cluster_id) return KTH_OK;
+    return error_set(why, KTH_ERR_REFUSED,
+                     "node %llu belongs to cluster %016llx, and this is cluster %016llx",
+                     (unsigned long long)hello->from, (unsigned long long)hello->cluster_id,
+                     (unsigned long long)r->founding.cluster_id);
+}
+
+/* Of a node that is not new, to one that is not either: @peer is who we think it is, or NULL. */
+static enum kth_status check_member(const struct replica *r, const struct peer *peer,
+                                    const struct peer_hello *hello, struct error *why)
+{
+    bool newer = hello->configuration > r->members_index;
+    if (peer == NULL && !newer) {
+        return error_set(why, KTH_ERR_REFUSED, "node %llu is not a member of this cluster",
+                         (unsigned long long)hello->from);
+    }
+    if (peer == NULL || newer || peer->guest || hello->instance == peer->instance) return KTH_OK;
+    return error_set(why, KTH_ERR_REFUSED,
+                     "node %llu has another data folder than the one that this cluster took in: "
+                     "start it with --rejoin",
+                     (unsigned long long)hello->from);
+}
+
+static void remember(struct replica *r, struct peer *peer, const struct peer_hello *hello)
+{
+    size_t size = hello->client_address.size;
+    if (size > PEER_ADDRESS_MAX) size = PEER_ADDRESS_MAX;
+    if (size > 0) memcpy(peer->client_address, hello->client_address.data, size);
+    peer->client_address[size] = '\0';
+    peer->heard = true;
+    peer->heard_membership = hello->membership;
+    peer->heard_instance = hello->instance;
+    peer->heard_flags = hello->flags;
+    clock_compare(r, peer, hello->wall_ms);
+    snapshot_send_connected(peer);
+}
+
+bool replica_hello_check(struct replica *r, const struct peer_hello *hello, struct error *why)
+{
+    struct peer *peer = replica_peer(r, hello->from);
+    bool is_new = r->founding.state == FOUNDING_NEW;
+    if (behind_hear(r, hello, why)) return false;
+    if (check_cluster(r, hello, why) != KTH_OK) {
+        changes_refused(r, hello->from, why);
+        return false;
+    }
+    if (is_new) {
+        hear_of_invitation(r, hello);
+    } else if (hello->membership == PEER_MEMBER_FULL) {
+        hear_of_removal(r, hello);
+        if (check_member(r, peer, hello, why) != KTH_OK) return false;
+    } else if (peer == NULL && (hello->flags & PEER_HELLO_REJOIN) == 0) {
+        (void)error_set(why, KTH_ERR_REFUSED,
+                        "node %llu is not a member of this cluster: kathikon cluster add makes it "
+                        "one",
+                        (unsigned long long)hello->from);
+        return false;
+    }
+    if (peer == NULL) peer = neighbours_invite(r, hello);
+    if (peer == NULL) return true; /* it may talk, and is not answered */
+    remember(r, peer, hello);
+    founding_hello(&r->founding, peer->id, hello->membership, hello->cluster_id);
+    return true;
+}

@@ -1,0 +1,78 @@
+/* leader_transfer.c - giving leadership away on purpose. Guard l: the core sends its message at once and gives up
+ * if the target is not ready; so submits pause first, and the target has everything before it is asked. */
+#include "node/replica/replica_internal.h"
+
+static void finish(struct replica *r, enum kth_status status)
+{
+    r->hand_over.finished = true;
+    r->hand_over.status = status;
+}
+
+/* The connected voter that has the most, or the one that was named; NULL: there is none. */
+static const struct peer *target_find(struct replica *r, raft_index *match_out)
+{
+    const struct peer *best = NULL;
+    for (uint32_t i = 0; i < r->peer_count; i++) {
+        const struct peer *peer = &r->peers[i];
+        raft_index match = 0;
+        if (!peer->voter) continue;
+        if (r->hand_over.target != 0 && peer->id != r->hand_over.target) continue;
+        if (!peer_is_connected(r, peer->id)) continue;
+        if (raft_match_index(&r->raft, peer->id, &match) != 0) continue;
+        if (best != NULL && match <= *match_out) continue;
+        best = peer;
+        *match_out = match;
+    }
+    return best;
+}
+
+static void transfer_start(struct replica *r)
+{
+    if (!proposer_is_idle(&r->proposer)) return; /* what was taken is finished first */
+    if (raft_transferee(&r->raft) != 0) return;  /* an earlier one, which was given up here */
+    raft_index match = 0;
+    const struct peer *target = target_find(r, &match);
+    if (target == NULL || match != raft_last_index(&r->raft)) return;
+    struct raft_event event = {.type = RAFT_TRANSFER};
+    event.transfer.server_id = target->id;
+    r->hand_over.transferring = true;
+    (void)driver_step(r, &event);
+}
+
+static void go_on(struct replica *r)
+{
+    struct hand_over *hand_over = &r->hand_over;
+    if (!replica_is_leader(r)) {
+        if (replica_leader_id(r) != 0) finish(r, KTH_OK);
+    } else if (!hand_over->transferring) {
+        transfer_start(r);
+    }
+    if (!hand_over->finished && r->now.mono_ms >= hand_over->deadline_ms) {
+        finish(r, KTH_ERR_TIMEOUT);
+    }
+}
+
+void hand_over_start(struct replica *r, uint64_t target,
+                     void (*done)(void *context, enum kth_status status), void *context)
+{
+    r->hand_over = (struct hand_over){
+        .done = done,
+        .context = context,
+        .target = target,
+        .deadline_ms = r->now.mono_ms + r->options.election_timeout_ms,
+    };
+}
+
+bool hand_over_is_on(const struct replica *r)
+{
+    return r->hand_over.done != NULL && !r->hand_over.finished;
+}
+
+void hand_over_run(struct replica *r)
+{
+    if (hand_over_is_on(r)) go_on(r);
+    if (!r->hand_over.finished) return;
+    struct hand_over over = r->hand_over;
+    r->hand_over = (struct hand_over){.done = NULL};
+    over.done(over.context, over.status);
+}

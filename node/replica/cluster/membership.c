@@ -1,0 +1,153 @@
+/* membership.c - new configurations, proposed by the leader: each differs from the one before by one node,
+ * and waits until it cannot do harm.
+ *
+ * It waits until the last one is committed and applied; until an entry of the leader's own term is (a
+ * configuration of an earlier leader that only few have could else come back and win an election
+ * without those who committed this one); and until the voters have the last one in their logs (guard
+ * f: who does not know yet that it is a voter does not vote). A removal does not wait for voters that are
+ * away or emptied, since it may be there to get rid of them one by one; but those that stay and are up must be
+ * a majority. */
+#include "node/replica/replica_internal.h"
+#include "raft_fsm/base/assert.h"
+
+#define BARRIER_BYTES 8u
+
+static bool entry_submit(struct replica *r, enum raft_entry_type type, void *bytes, size_t size)
+{
+    struct raft_entry entry = {.term = raft_current_term(&r->raft),
+                               .type = type,
+                               .buf = {.base = bytes, .len = size},
+                               .batch = bytes};
+    struct raft_event event = {.type = RAFT_SUBMIT};
+    uint64_t index = raft_last_index(&r->raft) + 1;
+    event.submit.entries = &entry;
+    event.submit.n = 1;
+    if (!space_for_entries(r, size, 1)) {
+        raft_free(bytes);
+        return false;
+    }
+    if (driver_step(r, &event)) return true;
+    if (raft_last_index(&r->raft) < index) raft_free(bytes); /* it was refused */
+    return false;
+}
+
+/* The core appends nothing when it becomes leader and all is committed. */
+static void barrier_submit(struct replica *r)
+{
+    if (r->membership.barrier_term == raft_current_term(&r->raft)) return;
+    void *bytes = raft_calloc(1, BARRIER_BYTES);
+    if (bytes == NULL) return;
+    if (entry_submit(r, RAFT_BARRIER, bytes, BARRIER_BYTES)) {
+        r->membership.barrier_term = raft_current_term(&r->raft);
+    }
+}
+
+/* It runs with another data folder than that of the member, and has no vote to give. */
+static bool is_emptied(struct replica *r, const struct member *member)
+{
+    const struct peer *peer = replica_peer(r, member->id);
+    return peer != NULL && peer->heard && peer->heard_instance != member->instance;
+}
+
+/* True if @member has the last configuration in its log. */
+static bool knows(struct replica *r, const struct member *member)
+{
+    const struct peer *peer = replica_peer(r, member->id);
+    raft_index match = 0;
+    if (member->id == r->options.id) return true;
+    if (peer == NULL || raft_match_index(&r->raft, member->id, &match) != 0) return false;
+    return !is_emptied(r, member) && match >= r->members_index;
+}
+
+static bool is_up(struct replica *r, const struct member *member)
+{
+    return member->id == r->options.id || peer_is_connected(r, member->id);
+}
+
+static bool voters_know(struct replica *r, uint64_t leaving, struct error *why)
+{
+    uint32_t voters = 0;
+    uint32_t sure = 0;
+    for (uint32_t i = 0; i < r->members.count; i++) {
+        const struct member *member = &r->members.at[i];
+        if (!member->voter || member->id == leaving) continue;
+        voters++;
+        if (knows(r, member)) {
+            if (is_up(r, member)) sure++;
+        } else if (leaving == 0 || (is_up(r, member) && !is_emptied(r, member))) {
+            (void)error_set(
+                why, KTH_ERR_TIMEOUT,
+                "node %llu does not have the log up to the last change: bring it up, or "
+                "remove or replace it first",
+                (unsigned long long)member->id);
+            return false;
+        }
+    }
+    (void)error_set(why, KTH_ERR_TIMEOUT,
+                    "too few of the other voters are up: the cluster would stand still");
+    return sure > voters / 2;
+}
+
+bool membership_is_free(struct replica *r, uint64_t leaving, struct error *why)
+{
+    const char *text = NULL;
+    if (!r->ready || hand_over_is_on(r) || raft_transferee(&r->raft) != 0) {
+        text = "the leader is not ready";
+    } else if (r->raft.configuration_uncommitted_index != 0) {
+        text = "the last change of the members is not committed yet: too few voters are up";
+    } else if (r->applied_term != raft_current_term(&r->raft)) {
+        text = "the leader is new, and too few voters are up";
+        barrier_submit(r);
+    }
+    if (text == NULL) return voters_know(r, leaving, why);
+    (void)error_set(why, KTH_ERR_TIMEOUT, "%s", text);
+    return false;
+}
+
+enum kth_status membership_submit(struct replica *r, struct members *next)
+{
+    struct raft_buffer bytes;
+    struct member *self = members_find(next, r->options.id);
+    KTH_ASSERT(self != NULL); /* a leader never removes itself */
+    if (r->own_address[0] != '\0') memcpy(self->address, r->own_address, sizeof(self->address));
+    enum kth_status status = members_encode(next, &bytes);
+    if (status != KTH_OK) return status;
+    if (!entry_submit(r, RAFT_CHANGE, bytes.base, bytes.len)) return KTH_ERR_NOSPACE;
+    neighbours_follow_log(r); /* so that the new one is heard of at once */
+    return KTH_OK;
+}
+
+/* ---- Standbys become voters ---- */
+
+/* As in section 4.2.1 of the thesis: it has caught up once a round of what was new took it less than an
+ * election timeout. Rounds go on for as long as it takes. */
+static bool has_caught_up(struct replica *r, struct peer *peer)
+{
+    raft_index match = 0;
+    uint64_t last = raft_last_index(&r->raft);
+    if (raft_match_index(&r->raft, peer->id, &match) != 0) return false;
+    if (peer->round_index != 0 && match < peer->round_index) return false;
+    bool quick = peer->round_index != 0 &&
+                 r->now.mono_ms - peer->round_since_ms < r->options.election_timeout_ms;
+    if (quick || (match == last && match > 0)) return true;
+    peer->round_index = last;
+    peer->round_since_ms = r->now.mono_ms;
+    return false;
+}
+
+void membership_promote(struct replica *r)
+{
+    struct error why;
+    for (uint32_t i = 0; i < r->members.count; i++) {
+        const struct member *member = &r->members.at[i];
+        struct peer *peer = replica_peer(r, member->id);
+        if (member->voter || member->stays || peer == NULL || !has_caught_up(r, peer)) continue;
+        if (!membership_is_free(r, 0, &why)) return;
+        struct members next = r->members;
+        next.at[i].voter = true;
+        if (membership_submit(r, &next) == KTH_OK) {
+            replica_note(r, 2, "event=member_promoted peer=%llu", (unsigned long long)peer->id);
+        }
+        return;
+    }
+}

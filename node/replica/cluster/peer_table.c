@@ -1,0 +1,155 @@
+/* peer_table.c - whom this node talks to: the members of the newest configuration in its log and of the last
+ * one agreed on, a node that is being added, and guests: nodes that know a later configuration than we
+ * do, and may lead. Connections are made and ended as the list changes. */
+#include "node/replica/replica_internal.h"
+#include "raft_fsm/base/assert.h"
+
+struct peer *replica_peer(struct replica *r, uint64_t id)
+{
+    for (uint32_t i = 0; i < r->peer_count; i++) {
+        if (r->peers[i].id == id) return &r->peers[i];
+    }
+    return NULL;
+}
+
+bool peer_is_connected(const struct replica *r, uint64_t id)
+{
+    return r->options.net->ops->connected(r->options.net, id, NET_CHANNEL_RAFT);
+}
+
+bool peer_send(const struct replica *r, uint64_t id, enum net_channel channel, uint8_t *frame,
+               size_t size)
+{
+    return frame != NULL && r->options.net->ops->send(r->options.net, id, channel, frame, size);
+}
+
+/* The new peer, in its place by id. NULL: there are as many as there may be. */
+static struct peer *insert(struct replica *r, uint64_t id)
+{
+    uint32_t at = r->peer_count;
+    if (at == PEERS_MAX) return NULL;
+    while (at > 0 && r->peers[at - 1].id > id) {
+        r->peers[at] = r->peers[at - 1];
+        at--;
+    }
+    r->peer_count++;
+    r->peers[at] = (struct peer){.id = id};
+    return &r->peers[at];
+}
+
+static void drop(struct replica *r, uint32_t at)
+{
+    struct net *net = r->options.net;
+    KTH_ASSERT(at < r->peer_count);
+    snapshot_send_stop(r, &r->peers[at]);
+    net->ops->hang_up(net, r->peers[at].id);
+    r->peer_count--;
+    memmove(&r->peers[at], &r->peers[at + 1], (r->peer_count - at) * sizeof(r->peers[0]));
+}
+
+/* Keeps connections to node @id at @address, which may be another one than before. */
+static struct peer *want(struct replica *r, uint64_t id, const char *address)
+{
+    struct net *net = r->options.net;
+    if (id == r->options.id) return NULL;
+    struct peer *peer = replica_peer(r, id);
+    if (peer == NULL) peer = insert(r, id);
+    if (peer == NULL) return NULL;
+    peer->wanted = true;
+    if (strcmp(peer->address, address) == 0) return peer;
+    memcpy(peer->address, address, strlen(address) + 1);
+    peer->heard = false;
+    net->ops->dial(net, id, peer->address);
+    return peer;
+}
+
+/* One that is being replaced may come back elsewhere. */
+static const char *address_of(const struct replica *r, const struct member *member)
+{
+    bool moves = r->changes.now.address[0] != '\0' && r->changes.now.id == member->id;
+    return moves ? r->changes.now.address : member->address;
+}
+
+static void want_members(struct replica *r)
+{
+    for (uint32_t i = 0; i < r->members.count; i++) {
+        const struct member *member = &r->members.at[i];
+        struct peer *peer = want(r, member->id, address_of(r, member));
+        if (peer == NULL) continue;
+        peer->voter = member->voter;
+        peer->guest = false;
+        peer->instance = member->instance;
+    }
+    /* After a start we do not know yet that what stands in our log is agreed on. */
+    bool recalls = r->configuration_index < r->before_index;
+    const struct members *former = recalls ? &r->before : &r->committed;
+    for (uint32_t i = 0; i < former->count; i++) {
+        const struct member *member = &former->at[i];
+        if (members_look(&r->members, member->id) != NULL) continue;
+        struct peer *peer = want(r, member->id, address_of(r, member));
+        if (peer == NULL) continue;
+        peer->voter = false;
+        peer->instance = member->instance;
+    }
+}
+
+/* A node that is being added, or is to come back at another address. */
+static void want_candidate(struct replica *r)
+{
+    const struct change *change = &r->changes.now;
+    if (change->address[0] == '\0') return;
+    struct peer *peer = want(r, change->id, change->address);
+    if (peer != NULL && members_look(&r->members, change->id) == NULL) {
+        peer->voter = false;
+        peer->guest = true;
+    }
+}
+
+void neighbours_follow(struct replica *r)
+{
+    for (uint32_t i = 0; i < r->peer_count; i++) {
+        struct peer *peer = &r->peers[i];
+        peer->wanted = peer->guest && peer->guest_until > r->members_index;
+    }
+    const struct member *self = members_look(&r->members, r->options.id);
+    if (self != NULL && r->own_address[0] == '\0' && r->has_port) {
+        memcpy(r->own_address, self->address, sizeof(r->own_address));
+    }
+    if (!r->removed && r->behind.by == 0) want_members(r);
+    if (r->behind.by == 0) want_candidate(r);
+    for (uint32_t i = r->peer_count; i-- > 0;) {
+        if (!r->peers[i].wanted) drop(r, i);
+    }
+    r->rank = 0;
+    for (uint32_t i = 0; i < r->members.count; i++) {
+        if (r->members.at[i].id < r->options.id) r->rank++;
+    }
+}
+
+void neighbours_follow_log(struct replica *r)
+{
+    uint64_t newest = r->raft.configuration_uncommitted_index;
+    if (newest == 0) newest = r->raft.configuration_committed_index;
+    if (newest == r->members_index && !r->members_stale) return;
+    r->members_index = newest;
+    r->members_stale = false;
+    if (r->raft.configuration.n > 0) members_from_raft(&r->members, &r->raft.configuration);
+    neighbours_follow(r);
+}
+
+struct peer *neighbours_invite(struct replica *r, const struct peer_hello *hello)
+{
+    char address[KTH_MEMBER_ADDRESS_MAX + 1];
+    size_t size = hello->peer_address.size;
+    bool is_new = r->founding.state == FOUNDING_NEW;
+    if (is_new && r->founding.invited == 0 && !r->rejoin) return NULL;
+    if (size == 0 || size > KTH_MEMBER_ADDRESS_MAX) return NULL;
+    memcpy(address, hello->peer_address.data, size);
+    address[size] = '\0';
+    struct peer *peer = want(r, hello->from, address);
+    if (peer == NULL) return NULL;
+    peer->guest = true;
+    /* One that wants to be taken in has none, and is let in until there is another one here. */
+    peer->guest_until = hello->configuration > 0 ? hello->configuration : r->members_index + 1;
+    return peer;
+}

@@ -1,0 +1,15 @@
+/* vitals.c - what this node says of itself goes to all others, which show it. A lost message does no harm. Nobody says anything
+ * before the feature level has a word for it. */
+#include "node/replica/replica_internal.h"
+
+void replica_tell_vitals(struct replica *r, struct slice vitals)
+{
+    if (r->phase != PHASE_RUNNING || !feature_at(fsm_level(r->fsm), FEATURE_VITALS)) return;
+    for (uint32_t i = 0; i < r->peer_count; i++) {
+        uint64_t id = r->peers[i].id;
+        size_t size = 0;
+        if (!peer_is_connected(r, id)) continue;
+        uint8_t *frame = peer_encode_vitals(&(struct peer_vitals){.bytes = vitals}, &size);
+        (void)peer_send(r, id, NET_CHANNEL_RAFT, frame, size);
+    }
+}

@@ -1,0 +1,72 @@
+/* log_retention.c - for how long the log behind a snapshot is kept for followers that are behind.
+ *
+ * What is cut off a follower's next entry costs it a whole snapshot, and while that is sent and installed
+ * the next cut comes nearer. So the log stays for each that still comes nearer itself, be it by a snapshot or
+ * by entries; but neither for one that hangs, nor beyond what a newer snapshot is worth. */
+#include "node/replica/replica_internal.h"
+
+#define STALL_MS 30000u
+
+void laggard_moves(struct replica *r, struct peer *peer)
+{
+    peer->moved_ms = r->now.mono_ms;
+}
+
+void laggards_look(struct replica *r)
+{
+    lag_look(&r->lag, r->now.mono_ms, raft_last_index(&r->raft));
+    for (uint32_t i = 0; i < r->peer_count; i++) {
+        struct peer *peer = &r->peers[i];
+        raft_index match = 0;
+        bool known = raft_match_index(&r->raft, peer->id, &match) == 0;
+        peer->late_since_ms = lag_since_ms(&r->lag, match, peer->late_since_ms);
+        if (!known || peer->sending.transfer != 0 || match <= peer->reached_index) continue;
+        peer->reached_index = match;
+        laggard_moves(r, peer);
+    }
+}
+
+static bool hangs(const struct replica *r, const struct peer *peer)
+{
+    return r->now.mono_ms - peer->moved_ms >= STALL_MS;
+}
+
+/* A newer snapshot is much less to send than the log that the follower lacks; or there is hardly room left for the
+ * next one, and for the log until then. */
+static bool costs_too_much(const struct replica *r, const struct peer *peer)
+{
+    uint64_t free_bytes;
+    struct error err;
+    struct disk *disk = r->options.disk;
+    uint64_t size = r->snapshot.file_bytes;
+    if (size < r->options.snapshot_bytes_min) size = r->options.snapshot_bytes_min;
+    return wal_bytes_since(r->wal, peer->reached_index + 1) > LAGGARD_LOG_MAX * size ||
+           disk->ops->free_bytes(disk, &free_bytes, &err) != KTH_OK ||
+           free_bytes < 2 * size + r->options.segment_bytes;
+}
+
+bool laggard_is_given_up(const struct replica *r, const struct peer *peer)
+{
+    bool is_there_another = r->snapshot.index > peer->reached_index;
+    return hangs(r, peer) || (is_there_another && costs_too_much(r, peer));
+}
+
+/* One that is away may be so for long: `log_keep_bytes` is for those. */
+static bool is_here(const struct replica *r, const struct peer *peer)
+{
+    return peer->sending.transfer != 0 || peer_is_connected(r, peer->id);
+}
+
+uint64_t laggards_need(const struct replica *r)
+{
+    uint64_t need = UINT64_MAX;
+    if (!replica_is_leader(r)) return need;
+    for (uint32_t i = 0; i < r->peer_count; i++) {
+        const struct peer *peer = &r->peers[i];
+        if (peer->reached_index == 0 || peer->reached_index >= need) continue;
+        if (is_here(r, peer) && !hangs(r, peer) && !costs_too_much(r, peer)) {
+            need = peer->reached_index;
+        }
+    }
+    return need;
+}

@@ -1,0 +1,116 @@
+/* state_max.c - how much memory the state may take. Each node has its own limit (state_bytes_max), and state machines must not
+ * differ: so followers tell the leader theirs, and it proposes the smallest of all voters for the whole cluster.
+ *
+ * A smaller one holds at once, a larger one only when all voters were heard. Beyond its own limit a leader takes no
+ * new jobs in any case. Nobody says anything before the feature level has a word for it. */
+#include "node/replica/replica_internal.h"
+
+#define TOLD_MS  30000u /* the leader is told again so often: a message may be lost */
+#define AGAIN_MS 1000u  /* and proposes again so often, should a proposal be lost */
+
+uint64_t state_max_bytes(const struct replica *r)
+{
+    uint64_t agreed = fsm_state_max(r->fsm);
+    return agreed < r->options.state_bytes_max ? agreed : r->options.state_bytes_max;
+}
+
+bool state_max_fits(const struct replica *r, uint64_t growth)
+{
+    uint64_t most = state_max_bytes(r);
+    uint64_t used = fsm_state_bytes(r->fsm) + r->proposer.growth;
+    return used < most && growth <= most - used;
+}
+
+void state_max_lead(struct replica *r)
+{
+    r->state_max.is_short = false;
+    for (uint32_t i = 0; i < r->peer_count; i++) {
+        r->peers[i].state_bytes_max = 0;
+    }
+}
+
+/* A follower has one leader in a term. */
+static void tell(struct replica *r)
+{
+    struct state_max *state_max = &r->state_max;
+    uint64_t leader = replica_leader_id(r);
+    bool told =
+        state_max->told_term == r->role_term && r->now.mono_ms - state_max->told_ms < TOLD_MS;
+    if (leader == 0 || told) return;
+    size_t size = 0;
+    uint8_t *frame =
+        peer_encode_room(&(struct peer_room){.bytes = r->options.state_bytes_max}, &size);
+    if (!peer_send(r, leader, NET_CHANNEL_RAFT, frame, size)) return;
+    state_max->told_term = r->role_term;
+    state_max->told_ms = r->now.mono_ms;
+}
+
+/* The smallest limit of the voters that were heard, and whose it is. */
+static uint64_t smallest(const struct replica *r, uint64_t *id_out, bool *all_heard_out)
+{
+    uint64_t least = r->options.state_bytes_max;
+    *id_out = r->options.id;
+    *all_heard_out = true;
+    for (uint32_t i = 0; i < r->peer_count; i++) {
+        const struct peer *peer = &r->peers[i];
+        if (!peer->voter) continue;
+        if (peer->state_bytes_max == 0) *all_heard_out = false;
+        if (peer->state_bytes_max == 0 || peer->state_bytes_max >= least) continue;
+        least = peer->state_bytes_max;
+        *id_out = peer->id;
+    }
+    return least;
+}
+
+static void propose(struct replica *r)
+{
+    uint64_t id;
+    bool all_heard;
+    uint64_t least = smallest(r, &id, &all_heard);
+    uint64_t agreed = fsm_state_max(r->fsm);
+    if (least == agreed || (least > agreed && !all_heard)) return;
+    if (least < KTH_STATE_MAX_MIN || least == UINT64_MAX) return; /* none that can be agreed on */
+    if (!r->ready || hand_over_is_on(r) || r->now.mono_ms < r->state_max.again_ms) return;
+    struct buffer command;
+    buffer_init(&command, 64);
+    command_encode_state_max(&command, &(struct command_state_max){.bytes = least});
+    if (!command.failed && space_for_command(r, false, command.size) == KTH_OK &&
+        proposer_has_room(&r->proposer, command.size)) {
+        proposer_append(&r->proposer, buffer_slice(&command), NULL);
+        r->state_max.again_ms = r->now.mono_ms + AGAIN_MS;
+        replica_note(r, 2, "event=state_max bytes=%llu node=%llu", (unsigned long long)least,
+                     (unsigned long long)id);
+    }
+    buffer_release(&command);
+}
+
+/* The last sixteenth is short; an eighth is not, so that nothing flutters at the edge. */
+static void note_short(struct replica *r)
+{
+    uint64_t most = state_max_bytes(r);
+    bool is_short = !state_max_fits(r, r->state_max.is_short ? most / 8 : most / 16);
+    if (is_short == r->state_max.is_short) return;
+    r->state_max.is_short = is_short;
+    if (is_short) {
+        replica_note(
+            r, 1,
+            "event=room_short bytes=%llu most=%llu text=\"jobs have nearly filled the memory "
+            "that they may take (state_max): new ones are refused once they have\"",
+            (unsigned long long)fsm_state_bytes(r->fsm), (unsigned long long)most);
+    } else {
+        replica_note(r, 2, "event=room_back bytes=%llu most=%llu",
+                     (unsigned long long)fsm_state_bytes(r->fsm), (unsigned long long)most);
+    }
+}
+
+void state_max_look(struct replica *r)
+{
+    bool is_leader = replica_is_leader(r);
+    if (is_leader) note_short(r);
+    if (!feature_at(fsm_level(r->fsm), FEATURE_ROOM)) return;
+    if (is_leader) {
+        propose(r);
+    } else {
+        tell(r);
+    }
+}

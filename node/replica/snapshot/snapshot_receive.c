@@ -1,0 +1,279 @@
+/* snapshot_receive.c - a snapshot from the leader, because our log ends before its begins.
+ *
+ * Chunks go to a temporary file. When all are there the file is checked and a state machine restored from it,
+ * while the old one goes on, and it gets its name. All that is done by a pool thread (snapshot_store.c), and a
+ * chunk is acknowledged once it was written, so that no more than the window waits here. Then, in one go on
+ * the loop: the core is told (guard j: once, with everything at hand), the log is emptied, the state machines
+ * change places, and the core is told that it is done. A crash before the file has its name leaves the old
+ * state; after it, recovery finds a snapshot that the log does not reach, and empties the log. */
+#include <stdlib.h>
+
+#include "node/replica/replica_internal.h"
+#include "raft_fsm/base/assert.h"
+
+static void send_ack(struct replica *r, enum kth_status status)
+{
+    const struct receiving *receiving = &r->receiving;
+    struct peer_snapshot_ack ack = {
+        .transfer = receiving->transfer, .offset = receiving->offset, .status = (uint16_t)status};
+    size_t size = 0;
+    uint8_t *frame = peer_encode_snapshot_ack(&ack, &size);
+    (void)peer_send(r, receiving->from, NET_CHANNEL_BULK, frame, size);
+}
+
+/* ---- What the pool thread is to do next ---- */
+
+static void store_done(struct disk_work *work);
+
+static bool has_work(const struct receiving *receiving)
+{
+    const struct storing *storing = &receiving->storing;
+    if (receiving->transfer == 0) return storing->receiver != NULL; /* its file is to go */
+    if (storing->fsm != NULL) return false;                         /* all is done */
+    bool is_open = storing->receiver != NULL && storing->file_transfer == receiving->transfer;
+    return !is_open || receiving->waiting.count > 0 || receiving->offset == receiving->file_bytes;
+}
+
+static void store_next(struct replica *r)
+{
+    struct receiving *receiving = &r->receiving;
+    struct storing *storing = &receiving->storing;
+    if (storing->busy || r->failed || r->phase != PHASE_RUNNING || !has_work(receiving)) return;
+    bool is_open = storing->receiver != NULL && storing->file_transfer == receiving->transfer;
+    storing->busy = true;
+    storing->disk = r->options.disk;
+    storing->fsm_options = &r->options.fsm;
+    storing->transfer = receiving->transfer;
+    storing->last_index = receiving->last_index;
+    storing->last_term = receiving->last_term;
+    storing->checks = is_open && receiving->offset == receiving->file_bytes;
+    if (is_open) {
+        storing->chunks = receiving->waiting;
+        receiving->waiting.count = 0;
+    }
+    storing->end = is_open ? receiving->offset_here : 0;
+    storing->work = (struct disk_work){.run = snapshot_store_run, .done = store_done, .context = r};
+    r->options.disk->ops->run(r->options.disk, DISK_LANE_POOL, &storing->work);
+}
+
+/* What the pool thread still has of it goes when that is done. */
+static void forget(struct replica *r)
+{
+    struct receiving *receiving = &r->receiving;
+    struct storing *storing = &receiving->storing;
+    receiving->transfer = 0;
+    chunk_list_free(&receiving->waiting);
+    if (storing->busy) return;
+    dispose(r, storing->fsm, NULL);
+    storing->fsm = NULL;
+}
+
+static void drop(struct replica *r)
+{
+    forget(r);
+    store_next(r);
+}
+
+void snapshot_receive_release(struct replica *r)
+{
+    struct storing *storing = &r->receiving.storing;
+    chunk_list_free(&r->receiving.waiting);
+    chunk_list_free(&storing->chunks);
+    snapshot_receiver_abort(storing->receiver);
+    fsm_free(storing->fsm);
+}
+
+static void refuse(struct replica *r, enum kth_status status)
+{
+    send_ack(r, status);
+    drop(r);
+}
+
+/* What cannot be written ends the transfer; only a full disk is not the end of the node. */
+static void receive_failed(struct replica *r, enum kth_status status, const struct error *err)
+{
+    replica_note(r, 1, "event=snapshot_receive_failed error=\"%s\"", err->text);
+    if (status == KTH_ERR_IO) replica_fail(r, err);
+    refuse(r, status);
+}
+
+/* ---- Chunks ---- */
+
+/* The leader asks how far we are. While chunks are written the answer comes once they are. */
+static void tell(struct replica *r)
+{
+    const struct storing *storing = &r->receiving.storing;
+    if (!storing->busy || storing->checks) send_ack(r, KTH_OK);
+}
+
+void snapshot_receive_begin(struct replica *r, const struct peer *from,
+                            const struct peer_snapshot_begin *begin)
+{
+    struct receiving *receiving = &r->receiving;
+    if (receiving->transfer != 0) {
+        if (begin->transfer == receiving->transfer) {
+            tell(r);
+            return;
+        }
+        if (begin->term < receiving->term) return;
+        if (receiving->offset == receiving->file_bytes) return; /* the leader will ask again */
+        forget(r);
+    }
+    receiving->transfer = begin->transfer;
+    receiving->from = from->id;
+    receiving->term = begin->term;
+    receiving->last_index = begin->last_index;
+    receiving->last_term = begin->last_term;
+    receiving->file_bytes = begin->file_bytes;
+    receiving->offset = receiving->offset_here = 0;
+    if (begin->term < raft_current_term(&r->raft) || begin->last_index <= r->applied_index) {
+        refuse(r, KTH_ERR_STATE);
+    } else {
+        store_next(r);
+    }
+}
+
+void snapshot_receive_chunk(struct replica *r, const struct peer *from,
+                            const struct peer_snapshot_chunk *chunk)
+{
+    struct receiving *receiving = &r->receiving;
+    struct chunk_list *waiting = &receiving->waiting;
+    if (receiving->transfer == 0 || waiting->count == SNAPSHOT_WINDOW) return;
+    if (chunk->transfer != receiving->transfer || from->id != receiving->from) return;
+    if (chunk->offset != receiving->offset_here) return; /* repeated */
+    if (chunk->bytes.size > receiving->file_bytes - receiving->offset_here) {
+        refuse(r, KTH_ERR_TOO_LARGE);
+        return;
+    }
+    uint8_t *bytes = malloc(chunk->bytes.size);
+    if (bytes == NULL) return; /* as if it were lost */
+    memcpy(bytes, chunk->bytes.data, chunk->bytes.size);
+    waiting->at[waiting->count].bytes = bytes;
+    waiting->at[waiting->count++].size = chunk->bytes.size;
+    receiving->offset_here += chunk->bytes.size;
+    store_next(r);
+}
+
+/* ---- The whole ---- */
+
+/* Tells the core of the whole snapshot. It answers by an update, which comes back to
+ * snapshot_receive_installed(); or it has no need of the snapshot any more, and says so to the leader. The lead may
+ * have changed meanwhile: what is in a snapshot was agreed on, so that it is as good as one of @leader's. */
+static void step_install(struct replica *r, const struct peer *leader)
+{
+    const struct snapshot_meta *meta = &r->receiving.storing.meta;
+    struct raft_message message = {.type = RAFT_INSTALL_SNAPSHOT};
+    struct raft_install_snapshot *install = &message.install_snapshot;
+    message.server_id = leader->id;
+    message.server_address = leader->address;
+    install->version = 0;
+    install->term = raft_current_term(&r->raft);
+    install->last_index = meta->index;
+    install->last_term = meta->term;
+    install->conf_index = meta->configuration_index;
+    struct slice configuration = slice_of(meta->configuration, meta->configuration_size);
+    if (peer_configuration_decode(configuration, &install->conf) != KTH_OK) {
+        replica_note(r, 1, "event=snapshot_receive_failed error=\"bad configuration\"");
+        return;
+    }
+    install->data.base = raft_malloc(1); /* the core passes it on; the data is in the file */
+    install->data.len = 1;
+    if (install->data.base == NULL) {
+        raft_configuration_close(&install->conf);
+        return;
+    }
+    struct raft_event event = {.type = RAFT_RECEIVE};
+    event.receive.message = &message;
+    (void)driver_step(r, &event);
+}
+
+void snapshot_receive_continue(struct replica *r)
+{
+    struct receiving *receiving = &r->receiving;
+    const struct storing *storing = &receiving->storing;
+    if (storing->busy || storing->fsm == NULL || r->taking.busy) return;
+    if (!replica_is_leader(r) && storing->meta.index > r->applied_index) {
+        const struct peer *leader = replica_peer(r, replica_leader_id(r));
+        if (leader == NULL) return; /* snapshot_receive_check() will try again */
+        step_install(r, leader);
+    }
+    if (receiving->transfer != 0) drop(r); /* it was not wanted any more */
+}
+
+void snapshot_receive_check(struct replica *r)
+{
+    const struct receiving *receiving = &r->receiving;
+    if (receiving->transfer == 0) return;
+    bool goes_on = receiving->term == raft_current_term(&r->raft) && !replica_is_leader(r) &&
+                   receiving->last_index > r->applied_index;
+    if (receiving->offset == receiving->file_bytes) {
+        snapshot_receive_continue(r);
+    } else if (!goes_on) {
+        drop(r); /* who sent it leads no more, or has sent the log meanwhile */
+    }
+}
+
+static void store_done(struct disk_work *work)
+{
+    struct replica *r = work->context;
+    struct receiving *receiving = &r->receiving;
+    struct storing *storing = &receiving->storing;
+    storing->busy = false;
+    /* When the replica stops, replica_free() does the rest. */
+    if (!replica_is_up(r) || storing->status == KTH_ERR_CLOSED) return;
+    if (storing->transfer != receiving->transfer) {
+        dispose(r, storing->fsm, NULL);
+        storing->fsm = NULL;
+    } else if (storing->status != KTH_OK) {
+        receive_failed(r, storing->status, &storing->err);
+    } else if (storing->checks) {
+        snapshot_receive_continue(r);
+    } else if (storing->transfer != 0) {
+        receiving->offset = storing->end;
+        send_ack(r, KTH_OK);
+    }
+    store_next(r);
+    (void)driver_settle(r);
+}
+
+/* The state becomes what the snapshot says. */
+static void adopt(struct replica *r)
+{
+    struct receiving *receiving = &r->receiving;
+    struct storing *storing = &receiving->storing;
+    const struct snapshot_meta *meta = &storing->meta;
+    writes_cancel(&r->writes);
+    log_cache_reset(&r->log, meta->index + 1);
+    (void)wal_reset(r->wal, meta->index + 1);
+    dispose(r, r->fsm, NULL);
+    r->fsm = storing->fsm;
+    storing->fsm = NULL;
+    receiving->transfer = 0;
+    r->snapshot = *meta;
+    r->applied_index = meta->index;
+    r->applied_term = meta->term;
+    if (r->commit_max < meta->index) r->commit_max = meta->index;
+    r->configuration_index = meta->configuration_index;
+    r->configuration_size = meta->configuration_size;
+    memcpy(r->configuration, meta->configuration, meta->configuration_size);
+    (void)members_decode(slice_of(r->configuration, r->configuration_size), &r->committed);
+    configuration_applied(r);
+    apply_answer_unknown(r, meta->index);
+}
+
+void snapshot_receive_installed(struct replica *r, struct raft_update *update)
+{
+    const struct receiving *receiving = &r->receiving;
+    KTH_ASSERT(receiving->storing.fsm != NULL);
+    KTH_ASSERT(update->snapshot.metadata.index == receiving->storing.meta.index);
+    raft_free(update->snapshot.chunk.base);
+    adopt(r);
+    replica_note(r, 2, "event=snapshot_installed index=%llu from=%llu",
+                 (unsigned long long)r->snapshot.index, (unsigned long long)receiving->from);
+    struct raft_event event = {.type = RAFT_PERSISTED_SNAPSHOT};
+    event.persisted_snapshot.metadata = update->snapshot.metadata;
+    event.persisted_snapshot.offset = 0;
+    event.persisted_snapshot.last = true;
+    if (!driver_step(r, &event)) return;
+    dispose_old_snapshots(r);
+}

@@ -1,0 +1,254 @@
+/* snapshot_take.c - this node's own snapshots: frozen on the loop in little time, written by a pool thread,
+ * and then the log behind them is let go. */
+#include "node/replica/replica_internal.h"
+#include "raft_fsm/base/assert.h"
+#include "raft_fsm/command/command.h"
+
+#define AGAIN_MS  10000u /* after the disk was full */
+#define FAILED_MS 3000u  /* for so long whoever asks for one is told */
+
+static struct replica *replica_of(struct disk_work *work)
+{
+    return work->context;
+}
+
+struct sink {
+    struct snapshot_writer *writer;
+    struct error *err;        /* of the first piece that could not be written */
+    _Atomic uint64_t *pieces; /* counts them; may be NULL */
+};
+
+static enum kth_status put_piece(void *context, struct slice piece)
+{
+    const struct sink *sink = context;
+    if (sink->pieces != NULL) (*sink->pieces)++;
+    return snapshot_writer_put(sink->writer, piece, sink->err);
+}
+
+static enum kth_status write_to(struct sink sink, struct disk *disk,
+                                const struct snapshot_meta *meta, struct fsm_snapshot *snapshot,
+                                uint64_t *bytes_out)
+{
+    enum kth_status status = snapshot_writer_open(disk, meta, &sink.writer, sink.err);
+    if (status != KTH_OK) return status;
+    status = fsm_snapshot_write(snapshot, put_piece, &sink);
+    if (status == KTH_OK) return snapshot_writer_commit(sink.writer, bytes_out, sink.err);
+    snapshot_writer_abort(sink.writer);
+    return status;
+}
+
+enum kth_status snapshot_write(struct disk *disk, const struct snapshot_meta *meta,
+                               struct fsm_snapshot *snapshot, uint64_t *bytes_out,
+                               struct error *err)
+{
+    return write_to((struct sink){.err = err}, disk, meta, snapshot, bytes_out);
+}
+
+static void take_run(struct disk_work *work)
+{
+    struct replica *r = replica_of(work);
+    struct taking *taking = &r->taking;
+    taking->err.text[0] = '\0';
+    const struct sink sink = {.err = &taking->err, .pieces = &taking->pieces};
+    taking->status =
+        write_to(sink, r->options.disk, &taking->meta, taking->snapshot, &taking->file_bytes);
+    if (taking->status != KTH_OK && taking->err.text[0] == '\0') {
+        (void)error_set(&taking->err, taking->status, "no memory for writing a snapshot");
+    }
+}
+
+#define TRAILING_ENTRIES_MIN 16u
+
+/* The first entry to keep: enough for a follower that was away for a while, and some more entries than
+ * this replica has in flight. (The core may count more in flight to a follower that lags; what it then
+ * sends from below a log is re-based by the receiver, guard b. Keeping as many entries as the core could
+ * ever count would keep gigabytes, for an entry may be megabytes long.) */
+static uint64_t keep_from(const struct replica *r, uint64_t index)
+{
+    uint64_t low = wal_first_index(r->wal);
+    uint64_t entries = TRAILING_ENTRIES_MIN;
+    uint64_t high = index > entries ? index - entries : 0;
+    uint64_t wanted = laggards_need(r);
+    if (wanted < high) high = wanted;
+    if (high <= low) return low;
+    uint64_t behind = wal_bytes_since(r->wal, index + 1);
+    while (low < high) { /* the last entry with enough bytes from there on */
+        uint64_t middle = low + (high - low + 1) / 2;
+        if (wal_bytes_since(r->wal, middle) >= behind + r->options.log_keep_bytes) {
+            low = middle;
+        } else {
+            high = middle - 1;
+        }
+    }
+    return low;
+}
+
+/* Tells the core, and lets the log go that the snapshot makes unnecessary. */
+static void take_finish(struct replica *r)
+{
+    const struct taking *taking = &r->taking;
+    uint64_t index = taking->meta.index;
+    if (index < r->snapshot.index) return; /* a newer one was installed meanwhile */
+    if (index == r->snapshot.index) {      /* it took the place of a damaged one */
+        r->snapshot.file_bytes = taking->file_bytes;
+        return;
+    }
+    if (r->behind.by != 0) { /* the log stays as it is, for whoever wants to read it */
+        r->snapshot = taking->meta;
+        r->snapshot.file_bytes = taking->file_bytes;
+        return;
+    }
+    struct raft_event event = {.type = RAFT_SNAPSHOT};
+    event.snapshot.metadata.index = index;
+    event.snapshot.metadata.term = taking->meta.term;
+    event.snapshot.metadata.configuration_index = taking->meta.configuration_index;
+    struct slice configuration =
+        slice_of(taking->meta.configuration, taking->meta.configuration_size);
+    enum kth_status status =
+        peer_configuration_decode(configuration, &event.snapshot.metadata.configuration);
+    KTH_ASSERT(status == KTH_OK); /* it was decoded when it was applied */
+    uint64_t keep = keep_from(r, index);
+    event.snapshot.trailing = (unsigned)(index + 1 - keep);
+    r->snapshot = taking->meta;
+    r->snapshot.file_bytes = taking->file_bytes;
+    if (!driver_step(r, &event)) return;
+    wal_compact(r->wal, keep);
+    dispose_old_snapshots(r);
+    replica_note(r, 2, "event=snapshot index=%llu bytes=%llu log_from=%llu",
+                 (unsigned long long)index, (unsigned long long)taking->file_bytes,
+                 (unsigned long long)keep);
+}
+
+/* Whoever asked for one has to ask again: it would fill the disk over and over for nobody. */
+static void no_room(struct replica *r)
+{
+    r->taking.wanted_index = 0;
+    r->taking.wanted = false;
+    r->taking.failed_ms = r->now.mono_ms;
+    r->taking.again_ms = r->now.mono_ms + AGAIN_MS;
+}
+
+static void take_done(struct disk_work *work)
+{
+    struct replica *r = replica_of(work);
+    struct taking *taking = &r->taking;
+    taking->busy = false;
+    fsm_snapshot_end(taking->fsm, taking->snapshot);
+    taking->snapshot = NULL;
+    taking->fsm = NULL;
+    if (!replica_is_up(r) || taking->status == KTH_ERR_CLOSED) return;
+    if (taking->status == KTH_ERR_NOSPACE || taking->status == KTH_ERR_NOMEM) {
+        no_room(r);
+        replica_note(r, 1, "event=snapshot_failed error=\"%s\"", taking->err.text);
+    } else if (taking->status != KTH_OK) {
+        replica_fail(r, &taking->err);
+        return;
+    } else {
+        take_finish(r);
+    }
+    snapshot_receive_continue(r);
+    (void)driver_settle(r);
+}
+
+/* Reads that come alone leave entries without a command: nothing but index and clocks moves. */
+static bool changes_nothing(const struct replica *r, uint64_t index)
+{
+    struct entry_header header;
+    struct reader ignored;
+    const struct log_entry *entry = log_cache_find(&r->log, index);
+    if (entry == NULL) return false; /* it is not known any more */
+    if (entry->type == RAFT_BARRIER) return true;
+    return entry->type == RAFT_COMMAND &&
+           entry_decode(entry->payload, &header, &ignored) == KTH_OK && header.count == 0;
+}
+
+/* Looks at what was applied since the last time: from its end, so that one look is enough while there is work. */
+static void follow_changes(struct replica *r)
+{
+    struct taking *taking = &r->taking;
+    uint64_t index = r->applied_index;
+    while (index > taking->looked_index && changes_nothing(r, index)) {
+        index--;
+    }
+    if (index > taking->looked_index) taking->changed_index = index;
+    taking->looked_index = r->applied_index;
+}
+
+/* Nothing has changed since the newest snapshot. */
+static bool is_same(const struct replica *r)
+{
+    return r->snapshot.index > 0 && r->taking.changed_index <= r->snapshot.index;
+}
+
+static bool is_worth_it(const struct replica *r)
+{
+    if (r->taking.wanted || r->taking.damaged) return true;
+    if (r->taking.wanted_index > r->snapshot.index && !is_same(r)) {
+        return r->applied_index >= r->taking.wanted_index;
+    }
+    uint64_t limit = r->options.snapshot_bytes_min;
+    if (r->snapshot.file_bytes > limit) limit = r->snapshot.file_bytes;
+    limit += limit / 8 * (r->rank % 8); /* so that the nodes do it at different times */
+    uint64_t from = r->snapshot.index + 1;
+    if (from < wal_first_index(r->wal)) from = wal_first_index(r->wal);
+    return wal_bytes_since(r->wal, from) > limit;
+}
+
+void snapshot_take_consider(struct replica *r)
+{
+    struct taking *taking = &r->taking;
+    const struct storing *storing = &r->receiving.storing;
+    follow_changes(r);
+    bool restores = storing->busy && storing->checks;
+    if (taking->busy || restores || r->phase != PHASE_RUNNING) return;
+    bool is_current = r->applied_index <= r->snapshot.index && !taking->damaged;
+    if (is_current || r->now.mono_ms < taking->again_ms) return;
+    if (r->configuration_index == 0 || !is_worth_it(r)) return;
+    taking->snapshot = fsm_snapshot_begin(r->fsm);
+    if (taking->snapshot == NULL) {
+        taking->status = error_set(&taking->err, KTH_ERR_NOMEM, "no memory for a snapshot");
+        no_room(r);
+        return;
+    }
+    taking->wanted = taking->damaged = false;
+    taking->fsm = r->fsm;
+    taking->meta.index = r->applied_index;
+    taking->meta.term = r->applied_term;
+    taking->meta.configuration_index = r->configuration_index;
+    taking->meta.configuration_size = r->configuration_size;
+    memcpy(taking->meta.configuration, r->configuration, r->configuration_size);
+    taking->meta.digest = fsm_snapshot_digest(taking->snapshot);
+    taking->busy = true;
+    taking->work =
+        (struct disk_work){.run = take_run, .done = take_done, .context = r, .yields = true};
+    r->options.disk->ops->run(r->options.disk, DISK_LANE_POOL, &taking->work);
+}
+
+bool replica_snapshot_covers(const struct replica *r, uint64_t index)
+{
+    if (r->snapshot.index == 0) return false;
+    return r->snapshot.index >= index || (r->taking.looked_index >= index && is_same(r));
+}
+
+void replica_want_snapshot(struct replica *r, uint64_t index)
+{
+    if (index > r->taking.wanted_index) r->taking.wanted_index = index;
+    r->taking.again_ms = 0; /* there may be room by now */
+    if (replica_is_up(r)) snapshot_take_consider(r);
+}
+
+uint64_t replica_snapshot_progress(const struct replica *r, uint64_t index)
+{
+    uint64_t applied = r->applied_index < index ? r->applied_index : index;
+    return 1 + applied + r->taking.pieces + r->receiving.storing.pieces;
+}
+
+bool replica_snapshot_failed(const struct replica *r, struct error *why_out)
+{
+    const struct taking *taking = &r->taking;
+    /* While one is taken the words are the pool thread's. */
+    if (taking->busy || taking->failed_ms == 0) return false;
+    if (r->now.mono_ms - taking->failed_ms >= FAILED_MS) return false;
+    *why_out = taking->err;
+    return true;
+}

@@ -1,0 +1,307 @@
+/* recovery.c - from what is on disk to a state that raft can start with: term and vote, the newest snapshot
+ * in the state machine, and the log behind it.
+ *
+ * Snapshot and log are written apart. If the log has the entry at the snapshot's index with the
+ * snapshot's term, what follows in the log holds. Else the snapshot came from a leader and a crash
+ * came before the log was emptied: the log is emptied now. */
+#include <stdlib.h>
+
+#include "node/replica/replica_internal.h"
+#include "node/storage/repair_hints.h"
+#include "raft_fsm/base/assert.h"
+
+#define START_CAPACITY_MIN 1024u
+
+/* Called by wal_open() for each entry that holds, in order. */
+static void entry_found(void *context, const struct wal_entry *entry)
+{
+    struct replica *r = context;
+    if (r->recovered.count == r->recovered.capacity) {
+        size_t capacity =
+            r->recovered.capacity == 0 ? START_CAPACITY_MIN : r->recovered.capacity * 2;
+        struct raft_entry *entries = realloc(r->recovered.entries, capacity * sizeof(*entries));
+        KTH_ASSERT(entries != NULL);
+        r->recovered.entries = entries;
+        r->recovered.capacity = capacity;
+    }
+    if (r->recovered.count == 0) log_cache_reset(&r->log, entry->index);
+    size_t size = entry->payload.size;
+    uint8_t *memory = malloc(size == 0 ? 1 : size);
+    KTH_ASSERT(memory != NULL);
+    if (size > 0) memcpy(memory, entry->payload.data, size);
+    struct log_chunk *chunk = log_chunk_new(&r->log, memory, size);
+    log_cache_append(&r->log, entry->term, entry->type, slice_of(memory, size), chunk);
+    log_chunk_drop(&r->log, chunk);
+    log_cache_durable(&r->log, entry->index);
+
+    /* The core wants every term, and the content of configurations only. */
+    struct raft_entry *start = &r->recovered.entries[r->recovered.count++];
+    *start = (struct raft_entry){.term = entry->term, .type = entry->type};
+    if (entry->type == RAFT_CHANGE && size > 0) {
+        start->buf.base = malloc(size);
+        KTH_ASSERT(start->buf.base != NULL);
+        memcpy(start->buf.base, entry->payload.data, size);
+        start->buf.len = size;
+    }
+}
+
+void recovery_release(struct replica *r)
+{
+    for (size_t i = 0; i < r->recovered.count; i++) {
+        free(r->recovered.entries[i].buf.base);
+    }
+    free(r->recovered.entries);
+    r->recovered.entries = NULL;
+    r->recovered.count = r->recovered.capacity = 0;
+}
+
+static void wal_is_durable(void *context, uint64_t op)
+{
+    struct replica *r = context;
+    if (r->bootstrap_op != 0 && op >= r->bootstrap_op) {
+        r->bootstrap_op = 0;
+        founding_stored(&r->founding, r->founding.cluster_id);
+        r->hello_changed = true;
+    }
+    if (!r->raft_started || !replica_is_up(r)) return;
+    driver_durable(r, op);
+    (void)driver_settle(r);
+}
+
+static void wal_has_failed(void *context, const struct error *err)
+{
+    replica_fail(context, err);
+}
+
+static void wal_has_note(void *context, const char *text)
+{
+    replica_note(context, 1, "event=log text=\"%s\"", text);
+}
+
+static enum kth_status restore_pieces(struct snapshot_reader *reader, struct fsm_restore *restore,
+                                      _Atomic uint64_t *pieces, struct error *err)
+{
+    for (;;) {
+        struct slice piece;
+        bool end;
+        enum kth_status status = snapshot_reader_next(reader, &piece, &end, err);
+        if (status != KTH_OK || end) return status;
+        if (pieces != NULL) (*pieces)++;
+        status = fsm_restore_piece(restore, piece);
+        if (status == KTH_ERR_VERSION) {
+            return error_set(
+                err, status,
+                "the snapshot is of a later release, or of a higher feature level than "
+                "this kathikond knows: run the release that wrote it, or a later one");
+        }
+        if (status != KTH_OK) {
+            return error_set(err, status, "the snapshot cannot be restored: %s",
+                             kth_status_text(status));
+        }
+    }
+}
+
+enum kth_status recovery_restore(const struct fsm_options *options, struct restore_source from,
+                                 struct fsm **fsm_out, struct error *err)
+{
+    struct fsm_restore *restore = fsm_restore_begin(options);
+    if (restore == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory to restore a snapshot");
+    enum kth_status status = restore_pieces(from.reader, restore, from.pieces, err);
+    if (status != KTH_OK) {
+        fsm_restore_abort(restore);
+        return status;
+    }
+    struct fsm *fsm = NULL;
+    status = fsm_restore_end(restore, &fsm);
+    if (status != KTH_OK) {
+        return error_set(err, status, "the snapshot is not sound: %s", kth_status_text(status));
+    }
+    if (fsm_digest(fsm) != from.digest) {
+        fsm_free(fsm);
+        return error_set(err, KTH_ERR_CORRUPT, "the snapshot's digest is not that of its content");
+    }
+    *fsm_out = fsm;
+    return KTH_OK;
+}
+
+static enum kth_status snapshot_load(struct replica *r, struct error *err)
+{
+    enum kth_status status = snapshot_newest(r->options.disk, &r->snapshot, err);
+    if (status == KTH_ERR_NOT_FOUND) {
+        r->snapshot.index = 0;
+        r->fsm = fsm_new(&r->options.fsm);
+        if (r->fsm != NULL) return KTH_OK;
+        return error_set(err, KTH_ERR_NOMEM, "no memory for the state machine");
+    }
+    if (status != KTH_OK) return status;
+    struct snapshot_reader *reader;
+    status = snapshot_reader_open(r->options.disk, r->snapshot.index, &reader, &r->snapshot, err);
+    if (status != KTH_OK) return status;
+    const struct restore_source from = {reader, r->snapshot.digest, NULL};
+    status = recovery_restore(&r->options.fsm, from, &r->fsm, err);
+    snapshot_reader_close(reader);
+    if (status != KTH_OK) return status;
+    r->applied_index = r->snapshot.index;
+    r->applied_term = r->snapshot.term;
+    r->commit_max = r->snapshot.index;
+    r->configuration_index = r->snapshot.configuration_index;
+    r->configuration_size = r->snapshot.configuration_size;
+    memcpy(r->configuration, r->snapshot.configuration, r->snapshot.configuration_size);
+    r->disposal.next.keep_index = r->snapshot.index; /* a crash may have come before that */
+    return KTH_OK;
+}
+
+/* Empties the log: the next entry follows the snapshot. */
+static void log_drop(struct replica *r)
+{
+    recovery_release(r);
+    log_cache_reset(&r->log, r->snapshot.index + 1);
+    (void)wal_reset(r->wal, r->snapshot.index + 1);
+}
+
+static enum kth_status log_check(struct replica *r, struct error *err)
+{
+    uint64_t first = wal_first_index(r->wal);
+    uint64_t index = r->snapshot.index;
+    if (r->recovered.count == 0) {
+        if (index > 0 && first != index + 1) log_drop(r);
+        if (index > 0) log_cache_reset(&r->log, index + 1);
+        return KTH_OK;
+    }
+    uint64_t last = first + r->recovered.count - 1;
+    if (r->recovered.entries[r->recovered.count - 1].term > r->meta.term) {
+        return error_set(
+            err, KTH_ERR_CORRUPT,
+            "the log has entries of term %llu, but the term file says %llu: " STORAGE_ADVICE,
+            r->recovered.entries[r->recovered.count - 1].term, (unsigned long long)r->meta.term);
+    }
+    if (first > index + 1) {
+        return error_set(
+            err, KTH_ERR_CORRUPT,
+            "the log begins at entry %llu, and there is no snapshot up to there: " STORAGE_ADVICE,
+            (unsigned long long)first);
+    }
+    if (index == 0) {
+        if (r->recovered.entries[0].type == RAFT_CHANGE) return KTH_OK;
+        return error_set(err, KTH_ERR_CORRUPT, "the log does not begin with a configuration");
+    }
+    bool continues = first == index + 1;
+    bool reaches = last >= index && first <= index &&
+                   r->recovered.entries[index - first].term == r->snapshot.term;
+    if (continues || reaches) return KTH_OK;
+    replica_note(r, 2, "event=log_dropped last=%llu snapshot=%llu", (unsigned long long)last,
+                 (unsigned long long)index);
+    log_drop(r);
+    return KTH_OK;
+}
+
+/* The place of the newest configuration among the first @count entries; @count: there is none. */
+static size_t change_last(const struct replica *r, size_t count)
+{
+    for (size_t i = count; i-- > 0;) {
+        if (r->recovered.entries[i].type == RAFT_CHANGE) return i;
+    }
+    return count;
+}
+
+/* The newest configuration of the folder tells whom to talk to before the core has started, and so does the
+ * one before it: that was agreed on, or nobody could have made the newest, which may come to nothing. */
+static void members_recover(struct replica *r)
+{
+    struct slice newest = slice_of(r->configuration, r->configuration_size);
+    size_t last = change_last(r, r->recovered.count);
+    r->members_index = r->configuration_index;
+    if (last < r->recovered.count) {
+        const struct raft_buffer *bytes = &r->recovered.entries[last].buf;
+        newest = slice_of(bytes->base, bytes->len);
+        r->members_index = wal_first_index(r->wal) + last;
+        size_t before = change_last(r, last);
+        bytes = &r->recovered.entries[before].buf;
+        if (before < last &&
+            members_decode(slice_of(bytes->base, bytes->len), &r->before) == KTH_OK) {
+            r->before_index = wal_first_index(r->wal) + before;
+        }
+    }
+    /* One that cannot be read is for the core to refuse. */
+    if (newest.size > 0) (void)members_decode(newest, &r->members);
+    if (r->configuration_size > 0) {
+        (void)members_decode(slice_of(r->configuration, r->configuration_size), &r->committed);
+    }
+}
+
+enum kth_status recovery_open(struct replica *r, struct error *err)
+{
+    enum kth_status status = meta_open(&r->meta, r->options.disk, err);
+    if (status == KTH_OK) status = snapshot_load(r, err);
+    if (status != KTH_OK) return status;
+    struct wal_options options = {
+        .disk = r->options.disk,
+        .segment_bytes = r->options.segment_bytes,
+        .seed = replica_random(r),
+        .context = r,
+        .on_durable = wal_is_durable,
+        .on_fatal = wal_has_failed,
+        .on_note = wal_has_note,
+    };
+    status = wal_open(&options, entry_found, &r->wal, err);
+    if (status == KTH_OK) {
+        losses_start(r);
+        status = log_check(r, err);
+    }
+    if (status == KTH_OK) members_recover(r);
+    return status;
+}
+
+/* ---- The first entry ---- */
+
+enum kth_status recovery_members(const struct replica *r, struct raft_buffer *to, struct error *err)
+{
+    enum kth_status status = members_encode(&r->members, to);
+    if (status == KTH_ERR_EXISTS) {
+        return error_set(err, KTH_ERR_INVALID, "two members have the same address");
+    }
+    if (status != KTH_OK) {
+        return error_set(err, status, "the members cannot be stored: %s", kth_status_text(status));
+    }
+    return KTH_OK;
+}
+
+/* @term is durable already. */
+static enum kth_status members_append(struct replica *r, uint64_t index, uint64_t term,
+                                      struct error *err)
+{
+    struct raft_buffer bytes;
+    enum kth_status status = recovery_members(r, &bytes, err);
+    if (status != KTH_OK) return status;
+    struct wal_entry entry = {.index = index,
+                              .term = term,
+                              .type = RAFT_CHANGE,
+                              .payload = slice_of(bytes.base, bytes.len)};
+    if (space_for_entries(r, bytes.len, 1)) {
+        r->bootstrap_op = wal_append(r->wal, &entry, 1);
+        entry_found(r, &entry);
+    } else {
+        status = error_set(err, KTH_ERR_NOSPACE, "no disk space for the log");
+    }
+    raft_free(bytes.base);
+    return status;
+}
+
+enum kth_status recovery_bootstrap(struct replica *r, struct error *err)
+{
+    if (r->recovered.count > 0 || r->snapshot.index > 0) return KTH_OK;
+    if (r->meta.term > 1 || r->meta.voted_for != 0) {
+        return error_set(err, KTH_ERR_CORRUPT,
+                         "the log is empty, but this node has voted already: " STORAGE_ADVICE);
+    }
+    enum kth_status status = KTH_OK;
+    if (r->meta.term == 0) status = meta_write(&r->meta, 1, 0, err);
+    return status == KTH_OK ? members_append(r, 1, 1, err) : status;
+}
+
+enum kth_status recovery_append_members(struct replica *r, struct error *err)
+{
+    uint64_t term = r->meta.term + 1;
+    enum kth_status status = meta_write(&r->meta, term, 0, err);
+    return status == KTH_OK ? members_append(r, wal_last_index(r->wal) + 1, term, err) : status;
+}

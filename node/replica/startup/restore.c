@@ -1,0 +1,105 @@
+#include "node/replica/startup/restore.h"
+
+#include "node/replica/replica_internal.h"
+#include "node/storage/wal/wal_internal.h"
+#include "raft_fsm/base/assert.h"
+
+/* What an entry of the new cluster's first term follows. */
+#define FIRST_TERM 1u
+
+static enum kth_status folder_check(struct disk *disk, struct error *err)
+{
+    struct identity identity;
+    enum kth_status status = identity_read(disk, &identity, err);
+    if (status == KTH_ERR_NOT_FOUND) return KTH_OK;
+    if (status != KTH_OK && status != KTH_ERR_CORRUPT) return status;
+    return error_set(err, KTH_ERR_REFUSED,
+                     "the data folder is not empty: a backup is restored into a new one, so that "
+                     "nothing is lost; move this one away first");
+}
+
+/* NOLINTNEXTLINE(readability-function-size): one parameter more, of no other kind */
+static enum kth_status backup_read(const struct replica_options *options, struct disk *from,
+                                   const char *name, struct snapshot_meta *meta,
+                                   struct fsm **fsm_out, struct error *err)
+{
+    struct snapshot_reader *reader = NULL;
+    enum kth_status status = snapshot_backup_open(from, name, &reader, meta, err);
+    if (status != KTH_OK) return status;
+    const struct restore_source source = {reader, meta->digest, NULL};
+    status = recovery_restore(&options->fsm, source, fsm_out, err);
+    snapshot_reader_close(reader);
+    return status;
+}
+
+static enum kth_status log_make(const struct replica_options *options, struct error *err)
+{
+    struct wal_options wal = {.segment_bytes = options->segment_bytes, .seed = options->seed};
+    struct wal_header header = wal_header_next(&wal, 1, false);
+    struct disk_file *writer = NULL;
+    enum kth_status status = wal_segment_make(options->disk, &header, 0, &writer, err);
+    if (status == KTH_OK) options->disk->ops->close(writer);
+    return status;
+}
+
+static enum kth_status term_make(const struct replica_options *options, struct error *err)
+{
+    struct meta meta;
+    enum kth_status status = meta_open(&meta, options->disk, err);
+    return status == KTH_OK ? meta_write(&meta, FIRST_TERM, 0, err) : status;
+}
+
+static enum kth_status snapshot_make(const struct replica_options *options, struct fsm *fsm,
+                                     const struct snapshot_meta *meta, struct error *err)
+{
+    uint64_t bytes;
+    struct fsm_snapshot *snapshot = fsm_snapshot_begin(fsm);
+    if (snapshot == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory to write a snapshot");
+    (void)error_set(err, KTH_ERR_NOMEM, "no memory to write a snapshot");
+    enum kth_status status = snapshot_write(options->disk, meta, snapshot, &bytes, err);
+    fsm_snapshot_end(fsm, snapshot);
+    return status;
+}
+
+/* The identity comes last: a folder without it, or with less, is none that a node starts on. */
+static enum kth_status folder_write(struct replica *r, struct snapshot_meta *meta, struct fsm *fsm,
+                                    struct error *err)
+{
+    meta->term = FIRST_TERM;
+    meta->configuration_index = meta->index;
+    meta->digest = fsm_digest(fsm);
+    struct raft_buffer bytes;
+    enum kth_status status = recovery_members(r, &bytes, err);
+    if (status != KTH_OK) return status;
+    KTH_ASSERT(bytes.len <= sizeof(meta->configuration));
+    meta->configuration_size = (uint32_t)bytes.len;
+    memcpy(meta->configuration, bytes.base, bytes.len);
+    raft_free(bytes.base);
+    status = log_make(&r->options, err);
+    if (status == KTH_OK) status = term_make(&r->options, err);
+    if (status == KTH_OK) status = snapshot_make(&r->options, fsm, meta, err);
+    struct identity identity = {.node_id = r->options.id, .founding = true};
+    return status == KTH_OK ? identity_write(r->options.disk, &identity, err) : status;
+}
+
+enum kth_status restore_folder(const struct replica_options *options, struct disk *from,
+                               const char *name, struct restored *restored_out, struct error *err)
+{
+    struct snapshot_meta meta;
+    struct fsm *fsm = NULL;
+    struct replica *r = NULL;
+    enum kth_status status = folder_check(options->disk, err);
+    if (status == KTH_OK) status = replica_new(options, &r, err);
+    if (status == KTH_OK) status = backup_read(options, from, name, &meta, &fsm, err);
+    if (status == KTH_OK) {
+        fsm_refound(fsm);
+        status = folder_write(r, &meta, fsm, err);
+    }
+    if (status == KTH_OK) {
+        *restored_out = (struct restored){
+            .index = meta.index, .wall_ms = fsm_wall_ms(fsm), .digest = meta.digest};
+    }
+    fsm_free(fsm);
+    replica_free(r);
+    return status;
+}

@@ -1,0 +1,103 @@
+#include "node/replica/startup/verify.h"
+
+#include <stdlib.h>
+
+#include "node/replica/replica_internal.h"
+#include "node/storage/disk/disk_view.h"
+
+static enum kth_status recount(const struct fsm *fsm, struct error *err)
+{
+    const char *why = NULL;
+    if (fsm_check(fsm, &why)) return KTH_OK;
+    return error_set(err, KTH_ERR_CORRUPT, "the state contradicts itself: %s", why);
+}
+
+static enum kth_status entries_apply(struct replica *r, struct error *err)
+{
+    uint64_t from = wal_first_index(r->wal);
+    if (from <= r->applied_index) from = r->applied_index + 1;
+    for (uint64_t index = from; index <= wal_last_index(r->wal); index++) {
+        struct wal_entry entry;
+        uint8_t *payload = NULL;
+        enum kth_status status = wal_read(r->wal, index, &entry, &payload, err);
+        if (status != KTH_OK) return status;
+        /* An entry that cannot be read changes nothing, on every node alike. */
+        if (entry.type == RAFT_COMMAND) (void)fsm_apply(r->fsm, index, entry.payload, NULL);
+        free(payload);
+    }
+    return KTH_OK;
+}
+
+static void fill(const struct replica *r, struct verified *verified)
+{
+    verified->term = r->meta.term;
+    verified->voted_for = r->meta.voted_for;
+    verified->snapshot_index = r->snapshot.index;
+    verified->snapshot_digest = r->snapshot.digest;
+    verified->first_index = wal_first_index(r->wal);
+    verified->last_index = wal_last_index(r->wal);
+    verified->digest = fsm_digest(r->fsm);
+    verified->wall_ms = fsm_wall_ms(r->fsm);
+    verified->state_bytes = fsm_state_bytes(r->fsm);
+}
+
+enum kth_status verify_folder(const struct replica_options *options, struct disk *disk,
+                              struct verified *verified_out, struct error *err)
+{
+    struct identity identity;
+    struct replica *r = NULL;
+    enum kth_status status = identity_read(disk, &identity, err);
+    if (status != KTH_OK) return status;
+    struct disk_view *view = disk_view_new(disk);
+    if (view == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory to look at the folder");
+
+    /* Who the others are stands in the configuration, which is not looked at here. */
+    const struct replica_member self = {.id = identity.node_id, .address = "self"};
+    struct replica_options own = *options;
+    own.id = identity.node_id;
+    own.members = &self;
+    own.member_count = 1;
+    own.disk = disk_view_disk(view);
+    struct verified verified = {.cluster_id = identity.cluster_id, .node_id = identity.node_id};
+    status = replica_new(&own, &r, err);
+    if (status == KTH_OK) status = recovery_open(r, err);
+    if (status == KTH_OK && wal_last_index(r->wal) == 0 && r->snapshot.index == 0 &&
+        !identity.founding) {
+        status = error_set(err, KTH_ERR_CORRUPT, "the log is missing");
+    }
+    if (status == KTH_OK) status = entries_apply(r, err);
+    if (status == KTH_OK) status = recount(r->fsm, err);
+    if (status == KTH_OK) {
+        fill(r, &verified);
+        *verified_out = verified;
+    }
+    replica_free(r);
+    disk_view_poll(view);
+    disk_view_free(view);
+    return status;
+}
+
+enum kth_status verify_backup(const struct fsm_options *options, struct disk *disk,
+                              const char *name, struct verified *verified_out, struct error *err)
+{
+    struct snapshot_reader *reader = NULL;
+    struct snapshot_meta meta;
+    struct fsm *fsm = NULL;
+    enum kth_status status = snapshot_backup_open(disk, name, &reader, &meta, err);
+    if (status != KTH_OK) return status;
+    const struct restore_source from = {reader, meta.digest, NULL};
+    status = recovery_restore(options, from, &fsm, err);
+    snapshot_reader_close(reader);
+    if (status == KTH_OK) status = recount(fsm, err);
+    if (status == KTH_OK) {
+        *verified_out = (struct verified){
+            .snapshot_index = meta.index,
+            .snapshot_digest = meta.digest,
+            .digest = meta.digest,
+            .wall_ms = fsm_wall_ms(fsm),
+            .state_bytes = fsm_state_bytes(fsm),
+        };
+    }
+    fsm_free(fsm);
+    return status;
+}

@@ -1,0 +1,102 @@
+/* submit.c - commands and queries of clients on their way in, and their withdrawal. */
+#include <stdlib.h>
+
+#include "node/replica/replica_internal.h"
+#include "raft_fsm/command/result.h"
+
+/* What any command or query needs: this node leads, and its state is complete. */
+enum kth_status replica_leads(const struct replica *r)
+{
+    if (r->phase == PHASE_STOPPING || r->phase == PHASE_STOPPED) return KTH_ERR_SHUTDOWN;
+    if (r->phase == PHASE_FAILED) return KTH_ERR_SHUTDOWN;
+    if (r->behind.by != 0) return KTH_ERR_UNAVAILABLE;
+    if (!replica_is_leader(r)) return KTH_ERR_NOT_LEADER;
+    if (!r->ready || hand_over_is_on(r) || raft_transferee(&r->raft) != 0) {
+        return KTH_ERR_UNAVAILABLE;
+    }
+    return KTH_OK;
+}
+
+static void proposal_init(struct proposal *proposal)
+{
+    proposal->own.next = proposal->own.previous = NULL;
+    proposal->own.place = NULL;
+    proposal->own.copy = NULL;
+    proposal->own.copy_size = 0;
+    proposal->own.due = (struct due){.due_ms = 0};
+    proposal->own.state = 0;
+}
+
+enum kth_status replica_submit(struct replica *r, const struct command *command,
+                               struct proposal *proposal)
+{
+    size_t size = command->bytes.size;
+    enum kth_status status = replica_leads(r);
+    if (status != KTH_OK) return status;
+    uint16_t type = command->type;
+    const struct command_info *info = command_info(type);
+    if (!command_is_write(type) || info->kind == COMMAND_KIND_LEADERS) return KTH_ERR_INVALID;
+    if (command_since(command->bytes) > levels_ahead(r)) return KTH_ERR_VERSION;
+    if (size > KTH_COMMAND_BYTES_MAX) return KTH_ERR_TOO_LARGE;
+    bool makes_jobs = info->kind == COMMAND_KIND_MAKES_JOBS;
+    status = space_for_command(r, makes_jobs, size);
+    if (status != KTH_OK) return status;
+    if (!proposer_has_room(&r->proposer, size)) return KTH_ERR_OVERLOADED;
+    proposal_init(proposal);
+    if (type == COMMAND_CLAIM) return claims_submit(r, command, proposal);
+    proposer_append(&r->proposer, command->bytes, proposal);
+    if (makes_jobs) proposer_mark_growth(&r->proposer, fsm_growth(r->fsm, command));
+    if (type == COMMAND_ENQUEUE) claims_follow(r, command->enqueue);
+    return KTH_OK;
+}
+
+enum kth_status replica_query(struct replica *r, const struct command *query,
+                              struct proposal *proposal)
+{
+    struct slice bytes = query->bytes;
+    enum kth_status status = replica_leads(r);
+    if (status != KTH_OK) return status;
+    if (!command_is_query(query->type)) return KTH_ERR_INVALID;
+    if (bytes.size > KTH_COMMAND_BYTES_MAX) return KTH_ERR_TOO_LARGE;
+    status = space_for_command(r, false, ENTRY_HEADER_BYTES);
+    if (status != KTH_OK) return status;
+    if (!proposer_has_room(&r->proposer, bytes.size)) return KTH_ERR_OVERLOADED;
+    uint8_t *copy = malloc(bytes.size);
+    if (copy == NULL) return KTH_ERR_NOMEM;
+    memcpy(copy, bytes.data, bytes.size);
+    proposal_init(proposal);
+    proposal->own.copy = copy;
+    proposal->own.copy_size = bytes.size;
+    if (query->type == QUERY_CHANGE) {
+        proposal_list_add(&r->changes.asked, proposal);
+    } else {
+        proposer_read(&r->proposer, proposal);
+    }
+    return KTH_OK;
+}
+
+void replica_query_stale(struct replica *r, struct slice query, const struct fsm_sight *sight,
+                         struct buffer *result)
+{
+    if (r->fsm == NULL) {
+        result_encode_status(result, command_type_peek(query), KTH_ERR_UNAVAILABLE,
+                             "this node belongs to no cluster yet");
+        return;
+    }
+    uint64_t before = fsm_steps(r->fsm);
+    fsm_query(r->fsm, query, sight, result);
+    reads_count(r, READ_PAGES, fsm_steps(r->fsm) - before, result->size);
+}
+
+bool replica_may_query_stale(const struct replica *r)
+{
+    return budget_has_room(&r->reads.steps[READ_PAGES]);
+}
+
+void replica_cancel(struct replica *r, struct proposal *proposal)
+{
+    reads_forget(r, proposal);
+    proposal_list_remove(proposal);
+    claims_forget(r, proposal);
+    proposal_forget_query(proposal);
+}

@@ -1,0 +1,42 @@
+#include "node/replica/time/clocks.h"
+
+#include "raft_fsm/base/assert.h"
+
+#define SLOWER 16u /* by a sixteenth: an hour too much is gone after 16 */
+
+void clocks_start(struct clocks *clocks, uint64_t wall_ms, uint64_t lease_ms, uint64_t mono_ms)
+{
+    *clocks = (struct clocks){
+        .wall_floor_ms = wall_ms,
+        .wall_mono_ms = mono_ms,
+        .lease_start_ms = lease_ms,
+        .mono_start_ms = mono_ms,
+    };
+}
+
+/* What the floor has grown to. */
+static uint64_t floor_ms(const struct clocks *clocks, uint64_t mono_ms)
+{
+    KTH_ASSERT(mono_ms >= clocks->wall_mono_ms);
+    uint64_t passed_ms = mono_ms - clocks->wall_mono_ms;
+    return clocks->wall_floor_ms + passed_ms - (passed_ms + SLOWER - 1) / SLOWER;
+}
+
+uint64_t clocks_wall_ms(const struct clocks *clocks, uint64_t wall_now_ms, uint64_t mono_ms)
+{
+    uint64_t least_ms = floor_ms(clocks, mono_ms);
+    return wall_now_ms > least_ms ? wall_now_ms : least_ms;
+}
+
+uint64_t clocks_lease_ms(const struct clocks *clocks, uint64_t mono_ms)
+{
+    KTH_ASSERT(mono_ms >= clocks->mono_start_ms);
+    return clocks->lease_start_ms + (mono_ms - clocks->mono_start_ms);
+}
+
+void clocks_stamped(struct clocks *clocks, uint64_t wall_ms, uint64_t mono_ms)
+{
+    if (wall_ms <= floor_ms(clocks, mono_ms)) return;
+    clocks->wall_floor_ms = wall_ms;
+    clocks->wall_mono_ms = mono_ms;
+}

@@ -1,0 +1,100 @@
+#include "node/replica/time/schedule_plan.h"
+
+#include "raft_fsm/base/assert.h"
+
+struct look { /* the occurrences of a schedule that are due */
+    uint64_t due[PLAN_LOOK_MAX];
+    uint32_t count;
+    uint64_t next_ms; /* the one after them; 0: none comes */
+};
+
+/* The occurrence after @after_ms; *@next_ms_out is 0 if none comes. False: the calendar cannot tell. */
+static bool find_next(struct planner *calendar, const struct fsm_schedule *schedule,
+                      uint64_t after_ms, uint64_t *next_ms_out)
+{
+    struct error err;
+    uint64_t next_ms = 0;
+    enum kth_status status =
+        calendar->next(calendar->context, schedule->cron, schedule->zone, after_ms, &next_ms, &err);
+    if (status != KTH_OK && status != KTH_ERR_NOT_FOUND) return false;
+    *next_ms_out = status == KTH_OK ? next_ms : 0;
+    return true;
+}
+
+static bool look(struct planner *calendar, const struct fsm_schedule *schedule, uint64_t wall_ms,
+                 struct look *look_out)
+{
+    look_out->count = 0;
+    look_out->next_ms = schedule->due_ms;
+    while (look_out->count < PLAN_LOOK_MAX) {
+        uint64_t at = look_out->next_ms;
+        look_out->due[look_out->count++] = at;
+        if (!find_next(calendar, schedule, at, &look_out->next_ms)) return false;
+        if (look_out->next_ms == 0 || look_out->next_ms > wall_ms) break;
+    }
+    return true;
+}
+
+/* True if the rules of the zone have changed since it was planned, and the occurrence comes later now. (One that
+ * should have come earlier runs now.) Then nothing was missed: it is passed over to its new time. */
+static bool has_moved(struct planner *calendar, const struct fsm_schedule *schedule,
+                      uint64_t *next_ms_out)
+{
+    return find_next(calendar, schedule, schedule->due_ms - 1, next_ms_out) &&
+           *next_ms_out > schedule->due_ms && *next_ms_out - schedule->due_ms <= PLAN_MOVED_MS;
+}
+
+/* Passes over the first @count occurrences. */
+static void skip(const struct look *look, uint32_t count, struct command_schedule_fire *fire)
+{
+    fire->what = SCHEDULE_FIRE_SKIP;
+    fire->missed = count;
+    fire->next_ms = count < look->count ? look->due[count] : look->next_ms;
+}
+
+/* Runs occurrence @place, and none of those before it. */
+static void run(const struct look *look, uint32_t place, struct command_schedule_fire *fire)
+{
+    fire->what = SCHEDULE_FIRE_RUN;
+    fire->run_ms = look->due[place];
+    fire->missed = place;
+    fire->next_ms = place + 1 < look->count ? look->due[place + 1] : look->next_ms;
+}
+
+uint32_t schedule_plan(struct planner *calendar, const struct fsm_schedule *schedule,
+                       uint64_t wall_ms, struct command_schedule_fire *fire_out)
+{
+    KTH_ASSERT(schedule->due_ms <= wall_ms);
+    struct look found = {.count = 0};
+    struct command_schedule_fire fire = {
+        .name = schedule->name,
+        .revision = schedule->revision,
+        .due_ms = schedule->due_ms,
+    };
+    bool can_tell = schedule->due_ms == 0
+                        ? find_next(calendar, schedule, schedule->changed_ms, &fire.next_ms)
+                        : look(calendar, schedule, wall_ms, &found);
+    if (!can_tell) {
+        fire.what = SCHEDULE_FIRE_DEFER;
+        fire.next_ms = wall_ms + PLAN_DEFER_MS;
+    } else if (schedule->due_ms == 0) {
+        fire.what = SCHEDULE_FIRE_PLAN;
+    } else if (has_moved(calendar, schedule, &fire.next_ms)) {
+        fire.what = SCHEDULE_FIRE_SKIP;
+    } else if (found.next_ms != 0 && found.next_ms <= wall_ms) { /* there are more */
+        skip(&found, found.count - KTH_SCHEDULE_CATCH_UP_MAX, &fire);
+    } else if (schedule->missed == SCHEDULE_MISSED_ALL) {
+        if (found.count > KTH_SCHEDULE_CATCH_UP_MAX) {
+            skip(&found, found.count - KTH_SCHEDULE_CATCH_UP_MAX, &fire);
+        } else {
+            run(&found, 0, &fire);
+        }
+    } else if (schedule->missed == SCHEDULE_MISSED_SKIP &&
+               wall_ms - found.due[found.count - 1] > KTH_SCHEDULE_LATE_MS) {
+        skip(&found, found.count, &fire);
+    } else {
+        run(&found, found.count - 1, &fire);
+    }
+    *fire_out = fire;
+    return found.count + 1;
+}

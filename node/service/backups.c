@@ -1,0 +1,251 @@
+#include "node/service/backups.h"
+
+#include "node/storage/snapshot_file.h"
+#include "raft_fsm/base/assert.h"
+#include "raft_fsm/command/command.h"
+#include "raft_fsm/command/result.h"
+
+#define RESULT_BYTES_MAX (BACKUP_PIECE_BYTES + SNAPSHOT_PIECE_MAX + 4096u)
+
+void backups_init(struct backups *backups)
+{
+    *backups = (struct backups){.disk = NULL};
+    for (size_t i = 0; i < BACKUPS_MAX; i++) {
+        backups->at[i].owner = backups;
+        buffer_init(&backups->at[i].result, RESULT_BYTES_MAX);
+    }
+}
+
+static void backup_free(struct backup *backup)
+{
+    KTH_ASSERT(!backup->busy);
+    KTH_ASSERT(backup->old == NULL);
+    snapshot_reader_close(backup->reader);
+    buffer_release(&backup->result);
+    backup->reader = NULL;
+    backup->file_bytes = 0;
+    backup->used_ms = 0;
+}
+
+/* ---- On a pool thread ---- */
+
+static enum kth_status file_open(struct backup *backup)
+{
+    struct snapshot_meta meta;
+    enum kth_status status = snapshot_reader_open(backup->disk, backup->file_index, &backup->reader,
+                                                  &meta, &backup->err);
+    if (status == KTH_ERR_NOT_FOUND) return KTH_OK; /* a newer one is there now */
+    if (status != KTH_OK) return status;
+    backup->file_bytes = meta.file_bytes;
+    return KTH_OK;
+}
+
+/* Reads on until a piece is together. What is given out was read twice: once to check it. */
+static enum kth_status piece_find(struct backup *backup)
+{
+    bool is_end = false;
+    backup->from = backup->end;
+    while (!is_end && backup->end - backup->from < BACKUP_PIECE_BYTES) {
+        struct slice ignored;
+        enum kth_status status =
+            snapshot_reader_next(backup->reader, &ignored, &is_end, &backup->err);
+        if (status != KTH_OK) return status;
+        backup->end = is_end ? backup->file_bytes : snapshot_reader_offset(backup->reader);
+    }
+    return KTH_OK;
+}
+
+static enum kth_status piece_put(struct backup *backup)
+{
+    size_t size = (size_t)(backup->end - backup->from);
+    struct backup_result result = {.index = backup->index, .file_bytes = backup->file_bytes};
+    if (backup->file_bytes == 0) result.index = backup->progress;
+    result.piece.size = size;
+    size_t begin = result_begin(&backup->result, QUERY_BACKUP);
+    backup_result_encode(&backup->result, &result);
+    uint8_t *to = size == 0 ? NULL : buffer_grow(&backup->result, size);
+    if (backup->result.failed) {
+        return error_set(&backup->err, KTH_ERR_NOMEM, "no memory for a piece of the backup");
+    }
+    result_end(&backup->result, begin);
+    if (size == 0) return KTH_OK;
+    return snapshot_raw_read(backup->reader, backup->from, to, size, &size, &backup->err);
+}
+
+static void read_run(struct disk_work *work)
+{
+    struct backup *backup = work->context;
+    buffer_clear(&backup->result);
+    snapshot_reader_close(backup->old);
+    backup->old = NULL;
+    if (backup->status != KTH_OK) return; /* it is refused */
+    if (backup->index > 0 && backup->reader == NULL) backup->status = file_open(backup);
+    if (backup->status == KTH_OK && backup->reader != NULL && !backup->again) {
+        backup->status = piece_find(backup);
+    }
+    if (backup->status == KTH_OK) backup->status = piece_put(backup);
+}
+
+/* ---- On the loop ---- */
+
+static void read_done(struct disk_work *work)
+{
+    struct backup *backup = work->context;
+    struct service_request *request = backup->request;
+    backup->busy = false;
+    backup->request = NULL;
+    backup->used_ms = backup->owner->now_ms;
+    if (backup->status != KTH_OK) {
+        buffer_clear(&backup->result);
+        result_encode_status(&backup->result, QUERY_BACKUP, backup->status, backup->err.text);
+    }
+    bool is_whole =
+        backup->status == KTH_OK && backup->file_bytes > 0 && backup->end == backup->file_bytes;
+    if (request != NULL && is_whole) backup->given_ms = backup->used_ms;
+    if (request != NULL) request->answer(request, KTH_OK, buffer_slice(&backup->result));
+    bool over = backup->status != KTH_OK || backup->reader == NULL;
+    if (over || backup->owner->disk == NULL) backup_free(backup);
+}
+
+/* The file may have no name any more: then closing it gives its space back, which takes long. */
+static void close_run(struct disk_work *work)
+{
+    struct backup *backup = work->context;
+    snapshot_reader_close(backup->reader);
+    backup->reader = NULL;
+}
+
+static void close_done(struct disk_work *work)
+{
+    struct backup *backup = work->context;
+    backup->busy = false;
+    backup_free(backup);
+}
+
+static void close_start(struct backup *backup)
+{
+    backup->busy = true;
+    backup->work = (struct disk_work){.run = close_run, .done = close_done, .context = backup};
+    backup->disk->ops->run(backup->disk, DISK_LANE_POOL, &backup->work);
+}
+
+/* Requests are not answered at once, so what is refused takes the same way. */
+static void read_start(struct backup *backup, struct service_request *request)
+{
+    backup->request = request;
+    backup->busy = true;
+    backup->work = (struct disk_work){.run = read_run, .done = read_done, .context = backup};
+    backup->disk->ops->run(backup->disk, DISK_LANE_POOL, &backup->work);
+}
+
+/* The file that is at @query->offset, or gave the piece from there last. */
+static struct backup *find(struct backups *backups, const struct query_backup *query)
+{
+    struct backup *repeated = NULL;
+    for (size_t i = 0; i < BACKUPS_MAX; i++) {
+        struct backup *backup = &backups->at[i];
+        if (backup->reader == NULL || backup->busy || backup->index != query->index) continue;
+        if (backup->end == query->offset) return backup;
+        if (backup->from == query->offset) repeated = backup;
+    }
+    return repeated;
+}
+
+/* Returns an unused slot, or else one whose client is idle, or NULL. */
+static struct backup *find_free(struct backups *backups)
+{
+    struct backup *found = NULL;
+    for (size_t i = 0; i < BACKUPS_MAX; i++) {
+        struct backup *backup = &backups->at[i];
+        if (backup->busy) continue;
+        bool unused = backup->reader == NULL || backup->end >= backup->file_bytes;
+        if (unused || backups->now_ms - backup->used_ms >= BACKUP_IDLE_MS) found = backup;
+        if (unused) break;
+    }
+    if (found == NULL) return NULL;
+    found->old = found->reader;
+    found->reader = NULL;
+    found->file_bytes = 0;
+    return found;
+}
+
+/* Finds a snapshot that covers the entry @index; none: it is being taken. */
+static enum kth_status snapshot_find(struct backup *backup, struct replica *replica, uint64_t index)
+{
+    struct replica_status status;
+    backup->index = backup->file_index = 0;
+    backup->progress = replica_snapshot_progress(replica, index);
+    if (replica_snapshot_covers(replica, index)) {
+        replica_status(replica, &status);
+        backup->file_index = status.snapshot_index;
+        backup->index = index > backup->file_index ? index : backup->file_index;
+        return KTH_OK;
+    }
+    if (replica_snapshot_failed(replica, &backup->err)) return backup->err.status;
+    replica_want_snapshot(replica, index > 0 ? index : 1);
+    return KTH_OK;
+}
+
+enum kth_status backups_query(struct backups *backups, struct replica *replica,
+                              const struct query_backup *query, struct service_request *request)
+{
+    if (backups->disk == NULL) return KTH_ERR_SHUTDOWN;
+    struct backup *backup = query->offset > 0 ? find(backups, query) : NULL;
+    if (backup != NULL) {
+        backup->again = backup->end != query->offset;
+        read_start(backup, request);
+        return KTH_OK;
+    }
+    backup = find_free(backups);
+    if (backup == NULL) return KTH_ERR_OVERLOADED;
+    backup->disk = backups->disk;
+    backup->again = false;
+    backup->from = backup->end = 0;
+    if (query->offset == 0) {
+        backup->status = snapshot_find(backup, replica, query->index);
+    } else {
+        backup->status = error_set(&backup->err, KTH_ERR_NOT_FOUND,
+                                   "no such backup is being fetched from this node: begin again");
+    }
+    read_start(backup, request);
+    return KTH_OK;
+}
+
+bool backups_cancel(struct backups *backups, const struct service_request *request)
+{
+    for (size_t i = 0; i < BACKUPS_MAX; i++) {
+        if (backups->at[i].request != request) continue;
+        backups->at[i].request = NULL;
+        return true;
+    }
+    return false;
+}
+
+void backups_run(struct backups *backups, uint64_t mono_ms)
+{
+    backups->now_ms = mono_ms;
+    for (size_t i = 0; i < BACKUPS_MAX; i++) {
+        struct backup *backup = &backups->at[i];
+        if (backup->reader == NULL || backup->busy) continue;
+        uint64_t keep_ms = backup->end < backup->file_bytes ? BACKUP_KEEP_MS : BACKUP_IDLE_MS;
+        if (mono_ms - backup->used_ms >= keep_ms) close_start(backup);
+    }
+}
+
+uint64_t backups_given_ms(const struct backups *backups)
+{
+    uint64_t last_ms = 0;
+    for (size_t i = 0; i < BACKUPS_MAX; i++) {
+        if (backups->at[i].given_ms > last_ms) last_ms = backups->at[i].given_ms;
+    }
+    return last_ms;
+}
+
+void backups_stop(struct backups *backups)
+{
+    backups->disk = NULL;
+    for (size_t i = 0; i < BACKUPS_MAX; i++) {
+        KTH_ASSERT(backups->at[i].request == NULL);
+        if (!backups->at[i].busy) backup_free(&backups->at[i]);
+    }
+}

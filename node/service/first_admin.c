@@ -1,0 +1,108 @@
+#include "node/service/first_admin.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "rpc/client/values/token.h"
+
+#define NAME     "admin"
+#define AGAIN_MS 200u
+
+void first_admin_init(struct first_admin *first, struct node_service *service, const char *path)
+{
+    *first = (struct first_admin){.path = path, .service = service};
+    service->access.is_closed = path[0] != '\0';
+}
+
+void first_admin_release(struct first_admin *first)
+{
+    free(first->self);
+    first->self = NULL;
+}
+
+/* The state tells what came of it. */
+static void on_answer(struct service_request *request, enum kth_status status, struct slice result)
+{
+    struct first_user *user = (struct first_user *)(void *)request; /* its first member */
+    (void)status;
+    (void)result;
+    user->first->under_way--;
+}
+
+static void propose(struct first_admin *first, const struct command_user_set *set)
+{
+    struct first_user *user = &first->users[first->under_way];
+    struct service *service = &first->service->service;
+    struct command command;
+    struct buffer bytes;
+    struct error ignored;
+    buffer_init(&bytes, KTH_COMMAND_BYTES_MAX);
+    command_encode_user_set(&bytes, set);
+    if (!bytes.failed && command_decode(buffer_slice(&bytes), &command, NULL) == KTH_OK) {
+        const struct service_ask ask = {.caller = first->self, .command = &command};
+        *user = (struct first_user){.request.answer = on_answer, .first = first};
+        first->under_way++;
+        enum kth_status status = service->ops->submit(service, &ask, &user->request, &ignored);
+        if (status != KTH_OK) first->under_way--;
+    }
+    buffer_release(&bytes);
+}
+
+/* The file may come later, or be mended: the node stays closed until then. */
+static bool read_hash(struct first_admin *first, uint8_t hash[SECRET_HASH_BYTES])
+{
+    struct token token = {.size = 0};
+    struct error err;
+    char text[sizeof(err.text) + 48];
+    bool good = token_read(first->path, &token, &err) == KTH_OK;
+    if (good && !secret_hash(token_slice(&token), hash)) {
+        good = false;
+        (void)error_set(&err, KTH_ERR_INVALID, "it holds no token of a user");
+    }
+    token_wipe(&token);
+    if (good || first->has_told || first->service->on_line == NULL) return good;
+    first->has_told = true;
+    (void)snprintf(text, sizeof(text), "event=no_first_admin why=\"%s\"", err.text);
+    first->service->on_line(first->service->context, 0, true, text);
+    return false;
+}
+
+/* First nobody may do anything: what comes of one command alone is a closed door. */
+static void make(struct first_admin *first)
+{
+    static const uint8_t all[] = {COMMAND_VERB_CLUSTER, 0};
+    const struct command_user_set nobody = {.what = USER_SET_RIGHTS,
+                                            .name = slice_text(USER_ANONYMOUS)};
+    struct command_user_set admin = {
+        .what = USER_SET_RIGHTS | USER_ADD_TOKEN,
+        .right_count = 1,
+        .name = slice_text(NAME),
+        .rights = slice_of(all, sizeof(all)),
+    };
+    struct error ignored;
+    if (!read_hash(first, admin.hash)) return;
+    if (first->self == NULL &&
+        caller_with_all(first->service->node_id, &first->self, &ignored) != KTH_OK) {
+        return;
+    }
+    (void)snprintf(first->self->client, sizeof(first->self->client), "first_admin");
+    first->has_begun = true;
+    propose(first, &nobody);
+    propose(first, &admin);
+}
+
+void first_admin_run(struct first_admin *first, uint64_t now_ms)
+{
+    const struct replica *replica = first->service->replica;
+    struct fsm_user user;
+    if (first->path[0] == '\0' || first->under_way > 0 || now_ms < first->again_ms) return;
+    first->again_ms = now_ms + AGAIN_MS;
+    const struct fsm *fsm = replica == NULL ? NULL : replica_state(replica);
+    if (fsm == NULL) return;
+    bool has_users = fsm_users_index(fsm) != 0 && !first->has_begun;
+    if (has_users || fsm_user_find(fsm, slice_text(NAME), &user)) {
+        first->path = "";
+    } else if (replica_leads(replica) == KTH_OK) {
+        make(first);
+    }
+}

@@ -1,0 +1,256 @@
+#include "node/service/node_health.h"
+
+#include <stdio.h>
+
+#include "node/metrics/metrics.h"
+#include "node/system/process.h"
+#include "node/version.h"
+#include "raft_fsm/command/command.h"
+
+#define METRICS_BYTES_MAX (4u * 1024 * 1024)
+
+_Static_assert(NAMES_SERIES <= METRICS_MOVES_MAX, "each has its lines");
+
+/* ---- Readiness ---- */
+
+/* Why a follower is not yet what the cluster counts on, or NULL. */
+static const char *follower_why(const struct replica_status *status)
+{
+    bool votes = false;
+    for (uint32_t i = 0; i < status->member_count; i++) {
+        const struct replica_member_status *member = &status->members[i];
+        if (member->id == status->leader_id && !member->connected) return "the leader is away";
+        if (member->id == status->id) votes = member->voter || member->stays;
+    }
+    if (!votes) return "the node has no vote yet";
+    return status->caught_up ? NULL : "the node has not caught up with the leader yet";
+}
+
+/* Why a client would not be served, or the next node must not be stopped yet; NULL: nothing. */
+static const char *unready_why(const struct about *about)
+{
+    struct replica_status status;
+    if (about->stopping) return "the node is stopping";
+    if (about->server == NULL || about->service->replica == NULL) return "the node is starting";
+    replica_status(about->service->replica, &status);
+    if (status.left_by != 0) return NODE_LEFT_BEHIND;
+    if (status.role == REPLICA_NEW) return "the cluster is not founded yet";
+    if (status.leader_id == 0) return "no leader is known: is there a majority?";
+    if (status.leader_id == status.id) return status.ready ? NULL : "the leader reads its log";
+    return follower_why(&status);
+}
+
+/* ---- Metrics ---- */
+
+static void take_replica(struct metrics *m, const struct replica *replica)
+{
+    struct replica_status status;
+    uint64_t *numbers = m->numbers;
+    replica_status(replica, &status);
+    numbers[METRIC_IS_LEADER] = status.ready;
+    numbers[METRIC_HAS_LEADER] = status.leader_id != 0;
+    numbers[METRIC_SPACE_SHORT] = status.space_short;
+    numbers[METRIC_STATE_BYTES_MAX] = status.state_bytes_max;
+    numbers[METRIC_TERM] = status.term;
+    numbers[METRIC_LAST_INDEX] = status.last_index;
+    numbers[METRIC_COMMIT_INDEX] = status.commit_index;
+    numbers[METRIC_APPLIED_INDEX] = status.applied_index;
+    numbers[METRIC_SNAPSHOT_INDEX] = status.snapshot_index;
+    numbers[METRIC_BATCHES] = status.batches;
+    numbers[METRIC_SCHEDULES_DEFERRED] = status.schedules_deferred;
+    numbers[METRIC_COMMANDS] = status.commands;
+    numbers[METRIC_IDLE_TURNS] = status.idle_turns;
+    numbers[METRIC_CLAIMS_WAITING] = status.waiters;
+    numbers[METRIC_QUERIES_WAITING] = status.watchers;
+    numbers[METRIC_LEVEL_POSSIBLE] = status.level_possible;
+    m->has_state = status.applied_index > 0;
+    for (uint32_t i = 0; i < status.member_count; i++) {
+        const struct replica_member_status *member = &status.members[i];
+        if (member->id == status.id || m->member_count == METRICS_MEMBERS_MAX) continue;
+        m->members[m->member_count++] = (struct metric_member){
+            .id = member->id,
+            .connected = member->connected,
+            .lag = status.last_index > member->match_index ? status.last_index - member->match_index
+                                                           : 0,
+            .lag_ms = member->lag_ms,
+            .clock_ahead_ms = member->clock_ahead_ms,
+        };
+    }
+}
+
+static void take_server(uint64_t *numbers, const struct server *server)
+{
+    struct server_stats stats;
+    server_stats(server, &stats);
+    numbers[METRIC_CONNECTIONS] = stats.connections;
+    numbers[METRIC_ACCEPTED] = stats.accepted;
+    numbers[METRIC_REQUESTS] = stats.requests;
+    numbers[METRIC_REFUSED] = stats.refused;
+    numbers[METRIC_FORWARDS] = stats.forwards;
+    numbers[METRIC_LOGINS_REFUSED] = stats.logins_refused;
+}
+
+static void take_users(struct about *about, struct metrics *m)
+{
+    const struct node_service *service = about->service;
+    const struct fsm *fsm = service->replica == NULL ? NULL : replica_state(service->replica);
+    m->user_count = census_take(&service->access, m->users, METRICS_USERS_MAX);
+    if (fsm == NULL) return;
+    m->numbers[METRIC_TOKEN_END] = census_first_end_ms(&about->tokens, fsm, m->now_ms);
+}
+
+/* Lists of queues do not tell which of them are paused. */
+static void take_pauses(const struct about *about, struct metrics *m)
+{
+    struct reader body;
+    struct queue_row row;
+    struct queue_result queue;
+    reader_init(&body, m->queues);
+    uint16_t count = read_u16(&body);
+    for (uint32_t i = 0; i < count && i < METRICS_QUEUES_MAX; i++) {
+        struct buffer query;
+        struct buffer answer;
+        if (!queue_row_next(&body, &row)) return;
+        buffer_init(&query, 1024);
+        buffer_init(&answer, KTH_RESULT_BYTES_MAX);
+        command_encode_queue_name(&query, QUERY_QUEUE,
+                                  &(struct command_queue_name){.queue = row.name});
+        m->paused[i] = queue_result_decode(node_service_look(about->service, &query, &answer),
+                                           &queue) == KTH_OK &&
+                       queue.settings.paused;
+        buffer_release(&answer);
+        buffer_release(&query);
+    }
+}
+
+static void take_stats(struct metrics *m, struct slice body)
+{
+    struct stats_result stats;
+    m->has_state = stats_result_decode(body, &stats) == KTH_OK;
+    if (!m->has_state) return;
+    m->numbers[METRIC_LEVEL] = stats.level;
+    m->numbers[METRIC_QUEUES] = stats.queues;
+    m->numbers[METRIC_SESSIONS] = stats.sessions;
+    m->numbers[METRIC_STATE_BYTES] = stats.state_bytes;
+    m->numbers[METRIC_ENQUEUED] = stats.enqueued;
+    m->numbers[METRIC_COMPLETED] = stats.completed_total;
+    m->numbers[METRIC_FAILED] = stats.failed_total;
+    m->numbers[METRIC_EXPIRED] = stats.expired_total;
+    memcpy(m->job_counts, stats.counts, sizeof(m->job_counts));
+}
+
+static uint32_t take_moves(const struct names *names, struct metric_moves moves[METRICS_MOVES_MAX])
+{
+    for (uint32_t i = 0; i < names->series_count; i++) {
+        const struct named *named = &names->at[i];
+        moves[i] = (struct metric_moves){named_text(named), named->series->totals};
+    }
+    return names->series_count;
+}
+
+static void write_with_state(const struct about *about, struct metrics *m, struct buffer *body)
+{
+    struct buffer query;
+    struct buffer queues;
+    struct buffer stats;
+    buffer_init(&query, 1024);
+    buffer_init(&queues, KTH_RESULT_BYTES_MAX);
+    buffer_init(&stats, KTH_RESULT_BYTES_MAX);
+    command_encode_query_plain(&query, QUERY_STATS);
+    take_stats(m, node_service_look(about->service, &query, &stats));
+    buffer_clear(&query);
+    command_encode_query_page(&query, QUERY_QUEUES,
+                              &(struct query_page){.limit = METRICS_QUEUES_MAX});
+    m->queues = node_service_look(about->service, &query, &queues);
+    take_pauses(about, m);
+    if (about->history != NULL) {
+        m->queue_moves_count = take_moves(&about->history->queues, m->queue_moves);
+        m->worker_moves_count = take_moves(&about->history->workers, m->worker_moves);
+    }
+    metrics_write(m, body);
+    buffer_release(&stats);
+    buffer_release(&queues);
+    buffer_release(&query);
+}
+
+static void write_metrics(struct about *about, struct buffer *body)
+{
+    struct disk_times times;
+    struct error ignored;
+    struct metrics m = {.version = NODE_VERSION, .now_ms = node_time().wall_ms};
+    m.numbers[METRIC_START] = about->start_ms;
+    disk_uv_times(about->disk, &times);
+    m.time_count = DISK_TIMES;
+    m.time_limits_us = disk_times_us;
+    m.times = times.counts;
+    m.time_total_us = times.total_us;
+    m.numbers[METRIC_LOG_IO_URING] = disk_uv_has_ring(about->disk);
+    struct disk *disk = disk_uv_disk(about->disk);
+    (void)disk->ops->free_bytes(disk, &m.numbers[METRIC_DISK_FREE], &ignored);
+    uint64_t backup_ms = backups_given_ms(&about->service->backups);
+    if (backup_ms > 0) {
+        m.numbers[METRIC_BACKUP_TIME] = m.now_ms - (node_time().mono_ms - backup_ms);
+    }
+    if (about->server != NULL) take_server(m.numbers, about->server);
+    take_users(about, &m);
+    struct process_usage usage = process_usage();
+    m.numbers[METRIC_MEMORY] = usage.memory_bytes;
+    m.numbers[METRIC_CPU] = usage.cpu_ms;
+    m.numbers[METRIC_FDS] = process_fds();
+    if (about->service->replica != NULL) take_replica(&m, about->service->replica);
+    if (m.has_state) {
+        write_with_state(about, &m, body);
+    } else {
+        metrics_write(&m, body);
+    }
+}
+
+/* ---- Schedules that are not there yet ---- */
+
+/* False: @why says what is wrong with the cron text or the zone. */
+static bool write_times(const struct about *about, const struct query_node *query,
+                        struct buffer *text, struct error *why)
+{
+    uint64_t at_ms = node_time().wall_ms;
+    char digits[24];
+    buffer_put_u8(text, '[');
+    for (uint32_t i = 0; i < NODE_TIMES_MAX; i++) {
+        enum kth_status status = about->calendar->next(about->calendar->context, query->cron,
+                                                       query->zone, at_ms, &at_ms, why);
+        if (status == KTH_ERR_NOT_FOUND) break; /* it comes due no more */
+        if (status != KTH_OK) return false;
+        int size =
+            snprintf(digits, sizeof(digits), "%s%llu", i > 0 ? "," : "", (unsigned long long)at_ms);
+        buffer_put(text, digits, (size_t)size);
+    }
+    buffer_put_u8(text, ']');
+    return true;
+}
+
+void about_answer(struct about *about, const struct query_node *query, struct buffer *result)
+{
+    struct buffer text;
+    struct error err;
+    const char *why = NULL;
+    buffer_init(&text, METRICS_BYTES_MAX);
+    struct node_result answer = {.good = true, .text = slice_text("ok")};
+    if (query->about == NODE_ABOUT_READY) {
+        why = unready_why(about);
+        answer.good = why == NULL;
+        answer.text = slice_text(why == NULL ? "ready" : why);
+    } else if (query->about == NODE_ABOUT_METRICS) {
+        write_metrics(about, &text);
+        answer.text = buffer_slice(&text);
+    } else if (query->about == NODE_ABOUT_TIMES) {
+        answer.good = write_times(about, query, &text, &err);
+        answer.text = answer.good ? buffer_slice(&text) : slice_text(err.text);
+    }
+    if (text.failed) {
+        result_encode_status(result, QUERY_NODE, KTH_ERR_NOMEM, NULL);
+    } else {
+        size_t begin = result_begin(result, QUERY_NODE);
+        node_result_encode(result, &answer);
+        result_end(result, begin);
+    }
+    buffer_release(&text);
+}

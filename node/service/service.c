@@ -1,0 +1,418 @@
+#include "node/service/service.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "node/access/authorize.h"
+#include "node/service/audit_hooks.h"
+#include "node/service/history_sampler.h"
+#include "node/service/node_health.h"
+#include "node/service/vitals.h"
+#include "raft_fsm/base/assert.h"
+#include "raft_fsm/command/command.h"
+#include "raft_fsm/command/result.h"
+
+_Static_assert(sizeof(struct proposal) <= sizeof(((struct service_request *)NULL)->own),
+               "a proposal fits into a request");
+_Static_assert(_Alignof(struct proposal) <= _Alignof(uint64_t), "and lies well there");
+
+static struct node_service *service_of(struct service *service)
+{
+    return (struct node_service *)(void *)service; /* its first member */
+}
+
+/* What is kept is a copy of what the replica knows, so that asking changes nothing to be seen. */
+static struct node_service *asked(const struct service *base)
+{
+    return (struct node_service *)(uintptr_t)base; /* NOLINT(performance-no-int-to-ptr) */
+}
+
+static uint64_t clock_ms(clockid_t clock)
+{
+    struct timespec now = {0};
+    (void)clock_gettime(clock, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+struct replica_time node_time(void)
+{
+    return (struct replica_time){
+        .mono_ms = clock_ms(CLOCK_MONOTONIC),
+        .wall_ms = clock_ms(CLOCK_REALTIME),
+    };
+}
+
+/* ---- Commands and queries ---- */
+
+static void on_done(struct proposal *proposal, enum kth_status status, struct slice result)
+{
+    struct service_request *request = proposal->context;
+    request->answer(request, status, result);
+}
+
+static struct proposal *proposal_of(struct service_request *request)
+{
+    return (struct proposal *)(void *)request->own;
+}
+
+static struct proposal *proposal_init(struct service_request *request)
+{
+    struct proposal *proposal = proposal_of(request);
+    memset(request->own, 0, sizeof(request->own));
+    proposal->done = on_done;
+    proposal->context = request;
+    return proposal;
+}
+
+/* ---- Who asks ---- */
+
+static enum kth_status check(struct service *base, const struct caller *caller,
+                             const struct command *command, struct error *err)
+{
+    const struct service_ask ask = {.caller = caller, .command = command};
+    enum kth_status status = node_check(base, caller, command, err);
+    if (status != KTH_OK) acts_say_faulty(service_of(base), &ask, status, err);
+    return status;
+}
+
+/* The one place where it is decided if a caller may. Requires: this node answers. */
+static enum kth_status judge(const struct node_service *service, const struct service_ask *ask,
+                             struct admission *admission, struct error *err)
+{
+    *admission = (struct admission){
+        .caller = ask->caller,
+        .fsm = service->replica == NULL ? NULL : replica_state(service->replica),
+        .command = ask->command,
+        .bytes = ask->command->bytes,
+    };
+    buffer_init(&admission->own, KTH_COMMAND_BYTES_MAX);
+    enum kth_status status = admit(admission, err);
+    if (status == KTH_ERR_REFUSED) acts_say_refused(service, ask, err);
+    if (status != KTH_OK) buffer_release(&admission->own);
+    return status;
+}
+
+/* Hands what was admitted to the replica. */
+typedef enum kth_status (*hand_over)(struct replica *replica, const struct command *command,
+                                     struct proposal *proposal);
+
+static enum kth_status guard(struct node_service *service, const struct service_ask *ask,
+                             struct service_request *request, hand_over to, struct error *err)
+{
+    struct admission admission;
+    enum kth_status status = replica_leads(service->replica);
+    if (status == KTH_ERR_NOT_LEADER) acts_say_passed_on(service, ask);
+    if (status != KTH_OK) return status;
+    status = judge(service, ask, &admission, err);
+    if (status != KTH_OK) return status;
+    struct proposal *proposal = proposal_init(request);
+    if (!caller_may_all(ask->caller)) proposal->sight = &ask->caller->sight;
+    acts_watch(service, &admission, proposal);
+    status = to(service->replica, admission_command(&admission), proposal);
+    buffer_release(&admission.own);
+    if (status != KTH_OK) acts_forget(proposal, status);
+    return status;
+}
+
+/* KTH_ERR_SHUTDOWN, or why this node will never serve again; KTH_OK: ask the replica. */
+static enum kth_status check_service(const struct node_service *service, struct error *err)
+{
+    if (service->replica == NULL) return KTH_ERR_SHUTDOWN;
+    if (!replica_is_left_behind(service->replica)) return KTH_OK;
+    return error_set(err, KTH_ERR_UNAVAILABLE, NODE_LEFT_BEHIND ", which serves instead");
+}
+
+static enum kth_status submit(struct service *base, const struct service_ask *ask,
+                              struct service_request *request, struct error *err)
+{
+    struct node_service *service = service_of(base);
+    enum kth_status status = check_service(service, err);
+    if (status != KTH_OK) return status;
+    replica_set_time(service->replica, node_time());
+    service->requests++;
+    if (!acts_are_free(service, ask)) return guard(service, ask, request, replica_submit, err);
+    return replica_submit(service->replica, ask->command, proposal_init(request));
+}
+
+/* Any node serves backups. A fenced-off node has the old cluster's state, so the client must ask for a stale one. */
+static enum kth_status query_backup(struct node_service *service, const struct service_ask *ask,
+                                    struct service_request *request, struct error *err)
+{
+    struct admission admission;
+    enum kth_status status = ask->stale ? KTH_OK : check_service(service, err);
+    if (status == KTH_OK) status = judge(service, ask, &admission, err);
+    if (status != KTH_OK) return status;
+    status =
+        backups_query(&service->backups, service->replica, &ask->command->query_backup, request);
+    acts_say_done(service, ask, status);
+    return status;
+}
+
+static enum kth_status query(struct service *base, const struct service_ask *ask,
+                             struct service_request *request, struct error *err)
+{
+    struct node_service *service = service_of(base);
+    if (service->replica == NULL) return KTH_ERR_SHUTDOWN;
+    replica_set_time(service->replica, node_time());
+    if (ask->command->type == QUERY_BACKUP) {
+        return query_backup(service, ask, request, err);
+    }
+    enum kth_status status = check_service(service, err);
+    if (status != KTH_OK) return status;
+    service->requests++;
+    if (!acts_are_free(service, ask)) return guard(service, ask, request, replica_query, err);
+    return replica_query(service->replica, ask->command, proposal_init(request));
+}
+
+static bool may_query_stale(const struct service *base)
+{
+    const struct node_service *service = (const struct node_service *)(const void *)base;
+    return service->replica == NULL || replica_may_query_stale(service->replica);
+}
+
+static void cancel(struct service *base, struct service_request *request)
+{
+    struct node_service *service = service_of(base);
+    if (backups_cancel(&service->backups, request)) return;
+    KTH_ASSERT(service->replica != NULL); /* it has the request */
+    replica_cancel(service->replica, proposal_of(request));
+    acts_forget(proposal_of(request), KTH_ERR_UNKNOWN);
+}
+
+/* ---- Answers of this node alone ---- */
+
+static const char *role_text(enum replica_role role)
+{
+    switch (role) {
+    case REPLICA_NEW: return "new";
+    case REPLICA_FOLLOWER: return "follower";
+    case REPLICA_CANDIDATE: return "candidate";
+    case REPLICA_LEADER: return "leader";
+    }
+    return "";
+}
+
+static const char *state_text(const struct replica_status *status,
+                              const struct replica_member_status *member)
+{
+    if (member->id == status->id && status->left_by != 0) return "left behind";
+    if (member->id == status->id) return role_text(status->role);
+    if (member->id == status->leader_id) return "leader";
+    return member->emptied ? "emptied" : "";
+}
+
+static void row_put(struct buffer *result, const struct replica_status *status, uint32_t index)
+{
+    const struct replica_member_status *member = &status->members[index];
+    bool is_self = member->id == status->id;
+    bool is_leader = member->id == status->leader_id;
+    struct member_row row = {
+        .id = member->id,
+        .role = member->voter   ? MEMBER_VOTER
+                : member->stays ? MEMBER_STANDBY
+                                : MEMBER_JOINING,
+        .is_leader = is_leader,
+        .is_self = is_self,
+        .connected = member->connected,
+        .term = is_self ? status->term : 0,
+        .last_index = is_self ? status->last_index : member->match_index,
+        .applied_index = is_self ? status->applied_index : 0,
+        .peer_address = slice_text(member->address),
+        .client_address = slice_text(member->client_address),
+        .state = slice_text(state_text(status, member)),
+    };
+    member_row_encode(result, &row);
+}
+
+static void cluster_put(const struct replica *replica, struct buffer *result)
+{
+    struct replica_status status;
+    replica_status(replica, &status);
+    size_t begin = result_begin(result, QUERY_CLUSTER);
+    buffer_put_u16(result, (uint16_t)status.member_count);
+    for (uint32_t i = 0; i < status.member_count; i++) {
+        row_put(result, &status, i);
+    }
+    result_end(result, begin);
+}
+
+static enum kth_status query_stale(struct service *base, const struct service_ask *ask,
+                                   struct buffer *result, struct error *err)
+{
+    struct node_service *service = service_of(base);
+    struct admission admission;
+    enum kth_status status = judge(service, ask, &admission, err);
+    if (status != KTH_OK) return status;
+    uint16_t type = admission.command->type;
+    const struct fsm_sight *sight = caller_may_all(ask->caller) ? NULL : &ask->caller->sight;
+    if (type == QUERY_NODE) {
+        about_answer(service->about, &ask->command->query_node, result);
+    } else if (type == QUERY_HISTORY || type == QUERY_QUEUE_HISTORY) {
+        figures_answer(service->figures, admission.command, sight, node_time().wall_ms, result);
+    } else if (type == QUERY_VITALS) {
+        vitals_answer(service->vitals, result);
+    } else if (service->replica == NULL) {
+        result_encode_status(result, type, KTH_ERR_SHUTDOWN, NULL);
+    } else if (type == QUERY_CLUSTER) {
+        cluster_put(service->replica, result);
+    } else {
+        replica_query_stale(service->replica, admission.bytes, sight, result);
+    }
+    buffer_release(&admission.own);
+    return KTH_OK;
+}
+
+/* ---- Log-in ---- */
+
+static enum kth_status login(struct service *base, const struct service_login *shown,
+                             struct caller **caller_out, struct error *err)
+{
+    struct node_service *service = service_of(base);
+    service->access.wall_ms = node_time().wall_ms;
+    enum kth_status status =
+        access_login(&service->access, service->replica, shown, caller_out, err);
+    if (status == KTH_OK && service->on_line != NULL && access_has_users(&service->access)) {
+        char text[192];
+        (void)snprintf(text, sizeof(text), "event=login user=%s token=%08x client=%s",
+                       (*caller_out)->name, (*caller_out)->token, shown->client);
+        service->on_line(service->context, 3, false, text);
+    }
+    return status;
+}
+
+static void logout(struct service *base, struct caller *caller)
+{
+    (void)base;
+    access_logout(caller);
+}
+
+static uint64_t rights_index(const struct service *base)
+{
+    struct node_service *service = asked(base);
+    const struct fsm *fsm = service->replica == NULL ? NULL : replica_state(service->replica);
+    uint64_t index = fsm == NULL ? 0 : fsm_users_index(fsm);
+    return access_round(&service->access, index, index == 0 ? 0 : node_time().wall_ms);
+}
+
+static bool is_welcome(struct service *base, const struct caller *caller)
+{
+    const struct node_service *service = service_of(base);
+    const struct fsm *fsm = service->replica == NULL ? NULL : replica_state(service->replica);
+    return fsm == NULL || caller_is_same(caller, fsm, node_time().wall_ms);
+}
+
+static void vouch(const struct service *base, struct slice user, char token_out[WIRE_TOKEN_MAX + 1])
+{
+    access_vouch(&((const struct node_service *)(const void *)base)->access, user, token_out);
+}
+
+/* An audit log has each command, and the connection to the leader is one for all clients of a user. */
+static const char *client_of(const struct service *base, const struct caller *caller, uint16_t type)
+{
+    return asked(base)->audit != NULL || command_is_told(type) ? caller->client : NULL;
+}
+
+static bool is_current(const struct service *base)
+{
+    const struct node_service *service = (const struct node_service *)(const void *)base;
+    return service->replica != NULL && replica_is_current(service->replica);
+}
+
+/* ---- Who leads ---- */
+
+/* Adds the address to those of the other members, if it is known and there is room. */
+static void node_add(struct node_service *service, const char *address)
+{
+    size_t used = strlen(service->nodes);
+    size_t size = strlen(address);
+    if (size == 0 || used + size + 1 >= sizeof(service->nodes)) return;
+    if (used > 0) service->nodes[used++] = ',';
+    memcpy(service->nodes + used, address, size + 1);
+}
+
+static void refresh(struct node_service *service)
+{
+    struct replica_status status;
+    if (!service->leader_stale || service->replica == NULL) return;
+    service->leader_stale = false;
+    replica_status(service->replica, &status);
+    service->cluster_id = status.cluster_id;
+    service->leader_id = status.leader_id;
+    service->leader_address[0] = '\0';
+    service->nodes[0] = '\0';
+    for (uint32_t i = 0; i < status.member_count; i++) {
+        const struct replica_member_status *member = &status.members[i];
+        node_add(service, member->client_address);
+        if (member->id != status.leader_id) continue;
+        memcpy(service->leader_address, member->client_address, sizeof(member->client_address));
+    }
+}
+
+static void leader(const struct service *base, struct service_leader *leader_out)
+{
+    struct node_service *service = asked(base);
+    refresh(service);
+    *leader_out = (struct service_leader){
+        .id = service->leader_id,
+        .is_self = service->leader_id == service->node_id,
+        .address = slice_text(service->leader_address),
+        .nodes = slice_text(service->nodes),
+    };
+}
+
+static uint64_t node_id(const struct service *base)
+{
+    return ((const struct node_service *)(const void *)base)->node_id;
+}
+
+static uint64_t cluster_id(const struct service *base)
+{
+    struct node_service *service = asked(base);
+    refresh(service);
+    return service->cluster_id;
+}
+
+static const struct service_ops ops = {
+    .check = check,
+    .login = login,
+    .logout = logout,
+    .rights_index = rights_index,
+    .is_welcome = is_welcome,
+    .user = access_user,
+    .vouch = vouch,
+    .speak_for = access_speak_for,
+    .client = client_of,
+    .is_current = is_current,
+    .submit = submit,
+    .query = query,
+    .query_stale = query_stale,
+    .may_query_stale = may_query_stale,
+    .cancel = cancel,
+    .leader = leader,
+    .node_id = node_id,
+    .cluster_id = cluster_id,
+};
+
+void node_service_init(struct node_service *service, uint64_t id)
+{
+    *service = (struct node_service){.service = {.ops = &ops}, .node_id = id, .leader_stale = true};
+    backups_init(&service->backups);
+    access_init(&service->access, id);
+}
+
+void node_service_changed(struct node_service *service)
+{
+    service->leader_stale = true;
+}
+
+struct slice node_service_look(const struct node_service *service, const struct buffer *query,
+                               struct buffer *answer)
+{
+    struct result_header header;
+    buffer_clear(answer);
+    replica_query_stale(service->replica, buffer_slice(query), NULL, answer);
+    bool good = !answer->failed && result_decode(buffer_slice(answer), &header) == KTH_OK &&
+                header.status == KTH_OK;
+    return good ? header.body : slice_of(NULL, 0);
+}

@@ -1,0 +1,104 @@
+/* validate.c - what a node knows of a command and the state machine does not. */
+#include "node/service/service.h"
+#include "node/system/process.h"
+#include "raft_fsm/command/command.h"
+#include "raft_fsm/fsm.h"
+#include "rpc/net/address.h"
+
+/* Where a node is to be found must lead there from each of the others. */
+static enum kth_status check_address(const struct node_service *service, struct slice given,
+                                     struct error *err)
+{
+    char text[KTH_MEMBER_ADDRESS_MAX + 1];
+    struct address address;
+    struct sockaddr_storage to;
+    if (given.size == 0) return KTH_OK;
+    memcpy(text, given.data, given.size); /* the decoder knows the limit */
+    text[given.size] = '\0';
+    if (address_parse(text, &address, err) != KTH_OK) return KTH_ERR_INVALID;
+    bool is_number = address_numeric(&address, &to);
+    if (address.port == 0 || (is_number && address_is_any((const struct sockaddr *)&to))) {
+        return error_set(
+            err, KTH_ERR_INVALID,
+            "address %.64s leads nowhere: name the one that the other nodes connect to", text);
+    }
+    if (service->remote || !is_number || address_is_loopback((const struct sockaddr *)&to)) {
+        return KTH_OK;
+    }
+    return error_set(err, KTH_ERR_REFUSED,
+                     "address %.64s is on another machine, and what nodes say to each other would "
+                     "not be encrypted: set up TLS, or insecure = yes",
+                     text);
+}
+
+/* A node that does not know the cluster's level ends: so the leader asks for all of them. The others do not know, and
+ * pass it on. */
+static bool may_rise(const struct node_service *service, uint32_t level)
+{
+    struct replica_status status;
+    if (service->replica == NULL) return true;
+    replica_status(service->replica, &status);
+    return !status.ready || level <= status.level_possible || level <= status.level;
+}
+
+static enum kth_status check_level(const struct node_service *service, uint32_t level,
+                                   struct error *err)
+{
+    if (level > process_level()) {
+        return error_set(err, KTH_ERR_INVALID, "level %u is higher than this node knows: %u", level,
+                         process_level());
+    }
+    if (may_rise(service, level)) return KTH_OK;
+    return error_set(err, KTH_ERR_VERSION,
+                     "not all nodes are known to have feature level %u: is each of them up, and of "
+                     "this release?",
+                     level);
+}
+
+/* Before the door is closed somebody must have a token that opens it. */
+static enum kth_status check_user(const struct caller *caller, const struct command_user_set *set,
+                                  struct error *err)
+{
+    bool closes = (set->what & USER_SET_RIGHTS) != 0 &&
+                  slice_equal(set->name, slice_text(USER_ANONYMOUS)) &&
+                  (rights_of(set->rights).everywhere & COMMAND_VERB_CLUSTER) == 0;
+    if (!closes || !caller_is_anonymous(caller)) return KTH_OK;
+    return error_set(err, KTH_ERR_REFUSED,
+                     "only who shows a token takes rights from 'anonymous': make yourself one with "
+                     "kathikon user set NAME cluster, and use it (KATHIKON_TOKEN)");
+}
+
+static enum kth_status check_schedule(const struct node_service *service,
+                                      const struct command_schedule_set *set, struct error *err)
+{
+    struct planner *calendar = service->calendar;
+    uint64_t unused = 0;
+    if (calendar == NULL) return KTH_OK;
+    enum kth_status status =
+        calendar->next(calendar->context, set->cron, set->zone, node_time().wall_ms, &unused, err);
+    return status == KTH_OK ? KTH_OK : KTH_ERR_INVALID;
+}
+
+/* The state machine cancels whichever members the cursor points at, and the batch would count a
+ * finished member twice. The check is here because every release must read the log the same way. */
+static enum kth_status check_batch_cancel(const struct batch_members *cancel, struct error *err)
+{
+    if (!member_cursor_is_at_finished(cancel->cursor)) return KTH_OK;
+    return error_set(err, KTH_ERR_INVALID,
+                     "invalid cursor: send the cursor that the previous batch cancel returned, or "
+                     "an empty one");
+}
+
+enum kth_status node_check(struct service *base, const struct caller *caller,
+                           const struct command *command, struct error *err)
+{
+    const struct node_service *service = (const struct node_service *)(const void *)base;
+    switch (command->type) {
+    case COMMAND_LEVEL: return check_level(service, command->level.level, err);
+    case COMMAND_USER_SET: return check_user(caller, &command->user_set, err);
+    case COMMAND_SCHEDULE_SET: return check_schedule(service, &command->schedule_set, err);
+    case COMMAND_BATCH_CANCEL: return check_batch_cancel(&command->batch_members, err);
+    case QUERY_CHANGE: return check_address(service, command->query_change.address, err);
+    default: return KTH_OK;
+    }
+}

@@ -1,0 +1,206 @@
+#include "node/storage/disk/data_dir.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <linux/fs.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "node/storage/wal/wal_format.h"
+#include "raft_fsm/base/assert.h"
+
+#define LOCK_NAME "LOCK"
+
+/* Syncs the folder that holds @path, so that a new data folder is still there after a crash. */
+static enum kth_status parent_sync(const char *path, struct error *err)
+{
+    char *copy = strdup(path);
+    if (copy == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory for '%s'", path);
+    const char *parent = dirname(copy); /* NOLINT(concurrency-mt-unsafe) */
+    int fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int failure = fd < 0 || fsync(fd) != 0 ? errno : 0;
+    if (fd >= 0) (void)close(fd);
+    free(copy);
+    if (failure == 0) return KTH_OK;
+    return error_sys(err, failure, "cannot sync the folder that holds '%s'", path);
+}
+
+/* Nobody else may write to the folder. A group's right is taken back rather than refused: Kubernetes gives it to the
+ * volume's group (fsGroup) whenever it mounts one. Where the folder is another user's, such as the volume's own root,
+ * that right is what the node itself writes by. */
+static enum kth_status rights_keep(int fd, const char *path, struct error *err)
+{
+    struct stat about;
+    if (fstat(fd, &about) != 0) {
+        return error_sys(err, errno, "cannot look at the data folder '%s'", path);
+    }
+    if ((about.st_mode & S_IWOTH) != 0) {
+        return error_set(err, KTH_ERR_REFUSED,
+                         "others may write to the data folder '%s' (mode %03o); "
+                         "run: chmod go-w '%s'",
+                         path, (unsigned)(about.st_mode & 0777), path);
+    }
+    if ((about.st_mode & S_IWGRP) == 0 || about.st_uid != geteuid()) return KTH_OK;
+    if (fchmod(fd, about.st_mode & 07777 & ~(mode_t)S_IWGRP) == 0) return KTH_OK;
+    return error_sys(err, errno, "cannot keep the group from writing to '%s'", path);
+}
+
+/* Opens the folder, makes it if it is missing, and looks at its rights. */
+static enum kth_status folder_open(const char *path, int *fd_out, struct error *err)
+{
+    if (mkdir(path, 0700) == 0) {
+        enum kth_status status = parent_sync(path, err);
+        if (status != KTH_OK) return status;
+    } else if (errno != EEXIST) {
+        return error_sys(err, errno, "cannot make the data folder '%s'", path);
+    }
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0) return error_sys(err, errno, "cannot open the data folder '%s'", path);
+    enum kth_status status = rights_keep(fd, path, err);
+    if (status != KTH_OK) {
+        (void)close(fd);
+        return status;
+    }
+    *fd_out = fd;
+    return KTH_OK;
+}
+
+/* @how: LOCK_EX, or LOCK_SH to keep a node away while the folder is only looked at. On NFS, Linux makes it a lock of
+ * fcntl(), which others see on other machines; so LOCK_EX wants a file that is open for writing, and LOCK_SH one that
+ * is open for reading: flock(2). */
+static enum kth_status lock_take(int lock_fd, int how, const char *path, struct error *err)
+{
+    if (flock(lock_fd, how | LOCK_NB) == 0) return KTH_OK;
+    int number = errno;
+    if (number == EWOULDBLOCK) {
+        return error_set(err, KTH_ERR_BUSY, "the data folder '%s' is in use by another process",
+                         path);
+    }
+    bool has_none = number == ENOLCK || number == EOPNOTSUPP || number == ENOSYS;
+    return error_sys(err, number, "cannot lock '%s/" LOCK_NAME "'%s", path,
+                     has_none ? ", for its file system, or the server of that, has no locks" : "");
+}
+
+/* btrfs copies on write: to write a log over would take new space each time, so that a full disk took no end of a job
+ * either. With this flag files are written in place. They have it from the folder as
+ * they are made, and cannot be given it later (ioctl_iflags(2), btrfs(5)): so it is set before there are any.
+ * Elsewhere it is unknown, or means nothing. */
+static void write_in_place(int dir_fd)
+{
+    int flags = 0;
+    if (faccessat(dir_fd, LOCK_NAME, F_OK, AT_SYMLINK_NOFOLLOW) == 0) return; /* a node ran here */
+    if (ioctl(dir_fd, FS_IOC_GETFLAGS, &flags) != 0 || (flags & FS_NOCOW_FL) != 0) return;
+    flags |= FS_NOCOW_FL;
+    (void)ioctl(dir_fd, FS_IOC_SETFLAGS, &flags);
+}
+
+static enum kth_status files_each(int dir_fd, void (*each)(int dir_fd, const char *name),
+                                  struct error *err)
+{
+    int fd = openat(dir_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *folder = fd < 0 ? NULL : fdopendir(fd);
+    if (folder == NULL) {
+        int number = errno;
+        if (fd >= 0) (void)close(fd);
+        return error_sys(err, number, "cannot list the data folder");
+    }
+    const struct dirent *entry;
+    while ((entry = readdir(folder)) != NULL) { /* NOLINT(concurrency-mt-unsafe) */
+        each(dir_fd, entry->d_name);
+    }
+    (void)closedir(folder);
+    return KTH_OK;
+}
+
+/* Takes as long as the disk: see direct_file_open(). Locks on other files are none of ours. */
+static void writes_wait(int dir_fd, const char *name)
+{
+    uint64_t seq;
+    if (!wal_name_parse(name, &seq) && strcmp(name, WAL_NAME_TMP) != 0) return;
+    int fd = openat(dir_fd, name, O_RDWR | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0) return; /* the log will say why */
+    (void)TEMP_FAILURE_RETRY(flock(fd, LOCK_EX));
+    (void)close(fd);
+}
+
+enum kth_status data_dir_open(const char *path, struct data_dir *dir_out, struct error *err)
+{
+    int dir_fd = -1;
+    int lock_fd = -1;
+
+    enum kth_status status = folder_open(path, &dir_fd, err);
+    if (status != KTH_OK) goto done;
+    write_in_place(dir_fd);
+    lock_fd = openat(dir_fd, LOCK_NAME, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    if (lock_fd < 0) {
+        bool is_full = errno == ENOSPC || errno == EDQUOT;
+        status = error_sys(err, errno, "cannot make '%s/" LOCK_NAME "'", path);
+        if (is_full) status = err->status = KTH_ERR_NOSPACE;
+        goto done;
+    }
+    status = lock_take(lock_fd, LOCK_EX, path, err);
+    if (status == KTH_OK) status = files_each(dir_fd, writes_wait, err);
+    if (status != KTH_OK) goto done;
+    *dir_out = (struct data_dir){.dir_fd = dir_fd, .lock_fd = lock_fd};
+    dir_fd = lock_fd = -1; /* handed over */
+
+done:
+    if (lock_fd >= 0) (void)close(lock_fd);
+    if (dir_fd >= 0) (void)close(dir_fd);
+    return status;
+}
+
+enum kth_status data_dir_look(const char *path, struct data_dir *dir_out, struct error *err)
+{
+    struct data_dir dir = {.lock_fd = -1};
+    dir.dir_fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (dir.dir_fd < 0) return error_sys(err, errno, "cannot open the data folder '%s'", path);
+    dir.lock_fd = openat(dir.dir_fd, LOCK_NAME, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    enum kth_status status = KTH_OK;
+    if (dir.lock_fd >= 0) {
+        status = lock_take(dir.lock_fd, LOCK_SH, path, err);
+    } else if (errno != ENOENT) {
+        status =
+            error_sys(err, errno, "cannot open '%s/" LOCK_NAME "' to see if a node runs", path);
+    } else { /* no node ever ran on it, or this is a copy */
+        dir.lock_fd = dup(dir.dir_fd);
+        if (dir.lock_fd < 0) status = error_sys(err, errno, "cannot open '%s'", path);
+    }
+    if (status == KTH_OK) {
+        *dir_out = dir;
+        return KTH_OK;
+    }
+    if (dir.lock_fd >= 0) (void)close(dir.lock_fd);
+    (void)close(dir.dir_fd);
+    return status;
+}
+
+void data_dir_close(struct data_dir *dir)
+{
+    KTH_ASSERT(dir->dir_fd >= 0);
+    KTH_ASSERT(dir->lock_fd >= 0);
+    (void)close(dir->lock_fd);
+    (void)close(dir->dir_fd);
+    *dir = (struct data_dir){.dir_fd = -1, .lock_fd = -1};
+}
+
+static void read_ahead(int dir_fd, const char *name)
+{
+    int fd = openat(dir_fd, name, O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0) return;
+    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_WILLNEED);
+    (void)close(fd);
+}
+
+void data_dir_read_ahead(const struct data_dir *dir)
+{
+    struct error ignored; /* it is no more than an advice */
+    (void)files_each(dir->dir_fd, read_ahead, &ignored);
+}

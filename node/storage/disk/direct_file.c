@@ -1,0 +1,130 @@
+#include "node/storage/disk/direct_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "raft_fsm/base/assert.h"
+
+#define PAGE_BYTES 4096u /* more than any disk asks for */
+#define ROOM_BYTES (256u * 1024)
+#define NOWHERE    UINT64_MAX
+
+struct direct_file {
+    int fd;
+    uint8_t *room;    /* ROOM_BYTES, and one page more: the last that was written... */
+    uint64_t page_at; /* ...here; NOWHERE: it may have changed since */
+};
+
+/* When a process is killed, the kernel does not wait for what its io_uring still writes (io_uring/cancel.c: only rings
+ * within rings count): such a write may land after the next process has read the file. But it holds the open file, and
+ * with that the lock, until it has ended; data_dir_open() waits for that. */
+struct direct_file *direct_file_open(int dir_fd, const char *name)
+{
+    struct direct_file *file = malloc(sizeof(*file));
+    if (file == NULL) return NULL;
+    *file = (struct direct_file){
+        .fd = openat(dir_fd, name, O_RDWR | O_DIRECT | O_CLOEXEC | O_NOFOLLOW),
+        .room = aligned_alloc(PAGE_BYTES, ROOM_BYTES + PAGE_BYTES),
+        .page_at = NOWHERE,
+    };
+    if (file->fd >= 0 && file->room != NULL && flock(file->fd, LOCK_SH | LOCK_NB) == 0) return file;
+    direct_file_close(file);
+    return NULL;
+}
+
+void direct_file_close(struct direct_file *file)
+{
+    if (file == NULL) return;
+    if (file->fd >= 0) (void)close(file->fd);
+    free(file->room);
+    free(file);
+}
+
+/* Puts the page at @at into the room. */
+static bool page_load(struct direct_file *file, uint64_t at)
+{
+    if (file->page_at == at) {
+        memcpy(file->room, file->room + ROOM_BYTES, PAGE_BYTES);
+        return true;
+    }
+    return TEMP_FAILURE_RETRY(pread(file->fd, file->room, PAGE_BYTES, (off_t)at)) == PAGE_BYTES;
+}
+
+/* The room's first @size bytes are at @at: their last page will be needed again. */
+static void page_keep(struct direct_file *file, uint64_t at, size_t size)
+{
+    memcpy(file->room + ROOM_BYTES, file->room + size - PAGE_BYTES, PAGE_BYTES);
+    file->page_at = at + size - PAGE_BYTES;
+}
+
+/* Writes the first @size bytes of the room. */
+static enum direct_result room_write(struct direct_file *file, uint64_t at, size_t size)
+{
+    KTH_ASSERT(size > 0 && size % PAGE_BYTES == 0);
+    file->page_at = NOWHERE;
+    ssize_t n = TEMP_FAILURE_RETRY(pwrite(file->fd, file->room, size, (off_t)at));
+    if (n < 0 && errno != EINVAL) return DIRECT_FAILED;
+    if (n != (ssize_t)size) return DIRECT_NOT; /* a usual write will say what is wrong */
+    page_keep(file, at, size);
+    return DIRECT_WRITTEN;
+}
+
+enum direct_result direct_file_write(struct direct_file *file, uint64_t offset,
+                                     const struct slice *pieces, size_t piece_count)
+{
+    size_t filled = offset % PAGE_BYTES;
+    uint64_t at = offset - filled;
+    uint64_t end = offset;
+    for (size_t i = 0; i < piece_count; i++) {
+        end += pieces[i].size;
+    }
+    if (end % PAGE_BYTES != 0 || (filled > 0 && !page_load(file, at))) {
+        file->page_at = NOWHERE; /* somebody else is going to write it */
+        return DIRECT_NOT;
+    }
+    for (size_t i = 0; i < piece_count; i++) {
+        struct slice left = pieces[i];
+        while (left.size > 0) {
+            size_t part = left.size < ROOM_BYTES - filled ? left.size : ROOM_BYTES - filled;
+            memcpy(file->room + filled, left.data, part);
+            left = slice_of(left.data + part, left.size - part);
+            filled += part;
+            if (filled < ROOM_BYTES && at + filled < end) continue;
+            enum direct_result result = room_write(file, at, filled);
+            if (result != DIRECT_WRITTEN) return result;
+            at += filled;
+            filled = 0;
+        }
+    }
+    return DIRECT_WRITTEN;
+}
+
+bool direct_file_begin(struct direct_file *file, uint64_t offset, const struct slice *pieces,
+                       size_t piece_count, struct direct_write *write_out)
+{
+    size_t filled = offset % PAGE_BYTES;
+    uint64_t at = offset - filled;
+    size_t size = filled;
+    for (size_t i = 0; i < piece_count; i++) {
+        size += pieces[i].size;
+    }
+    if (size % PAGE_BYTES != 0 || size > ROOM_BYTES) return false;
+    if (filled > 0 && (file->page_at != at || !page_load(file, at))) return false;
+    file->page_at = NOWHERE;
+    for (size_t i = 0; i < piece_count; i++) {
+        if (pieces[i].size > 0) memcpy(file->room + filled, pieces[i].data, pieces[i].size);
+        filled += pieces[i].size;
+    }
+    *write_out =
+        (struct direct_write){.fd = file->fd, .from = file->room, .size = (uint32_t)size, .at = at};
+    return true;
+}
+
+void direct_file_end(struct direct_file *file, const struct direct_write *write, bool is_written)
+{
+    if (is_written) page_keep(file, write->at, write->size);
+}

@@ -1,0 +1,189 @@
+#include "node/storage/disk/disk_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include "raft_fsm/base/assert.h"
+
+#define PIECES_MAX 64u /* handed to the kernel at once */
+
+enum kth_status disk_failed(struct error *err, int number, const char *what, const char *name)
+{
+    enum kth_status status = KTH_ERR_IO;
+    if (number == EFBIG) {
+        (void)error_set(err, status,
+                        "cannot %s '%s': files may not grow that large here; "
+                        "see ulimit -f, or LimitFSIZE of systemd",
+                        what, name);
+    } else {
+        (void)error_sys(err, number, "cannot %s '%s'", what, name);
+    }
+    if (number == ENOSPC || number == EDQUOT) status = KTH_ERR_NOSPACE;
+    if (number == ENOENT) status = KTH_ERR_NOT_FOUND;
+    if (number == EEXIST) status = KTH_ERR_EXISTS;
+    if (number == EMFILE || number == ENFILE) status = KTH_ERR_NOMEM; /* it passes */
+    err->status = status;
+    return status;
+}
+
+enum kth_status file_failed(const struct disk_file *file, struct error *err, int number,
+                            const char *what)
+{
+    char link[32];
+    char path[PATH_MAX];
+    (void)snprintf(link, sizeof(link), "/proc/self/fd/%d", file->fd);
+    ssize_t size = readlink(link, path, sizeof(path) - 1);
+    if (size < 0) return disk_failed(err, number, what, file->name); /* no /proc */
+    path[size] = '\0';
+    const char *slash = strrchr(path, '/');
+    return disk_failed(err, number, what, slash == NULL ? path : slash + 1);
+}
+
+enum kth_status file_open(struct descriptors *descriptors, const char *name, int flags,
+                          struct disk_file **file_out, struct error *err)
+{
+    KTH_ASSERT(strlen(name) < DISK_NAME_MAX);
+    int how = O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK; /* the last so that a FIFO does not hang us */
+    how |= (flags & DISK_OPEN_WRITE) != 0 ? O_RDWR : O_RDONLY;
+    if ((flags & DISK_OPEN_CREATE) != 0) how |= O_CREAT | O_EXCL;
+    struct disk_file *file = malloc(sizeof(*file));
+    if (file == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory to open '%s'", name);
+    memcpy(file->name, name, strlen(name) + 1);
+    file->descriptors = descriptors;
+    file->fd = descriptors_open(descriptors, name, how);
+    if (file->fd < 0) {
+        int number = errno;
+        free(file);
+        return disk_failed(err, number, "open", name);
+    }
+    file->synced = false;
+    file->direct =
+        (flags & DISK_OPEN_LOG) != 0 ? direct_file_open(descriptors->dir_fd, name) : NULL;
+    *file_out = file;
+    return KTH_OK;
+}
+
+void file_close(struct disk_file *file)
+{
+    if (file == NULL) return;
+    direct_file_close(file->direct);
+    descriptors_close(file->descriptors, file->fd);
+    free(file);
+}
+
+enum kth_status file_read(struct disk_file *file, uint64_t offset, void *to, size_t size,
+                          struct error *err)
+{
+    uint8_t *at = to;
+    while (size > 0) {
+        ssize_t n = pread(file->fd, at, size, (off_t)offset);
+        if (n < 0 && errno == EINTR) continue;
+        if (n < 0) return file_failed(file, err, errno, "read");
+        if (n == 0) {
+            return error_set(err, KTH_ERR_FORMAT, "'%s' ends too early: at byte %llu", file->name,
+                             (unsigned long long)offset);
+        }
+        at += n;
+        offset += (uint64_t)n;
+        size -= (size_t)n;
+    }
+    return KTH_OK;
+}
+
+/* Takes up to PIECES_MAX of the pieces, from @skip bytes into the first one. */
+static size_t pieces_take(const struct slice *pieces, size_t count, size_t skip, struct iovec *to)
+{
+    size_t taken = 0;
+    while (taken < count && taken < PIECES_MAX) {
+        /* The kernel only reads what iov_base points to; the type cannot say so. */
+        union {
+            const uint8_t *from;
+            void *base;
+        } data = {.from = pieces[taken].data};
+        to[taken] = (struct iovec){.iov_base = data.base, .iov_len = pieces[taken].size};
+        if (taken == 0 && skip > 0) {
+            data.from += skip;
+            to[0] = (struct iovec){.iov_base = data.base, .iov_len = pieces[0].size - skip};
+        }
+        taken++;
+    }
+    return taken;
+}
+
+static enum kth_status write_cached(struct disk_file *file, uint64_t offset,
+                                    const struct slice *pieces, size_t piece_count,
+                                    struct error *err)
+{
+    struct iovec to[PIECES_MAX];
+    size_t skip = 0; /* bytes of the first piece that are written already */
+    for (;;) {
+        while (piece_count > 0 && pieces[0].size == skip) {
+            pieces++;
+            piece_count--;
+            skip = 0;
+        }
+        if (piece_count == 0) return KTH_OK;
+        size_t count = pieces_take(pieces, piece_count, skip, to);
+        ssize_t n = pwritev(file->fd, to, (int)count, (off_t)offset);
+        if (n < 0 && errno == EINTR) continue;
+        if (n <= 0) return file_failed(file, err, n < 0 ? errno : EIO, "write");
+        offset += (uint64_t)n;
+        size_t left = (size_t)n + skip;
+        while (piece_count > 0 && left >= pieces[0].size) {
+            left -= pieces[0].size;
+            pieces++;
+            piece_count--;
+        }
+        skip = left;
+    }
+}
+
+enum kth_status file_write(struct disk_file *file, uint64_t offset, const struct slice *pieces,
+                           size_t piece_count, struct error *err)
+{
+    enum direct_result result = DIRECT_NOT;
+    if (file->direct != NULL) {
+        result = direct_file_write(file->direct, offset, pieces, piece_count);
+    }
+    if (result == DIRECT_WRITTEN) return KTH_OK;
+    if (result == DIRECT_FAILED) return file_failed(file, err, errno, "write");
+    file->synced = false;
+    return write_cached(file, offset, pieces, piece_count, err);
+}
+
+enum kth_status file_sync(struct disk_file *file, struct error *err)
+{
+    file->synced = TEMP_FAILURE_RETRY(fdatasync(file->fd)) == 0;
+    return file->synced ? KTH_OK : file_failed(file, err, errno, "sync");
+}
+
+enum kth_status file_reserve(struct disk_file *file, uint64_t size, struct error *err)
+{
+    if (TEMP_FAILURE_RETRY(fallocate(file->fd, 0, 0, (off_t)size)) == 0) return KTH_OK;
+    bool is_known = errno != EOPNOTSUPP && errno != ENOSYS;
+    return is_known ? file_failed(file, err, errno, "take space for") : KTH_OK;
+}
+
+enum kth_status file_size(struct disk_file *file, uint64_t *size_out, struct error *err)
+{
+    struct stat about;
+    if (fstat(file->fd, &about) != 0) return file_failed(file, err, errno, "look at");
+    if (!S_ISREG(about.st_mode)) {
+        return error_set(err, KTH_ERR_IO, "'%s' is no regular file", file->name);
+    }
+    *size_out = (uint64_t)about.st_size;
+    return KTH_OK;
+}
+
+enum kth_status file_truncate(struct disk_file *file, uint64_t size, struct error *err)
+{
+    if (TEMP_FAILURE_RETRY(ftruncate(file->fd, (off_t)size)) == 0) return KTH_OK;
+    return file_failed(file, err, errno, "truncate");
+}

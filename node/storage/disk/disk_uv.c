@@ -1,0 +1,397 @@
+#include "node/storage/disk/disk_uv.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "node/storage/disk/disk_file.h"
+#include "node/storage/disk/disk_ring.h"
+#include "node/storage/disk/disk_writer.h"
+#include "node/storage/disk/file_system.h"
+#include "raft_fsm/base/assert.h"
+
+#define YIELDING_NICE 10       /* a tenth of a processor that another thread wants, too */
+#define NAMES_MAX     1000000u /* files in the folder; more are none of ours */
+
+/* The write to the log that the ring makes. */
+struct appending {
+    struct ring_write write;
+    struct direct_write direct;
+    struct disk_append *append; /* NULL: there is none */
+    uint64_t begin_ns;
+};
+
+struct disk_uv {
+    struct disk disk;
+    uv_loop_t *loop;
+    int dir_fd;
+    struct descriptors descriptors;
+    size_t in_flight; /* submitted, not done yet; loop thread */
+    struct disk_writer *writer;
+    struct disk_writer *yielding; /* for work that yields; NULL: the pool does it */
+    struct disk_ring *ring;       /* NULL: all is the writer's */
+    struct appending appending;
+    struct disk_times ring_times;
+    bool closing;
+    bool writer_ends;
+    void (*closed)(void *context);
+    void *closed_context;
+};
+
+struct pool_job {
+    uv_work_t request;
+    struct disk_uv *uv;
+    struct disk_work *work;
+};
+
+static struct disk_uv *uv_of(struct disk *disk)
+{
+    return (struct disk_uv *)disk; /* it is the first member */
+}
+
+/* ---- The folder ---- */
+
+static enum kth_status folder_open(struct disk *disk, const char *name, int flags,
+                                   struct disk_file **file_out, struct error *err)
+{
+    return file_open(&uv_of(disk)->descriptors, name, flags, file_out, err);
+}
+
+static enum kth_status folder_rename(struct disk *disk, const char *from, const char *to,
+                                     struct error *err)
+{
+    int fd = uv_of(disk)->dir_fd;
+    return renameat(fd, from, fd, to) == 0 ? KTH_OK : disk_failed(err, errno, "rename", from);
+}
+
+static enum kth_status folder_remove(struct disk *disk, const char *name, struct error *err)
+{
+    return unlinkat(uv_of(disk)->dir_fd, name, 0) == 0 ? KTH_OK
+                                                       : disk_failed(err, errno, "remove", name);
+}
+
+static enum kth_status folder_sync(struct disk *disk, struct error *err)
+{
+    return fsync(uv_of(disk)->dir_fd) == 0 ? KTH_OK : disk_failed(err, errno, "sync", "the folder");
+}
+
+struct names {
+    char (*list)[DISK_NAME_MAX];
+    size_t count;
+    size_t capacity;
+};
+
+static int names_compare(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
+static enum kth_status names_add(struct names *names, const char *name, struct error *err)
+{
+    if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0) return KTH_OK;
+    if (strlen(name) >= DISK_NAME_MAX) return KTH_OK; /* not ours: we make none so long */
+    if (names->count == NAMES_MAX) {
+        return error_set(err, KTH_ERR_LIMIT, "the data folder holds more than %u files", NAMES_MAX);
+    }
+    if (names->count == names->capacity) {
+        size_t capacity = names->capacity * 2 + 64;
+        void *list = realloc(names->list, capacity * sizeof(names->list[0]));
+        if (list == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory to list the folder");
+        names->list = list;
+        names->capacity = capacity;
+    }
+    memcpy(names->list[names->count++], name, strlen(name) + 1);
+    return KTH_OK;
+}
+
+static enum kth_status names_read(struct descriptors *descriptors, struct names *names,
+                                  struct error *err)
+{
+    /* A descriptor of its own: closedir() closes it, and its position is not shared. */
+    int fd = descriptors_open(descriptors, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *folder = fd < 0 ? NULL : fdopendir(fd);
+    if (folder == NULL) {
+        int number = errno;
+        if (fd >= 0) (void)close(fd);
+        return disk_failed(err, number, "list", "the folder");
+    }
+    enum kth_status status = KTH_OK;
+    while (status == KTH_OK) {
+        errno = 0;
+        const struct dirent *entry = readdir(folder); /* NOLINT(concurrency-mt-unsafe) */
+        if (entry == NULL) {
+            if (errno != 0) status = disk_failed(err, errno, "list", "the folder");
+            break;
+        }
+        status = names_add(names, entry->d_name, err);
+    }
+    (void)closedir(folder);
+    return status;
+}
+
+static enum kth_status folder_list(struct disk *disk, void (*each)(void *context, const char *name),
+                                   void *context, struct error *err)
+{
+    struct names names = {.list = NULL};
+    enum kth_status status = names_read(&uv_of(disk)->descriptors, &names, err);
+    if (status == KTH_OK && names.count > 0) {
+        qsort(names.list, names.count, sizeof(names.list[0]), names_compare);
+        for (size_t i = 0; i < names.count; i++) {
+            each(context, names.list[i]);
+        }
+    }
+    free(names.list);
+    return status;
+}
+
+static enum kth_status folder_free_bytes(struct disk *disk, uint64_t *bytes_out, struct error *err)
+{
+    struct statvfs about;
+    if (fstatvfs(uv_of(disk)->dir_fd, &about) != 0) {
+        return disk_failed(err, errno, "ask for the free space of", "the folder");
+    }
+    *bytes_out = (uint64_t)about.f_bavail * (uint64_t)about.f_frsize;
+    return KTH_OK;
+}
+
+uint64_t disk_uv_bytes(struct disk_uv *disk)
+{
+    struct statvfs about;
+    if (fstatvfs(disk->dir_fd, &about) != 0) return 0;
+    return (uint64_t)about.f_blocks * (uint64_t)about.f_frsize;
+}
+
+/* ---- Work on other threads ---- */
+
+static void closed_done(void *context)
+{
+    struct disk_uv *uv = context;
+    void (*closed)(void *context) = uv->closed;
+    void *closed_context = uv->closed_context;
+    descriptors_release(&uv->descriptors);
+    free(uv);
+    if (closed != NULL) closed(closed_context);
+}
+
+static void writer_closed(void *context)
+{
+    struct disk_uv *uv = context;
+    if (uv->yielding == NULL) {
+        closed_done(uv);
+    } else {
+        disk_writer_close(uv->yielding, closed_done, uv);
+    }
+}
+
+static void ring_closed(void *context)
+{
+    struct disk_uv *uv = context;
+    uv->ring = NULL;
+    disk_writer_close(uv->writer, writer_closed, uv);
+}
+
+/* Ends ring and writer thread once nothing is in flight. */
+static void close_finish(struct disk_uv *uv)
+{
+    if (!uv->closing || uv->in_flight > 0 || uv->writer_ends) return;
+    uv->writer_ends = true;
+    if (uv->ring != NULL) {
+        disk_ring_close(uv->ring, ring_closed, uv);
+    } else {
+        disk_writer_close(uv->writer, writer_closed, uv);
+    }
+}
+
+static void work_end(void *context, struct disk_work *work)
+{
+    struct disk_uv *uv = context;
+    KTH_ASSERT(uv->in_flight > 0);
+    uv->in_flight--;
+    work->done(work);
+    close_finish(uv);
+}
+
+static void pool_run(uv_work_t *request)
+{
+    struct pool_job *job = request->data;
+    job->work->run(job->work);
+}
+
+static void pool_ended(uv_work_t *request, int status)
+{
+    struct pool_job *job = request->data;
+    struct disk_uv *uv = job->uv;
+    struct disk_work *work = job->work;
+    KTH_ASSERT(status == 0); /* we never cancel */
+    free(job);
+    work_end(uv, work);
+}
+
+static void run(struct disk *disk, enum disk_lane lane, struct disk_work *work)
+{
+    struct disk_uv *uv = uv_of(disk);
+    KTH_ASSERT(!uv->closing);
+    uv->in_flight++;
+    if (work->yields && uv->yielding != NULL) {
+        disk_writer_run(uv->yielding, work);
+        return;
+    }
+    if (lane == DISK_LANE_POOL) {
+        struct pool_job *job = malloc(sizeof(*job));
+        if (job != NULL) {
+            *job = (struct pool_job){.uv = uv, .work = work};
+            job->request.data = job;
+            int result = uv_queue_work(uv->loop, &job->request, pool_run, pool_ended);
+            KTH_ASSERT(result == 0); /* it fails only without a function to run */
+            return;
+        }
+    }
+    /* Without memory for the pool's request the writer thread does it: late, but in no danger. */
+    disk_writer_run(uv->writer, work);
+}
+
+/* ---- Writes to the log from the loop ---- */
+
+/* What was not written whole, or cannot be written so, is written again by the thread, which says what is wrong. An
+ * error of the disk is not tried again. */
+static bool is_the_threads(const struct appending *appending, int result)
+{
+    if (result >= 0) return result != (int)appending->direct.size;
+    return result == -EINVAL || result == -EOPNOTSUPP || result == -EINTR || result == -EAGAIN;
+}
+
+static void on_appended(struct ring_write *write, int result)
+{
+    struct disk_uv *uv = write->context;
+    struct disk_append *append = uv->appending.append;
+    struct disk_file *file = append->file;
+    uv->appending.append = NULL;
+    file->synced = result == (int)uv->appending.direct.size;
+    direct_file_end(file->direct, &uv->appending.direct, file->synced);
+    if (is_the_threads(&uv->appending, result)) {
+        disk_writer_run(uv->writer, &append->work);
+        return;
+    }
+    disk_times_count(&uv->ring_times, (uv_hrtime() - uv->appending.begin_ns) / 1000);
+    append->status = result >= 0 ? KTH_OK : file_failed(file, &append->err, -result, "write");
+    work_end(uv, &append->work);
+}
+
+/* RWF_DSYNC makes one write durable. So it is enough only if nothing else waits for a sync. */
+static bool ring_append(struct disk_uv *uv, struct disk_append *append)
+{
+    struct appending *appending = &uv->appending;
+    struct disk_file *file = append->file;
+    if (uv->ring == NULL || appending->append != NULL || file->direct == NULL || !file->synced) {
+        return false;
+    }
+    if (!direct_file_begin(file->direct, append->offset, append->pieces, 2, &appending->direct)) {
+        return false;
+    }
+    appending->write = (struct ring_write){
+        .fd = appending->direct.fd,
+        .from = appending->direct.from,
+        .size = appending->direct.size,
+        .at = appending->direct.at,
+        .done = on_appended,
+        .context = uv,
+    };
+    if (!disk_ring_write(uv->ring, &appending->write)) return false;
+    appending->append = append;
+    appending->begin_ns = uv_hrtime();
+    return true;
+}
+
+static void append_to_log(struct disk *disk, struct disk_append *append)
+{
+    struct disk_uv *uv = uv_of(disk);
+    KTH_ASSERT(!uv->closing);
+    uv->in_flight++;
+    if (!ring_append(uv, append)) disk_writer_run(uv->writer, &append->work);
+}
+
+enum kth_status disk_uv_use_ring(struct disk_uv *disk, struct error *why)
+{
+    KTH_ASSERT(disk->ring == NULL);
+    struct file_system about = file_system_of(disk->dir_fd);
+    if (!about.syncs_writes) {
+        return error_set(why, KTH_ERR_REFUSED, "it is not known that %s syncs what io_uring writes",
+                         about.name);
+    }
+    return disk_ring_open(disk->loop, &disk->ring, why);
+}
+
+bool disk_uv_has_ring(const struct disk_uv *disk)
+{
+    return disk->ring != NULL;
+}
+
+void disk_uv_submit(struct disk_uv *disk)
+{
+    if (disk->ring != NULL) disk_ring_submit(disk->ring);
+}
+
+/* ---- Opening and closing ---- */
+
+enum kth_status disk_uv_open(uv_loop_t *loop, const struct data_dir *dir, struct disk_uv **disk_out,
+                             struct error *err)
+{
+    static const struct disk_ops ops = {
+        .open = folder_open,
+        .close = file_close,
+        .read = file_read,
+        .write = file_write,
+        .sync = file_sync,
+        .reserve = file_reserve,
+        .size = file_size,
+        .truncate = file_truncate,
+        .rename = folder_rename,
+        .remove = folder_remove,
+        .sync_dir = folder_sync,
+        .list = folder_list,
+        .free_bytes = folder_free_bytes,
+        .run = run,
+        .append = append_to_log,
+    };
+    struct disk_uv *uv = calloc(1, sizeof(*uv));
+    if (uv == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory for the disk");
+    uv->disk.ops = &ops;
+    uv->loop = loop;
+    uv->dir_fd = dir->dir_fd;
+    descriptors_init(&uv->descriptors, dir->dir_fd);
+    enum kth_status status = disk_writer_open(loop, work_end, uv, &uv->writer, err);
+    if (status != KTH_OK) {
+        descriptors_release(&uv->descriptors);
+        free(uv);
+        return status;
+    }
+    struct error ignored;
+    (void)disk_writer_open(loop, work_end, uv, &uv->yielding, &ignored);
+    if (uv->yielding != NULL) disk_writer_yield(uv->yielding, YIELDING_NICE);
+    *disk_out = uv;
+    return KTH_OK;
+}
+
+struct disk *disk_uv_disk(struct disk_uv *disk)
+{
+    return &disk->disk;
+}
+
+void disk_uv_times(struct disk_uv *disk, struct disk_times *times_out)
+{
+    disk_writer_times(disk->writer, times_out);
+    disk_times_add(times_out, &disk->ring_times);
+}
+
+void disk_uv_close(struct disk_uv *disk, void (*closed)(void *context), void *context)
+{
+    KTH_ASSERT(!disk->closing);
+    disk->closing = true;
+    disk->closed = closed;
+    disk->closed_context = context;
+    close_finish(disk);
+}

@@ -1,0 +1,203 @@
+#include "node/storage/disk/disk_writer.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/eventfd.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "raft_fsm/base/assert.h"
+
+struct queue { /* of struct disk_work, linked through reserved[0] */
+    struct disk_work *first;
+    struct disk_work *last;
+};
+
+struct disk_writer {
+    void (*ended)(void *context, struct disk_work *work);
+    void *context;
+    void (*closed)(void *context);
+    void *closed_context;
+    uv_poll_t poll;
+    int wake_loop; /* an eventfd: work has ended */
+
+    int nice; /* how far its thread has yet to step back */
+    uv_thread_t thread;
+    uv_sem_t wake;    /* once for each work that waits, and once to stop: when none does */
+    uv_mutex_t mutex; /* guards what follows */
+    struct queue waiting;
+    struct queue over;
+    struct disk_times times;
+};
+
+static void queue_push(struct queue *queue, struct disk_work *work)
+{
+    work->reserved[0] = NULL;
+    if (queue->last == NULL) {
+        queue->first = work;
+    } else {
+        queue->last->reserved[0] = work;
+    }
+    queue->last = work;
+}
+
+static struct disk_work *queue_take(struct queue *queue)
+{
+    struct disk_work *work = queue->first;
+    if (work == NULL) return NULL;
+    queue->first = work->reserved[0];
+    if (queue->first == NULL) queue->last = NULL;
+    return work;
+}
+
+/* ---- The thread ---- */
+
+/* Linux has a priority for each thread: BUGS in getpriority(2). */
+static void step_back(struct disk_writer *writer)
+{
+    (void)setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + writer->nice);
+    writer->nice = 0;
+}
+
+/* Whoever is woken never finds the mutex taken by who woke him: the semaphore and the loop are told
+ * outside it. (A condition variable would cost two system calls more for each group that is synced.) */
+static void thread_main(void *argument)
+{
+    struct disk_writer *writer = argument;
+    for (;;) {
+        uv_sem_wait(&writer->wake);
+        uv_mutex_lock(&writer->mutex);
+        struct disk_work *work = queue_take(&writer->waiting);
+        uv_mutex_unlock(&writer->mutex);
+        if (work == NULL) return;
+        if (writer->nice > 0) step_back(writer);
+        uint64_t begin = uv_hrtime();
+        work->run(work);
+        uint64_t end = uv_hrtime();
+        uv_mutex_lock(&writer->mutex);
+        disk_times_count(&writer->times, (end - begin) / 1000);
+        queue_push(&writer->over, work);
+        uv_mutex_unlock(&writer->mutex);
+        int result = eventfd_write(writer->wake_loop, 1);
+        KTH_ASSERT(result == 0); /* it would have to be written to for centuries */
+    }
+}
+
+/* With all signals blocked: they are the loop's. */
+static int thread_start(struct disk_writer *writer)
+{
+    sigset_t all;
+    sigset_t before;
+    (void)sigfillset(&all);
+    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
+    int result = uv_thread_create(&writer->thread, thread_main, writer);
+    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+    return result;
+}
+
+/* Only when it has nothing to do: joining takes no time then. */
+static void thread_stop(struct disk_writer *writer)
+{
+    uv_sem_post(&writer->wake);
+    (void)uv_thread_join(&writer->thread);
+}
+
+/* ---- The loop ---- */
+
+static void on_ended(uv_poll_t *poll, int status, int events)
+{
+    struct disk_writer *writer = poll->data;
+    eventfd_t count = 0;
+    (void)status;
+    (void)events;
+    (void)eventfd_read(writer->wake_loop, &count); /* several may have ended */
+    uv_mutex_lock(&writer->mutex);
+    struct queue over = writer->over;
+    writer->over = (struct queue){.first = NULL};
+    uv_mutex_unlock(&writer->mutex);
+    for (struct disk_work *work = queue_take(&over); work != NULL; work = queue_take(&over)) {
+        writer->ended(writer->context, work);
+    }
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+    struct disk_writer *writer = handle->data;
+    void (*closed)(void *context) = writer->closed;
+    void *context = writer->closed_context;
+    (void)close(writer->wake_loop);
+    uv_sem_destroy(&writer->wake);
+    uv_mutex_destroy(&writer->mutex);
+    free(writer);
+    closed(context);
+}
+
+void disk_writer_yield(struct disk_writer *writer, int nice)
+{
+    writer->nice = nice; /* the thread looks once the semaphore was posted */
+}
+
+enum kth_status disk_writer_open(uv_loop_t *loop,
+                                 void (*ended)(void *context, struct disk_work *work),
+                                 void *context, struct disk_writer **writer_out, struct error *err)
+{
+    int result = UV_ENOMEM;
+    struct disk_writer *writer = calloc(1, sizeof(*writer));
+    if (writer == NULL) goto no_memory;
+    writer->ended = ended;
+    writer->context = context;
+    writer->wake_loop = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    result = writer->wake_loop < 0 ? uv_translate_sys_error(errno) : 0;
+    if (result != 0) goto no_eventfd;
+    result = uv_mutex_init(&writer->mutex);
+    if (result != 0) goto no_mutex;
+    result = uv_sem_init(&writer->wake, 0);
+    if (result != 0) goto no_wake;
+    result = thread_start(writer);
+    if (result != 0) goto no_thread;
+    /* Last, since it cannot be undone at once; the thread has nothing to say before there is work. */
+    result = uv_poll_init(loop, &writer->poll, writer->wake_loop);
+    if (result != 0) goto no_poll;
+    writer->poll.data = writer;
+    result = uv_poll_start(&writer->poll, UV_READABLE, on_ended);
+    KTH_ASSERT(result == 0);
+    *writer_out = writer;
+    return KTH_OK;
+
+no_poll:
+    thread_stop(writer);
+no_thread:
+    uv_sem_destroy(&writer->wake);
+no_wake:
+    uv_mutex_destroy(&writer->mutex);
+no_mutex:
+    (void)close(writer->wake_loop);
+no_eventfd:
+    free(writer);
+no_memory:
+    return error_set(err, KTH_ERR_NOMEM, "cannot start the writer thread: %s", uv_strerror(result));
+}
+
+void disk_writer_run(struct disk_writer *writer, struct disk_work *work)
+{
+    uv_mutex_lock(&writer->mutex);
+    queue_push(&writer->waiting, work);
+    uv_mutex_unlock(&writer->mutex);
+    uv_sem_post(&writer->wake);
+}
+
+void disk_writer_times(struct disk_writer *writer, struct disk_times *times_out)
+{
+    uv_mutex_lock(&writer->mutex);
+    *times_out = writer->times;
+    uv_mutex_unlock(&writer->mutex);
+}
+
+void disk_writer_close(struct disk_writer *writer, void (*closed)(void *context), void *context)
+{
+    writer->closed = closed;
+    writer->closed_context = context;
+    thread_stop(writer);
+    uv_close((uv_handle_t *)&writer->poll, on_closed);
+}

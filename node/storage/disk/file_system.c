@@ -1,0 +1,55 @@
+#include "node/storage/disk/file_system.h"
+
+#include <linux/magic.h>
+#include <stdio.h>
+#include <sys/utsname.h>
+#include <sys/vfs.h>
+
+#define KERNEL(major, minor) ((major)*1000u + (minor))
+#define NEVER                UINT32_MAX
+
+/* Since which kernel a file system syncs a write with RWF_DSYNC that ends after the call (Linux, fs/). ext4 and xfs leave
+ * that to iomap_dio_complete(), and before it to dio_complete(). btrfs forgot it until "fix lost file sync on direct IO
+ * write with nowait and dsync iocb". FUSE, and with it virtiofs, only syncs what ends within the call
+ * (fuse_direct_IO()). An overlay does as the file system below it, which may be any. The others may do it; the thread is
+ * right for all. */
+static const struct {
+    uint32_t magic;
+    uint32_t since;
+    const char *name;
+} known[] = {
+    {EXT4_SUPER_MAGIC, KERNEL(0, 0), "ext4"},
+    {XFS_SUPER_MAGIC, KERNEL(0, 0), "xfs"},
+    {BTRFS_SUPER_MAGIC, KERNEL(6, 1), "btrfs"},
+    {FUSE_SUPER_MAGIC, NEVER, "fuse"},
+    {OVERLAYFS_SUPER_MAGIC, NEVER, "overlay"},
+    {TMPFS_MAGIC, NEVER, "tmpfs"},
+    {NFS_SUPER_MAGIC, NEVER, "nfs"},
+    {F2FS_SUPER_MAGIC, NEVER, "f2fs"},
+    {0x2fc12fc1, NEVER, "zfs"},
+    {0xca451a4e, NEVER, "bcachefs"},
+};
+
+struct file_system file_system_known(uint32_t magic, const char *release)
+{
+    struct file_system about = {.syncs_writes = false};
+    unsigned major = 0;
+    unsigned minor = 0;
+    (void)sscanf(release, "%u.%u", &major, &minor); /* NOLINT(cert-err34-c): the kernel's own */
+    (void)snprintf(about.name, sizeof(about.name), "0x%x", magic);
+    for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
+        if (known[i].magic != magic) continue;
+        (void)snprintf(about.name, sizeof(about.name), "%s", known[i].name);
+        about.syncs_writes = KERNEL(major, minor) >= known[i].since;
+    }
+    return about;
+}
+
+struct file_system file_system_of(int dir_fd)
+{
+    struct statfs about = {.f_type = 0};
+    struct utsname kernel = {.release = ""};
+    (void)fstatfs(dir_fd, &about);
+    (void)uname(&kernel);
+    return file_system_known((uint32_t)about.f_type, kernel.release);
+}

@@ -1,0 +1,45 @@
+#include "node/storage/quarantine.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "node/storage/identity.h"
+
+struct search {
+    char name[DISK_NAME_MAX]; /* the first file of data; empty: there is none */
+};
+
+static void look(void *context, const char *name)
+{
+    struct search *search = context;
+    if (search->name[0] != '\0' || !identity_is_data(name)) return;
+    (void)snprintf(search->name, sizeof(search->name), "%s", name);
+}
+
+static enum kth_status put_one(struct disk *disk, const char *name, struct error *err)
+{
+    char to[DISK_NAME_MAX + sizeof(ASIDE_PREFIX)];
+    (void)snprintf(to, sizeof(to), ASIDE_PREFIX "%s", name);
+    if (strlen(to) < DISK_NAME_MAX) return disk->ops->rename(disk, name, to, err);
+    return error_set(err, KTH_ERR_INVALID, "the file '%s' has too long a name", name);
+}
+
+enum kth_status aside_put(struct disk *disk, uint64_t node_id, uint64_t instance,
+                          uint32_t *files_out, struct error *err)
+{
+    struct identity identity = {.node_id = node_id, .instance = instance, .rejoin = true};
+    uint32_t files = 0;
+    for (;; files++) {
+        struct search search = {.name = ""};
+        enum kth_status status = disk->ops->list(disk, look, &search, err);
+        if (status != KTH_OK) return status;
+        if (search.name[0] == '\0') break;
+        status = put_one(disk, search.name, err);
+        if (status != KTH_OK) return status;
+    }
+    enum kth_status status = identity_keep(disk, ASIDE_PREFIX "identity", err);
+    if (status == KTH_OK) status = disk->ops->sync_dir(disk, err);
+    if (status == KTH_OK) status = identity_write(disk, &identity, err);
+    if (status == KTH_OK) *files_out = files;
+    return status;
+}

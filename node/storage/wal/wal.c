@@ -1,0 +1,315 @@
+#include "node/storage/wal/wal.h"
+#include "node/storage/repair_hints.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/storage/wal/wal_internal.h"
+#include "node/storage/wal/wal_recover.h"
+#include "raft_fsm/base/assert.h"
+
+/* ---- Failing, ending ---- */
+
+void wal_fail(struct wal *wal, const struct error *err)
+{
+    if (wal->failed) return;
+    wal->failed = true;
+    wal->failure = *err;
+}
+
+void wal_fatal_tell(struct wal *wal)
+{
+    if (!wal->failed || wal->fatal_told) return;
+    wal->fatal_told = true;
+    wal->options.on_fatal(wal->options.context, &wal->failure);
+}
+
+void wal_close_finish(struct wal *wal)
+{
+    KTH_ASSERT(wal->closing);
+    if (wal->writing || wal->chores.busy) return;
+    for (size_t i = 0; i < wal->segment_count; i++) {
+        wal_segment_close(wal->disk, &wal->segments[i]);
+    }
+    free(wal->segments);
+    wal_index_release(&wal->index);
+    wal_group_release(&wal->groups[0]);
+    wal_group_release(&wal->groups[1]);
+    free(wal);
+}
+
+/* ---- Writing ---- */
+
+static void write_run(struct disk_work *work)
+{
+    struct wal *wal = work->context;
+    wal->write.status = wal_group_write(wal->flight, wal->disk, &wal->write.err);
+}
+
+static void write_start(struct wal *wal)
+{
+    wal->writing = true;
+    if (wal_group_as_one(wal->flight, &wal->write)) {
+        wal->disk->ops->append(wal->disk, &wal->write);
+    } else {
+        wal->disk->ops->run(wal->disk, DISK_LANE_WRITER, &wal->write.work);
+    }
+}
+
+void wal_flush(struct wal *wal)
+{
+    if (wal->writing || wal->stalled || wal->failed || wal->fill->run_count == 0) return;
+    struct wal_group *group = wal->fill;
+    wal->fill = wal->flight;
+    wal->flight = group;
+    group->op = wal->op_last;
+    write_start(wal);
+}
+
+/* Space for records was taken when their segment was made. But a file system that copies on write needs new one, and a
+ * quota may refuse what changes nothing. All is written again then, so that also a sync may be repeated. */
+static void stall(struct wal *wal)
+{
+    if (!wal->stalled) wal_note(wal, wal->write.err.text);
+    wal->stalled = true;
+}
+
+void wal_stall_end(struct wal *wal)
+{
+    if (!wal->stalled || wal->writing || wal->failed) return;
+    write_start(wal);
+}
+
+static void write_done(struct disk_work *work)
+{
+    struct wal *wal = work->context;
+    struct wal_group *group = wal->flight;
+    wal->writing = false;
+    if (wal->closing) {
+        wal_close_finish(wal);
+        return;
+    }
+    if (wal->write.status == KTH_ERR_NOSPACE) {
+        stall(wal);
+        return;
+    }
+    if (wal->write.status != KTH_OK) {
+        wal_fail(wal, &wal->write.err);
+        wal_fatal_tell(wal);
+        return;
+    }
+    if (wal->stalled) wal_note(wal, "log: there is disk space to write it again");
+    wal->stalled = false;
+    wal->durable = group->end;
+    if (group->anchor != 0) wal->anchor = group->anchor;
+    for (size_t i = 0; i < wal->active; i++) {
+        struct wal_segment *segment = &wal->segments[i];
+        if (segment->header.seq >= wal_place_seq(wal->durable)) break;
+        wal->disk->ops->close(segment->writer);
+        segment->writer = NULL;
+    }
+    bool news = group->op > wal->op_told;
+    wal->op_told = group->op;
+    wal_group_clear(group);
+    wal_flush(wal);
+    wal_chores_consider(wal);
+    if (news) wal->options.on_durable(wal->options.context, wal->op_told);
+}
+
+void wal_put(struct wal *wal, struct wal_record *record, struct slice payload)
+{
+    record->mark = wal->durable;
+    record->payload_bytes = (uint32_t)payload.size;
+    const struct wal_segment *segment = &wal->segments[wal->active];
+    record->payload_hash = wal_payload_hash(segment->header.nonce, payload);
+    if (!wal_group_put(wal->fill, segment, wal->end, record, payload)) {
+        struct error err;
+        (void)error_set(&err, KTH_ERR_NOMEM, "no memory to gather log entries");
+        wal_fail(wal, &err);
+        return;
+    }
+    wal->end = wal->fill->end;
+    wal->marked = wal->durable;
+}
+
+/* Ends the active segment and goes on in the next. False: there is none. */
+static bool move_on(struct wal *wal)
+{
+    if (wal_spare_count(wal) == 0 || !wal_group_can_move_on(wal->fill)) return false;
+    struct wal_record record = {.kind = WAL_KIND_END};
+    wal_put(wal, &record, slice_of(NULL, 0));
+    wal->active++;
+    wal->end = wal_place(wal->segments[wal->active].header.seq, WAL_HEADER_BYTES);
+    return true;
+}
+
+/* Adds an entry or a reset, in the next segment if this one is full. */
+static void add(struct wal *wal, struct wal_record *record, struct slice payload)
+{
+    uint32_t span = wal_record_span((uint32_t)payload.size);
+    bool entry = record->kind == WAL_KIND_ENTRY;
+    if (!wal_fits(wal, span, entry ? WAL_RESERVE_BYTES : WAL_RECORD_BYTES) && !move_on(wal)) {
+        KTH_ASSERT(!entry); /* the caller has asked for room */
+        struct error err;
+        (void)error_set(&err, KTH_ERR_NOSPACE, "the log has no room to install a snapshot");
+        wal_fail(wal, &err);
+        return;
+    }
+    wal_put(wal, record, payload);
+    if (wal->failed) return;
+    wal->content = wal->end;
+}
+
+uint64_t wal_append(struct wal *wal, const struct wal_entry *entries, size_t count)
+{
+    KTH_ASSERT(count > 0);
+    uint64_t op = ++wal->op_last;
+    if (wal->failed) return op; /* the index no longer follows */
+    KTH_ASSERT(entries[0].index >= wal->index.first);
+    uint64_t last = wal_index_last(&wal->index);
+    KTH_ASSERT(entries[0].index <= last + 1);
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < count; i++) {
+        KTH_ASSERT(entries[i].index == entries[0].index + i);
+        KTH_ASSERT(entries[i].payload.size <= WAL_SEGMENT_BYTES_MAX);
+        bytes += entries[i].payload.size + WAL_RECORD_OVERHEAD;
+    }
+    uint64_t room = wal_room_bytes(wal);
+    KTH_ASSERT(bytes <= room);
+
+    if (entries[0].index <= last) {
+        wal_index_truncate(&wal->index, entries[0].index);
+        wal->op_hold = op;
+    }
+    for (size_t i = 0; i < count && !wal->failed; i++) {
+        const struct wal_entry *entry = &entries[i];
+        struct wal_record record = {
+            .kind = WAL_KIND_ENTRY,
+            .type = entry->type,
+            .index = entry->index,
+            .term = entry->term,
+        };
+        add(wal, &record, entry->payload);
+        if (wal->failed) break;
+        struct wal_item item = {
+            .place = wal->end - wal_record_span(record.payload_bytes),
+            .term = entry->term,
+            .payload_bytes = record.payload_bytes,
+            .type = entry->type,
+        };
+        if (!wal_index_push(&wal->index, &item)) {
+            struct error err;
+            (void)error_set(&err, KTH_ERR_NOMEM, "no memory for the index of the log");
+            wal_fail(wal, &err);
+        }
+    }
+    wal_flush(wal);
+    return op;
+}
+
+uint64_t wal_reset(struct wal *wal, uint64_t start_index)
+{
+    KTH_ASSERT(start_index > 0);
+    KTH_ASSERT(start_index <= WAL_INDEX_MAX);
+    uint64_t op = ++wal->op_last;
+    if (wal->failed) return op;
+    struct wal_record record = {.kind = WAL_KIND_RESET, .index = start_index};
+    wal_index_reset(&wal->index, start_index);
+    wal->op_hold = op;
+    wal->keep_index = start_index;
+    add(wal, &record, slice_of(NULL, 0));
+    wal_flush(wal);
+    return op;
+}
+
+/* ---- Opening and closing ---- */
+
+static void other_data_find(void *context, const char *name)
+{
+    if (strncmp(name, "meta-", 5) == 0 || strncmp(name, "snapshot-", 9) == 0) {
+        *(bool *)context = true;
+    }
+}
+
+/* Makes the first segment of a new folder. */
+static enum kth_status first_make(struct wal *wal, struct error *err)
+{
+    bool other_data = false;
+    struct disk_file *writer = NULL;
+    enum kth_status status = wal->disk->ops->list(wal->disk, other_data_find, &other_data, err);
+    if (status != KTH_OK) return status;
+    if (other_data) {
+        return error_set(err, KTH_ERR_CORRUPT, "the log (wal-*) is missing; %s", STORAGE_ADVICE);
+    }
+    struct wal_header header = wal_header_next(&wal->options, 1, false);
+    status = wal_segment_make(wal->disk, &header, 0, &writer, err);
+    if (status != KTH_OK) return status;
+    if (!wal_segment_push(wal, &header, writer)) {
+        wal->disk->ops->close(writer);
+        return error_set(err, KTH_ERR_NOMEM, "no memory for the list of segments");
+    }
+    wal->end = wal_place(1, WAL_HEADER_BYTES);
+    return KTH_OK;
+}
+
+static enum kth_status start(struct wal *wal,
+                             void (*each)(void *context, const struct wal_entry *entry),
+                             struct error *err)
+{
+    struct wal_recovered found;
+    enum kth_status status = wal_recover(&wal->options, each, &found, err);
+    if (status != KTH_OK) return status;
+    wal->segments = found.segments;
+    wal->segment_count = found.segment_count;
+    wal->segment_capacity = found.segment_count;
+    wal->active = found.active;
+    wal->index = found.index;
+    wal->end = found.end;
+    wal->marked = found.mark;
+    wal->anchor = found.anchor;
+    wal->content = found.anchor;
+    wal->cut = found.cut;
+    if (wal->segment_count == 0) status = first_make(wal, err);
+    for (size_t i = wal->active; i < wal->segment_count && status == KTH_OK; i++) {
+        struct wal_segment *segment = &wal->segments[i];
+        status =
+            wal_segment_open(wal->disk, segment->header.seq, WAL_WRITER, &segment->writer, err);
+    }
+    if (status == KTH_OK) wal->chores.remove_from = wal->segments[0].header.seq;
+    wal->durable = wal->end;
+    return status;
+}
+
+enum kth_status wal_open(const struct wal_options *options,
+                         void (*each)(void *context, const struct wal_entry *entry),
+                         struct wal **wal_out, struct error *err)
+{
+    KTH_ASSERT(options->segment_bytes >= WAL_SEGMENT_BYTES_MIN);
+    KTH_ASSERT(options->segment_bytes <= WAL_SEGMENT_BYTES_MAX);
+    KTH_ASSERT(options->segment_bytes % WAL_PAGE_BYTES == 0);
+    struct wal *wal = malloc(sizeof(*wal));
+    if (wal == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory for the log");
+    *wal = (struct wal){.options = *options, .disk = options->disk};
+    wal->fill = &wal->groups[0];
+    wal->flight = &wal->groups[1];
+    wal_group_init(wal->fill);
+    wal_group_init(wal->flight);
+    wal_index_init(&wal->index, 1);
+    wal->write.work = (struct disk_work){.run = write_run, .done = write_done, .context = wal};
+
+    enum kth_status status = start(wal, each, err);
+    if (status != KTH_OK) {
+        wal_close(wal);
+        return status;
+    }
+    wal_chores_consider(wal);
+    *wal_out = wal;
+    return KTH_OK;
+}
+
+void wal_close(struct wal *wal)
+{
+    if (wal == NULL) return;
+    wal->closing = true;
+    wal_close_finish(wal);
+}

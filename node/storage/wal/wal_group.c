@@ -1,0 +1,121 @@
+#include "node/storage/wal/wal_group.h"
+
+#include <string.h>
+
+#include "raft_fsm/base/assert.h"
+
+#define BYTES_KEPT (8u * 1024 * 1024) /* memory of a buffer that is not given back */
+
+void wal_group_init(struct wal_group *group)
+{
+    *group = (struct wal_group){.run_count = 0};
+    buffer_init(&group->bytes, WAL_GROUP_RUNS_MAX * (size_t)WAL_SEGMENT_BYTES_MAX);
+}
+
+void wal_group_release(struct wal_group *group)
+{
+    buffer_release(&group->bytes);
+}
+
+void wal_group_clear(struct wal_group *group)
+{
+    if (group->bytes.capacity > BYTES_KEPT) {
+        wal_group_release(group);
+        wal_group_init(group);
+    }
+    buffer_clear(&group->bytes);
+    group->run_count = 0;
+    group->anchor = 0;
+}
+
+bool wal_group_can_move_on(const struct wal_group *group)
+{
+    return group->run_count + 2 <= WAL_GROUP_RUNS_MAX; /* the end record may need one as well */
+}
+
+/* The run that a record at @place goes on with, a new one if there is none. */
+static struct wal_run *run_for(struct wal_group *group, const struct wal_segment *segment,
+                               uint64_t place)
+{
+    if (group->run_count > 0) {
+        struct wal_run *last = &group->runs[group->run_count - 1];
+        if (last->place + last->size == place) return last;
+    }
+    KTH_ASSERT(group->run_count < WAL_GROUP_RUNS_MAX);
+    KTH_ASSERT(segment->writer != NULL);
+    struct wal_run *run = &group->runs[group->run_count++];
+    *run = (struct wal_run){
+        .place = place,
+        .at = group->bytes.size,
+        .writer = segment->writer,
+    };
+    return run;
+}
+
+bool wal_group_put(struct wal_group *group, const struct wal_segment *segment, uint64_t place,
+                   const struct wal_record *record, struct slice payload)
+{
+    KTH_ASSERT(payload.size == record->payload_bytes);
+    KTH_ASSERT(wal_place_seq(place) == segment->header.seq);
+    size_t span = wal_record_span(record->payload_bytes);
+    if (!buffer_reserve(&group->bytes, span)) return false;
+    struct wal_run *run = run_for(group, segment, place);
+    uint8_t *to = buffer_grow(&group->bytes, span);
+    wal_record_encode(record, segment->header.nonce, wal_place_offset(place), to);
+    if (payload.size > 0) memcpy(to + WAL_RECORD_BYTES, payload.data, payload.size);
+    size_t used = WAL_RECORD_BYTES + payload.size;
+    memset(to + used, 0, span - used);
+    run->size += span;
+    group->end = place + span;
+    bool anchors = record->kind == WAL_KIND_ENTRY || record->kind == WAL_KIND_RESET;
+    if (anchors) group->anchor = group->end;
+    return true;
+}
+
+const uint8_t *wal_group_find(const struct wal_group *group, uint64_t place)
+{
+    for (size_t i = 0; i < group->run_count; i++) {
+        const struct wal_run *run = &group->runs[i];
+        if (place < run->place || place - run->place >= run->size) continue;
+        return group->bytes.data + run->at + (size_t)(place - run->place);
+    }
+    return NULL;
+}
+
+/* The bytes of @run, filled up to a whole page: the kernel need not read a page that is written whole, and
+ * behind the end there is nothing to lose. */
+static void run_pieces(const struct wal_group *group, const struct wal_run *run,
+                       struct slice pieces_out[2])
+{
+    static const uint8_t zeros[WAL_PAGE_BYTES];
+    size_t rest = (wal_place_offset(run->place) + run->size) % WAL_PAGE_BYTES;
+    pieces_out[0] = slice_of(group->bytes.data + run->at, run->size);
+    pieces_out[1] = slice_of(zeros, rest == 0 ? 0 : WAL_PAGE_BYTES - rest);
+}
+
+bool wal_group_as_one(const struct wal_group *group, struct disk_append *append)
+{
+    if (group->run_count != 1) return false;
+    const struct wal_run *run = &group->runs[0];
+    append->file = run->writer;
+    append->offset = wal_place_offset(run->place);
+    run_pieces(group, run, append->pieces);
+    return true;
+}
+
+enum kth_status wal_group_write(const struct wal_group *group, struct disk *disk, struct error *err)
+{
+    for (size_t i = 0; i < group->run_count; i++) {
+        const struct wal_run *run = &group->runs[i];
+        struct slice pieces[2];
+        run_pieces(group, run, pieces);
+        enum kth_status status =
+            disk->ops->write(run->writer, wal_place_offset(run->place), pieces, 2, err);
+        if (status != KTH_OK) return status;
+    }
+    for (size_t i = 0; i < group->run_count; i++) {
+        enum kth_status status = disk->ops->sync(group->runs[i].writer, err);
+        if (status != KTH_OK) return status;
+    }
+    return KTH_OK;
+}

@@ -1,0 +1,325 @@
+#include "node/storage/wal/wal_recover.h"
+#include "node/storage/repair_hints.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "raft_fsm/base/assert.h"
+
+#define SEGMENTS_MAX \
+    65536u /* 4 TiB of segments of the usual size: a folder with more is not ours */
+
+/* What lies behind the end and must be wiped, lest it is taken for records some day. */
+struct leftover {
+    uint64_t seq;
+    uint32_t end; /* wipe up to here */
+};
+
+struct recovery {
+    const struct wal_options *options;
+    struct disk *disk;
+    struct wal_recovered *out;
+    struct error *err;
+    enum kth_status status; /* of listing the folder */
+    size_t capacity;        /* of out->segments */
+    bool end_found;
+    struct leftover leftovers[8];
+    size_t leftover_count;
+    struct buffer buffer; /* the segment being looked at */
+    const uint8_t *bytes;
+    struct wal_header header;
+};
+
+/* ---- The files ---- */
+
+static void name_take(void *context, const char *name)
+{
+    struct recovery *r = context;
+    struct wal_recovered *out = r->out;
+    uint64_t seq;
+    if (r->status != KTH_OK || !wal_name_parse(name, &seq)) return;
+    if (seq == 0 || seq > WAL_SEQ_MAX || out->segment_count == SEGMENTS_MAX) {
+        r->status =
+            error_set(r->err, KTH_ERR_CORRUPT, "'%s' is no segment that this node made", name);
+        return;
+    }
+    if (out->segment_count > 0) {
+        uint64_t next = out->segments[out->segment_count - 1].header.seq + 1;
+        if (seq != next) {
+            r->status = error_set(r->err, KTH_ERR_CORRUPT,
+                                  "log segment wal-%016llx is missing (the one after it is %s); %s",
+                                  (unsigned long long)next, name, STORAGE_ADVICE);
+            return;
+        }
+    }
+    if (out->segment_count == r->capacity) {
+        size_t capacity = r->capacity == 0 ? 16 : r->capacity * 2;
+        struct wal_segment *segments = realloc(out->segments, capacity * sizeof(segments[0]));
+        if (segments == NULL) {
+            r->status = error_set(r->err, KTH_ERR_NOMEM, "no memory for the list of segments");
+            return;
+        }
+        out->segments = segments;
+        r->capacity = capacity;
+    }
+    out->segments[out->segment_count++] = (struct wal_segment){.header.seq = seq};
+}
+
+/* Names come in byte order, which is the order of their numbers. */
+static enum kth_status segments_list(struct recovery *r)
+{
+    const struct disk_ops *ops = r->disk->ops;
+    enum kth_status status = ops->remove(r->disk, WAL_NAME_TMP, r->err);
+    if (status != KTH_OK && status != KTH_ERR_NOT_FOUND) return status;
+    /* A process that was killed may have left names that are not durable yet. */
+    status = ops->sync_dir(r->disk, r->err);
+    if (status != KTH_OK) return status;
+    status = ops->list(r->disk, name_take, r, r->err);
+    return status != KTH_OK ? status : r->status;
+}
+
+static enum kth_status segment_load(struct recovery *r, size_t number)
+{
+    uint64_t seq = r->out->segments[number].header.seq;
+    enum kth_status status = wal_segment_load(r->disk, seq, &r->buffer, &r->header, r->err);
+    r->bytes = r->buffer.data;
+    return status;
+}
+
+/* ---- The records ---- */
+
+static enum kth_status damaged(struct recovery *r, uint64_t place, const char *why)
+{
+    return error_set(r->err, KTH_ERR_CORRUPT, "wal-%016llx is damaged at offset %u: %s; %s",
+                     (unsigned long long)wal_place_seq(place), wal_place_offset(place), why,
+                     STORAGE_ADVICE);
+}
+
+/* True if a whole sound record lies at @offset of the segment that is loaded. */
+static bool record_at(const struct recovery *r, uint32_t offset, struct wal_record *record_out)
+{
+    const struct wal_header *header = &r->header;
+    struct wal_record record;
+    if (header->segment_bytes - offset < WAL_RECORD_BYTES) return false;
+    if (!wal_record_decode(r->bytes + offset, header->nonce, offset, &record)) return false;
+    if (record.payload_bytes > header->segment_bytes - offset - WAL_RECORD_BYTES) return false;
+    struct slice payload = slice_of(r->bytes + offset + WAL_RECORD_BYTES, record.payload_bytes);
+    if (wal_payload_hash(header->nonce, payload) != record.payload_hash) return false;
+    *record_out = record;
+    return true;
+}
+
+/* Takes a sound record into the log. */
+static enum kth_status record_take(struct recovery *r, uint64_t place,
+                                   const struct wal_record *record)
+{
+    struct wal_recovered *out = r->out;
+    struct wal_index *index = &out->index;
+    if (record->mark > out->mark) out->mark = record->mark;
+    if (record->kind == WAL_KIND_MARK || record->kind == WAL_KIND_END) return KTH_OK;
+    if (record->index == 0 || record->index > WAL_INDEX_MAX) {
+        return damaged(r, place, "an index out of range");
+    }
+
+    /* Before the first entry or reset the log may begin anywhere: what came earlier was compacted.
+     * An entry below the first one truncated entries that were compacted since. */
+    bool starts = out->anchor == 0 || record->index < index->first;
+    out->anchor = place + wal_record_span(record->payload_bytes);
+    if (record->kind == WAL_KIND_RESET || starts) {
+        wal_index_reset(index, record->index);
+    } else if (record->index > wal_index_last(index) + 1) {
+        return damaged(r, place, "entries before it are missing");
+    } else {
+        wal_index_truncate(index, record->index);
+    }
+    if (record->kind == WAL_KIND_RESET) return KTH_OK;
+    struct wal_item item = {
+        .place = place,
+        .term = record->term,
+        .payload_bytes = record->payload_bytes,
+        .type = record->type,
+    };
+    if (!wal_index_push(index, &item)) {
+        return error_set(r->err, KTH_ERR_NOMEM, "no memory for the index of the log");
+    }
+    return KTH_OK;
+}
+
+/* Looks at everything behind the end of the log. A sound record there that says that the end was
+ * durable once proves damage: the log went on and must not be cut. @offset: where to begin. */
+static enum kth_status behind_end_check(struct recovery *r, uint32_t offset)
+{
+    struct wal_recovered *out = r->out;
+    const struct wal_header *header = &r->header;
+    uint32_t dirty_end = 0;
+    while (offset < header->segment_bytes) {
+        struct wal_record record;
+        bool header_sound = header->segment_bytes - offset >= WAL_RECORD_BYTES &&
+                            wal_record_decode(r->bytes + offset, header->nonce, offset, &record);
+        if (header_sound && record.mark > out->end) {
+            return damaged(r, out->end, "a later record says that it was safely written");
+        }
+        if (header_sound || (!header->recycled && get_u64(r->bytes + offset) != 0)) {
+            dirty_end = offset + (header_sound ? WAL_RECORD_BYTES : 8u);
+        }
+        offset += 8;
+    }
+    if (dirty_end == 0) return KTH_OK;
+    if (r->leftover_count == sizeof(r->leftovers) / sizeof(r->leftovers[0])) {
+        return damaged(r, out->end, "it is followed by unfinished writes in too many segments");
+    }
+    r->leftovers[r->leftover_count++] = (struct leftover){.seq = header->seq, .end = dirty_end};
+    return KTH_OK;
+}
+
+/* Reads the segment that is loaded up to its end record or the end of the log. */
+static enum kth_status segment_scan(struct recovery *r, size_t number)
+{
+    struct wal_recovered *out = r->out;
+    uint32_t offset = WAL_HEADER_BYTES;
+    if (r->end_found) return behind_end_check(r, offset);
+    for (;;) {
+        uint64_t place = wal_place(r->header.seq, offset);
+        struct wal_record record;
+        if (!record_at(r, offset, &record)) {
+            r->end_found = true;
+            out->end = place;
+            out->active = number;
+            return behind_end_check(r, offset);
+        }
+        enum kth_status status = record_take(r, place, &record);
+        if (status != KTH_OK) return status;
+        if (record.kind == WAL_KIND_END) return KTH_OK;
+        offset += wal_record_span(record.payload_bytes);
+    }
+}
+
+static enum kth_status segments_scan(struct recovery *r)
+{
+    struct wal_recovered *out = r->out;
+    for (size_t i = 0; i < out->segment_count; i++) {
+        enum kth_status status = segment_load(r, i);
+        if (status != KTH_OK) return status;
+        out->segments[i].header = r->header;
+        status = segment_scan(r, i);
+        if (status != KTH_OK) return status;
+    }
+    if (out->segment_count > 0 && !r->end_found) {
+        /* The next segment is there, durably, before an end record is written. */
+        uint64_t next = out->segments[out->segment_count - 1].header.seq + 1;
+        return error_set(r->err, KTH_ERR_CORRUPT, "log segment wal-%016llx is missing; %s",
+                         (unsigned long long)next, STORAGE_ADVICE);
+    }
+    return KTH_OK;
+}
+
+/* ---- Making it durable ---- */
+
+/* Writes the records of segment @number that no mark vouches for once more and syncs them. Written
+ * again, because after a sync that failed the page cache may show what never reached the disk. */
+static enum kth_status segment_settle(struct recovery *r, size_t number)
+{
+    struct wal_recovered *out = r->out;
+    struct wal_segment *segment = &out->segments[number];
+    uint64_t seq = segment->header.seq;
+    uint32_t from = WAL_HEADER_BYTES;
+    uint32_t to = segment->header.segment_bytes;
+    uint32_t wipe_end = 0;
+    if (seq == wal_place_seq(out->mark)) from = wal_place_offset(out->mark);
+    if (seq == wal_place_seq(out->end)) to = wal_place_offset(out->end);
+    if (number > out->active) to = from = WAL_HEADER_BYTES;
+    for (size_t i = 0; i < r->leftover_count; i++) {
+        if (r->leftovers[i].seq == seq) wipe_end = r->leftovers[i].end;
+    }
+    if (from >= to && wipe_end <= to) return KTH_OK;
+
+    enum kth_status status = segment_load(r, number);
+    if (status == KTH_OK) {
+        status = wal_segment_open(r->disk, seq, WAL_WRITER, &segment->writer, r->err);
+    }
+    if (status == KTH_OK && from < to) {
+        struct slice piece = slice_of(r->bytes + from, to - from);
+        status = r->disk->ops->write(segment->writer, from, &piece, 1, r->err);
+    }
+    if (status == KTH_OK) {
+        status = wal_segment_zero(r->disk, segment->writer, to, wipe_end, r->err);
+    }
+    if (status == KTH_OK) status = r->disk->ops->sync(segment->writer, r->err);
+    if (number < out->active) {
+        r->disk->ops->close(segment->writer);
+        segment->writer = NULL;
+    }
+    return status;
+}
+
+static enum kth_status settle(struct recovery *r)
+{
+    struct wal_recovered *out = r->out;
+    for (size_t i = 0; i < out->segment_count; i++) {
+        if (out->segments[i].header.seq < wal_place_seq(out->mark)) continue;
+        enum kth_status status = segment_settle(r, i);
+        if (status != KTH_OK) return status;
+    }
+    out->cut = r->leftover_count > 0;
+    if (out->cut && r->options->on_note != NULL) {
+        char text[160];
+        (void)snprintf(text, sizeof(text),
+                       "log: an unfinished write after wal-%016llx offset %u was cut off; nothing "
+                       "before it is affected",
+                       (unsigned long long)wal_place_seq(out->end), wal_place_offset(out->end));
+        r->options->on_note(r->options->context, text);
+    }
+    return KTH_OK;
+}
+
+/* ---- Telling the caller ---- */
+
+static enum kth_status entries_tell(struct recovery *r,
+                                    void (*each)(void *context, const struct wal_entry *entry))
+{
+    const struct wal_recovered *out = r->out;
+    uint64_t loaded_seq = 0;
+    for (uint64_t at = out->index.first; at <= wal_index_last(&out->index); at++) {
+        const struct wal_item *item = wal_index_find(&out->index, at);
+        KTH_ASSERT(item != NULL);
+        uint64_t seq = wal_place_seq(item->place);
+        if (seq != loaded_seq) {
+            enum kth_status status = segment_load(r, (size_t)(seq - out->segments[0].header.seq));
+            if (status != KTH_OK) return status;
+            loaded_seq = seq;
+        }
+        size_t payload_at = wal_place_offset(item->place) + WAL_RECORD_BYTES;
+        struct wal_entry entry = {
+            .index = at,
+            .term = item->term,
+            .type = item->type,
+            .payload = slice_of(r->bytes + payload_at, item->payload_bytes),
+        };
+        each(r->options->context, &entry);
+    }
+    return KTH_OK;
+}
+
+enum kth_status wal_recover(const struct wal_options *options,
+                            void (*each)(void *context, const struct wal_entry *entry),
+                            struct wal_recovered *out, struct error *err)
+{
+    struct recovery r = {.options = options, .disk = options->disk, .out = out, .err = err};
+    *out = (struct wal_recovered){.segments = NULL};
+    wal_index_init(&out->index, 1);
+    buffer_init(&r.buffer, WAL_SEGMENT_BYTES_MAX);
+
+    enum kth_status status = segments_list(&r);
+    if (status == KTH_OK) status = segments_scan(&r);
+    if (status == KTH_OK) status = settle(&r);
+    if (status == KTH_OK) status = entries_tell(&r, each);
+    buffer_release(&r.buffer);
+    if (status != KTH_OK) {
+        for (size_t i = 0; i < out->segment_count; i++) {
+            wal_segment_close(options->disk, &out->segments[i]);
+        }
+        free(out->segments);
+        wal_index_release(&out->index);
+    }
+    return status;
+}

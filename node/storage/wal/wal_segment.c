@@ -1,0 +1,193 @@
+#include "node/storage/wal/wal_segment.h"
+#include "node/storage/repair_hints.h"
+
+#include "raft_fsm/base/assert.h"
+
+#define ZEROS_BYTES  (64u * 1024)
+#define ZEROS_PIECES 16u
+/* Zeros go out with a sync after each so many bytes: one sync of a whole segment would make the
+ * writer's small ones wait behind it. */
+#define ZEROS_SYNC_BYTES (4u * 1024 * 1024)
+
+static const uint8_t zeros[ZEROS_BYTES];
+
+void wal_segment_close(struct disk *disk, struct wal_segment *segment)
+{
+    disk->ops->close(segment->writer);
+    disk->ops->close(segment->reader);
+    segment->writer = NULL;
+    segment->reader = NULL;
+}
+
+enum kth_status wal_segment_open(struct disk *disk, uint64_t seq, int flags,
+                                 struct disk_file **file, struct error *err)
+{
+    char name[WAL_NAME_SIZE];
+    if (*file != NULL) return KTH_OK;
+    wal_name(seq, name);
+    return disk->ops->open(disk, name, flags, file, err);
+}
+
+enum kth_status wal_segment_zero(struct disk *disk, struct disk_file *file, uint32_t offset,
+                                 uint32_t end, struct error *err)
+{
+    uint32_t unsynced = 0;
+    while (offset < end) {
+        struct slice pieces[ZEROS_PIECES];
+        size_t count = 0;
+        uint32_t total = 0;
+        while (count < ZEROS_PIECES && offset + total < end) {
+            uint32_t size = end - offset - total;
+            if (size > ZEROS_BYTES) size = ZEROS_BYTES;
+            pieces[count++] = slice_of(zeros, size);
+            total += size;
+        }
+        enum kth_status status = disk->ops->write(file, offset, pieces, count, err);
+        if (status != KTH_OK) return status;
+        offset += total;
+        unsynced += total;
+        if (unsynced >= ZEROS_SYNC_BYTES && offset < end) {
+            status = disk->ops->sync(file, err);
+            if (status != KTH_OK) return status;
+            unsynced = 0;
+        }
+    }
+    return KTH_OK;
+}
+
+/* Takes the old segment's file under the temporary name. The folder is synced before its content
+ * changes: otherwise a crash could show the new header under the old name. */
+static enum kth_status file_recycle(struct disk *disk, uint64_t seq, struct disk_file **file_out,
+                                    struct error *err)
+{
+    char name[WAL_NAME_SIZE];
+    wal_name(seq, name);
+    enum kth_status status = disk->ops->rename(disk, name, WAL_NAME_TMP, err);
+    if (status == KTH_OK) status = disk->ops->sync_dir(disk, err);
+    if (status != KTH_OK) return status;
+    return disk->ops->open(disk, WAL_NAME_TMP, DISK_OPEN_WRITE | DISK_OPEN_LOG, file_out, err);
+}
+
+static enum kth_status file_create(struct disk *disk, uint32_t bytes, struct disk_file **file_out,
+                                   struct error *err)
+{
+    uint64_t free_bytes = 0;
+    /* A full disk may have taken no removal either; what is left takes the space that is looked for. */
+    enum kth_status status = disk->ops->remove(disk, WAL_NAME_TMP, err);
+    if (status == KTH_OK || status == KTH_ERR_NOT_FOUND) {
+        status = disk->ops->free_bytes(disk, &free_bytes, err);
+    }
+    if (status != KTH_OK) return status;
+    /* Asked first, so that a disk that is nearly full is not filled to the last byte in vain. */
+    if (free_bytes < bytes) {
+        return error_set(err, KTH_ERR_NOSPACE,
+                         "a log segment needs %u bytes, the disk has only %llu left", bytes,
+                         (unsigned long long)free_bytes);
+    }
+    const int flags = DISK_OPEN_WRITE | DISK_OPEN_CREATE | DISK_OPEN_LOG;
+    status = disk->ops->open(disk, WAL_NAME_TMP, flags, file_out, err);
+    /* A quota is not in what is free, and shows only as a refusal. */
+    if (status == KTH_OK) status = disk->ops->reserve(*file_out, bytes, err);
+    if (status != KTH_OK) return status;
+    return wal_segment_zero(disk, *file_out, 0, bytes, err);
+}
+
+enum kth_status wal_segment_make(struct disk *disk, const struct wal_header *header,
+                                 uint64_t recycle_seq, struct disk_file **writer_out,
+                                 struct error *err)
+{
+    KTH_ASSERT(header->recycled == (recycle_seq != 0));
+    KTH_ASSERT(header->segment_bytes >= WAL_SEGMENT_BYTES_MIN);
+    uint8_t block[WAL_HEADER_BYTES];
+    char name[WAL_NAME_SIZE];
+    struct disk_file *file = NULL;
+    struct error ignored;
+    wal_header_encode(header, block);
+    const struct slice piece = slice_of(block, sizeof(block));
+
+    enum kth_status status = recycle_seq != 0
+                                 ? file_recycle(disk, recycle_seq, &file, err)
+                                 : file_create(disk, header->segment_bytes, &file, err);
+    if (status != KTH_OK) goto done;
+    status = disk->ops->write(file, 0, &piece, 1, err);
+    if (status == KTH_OK) status = disk->ops->sync(file, err);
+    if (status != KTH_OK) goto done;
+    wal_name(header->seq, name);
+    status = disk->ops->rename(disk, WAL_NAME_TMP, name, err);
+    if (status == KTH_OK) status = disk->ops->sync_dir(disk, err);
+    if (status != KTH_OK) goto done;
+    *writer_out = file;
+    file = NULL; /* handed over */
+
+done:
+    if (file != NULL) {
+        disk->ops->close(file);
+        (void)disk->ops->remove(disk, WAL_NAME_TMP, &ignored);
+    }
+    return status;
+}
+
+enum kth_status wal_segment_remove(struct disk *disk, uint64_t seq, struct error *err)
+{
+    char name[WAL_NAME_SIZE];
+    wal_name(seq, name);
+    enum kth_status status = disk->ops->remove(disk, name, err);
+    if (status != KTH_OK && status != KTH_ERR_NOT_FOUND) return status;
+    return disk->ops->sync_dir(disk, err);
+}
+
+static enum kth_status read_all(struct disk *disk, struct disk_file *file, uint64_t seq,
+                                struct buffer *bytes, struct error *err)
+{
+    uint64_t size = 0;
+    enum kth_status status = disk->ops->size(file, &size, err);
+    if (status != KTH_OK) return status;
+    if (size < WAL_SEGMENT_BYTES_MIN || size > WAL_SEGMENT_BYTES_MAX) {
+        return error_set(err, KTH_ERR_CORRUPT, "wal-%016llx is %llu bytes long, no segment is; %s",
+                         (unsigned long long)seq, (unsigned long long)size, STORAGE_ADVICE);
+    }
+    buffer_clear(bytes);
+    uint8_t *to = buffer_grow(bytes, (size_t)size);
+    if (to == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory to read a log segment");
+    return disk->ops->read(file, 0, to, (size_t)size, err);
+}
+
+/* The header of the segment that was read: sound, and of this file. */
+static enum kth_status header_check(uint64_t seq, const struct buffer *bytes,
+                                    struct wal_header *header_out, struct error *err)
+{
+    struct wal_header header = {0};
+    enum kth_status status = wal_header_decode(bytes->data, &header);
+    if (status == KTH_ERR_VERSION) {
+        return error_set(err, status, "wal-%016llx was written by a later version of kathikond",
+                         (unsigned long long)seq);
+    }
+    if (status != KTH_OK) {
+        return error_set(err, status, "wal-%016llx: its header is damaged; %s",
+                         (unsigned long long)seq, STORAGE_ADVICE);
+    }
+    if (header.seq != seq) {
+        return error_set(err, KTH_ERR_CORRUPT,
+                         "wal-%016llx holds segment %016llx: a file was renamed or copied; %s",
+                         (unsigned long long)seq, (unsigned long long)header.seq, STORAGE_ADVICE);
+    }
+    if (header.segment_bytes != bytes->size) {
+        return error_set(
+            err, KTH_ERR_CORRUPT, "wal-%016llx is %zu bytes long, its header says %u; %s",
+            (unsigned long long)seq, bytes->size, header.segment_bytes, STORAGE_ADVICE);
+    }
+    *header_out = header;
+    return KTH_OK;
+}
+
+enum kth_status wal_segment_load(struct disk *disk, uint64_t seq, struct buffer *bytes,
+                                 struct wal_header *header_out, struct error *err)
+{
+    struct disk_file *file = NULL;
+    enum kth_status status = wal_segment_open(disk, seq, DISK_OPEN_READ, &file, err);
+    if (status != KTH_OK) return status;
+    status = read_all(disk, file, seq, bytes, err);
+    disk->ops->close(file);
+    if (status != KTH_OK) return status;
+    return header_check(seq, bytes, header_out, err);
+}

@@ -1,0 +1,194 @@
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+
+#include "node/storage/wal/wal_internal.h"
+#include "raft_fsm/base/assert.h"
+
+#define SPARES_MAX     2u /* old segments are recycled up to so many empty ones */
+#define IDLE_MS        100u
+#define SPACE_RETRY_MS 1000u
+
+/* ---- Segments ---- */
+
+void wal_note(struct wal *wal, const char *text)
+{
+    if (wal->options.on_note != NULL) wal->options.on_note(wal->options.context, text);
+}
+
+struct wal_header wal_header_next(const struct wal_options *options, uint64_t seq, bool recycled)
+{
+    return (struct wal_header){
+        .seq = seq,
+        .nonce = XXH3_64bits_withSeed(&seq, sizeof(seq), options->seed),
+        .segment_bytes = options->segment_bytes,
+        .recycled = recycled,
+    };
+}
+
+bool wal_segment_push(struct wal *wal, const struct wal_header *header, struct disk_file *writer)
+{
+    if (wal->segment_count == wal->segment_capacity) {
+        size_t capacity = wal->segment_capacity * 2 + 8;
+        struct wal_segment *segments = realloc(wal->segments, capacity * sizeof(segments[0]));
+        if (segments == NULL) return false;
+        wal->segments = segments;
+        wal->segment_capacity = capacity;
+    }
+    wal->segments[wal->segment_count++] = (struct wal_segment){.header = *header, .writer = writer};
+    return true;
+}
+
+/* The first segment that must stay. One is needed as long as it holds an entry that is, and the one
+ * with the last durable entry always stays, so that the log knows where it ended. */
+static uint64_t keep_seq(const struct wal *wal)
+{
+    if (wal->anchor == 0 || wal->op_hold > wal->op_told) return wal->segments[0].header.seq;
+    uint64_t at = wal->keep_index > wal->index.first ? wal->keep_index : wal->index.first;
+    uint64_t seq = wal_place_seq(wal->anchor);
+    const struct wal_item *item = wal_index_find(&wal->index, at);
+    if (item != NULL && wal_place_seq(item->place) < seq) seq = wal_place_seq(item->place);
+    return seq;
+}
+
+/* Forgets the first @count segments; their files are for the chores to remove. */
+static void segments_retire(struct wal *wal, size_t count)
+{
+    KTH_ASSERT(count <= wal->active);
+    if (count == 0) return;
+    for (size_t i = 0; i < count; i++) {
+        wal_segment_close(wal->disk, &wal->segments[i]);
+    }
+    wal->segment_count -= count;
+    wal->active -= count;
+    memmove(wal->segments, wal->segments + count, wal->segment_count * sizeof(wal->segments[0]));
+    wal_index_drop_before(&wal->index, wal_place(wal->segments[0].header.seq, 0));
+}
+
+static void chores_run(struct disk_work *work)
+{
+    struct wal *wal = work->context;
+    struct wal_chores *chores = &wal->chores;
+    while (chores->remove_from < chores->remove_end) {
+        chores->status = wal_segment_remove(wal->disk, chores->remove_from, &chores->err);
+        if (chores->status != KTH_OK) return;
+        chores->remove_from++;
+    }
+    chores->status = KTH_OK;
+    if (chores->make.seq == 0) return;
+    chores->status = wal_segment_make(wal->disk, &chores->make, chores->recycle_seq, &chores->made,
+                                      &chores->err);
+    if (chores->status == KTH_OK && chores->recycle_seq != 0) chores->remove_from++;
+}
+
+static void chores_done(struct disk_work *work)
+{
+    struct wal *wal = work->context;
+    struct wal_chores *chores = &wal->chores;
+    chores->busy = false;
+    if (wal->closing) {
+        wal->disk->ops->close(chores->made);
+        wal_close_finish(wal);
+        return;
+    }
+    struct error err = chores->err;
+    if (chores->status == KTH_ERR_NOSPACE || chores->status == KTH_ERR_NOMEM) { /* both pass */
+        if (!wal->space_short) wal_note(wal, err.text);
+        wal->space_short = true;
+        wal->space_retry_ms = wal->now_ms + SPACE_RETRY_MS;
+    } else if (chores->status != KTH_OK) {
+        wal_fail(wal, &err);
+    } else {
+        if (chores->made != NULL && !wal_segment_push(wal, &chores->make, chores->made)) {
+            wal->disk->ops->close(chores->made);
+            (void)error_set(&err, KTH_ERR_NOMEM, "no memory for the list of segments");
+            wal_fail(wal, &err);
+        }
+        if (wal->space_short) wal_note(wal, "log: there is disk space for the next segment again");
+        wal->space_short = false;
+    }
+    wal_chores_consider(wal);
+    wal_fatal_tell(wal);
+}
+
+void wal_chores_consider(struct wal *wal)
+{
+    struct wal_chores *chores = &wal->chores;
+    if (chores->busy || wal->failed || wal->closing) return;
+
+    uint64_t first = wal->segments[0].header.seq;
+    uint64_t keep = keep_seq(wal);
+    KTH_ASSERT(keep >= first);
+    size_t retire = (size_t)(keep - first);
+    size_t spares = wal_spare_count(wal);
+    bool may_retry = !wal->space_short || wal->now_ms >= wal->space_retry_ms;
+    bool left = chores->remove_from < first && may_retry; /* by a job that failed */
+    bool recycle = retire > 0 && spares < SPARES_MAX &&
+                   wal->segments[retire - 1].header.segment_bytes == wal->options.segment_bytes;
+    bool create = !recycle && spares == 0 && (retire > 0 || may_retry);
+    if (retire == 0 && !create && !left) return;
+
+    chores->remove_end = recycle ? keep - 1 : keep;
+    chores->recycle_seq = recycle ? keep - 1 : 0;
+    chores->make.seq = 0;
+    if (recycle || create) {
+        uint64_t next = wal->segments[wal->segment_count - 1].header.seq + 1;
+        KTH_ASSERT(next <= WAL_SEQ_MAX);
+        chores->make = wal_header_next(&wal->options, next, recycle);
+    }
+    segments_retire(wal, retire);
+    chores->busy = true;
+    chores->made = NULL;
+    chores->work = (struct disk_work){.run = chores_run, .done = chores_done, .context = wal};
+    wal->disk->ops->run(wal->disk, DISK_LANE_POOL, &chores->work);
+}
+
+void wal_compact(struct wal *wal, uint64_t index)
+{
+    if (index <= wal->keep_index) return;
+    wal->keep_index = index;
+    wal_chores_consider(wal);
+}
+
+/* ---- Upkeep ---- */
+
+/* Writes a mark into the next page: a mark in the same one as the last entries could be lost
+ * together with them. A mark with a payload of zeros fills this page. */
+static void mark_put(struct wal *wal)
+{
+    static const uint8_t zeros[2 * WAL_PAGE_BYTES];
+    uint32_t used = wal_place_offset(wal->end) % WAL_PAGE_BYTES;
+    uint32_t fill = used == 0 ? 0 : WAL_PAGE_BYTES - used;
+    if (fill > 0 && fill < WAL_RECORD_BYTES) fill += WAL_PAGE_BYTES;
+    struct wal_record record = {.kind = WAL_KIND_MARK};
+    if (!wal_fits(wal, (uint64_t)fill + WAL_RECORD_BYTES, WAL_RECORD_BYTES)) fill = 0;
+    if (!wal_fits(wal, WAL_RECORD_BYTES, WAL_RECORD_BYTES)) return;
+    if (fill > 0) wal_put(wal, &record, slice_of(zeros, fill - WAL_RECORD_BYTES));
+    wal_put(wal, &record, slice_of(NULL, 0));
+    wal_flush(wal);
+}
+
+/* After a pause says in the log that all before is durable: without that, damage to the last group
+ * could not be told from a torn write. */
+static void mark_idle(struct wal *wal)
+{
+    bool quiet = !wal->writing && !wal->stalled && wal->fill->run_count == 0;
+    if (!quiet || wal->marked >= wal->content) return;
+    if (wal->idle_place != wal->durable) {
+        wal->idle_place = wal->durable;
+        wal->idle_ms = wal->now_ms;
+        return;
+    }
+    if (wal->now_ms - wal->idle_ms >= IDLE_MS) mark_put(wal);
+}
+
+void wal_upkeep(struct wal *wal, uint64_t mono_ms)
+{
+    wal->now_ms = mono_ms;
+    if (!wal->failed) {
+        wal_stall_end(wal);
+        mark_idle(wal);
+        wal_chores_consider(wal);
+    }
+    wal_fatal_tell(wal);
+}

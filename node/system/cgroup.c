@@ -1,0 +1,67 @@
+#include "node/system/process.h"
+
+#include <limits.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+
+/* The number in @path; "max" and a file that is not there limit nothing. */
+static uint64_t limit_in(const char *path)
+{
+    unsigned long long bytes = 0;
+    FILE *file = fopen(path, "re");
+    if (file == NULL) return UINT64_MAX;
+    bool is_number = fscanf(file, "%llu", &bytes) == 1; /* NOLINT(cert-err34-c) */
+    (void)fclose(file);
+    return is_number ? bytes : UINT64_MAX;
+}
+
+/* From @group up to the root. In a container the path may be the host's: what is not there is passed over, and the
+ * container's own group is the root that it sees. */
+static uint64_t smallest(const char *folder, char *group, const char *name)
+{
+    char path[PATH_MAX];
+    uint64_t least = UINT64_MAX;
+    for (;;) {
+        size_t size = strlen(group);
+        while (size > 0 && group[size - 1] == '/') {
+            group[--size] = '\0';
+        }
+        int used = snprintf(path, sizeof path, "%s%s/%s", folder, group, name);
+        uint64_t limit = (size_t)used < sizeof path ? limit_in(path) : UINT64_MAX;
+        if (limit < least) least = limit;
+        char *last = strrchr(group, '/');
+        if (last == NULL) return least;
+        *last = '\0';
+    }
+}
+
+/* @line: "0::/group" for version 2, "4:cpu,memory:/group" for version 1. */
+static uint64_t limit_of(const char *folder, char *line)
+{
+    char path[PATH_MAX];
+    char *rest = line;
+    (void)strsep(&rest, ":");
+    const char *parts = strsep(&rest, ":");
+    if (parts == NULL || rest == NULL) return UINT64_MAX;
+    rest[strcspn(rest, "\n")] = '\0';
+    if (*parts == '\0') return smallest(folder, rest, "memory.max");
+    const char *memory = strstr(parts, "memory");
+    if (memory == NULL) return UINT64_MAX;
+    int used = snprintf(path, sizeof path, "%s/memory", folder);
+    return (size_t)used < sizeof path ? smallest(path, rest, "memory.limit_in_bytes") : UINT64_MAX;
+}
+
+uint64_t control_group_memory(const char *own, const char *folder)
+{
+    char line[PATH_MAX + 64];
+    uint64_t least = UINT64_MAX;
+    FILE *file = fopen(own, "re");
+    if (file == NULL) return least;
+    while (fgets(line, sizeof line, file) != NULL) {
+        uint64_t limit = limit_of(folder, line);
+        if (limit < least) least = limit;
+    }
+    (void)fclose(file);
+    return least;
+}

@@ -1,0 +1,119 @@
+#include "node/system/heap_prefault.h"
+
+#include <malloc.h>
+#include <pthread.h>
+#include <semaphore.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "raft_fsm/base/memory.h"
+
+#define STEP_BYTES (16 * 1024 * 1024)
+#define HUGE_BYTES (2 * 1024 * 1024)
+#define OWN_BYTES  (2 * STEP_BYTES) /* pieces from this size on lie outside the heap */
+
+struct piece {
+    uint8_t *from;
+    size_t size;
+};
+
+static struct {
+    _Atomic(uint8_t *) end; /* as it was seen last */
+    uint8_t *ready;         /* the thread has touched all before it */
+    sem_t changed;
+    pthread_mutex_t lock;
+    struct piece own; /* the last one outside the heap that nobody has touched, or none */
+} heap = {.lock = PTHREAD_MUTEX_INITIALIZER};
+
+/* In pieces: who needs memory meanwhile does not wait for a whole step. */
+static void touch(uint8_t *from, const uint8_t *to)
+{
+    while (from < to) {
+        size_t left = (size_t)(to - from);
+        size_t size = left < HUGE_BYTES ? left : HUGE_BYTES;
+        if (madvise(from, size, MADV_POPULATE_WRITE) != 0) return;
+        from += size;
+    }
+}
+
+static struct piece own_change(struct piece piece)
+{
+    (void)pthread_mutex_lock(&heap.lock);
+    struct piece before = heap.own;
+    heap.own = piece;
+    (void)pthread_mutex_unlock(&heap.lock);
+    return before;
+}
+
+static void *thread_main(void *argument)
+{
+    for (;;) {
+        (void)sem_wait(&heap.changed);
+        uint8_t *end = atomic_load(&heap.end);
+        if (end > heap.ready) touch(heap.ready, end);
+        heap.ready = end;
+        struct piece own = own_change((struct piece){NULL, 0});
+        if (own.size > 0) touch(own.from, own.from + own.size);
+    }
+    return argument;
+}
+
+/* With all signals blocked: they are the loop's. */
+static bool thread_start(void)
+{
+    pthread_t thread;
+    sigset_t all;
+    sigset_t before;
+    (void)sigfillset(&all);
+    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
+    bool started = pthread_create(&thread, NULL, thread_main, NULL) == 0;
+    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+    return started && pthread_detach(thread) == 0;
+}
+
+/* Looks whether the heap has grown, which costs a few instructions if not. Any thread. */
+static void follow(void)
+{
+    uint8_t *seen = atomic_load_explicit(&heap.end, memory_order_relaxed);
+    uint8_t *end = sbrk(0);
+    if (end == seen || !atomic_compare_exchange_strong(&heap.end, &seen, end)) return;
+    if (end > seen) {
+        uint8_t *from = seen - (uintptr_t)seen % HUGE_BYTES;
+        (void)madvise(from, (size_t)(end - from), MADV_HUGEPAGE);
+    }
+    (void)sem_post(&heap.changed);
+}
+
+/* Tables of millions of entries lie outside the heap. One that was given back before the thread comes to it does no
+ * harm: to touch pages does not change them. */
+static void taken(void *memory, size_t size)
+{
+    follow();
+    if (size < OWN_BYTES) return;
+    size_t before = HUGE_BYTES - (uintptr_t)memory % HUGE_BYTES;
+    uint8_t *from = (uint8_t *)memory + before;
+    (void)madvise(from, size - before, MADV_HUGEPAGE);
+    (void)own_change((struct piece){from, size - before});
+    (void)sem_post(&heap.changed);
+}
+
+/* Buffers up to the last of the three lie in the heap, and are not asked for and given back each time. */
+static bool steps_set(void)
+{
+    return mallopt(M_TOP_PAD, STEP_BYTES) != 0 &&            /* NOLINT(concurrency-mt-unsafe) */
+           mallopt(M_TRIM_THRESHOLD, 4 * STEP_BYTES) != 0 && /* NOLINT(concurrency-mt-unsafe) */
+           mallopt(M_MMAP_THRESHOLD, OWN_BYTES) != 0;        /* NOLINT(concurrency-mt-unsafe) */
+}
+
+void heap_grow_in_steps(void)
+{
+    uint8_t *end = sbrk(0);
+    if (!steps_set() || sem_init(&heap.changed, 0, 0) != 0) return;
+    heap.ready = end;
+    atomic_store(&heap.end, end);
+    if (thread_start()) memory_taken = taken;
+}

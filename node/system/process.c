@@ -1,0 +1,118 @@
+#include "node/system/process.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <grp.h>
+#include <libgen.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "raft_fsm/fsm.h"
+
+uint64_t process_raise_fds(uint64_t wanted)
+{
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return 0;
+    if (limit.rlim_cur < wanted) {
+        limit.rlim_cur = limit.rlim_max < wanted ? limit.rlim_max : wanted;
+        (void)setrlimit(RLIMIT_NOFILE, &limit);
+    }
+    return limit.rlim_cur;
+}
+
+uint64_t process_seed(void)
+{
+    uint64_t seed = 0;
+    if (getrandom(&seed, sizeof(seed), 0) == (ssize_t)sizeof(seed)) return seed;
+    struct timespec now = {0};
+    (void)clock_gettime(CLOCK_REALTIME, &now);
+    return (uint64_t)now.tv_nsec ^ (uint64_t)now.tv_sec << 30 ^ (uint64_t)getpid() << 48;
+}
+
+uint64_t process_memory_max(void)
+{
+    uint64_t most = uv_get_total_memory();
+    uint64_t group = control_group_memory(CONTROL_GROUP_OF_SELF, CONTROL_GROUP_FOLDER);
+    struct rlimit own;
+    if (group < most) most = group;
+    if (getrlimit(RLIMIT_AS, &own) == 0 && own.rlim_cur < most) most = own.rlim_cur;
+    return most;
+}
+
+uint32_t process_level(void)
+{
+    const char *pretended = getenv("KTH_PRETEND_LEVEL"); /* NOLINT(concurrency-mt-unsafe) */
+    unsigned long level = pretended == NULL ? 0 : strtoul(pretended, NULL, 10);
+    return level >= 1 && level <= FSM_LEVEL + 1 ? (uint32_t)level : FSM_LEVEL;
+}
+
+void process_pause(uint32_t ms)
+{
+    struct timespec time = {.tv_sec = ms / 1000, .tv_nsec = (long)(ms % 1000) * 1000000};
+    (void)nanosleep(&time, NULL);
+}
+
+/* Of @path, or of the last folder on the way to it that is there. */
+static bool find_owner(const char *path, struct stat *about_out)
+{
+    char *copy = strdup(path);
+    char *folder = copy;
+    int code = copy == NULL ? -1 : stat(folder, about_out);
+    while (copy != NULL && code != 0 && errno == ENOENT) { /* up to / or ., which are there */
+        folder = dirname(folder);                          /* NOLINT(concurrency-mt-unsafe) */
+        code = stat(folder, about_out);
+    }
+    free(copy);
+    return code == 0;
+}
+
+enum kth_status process_become_owner(const char *path, struct error *err)
+{
+    struct stat about;
+    if (geteuid() != 0 || !find_owner(path, &about) || about.st_uid == 0) return KTH_OK;
+    const struct passwd *user = getpwuid(about.st_uid); /* NOLINT(concurrency-mt-unsafe) */
+    gid_t group = user == NULL ? about.st_gid : user->pw_gid;
+    int code = user == NULL ? setgroups(0, NULL) : initgroups(user->pw_name, group);
+    if (code != 0 || setgid(group) != 0 || setuid(about.st_uid) != 0) {
+        return error_sys(err, errno, "cannot become user %u, to whom '%.120s' belongs",
+                         (unsigned)about.st_uid, path);
+    }
+    return KTH_OK;
+}
+
+uint64_t process_fds(void)
+{
+    uint64_t count = 0;
+    DIR *folder = opendir("/proc/self/fd");
+    if (folder == NULL) return 0;
+    while (readdir(folder) != NULL) { /* NOLINT(concurrency-mt-unsafe) */
+        count++;
+    }
+    (void)closedir(folder);
+    return count > 3 ? count - 3 : 0; /* itself and the two dots */
+}
+
+struct process_usage process_usage(void)
+{
+    struct process_usage found = {.memory_bytes = 0};
+    struct rusage usage = {0};
+    unsigned long long pages = 0;
+    FILE *file = fopen("/proc/self/statm", "re");
+    if (file != NULL) {
+        if (fscanf(file, "%*s %llu", &pages) != 1) pages = 0; /* NOLINT(cert-err34-c) */
+        (void)fclose(file);
+    }
+    found.memory_bytes = pages * (uint64_t)sysconf(_SC_PAGESIZE);
+    (void)getrusage(RUSAGE_SELF, &usage);
+    found.cpu_ms = (uint64_t)(usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) * 1000 +
+                   (uint64_t)(usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1000;
+    return found;
+}

@@ -1,0 +1,132 @@
+/* apply_job_admin.c - what an operator does to single jobs: retry, delete, change. */
+#include "raft_fsm/apply/commands.h"
+#include "raft_fsm/state/transition.h"
+#include "raft_fsm/state/transition_keys.h"
+#include "raft_fsm/state/transition_queue.h"
+
+uint32_t job_wanted(const struct fsm *fsm, const struct kth_id *id, uint16_t type,
+                    struct buffer *out)
+{
+    uint32_t slot = job_table_find(&fsm->jobs, id);
+    if (slot != SLOT_NONE && job_at(&fsm->jobs, slot)->state != JOB_GONE) return slot;
+    result_encode_status(out, type, KTH_ERR_NOT_FOUND, "no job has that id");
+    return SLOT_NONE;
+}
+
+void refuse_key(uint16_t type, const struct kth_id *holder, struct buffer *out)
+{
+    static const char tail[] = " holds its unique key now";
+    char why[4 + KTH_ID_TEXT_SIZE + sizeof(tail)] = "job ";
+    kth_id_format(holder, why + 4);
+    memcpy(why + 4 + KTH_ID_TEXT_SIZE - 1, tail, sizeof(tail));
+    result_encode_status(out, type, KTH_ERR_DUPLICATE, why);
+}
+
+/* Asked again, a retry of a job that is available already changes nothing. */
+void apply_retry(struct fsm *fsm, const struct command *command, struct buffer *out)
+{
+    uint32_t slot = job_wanted(fsm, &command->retry.id, COMMAND_RETRY, out);
+    if (slot == SLOT_NONE) return;
+    uint32_t rival = SLOT_NONE;
+    switch (job_at(&fsm->jobs, slot)->state) {
+    case KTH_JOB_AVAILABLE: break;
+    case KTH_JOB_RETRYABLE:
+    case KTH_JOB_DISCARDED:
+    case KTH_JOB_CANCELLED:
+        rival = keys_rival(fsm, job_at(&fsm->jobs, slot));
+        if (rival != SLOT_NONE) {
+            refuse_key(COMMAND_RETRY, &job_at(&fsm->jobs, rival)->id, out);
+            return;
+        }
+        transition_retry(fsm, slot, (command->retry.flags & RETRY_KEEP_ATTEMPTS) != 0);
+        break;
+    case KTH_JOB_EXECUTING:
+        result_encode_status(out, COMMAND_RETRY, KTH_ERR_EXECUTING, "the job is executing");
+        return;
+    case KTH_JOB_COMPLETED:
+        result_encode_status(out, COMMAND_RETRY, KTH_ERR_STATE,
+                             "the job is completed; rerun makes a new one of it");
+        return;
+    default:
+        result_encode_status(out, COMMAND_RETRY, KTH_ERR_STATE,
+                             "the job is scheduled; change its time instead");
+        return;
+    }
+    moved_result(fsm, COMMAND_RETRY, slot, out);
+}
+
+void apply_delete(struct fsm *fsm, const struct command *command, struct buffer *out)
+{
+    uint32_t slot = job_wanted(fsm, &command->delete.id, COMMAND_DELETE, out);
+    if (slot == SLOT_NONE) return;
+    const struct job *job = job_at(&fsm->jobs, slot);
+    if (job->state == KTH_JOB_EXECUTING) {
+        result_encode_status(out, COMMAND_DELETE, KTH_ERR_EXECUTING,
+                             "the job is executing; cancel it first");
+        return;
+    }
+    if (!job_is_finished(job)) {
+        result_encode_status(out, COMMAND_DELETE, KTH_ERR_STATE,
+                             "the job has not ended; cancel it first");
+        return;
+    }
+    transition_remove(fsm, slot);
+    result_encode_status(out, COMMAND_DELETE, KTH_OK, NULL);
+}
+
+/* Finds or makes the queue that a change names; false: a limit is reached, and the result is written. */
+static bool target_queue(struct fsm *fsm, struct slice name, uint32_t *queue_out,
+                         struct buffer *out)
+{
+    uint32_t queue = queue_table_find(&fsm->queues, name);
+    if (queue == SLOT_NONE) {
+        const char *why = NULL;
+        enum kth_status status = queue_room(fsm, &why);
+        if (status != KTH_OK) {
+            result_encode_status(out, COMMAND_CHANGE, status, why);
+            return false;
+        }
+        queue = transition_queue_add(fsm, name);
+    }
+    *queue_out = queue;
+    return true;
+}
+
+/* True if the job is as the change wants it: a change that is asked again moves nothing. */
+static bool is_changed(const struct fsm *fsm, const struct job *job, const struct job_change *to)
+{
+    if (job->priority != to->priority || job->queue != to->queue) return false;
+    if (!to->has_schedule) return true;
+    if (to->schedule_ms <= fsm->core.wall_ms) {
+        bool waits = (job->flags & JOB_FLAG_WAITS) != 0; /* for others, however early it may run */
+        return waits ? job->available_ms == 0 : job_is_claimable(job);
+    }
+    return job->scheduled_ms == to->schedule_ms && job->available_ms == to->schedule_ms;
+}
+
+void apply_change(struct fsm *fsm, const struct command *command, struct buffer *out)
+{
+    const struct command_change *change = &command->change;
+    uint32_t slot = job_wanted(fsm, &change->id, COMMAND_CHANGE, out);
+    if (slot == SLOT_NONE) return;
+    const struct job *job = job_at(&fsm->jobs, slot);
+    if (job->state == KTH_JOB_EXECUTING) {
+        result_encode_status(out, COMMAND_CHANGE, KTH_ERR_EXECUTING, "the job is executing");
+        return;
+    }
+    if (job_is_finished(job)) {
+        result_encode_status(out, COMMAND_CHANGE, KTH_ERR_STATE, "the job has ended");
+        return;
+    }
+    struct job_change to = {
+        .queue = job->queue,
+        .priority = (change->mask & CHANGE_PRIORITY) != 0 ? change->priority : job->priority,
+        .has_schedule = (change->mask & CHANGE_SCHEDULE) != 0,
+        .schedule_ms = change->schedule_at_ms,
+    };
+    if ((change->mask & CHANGE_QUEUE) != 0 && !target_queue(fsm, change->queue, &to.queue, out)) {
+        return;
+    }
+    if (!is_changed(fsm, job_at(&fsm->jobs, slot), &to)) transition_change(fsm, slot, &to);
+    moved_result(fsm, COMMAND_CHANGE, slot, out);
+}

@@ -1,0 +1,52 @@
+#include "raft_fsm/base/suggest.h"
+
+#include <string.h>
+
+#define SHORT 4u /* a word of fewer letters is another one after two slips */
+
+static unsigned least(unsigned a, unsigned b)
+{
+    return a < b ? a : b;
+}
+
+/* Slips between both, as the optimal string alignment counts them. */
+static unsigned slips(struct slice a, struct slice b)
+{
+    unsigned rows[3][NEAREST_NAME_MAX + 1]; /* the one before the last, the last, this one */
+    for (size_t i = 0; i <= a.size; i++) {
+        unsigned *row = rows[i % 3];
+        const unsigned *last = rows[(i + 2) % 3];
+        const unsigned *before = rows[(i + 1) % 3];
+        for (size_t k = 0; k <= b.size; k++) {
+            if (i == 0 || k == 0) {
+                row[k] = (unsigned)(i + k);
+                continue;
+            }
+            bool same = a.data[i - 1] == b.data[k - 1];
+            row[k] = least(last[k - 1] + (same ? 0 : 1), least(last[k], row[k - 1]) + 1);
+            if (i > 1 && k > 1 && a.data[i - 1] == b.data[k - 2] &&
+                a.data[i - 2] == b.data[k - 1]) {
+                row[k] = least(row[k], before[k - 2] + 1);
+            }
+        }
+    }
+    return rows[a.size % 3][b.size];
+}
+
+void nearest_init(struct nearest *nearest, struct slice wanted)
+{
+    *nearest = (struct nearest){.wanted = wanted, .apart = wanted.size < SHORT ? 2 : 3};
+}
+
+void nearest_look(struct nearest *nearest, const char *name)
+{
+    struct slice wanted = nearest->wanted;
+    struct slice there = slice_text(name);
+    if (wanted.size == 0 || wanted.size > NEAREST_NAME_MAX || there.size > NEAREST_NAME_MAX) return;
+    bool begins = wanted.size >= 3 && there.size > wanted.size &&
+                  memcmp(wanted.data, there.data, wanted.size) == 0;
+    unsigned apart = begins ? 1 : slips(wanted, there);
+    if (apart >= nearest->apart) return;
+    nearest->name = name;
+    nearest->apart = apart;
+}

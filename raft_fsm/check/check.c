@@ -1,0 +1,342 @@
+/* check.c - recounts everything from the records, and compares with what is kept in step. */
+#include "raft_fsm/check/check_parts.h"
+#include "raft_fsm/command/command.h"
+#include "raft_fsm/job/job_history.h"
+#include "raft_fsm/state/idle_queues.h"
+#include "raft_fsm/state/queue_limits.h"
+#include "raft_fsm/state/retention.h"
+#include "raft_fsm/state/state.h"
+#include "raft_fsm/state/transition_keys.h"
+
+struct recount {
+    uint64_t hash_sum;
+    uint64_t state_bytes;
+    uint64_t counts[KTH_JOB_STATE_COUNT];
+    uint64_t gone;
+    uint64_t jobs;
+    uint64_t keys;
+    uint64_t due; /* members that each heap must have */
+    uint64_t retire;
+    uint64_t keeps;
+    uint64_t spare;
+    uint64_t rates;
+    uint64_t idle;
+    uint64_t leases;
+    uint64_t listed;     /* jobs found in the lists of the queues */
+    uint64_t in_session; /* and in those of the sessions */
+};
+
+static const char *check_timer(const struct fsm *fsm, uint32_t slot, const struct job *job,
+                               struct recount *sum)
+{
+    const struct timer_heap *heap = &fsm->retire;
+    uint64_t *members = &sum->retire;
+    bool waits = (job->flags & JOB_FLAG_WAITS) != 0; /* for other jobs, not for a time */
+    if (job_is_claimable(job) || job_is_finished(job) || waits) {
+        return job_side_at(&fsm->jobs, slot)->timer_place == 0 ? NULL
+                                                               : "a job has a timer without need";
+    }
+    if (job->state == KTH_JOB_EXECUTING) {
+        heap = &fsm->leases;
+        members = &sum->leases;
+    } else if (job->state == KTH_JOB_SCHEDULED || job->state == KTH_JOB_RETRYABLE) {
+        heap = &fsm->due;
+        members = &sum->due;
+    }
+    struct timer timer = {.due = fsm_job_due(fsm, job), .seq = job->seq, .slot = slot};
+    if (!timer_heap_holds(heap, &timer)) return "a job is not in its heap";
+    (*members)++;
+    return NULL;
+}
+
+static const char *check_holder(const struct fsm *fsm, uint32_t slot, const struct job *job)
+{
+    uint32_t session = job_side_at(&fsm->jobs, slot)->session_slot;
+    if (session >= fsm->sessions.records.slot_count) return "a holder does not exist";
+    const struct session *record = pages_peek(&fsm->sessions.records, session);
+    if (record == NULL || record->number != job->session) return "a holder is another session";
+    return NULL;
+}
+
+static const char *check_job(const struct fsm *fsm, uint32_t slot, const struct job *job,
+                             struct recount *sum)
+{
+    const char *why = job_unsound(job);
+    if (why != NULL) return why;
+    if (!job_history_sound(job)) return "the sum of a history is wrong";
+    if (job->payload != NULL && job_payload_hash(blob_slice(job->payload)) != job->payload_hash) {
+        return "the payload of a job has changed";
+    }
+    if (!blob_is_sound(job->errors) || !blob_is_sound(job->result)) {
+        return "the errors or the result of a job have changed";
+    }
+    if (!check_member_flag(job)) return "the flag of a member of a batch is wrong";
+    if (job_table_find(&fsm->jobs, &job->id) != slot) return "a job is not found by its id";
+    if (job->state == JOB_GONE ? job->queue != 0 : !queue_table_has(&fsm->queues, job->queue)) {
+        return "a job's queue does not exist";
+    }
+    if (job->seq > fsm->core.seq || job->order > fsm->core.order || job->token > fsm->core.token ||
+        job->session > fsm->core.session) {
+        return "a job has a number above the counter";
+    }
+    if (job->state == KTH_JOB_EXECUTING) {
+        why = check_holder(fsm, slot, job);
+        if (why != NULL) return why;
+    }
+    if ((job->flags & JOB_FLAG_KEY) != 0) {
+        if (!keys_has(fsm, slot)) return "a unique key does not lead to the job that holds it";
+        sum->keys++;
+    }
+    sum->jobs++;
+    sum->hash_sum += job_hash(job);
+    sum->state_bytes += job_cost(job);
+    if (job->state == JOB_GONE) {
+        sum->gone++;
+    } else {
+        sum->counts[job->state]++;
+    }
+    return check_timer(fsm, slot, job, sum);
+}
+
+static const char *check_jobs(const struct fsm *fsm, struct recount *sum)
+{
+    for (uint32_t slot = 0; slot < fsm->jobs.records.slot_count; slot++) {
+        const struct job *job = pages_peek(&fsm->jobs.records, slot);
+        if (job == NULL || job->state == 0) continue;
+        const char *why = check_job(fsm, slot, job, sum);
+        if (why != NULL) return why;
+    }
+    if (sum->jobs != fsm->jobs.records.used) return "the number of jobs is wrong";
+    if (sum->jobs != fsm->jobs.by_id.count) return "the index of ids has another number of jobs";
+    if (sum->keys != fsm->jobs.by_key.count) return "the index of keys has another number of jobs";
+    if (sum->gone != fsm->jobs_gone) return "the number of removed jobs is wrong";
+    if (sum->due != fsm->due.count) return "the heap of due jobs has strangers";
+    if (sum->retire != fsm->retire.count) return "the heap of removed jobs has strangers";
+    if (sum->leases != fsm->leases.count) return "the heap of leases has strangers";
+    for (uint32_t state = 1; state < KTH_JOB_STATE_COUNT; state++) {
+        if (sum->counts[state] != fsm->counts[state]) return "a counter of a state is wrong";
+    }
+    return NULL;
+}
+
+/* What each job of a list must be. */
+struct list_kind {
+    uint32_t queue;
+    uint8_t state;
+    bool claimable;
+    uint16_t priority; /* if claimable */
+};
+
+static const char *check_list(const struct fsm *fsm, const struct slot_list *list,
+                              struct list_kind kind, uint64_t *count)
+{
+    struct slot_links links = job_state_links(&fsm->jobs);
+    uint32_t before = SLOT_NONE;
+    uint64_t order = 0;
+    for (uint32_t slot = list->first; slot != SLOT_NONE; slot = slot_list_next(links, slot)) {
+        const struct job *job = job_at(&fsm->jobs, slot);
+        if (job->queue != kind.queue || job->state != kind.state ||
+            job_is_claimable(job) != kind.claimable ||
+            (kind.claimable && job->priority != kind.priority)) {
+            return "a job is in a list of another kind";
+        }
+        if (job->order <= order) return "a list is out of order";
+        if (slot_link_at(links, slot)->prev != before) return "a list is torn";
+        if ((*count)++ > fsm->jobs.records.used) return "a list runs in circles";
+        order = job->order;
+        before = slot;
+    }
+    return list->last == before ? NULL : "the end of a list is wrong";
+}
+
+static const char *check_claimable(const struct fsm *fsm, uint32_t queue,
+                                   uint64_t counts[KTH_JOB_STATE_COUNT])
+{
+    const struct claimable *claimable = &queue_side_at(&fsm->queues, queue)->claimable;
+    for (uint32_t i = 0; i < claimable->count; i++) {
+        const struct bucket *bucket = &claimable->bucket[i];
+        if (i > 0 && bucket->priority <= bucket[-1].priority) return "priorities are out of order";
+        if (slot_list_empty(&bucket->available) && slot_list_empty(&bucket->due)) {
+            return "a priority without jobs is kept";
+        }
+        struct list_kind kind = {queue, KTH_JOB_AVAILABLE, true, bucket->priority};
+        const char *why = check_list(fsm, &bucket->available, kind, &counts[kind.state]);
+        if (why != NULL) return why;
+        kind.state = KTH_JOB_RETRYABLE;
+        why = check_list(fsm, &bucket->due, kind, &counts[kind.state]);
+        if (why != NULL) return why;
+    }
+    return NULL;
+}
+
+static const char *check_gate(const struct fsm *fsm, uint32_t slot, struct recount *sum)
+{
+    const struct queue *queue = queue_at(&fsm->queues, slot);
+    const struct queue_side *side = queue_side_at(&fsm->queues, slot);
+    if (queue_settings_fault(&queue->settings) != NULL) return "the settings of a queue are wrong";
+    if (!rate_sound(&queue->rate, &queue->settings)) return "the bucket of a queue is wrong";
+    if (queue->pause != NULL && (queue->settings.paused == 0 || !blob_is_sound(queue->pause))) {
+        return "the note of a pause is wrong";
+    }
+
+    uint8_t state;
+    struct timer timer = {.due = keep_due(fsm, slot, &state), .seq = slot, .slot = slot};
+    if (timer.due != side->keep_due) return "a queue with finished jobs has another time";
+    if (timer.due != UINT64_MAX) {
+        sum->keeps++;
+        if (!timer_heap_holds(&fsm->keeps, &timer)) return "a queue is not in the heap of keeps";
+    }
+    timer.due = keep_spare_since(fsm, slot);
+    if (timer.due != side->spare_since) return "a queue with completed jobs has another time";
+    if (timer.due != UINT64_MAX) {
+        sum->spare++;
+        if (!timer_heap_holds(&fsm->spare, &timer)) return "a queue is not in the heap of spares";
+    }
+    timer.due = idle_lapse(fsm, slot);
+    if (timer.due != UINT64_MAX) {
+        sum->idle++;
+        if (!timer_heap_holds(&fsm->idle, &timer)) return "a queue is not in the heap of idle ones";
+    }
+    timer.due = rate_due_ms(&queue->rate, &queue->settings);
+    if (timer.due != UINT64_MAX) {
+        sum->rates++;
+        if (!timer_heap_holds(&fsm->rates, &timer)) return "a queue is not in the heap of rates";
+    }
+    return NULL;
+}
+
+static const char *check_queue(const struct fsm *fsm, uint32_t queue, struct recount *sum)
+{
+    const struct queue_side *side = queue_side_at(&fsm->queues, queue);
+    uint64_t counts[KTH_JOB_STATE_COUNT] = {0};
+    const char *why = check_claimable(fsm, queue, counts);
+    for (uint8_t state = 1; why == NULL && state < KTH_JOB_STATE_COUNT; state++) {
+        struct list_kind kind = {queue, state, false, 0};
+        why = check_list(fsm, &side->in_state[state], kind, &counts[state]);
+    }
+    if (why != NULL) return why;
+    for (uint32_t state = 1; state < KTH_JOB_STATE_COUNT; state++) {
+        if (counts[state] != side->counts[state]) return "a counter of a queue is wrong";
+        sum->listed += counts[state];
+    }
+    sum->hash_sum += queue_hash(queue_at(&fsm->queues, queue), queue);
+    sum->state_bytes += QUEUE_COST + blob_cost(queue_at(&fsm->queues, queue)->pause);
+    return check_gate(fsm, queue, sum);
+}
+
+static const char *check_queues(const struct fsm *fsm, struct recount *sum)
+{
+    uint32_t count = 0;
+    struct slice before = slice_of(NULL, 0);
+    struct name_place place = queue_table_after(&fsm->queues, before);
+    uint32_t queue = queue_table_next(&fsm->queues, &place);
+    for (; queue != SLOT_NONE; queue = queue_table_next(&fsm->queues, &place)) {
+        struct slice name = queue_name(&fsm->queues, queue);
+        if (slice_compare(before, name) >= 0) return "queues are out of order";
+        if (queue_table_find(&fsm->queues, name) != queue) return "a queue is not found by name";
+        const char *why = check_queue(fsm, queue, sum);
+        if (why != NULL) return why;
+        before = name;
+        count++;
+    }
+    if (count != queue_table_count(&fsm->queues)) return "the number of queues is wrong";
+    if (sum->keeps != fsm->keeps.count) return "the heap of keeps has strangers";
+    if (sum->spare != fsm->spare.count) return "the heap of spares has strangers";
+    if (sum->rates != fsm->rates.count) return "the heap of rates has strangers";
+    if (sum->idle != fsm->idle.count) return "the heap of idle queues has strangers";
+    count += fsm->queues.lapsed_count;
+    if (count + fsm->queues.free_slots.count != fsm->queues.records.slot_count) {
+        return "a free slot of a queue is lost";
+    }
+    if (count != fsm->queues.by_name.count) return "the index of names has another number";
+    if (sum->listed + sum->gone != sum->jobs) return "a job is in no list";
+    return NULL;
+}
+
+static const char *check_session(const struct fsm *fsm, uint32_t slot, struct recount *sum)
+{
+    const struct session *session = session_at(&fsm->sessions, slot);
+    const struct session_side *side = session_side_at(&fsm->sessions, slot);
+    struct timer timer = {.due = session->deadline_ms, .seq = session->number, .slot = slot};
+    if (!timer_heap_holds(&fsm->lifetimes, &timer)) return "a session is not in its heap";
+    if (session_table_find(&fsm->sessions, &session->id) != slot) {
+        return "a session is not found by its id";
+    }
+    if (session->renewed > 1 || session->wish > SESSION_WISH_STOP) {
+        return "a session is steered as none can be";
+    }
+    struct slot_links links = job_session_links(&fsm->jobs);
+    uint64_t token = 0;
+    uint32_t count = 0;
+    for (uint32_t at = side->jobs.first; at != SLOT_NONE; at = slot_list_next(links, at)) {
+        const struct job *job = job_at(&fsm->jobs, at);
+        if (job->session != session->number) return "a session lists a job of another one";
+        if (job->token <= token) return "the jobs of a session are out of order";
+        if (count++ > side->job_count) return "the list of a session runs in circles";
+        token = job->token;
+    }
+    if (count != side->job_count) return "the number of a session's jobs is wrong";
+    sum->in_session += count;
+    sum->hash_sum += session_hash(session);
+    sum->state_bytes += SESSION_COST;
+    return NULL;
+}
+
+/* The list of discarded jobs has all of them, in the order of their stamps. */
+static const char *check_dead(const struct fsm *fsm)
+{
+    struct slot_links links = job_session_links(&fsm->jobs);
+    uint64_t order = 0;
+    uint64_t count = 0;
+    for (uint32_t slot = fsm->dead.first; slot != SLOT_NONE; slot = slot_list_next(links, slot)) {
+        const struct job *job = job_at(&fsm->jobs, slot);
+        if (job->state != KTH_JOB_DISCARDED) return "the dead-letter list has a stranger";
+        if (job->order <= order) return "the dead-letter list is out of order";
+        if (count++ > fsm->counts[KTH_JOB_DISCARDED]) return "the dead-letter list runs in circles";
+        order = job->order;
+    }
+    return count == fsm->counts[KTH_JOB_DISCARDED] ? NULL : "the dead-letter list lacks a job";
+}
+
+static const char *check_sessions(const struct fsm *fsm, struct recount *sum)
+{
+    struct slot_links links = session_number_links(&fsm->sessions);
+    uint64_t number = 0;
+    uint32_t count = 0;
+    uint32_t slot = fsm->sessions.by_number.first;
+    for (; slot != SLOT_NONE; slot = slot_list_next(links, slot)) {
+        const struct session *session = session_at(&fsm->sessions, slot);
+        if (session->number <= number) return "sessions are out of order";
+        if (session->number > fsm->core.session) return "a session is above the counter";
+        const char *why = check_session(fsm, slot, sum);
+        if (why != NULL) return why;
+        number = session->number;
+        count++;
+    }
+    if (count != fsm->sessions.records.used) return "the number of sessions is wrong";
+    if (count != fsm->sessions.by_id.count) return "the index of sessions has another number";
+    if (count != fsm->lifetimes.count) return "the heap of sessions has strangers";
+    if (sum->in_session != sum->leases) return "an executing job is held by no session";
+    return NULL;
+}
+
+bool fsm_check(const struct fsm *fsm, const char **why_out)
+{
+    struct recount sum = {0};
+    const char *why = check_jobs(fsm, &sum);
+    if (why == NULL) why = check_queues(fsm, &sum);
+    if (why == NULL) why = check_sessions(fsm, &sum);
+    if (why == NULL) why = check_dead(fsm);
+    if (why == NULL) why = check_schedules(fsm, &sum.hash_sum, &sum.state_bytes);
+    if (why == NULL) why = check_batches(fsm, &sum.hash_sum, &sum.state_bytes);
+    if (why == NULL) why = check_chains(fsm);
+    if (why == NULL) why = check_events(fsm, &sum.hash_sum);
+    if (why == NULL) why = check_tombstones(fsm, &sum.hash_sum, &sum.state_bytes);
+    if (why == NULL) why = check_users(fsm, &sum.hash_sum, &sum.state_bytes);
+    if (why == NULL) why = check_lapsed(fsm, &sum.hash_sum, &sum.state_bytes);
+    if (why == NULL && sum.hash_sum != fsm->hash_sum) why = "the digest is wrong";
+    if (why == NULL && sum.state_bytes != fsm->state_bytes) why = "the size of the state is wrong";
+    if (why == NULL) return true;
+    *why_out = why;
+    return false;
+}

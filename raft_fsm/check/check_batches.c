@@ -1,0 +1,122 @@
+#include "raft_fsm/check/check_parts.h"
+
+#include <stdlib.h>
+
+#include "raft_fsm/base/memory.h"
+#include "raft_fsm/state/transition_batch.h"
+
+bool check_member_flag(const struct job *job)
+{
+    struct kth_id batch;
+    return job_batch_find(job_payload(job).options, &batch) ==
+           ((job->flags & JOB_FLAG_MEMBER) != 0);
+}
+
+static const char *check_batch(const struct fsm *fsm, uint32_t slot, uint64_t pending)
+{
+    const struct batch *batch = batch_at(&fsm->batches, slot);
+    const char *why = batch_unsound(batch);
+    if (why != NULL) return why;
+    if (batch_text_hash(blob_slice(batch->text)) != batch->text_hash) {
+        return "the text of a batch has changed";
+    }
+    if (batch_job_check(batch_job(batch), &batch->outer, &why) != KTH_OK) {
+        return "the completion job of a batch cannot be made";
+    }
+    if (batch->number > fsm->core.batch || batch->seq > fsm->core.seq) {
+        return "a batch is above the counter";
+    }
+    if (batch_table_find(&fsm->batches, &batch->id) != slot) {
+        return "a batch is not found by its id";
+    }
+    struct kth_id job = batch_job_id(&batch->id);
+    if ((batch_table_find_job(&fsm->batches, &job) == slot) != (batch_job(batch).size > 0)) {
+        return "a batch is not found by its completion job, or has none";
+    }
+    if (!batch_has_ended(batch)) {
+        if (batch_side_at(&fsm->batches, slot)->timer_place != 0) return "a running batch retires";
+        return batch_pending(batch) == pending ? NULL : "a batch waits for other members";
+    }
+    struct timer timer = {
+        .due = batch->ended_ms + fsm->options.retention_ms,
+        .seq = batch->number,
+        .slot = slot,
+    };
+    return timer_heap_holds(&fsm->ended, &timer) ? NULL : "an ended batch is not in its heap";
+}
+
+/* The list of its members has those alone, and @listed grows by their number. */
+static const char *check_list(const struct fsm *fsm, uint32_t slot, uint32_t *listed)
+{
+    const struct batch_side *side = batch_side_at(&fsm->batches, slot);
+    struct slot_links links = batch_job_links(&fsm->batches);
+    uint64_t seq = 0;
+    uint32_t count = 0;
+    for (uint32_t at = side->jobs.first; at != SLOT_NONE; at = slot_list_next(links, at)) {
+        const struct job *job = job_at(&fsm->jobs, at);
+        if ((job->flags & JOB_FLAG_MEMBER) == 0 || transition_batch_with(fsm, job) != slot) {
+            return "a batch lists a job that is no member";
+        }
+        if (job->seq <= seq) return "the members of a batch are out of order";
+        seq = job->seq;
+        count++;
+    }
+    *listed += count;
+    return count == side->job_count ? NULL : "a batch lists another number of jobs";
+}
+
+/* Counts for each running batch the jobs and batches that it waits for. */
+static const char *count_pending(const struct fsm *fsm, uint64_t *pending, uint32_t *members)
+{
+    for (uint32_t slot = 0; slot < fsm->jobs.records.slot_count; slot++) {
+        const struct job *job = pages_peek(&fsm->jobs.records, slot);
+        if (job == NULL || (job->flags & JOB_FLAG_MEMBER) == 0) continue;
+        if (transition_batch_with(fsm, job) != SLOT_NONE) (*members)++;
+        if (job_is_finished(job)) continue;
+        uint32_t batch = transition_batch_of(fsm, job);
+        if (batch != SLOT_NONE) pending[batch]++;
+    }
+    for (uint32_t slot = 0; slot < fsm->batches.records.slot_count; slot++) {
+        const struct batch *batch = pages_peek(&fsm->batches.records, slot);
+        if (batch == NULL || batch->number == 0 || batch_has_ended(batch)) continue;
+        if (kth_id_is_zero(&batch->outer)) continue;
+        uint32_t outer = batch_table_find(&fsm->batches, &batch->outer);
+        if (outer == SLOT_NONE) return "the outer batch of one that runs is gone";
+        pending[outer]++;
+    }
+    return NULL;
+}
+
+const char *check_batches(const struct fsm *fsm, uint64_t *hash_sum, uint64_t *state_bytes)
+{
+    const struct batch_table *table = &fsm->batches;
+    size_t bytes = ((size_t)table->records.slot_count + 1) * sizeof(uint64_t);
+    uint64_t *pending = memory_take(bytes);
+    memset(pending, 0, bytes);
+    uint32_t members = 0;
+    uint32_t listed = 0;
+    const char *why = count_pending(fsm, pending, &members);
+    uint64_t number = 0;
+    uint32_t count = 0;
+    uint32_t reserved = 0;
+    uint32_t slot = table->by_number.first;
+    for (; slot != SLOT_NONE && why == NULL;
+         slot = slot_list_next(batch_number_links(table), slot)) {
+        const struct batch *batch = batch_at(table, slot);
+        if (batch->number <= number) why = "batches are out of order";
+        if (why == NULL) why = check_batch(fsm, slot, pending[slot]);
+        if (why == NULL) why = check_list(fsm, slot, &listed);
+        *hash_sum += batch_hash(batch);
+        *state_bytes += batch_cost(batch);
+        number = batch->number;
+        reserved += batch_reserves(batch) ? 1 : 0;
+        count++;
+    }
+    free(pending);
+    if (why != NULL) return why;
+    if (members != listed) return "a member is not listed by its batch";
+    if (count != table->records.used || count != table->by_id.count) {
+        return "the number of batches is wrong";
+    }
+    return reserved == fsm->reserved ? NULL : "room is kept for another number of jobs";
+}

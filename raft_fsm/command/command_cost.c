@@ -1,0 +1,19 @@
+/* command_cost.c - how much work is in a command, before it is applied. */
+#include "raft_fsm/command/command.h"
+#include "raft_fsm/command/layout.h"
+
+#define MOVE_STEPS 8u     /* of a job */
+#define LONG_STEPS 16384u /* of what looks at thousands of jobs, or moves as many as a tick */
+
+uint32_t command_steps(struct slice command)
+{
+    const uint8_t *body = command.data + COMMAND_HEADER_BYTES;
+    uint16_t type = command_type_peek(command);
+    switch (type) {
+    case COMMAND_ENQUEUE:
+    case COMMAND_COMPLETE: return get_u16(body) * MOVE_STEPS;
+    case COMMAND_CLAIM: return get_u32(body + CLAIM_COUNT_MAX) * MOVE_STEPS;
+    case COMMAND_TICK: return LONG_STEPS;
+    default: return command_info(type)->kind == COMMAND_KIND_LONG ? LONG_STEPS : MOVE_STEPS;
+    }
+}

@@ -1,0 +1,53 @@
+#include "raft_fsm/command/types/cluster_commands.h"
+
+#include "raft_fsm/command/decode.h"
+#include "raft_fsm/command/result.h"
+
+_Static_assert(KTH_MEMBER_ADDRESS_MAX == 238, "texts");
+
+static bool is_printable(struct slice text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.data[i] <= ' ' || text.data[i] > '~') return false;
+    }
+    return true;
+}
+
+static const char *fault_of(const struct query_change *query)
+{
+    bool of_node = (query->action >= CLUSTER_ADD && query->action <= CLUSTER_REPLACE) ||
+                   query->action >= CLUSTER_STANDBY;
+    bool has_address = query->action == CLUSTER_ADD || query->action == CLUSTER_REPLACE;
+    if (query->action < CLUSTER_ADD || query->action > CLUSTER_VOTER) {
+        return "action is unknown; it must be 1 to 7";
+    }
+    if (of_node && query->id == 0) return "id is 0; it must be a node's number, from 1";
+    if (query->id > INT64_MAX) return "id is out of range; it must be below 2^63";
+    if (query->action == CLUSTER_SNAPSHOT && query->id != 0) return "id must be 0 for a snapshot";
+    if (query->address.size > KTH_MEMBER_ADDRESS_MAX) return "address is over 238 bytes";
+    if (!is_printable(query->address)) return "address must be host:port, without spaces";
+    if (query->action == CLUSTER_ADD && query->address.size == 0) return "address is missing";
+    if (!has_address && query->address.size > 0) return "address is for add and replace only";
+    return NULL;
+}
+
+enum kth_status validate_query_change(const struct query_change *query, const char **why)
+{
+    const char *fault = fault_of(query);
+    if (fault != NULL) return refuse(fault, why);
+    return KTH_OK;
+}
+
+void change_result_encode(struct buffer *to, enum change_outcome outcome)
+{
+    size_t begin = result_begin(to, QUERY_CHANGE);
+    buffer_put_u8(to, (uint8_t)outcome);
+    result_end(to, begin);
+}
+
+enum kth_status change_result_decode(struct slice body, enum change_outcome *outcome_out)
+{
+    if (body.size != 1 || body.data[0] > CHANGE_UNDER_WAY) return KTH_ERR_FORMAT;
+    *outcome_out = (enum change_outcome)body.data[0];
+    return KTH_OK;
+}

@@ -1,0 +1,196 @@
+#include "raft_fsm/command/types/schedule_commands.h"
+
+#include "raft_fsm/base/assert.h"
+#include "raft_fsm/base/hashed_id.h"
+#include "raft_fsm/base/text.h"
+#include "raft_fsm/command/decode.h"
+#include "raft_fsm/command/fields.h"
+
+_Static_assert(KTH_CRON_MAX == 256 && KTH_ZONE_MAX == 64, "texts");
+_Static_assert(KTH_QUEUE_NAME_MAX == 128, "texts");
+
+#define WHY_NAME "name is no name of a schedule; it must be 1 to 128 bytes of [A-Za-z0-9._:/-]"
+
+struct kth_id schedule_no_id(void)
+{
+    struct kth_id id;
+    memset(id.bytes, 0xff, KTH_ID_BYTES);
+    return id;
+}
+
+struct kth_id schedule_job_id(struct slice name, uint64_t occurrence_ms)
+{
+    return hashed_id(name, occurrence_ms);
+}
+
+/* --- decode --- */
+
+enum kth_status later_job_check(struct slice job, const char **why)
+{
+    struct command_enqueue jobs;
+    struct job_spec spec;
+    struct kth_id no_id = schedule_no_id();
+    enum kth_status status = command_decode_enqueue(job, &jobs, why);
+    if (status != KTH_OK) return status;
+    if (jobs.count != 1) return refuse("it makes one job, not several", why);
+    (void)enqueue_next(&jobs, &spec, NULL, &status, why);
+    if (status != KTH_OK) return status;
+    if (!kth_id_equal(&spec.id, &no_id)) {
+        return refuse("a job that is made later has no id of its own: all its bits must be set",
+                      why);
+    }
+    if (spec.schedule_at_ms != 0 || spec.schedule_in_ms != 0) {
+        return refuse("a job that is made later must not be scheduled itself", why);
+    }
+    struct job_unique unique;
+    struct slice trace;
+    bool has_space = job_unique_find(spec.options, &unique) && unique.space.size > 0;
+    if (jobs.traces && (!has_space || job_option_find(spec.options, JOB_OPTION_TRACE, &trace))) {
+        return refuse("a job that is made later has no trace", why);
+    }
+    struct job_after after;
+    if (job_after_find(spec.options, &after)) {
+        return refuse("a job that is made later cannot wait for others", why);
+    }
+    return KTH_OK;
+}
+
+/* What is wrong with the job of a schedule; KTH_OK: nothing. */
+static enum kth_status job_check(struct slice bytes, const char **why)
+{
+    struct job_spec spec;
+    struct kth_id batch;
+    enum kth_status status = later_job_check(bytes, why);
+    if (status != KTH_OK) return status;
+    schedule_job_decode(bytes, &spec);
+    if (job_batch_find(spec.options, &batch)) {
+        return refuse("the job of a schedule cannot be a member of a batch", why);
+    }
+    return KTH_OK;
+}
+
+enum kth_status validate_schedule_set(const struct command_schedule_set *set, const char **why)
+{
+    if (!text_is_queue_name(set->name)) return refuse(WHY_NAME, why);
+    if (set->cron.size < 1 || set->cron.size > KTH_CRON_MAX || !text_is_printable_utf8(set->cron)) {
+        return refuse("cron must be 1 to 256 bytes of printable text", why);
+    }
+    if (set->zone.size > KTH_ZONE_MAX || !text_is_printable_utf8(set->zone)) {
+        return refuse("zone must be at most 64 bytes of printable text", why);
+    }
+    if (set->missed > SCHEDULE_MISSED_ALL) {
+        return refuse("missed is unknown; it must be 0 skip, 1 once or 2 all", why);
+    }
+    if (set->overlap > SCHEDULE_OVERLAP_SKIP) {
+        return refuse("overlap is unknown; it must be 0 allow or 1 skip", why);
+    }
+    return job_check(set->job, why);
+}
+
+enum kth_status validate_schedule_name(const struct command_schedule_name *name, const char **why)
+{
+    return text_is_queue_name(name->name) ? KTH_OK : refuse(WHY_NAME, why);
+}
+
+enum kth_status validate_schedule_run(const struct command_schedule_run *run, const char **why)
+{
+    if (kth_id_is_zero(&run->id)) return refuse(WHY_ID, why);
+    if (!text_is_queue_name(run->name)) return refuse(WHY_NAME, why);
+    return KTH_OK;
+}
+
+static bool fire_is_sound(const struct command_schedule_fire *fire)
+{
+    if (fire->due_ms > KTH_TIME_MS_MAX || fire->next_ms > KTH_TIME_MS_MAX) return false;
+    switch (fire->what) {
+    case SCHEDULE_FIRE_PLAN: return fire->due_ms == 0 && fire->run_ms == 0 && fire->missed == 0;
+    case SCHEDULE_FIRE_RUN:
+        return fire->due_ms != 0 && fire->run_ms >= fire->due_ms &&
+               (fire->next_ms == 0 || fire->next_ms > fire->run_ms);
+    case SCHEDULE_FIRE_SKIP:
+        return fire->due_ms != 0 && fire->run_ms == 0 &&
+               (fire->next_ms == 0 || fire->next_ms > fire->due_ms);
+    case SCHEDULE_FIRE_DEFER: return fire->run_ms == 0 && fire->next_ms != 0 && fire->missed == 0;
+    default: return false;
+    }
+}
+
+enum kth_status validate_schedule_fire(const struct command_schedule_fire *fire, const char **why)
+{
+    if (!text_is_queue_name(fire->name)) return refuse(WHY_NAME, why);
+    if (!fire_is_sound(fire)) return refuse("the times of the fire contradict each other", why);
+    return KTH_OK;
+}
+
+/* Exposed as well: rows and snapshots hold such jobs. */
+enum kth_status schedule_job_check(struct slice job, const char **why)
+{
+    return job_check(job, why);
+}
+
+void schedule_job_decode(struct slice job, struct job_spec *spec_out)
+{
+    struct command_enqueue jobs;
+    const char *why = NULL;
+    enum kth_status status = command_decode_enqueue(job, &jobs, &why);
+    KTH_ASSERT(status == KTH_OK);
+    bool is_there = enqueue_next(&jobs, spec_out, NULL, &status, NULL);
+    KTH_ASSERT(is_there);
+    KTH_ASSERT(status == KTH_OK);
+}
+
+/* --- encode --- */
+
+void schedule_job_encode(struct buffer *to, const struct job_spec *job)
+{
+    struct job_spec spec = *job;
+    spec.id = schedule_no_id();
+    command_encode_enqueue(to, &spec, 1);
+}
+
+/* --- results --- */
+
+RESULT_CODEC(schedule_set_result, true)
+
+static void put_past(struct buffer *to, const struct schedule_past *it)
+{
+    FIELDS_schedule_past(PUT_FIELD);
+}
+
+static void get_past(struct reader *from, struct schedule_past *it)
+{
+    FIELDS_schedule_past(GET_FIELD);
+}
+
+void schedule_row_encode(struct buffer *to, const struct schedule_row *it)
+{
+    FIELDS_schedule_row(PUT_FIELD);
+    for (uint32_t i = 0; i < it->past_count; i++) {
+        put_past(to, &it->past[i]);
+    }
+}
+
+bool schedule_row_next(struct reader *from, struct schedule_row *row_out)
+{
+    struct schedule_row row, *it = &row;
+    FIELDS_schedule_row(GET_FIELD);
+    if (from->failed || row.past_count > KTH_SCHEDULE_PAST_MAX) return false;
+    for (uint32_t i = 0; i < row.past_count; i++) {
+        get_past(from, &row.past[i]);
+    }
+    const char *why = NULL;
+    if (from->failed || job_check(row.job, &why) != KTH_OK) return false;
+    *row_out = row;
+    return true;
+}
+
+const char *schedule_outcome_text(int outcome)
+{
+    switch (outcome) {
+#define X(name, number, text) \
+    case SCHEDULE_OUTCOME_##name: return text;
+        SCHEDULE_OUTCOME_MAP(X)
+#undef X
+    default: return "unknown";
+    }
+}

@@ -1,0 +1,76 @@
+#include "raft_fsm/state/queue_limits.h"
+
+bool gate_is_open(const struct fsm *fsm, uint32_t slot)
+{
+    const struct queue *queue = queue_at(&fsm->queues, slot);
+    const struct kth_queue_settings *settings = &queue->settings;
+    if (settings->paused != 0) return false;
+    if (settings->executing_max != 0 &&
+        queue_side_at(&fsm->queues, slot)->counts[KTH_JOB_EXECUTING] >= settings->executing_max) {
+        return false;
+    }
+    return rate_left(&queue->rate, settings, fsm->core.lease_ms) > 0;
+}
+
+void gate_wake(struct fsm *fsm, uint32_t slot)
+{
+    struct queue_side *side = queue_side_at(&fsm->queues, slot);
+    if (side->is_woken) return;
+    side->is_woken = true;
+    slot_list_append(&fsm->woken, queue_woken_links(&fsm->queues), slot);
+}
+
+/* Wakes the claims that wait for a queue which may have been closed. */
+static void opened(struct fsm *fsm, uint32_t slot)
+{
+    if (queue_side_at(&fsm->queues, slot)->claimable.count > 0) gate_wake(fsm, slot);
+}
+
+static void rate_heap_set(struct fsm *fsm, uint32_t slot)
+{
+    const struct queue *queue = queue_at(&fsm->queues, slot);
+    timer_heap_set(&fsm->rates, slot, rate_due_ms(&queue->rate, &queue->settings));
+}
+
+struct queue *gate_change_begin(struct fsm *fsm, uint32_t slot)
+{
+    struct queue *queue = pages_edit(&fsm->queues.records, slot);
+    fsm->hash_sum -= queue_hash(queue, slot);
+    return queue;
+}
+
+void gate_change_end(struct fsm *fsm, uint32_t slot)
+{
+    fsm->hash_sum += queue_hash(queue_at(&fsm->queues, slot), slot);
+    rate_heap_set(fsm, slot);
+}
+
+void gate_claimed(struct fsm *fsm, uint32_t slot)
+{
+    if (queue_at(&fsm->queues, slot)->settings.rate_count == 0) return;
+    struct queue *queue = gate_change_begin(fsm, slot);
+    rate_take(&queue->rate, &queue->settings, fsm->core.lease_ms);
+    gate_change_end(fsm, slot);
+}
+
+void gate_left(struct fsm *fsm, uint32_t slot)
+{
+    uint32_t most = queue_at(&fsm->queues, slot)->settings.executing_max;
+    if (most == 0) return;
+    const struct queue_side *side = queue_side_at(&fsm->queues, slot);
+    if (side->counts[KTH_JOB_EXECUTING] + 1 == most) opened(fsm, slot);
+}
+
+void gate_refill(struct fsm *fsm)
+{
+    uint32_t slot = timer_heap_first(&fsm->rates)->slot;
+    struct queue *queue = gate_change_begin(fsm, slot);
+    rate_fill(&queue->rate, &queue->settings, fsm->core.lease_ms);
+    gate_change_end(fsm, slot);
+    opened(fsm, slot);
+}
+
+void gate_index(struct fsm *fsm, uint32_t slot)
+{
+    rate_heap_set(fsm, slot);
+}

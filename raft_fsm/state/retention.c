@@ -1,0 +1,89 @@
+#include "raft_fsm/state/retention.h"
+
+struct keep {
+    uint64_t ms;
+    uint32_t count; /* 0: any number */
+};
+
+static struct keep keep_of(const struct fsm *fsm, uint32_t slot, uint8_t state)
+{
+    const struct kth_queue_settings *settings = &queue_at(&fsm->queues, slot)->settings;
+    struct keep keep = {settings->completed_ms, settings->completed_count};
+    if (state == KTH_JOB_CANCELLED) {
+        keep = (struct keep){settings->cancelled_ms, settings->cancelled_count};
+    } else if (state == KTH_JOB_DISCARDED) {
+        keep = (struct keep){settings->discarded_ms, settings->discarded_count};
+    }
+    if (keep.ms == 0) keep.ms = fsm->options.retention_ms;
+    return keep;
+}
+
+uint64_t keep_due(const struct fsm *fsm, uint32_t slot, uint8_t *state_out)
+{
+    static const uint8_t states[] = {KTH_JOB_COMPLETED, KTH_JOB_CANCELLED, KTH_JOB_DISCARDED};
+    const struct queue_side *side = queue_side_at(&fsm->queues, slot);
+    uint64_t due = UINT64_MAX;
+    for (uint32_t i = 0; i < 3; i++) {
+        uint32_t first = side->in_state[states[i]].first;
+        if (first == SLOT_NONE) continue;
+        struct keep keep = keep_of(fsm, slot, states[i]);
+        uint64_t at = job_at(&fsm->jobs, first)->finished_ms + keep.ms;
+        if (keep.count != 0 && side->counts[states[i]] > keep.count) at = 0;
+        if (at >= due) continue;
+        due = at;
+        *state_out = states[i];
+    }
+    return due;
+}
+
+uint64_t keep_spare_since(const struct fsm *fsm, uint32_t slot)
+{
+    uint32_t first = queue_side_at(&fsm->queues, slot)->in_state[KTH_JOB_COMPLETED].first;
+    if (first == SLOT_NONE) return UINT64_MAX;
+    return job_at(&fsm->jobs, first)->finished_ms;
+}
+
+void keep_changed(struct fsm *fsm, uint32_t slot)
+{
+    uint8_t state;
+    struct queue_side *side = queue_side_at(&fsm->queues, slot);
+    uint64_t due = keep_due(fsm, slot, &state);
+    uint64_t spare_since = keep_spare_since(fsm, slot);
+    if (due != side->keep_due) timer_heap_set(&fsm->keeps, slot, due);
+    if (spare_since != side->spare_since) timer_heap_set(&fsm->spare, slot, spare_since);
+    side->keep_due = due;
+    side->spare_since = spare_since;
+}
+
+/* Half of @whole; @most: three quarters. */
+static uint64_t share(uint64_t whole, bool most)
+{
+    uint64_t half = whole / 2;
+    return most ? half + half / 2 : half;
+}
+
+/* True if more than that share of the places or of the bytes is taken. Remembered ids take no place: removing more
+ * jobs would only make more of them. */
+static bool is_crowded(const struct fsm *fsm, bool most)
+{
+    uint64_t jobs = fsm->jobs.records.used - fsm->jobs_gone;
+    return jobs > share(fsm->options.jobs_max, most) ||
+           fsm->state_bytes > share(fsm_state_max(fsm), most);
+}
+
+bool keep_room_is_short(const struct fsm *fsm)
+{
+    return is_crowded(fsm, true);
+}
+
+uint64_t keep_crowded_due(const struct fsm *fsm)
+{
+    uint64_t since = timer_heap_due(&fsm->spare);
+    uint64_t stays = fsm->options.dedup_window_ms;
+    if (since == UINT64_MAX || !is_crowded(fsm, false)) return UINT64_MAX;
+    if (fsm_has(fsm, FEATURE_SHORT_RETENTION)) {
+        uint64_t least = keep_room_is_short(fsm) ? KTH_COMPLETED_MS_LEAST : KTH_COMPLETED_MS_MIN;
+        if (stays > least) stays = least;
+    }
+    return since + stays;
+}

@@ -1,0 +1,148 @@
+#include "raft_fsm/state/state.h"
+
+#include <stdlib.h>
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+/* What stands here is what the log of a cluster without a snapshot is replayed under: see fsm.h. */
+void fsm_options_init(struct fsm_options *options)
+{
+    *options = (struct fsm_options){
+        .jobs_max = 20u * 1000 * 1000,
+        .state_bytes_max = 16ull * 1024 * 1024 * 1024,
+        .retention_ms = KTH_RETENTION_MS,
+        .dedup_window_ms = KTH_DEDUP_WINDOW_MS,
+        .tick_work_max = KTH_TICK_WORK_MAX,
+        .events_max = KTH_EVENTS_MAX,
+        .level_max = FSM_LEVEL,
+        .queues_kept = KTH_QUEUES_KEPT,
+        .queue_idle_ms = KTH_QUEUE_IDLE_MS,
+    };
+}
+
+void fsm_options_bound(struct fsm_options *options)
+{
+    if (options->retention_ms > KTH_TIME_MS_MAX) options->retention_ms = KTH_TIME_MS_MAX;
+    if (options->dedup_window_ms > KTH_TIME_MS_MAX) options->dedup_window_ms = KTH_TIME_MS_MAX;
+    if (options->tick_work_max == 0) options->tick_work_max = 1;
+    if (options->events_max == 0) options->events_max = 1;
+    if (options->level_max == 0) options->level_max = FSM_LEVEL;
+    if (options->queues_kept == 0) options->queues_kept = KTH_QUEUES_KEPT;
+    if (options->queue_idle_ms == 0) options->queue_idle_ms = KTH_QUEUE_IDLE_MS;
+    if (options->events_max > KTH_EVENTS_MAX) options->events_max = KTH_EVENTS_MAX;
+    if (options->jobs_max > SLOT_NONE - 2) options->jobs_max = SLOT_NONE - 2;
+}
+
+struct fsm *fsm_state_new(const struct fsm_options *options)
+{
+    struct fsm *fsm = calloc(1, sizeof(*fsm));
+    if (fsm == NULL) return NULL;
+    if (options != NULL) {
+        fsm->options = *options;
+    } else {
+        fsm_options_init(&fsm->options);
+    }
+    fsm_options_bound(&fsm->options);
+    fsm->core.level = 1;
+    cow_init(&fsm->cow);
+    job_table_init(&fsm->jobs, &fsm->cow);
+    queue_table_init(&fsm->queues, &fsm->cow);
+    session_table_init(&fsm->sessions, &fsm->cow);
+    schedule_table_init(&fsm->schedules, &fsm->cow);
+    batch_table_init(&fsm->batches, &fsm->cow);
+    chain_table_init(&fsm->chains);
+    event_ring_init(&fsm->events, &fsm->cow, fsm->options.events_max);
+    tombstone_table_init(&fsm->tombstones, &fsm->cow);
+    user_table_init(&fsm->users, &fsm->cow);
+
+    uint32_t place = offsetof(struct job_side, timer_place);
+    timer_heap_init(&fsm->due, &fsm->jobs.side, place);
+    timer_heap_init(&fsm->retire, &fsm->jobs.side, place);
+    timer_heap_init(&fsm->leases, &fsm->jobs.side, place);
+    timer_heap_init(&fsm->lifetimes, &fsm->sessions.side,
+                    offsetof(struct session_side, timer_place));
+    timer_heap_init(&fsm->keeps, &fsm->queues.side, offsetof(struct queue_side, keep_place));
+    timer_heap_init(&fsm->spare, &fsm->queues.side, offsetof(struct queue_side, spare_place));
+    timer_heap_init(&fsm->idle, &fsm->queues.side, offsetof(struct queue_side, idle_place));
+    timer_heap_init(&fsm->rates, &fsm->queues.side, offsetof(struct queue_side, rate_place));
+    timer_heap_init(&fsm->calendar, &fsm->schedules.side,
+                    offsetof(struct schedule_side, timer_place));
+    timer_heap_init(&fsm->ended, &fsm->batches.side, offsetof(struct batch_side, timer_place));
+    slot_list_init(&fsm->woken);
+    slot_list_init(&fsm->dead);
+    buffer_init(&fsm->discard, 1);
+    fsm->steps = &fsm->steps_taken;
+    return fsm;
+}
+
+void fsm_state_free(struct fsm *fsm)
+{
+    if (fsm == NULL) return;
+    timer_heap_release(&fsm->due);
+    timer_heap_release(&fsm->retire);
+    timer_heap_release(&fsm->leases);
+    timer_heap_release(&fsm->lifetimes);
+    timer_heap_release(&fsm->keeps);
+    timer_heap_release(&fsm->spare);
+    timer_heap_release(&fsm->idle);
+    timer_heap_release(&fsm->rates);
+    timer_heap_release(&fsm->calendar);
+    timer_heap_release(&fsm->ended);
+    user_table_release(&fsm->users);
+    tombstone_table_release(&fsm->tombstones);
+    event_ring_release(&fsm->events);
+    chain_table_release(&fsm->chains);
+    batch_table_release(&fsm->batches, &fsm->cow);
+    schedule_table_release(&fsm->schedules, &fsm->cow);
+    session_table_release(&fsm->sessions);
+    queue_table_release(&fsm->queues, &fsm->cow);
+    job_table_release(&fsm->jobs, &fsm->cow);
+    cow_release(&fsm->cow);
+    buffer_release(&fsm->discard);
+    free(fsm);
+}
+
+uint64_t fsm_state_digest(const struct fsm *fsm)
+{
+    const uint64_t sums[7] = {
+        fsm->hash_sum,
+        fsm->jobs.records.used,
+        fsm->queues.records.used,
+        fsm->sessions.records.used,
+        fsm->schedules.records.used,
+        fsm->batches.records.used,
+        fsm->events.records.used,
+    };
+    uint64_t core = XXH3_64bits(&fsm->core, CORE_WORDS * 8);
+    return word_hash_later(XXH3_64bits_withSeed(sums, sizeof(sums), core), &fsm->core,
+                           CORE_WORDS * 8, sizeof(fsm->core));
+}
+
+struct timer_heap *fsm_heap_of(struct fsm *fsm, const struct job *job)
+{
+    if (job_is_claimable(job) || job_is_finished(job)) return NULL;
+    if ((job->flags & JOB_FLAG_WAITS) != 0) return NULL;
+    if (job->state == KTH_JOB_EXECUTING) return &fsm->leases;
+    if (job->state == KTH_JOB_SCHEDULED || job->state == KTH_JOB_RETRYABLE) return &fsm->due;
+    return &fsm->retire;
+}
+
+uint64_t fsm_job_due(const struct fsm *fsm, const struct job *job)
+{
+    if (job->state == KTH_JOB_EXECUTING) return job->deadline_ms;
+    if (job->state == JOB_GONE) return job->available_ms + fsm->options.dedup_window_ms;
+    return job->available_ms;
+}
+
+uint32_t fsm_claimable_first(const struct fsm *fsm, uint32_t slot)
+{
+    const struct bucket *bucket = claimable_top(&queue_side_at(&fsm->queues, slot)->claimable);
+    if (bucket == NULL) return SLOT_NONE;
+    uint32_t available = bucket->available.first;
+    uint32_t due = bucket->due.first;
+    if (available == SLOT_NONE) return due;
+    if (due == SLOT_NONE) return available;
+    uint64_t order = job_at(&fsm->jobs, available)->order;
+    return order < job_at(&fsm->jobs, due)->order ? available : due;
+}

@@ -1,0 +1,256 @@
+#include "raft_fsm/state/transition_batch.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include "raft_fsm/state/generated_ids.h"
+#include "raft_fsm/state/transition.h"
+#include "raft_fsm/state/transition_queue.h"
+
+static void add(struct fsm *fsm, const struct batch *batch)
+{
+    fsm->hash_sum += batch_hash(batch);
+    fsm->state_bytes += batch_cost(batch);
+    if (batch_reserves(batch)) fsm->reserved++;
+}
+
+static void subtract(struct fsm *fsm, const struct batch *batch)
+{
+    fsm->hash_sum -= batch_hash(batch);
+    fsm->state_bytes -= batch_cost(batch);
+    if (batch_reserves(batch)) fsm->reserved--;
+}
+
+static struct batch *change_begin(struct fsm *fsm, uint32_t slot)
+{
+    struct batch *batch = pages_edit(&fsm->batches.records, slot);
+    subtract(fsm, batch);
+    return batch;
+}
+
+/* --- the end --- */
+
+static void retire_later(struct fsm *fsm, uint32_t slot)
+{
+    const struct batch *batch = batch_at(&fsm->batches, slot);
+    struct timer timer = {
+        .due = batch->ended_ms + fsm->options.retention_ms,
+        .seq = batch->number,
+        .slot = slot,
+    };
+    timer_heap_add(&fsm->ended, &timer);
+}
+
+/* Its room was kept, so that no limit stands in the way. */
+static void make_job(struct fsm *fsm, const struct batch *batch)
+{
+    struct job_spec spec;
+    if (batch_job(batch).size == 0) return;
+    if (!batch_makes_job(batch->when, batch->state == BATCH_SUCCEEDED)) return;
+    schedule_job_decode(batch_job(batch), &spec);
+    spec.id = batch_job_id(&batch->id);
+    /* Nobody else gets it while the batch runs, but at level 1 somebody may have. */
+    if (fsm_has(fsm, FEATURE_BATCH_JOB_IDS)) spec.id = own_ids_free(fsm, &spec.id);
+    if (job_table_find(&fsm->jobs, &spec.id) != SLOT_NONE) return;
+    uint32_t queue = queue_table_find(&fsm->queues, spec.queue);
+    if (queue == SLOT_NONE) queue = transition_queue_add(fsm, spec.queue);
+    (void)transition_enqueue(fsm, &spec, XXH3_64bits(batch->id.bytes, KTH_ID_BYTES), queue);
+}
+
+static void judge(struct fsm *fsm, uint32_t slot)
+{
+    struct batch *batch = change_begin(fsm, slot);
+    batch->state = batch_has_succeeded(batch) ? BATCH_SUCCEEDED : BATCH_FAILED;
+    batch->ended_ms = fsm->core.wall_ms;
+    add(fsm, batch);
+    fsm->core.batch++;
+    if (fsm->hear != NULL) fsm->hear(fsm->hear_context, &(struct fsm_news){.id = batch->id});
+    retire_later(fsm, slot);
+    make_job(fsm, batch_at(&fsm->batches, slot));
+}
+
+/* Judges the batch if it waits for nothing more, and then those around it: KTH_BATCH_DEPTH_MAX at
+ * most. A completion job joins the outer batch before the inner one counts as ended there. */
+static void settle(struct fsm *fsm, uint32_t slot)
+{
+    const struct batch *batch = batch_at(&fsm->batches, slot);
+    while (batch->state == BATCH_CLOSED && batch_is_decided(batch)) {
+        judge(fsm, slot);
+        const struct batch *inner = batch_at(&fsm->batches, slot);
+        if (kth_id_is_zero(&inner->outer)) return;
+        slot = batch_table_find(&fsm->batches, &inner->outer);
+        KTH_ASSERT(slot != SLOT_NONE); /* it cannot end, and so not go, before its members */
+        struct batch *outer = change_begin(fsm, slot);
+        bool completed = inner->state == BATCH_SUCCEEDED;
+        batch_count(outer, &inner->id, completed ? KTH_JOB_COMPLETED : KTH_JOB_DISCARDED);
+        if (!completed && outer->patient != 0) outer->lost++; /* it never comes back */
+        add(fsm, outer);
+        batch = outer;
+    }
+}
+
+/* --- members --- */
+
+uint32_t transition_batch_with(const struct fsm *fsm, const struct job *job)
+{
+    struct kth_id id;
+    bool names = job_batch_find(job_payload(job).options, &id);
+    KTH_ASSERT(names);
+    uint32_t slot = batch_table_find(&fsm->batches, &id);
+    if (slot == SLOT_NONE) return SLOT_NONE;
+    return job->seq <= batch_at(&fsm->batches, slot)->seq ? SLOT_NONE : slot;
+}
+
+uint32_t transition_batch_of(const struct fsm *fsm, const struct job *job)
+{
+    uint32_t slot = transition_batch_with(fsm, job);
+    if (slot == SLOT_NONE || batch_has_ended(batch_at(&fsm->batches, slot))) return SLOT_NONE;
+    return slot;
+}
+
+void transition_batch_list(struct fsm *fsm, uint32_t job)
+{
+    uint32_t slot = transition_batch_with(fsm, job_at(&fsm->jobs, job));
+    if (slot != SLOT_NONE) batch_table_list(&fsm->batches, slot, job);
+}
+
+uint32_t transition_batch_unlist(struct fsm *fsm, uint32_t job)
+{
+    const struct job *member = job_at(&fsm->jobs, job);
+    uint32_t slot = transition_batch_with(fsm, member);
+    if (slot == SLOT_NONE) return SLOT_NONE;
+    batch_table_unlist(&fsm->batches, slot, job);
+    const struct batch *now = batch_at(&fsm->batches, slot);
+    if (now->patient == 0 || batch_has_ended(now) || member->state == KTH_JOB_COMPLETED) {
+        return SLOT_NONE;
+    }
+    struct batch *batch = change_begin(fsm, slot);
+    batch->lost++;
+    add(fsm, batch);
+    return slot;
+}
+
+void transition_batch_settle(struct fsm *fsm, uint32_t slot)
+{
+    settle(fsm, slot);
+}
+
+static void join(struct fsm *fsm, uint32_t slot)
+{
+    struct batch *batch = change_begin(fsm, slot);
+    batch->members++;
+    add(fsm, batch);
+}
+
+void transition_batch_join(struct fsm *fsm, uint32_t job)
+{
+    uint32_t slot = transition_batch_of(fsm, job_at(&fsm->jobs, job));
+    if (slot == SLOT_NONE) return;
+    join(fsm, slot);
+    batch_table_list(&fsm->batches, slot, job);
+}
+
+void transition_batch_ended(struct fsm *fsm, uint32_t job)
+{
+    const struct job *member = job_at(&fsm->jobs, job);
+    uint32_t slot = transition_batch_of(fsm, member);
+    if (slot == SLOT_NONE) return;
+    struct batch *batch = change_begin(fsm, slot);
+    batch_count(batch, &member->id, member->state);
+    add(fsm, batch);
+    settle(fsm, slot);
+}
+
+void transition_batch_back(struct fsm *fsm, uint32_t job)
+{
+    const struct job *member = job_at(&fsm->jobs, job);
+    uint32_t slot = transition_batch_of(fsm, member);
+    if (slot == SLOT_NONE) return;
+    struct batch *batch = change_begin(fsm, slot);
+    batch_uncount(batch, &member->id, member->state);
+    add(fsm, batch);
+}
+
+/* --- batches --- */
+
+/* The side of the batch in which @batch is, if that is still kept: a later one may have its id. */
+static struct batch_side *outer_side(const struct fsm *fsm, const struct batch *batch)
+{
+    if (kth_id_is_zero(&batch->outer)) return NULL;
+    uint32_t slot = batch_table_find(&fsm->batches, &batch->outer);
+    if (slot == SLOT_NONE || batch_at(&fsm->batches, slot)->number > batch->number) return NULL;
+    return batch_side_at(&fsm->batches, slot);
+}
+
+uint32_t transition_batch_open(struct fsm *fsm, const struct command_batch_open *open,
+                               uint32_t outer)
+{
+    struct batch batch = {
+        .id = open->id,
+        .number = ++fsm->core.batch,
+        .seq = fsm->core.seq,
+        .opened_ms = fsm->core.wall_ms,
+        .need = open->need,
+        .when = open->when,
+        .depth = 1,
+        .state = BATCH_OPEN,
+        .patient = open->patient ? 1 : 0,
+        .owned = open->owner.size > 0 ? 1 : 0,
+    };
+    if (outer != SLOT_NONE) {
+        batch.outer = batch_at(&fsm->batches, outer)->id;
+        batch.depth = (uint8_t)(batch_at(&fsm->batches, outer)->depth + 1);
+        join(fsm, outer);
+    }
+    batch_set_text(&batch, &fsm->cow, open->note, batch.owned != 0 ? open->owner : open->job);
+    uint32_t slot = batch_table_add(&fsm->batches, &batch);
+    transition_batch_index(fsm, slot);
+    add(fsm, &batch);
+    return slot;
+}
+
+uint32_t transition_batch_restore(struct fsm *fsm, const struct batch *batch)
+{
+    add(fsm, batch);
+    return batch_table_add(&fsm->batches, batch);
+}
+
+void transition_batch_index(struct fsm *fsm, uint32_t slot)
+{
+    struct batch_side *outer = outer_side(fsm, batch_at(&fsm->batches, slot));
+    if (outer != NULL) outer->batch_count++;
+    batch_table_link(&fsm->batches, slot);
+    if (batch_has_ended(batch_at(&fsm->batches, slot))) retire_later(fsm, slot);
+}
+
+void transition_batch_close(struct fsm *fsm, uint32_t slot)
+{
+    struct batch *batch = change_begin(fsm, slot);
+    batch->state = BATCH_CLOSED;
+    batch->closed_ms = fsm->core.wall_ms;
+    add(fsm, batch);
+    settle(fsm, slot);
+}
+
+void transition_batch_cancel(struct fsm *fsm, uint32_t slot)
+{
+    struct batch *batch = change_begin(fsm, slot);
+    batch->need = BATCH_NEED_CANCELLED;
+    batch->when = BATCH_WHEN_SUCCEEDED;
+    add(fsm, batch);
+    if (batch->state == BATCH_OPEN) {
+        transition_batch_close(fsm, slot);
+    } else {
+        settle(fsm, slot); /* it may have waited for retries alone */
+    }
+}
+
+void transition_batch_remove(struct fsm *fsm, uint32_t slot)
+{
+    struct batch_side *outer = outer_side(fsm, batch_at(&fsm->batches, slot));
+    if (outer != NULL) outer->batch_count--;
+    subtract(fsm, batch_at(&fsm->batches, slot));
+    timer_heap_remove(&fsm->ended, slot);
+    batch_table_remove(&fsm->batches, &fsm->cow, slot);
+    fsm->core.batch++;
+}

@@ -1,0 +1,118 @@
+#include "raft_fsm/state/transition_chain.h"
+
+#include "raft_fsm/state/transition.h"
+
+/* What a job means for those that wait for it. */
+enum verdict { VERDICT_NONE, VERDICT_DONE, VERDICT_FAILED, VERDICT_GONE };
+
+static enum verdict verdict_of(const struct job *job)
+{
+    if (job->state == KTH_JOB_COMPLETED) return VERDICT_DONE;
+    if (job_is_finished(job)) return VERDICT_FAILED;
+    if (job->state != JOB_GONE) return VERDICT_NONE;
+    /* What ended its last lease is all that is remembered, and enough: only completed jobs have that. */
+    return job->end == JOB_END_COMPLETE ? VERDICT_DONE : VERDICT_GONE;
+}
+
+uint64_t transition_chain_pending(const struct fsm *fsm, struct slice options)
+{
+    struct job_after after;
+    uint64_t pending = 0;
+    if (!job_after_find(options, &after)) return 0;
+    for (uint32_t i = 0; i < after.count; i++) {
+        struct kth_id id = job_after_at(&after, i);
+        uint32_t slot = job_table_find(&fsm->jobs, &id);
+        if (slot == SLOT_NONE) continue;
+        const struct job *job = job_at(&fsm->jobs, slot);
+        enum verdict verdict = verdict_of(job);
+        if (verdict == VERDICT_DONE || job->state == JOB_GONE) continue;
+        if (verdict == VERDICT_FAILED && after.failed == JOB_AFTER_RUN) continue;
+        pending |= (uint64_t)1 << i;
+    }
+    return pending;
+}
+
+/* Says whether those that wait for the job at @first have something to do. */
+static void refresh(struct fsm *fsm, uint32_t first, uint32_t group)
+{
+    const struct chain_group *waiting = chain_group_at(&fsm->chains, group);
+    const struct job *job = job_at(&fsm->jobs, first);
+    enum verdict verdict = verdict_of(job);
+    bool ready = verdict != VERDICT_NONE &&
+                 (waiting->count[0] > 0 || verdict != VERDICT_FAILED); /* patient ones stay */
+    chain_table_ready(&fsm->chains, group, job->seq, ready);
+}
+
+bool transition_chain_index(struct fsm *fsm, uint32_t slot)
+{
+    const struct job *job = job_at(&fsm->jobs, slot);
+    struct job_after after;
+    bool names = job_after_find(job_payload(job).options, &after);
+    KTH_ASSERT(names);
+    for (uint32_t i = 0; i < after.count; i++) {
+        if ((job->waits_for >> i & 1) == 0) continue;
+        struct kth_id id = job_after_at(&after, i);
+        uint32_t first = job_table_find(&fsm->jobs, &id);
+        if (first == SLOT_NONE) return false;
+        struct chain_edge edge = {
+            .first = first + 1,
+            .second = slot,
+            .place = (uint8_t)i,
+            .patient = after.failed == JOB_AFTER_WAIT,
+        };
+        chain_table_add(&fsm->chains, &edge);
+        refresh(fsm, first, chain_table_group(&fsm->chains, first));
+    }
+    return true;
+}
+
+void transition_chain_leave(struct fsm *fsm, uint32_t slot)
+{
+    uint32_t edge;
+    while ((edge = chain_table_edge(&fsm->chains, slot)) != SLOT_NONE) {
+        uint32_t first = chain_edge_at(&fsm->chains, edge)->first - 1;
+        chain_table_remove(&fsm->chains, edge);
+        transition_chain_moved(fsm, first);
+    }
+}
+
+bool transition_chain_has(const struct fsm *fsm, uint32_t slot)
+{
+    return !chain_table_empty(&fsm->chains) && chain_table_group(&fsm->chains, slot) != SLOT_NONE;
+}
+
+void transition_chain_moved(struct fsm *fsm, uint32_t slot)
+{
+    uint32_t group = chain_table_group(&fsm->chains, slot);
+    if (group != SLOT_NONE) refresh(fsm, slot, group);
+}
+
+/* Goes on with one job that waits for the job of @group. */
+static void go_on(struct fsm *fsm, uint32_t group)
+{
+    const struct chain_group *waiting = chain_group_at(&fsm->chains, group);
+    uint32_t first = waiting->first - 1;
+    enum verdict verdict = verdict_of(job_at(&fsm->jobs, first));
+    uint32_t slot = waiting->list[waiting->count[0] > 0 ? 0 : 1].first;
+    const struct chain_edge edge = *chain_edge_at(&fsm->chains, slot);
+    struct job_after after;
+    bool names = job_after_find(job_payload(job_at(&fsm->jobs, edge.second)).options, &after);
+    KTH_ASSERT(names);
+    if (verdict != VERDICT_DONE && after.failed != JOB_AFTER_RUN) {
+        transition_cancel(fsm, edge.second); /* takes all its edges away */
+        return;
+    }
+    chain_table_remove(&fsm->chains, slot);
+    transition_chain_moved(fsm, first);
+    transition_unwait(fsm, edge.second, edge.place);
+}
+
+uint32_t transition_chain_work(struct fsm *fsm, uint32_t work)
+{
+    uint32_t moved = 0;
+    while (moved < work && fsm->chains.ready.count > 0) {
+        go_on(fsm, timer_heap_first(&fsm->chains.ready)->slot);
+        moved++;
+    }
+    return moved;
+}

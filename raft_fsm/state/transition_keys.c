@@ -1,0 +1,123 @@
+#include "raft_fsm/state/transition_keys.h"
+
+#include "raft_fsm/base/containers/key_hash.h"
+#include "raft_fsm/base/text.h"
+#include "raft_fsm/command/job_options.h"
+
+static bool unique_of(const struct job *job, struct job_unique *unique_out)
+{
+    return job_unique_find(job_payload(job).options, unique_out);
+}
+
+/* The job that has @key in the index, in @space, whether its time span is over or not. */
+static uint32_t find(const struct fsm *fsm, struct slice key, struct slice space,
+                     struct job_unique *unique_out)
+{
+    struct hash_probe probe;
+    uint32_t slot = hash_index_first(&fsm->jobs.by_key, key_hash_text(key), &probe);
+    while (slot != SLOT_NONE) {
+        bool has = unique_of(job_at(&fsm->jobs, slot), unique_out);
+        if (has && slice_equal(unique_out->key, key) && slice_equal(unique_out->space, space)) {
+            return slot;
+        }
+        slot = hash_index_next(&fsm->jobs.by_key, &probe);
+    }
+    return SLOT_NONE;
+}
+
+/* The job in the common space, and in a queue that the space of @wanted means, which has its key; as above. */
+static uint32_t find_common(const struct fsm *fsm, const struct job_unique *wanted,
+                            struct job_unique *unique_out)
+{
+    uint32_t slot = find(fsm, wanted->key, slice_of(NULL, 0), unique_out);
+    if (slot == SLOT_NONE) return slot;
+    struct slice queue = queue_name(&fsm->queues, job_at(&fsm->jobs, slot)->queue);
+    return text_fits(wanted->space, queue) ? slot : SLOT_NONE;
+}
+
+/* SLOT_NONE in place of a job whose time span is over. */
+static uint32_t still(const struct fsm *fsm, uint32_t slot, const struct job_unique *unique)
+{
+    if (slot == SLOT_NONE || unique->until != KTH_UNIQUE_SPAN) return slot;
+    uint64_t age_ms = fsm->core.wall_ms - job_at(&fsm->jobs, slot)->inserted_ms;
+    return age_ms < unique->span_ms ? slot : SLOT_NONE;
+}
+
+uint32_t keys_holder(const struct fsm *fsm, const struct job_unique *wanted)
+{
+    struct job_unique unique;
+    uint32_t slot = find(fsm, wanted->key, wanted->space, &unique);
+    slot = still(fsm, slot, &unique);
+    if (slot != SLOT_NONE || wanted->space.size == 0) return slot;
+    slot = find_common(fsm, wanted, &unique);
+    return still(fsm, slot, &unique);
+}
+
+uint32_t keys_rival(const struct fsm *fsm, const struct job *job)
+{
+    struct job_unique unique;
+    if (!job_is_finished(job) || !unique_of(job, &unique)) return SLOT_NONE;
+    return unique.until == KTH_UNIQUE_SPAN ? SLOT_NONE : keys_holder(fsm, &unique);
+}
+
+void keys_lose(struct fsm *fsm, uint32_t slot)
+{
+    if ((job_at(&fsm->jobs, slot)->flags & JOB_FLAG_KEY) == 0) return;
+    struct job *loser = pages_edit(&fsm->jobs.records, slot);
+    fsm->hash_sum -= job_hash(loser);
+    keys_drop(fsm, slot, loser);
+    fsm->hash_sum += job_hash(loser);
+}
+
+void keys_take(struct fsm *fsm, uint32_t slot, struct job *job, bool is_retry)
+{
+    struct job_unique unique;
+    struct job_unique other;
+    if (!unique_of(job, &unique) || (is_retry && unique.until == KTH_UNIQUE_SPAN)) return;
+    uint32_t before = find(fsm, unique.key, unique.space, &other);
+    if (before != SLOT_NONE) keys_lose(fsm, before);
+    job->flags |= JOB_FLAG_KEY;
+    hash_index_insert(&fsm->jobs.by_key, key_hash_text(unique.key), slot);
+}
+
+void keys_settle(struct fsm *fsm, uint32_t slot, struct job *job)
+{
+    struct job_unique unique;
+    bool has = unique_of(job, &unique);
+    KTH_ASSERT(has);
+    bool keeps = true;
+    if (unique.until == KTH_UNIQUE_DONE) keeps = !job_is_finished(job);
+    if (unique.until == KTH_UNIQUE_START) {
+        keeps = job->state == KTH_JOB_SCHEDULED || job->state == KTH_JOB_AVAILABLE;
+    }
+    if (!keeps) keys_drop(fsm, slot, job);
+}
+
+void keys_drop(struct fsm *fsm, uint32_t slot, struct job *job)
+{
+    struct job_unique unique;
+    bool has = unique_of(job, &unique);
+    KTH_ASSERT(has);
+    KTH_ASSERT((job->flags & JOB_FLAG_KEY) != 0);
+    job->flags &= (uint8_t)~JOB_FLAG_KEY;
+    hash_index_remove(&fsm->jobs.by_key, key_hash_text(unique.key), slot);
+}
+
+bool keys_has(const struct fsm *fsm, uint32_t slot)
+{
+    struct job_unique unique;
+    struct job_unique found;
+    bool has = unique_of(job_at(&fsm->jobs, slot), &unique);
+    return has && find(fsm, unique.key, unique.space, &found) == slot;
+}
+
+bool keys_restore(struct fsm *fsm, uint32_t slot)
+{
+    struct job_unique unique;
+    struct job_unique other;
+    bool has = unique_of(job_at(&fsm->jobs, slot), &unique);
+    KTH_ASSERT(has);
+    if (find(fsm, unique.key, unique.space, &other) != SLOT_NONE) return false;
+    hash_index_insert(&fsm->jobs.by_key, key_hash_text(unique.key), slot);
+    return true;
+}

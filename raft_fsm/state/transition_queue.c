@@ -1,0 +1,127 @@
+#include "raft_fsm/state/transition_queue.h"
+
+#include "raft_fsm/state/idle_queues.h"
+#include "raft_fsm/state/queue_limits.h"
+#include "raft_fsm/state/retention.h"
+
+static void count_in(struct fsm *fsm, uint32_t slot)
+{
+    fsm->hash_sum += queue_hash(queue_at(&fsm->queues, slot), slot);
+    fsm->state_bytes += QUEUE_COST + blob_cost(queue_at(&fsm->queues, slot)->pause);
+}
+
+static void count_out(struct fsm *fsm, uint32_t slot)
+{
+    fsm->hash_sum -= queue_hash(queue_at(&fsm->queues, slot), slot);
+    fsm->state_bytes -= QUEUE_COST + blob_cost(queue_at(&fsm->queues, slot)->pause);
+}
+
+uint32_t transition_queue_add(struct fsm *fsm, struct slice name)
+{
+    uint32_t slot = queue_table_find_any(&fsm->queues, name);
+    if (slot == SLOT_NONE) {
+        slot = queue_table_add(&fsm->queues, name);
+    } else {
+        count_out(fsm, slot);
+        queue_table_renew(&fsm->queues, slot);
+    }
+    count_in(fsm, slot);
+    idle_left(fsm, slot);
+    return slot;
+}
+
+void transition_queue_restore(struct fsm *fsm, uint32_t slot, struct slice name,
+                              const struct queue *queue)
+{
+    queue_table_add_at(&fsm->queues, slot, name);
+    if (queue->lapsed != 0) {
+        queue_table_lapse(&fsm->queues, slot);
+        count_in(fsm, slot);
+        return;
+    }
+    struct queue *record = pages_edit(&fsm->queues.records, slot);
+    record->settings = queue->settings;
+    record->rate = queue->rate;
+    record->served = queue->served;
+    record->lapse_ms = queue->lapse_ms;
+    count_in(fsm, slot);
+    gate_index(fsm, slot);
+    idle_changed(fsm, slot);
+}
+
+void transition_queue_set(struct fsm *fsm, uint32_t slot, const struct kth_queue_settings *settings)
+{
+    struct queue *queue = gate_change_begin(fsm, slot);
+    bool other_rate = queue->settings.rate_count != settings->rate_count ||
+                      queue->settings.rate_period_ms != settings->rate_period_ms;
+    queue->settings = *settings;
+    if (other_rate) rate_init(&queue->rate, settings, fsm->core.lease_ms);
+    gate_change_end(fsm, slot);
+    keep_changed(fsm, slot);
+    idle_changed(fsm, slot);
+    if (gate_is_open(fsm, slot) && queue_side_at(&fsm->queues, slot)->claimable.count > 0) {
+        gate_wake(fsm, slot);
+    }
+}
+
+/* An encoded pause_result. */
+static struct blob *note_new(const struct cow *cow, const struct pause_result *pause)
+{
+    uint8_t head[10];
+    uint8_t by_size[2];
+    put_u64(head, pause->since_ms);
+    put_u16(head + 8, (uint16_t)pause->reason.size);
+    put_u16(by_size, (uint16_t)pause->by.size);
+    const struct slice parts[] = {slice_of(head, sizeof(head)), pause->reason,
+                                  slice_of(by_size, sizeof(by_size)), pause->by};
+    return blob_new_sealed(cow, parts, 4);
+}
+
+void transition_queue_note(struct fsm *fsm, uint32_t slot, const struct pause_result *pause)
+{
+    struct blob *before = queue_at(&fsm->queues, slot)->pause;
+    if (before == NULL && pause == NULL) return;
+    count_out(fsm, slot);
+    struct queue *queue = pages_edit(&fsm->queues.records, slot);
+    queue->pause = pause == NULL ? NULL : note_new(&fsm->cow, pause);
+    count_in(fsm, slot);
+    blob_free(&fsm->cow, before);
+}
+
+void transition_queue_served(struct fsm *fsm, uint32_t slot, uint64_t served)
+{
+    if (queue_at(&fsm->queues, slot)->served == served) return;
+    gate_change_begin(fsm, slot)->served = served;
+    gate_change_end(fsm, slot);
+}
+
+/* Takes the queue out of lists and heaps. */
+static void unlink_all(struct fsm *fsm, uint32_t slot)
+{
+    struct queue_side *side = queue_side_at(&fsm->queues, slot);
+    if (side->is_woken) slot_list_remove(&fsm->woken, queue_woken_links(&fsm->queues), slot);
+    side->is_woken = false;
+    if (side->rate_place != 0) timer_heap_remove(&fsm->rates, slot);
+    if (side->idle_place != 0) timer_heap_remove(&fsm->idle, slot);
+}
+
+void transition_queue_remove(struct fsm *fsm, uint32_t slot)
+{
+    unlink_all(fsm, slot);
+    transition_queue_note(fsm, slot, NULL);
+    count_out(fsm, slot);
+    queue_table_remove(&fsm->queues, slot);
+}
+
+void transition_queue_lapse(struct fsm *fsm, uint32_t slot)
+{
+    if (queue_side_at(&fsm->queues, slot)->events == 0) {
+        transition_queue_remove(fsm, slot);
+        return;
+    }
+    unlink_all(fsm, slot);
+    transition_queue_note(fsm, slot, NULL);
+    count_out(fsm, slot);
+    queue_table_lapse(&fsm->queues, slot);
+    count_in(fsm, slot);
+}

@@ -1,0 +1,54 @@
+#include "raft_fsm/state/transition_session.h"
+
+uint32_t transition_session_add(struct fsm *fsm, const struct session *session)
+{
+    uint32_t slot = session_table_add(&fsm->sessions, session);
+    struct timer timer = {.due = session->deadline_ms, .seq = session->number, .slot = slot};
+    timer_heap_add(&fsm->lifetimes, &timer);
+    fsm->hash_sum += session_hash(session);
+    fsm->state_bytes += SESSION_COST;
+    return slot;
+}
+
+static struct session *session_change_begin(struct fsm *fsm, uint32_t slot)
+{
+    struct session *session = pages_edit(&fsm->sessions.records, slot);
+    fsm->hash_sum -= session_hash(session);
+    return session;
+}
+
+void transition_session_touch(struct fsm *fsm, uint32_t slot)
+{
+    const struct session *now = session_at(&fsm->sessions, slot);
+    uint64_t deadline = fsm->core.lease_ms + now->ttl_ms;
+    if (now->deadline_ms == deadline) return;
+    struct session *session = session_change_begin(fsm, slot);
+    session->deadline_ms = deadline;
+    timer_heap_move(&fsm->lifetimes, slot, deadline);
+    fsm->hash_sum += session_hash(session);
+}
+
+void transition_session_claimed(struct fsm *fsm, uint32_t slot, uint64_t claim_no)
+{
+    struct session *session = session_change_begin(fsm, slot);
+    session_claim_mark(session, claim_no);
+    fsm->hash_sum += session_hash(session);
+}
+
+void transition_session_steer(struct fsm *fsm, uint32_t slot, bool renewed, uint8_t wish)
+{
+    const struct session *now = session_at(&fsm->sessions, slot);
+    if (now->renewed == renewed && now->wish == wish) return;
+    struct session *session = session_change_begin(fsm, slot);
+    session->renewed = renewed;
+    session->wish = wish;
+    fsm->hash_sum += session_hash(session);
+}
+
+void transition_session_remove(struct fsm *fsm, uint32_t slot)
+{
+    fsm->hash_sum -= session_hash(session_at(&fsm->sessions, slot));
+    fsm->state_bytes -= SESSION_COST;
+    timer_heap_remove(&fsm->lifetimes, slot);
+    session_table_remove(&fsm->sessions, slot);
+}

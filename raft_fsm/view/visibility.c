@@ -1,0 +1,120 @@
+#include "raft_fsm/view/visibility.h"
+
+#include "raft_fsm/state/transition_batch.h"
+
+/* A name that no queue and no schedule can have. */
+static const struct slice nobodys_name = {(const uint8_t *)"*", 1};
+
+static bool sees_all(const struct fsm_sight *sight, uint8_t verbs)
+{
+    return sight->sees(sight, slice_of(NULL, 0), verbs);
+}
+
+/* The queue of the job that @batch makes when it ends. If it makes none, the pattern of its owner: whoever may do something
+ * in queues of that, or of a wider one, may do it there; or empty. */
+static struct slice queue_of(const struct batch *batch)
+{
+    struct job_spec spec;
+    if (batch_job(batch).size == 0) return batch_owner(batch);
+    schedule_job_decode(batch_job(batch), &spec);
+    return spec.queue;
+}
+
+bool fsm_job_queue(const struct fsm *fsm, const struct kth_id *job, struct slice *queue_out)
+{
+    uint32_t slot = job_table_find(&fsm->jobs, job);
+    if (slot == SLOT_NONE || job_at(&fsm->jobs, slot)->state == JOB_GONE) return false;
+    *queue_out = queue_name(&fsm->queues, job_at(&fsm->jobs, slot)->queue);
+    return true;
+}
+
+bool fsm_job_batch(const struct fsm *fsm, const struct kth_id *job, struct kth_id *batch_out)
+{
+    uint32_t slot = job_table_find(&fsm->jobs, job);
+    if (slot == SLOT_NONE || job_at(&fsm->jobs, slot)->state == JOB_GONE) return false;
+    if ((job_at(&fsm->jobs, slot)->flags & JOB_FLAG_MEMBER) == 0) return false;
+    uint32_t batch = transition_batch_of(fsm, job_at(&fsm->jobs, slot));
+    if (batch != SLOT_NONE) *batch_out = batch_at(&fsm->batches, batch)->id;
+    return batch != SLOT_NONE;
+}
+
+bool fsm_batch_queue(const struct fsm *fsm, const struct kth_id *batch, struct slice *queue_out)
+{
+    uint32_t slot = batch_table_find(&fsm->batches, batch);
+    if (slot == SLOT_NONE) return false;
+    *queue_out = queue_of(batch_at(&fsm->batches, slot));
+    return true;
+}
+
+/* --- what a query asks for --- */
+
+struct narrowing {
+    const struct fsm_sight *sight;
+    const struct fsm *fsm;
+    uint8_t verbs;
+};
+
+static bool narrow_name(const struct narrowing *by, struct slice *name)
+{
+    bool is_hidden = name->size > 0 && !by->sight->sees(by->sight, *name, by->verbs);
+    if (is_hidden) *name = nobodys_name;
+    return true;
+}
+
+static bool narrow_job(const struct narrowing *by, struct kth_id *id)
+{
+    struct slice queue;
+    bool is_there = fsm_job_queue(by->fsm, id, &queue);
+    if (is_there && !by->sight->sees(by->sight, queue, by->verbs)) *id = (struct kth_id){{0}};
+    return true;
+}
+
+/* One without job and owner is of no queue: whoever knows its id sees it. */
+static bool narrow_batch(const struct narrowing *by, struct kth_id *id)
+{
+    struct slice queue;
+    bool has_queue = fsm_batch_queue(by->fsm, id, &queue) && queue.size > 0;
+    if (has_queue && !by->sight->sees(by->sight, queue, by->verbs)) *id = (struct kth_id){{0}};
+    return true;
+}
+
+/* One for each word of the column `object` in command_table.h. */
+#define NARROW_NOTHING(body, field)  true
+#define NARROW_TOTALS(body, field)   sees_all(sight, by.verbs)
+#define NARROW_JOB(body, field)      narrow_job(&by, &query->body.field)
+#define NARROW_BATCH(body, field)    narrow_batch(&by, &query->body.field)
+#define NARROW_QUEUE(body, field)    narrow_name(&by, &query->body.field)
+#define NARROW_SCHEDULE(body, field) narrow_name(&by, &query->body.field)
+
+bool sight_narrow(const struct fsm_sight *sight, const struct fsm *fsm, struct command *query)
+{
+    if (sight == NULL) return true;
+    struct narrowing by = {sight, fsm, (uint8_t)command_info(query->type)->verb};
+    switch (query->type) {
+#define X(type, number, name, body, since, kind, verb, object, field) \
+    case type: return NARROW_##object(body, field);
+        QUERY_TABLE(X)
+#undef X
+    default: return true;
+    }
+}
+
+/* --- rows --- */
+
+bool sight_finds_queue(const struct fsm_sight *sight, const struct fsm *fsm, uint32_t slot)
+{
+    const struct queue_table *queues = &fsm->queues;
+    if (!queue_table_has(queues, slot) && !queue_table_has_lapsed(queues, slot)) return false;
+    return sight->sees(sight, queue_name(queues, slot), COMMAND_VERB_INSPECT);
+}
+
+bool sight_has_schedule(const struct fsm_sight *sight, struct slice name)
+{
+    return sight == NULL || sight->sees(sight, name, COMMAND_VERB_INSPECT);
+}
+
+/* The name of one without job and owner is empty, which asks for all queues. */
+bool sight_has_batch(const struct fsm_sight *sight, const struct batch *batch)
+{
+    return sight == NULL || sight->sees(sight, queue_of(batch), COMMAND_VERB_INSPECT);
+}

@@ -1,0 +1,190 @@
+#include "rpc/api/auth.h"
+
+#include <stdio.h>
+
+#include "raft_fsm/base/assert.h"
+#include "raft_fsm/command/command.h"
+#include "rpc/api/api_internal.h"
+#include "rpc/api/parse/credentials.h"
+#include "rpc/api/routes.h"
+#include "rpc/api/user_find.h"
+#include "rpc/net/secret.h"
+
+static struct credentials_head head_of(const struct exchange *exchange)
+{
+    return (struct credentials_head){
+        .authorization = exchange_header(exchange, "Authorization"),
+        .cookie = exchange_header(exchange, "Cookie"),
+        .page = exchange_header(exchange, CREDENTIALS_PAGE),
+        .is_encrypted = exchange_is_encrypted(exchange),
+    };
+}
+
+static void set_cookie(struct api_request *request, struct slice half)
+{
+    char cookie[CREDENTIALS_COOKIE_SIZE];
+    credentials_cookie(half, exchange_is_encrypted(request->exchange), cookie);
+    exchange_add_header(request->exchange, "Set-Cookie", cookie);
+}
+
+bool sign_in_begin(struct api_request *request)
+{
+    struct credentials_halves halves;
+    if (!credentials_split(&request->visitor->token, &halves)) {
+        api_refuse(request, KTH_ERR_IO, NULL, "the system has no random bytes for a session");
+        return false;
+    }
+    set_cookie(request, slice_text(halves.cookie));
+    return api_keep(request, halves.page, sizeof halves.page);
+}
+
+/* An open page asks again by itself, which keeps nobody signed in: it says if a person did something. */
+static void keep(struct api_request *request)
+{
+    const struct credentials_head head = head_of(request->exchange);
+    struct slice half = credentials_half(&head);
+    bool has_acted = exchange_header(request->exchange, "Kathikon-Act") != NULL;
+    if (has_acted && head.page != NULL && half.size > 0) set_cookie(request, half);
+}
+
+void sign_in_forget(struct api_request *request)
+{
+    set_cookie(request, slice_of(NULL, 0));
+}
+
+/* ---- Who is not signed in ---- */
+
+void sign_in_ask(struct api_request *request, struct slice words)
+{
+    problem_write_http(401, "not_signed_in", "a token is wanted", words, api_out(request)->to);
+    /* Not Basic, which is taken too: browsers would ask for a password by themselves. */
+    exchange_add_header(request->exchange, "WWW-Authenticate", "Bearer realm=\"kathikon\"");
+    if (request->by_cookie) sign_in_forget(request);
+    api_answer_problem(request, 401);
+}
+
+bool sign_in_is_wanted(const struct api_request *request, enum kth_status status)
+{
+    const struct visitor *visitor = request->visitor;
+    if (status != KTH_ERR_REFUSED || visitor == NULL) return false;
+    /* A change of the members may be refused for what it is. */
+    uint16_t type = command_type_peek(buffer_slice(&request->asked.call.command));
+    return !uplink_is_open(&visitor->uplink) ||
+           (visitor_is_anonymous(visitor) && type != QUERY_CHANGE);
+}
+
+/* ---- The way in ---- */
+
+static void go_on(struct api_request *request)
+{
+    request->sees_refusals = false;
+    if (request->by_cookie) keep(request);
+    request->let_in(request);
+}
+
+static void on_answer(struct api_request *request)
+{
+    if (!api_refused(request)) go_on(request);
+}
+
+void sign_in_with(struct api_request *request, const struct token *token,
+                  void (*then)(struct api_request *request))
+{
+    request->let_in = then;
+    request->visitor =
+        visitors_find(&request->api->visitors, token, route_is_urgent(request->route));
+    if (request->visitor == NULL) {
+        api_refuse(request, KTH_ERR_OVERLOADED, NULL, "too many users ask this node at once");
+        return;
+    }
+    /* What monitoring systems ask is one question: its answer tells as well. */
+    if (uplink_is_open(&request->visitor->uplink) || request->route->body == ROUTE_METRICS) {
+        go_on(request);
+        return;
+    }
+    /* Whoever was let in may ask this, and the node answers at once. */
+    request->sees_refusals = true;
+    command_encode_query_plain(api_command(request), QUERY_CLUSTER);
+    api_ask(request, on_answer);
+}
+
+/* He stays, so that a crowd of others does not make the node look ill. */
+void sign_in_as_node(struct api_request *request, void (*then)(struct api_request *request))
+{
+    struct api *api = request->api;
+    if (api->node == NULL) api->node = visitors_find(&api->visitors, &api->options.pass, true);
+    if (api->node == NULL) {
+        api_refuse(request, KTH_ERR_NOMEM, NULL, NULL);
+        return;
+    }
+    visitor_hold(api->node);
+    request->visitor = api->node;
+    then(request);
+}
+
+/* ---- Who shows a certificate, and no token ---- */
+
+/* The node speaks for the user of that name. */
+static void sign_in_named(struct api_request *request, const char *name)
+{
+    struct token token = request->api->options.pass;
+    int size = snprintf(token.text + token.size, sizeof token.text - token.size, " %s", name);
+    KTH_ASSERT(size > 0 && (size_t)size < sizeof token.text - token.size);
+    token.size += (size_t)size;
+    sign_in_with(request, &token, request->let_in);
+    token_wipe(&token);
+}
+
+static void on_named(struct api_request *request)
+{
+    char name[TLS_USER_SIZE];
+    const struct call *call = &request->asked.call;
+    /* A cluster of the first release has no users. */
+    bool knows_none = call->status == KTH_ERR_VERSION || call->status == KTH_ERR_FORMAT;
+    struct user_row row;
+    bool is_there = call->status == KTH_OK && exchange_client_user(request->exchange, name) &&
+                    user_find(call->body, slice_text(name), &row);
+    if (!knows_none && api_refused(request)) return;
+    visitor_leave(request->visitor);
+    request->visitor = NULL;
+    if (is_there) {
+        sign_in_named(request, name);
+    } else {
+        sign_in_with(request, &(struct token){.size = 0}, request->let_in);
+    }
+}
+
+static void ask_name(struct api_request *request)
+{
+    char name[TLS_USER_SIZE];
+    bool is_stale = request->stale;
+    (void)exchange_client_user(request->exchange, name);
+    request->sees_refusals = true;
+    request->stale = true; /* the node lets in by what it knows */
+    user_encode_find(slice_text(name), api_command(request));
+    api_ask(request, on_named);
+    request->stale = is_stale;
+}
+
+void sign_in(struct api_request *request, void (*then)(struct api_request *request))
+{
+    struct exchange *exchange = request->exchange;
+    struct token token;
+    char name[TLS_USER_SIZE];
+    const struct credentials_head head = head_of(exchange);
+    enum credentials shown = credentials_read(&head, &token);
+    if (shown == CREDENTIALS_BAD) {
+        sign_in_ask(request, slice_text("what the request shows is no token: Authorization: Bearer "
+                                        "kth_... is wanted"));
+        return;
+    }
+    request->by_cookie = shown == CREDENTIALS_COOKIE;
+    if (shown == CREDENTIALS_NONE && exchange_client_user(exchange, name) &&
+        user_name_is_sound(slice_text(name))) {
+        request->let_in = then;
+        sign_in_as_node(request, ask_name);
+        return;
+    }
+    sign_in_with(request, &token, then);
+    token_wipe(&token);
+}

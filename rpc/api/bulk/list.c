@@ -1,0 +1,233 @@
+#include "rpc/api/bulk/list.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "raft_fsm/base/limits.h"
+#include "raft_fsm/command/command.h"
+#include "rpc/api/bulk/list_export.h"
+#include "rpc/client/os.h"
+
+#define LINES "application/x-ndjson"
+#define JSON  "application/json"
+
+static void list_free(void *own)
+{
+    struct list *list = own;
+    whole_free(list->whole);
+    buffer_release(&list->body);
+    free(list);
+}
+
+struct list *list_new(struct api_request *request)
+{
+    struct fault fault = {.status = KTH_OK};
+    const char *accept = exchange_header(request->exchange, "Accept");
+    struct slice cursor;
+    struct list *list = api_own(request, sizeof *list, list_free);
+    if (list == NULL) return NULL;
+    request->list = list;
+    list->request = request;
+    list->lines = accept != NULL && strstr(accept, LINES) != NULL;
+    buffer_init(&list->body, REQUEST_ANSWER_MAX);
+    api_page(request, &list->limit, &cursor, &fault);
+    if (list->lines && api_text(request, "limit").size == 0) list->limit = KTH_PAGE_MAX;
+    bool whole = api_flag(request, "whole", &fault);
+    if (api_fault(request, &fault)) return NULL;
+    list_set_cursor(list, cursor);
+    list->ended = false;
+    if (whole && list->limit > WHOLE_MAX) list->limit = WHOLE_MAX;
+    if (whole) list->whole = whole_new(list);
+    if (!whole || list->whole != NULL) return list;
+    api_refuse(request, KTH_ERR_NOMEM, NULL, NULL);
+    return NULL;
+}
+
+void list_set_cursor(struct list *list, struct slice cursor)
+{
+    list->ended = cursor.size == 0;
+    if (cursor.size > sizeof list->cursor_bytes) {
+        list->failed = true;
+        return;
+    }
+    if (cursor.size > 0) memmove(list->cursor_bytes, cursor.data, cursor.size);
+    list->cursor = slice_of(list->cursor_bytes, cursor.size);
+}
+
+/* Payloads keep their bytes: what breaks a line between the parts of one becomes a blank. Strings hold no such byte. */
+void list_row_end(struct list *list)
+{
+    struct buffer *body = &list->body;
+    if (!list->lines) return;
+    for (size_t i = list->row_begin; i < body->size; i++) {
+        if (body->data[i] == '\n' || body->data[i] == '\r') body->data[i] = ' ';
+    }
+    buffer_put_u8(body, '\n');
+    list->row_begin = body->size;
+    json_out_init(&list->out, &list->body);
+}
+
+static void ask(struct list *list);
+
+static void give(struct list *list, bool good);
+
+/* ---- Piece by piece ---- */
+
+static enum exchange_more on_more(struct exchange *exchange, struct buffer *to)
+{
+    struct api_request *request = exchange_data(exchange);
+    struct list *list = request->list;
+    if (list->failed || list->body.failed) return EXCHANGE_CUT;
+    if (list->body.size > 0) {
+        exchange_put(to, &list->body);
+        list->row_begin = 0;
+        return EXCHANGE_MORE;
+    }
+    if (whole_is_left(list->whole)) {
+        request->deadline_ms = os_now_ms() + REQUEST_TIMEOUT_MS; /* for each piece */
+        whole_run(list->whole, give);
+        return EXCHANGE_WAIT;
+    }
+    if (list->ended) return EXCHANGE_END;
+    if (request->asked.line == NULL) ask(list);
+    return EXCHANGE_WAIT;
+}
+
+static void give_piece(struct list *list, const char *type)
+{
+    struct exchange *exchange = list->request->exchange;
+    if (list->started) {
+        exchange_resume(exchange);
+        return;
+    }
+    list->started = true;
+    exchange_answer_stream(exchange, 200, type, on_more);
+}
+
+/* ---- Pages ---- */
+
+static void end_page(struct list *list)
+{
+    json_close_array(&list->out);
+    api_put_cursor(&list->out, list->cursor);
+    json_close_object(&list->out);
+    list->ended = true; /* the rest is for another request */
+}
+
+/* Large rows come in pieces, as the client takes them. */
+static void give_page(struct list *list)
+{
+    bool is_whole = !whole_is_left(list->whole);
+    if (is_whole) end_page(list);
+    if (list->started || !is_whole) {
+        if (is_whole) buffer_put_u8(&list->body, '\n');
+        give_piece(list, JSON);
+    } else if (list->failed) {
+        api_broken(list->request);
+    } else {
+        exchange_put(&list->request->answer, &list->body);
+        api_answer(list->request, 200);
+    }
+}
+
+static void begin_page(struct list *list)
+{
+    json_out_init(&list->out, &list->body);
+    if (list->lines) return;
+    json_open_object(&list->out);
+    json_add_array(&list->out, list->kind->name);
+}
+
+/* ---- Both ---- */
+
+static void fail(struct list *list, const struct call *call)
+{
+    if (list->started) {
+        list->failed = true;
+        exchange_resume(list->request->exchange);
+    } else if (call->status != KTH_OK) {
+        api_refuse(list->request, call->status, NULL, call->words);
+    } else {
+        api_broken(list->request);
+    }
+}
+
+/* The rows are there. */
+static void give(struct list *list, bool good)
+{
+    if (!good) {
+        const struct call *trouble = whole_trouble(list->whole);
+        fail(list, trouble == NULL ? &list->request->asked.call : trouble);
+    } else if (list->lines) {
+        give_piece(list, LINES);
+    } else {
+        give_page(list);
+    }
+}
+
+static void encode(struct list *list, struct buffer *to)
+{
+    const struct list_kind *kind = list->kind;
+    const struct query_page query = {.limit = list->limit, .cursor = list->cursor};
+    if (kind->encode != NULL) {
+        kind->encode(list, to);
+    } else {
+        bool is_older = list->older && kind->older_query != 0;
+        command_encode_query_page(to, is_older ? kind->older_query : kind->query, &query);
+    }
+}
+
+static enum list_step decode(struct list *list, const struct call *call)
+{
+    struct reader reader;
+    if (list->kind->decode != NULL) return list->kind->decode(list, call);
+    reader_init(&reader, call->body);
+    for (uint16_t left = read_u16(&reader); left > 0; left--) {
+        if (!list->kind->put_row(list, &reader)) return LIST_BROKEN;
+        if (list->whole == NULL) list_row_end(list);
+    }
+    list_set_cursor(list, read_slice16(&reader));
+    return reader_done(&reader) ? LIST_PAGE : LIST_BROKEN;
+}
+
+static void on_answer(struct api_request *request)
+{
+    struct list *list = request->list;
+    const struct call *call = &request->asked.call;
+    enum list_step step = call->status == KTH_OK ? decode(list, call) : LIST_BROKEN;
+    if (call->status == KTH_ERR_FORMAT && !list->older) {
+        list->older = true;
+        ask(list);
+    } else if (step == LIST_AGAIN) {
+        ask(list);
+    } else if (list->on_page != NULL) {
+        list->on_page(list, step == LIST_PAGE && !list->failed);
+    } else if (step == LIST_PAGE && list->whole != NULL) {
+        whole_run(list->whole, give);
+    } else {
+        give(list, step == LIST_PAGE);
+    }
+}
+
+static void ask(struct list *list)
+{
+    struct api_request *request = list->request;
+    if (list->started) request->deadline_ms = os_now_ms() + REQUEST_TIMEOUT_MS; /* for each page */
+    request->sees_refusals = true;
+    encode(list, api_command(request));
+    api_ask(request, on_answer);
+}
+
+void list_run(struct list *list)
+{
+    begin_page(list);
+    ask(list);
+}
+
+void list_show(struct api_request *request, const struct list_kind *kind)
+{
+    struct list *list = list_new(request);
+    if (list == NULL) return;
+    list->kind = kind;
+    list_run(list);
+}

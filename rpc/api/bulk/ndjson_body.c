@@ -1,0 +1,364 @@
+#include "rpc/api/bulk/ndjson_body.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raft_fsm/base/limits.h"
+#include "raft_fsm/command/command.h"
+#include "rpc/api/api_internal.h"
+#include "rpc/api/parse/new_job.h"
+#include "rpc/client/os.h"
+#include "rpc/json/json_read.h"
+#include "rpc/json/user_input.h"
+
+#define GROUPS         8u
+#define GROUP_BYTES    (1024u * 1024)
+#define ERRORS_MAX     1000u
+#define CANCELLED_MAX  1000u
+#define LINE_BYTES_MAX REQUEST_BODY_MAX
+
+struct lines {
+    struct line line;
+    const struct lines_kind *kind;
+    struct buffer kept;    /* of a line that is not whole yet */
+    struct buffer waiting; /* whole pieces that came while all groups were on their way */
+    struct lines_group groups[GROUPS];
+    struct lines_group *group; /* that is filled; NULL: all are on their way */
+    uint32_t sent;
+    bool skipping; /* it is too long: to its end */
+    bool ended;
+    bool over; /* it was answered */
+    uint64_t new_count;
+    uint64_t exists_count;
+    uint64_t refused_count;
+    uint64_t left_out; /* had ended in the cluster that they came from */
+    struct buffer errors;
+    struct json_out errors_out;
+    uint32_t error_count;
+    struct buffer cancelled; /* ids of jobs; empty: there is none */
+    uint64_t timeout_ms;     /* of each command */
+};
+
+static void lines_free(void *own)
+{
+    struct lines *lines = own;
+    for (size_t i = 0; i < GROUPS; i++) {
+        uplink_withdraw(&lines->groups[i].asked);
+        call_release(&lines->groups[i].asked.call);
+    }
+    buffer_release(&lines->kept);
+    buffer_release(&lines->waiting);
+    buffer_release(&lines->line.texts);
+    buffer_release(&lines->line.memory);
+    buffer_release(&lines->errors);
+    buffer_release(&lines->cancelled);
+    free(lines);
+}
+
+/* ---- The answer ---- */
+
+void lines_refuse(struct lines *lines, uint64_t number, const struct problem *problem)
+{
+    lines->refused_count++;
+    if (++lines->error_count > ERRORS_MAX) return;
+    json_open_object(&lines->errors_out);
+    json_add_u64(&lines->errors_out, "line", number);
+    problem_put(problem, &lines->errors_out);
+    json_close_object(&lines->errors_out);
+}
+
+void lines_name_cancelled(struct lines *lines, const struct kth_id *id)
+{
+    bool is_shown = lines->cancelled.size < CANCELLED_MAX * sizeof *id;
+    if (is_shown) buffer_put(&lines->cancelled, id, sizeof *id);
+}
+
+static void put_cancelled(const struct lines *lines, struct json_out *out)
+{
+    struct kth_id id;
+    if (lines->cancelled.size == 0) return;
+    json_add_array(out, "cancelled");
+    for (size_t at = 0; at < lines->cancelled.size; at += sizeof id) {
+        memcpy(&id, lines->cancelled.data + at, sizeof id);
+        json_put_id(out, &id);
+    }
+    json_close_array(out);
+}
+
+static void answer(struct lines *lines)
+{
+    lines->over = true;
+    struct json_out *out = api_object(lines->line.request);
+    json_add_u64(out, "new", lines->new_count);
+    json_add_u64(out, "exists", lines->exists_count);
+    json_add_u64(out, "refused", lines->refused_count);
+    json_add_u64(out, "ended", lines->left_out);
+    json_close_array(&lines->errors_out);
+    json_add_raw(out, "errors", buffer_slice(&lines->errors));
+    put_cancelled(lines, out);
+    api_answer_object(lines->line.request, lines->refused_count > 0 ? 207 : 200);
+}
+
+/* What is left has no use: the cluster did not answer a whole command of lines, or there is no memory for them. */
+static void give_up(struct lines *lines, enum kth_status status, const char *words)
+{
+    char text[CALL_WORDS_SIZE + 160];
+    unsigned long long done = lines->new_count + lines->exists_count + lines->refused_count;
+    lines->over = true;
+    (void)snprintf(text, sizeof text,
+                   "%s; %llu lines were dealt with: send all of them again, with the same ids or "
+                   "under the same Idempotency-Key",
+                   words, done);
+    api_refuse(lines->line.request, status, NULL, text);
+}
+
+/* A line that could not be kept must not be left out in silence. */
+static void look_at_memory(struct lines *lines)
+{
+    bool is_short = lines->kept.failed || lines->waiting.failed || lines->errors.failed ||
+                    lines->cancelled.failed;
+    if (is_short && !lines->over) give_up(lines, KTH_ERR_NOMEM, "there is no memory for the lines");
+}
+
+/* ---- Groups ---- */
+
+static struct lines_group *free_group(struct lines *lines)
+{
+    for (size_t i = 0; i < GROUPS; i++) {
+        if (lines->groups[i].asked.line != NULL) continue;
+        struct lines_group *group = &lines->groups[i];
+        (void)uplink_renew(&group->asked);
+        group->count = 0;
+        group->goes_on = false;
+        return group;
+    }
+    return NULL;
+}
+
+/* What one command was refused with is its lines' fault, not the cluster's. */
+static bool is_refusal(enum kth_status status)
+{
+    return status != KTH_OK && problem_code(status) < 500;
+}
+
+/* True: the group has a further command. */
+static bool take_answers(struct lines_group *group)
+{
+    struct lines *lines = group->lines;
+    const struct call *call = &group->asked.call;
+    const struct problem problem = {.status = call->status, .detail = slice_text(call->words)};
+    if (call->status == KTH_OK && lines->kind->take != NULL) return lines->kind->take(lines, group);
+    for (uint32_t i = 0; i < group->count; i++) {
+        if (call->status == KTH_OK) {
+            lines->new_count++;
+        } else {
+            lines_refuse(lines, group->numbers[i], &problem);
+        }
+    }
+    return false;
+}
+
+static void take_lines(struct lines *lines, struct slice bytes);
+
+static void finish(struct lines *lines);
+
+static void on_group(struct call *call);
+
+static void submit(struct lines_group *group)
+{
+    struct lines *lines = group->lines;
+    struct call *call = &group->asked.call;
+    call->owner = group;
+    call->done = on_group;
+    call->from = lines->line.request->client;
+    call->deadline_ms = os_now_ms() + lines->timeout_ms;
+    lines->sent++;
+    if (uplink_submit(&lines->line.request->visitor->uplink, &group->asked, false)) return;
+    lines->sent--;
+    give_up(lines, KTH_ERR_OVERLOADED, "too many requests wait at this node");
+}
+
+static void on_group(struct call *call)
+{
+    struct lines_group *group = call->owner;
+    struct lines *lines = group->lines;
+    uplink_answered(&group->asked);
+    lines->sent--;
+    if (lines->over) return;
+    if (call->status != KTH_OK && !is_refusal(call->status)) {
+        give_up(lines, call->status, call->words);
+        return;
+    }
+    if (take_answers(group)) {
+        call_reset(call);
+        submit(group);
+        return;
+    }
+    struct buffer waiting = lines->waiting;
+    buffer_init(&lines->waiting, LINE_BYTES_MAX * 2);
+    take_lines(lines, buffer_slice(&waiting));
+    buffer_release(&waiting);
+    finish(lines);
+    if (!lines->over) exchange_resume(lines->line.request->exchange);
+}
+
+static void send_group(struct lines *lines)
+{
+    struct lines_group *group = lines->group;
+    if (group->count == 0) return;
+    lines->group = NULL;
+    submit(group);
+}
+
+/* ---- Lines ---- */
+
+static void take_line(struct lines *lines, struct slice line)
+{
+    struct fault fault = {.status = KTH_OK};
+    struct error err;
+    struct slice value;
+    struct lines_group *group = lines->group;
+    struct buffer *command = &group->asked.call.command;
+    lines->line.goes_on = false;
+    buffer_clear(&lines->line.texts);
+    buffer_clear(&lines->line.memory);
+    bool good = buffer_reserve(&lines->line.texts, line.size + 1) &&
+                buffer_reserve(&lines->line.memory, line.size + NEW_JOB_MEMORY);
+    if (!good) {
+        fault_set(&fault, KTH_ERR_NOMEM, NULL, "no memory for the line");
+    } else if (json_check(typed_bare(line), JSON_DEPTH, &value, &err) != KTH_OK) {
+        fault_set(&fault, KTH_ERR_FORMAT, NULL, "%s", err.text);
+    } else if (lines->kind->add(&lines->line, value, command, &fault)) {
+        group->numbers[group->count++] = lines->line.number;
+        bool is_full = group->count == lines->kind->group_max || command->size >= GROUP_BYTES;
+        group->goes_on = lines->line.goes_on;
+        if (is_full || group->goes_on) send_group(lines);
+        return;
+    }
+    if (fault.status == KTH_OK) {
+        lines->left_out++;
+        return;
+    }
+    const struct problem problem = {
+        .status = fault.status, .field = fault.field, .detail = slice_text(fault.text)};
+    lines_refuse(lines, lines->line.number, &problem);
+}
+
+static bool is_blank(struct slice line)
+{
+    for (size_t i = 0; i < line.size; i++) {
+        if (line.data[i] != ' ' && line.data[i] != '\t' && line.data[i] != '\r') return false;
+    }
+    return true;
+}
+
+static void end_line(struct lines *lines, struct slice line)
+{
+    lines->line.number++;
+    if (lines->skipping) {
+        const struct problem problem = {.status = KTH_ERR_TOO_LARGE,
+                                        .detail = slice_text("a line has at most 4 MiB")};
+        lines_refuse(lines, lines->line.number, &problem);
+        lines->skipping = false;
+    } else if (!is_blank(line)) {
+        take_line(lines, line);
+    }
+    buffer_clear(&lines->kept);
+}
+
+/* Keeps what is not a whole line yet. */
+static void keep(struct lines *lines, struct slice bytes)
+{
+    if (!lines->skipping && bytes.size > LINE_BYTES_MAX - lines->kept.size) {
+        lines->skipping = true;
+        buffer_release(&lines->kept);
+    }
+    if (!lines->skipping) buffer_put(&lines->kept, bytes.data, bytes.size);
+    look_at_memory(lines);
+}
+
+/* Takes whole lines while there is a group for them; what is left waits. */
+static void take_lines(struct lines *lines, struct slice bytes)
+{
+    while (bytes.size > 0 && !lines->over) {
+        const uint8_t *end = memchr(bytes.data, '\n', bytes.size);
+        if (end == NULL) {
+            keep(lines, bytes);
+            return;
+        }
+        if (lines->group == NULL) lines->group = free_group(lines);
+        if (lines->group == NULL) {
+            buffer_put(&lines->waiting, bytes.data, bytes.size);
+            return;
+        }
+        size_t size = (size_t)(end - bytes.data);
+        if (lines->kept.size > 0 || lines->skipping) {
+            keep(lines, slice_of(bytes.data, size));
+            if (!lines->over) end_line(lines, buffer_slice(&lines->kept));
+        } else {
+            end_line(lines, slice_of(bytes.data, size));
+        }
+        bytes = slice_of(end + 1, bytes.size - size - 1);
+    }
+}
+
+/* After the last line: sends what is there, and answers once nothing is on its way. */
+static void finish(struct lines *lines)
+{
+    look_at_memory(lines);
+    if (!lines->ended || lines->over || lines->waiting.size > 0) return;
+    if (lines->kept.size > 0 || lines->skipping) {
+        if (lines->group == NULL) lines->group = free_group(lines);
+        if (lines->group == NULL) return;
+        end_line(lines, buffer_slice(&lines->kept));
+    }
+    if (lines->group != NULL) send_group(lines);
+    if (lines->sent == 0 && !lines->over) answer(lines);
+}
+
+static bool on_piece(struct exchange *exchange, struct slice piece)
+{
+    struct api_request *request = exchange_data(exchange);
+    struct lines *lines = request->own;
+    if (lines->over) return true;
+    if (piece.size == 0) lines->ended = true;
+    if (lines->waiting.size > 0) {
+        buffer_put(&lines->waiting, piece.data, piece.size);
+    } else {
+        take_lines(lines, piece);
+    }
+    finish(lines);
+    return lines->waiting.size == 0;
+}
+
+void lines_count(struct lines *lines, bool is_new)
+{
+    if (is_new) {
+        lines->new_count++;
+    } else {
+        lines->exists_count++;
+    }
+}
+
+void lines_begin(struct api_request *request, const struct lines_kind *kind)
+{
+    struct lines *lines = api_own(request, sizeof *lines, lines_free);
+    if (lines == NULL) return;
+    lines->line.request = request;
+    lines->kind = kind;
+    lines->timeout_ms = request->deadline_ms - os_now_ms();
+    buffer_init(&lines->kept, LINE_BYTES_MAX + 1);
+    buffer_init(&lines->waiting, LINE_BYTES_MAX * 2);
+    buffer_init(&lines->line.texts, LINE_BYTES_MAX + 2);
+    buffer_init(&lines->line.memory, LINE_BYTES_MAX + 2 * NEW_JOB_MEMORY);
+    buffer_init(&lines->errors, REQUEST_ANSWER_MAX);
+    buffer_init(&lines->cancelled, CANCELLED_MAX * sizeof(struct kth_id));
+    json_out_init(&lines->errors_out, &lines->errors);
+    json_open_array(&lines->errors_out);
+    for (size_t i = 0; i < GROUPS; i++) {
+        call_init(&lines->groups[i].asked.call, KTH_COMMAND_BYTES_MAX);
+        lines->groups[i].lines = lines;
+    }
+    exchange_stream_body(request->exchange, on_piece);
+}

@@ -1,0 +1,77 @@
+#include "rpc/api/claim_response.h"
+
+#include "raft_fsm/base/limits.h"
+#include "raft_fsm/command/result.h"
+#include "rpc/json/job_json.h"
+
+#define END_BYTES 3u /* "]}" and a line feed */
+
+enum fate { GIVEN, NO_ROOM, DAMAGED };
+
+/* Nothing stays of a job that is not given. */
+static enum fate put_job(struct json_out *out, const struct claimed_job *job, bool text_only,
+                         struct buffer *unpacked)
+{
+    struct buffer *to = out->to;
+    const struct json_out before = *out;
+    size_t size = to->size;
+    if (to->failed) return NO_ROOM;
+    bool is_read = claimed_json(out, job, text_only, unpacked);
+    if (is_read && buffer_reserve(to, END_BYTES)) return GIVEN;
+    *out = before;
+    to->size = size;
+    to->failed = false;
+    return is_read || unpacked->failed ? NO_ROOM : DAMAGED;
+}
+
+static void release(const struct claimed_job *job, struct buffer *back)
+{
+    command_encode_release(back, &(struct command_release){.id = job->id, .token = job->token});
+}
+
+/* As libkathikon does: released, it would come again and again. */
+static void fail(const struct claimed_job *job, struct buffer *back)
+{
+    const struct command_fail command = {
+        .id = job->id,
+        .token = job->token,
+        .flags = FAIL_PERMANENT,
+        .reason = slice_text("its arguments were stored damaged"),
+    };
+    command_encode_fail(back, &command);
+}
+
+bool claim_answer_write(struct slice claimed, bool text_only, struct buffer *answer,
+                        struct buffer *back)
+{
+    uint32_t counts[] = {[GIVEN] = 0, [NO_ROOM] = 0, [DAMAGED] = 0};
+    struct buffer unpacked;
+    struct json_out out;
+    struct reader reader;
+    struct claimed_job job;
+    buffer_init(&unpacked, KTH_ARGS_MAX + 1);
+    json_out_init(&out, answer);
+    reader_init(&reader, claimed);
+    json_open_object(&out);
+    json_add_array(&out, "jobs");
+    for (uint16_t left = read_u16(&reader); left > 0 && claimed_job_next(&reader, &job); left--) {
+        enum fate fate = put_job(&out, &job, text_only, &unpacked);
+        counts[fate]++;
+        if (fate == NO_ROOM) release(&job, back);
+        if (fate == DAMAGED) fail(&job, back);
+    }
+    json_close_array(&out);
+    json_close_object(&out);
+    buffer_release(&unpacked);
+    return !answer->failed && (counts[GIVEN] > 0 || counts[NO_ROOM] == 0);
+}
+
+void claim_answer_refuse(struct slice claimed, struct buffer *back)
+{
+    struct reader reader;
+    struct claimed_job job;
+    reader_init(&reader, claimed);
+    for (uint16_t left = read_u16(&reader); left > 0 && claimed_job_next(&reader, &job); left--) {
+        release(&job, back);
+    }
+}

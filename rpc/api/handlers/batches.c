@@ -1,0 +1,234 @@
+/* batches.c - jobs that belong together, and one that is made when all of them have ended. */
+#include <string.h>
+
+#include "raft_fsm/base/limits.h"
+#include "raft_fsm/command/command.h"
+#include "raft_fsm/command/result.h"
+#include "rpc/api/bulk/list.h"
+#include "rpc/api/parse/new_job.h"
+#include "rpc/api/routes.h"
+#include "rpc/json/job_json.h"
+
+static const char *const when_words[] = {
+#define X(name, number, text) [number] = text,
+    BATCH_WHEN_MAP(X)
+#undef X
+        NULL};
+
+/* ---- Show ---- */
+
+static void put_counts(struct json_out *out, const struct batch_row *row)
+{
+    json_add_u64(out, "members", row->members);
+    json_add_u64(out, "completed", row->completed);
+    json_add_u64(out, "cancelled", row->cancelled);
+    json_add_u64(out, "discarded", row->discarded);
+    json_add_u64(out, "need", row->need);
+    json_add_u64(out, "opened_at_ms", row->opened_ms);
+    if (row->closed_ms > 0) json_add_u64(out, "closed_at_ms", row->closed_ms);
+    if (row->ended_ms > 0) json_add_u64(out, "ended_at_ms", row->ended_ms);
+}
+
+static bool put_batch(struct json_out *out, const struct batch_row *row, bool is_row,
+                      struct buffer *unpacked)
+{
+    bool good = true;
+    json_open_object(out);
+    json_add_id(out, "id", &row->id);
+    json_add_text(out, "state", slice_text(batch_state_text(row->state)));
+    json_add_text(out, "note", row->note);
+    if (!kth_id_is_zero(&row->outer)) {
+        json_add_id(out, "outer", &row->outer);
+    }
+    put_counts(out, row);
+    if (row->job.size > 0) {
+        struct kth_id job = batch_job_id(&row->id);
+        json_add_text(out, "when", slice_text(batch_when_text(row->when)));
+        json_add_id(out, "job_id", &job);
+        json_put_key(out, "job");
+        good = later_job_json(out, row->job, (struct job_json_form){.row = is_row}, unpacked);
+    }
+    json_add_array(out, "failed");
+    for (uint32_t i = 0; i < row->failed_count; i++) {
+        json_open_object(out);
+        json_add_id(out, "id", &row->failed[i].id);
+        json_add_text(out, "state", slice_text(kth_job_state_text(row->failed[i].state)));
+        json_close_object(out);
+    }
+    json_close_array(out);
+    json_close_object(out);
+    return good;
+}
+
+static bool put_row(struct list *list, struct reader *reader)
+{
+    struct batch_row row;
+    return batch_row_next(reader, &row) && put_batch(&list->out, &row, true, NULL);
+}
+
+static const struct list_kind batches = {
+    .name = "batches", .query = QUERY_BATCHES, .put_row = put_row};
+
+void batches_list(struct api_request *request)
+{
+    list_show(request, &batches);
+}
+
+static void on_batch(struct api_request *request)
+{
+    struct reader reader;
+    struct batch_row row;
+    uint16_t type = command_type_peek(buffer_slice(&request->asked.call.command));
+    reader_init(&reader, request->asked.call.body);
+    bool good = batch_row_next(&reader, &row) &&
+                put_batch(api_out(request), &row, false, &request->unpacked);
+    api_answer_read(request, type == COMMAND_BATCH_OPEN ? 201 : 200, good);
+}
+
+static void encode_wait(struct api_request *request, uint32_t wait_ms, struct buffer *to)
+{
+    const struct kth_id *id = request->own;
+    command_encode_query_batch(to, &(struct query_batch){.id = *id, .wait_ms = wait_ms});
+}
+
+void batch_show(struct api_request *request)
+{
+    struct fault fault = {.status = KTH_OK};
+    const struct kth_id id = api_id(request, 0, &fault);
+    uint32_t wait_ms = (uint32_t)api_number(request, "wait_ms", KTH_WAIT_MS_MAX, 0, &fault);
+    if (api_fault(request, &fault) || !api_keep(request, &id, sizeof id)) return;
+    api_ask_held(request, wait_ms, encode_wait, on_batch);
+}
+
+/* ---- Open, close, cancel, delete ---- */
+
+void batch_open(struct api_request *request)
+{
+    enum { ID, NOTE, NEED, WHEN, OUTER, MEMBER, MEMBER_TOKEN, JOB, IF_FAILED, KEYS };
+    static const char *const keys[KEYS] = {"id",     "note",         "need", "when",     "outer",
+                                           "member", "member_token", "job",  "if_failed"};
+    static const char *const rules[] = {"end", "wait", NULL};
+    struct fields fields;
+    struct buffer job;
+    fields_init(&fields, request->body, keys, KEYS, &request->texts);
+    struct command_batch_open open = {
+        .id = field_id(&fields, ID),
+        .outer = field_id(&fields, OUTER),
+        .insider.member = field_id(&fields, MEMBER),
+        .need = (uint32_t)field_number(&fields, NEED, 0, UINT32_MAX, 0),
+        .when = (uint8_t)field_word(&fields, WHEN, when_words, BATCH_WHEN_ENDED),
+        .note = field_text(&fields, NOTE, KTH_BATCH_NOTE_MAX),
+        .patient = field_word(&fields, IF_FAILED, rules, 0) == 1,
+    };
+    if (field_is_given(&fields, MEMBER)) {
+        open.insider.token = field_token(&fields, MEMBER_TOKEN);
+    } else if (field_is_given(&fields, MEMBER_TOKEN)) {
+        field_need(&fields, MEMBER);
+    }
+    if (kth_id_is_zero(&open.id)) open.id = api_new_id(request, 0, &fields.fault);
+    buffer_init(&job, KTH_COMMAND_BYTES_MAX);
+    open.job = later_job_read(fields.values[JOB], &request->texts, &job, &fields.fault);
+    if (fields.fault.status == KTH_OK && open.patient) {
+        command_encode_batch_open_patient(api_command(request), &open);
+    } else if (fields.fault.status == KTH_OK) {
+        command_encode_batch_open(api_command(request), &open);
+    }
+    buffer_release(&job);
+    if (!api_fault(request, &fields.fault)) api_ask(request, on_batch);
+}
+
+static void ask_about(struct api_request *request, uint16_t type,
+                      void (*then)(struct api_request *request))
+{
+    struct fault fault = {.status = KTH_OK};
+    const struct kth_id id = api_id(request, 0, &fault);
+    if (api_fault(request, &fault)) return;
+    command_encode_batch_id(api_command(request), type, &id);
+    api_ask(request, then);
+}
+
+void batch_close(struct api_request *request)
+{
+    ask_about(request, COMMAND_BATCH_CLOSE, on_batch);
+}
+
+/* A command cancels 1,000 members at most. */
+static void on_cancelled(struct api_request *request)
+{
+    uint8_t bytes[CURSOR_BYTES_MAX];
+    struct reader reader;
+    struct batch_row row;
+    reader_init(&reader, request->asked.call.body);
+    bool good = batch_row_next(&reader, &row);
+    struct slice cursor = read_slice16(&reader);
+    if (!good || cursor.size == 0 || cursor.size > sizeof bytes) {
+        on_batch(request);
+        return;
+    }
+    memcpy(bytes, cursor.data, cursor.size);
+    const struct batch_members next = {
+        .id = row.id, .limit = KTH_PAGE_MAX, .cursor = slice_of(bytes, cursor.size)};
+    command_encode_batch_members(api_command(request), COMMAND_BATCH_CANCEL, &next);
+    api_ask(request, on_cancelled);
+}
+
+void batch_cancel(struct api_request *request)
+{
+    struct fault fault = {.status = KTH_OK};
+    const struct batch_members cancel = {.id = api_id(request, 0, &fault), .limit = KTH_PAGE_MAX};
+    if (api_fault(request, &fault)) return;
+    command_encode_batch_members(api_command(request), COMMAND_BATCH_CANCEL, &cancel);
+    api_ask(request, on_cancelled);
+}
+
+void batch_delete(struct api_request *request)
+{
+    ask_about(request, COMMAND_BATCH_DELETE, api_deleted);
+}
+
+/* ---- What came before a job ---- */
+
+static bool put_rows(struct json_out *out, struct slice jobs, bool text_only)
+{
+    const struct job_json_form form = {.row = true, .result = true, .text_only = text_only};
+    struct reader reader;
+    struct kth_job job;
+    reader_init(&reader, jobs);
+    json_add_array(out, "jobs");
+    for (uint16_t left = read_u16(&reader); left > 0; left--) {
+        struct slice record = read_slice32(&reader);
+        if (kth_job_decode(record.data, record.size, &job) != KTH_OK) return false;
+        (void)job_json(out, &job, form, NULL);
+    }
+    json_close_array(out);
+    api_put_cursor(out, read_slice16(&reader));
+    return reader_done(&reader);
+}
+
+static void on_before(struct api_request *request)
+{
+    static const char *const kinds[] = {"nothing", "batch", "jobs"};
+    struct before_result before;
+    if (api_unread(request, before_result_decode(request->asked.call.body, &before))) return;
+    struct json_out *out = api_object(request);
+    json_add_text(out, "kind", slice_text(kinds[before.kind]));
+    json_add_u64(out, "gone", before.gone);
+    if (before.kind == BEFORE_BATCH) {
+        json_put_key(out, "batch");
+        (void)put_batch(out, &before.batch, true, NULL);
+    }
+    bool good = put_rows(out, before.jobs, api_wants_text(request));
+    json_close_object(out);
+    api_answer_read(request, 200, good);
+}
+
+void job_before(struct api_request *request)
+{
+    struct fault fault = {.status = KTH_OK};
+    struct batch_members query = {.id = api_id(request, 0, &fault)};
+    api_payloads(request, &fault);
+    api_page(request, &query.limit, &query.cursor, &fault);
+    if (api_fault(request, &fault)) return;
+    command_encode_batch_members(api_command(request), QUERY_BEFORE, &query);
+    api_ask(request, on_before);
+}

@@ -1,0 +1,123 @@
+/* claims.c - POST /v1/jobs/claim: jobs under leases. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "raft_fsm/base/limits.h"
+#include "rpc/api/api_internal.h"
+#include "rpc/api/pending_claim.h"
+#include "rpc/api/routes.h"
+#include "rpc/client/os.h"
+#include "rpc/json/json_read.h"
+
+enum { QUEUES, COUNT, LEASE_MS, WAIT_MS, SESSION, NUMBER, KEYS };
+
+static const char *const keys[KEYS] = {
+    [QUEUES] = "queues",   [COUNT] = "count",     [LEASE_MS] = "lease_ms",
+    [WAIT_MS] = "wait_ms", [SESSION] = "session", [NUMBER] = "number",
+};
+
+/* "critical=5": a queue and its weight. */
+static void read_queue(struct fields *fields, struct slice text, struct claim *claim)
+{
+    struct command_claim *command = &claim->command;
+    const uint8_t *equals = text.size == 0 ? NULL : memrchr(text.data, '=', text.size);
+    uint64_t weight = 0;
+    size_t size = equals == NULL ? text.size : (size_t)(equals - text.data);
+    if (equals != NULL && (!json_u64(slice_of(equals + 1, text.size - size - 1), &weight) ||
+                           weight > KTH_WEIGHT_MAX)) {
+        fault_set(&fields->fault, KTH_ERR_INVALID, "queues",
+                  "queues: a weight is a whole number up to %u, as in \"mail=5\"", KTH_WEIGHT_MAX);
+    }
+    if (command->queue_count == KTH_CLAIM_QUEUES_MAX) {
+        fault_set(&fields->fault, KTH_ERR_INVALID, "queues", "queues: at most %u are taken",
+                  KTH_CLAIM_QUEUES_MAX);
+        return;
+    }
+    size_t begin = claim->names.size;
+    buffer_put(&claim->names, text.data, size);
+    command->queues[command->queue_count] = slice_of(claim->names.data + begin, size);
+    command->weights[command->queue_count++] = (uint16_t)weight;
+}
+
+static void read_queues(struct fields *fields, struct claim *claim)
+{
+    struct json_cursor cursor;
+    struct slice item;
+    if (!field_is_given(fields, QUEUES)) {
+        read_queue(fields, slice_text("default"), claim);
+        return;
+    }
+    const char *wanted = "an array of names is wanted, such as [\"critical=5\", \"default=2\"]";
+    if (!field_items(fields, QUEUES, wanted, &cursor)) return;
+    while (fields->fault.status == KTH_OK && json_next_item(&cursor, &item)) {
+        read_queue(fields, field_item_text(fields, QUEUES, item), claim);
+    }
+}
+
+static bool read_body(struct api_request *request, struct claim *claim)
+{
+    struct fields fields;
+    struct command_claim *command = &claim->command;
+    fields_init(&fields, request->body, keys, KEYS, &request->texts);
+    api_payloads(request, &fields.fault);
+    read_queues(&fields, claim);
+    command->count_max = (uint32_t)field_number(&fields, COUNT, 1, KTH_CLAIM_COUNT_MAX, 1);
+    command->lease_ms =
+        (uint32_t)field_number(&fields, LEASE_MS, KTH_LEASE_MS_MIN, KTH_LEASE_MS_MAX, 0);
+    uint64_t wait_ms = field_number(&fields, WAIT_MS, 0, KTH_WAIT_MS_MAX, 0);
+    command->session = field_id(&fields, SESSION);
+    command->claim_no = field_number(&fields, NUMBER, 1, UINT64_MAX, 0);
+    if (field_is_given(&fields, SESSION)) field_need(&fields, NUMBER);
+    if (field_is_given(&fields, NUMBER)) field_need(&fields, SESSION);
+    claim->wait_until_ms = os_now_ms() + wait_ms;
+    claim->deadline_ms = request->deadline_ms + wait_ms;
+    return !api_fault(request, &fields.fault);
+}
+
+static void on_over(void *own)
+{
+    if (own != NULL) claim_abandon(own);
+}
+
+static void on_stop(struct api_request *request)
+{
+    if (request->own != NULL) claim_hurry(request->own);
+}
+
+void jobs_claim(struct api_request *request)
+{
+    struct claim *claim = calloc(1, sizeof *claim);
+    if (claim == NULL) {
+        api_refuse(request, KTH_ERR_NOMEM, NULL, NULL);
+        return;
+    }
+    claim->visitor = request->visitor;
+    visitor_hold(claim->visitor);
+    ring_add(&request->api->claims, &claim->link);
+    call_init(&claim->asked.call, KTH_COMMAND_BYTES_MAX);
+    buffer_init(&claim->releases, KTH_COMMAND_BYTES_MAX);
+    buffer_init(&claim->names, request->body.size + 16);
+    if (!buffer_reserve(&claim->names, request->body.size + 15)) {
+        api_refuse(request, KTH_ERR_NOMEM, NULL, NULL);
+        claim_drop(claim);
+        return;
+    }
+    bool good = read_body(request, claim);
+    if (!good || (claim->wait_until_ms > os_now_ms() && !api_wait(request))) {
+        claim_drop(claim);
+        return;
+    }
+    if (kth_id_is_zero(&claim->command.session)) {
+        claim->session = leases_take(&request->visitor->leases);
+        if (claim->session == NULL) {
+            api_refuse(request, KTH_ERR_OVERLOADED, NULL, "too many claims wait at this node");
+            claim_drop(claim);
+            return;
+        }
+    }
+    claim->request = request;
+    request->own = claim;
+    request->free_own = on_over;
+    request->on_stop = on_stop;
+    claim_ask(claim);
+}

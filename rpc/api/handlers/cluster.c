@@ -1,0 +1,387 @@
+/* cluster.c - the cluster as a whole: counts and nodes, and what operators do to it. */
+#include <stdlib.h>
+
+#include "raft_fsm/base/limits.h"
+#include "raft_fsm/command/command.h"
+#include "raft_fsm/command/result.h"
+#include "rpc/api/api_internal.h"
+#include "rpc/api/routes.h"
+#include "rpc/client/os.h"
+#include "rpc/json/json_read.h"
+#include "rpc/json/queue_json.h"
+
+#define LOOK_MS \
+    200u /* between two looks at a node that catches up, or a snapshot that is written */
+
+/* ---- Show ---- */
+
+#define NODES_MAX 16u /* that are heard of */
+
+struct known_vitals {
+    uint64_t id;
+    uint64_t age_ms;
+    struct vitals vitals; /* its version is in: */
+    char version[32];
+};
+
+/* What was asked for already. */
+struct known {
+    struct stats_result stats;
+    struct vitals_row leader; /* without its version */
+    uint32_t count;
+    struct known_vitals nodes[NODES_MAX];
+};
+
+static void put_vitals(struct json_out *out, const struct known *known, uint64_t id)
+{
+    uint32_t at = 0;
+    while (at < known->count && known->nodes[at].id != id) {
+        at++;
+    }
+    json_put_key(out, "vitals");
+    if (at == known->count) {
+        json_put_null(out);
+        return;
+    }
+    const struct vitals *vitals = &known->nodes[at].vitals;
+    json_open_object(out);
+    json_add_u64(out, "age_ms", known->nodes[at].age_ms);
+    json_add_text(out, "version", slice_text(known->nodes[at].version));
+    json_add_u64(out, "start_at_ms", vitals->start_ms);
+    json_add_u64(out, "applied_index", vitals->applied_index);
+    json_add_u64(out, "disk_free_bytes", vitals->disk_free_bytes);
+    json_add_u64(out, "disk_bytes", vitals->disk_bytes);
+    json_add_u64(out, "memory_bytes", vitals->memory_bytes);
+    json_add_u64(out, "state_bytes", vitals->state_bytes);
+    json_add_u64(out, "cpu_percent", (vitals->cpu_permille + 5) / 10);
+    json_add_u64(out, "log_write_p99_us", vitals->log_write_p99_us);
+    json_close_object(out);
+}
+
+static void put_node(struct json_out *out, const struct known *known, const struct member_row *row)
+{
+    static const char *const roles[] = {"joining", "voter", "standby"};
+    uint64_t lag_ms = 0;
+    json_open_object(out);
+    json_add_u64(out, "id", row->id);
+    json_add_text(out, "role", slice_text(roles[row->role % 3]));
+    json_add_bool(out, "leader", row->is_leader);
+    json_add_bool(out, "self", row->is_self);
+    json_add_bool(out, "connected", row->connected);
+    json_add_text(out, "state", row->state);
+    json_add_u64(out, "term", row->term);
+    json_add_u64(out, "last_index", row->last_index);
+    json_add_u64(out, "applied_index", row->applied_index);
+    bool is_known = row->is_leader || vitals_lag_find(&known->leader, row->id, &lag_ms);
+    json_add_u64_or_null(out, "lag_ms", is_known, lag_ms);
+    json_add_text(out, "peer_address", row->peer_address);
+    json_add_text(out, "client_address", row->client_address);
+    put_vitals(out, known, row->id);
+    json_close_object(out);
+}
+
+static void put_stats(struct json_out *out, const struct stats_result *stats)
+{
+    queue_json_counts(out, stats->counts);
+    json_add_u64(out, "queues", stats->queues);
+    json_add_u64(out, "sessions", stats->sessions);
+    json_add_u64(out, "tombstones", stats->tombstones);
+    json_add_u64(out, "enqueued", stats->enqueued);
+    json_add_u64(out, "completed_total", stats->completed_total);
+    json_add_u64(out, "failed_total", stats->failed_total);
+    json_add_u64(out, "expired_total", stats->expired_total);
+    json_add_u64(out, "applied_index", stats->applied_index);
+    json_add_u64(out, "wall_ms", stats->wall_ms);
+    json_add_u64(out, "state_bytes", stats->state_bytes);
+    json_add_u64(out, "level", stats->level);
+    json_add_u64(out, "level_known", stats->level_known);
+}
+
+/* One group replicates everything today; there may be more of them. */
+static void put_groups(struct json_out *out, uint64_t leader)
+{
+    json_add_array(out, "groups");
+    json_open_object(out);
+    json_add_u64_or_null(out, "leader", leader != 0, leader);
+    json_close_object(out);
+    json_close_array(out);
+}
+
+static void on_nodes(struct api_request *request)
+{
+    struct reader reader;
+    struct member_row row;
+    uint64_t leader = 0;
+    struct json_out *out = api_object(request);
+    const struct known *known = request->own;
+    put_stats(out, &known->stats);
+    json_add_array(out, "nodes");
+    reader_init(&reader, request->asked.call.body);
+    for (uint16_t left = read_u16(&reader); left > 0 && member_row_next(&reader, &row); left--) {
+        put_node(out, known, &row);
+        if (row.is_leader) leader = row.id;
+    }
+    if (!reader_done(&reader)) {
+        api_broken(request);
+        return;
+    }
+    json_close_array(out);
+    put_groups(out, leader);
+    api_answer_object(request, 200);
+}
+
+static void on_vitals(struct api_request *request)
+{
+    struct known *known = request->own;
+    struct reader reader;
+    struct vitals_row row;
+    reader_init(&reader, request->asked.call.body);
+    for (uint16_t left = read_u16(&reader); left > 0 && vitals_row_next(&reader, &row); left--) {
+        vitals_lead(&known->leader, &row);
+        if (known->count == NODES_MAX) continue;
+        struct known_vitals *node = &known->nodes[known->count++];
+        *node = (struct known_vitals){.id = row.id, .age_ms = row.age_ms, .vitals = row.vitals};
+        size_t size = row.vitals.version.size;
+        if (size >= sizeof node->version) size = sizeof node->version - 1;
+        if (size > 0) memcpy(node->version, row.vitals.version.data, size);
+    }
+    if (!reader_done(&reader)) {
+        api_broken(request);
+        return;
+    }
+    command_encode_query_plain(api_command(request), QUERY_CLUSTER);
+    api_ask(request, on_nodes);
+}
+
+static void on_stats(struct api_request *request)
+{
+    struct known known = {.count = 0};
+    if (api_unread(request, stats_result_decode(request->asked.call.body, &known.stats))) return;
+    if (!api_keep(request, &known, sizeof known)) return;
+    command_encode_query_plain(api_command(request), QUERY_VITALS);
+    api_ask(request, on_vitals);
+}
+
+void cluster_show(struct api_request *request)
+{
+    command_encode_query_plain(api_command(request), QUERY_STATS);
+    api_ask(request, on_stats);
+}
+
+/* ---- Changes ---- */
+
+/* Asks again after a while, with the command that stands in @change. */
+struct changing {
+    uv_timer_t timer;
+    struct query_change change;
+    bool changed;
+    bool votes;             /* it is a voter now */
+    uint64_t wait_until_ms; /* until it votes */
+};
+
+static void on_timer_closed(uv_handle_t *handle)
+{
+    free(handle->data);
+}
+
+static void changing_free(void *own)
+{
+    struct changing *changing = own;
+    changing->timer.data = changing;
+    uv_close((uv_handle_t *)&changing->timer, on_timer_closed);
+}
+
+static void answer_change(struct api_request *request)
+{
+    const struct changing *changing = request->own;
+    struct json_out *out = api_object(request);
+    json_add_bool(out, "changed", changing->changed);
+    if (changing->wait_until_ms > 0) json_add_bool(out, "voter", changing->votes);
+    api_answer_object(request, 200);
+}
+
+static void look(struct api_request *request);
+
+static void on_look(struct api_request *request)
+{
+    struct changing *changing = request->own;
+    struct reader reader;
+    struct member_row row;
+    reader_init(&reader, request->asked.call.body);
+    for (uint16_t left = read_u16(&reader); left > 0 && member_row_next(&reader, &row); left--) {
+        if (row.id == changing->change.id) changing->votes = row.role == MEMBER_VOTER;
+    }
+    if (!reader_done(&reader)) {
+        api_broken(request);
+    } else if (changing->votes || os_now_ms() >= changing->wait_until_ms) {
+        answer_change(request);
+    } else {
+        look(request);
+    }
+}
+
+static void on_look_timer(uv_timer_t *timer)
+{
+    struct api_request *request = timer->data;
+    request->deadline_ms = os_now_ms() + REQUEST_TIMEOUT_MS;
+    command_encode_query_plain(api_command(request), QUERY_CLUSTER);
+    api_ask(request, on_look);
+}
+
+static void look(struct api_request *request)
+{
+    struct changing *changing = request->own;
+    (void)uv_timer_start(&changing->timer, on_look_timer, LOOK_MS, 0);
+}
+
+static void ask_change(struct api_request *request);
+
+static void on_again(uv_timer_t *timer)
+{
+    ask_change(timer->data);
+}
+
+static void on_change(struct api_request *request)
+{
+    struct changing *changing = request->own;
+    enum change_outcome outcome;
+    if (api_unread(request, change_result_decode(request->asked.call.body, &outcome))) return;
+    if (outcome == CHANGE_UNDER_WAY) {
+        (void)uv_timer_start(&changing->timer, on_again, LOOK_MS, 0);
+        return;
+    }
+    changing->changed = outcome == CHANGE_MADE;
+    if (changing->wait_until_ms > 0) {
+        look(request);
+    } else {
+        answer_change(request);
+    }
+}
+
+/* The port closes: the next look is the last. */
+static void on_stop(struct api_request *request)
+{
+    struct changing *changing = request->own;
+    if (changing->wait_until_ms > 0) changing->wait_until_ms = 1;
+}
+
+static void ask_change(struct api_request *request)
+{
+    const struct changing *changing = request->own;
+    command_encode_query_change(api_command(request), &changing->change);
+    api_ask(request, on_change);
+}
+
+/* @votes: it is to have a vote, for which the request may wait. */
+static void change(struct api_request *request, const struct query_change *change, bool votes)
+{
+    struct fault fault = {.status = KTH_OK};
+    uint64_t wait_ms = api_number(request, "wait_ms", KTH_WAIT_MS_MAX, 0, &fault);
+    if (api_fault(request, &fault)) return;
+    struct changing *changing = api_own(request, sizeof *changing, changing_free);
+    if (changing == NULL) return;
+    changing->change = *change;
+    if (votes && wait_ms > 0) changing->wait_until_ms = os_now_ms() + wait_ms;
+    (void)uv_timer_init(request->api->options.loop, &changing->timer);
+    changing->timer.data = request;
+    request->on_stop = on_stop;
+    ask_change(request);
+}
+
+/* The number of the node in the path; 0: it is none, and was refused. */
+static uint64_t node_of(struct api_request *request)
+{
+    uint64_t id = 0;
+    if (json_u64(request->names[0], &id) && id > 0 && id <= INT64_MAX) return id;
+    api_refuse(request, KTH_ERR_INVALID, "id", "the path has no node's number where one is wanted");
+    return 0;
+}
+
+static void change_at(struct api_request *request, enum cluster_action action, bool needs_address)
+{
+    static const char *const keys[] = {"address"};
+    struct fields fields;
+    uint64_t id = node_of(request);
+    if (id == 0) return;
+    fields_init(&fields, request->body, keys, 1, &request->texts);
+    if (needs_address) field_need(&fields, 0);
+    const struct query_change wanted = {.action = (uint8_t)action,
+                                        .id = id,
+                                        .address = field_text(&fields, 0, KTH_MEMBER_ADDRESS_MAX)};
+    if (!api_fault(request, &fields.fault)) change(request, &wanted, true);
+}
+
+void node_add(struct api_request *request)
+{
+    change_at(request, CLUSTER_ADD, true);
+}
+
+void node_replace(struct api_request *request)
+{
+    change_at(request, CLUSTER_REPLACE, false);
+}
+
+void node_remove(struct api_request *request)
+{
+    const struct query_change wanted = {.action = CLUSTER_REMOVE, .id = node_of(request)};
+    if (wanted.id != 0) change(request, &wanted, false);
+}
+
+void node_change(struct api_request *request)
+{
+    static const char *const keys[] = {"role"};
+    static const char *const roles[] = {"voter", "standby", NULL};
+    struct fields fields;
+    uint64_t id = node_of(request);
+    if (id == 0) return;
+    fields_init(&fields, request->body, keys, 1, &request->texts);
+    field_need(&fields, 0);
+    bool voter = field_word(&fields, 0, roles, 0) == 0;
+    const struct query_change wanted = {.action = voter ? CLUSTER_VOTER : CLUSTER_STANDBY,
+                                        .id = id};
+    if (!api_fault(request, &fields.fault)) change(request, &wanted, voter);
+}
+
+void cluster_transfer(struct api_request *request)
+{
+    static const char *const keys[] = {"node"};
+    struct fields fields;
+    fields_init(&fields, request->body, keys, 1, &request->texts);
+    const struct query_change wanted = {.action = CLUSTER_TRANSFER,
+                                        .id = field_number(&fields, 0, 1, INT64_MAX, 0)};
+    if (!api_fault(request, &fields.fault)) change(request, &wanted, false);
+}
+
+void cluster_snapshot(struct api_request *request)
+{
+    change(request, &(struct query_change){.action = CLUSTER_SNAPSHOT}, false);
+}
+
+/* ---- The feature level ---- */
+
+static void on_level(struct api_request *request)
+{
+    uint32_t level = 0;
+    const struct stats_result *before = request->own;
+    if (api_unread(request, level_result_decode(request->asked.call.body, &level))) return;
+    struct json_out *out = api_object(request);
+    json_add_u64(out, "before", before->level);
+    json_add_u64(out, "level", level);
+    api_answer_object(request, 200);
+}
+
+/* To the highest that this node knows; the leader refuses if another one does not. */
+static void on_known(struct api_request *request)
+{
+    struct stats_result stats;
+    if (api_unread(request, stats_result_decode(request->asked.call.body, &stats))) return;
+    if (!api_keep(request, &stats, sizeof stats)) return;
+    command_encode_level(api_command(request), &(struct command_level){.level = stats.level_known});
+    api_ask(request, on_level);
+}
+
+void cluster_upgrade(struct api_request *request)
+{
+    command_encode_query_plain(api_command(request), QUERY_STATS);
+    api_ask(request, on_known);
+}

@@ -1,0 +1,117 @@
+/* enqueue_lines.c - POST /v1/jobs with a job on each line. */
+#include "raft_fsm/base/limits.h"
+#include "raft_fsm/command/command.h"
+#include "raft_fsm/command/result.h"
+#include "rpc/api/bulk/ndjson_body.h"
+#include "rpc/api/parse/new_job.h"
+#include "rpc/api/routes.h"
+#include "rpc/json/imported_job.h"
+
+/* One job more for the enqueue that gathers in @command. */
+static void add_spec(struct buffer *command, const struct job_spec *spec)
+{
+    if (command->size == 0) command_encode_enqueue(command, NULL, 0);
+    command_add_job(command, spec);
+}
+
+static bool add_new(struct line *line, struct slice value, struct buffer *command,
+                    struct fault *fault)
+{
+    struct new_job job;
+    if (!new_job_read(value, &line->texts, &line->memory, &job, fault)) return false;
+    if (!kth_id_is_zero(&job.insider.member)) {
+        fault_set(fault, KTH_ERR_INVALID, "member", "member is for single jobs");
+        return false;
+    }
+    if (kth_id_is_zero(&job.spec.id)) {
+        job.spec.id = api_new_id(line->request, line->number, fault);
+    }
+    if (fault->status != KTH_OK) return false;
+    add_spec(command, &job.spec);
+    return true;
+}
+
+static bool add_imported(struct line *line, struct slice value, struct buffer *command,
+                         struct fault *fault)
+{
+    struct old_job job;
+    if (!old_job_read(value, &line->texts, &line->memory, &job, fault)) return false;
+    add_spec(command, &job.spec);
+    line->goes_on = job.last_run;
+    return true;
+}
+
+/* The job whose last attempt was running. It may have been stored before, and retried since. */
+static void ask_for(struct lines_group *group, const struct kth_id *id)
+{
+    struct buffer *command = &group->asked.call.command;
+    buffer_clear(command);
+    command_encode_query_job(command, &(struct query_job){.id = *id});
+    group->numbers[0] = group->numbers[group->count - 1];
+    group->count = 1;
+}
+
+static bool take(struct lines *lines, struct lines_group *group)
+{
+    struct reader reader;
+    struct item_result item;
+    struct command command;
+    struct job_spec spec;
+    enum kth_status ignored;
+    const char *why = NULL;
+    (void)command_decode(buffer_slice(&group->asked.call.command), &command, NULL);
+    reader_init(&reader, group->asked.call.body);
+    (void)read_u16(&reader);
+    for (uint32_t i = 0; i < group->count && item_result_next(&reader, &item); i++) {
+        (void)enqueue_next(&command.enqueue, &spec, NULL, &ignored, &why);
+        if (item.status == KTH_OK || item.status == KTH_ERR_EXISTS) {
+            if (group->goes_on && i + 1 == group->count) {
+                ask_for(group, &spec.id);
+                return true;
+            }
+            lines_count(lines, item.status == KTH_OK);
+            continue;
+        }
+        const struct problem problem = {
+            .status = item.status,
+            .detail = item.text,
+            .job = &spec.id,
+            .holder = item.status == KTH_ERR_DUPLICATE ? &item.holder : NULL,
+        };
+        lines_refuse(lines, group->numbers[i], &problem);
+    }
+    return false;
+}
+
+static bool take_imported(struct lines *lines, struct lines_group *group)
+{
+    struct buffer *bytes = &group->asked.call.command;
+    struct command command;
+    struct kth_job job;
+    (void)command_decode(buffer_slice(bytes), &command, NULL);
+    if (command.type == COMMAND_ENQUEUE) return take(lines, group);
+    if (command.type == COMMAND_CANCEL) {
+        lines_name_cancelled(lines, &command.cancel.id);
+        lines_count(lines, true);
+        return false;
+    }
+    struct slice body = group->asked.call.body;
+    bool waits = kth_job_decode(body.data, body.size, &job) == KTH_OK &&
+                 job.state == KTH_JOB_SCHEDULED && job.available_at_ms == OLD_JOB_NEVER_MS;
+    if (waits) {
+        buffer_clear(bytes);
+        command_encode_cancel(bytes, &(struct command_cancel){.id = command.query_job.id});
+    } else {
+        lines_count(lines, false);
+    }
+    return waits;
+}
+
+void jobs_make(struct api_request *request)
+{
+    static const struct lines_kind new_jobs = {KTH_ENQUEUE_COUNT_MAX, add_new, take};
+    static const struct lines_kind imported = {KTH_ENQUEUE_COUNT_MAX, add_imported, take_imported};
+    struct fault fault = {.status = KTH_OK};
+    bool imports = api_flag(request, "import", &fault);
+    if (!api_fault(request, &fault)) lines_begin(request, imports ? &imported : &new_jobs);
+}

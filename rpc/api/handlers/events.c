@@ -1,0 +1,298 @@
+/* events.c - GET /v1/events: what happened to jobs, page by page; or as it happens, for who accepts text/event-stream
+ * (Server-Sent Events). The id of an event is the cursor behind it, so that a stream goes on at any node. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raft_fsm/base/limits.h"
+#include "raft_fsm/command/command.h"
+#include "raft_fsm/command/result.h"
+#include "rpc/api/api_internal.h"
+#include "rpc/api/routes.h"
+#include "rpc/client/os.h"
+#include "rpc/json/json_read.h"
+
+#define STREAM    "text/event-stream"
+#define ALIVE_MS  15000u /* a stream without events says so often that it is there */
+#define ANSWER_MS 5000u  /* on top of that, for the cluster's answer */
+#define BEGIN_MS  200u   /* then a stream begins, although nobody has answered */
+#define RETRY_MS  5000u  /* after which a client comes again that was put off */
+#define PAGE      100u
+
+struct following {
+    struct query_events query;
+    struct buffer queue; /* its name */
+    struct buffer body;  /* of a stream: not taken yet */
+    bool started;
+    bool refused; /* there is nothing behind the body */
+    bool failed;
+};
+
+static void following_free(void *own)
+{
+    struct following *following = own;
+    buffer_release(&following->queue);
+    buffer_release(&following->body);
+    free(following);
+}
+
+static void put_event(struct json_out *out, const struct event_row *row)
+{
+    json_open_object(out);
+    json_add_digits(out, "seq", row->seq);
+    json_add_u64(out, "at_ms", row->at_ms);
+    json_add_id(out, "job", &row->job);
+    json_add_text(out, "queue", row->queue);
+    json_add_text(out, "event", slice_text(kth_job_event_text(row->event)));
+    if (row->from != 0) json_add_text(out, "from", slice_text(kth_job_state_text(row->from)));
+    json_add_text(out, "to", slice_text(kth_job_state_text(row->to)));
+    json_close_object(out);
+}
+
+/* ---- A page ---- */
+
+static void on_page(struct api_request *request)
+{
+    struct reader reader;
+    struct events_result result = {.cursor = 0};
+    struct event_row row;
+    reader_init(&reader, request->asked.call.body);
+    bool good = events_result_next(&reader, &result);
+    struct json_out *out = api_object(request);
+    json_add_array(out, "events");
+    for (uint16_t left = read_u16(&reader); left > 0 && event_row_next(&reader, &row); left--) {
+        put_event(out, &row);
+    }
+    if (!good || !reader_done(&reader)) {
+        api_broken(request);
+        return;
+    }
+    json_close_array(out);
+    json_add_digits(out, "cursor", result.cursor);
+    if (result.behind) {
+        json_add_bool(out, "behind", true);
+    }
+    api_answer_object(request, 200);
+}
+
+/* ---- A stream ---- */
+
+static void put_line(struct buffer *to, const char *name, const char *value)
+{
+    buffer_put(to, name, strlen(name));
+    buffer_put(to, value, strlen(value));
+    buffer_put_u8(to, '\n');
+}
+
+static void put_stream_id(struct buffer *to, uint64_t cursor)
+{
+    char text[24];
+    (void)snprintf(text, sizeof text, "%llu", (unsigned long long)cursor);
+    put_line(to, "id: ", text);
+}
+
+/* The name of an event has no blanks, so that a program can listen for it. */
+static void put_streamed(struct buffer *to, const struct event_row *row)
+{
+    struct json_out out;
+    char text[32];
+    put_stream_id(to, row->seq);
+    (void)snprintf(text, sizeof text, "%s", kth_job_event_text(row->event));
+    for (char *at = text; *at != '\0'; at++) {
+        if (*at == ' ') *at = '_';
+    }
+    put_line(to, "event: ", text);
+    buffer_put(to, "data: ", 6);
+    json_out_init(&out, to);
+    put_event(&out, row);
+    buffer_put(to, "\n\n", 2);
+}
+
+static void follow(struct api_request *request);
+
+static enum exchange_more on_more(struct exchange *exchange, struct buffer *to)
+{
+    struct api_request *request = exchange_data(exchange);
+    struct following *following = request->own;
+    if (following->failed || following->body.failed) return EXCHANGE_CUT;
+    if (following->body.size > 0) {
+        exchange_put(to, &following->body);
+        return EXCHANGE_MORE;
+    }
+    if (following->refused || request->api->stopping) return EXCHANGE_END;
+    if (request->asked.line == NULL) follow(request);
+    return EXCHANGE_WAIT;
+}
+
+/* An id without data is no event, but clients keep it (HTML standard, 9.2.6): so who listens for what seldom happens
+ * does not fall behind, and a stream that began now goes on from there although nothing came yet. */
+static void take_events(struct following *following, struct slice body)
+{
+    struct reader reader;
+    struct events_result result = {.cursor = 0};
+    struct event_row row;
+    struct buffer *to = &following->body;
+    reader_init(&reader, body);
+    bool good = events_result_next(&reader, &result);
+    if (result.behind) {
+        put_line(to, "event: ", "behind");
+        put_line(to, "data: ", "{}");
+    }
+    for (uint16_t left = read_u16(&reader); left > 0 && event_row_next(&reader, &row); left--) {
+        put_streamed(to, &row);
+    }
+    following->failed = !good || !reader_done(&reader);
+    following->query.cursor = result.cursor;
+    put_stream_id(to, result.cursor);
+    put_line(to, "", "");
+}
+
+/* What no further question would change: his token was revoked, say. */
+static void take_refusal(struct following *following, const struct call *call)
+{
+    const struct problem problem = {.status = call->status, .detail = slice_text(call->words)};
+    following->refused = true;
+    put_line(&following->body, "event: ", "refused");
+    buffer_put(&following->body, "data: ", 6);
+    problem_write(&problem, &following->body);
+    buffer_put(&following->body, "\n\n", 2);
+}
+
+static void begin_stream(struct api_request *request)
+{
+    struct following *following = request->own;
+    following->started = true;
+    exchange_add_header(request->exchange, "X-Accel-Buffering", "no"); /* nginx would gather them */
+    exchange_answer_stream(request->exchange, 200, STREAM, on_more);
+}
+
+/* Nobody leads, say. */
+static void on_late(struct exchange *exchange)
+{
+    struct api_request *request = exchange_data(exchange);
+    struct following *following = request->own;
+    put_line(&following->body, ":\n", "");
+    begin_stream(request);
+}
+
+static void on_events(struct api_request *request)
+{
+    struct following *following = request->own;
+    const struct call *call = &request->asked.call;
+    if (call->status == KTH_OK) {
+        take_events(following, call->body);
+    } else if (!following->started) {
+        api_refuse(request, call->status, NULL, call->words);
+        return;
+    } else if (call->status == KTH_ERR_OVERLOADED) {
+        following->failed = true; /* it could not even be asked */
+    } else if (problem_code(call->status) < 500) {
+        take_refusal(following, call);
+    } else {
+        put_line(&following->body, ":\n", ""); /* it goes on where it was */
+    }
+    if (following->started) {
+        exchange_resume(request->exchange);
+    } else {
+        begin_stream(request);
+    }
+}
+
+static void encode(struct api_request *request, uint32_t wait_ms, struct buffer *to)
+{
+    struct following *following = request->own;
+    following->query.wait_ms = wait_ms;
+    command_encode_query_events(to, &following->query);
+}
+
+/* The first time it waits for nothing, so that the client knows at once that it is heard. */
+static void follow(struct api_request *request)
+{
+    const struct following *following = request->own;
+    request->sees_refusals = true;
+    if (following->started) request->deadline_ms = os_now_ms() + ANSWER_MS;
+    api_ask_held(request, following->started ? ALIVE_MS : 0, encode, on_events);
+}
+
+/* ---- Both ---- */
+
+static bool read_cursor(struct slice text, uint64_t *cursor_out)
+{
+    if (slice_equal(text, slice_text("now"))) {
+        *cursor_out = EVENTS_FROM_NOW;
+        return true;
+    }
+    return text.size == 0 || json_u64(text, cursor_out);
+}
+
+static bool read_query(struct api_request *request, struct following *following,
+                       uint32_t *wait_ms_out)
+{
+    struct query_events *query = &following->query;
+    struct fault fault = {.status = KTH_OK};
+    const char *last = exchange_header(request->exchange, "Last-Event-ID");
+    struct slice cursor = last != NULL ? slice_text(last) : api_text(request, "cursor");
+    struct slice queue = api_text(request, "queue");
+    struct slice job = api_text(request, "job");
+    query->limit = (uint32_t)api_number(request, "limit", KTH_PAGE_MAX, PAGE, &fault);
+    if (query->limit == 0) {
+        fault_set(&fault, KTH_ERR_INVALID, "limit", "limit: at least 1 is wanted");
+    }
+    *wait_ms_out = (uint32_t)api_number(request, "wait_ms", KTH_WAIT_MS_MAX, 0, &fault);
+    query->state = api_state(request, &fault);
+    if (!read_cursor(cursor, &query->cursor)) {
+        fault_set(&fault, KTH_ERR_INVALID, "cursor", "cursor: now, or what a page gave, is wanted");
+    }
+    if (job.size > 0 && !id_read(job, &query->job)) {
+        fault_set(&fault, KTH_ERR_INVALID, "job", "job: an id of 32 hex digits is wanted");
+    }
+    buffer_init(&following->queue, KTH_QUEUE_NAME_MAX);
+    buffer_put(&following->queue, queue.data, queue.size);
+    if (following->queue.failed) {
+        fault_set(&fault, KTH_ERR_INVALID, "queue", "queue: at most %u bytes are taken",
+                  KTH_QUEUE_NAME_MAX);
+    }
+    query->queue = buffer_slice(&following->queue);
+    return !api_fault(request, &fault);
+}
+
+static bool wants_stream(const struct api_request *request)
+{
+    const char *accept = exchange_header(request->exchange, "Accept");
+    return request->route->handler == events_list && accept != NULL &&
+           strstr(accept, STREAM) != NULL;
+}
+
+bool events_put_off(struct api_request *request, struct slice words)
+{
+    struct buffer body;
+    char retry[24];
+    if (!wants_stream(request)) return false;
+    (void)snprintf(retry, sizeof retry, "%u", RETRY_MS);
+    buffer_init(&body, REQUEST_ANSWER_MAX);
+    buffer_put(&body, ": ", 2);
+    for (size_t i = 0; i < words.size; i++) {
+        buffer_put_u8(&body, words.data[i] < ' ' ? ' ' : words.data[i]);
+    }
+    put_line(&body, "", "");
+    put_line(&body, "retry: ", retry);
+    put_line(&body, "", "");
+    exchange_answer(request->exchange, 200, STREAM, &body);
+    return true;
+}
+
+void events_list(struct api_request *request)
+{
+    uint32_t wait_ms = 0;
+    struct following *following = api_own(request, sizeof *following, following_free);
+    if (following == NULL) return;
+    buffer_init(&following->body, REQUEST_ANSWER_MAX);
+    if (!read_query(request, following, &wait_ms)) return;
+    if (wants_stream(request)) {
+        if (!api_wait(request)) return;
+        exchange_set_deadline(request->exchange, BEGIN_MS, on_late);
+        follow(request);
+    } else {
+        api_ask_held(request, wait_ms, encode, on_page);
+    }
+}

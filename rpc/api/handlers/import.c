@@ -1,0 +1,68 @@
+/* import.c - queues and schedules as another cluster shows them, a line each: `GET` with whole=true, sent back. */
+#include "raft_fsm/base/assert.h"
+#include "raft_fsm/base/limits.h"
+#include "raft_fsm/command/command.h"
+#include "rpc/api/bulk/ndjson_body.h"
+#include "rpc/api/parse/queue_fields.h"
+#include "rpc/api/parse/schedule_fields.h"
+#include "rpc/api/routes.h"
+
+static void begin(struct api_request *request, const struct lines_kind *kind)
+{
+    struct fault fault = {.status = KTH_OK};
+    if (!api_flag(request, "import", &fault)) {
+        fault_set(&fault, KTH_ERR_INVALID, "import",
+                  "import: true is wanted, for lines of another cluster");
+    }
+    if (!api_fault(request, &fault)) lines_begin(request, kind);
+}
+
+static bool add_queue(struct line *line, struct slice value, struct buffer *command,
+                      struct fault *fault)
+{
+    struct command_queue_set set;
+    if (!queue_read_shown(value, &line->texts, &set, fault)) return false;
+    command_encode_queue_set(command, &set);
+    return true;
+}
+
+static bool add_schedule(struct line *line, struct slice value, struct buffer *command,
+                         struct fault *fault)
+{
+    bool paused = false;
+    if (!schedule_read_shown(value, &line->texts, command, &paused, fault)) return false;
+    line->goes_on = paused;
+    return true;
+}
+
+/* One that was paused there is paused here, too. */
+static bool take_schedule(struct lines *lines, struct lines_group *group)
+{
+    struct buffer *command = &group->asked.call.command;
+    struct command set;
+    enum kth_status status = command_decode(buffer_slice(command), &set, NULL);
+    KTH_ASSERT(status == KTH_OK); /* it was carried out */
+    if (!group->goes_on || set.type == COMMAND_SCHEDULE_PAUSE) {
+        lines_count(lines, true);
+        return false;
+    }
+    struct buffer pause;
+    buffer_init(&pause, KTH_COMMAND_BYTES_MAX);
+    command_encode_schedule_name(&pause, COMMAND_SCHEDULE_PAUSE, set.schedule_set.name);
+    buffer_clear(command);
+    buffer_put(command, pause.data, pause.size);
+    buffer_release(&pause);
+    return true;
+}
+
+void queues_import(struct api_request *request)
+{
+    static const struct lines_kind queues = {1, add_queue, NULL};
+    begin(request, &queues);
+}
+
+void schedules_import(struct api_request *request)
+{
+    static const struct lines_kind schedules = {1, add_schedule, take_schedule};
+    begin(request, &schedules);
+}

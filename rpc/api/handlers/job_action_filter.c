@@ -1,0 +1,494 @@
+#include "rpc/api/handlers/job_action_filter.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raft_fsm/base/limits.h"
+#include "raft_fsm/command/command.h"
+#include "raft_fsm/command/result.h"
+#include "rpc/api/api_internal.h"
+#include "rpc/api/auth.h"
+#include "rpc/api/handlers/job_list.h"
+#include "rpc/client/os.h"
+#include "rpc/json/job_json.h"
+#include "rpc/json/json_read.h"
+
+#define LANES      64u
+#define NEXT_MAX   16384u /* bytes of a place to go on from; its text has twice as many */
+#define OWN_MAX    (NEXT_MAX - CURSOR_BYTES_MAX - 64u) /* of them, what was first sent */
+#define REASON_MAX 200u
+
+struct run;
+
+struct lane {
+    struct asked asked;
+    struct run *run;
+    struct kth_id job;
+    bool cancels; /* what is to be deleted and has not ended is cancelled first */
+};
+
+struct run {
+    struct api_request *request;
+    struct visitor *asker; /* while the node itself asks in his place, else NULL */
+    const struct verb *verb;
+    bool dry;
+    bool purges;         /* deletes jobs that have not ended */
+    struct buffer own;   /* {"where": {...}} with what else the verb wants: as it was first sent */
+    struct buffer texts; /* of that, decoded; never moves */
+    struct buffer wants; /* what the verb wants alone: verb_ask() reads it */
+    uint64_t mark_ms;    /* of the cluster's clock: jobs that came later are left alone */
+    uint64_t until_ms;
+    uint64_t done;
+    uint64_t refused;
+    enum kth_status trouble; /* why the page at hand has to be asked again; KTH_OK: it has not */
+    char why[REASON_MAX];    /* of the first refusal, or of the trouble */
+    struct list list;
+    uint8_t before_bytes[CURSOR_BYTES_MAX];
+    size_t before_size; /* where the page at hand begins */
+    size_t count;       /* of the page at hand */
+    size_t next;
+    size_t open;
+    struct kth_id jobs[KTH_PAGE_MAX];
+    struct lane lanes[LANES];
+};
+
+static void run_free(void *own)
+{
+    struct run *run = own;
+    if (run->asker != NULL) visitor_leave(run->asker);
+    for (size_t i = 0; i < LANES; i++) {
+        uplink_withdraw(&run->lanes[i].asked);
+        call_release(&run->lanes[i].asked.call);
+    }
+    buffer_release(&run->own);
+    buffer_release(&run->wants);
+    buffer_release(&run->texts);
+    buffer_release(&run->list.body);
+    free(run);
+}
+
+bool run_is_meant(struct slice body)
+{
+    struct json_cursor cursor;
+    struct slice key;
+    struct slice value;
+    if (json_type(body) != JSON_OBJECT) return false;
+    json_members(body, &cursor);
+    while (json_next_member(&cursor, &key, &value)) {
+        if (json_key_is(key, "where") || json_key_is(key, "next")) return true;
+    }
+    return false;
+}
+
+/* ---- The answer ---- */
+
+/* Hex of {u64 mark, slice16 verb, slice32 what was first sent, the list's cursor}. */
+static void put_next(struct run *run, struct json_out *out)
+{
+    struct buffer bytes;
+    struct buffer text;
+    buffer_init(&bytes, NEXT_MAX);
+    buffer_init(&text, 2 * NEXT_MAX);
+    buffer_put_u64(&bytes, run->mark_ms);
+    buffer_put_slice16(&bytes, slice_text(run->verb->name));
+    buffer_put_slice32(&bytes, buffer_slice(&run->own));
+    buffer_put(&bytes, run->list.cursor.data, run->list.cursor.size);
+    uint8_t *to = bytes.failed ? NULL : buffer_grow(&text, 2 * bytes.size);
+    if (to != NULL) cursor_show(buffer_slice(&bytes), (char *)to);
+    if (to == NULL) out->to->failed = true; /* without it nobody could go on */
+    json_add_text(out, "next", buffer_slice(&text));
+    buffer_release(&text);
+    buffer_release(&bytes);
+}
+
+static void answer(struct run *run)
+{
+    bool more = !run->list.ended;
+    struct json_out *out = api_object(run->request);
+    json_add_u64(out, "done", run->done);
+    json_add_u64(out, "refused", run->refused);
+    if (run->why[0] != '\0') json_add_text(out, "detail", slice_text(run->why));
+    json_add_bool(out, "more", more);
+    if (more) put_next(run, out);
+    api_answer_object(run->request, 200);
+}
+
+/* ---- One page after the other ---- */
+
+static void page_ask(struct run *run)
+{
+    struct slice cursor = run->list.cursor;
+    run->before_size = cursor.size;
+    if (cursor.size > 0) memcpy(run->before_bytes, cursor.data, cursor.size);
+    list_run(&run->list);
+}
+
+/* The cluster does not answer: the page at hand is for the next request once more. Its jobs that are done have left the
+ * state, or have changed since the mark, so that none is done twice. */
+static void stop_early(struct run *run)
+{
+    if (run->done + run->refused == 0) {
+        api_refuse(run->request, run->trouble, NULL, run->why);
+        return;
+    }
+    list_set_cursor(&run->list, slice_of(run->before_bytes, run->before_size));
+    run->list.ended = false;
+    answer(run);
+}
+
+static void page_over(struct run *run)
+{
+    run->count = run->next = 0;
+    if (run->trouble != KTH_OK) {
+        stop_early(run);
+    } else if (run->list.ended || os_now_ms() >= run->until_ms) {
+        answer(run);
+    } else {
+        page_ask(run);
+    }
+}
+
+static void note_why(struct run *run, const char *words)
+{
+    (void)snprintf(run->why, sizeof run->why, "%.*s", (int)sizeof run->why - 1, words);
+}
+
+/* No further job of the page is asked for. */
+static void note_trouble(struct run *run, enum kth_status status, const char *words)
+{
+    run->next = run->count;
+    if (run->trouble != KTH_OK) return;
+    run->trouble = status;
+    note_why(run, words);
+}
+
+static void lane_go(struct lane *lane);
+
+static void on_done(struct call *call);
+
+/* Sends what stands in the lane's command. */
+static void lane_send(struct lane *lane)
+{
+    struct run *run = lane->run;
+    if (api_ask_beside(run->request, &lane->asked, lane, on_done)) {
+        run->open++;
+    } else {
+        note_trouble(run, KTH_ERR_OVERLOADED, "no memory for the request");
+    }
+}
+
+/* @code: of HTTP. */
+static void count(struct run *run, unsigned code, const struct call *call)
+{
+    if (code == 200) {
+        run->done++;
+    } else if (code == 503 || code == 504) {
+        note_trouble(run, call->status, call->words);
+    } else if (run->refused++ == 0) {
+        note_why(run, call->words);
+    }
+}
+
+static void on_done(struct call *call)
+{
+    struct lane *lane = call->owner;
+    struct run *run = lane->run;
+    struct buffer ignored;
+    const struct kth_id nobody = {{0}};
+    uplink_answered(&lane->asked);
+    run->open--;
+    buffer_init(&ignored, REQUEST_ANSWER_MAX);
+    unsigned code = verb_answer(call, &nobody, &ignored);
+    buffer_release(&ignored);
+    if (code == 200 && lane->cancels) {
+        lane->cancels = false;
+        command_encode_delete(uplink_renew(&lane->asked),
+                              &(struct command_delete){.id = lane->job});
+        lane_send(lane);
+    } else {
+        count(run, code, call);
+        lane_go(lane);
+    }
+    if (run->open == 0 && run->next == run->count) page_over(run);
+}
+
+static void lane_go(struct lane *lane)
+{
+    struct run *run = lane->run;
+    struct api_request *request = run->request;
+    struct fault ignored = {.status = KTH_OK}; /* the first look found none */
+    if (run->next == run->count) return;
+    lane->job = run->jobs[run->next++];
+    lane->cancels = run->purges;
+    struct buffer *command = uplink_renew(&lane->asked);
+    struct verb_row row = {.request = request, .job = lane->job};
+    buffer_clear(&request->texts);
+    if (lane->cancels) {
+        command_encode_cancel(command, &(struct command_cancel){.id = lane->job});
+    } else {
+        verb_ask(run->verb, buffer_slice(&run->wants), &row, command, &ignored);
+    }
+    lane_send(lane);
+}
+
+/* The states that it can be done in, a bit each; 0: it is not for all that match, since it wants a token, or would be done
+ * twice if the request is sent again. */
+static unsigned states_of(const struct verb *verb)
+{
+    static const struct {
+        const char *name;
+        unsigned states;
+    } verbs[] = {
+        {"cancel", 1u << KTH_JOB_SCHEDULED | 1u << KTH_JOB_AVAILABLE | 1u << KTH_JOB_EXECUTING |
+                       1u << KTH_JOB_RETRYABLE},
+        {"retry", 1u << KTH_JOB_RETRYABLE | 1u << KTH_JOB_CANCELLED | 1u << KTH_JOB_DISCARDED},
+        {"change", 1u << KTH_JOB_SCHEDULED | 1u << KTH_JOB_AVAILABLE | 1u << KTH_JOB_RETRYABLE},
+        {"delete", 1u << KTH_JOB_COMPLETED | 1u << KTH_JOB_CANCELLED | 1u << KTH_JOB_DISCARDED},
+    };
+    for (size_t i = 0; i < sizeof verbs / sizeof verbs[0]; i++) {
+        if (strcmp(verb->name, verbs[i].name) == 0) return verbs[i].states;
+    }
+    return 0;
+}
+
+static void take_job(struct list *list, const struct kth_job *job)
+{
+    struct run *run = list->request->own;
+    if (list->jobs.by.state == 0 && (states_of(run->verb) & 1u << job->state) == 0) return;
+    if (job_since_ms(job) > run->mark_ms || run->count == KTH_PAGE_MAX) return;
+    run->jobs[run->count++] = job->id;
+}
+
+static void on_page(struct list *list, bool good)
+{
+    struct run *run = list->request->own;
+    const struct call *call = &list->request->asked.call;
+    if (!good && call->status == KTH_OK) {
+        api_broken(list->request);
+        return;
+    }
+    if (!good) {
+        run->count = 0;
+        note_trouble(run, call->status, call->words);
+    }
+    if (run->dry) {
+        run->done += run->count;
+        run->next = run->count;
+    }
+    for (size_t i = 0; i < LANES && run->next < run->count; i++) {
+        lane_go(&run->lanes[i]);
+    }
+    if (run->open == 0) page_over(run);
+}
+
+/* ---- The beginning ---- */
+
+static void read_where(struct run *run, struct slice where, struct fault *fault)
+{
+    enum { STATE, QUEUE, WORKER, TAG, BATCH, TEXT, ERROR, SINCE, UNTIL, SESSION, CASE, KEYS };
+    static const char *const keys[KEYS] = {"state",    "queue",   "worker",  "tag",
+                                           "batch",    "text",    "error",   "since_ms",
+                                           "until_ms", "session", "any_case"};
+    static const char *const states[] = {"scheduled", "available", "executing", "retryable",
+                                         "completed", "cancelled", "discarded", NULL};
+    struct fields fields;
+    fields_init(&fields, where, keys, KEYS, &run->texts);
+    if (!field_is_given(&fields, BATCH)) field_need(&fields, STATE);
+    const bool any = !field_is_given(&fields, STATE);
+    const struct job_filter filter = {
+        .batch = field_id(&fields, BATCH),
+        .by = {.state = any ? 0 : (uint8_t)(1 + field_word(&fields, STATE, states, 0)),
+               .queue = field_text(&fields, QUEUE, KTH_QUEUE_NAME_MAX),
+               .worker = field_text(&fields, WORKER, KTH_WORKER_NAME_MAX),
+               .tag = field_text(&fields, TAG, KTH_TAG_MAX),
+               .text = field_text(&fields, TEXT, KTH_SEARCH_TEXT_MAX),
+               .error = field_text(&fields, ERROR, KTH_ERROR_KIND_MAX),
+               .since_ms = field_number(&fields, SINCE, 0, KTH_TIME_MS_MAX, 0),
+               .until_ms = field_number(&fields, UNTIL, 0, KTH_TIME_MS_MAX, 0),
+               .session = field_id(&fields, SESSION)},
+        .any_case = field_bool(&fields, CASE, false),
+    };
+    job_filter_check(&filter, &fields.fault);
+    run->purges =
+        strcmp(run->verb->name, "delete") == 0 && !any && filter.by.state <= KTH_JOB_RETRYABLE;
+    if (fields.fault.status == KTH_OK && !job_list_set(&run->list, &filter)) {
+        fault_set(&fields.fault, KTH_ERR_INVALID, "next", "next is not what an answer gave");
+    }
+    *fault = fields.fault;
+}
+
+enum { WHERE, DRY, NEXT, JOBS, RUN_KEYS };
+
+/* What the verb wants for a job alone, as one of its rows has it. */
+static void put_wants(const struct fields *fields, struct buffer *to)
+{
+    buffer_put_u8(to, '{');
+    for (size_t i = RUN_KEYS; i < fields->count; i++) {
+        struct slice value = fields->values[i];
+        if (value.size == 0) continue;
+        if (to->size > 1) buffer_put_u8(to, ',');
+        buffer_put_u8(to, '"');
+        buffer_put(to, fields->keys[i], strlen(fields->keys[i]));
+        buffer_put(to, "\":", 2);
+        buffer_put(to, value.data, value.size);
+    }
+    buffer_put_u8(to, '}');
+}
+
+/* What was first sent, which stands in run->own. */
+static void read_own(struct run *run, struct fault *fault)
+{
+    const char *keys[RUN_KEYS + VERB_KEYS_MAX] = {"where", "dry", "next", "jobs"};
+    size_t key_count = RUN_KEYS;
+    struct slice body;
+    struct fields fields;
+    struct error err;
+    struct buffer command;
+    struct verb_row row = {.request = run->request, .job = {{1}}};
+    if (json_check(buffer_slice(&run->own), JSON_DEPTH, &body, &err) != KTH_OK) {
+        fault_set(fault, KTH_ERR_INVALID, "next", "next is not what an answer gave");
+        return;
+    }
+    for (size_t i = 1; run->verb->keys[i] != NULL; i++) {
+        keys[key_count++] = run->verb->keys[i]; /* all but that which names the job */
+    }
+    fields_init(&fields, body, keys, key_count, &run->texts);
+    field_need(&fields, WHERE);
+    if (field_is_given(&fields, JOBS)) {
+        fault_set(&fields.fault, KTH_ERR_INVALID, "where",
+                  "where: only one of jobs and where may be given");
+    }
+    run->dry = field_bool(&fields, DRY, false);
+    put_wants(&fields, &run->wants);
+    *fault = fields.fault;
+    if (fault->status != KTH_OK) return;
+    buffer_init(&command, KTH_COMMAND_BYTES_MAX);
+    verb_ask(run->verb, buffer_slice(&run->wants), &row, &command, fault);
+    buffer_release(&command);
+    if (fault->status == KTH_OK) read_where(run, fields.values[WHERE], fault);
+}
+
+static void read_next(struct run *run, struct slice text, struct fault *fault)
+{
+    struct reader reader;
+    struct buffer bytes;
+    buffer_init(&bytes, NEXT_MAX);
+    uint8_t *to = text.size % 2 != 0 ? NULL : buffer_grow(&bytes, text.size / 2);
+    bool good = to != NULL && cursor_read_into(text, to);
+    reader_init(&reader, buffer_slice(&bytes));
+    run->mark_ms = good ? read_u64(&reader) : 0;
+    struct slice verb = good ? read_slice16(&reader) : slice_of(NULL, 0);
+    struct slice own = good ? read_slice32(&reader) : slice_of(NULL, 0);
+    struct slice cursor = good ? read_slice(&reader, reader_left(&reader)) : own;
+    if (own.size == 0 || cursor.size > CURSOR_BYTES_MAX) {
+        fault_set(fault, KTH_ERR_INVALID, "next", "next is not what an answer gave");
+    } else if (!slice_equal(verb, slice_text(run->verb->name))) {
+        fault_set(fault, KTH_ERR_INVALID, "next", "next was given by /v1/jobs/%.*s, not here",
+                  (int)(verb.size < 16 ? verb.size : 16), (const char *)verb.data);
+    } else {
+        buffer_put(&run->own, own.data, own.size);
+        list_set_cursor(&run->list, cursor);
+        run->list.ended = false;
+    }
+    buffer_release(&bytes);
+}
+
+static void on_clock(struct api_request *request)
+{
+    struct run *run = request->own;
+    struct stats_result stats;
+    visitor_leave(request->visitor);
+    request->visitor = run->asker;
+    run->asker = NULL;
+    if (api_unread(request, stats_result_decode(request->asked.call.body, &stats))) return;
+    run->mark_ms = stats.wall_ms;
+    page_ask(run);
+}
+
+static void ask_clock(struct api_request *request)
+{
+    command_encode_query_plain(api_command(request), QUERY_STATS);
+    api_ask(request, on_clock);
+}
+
+/* The port closes: the page at hand is the last. */
+static void on_stop(struct api_request *request)
+{
+    struct run *run = request->own;
+    run->until_ms = 0;
+}
+
+static struct run *run_new(struct api_request *request, const struct verb *verb,
+                           struct fault *fault)
+{
+    struct run *run = api_own(request, sizeof *run, run_free);
+    if (run == NULL) return NULL;
+    uint64_t run_ms = api_number(request, "run_ms", API_RUN_MS, API_RUN_MS, fault);
+    run->request = request;
+    run->verb = verb;
+    run->until_ms = api_run_until(request, run_ms);
+    buffer_init(&run->own, OWN_MAX);
+    buffer_init(&run->wants, NEXT_MAX);
+    buffer_init(&run->texts, NEXT_MAX);
+    run->list = (struct list){
+        .request = request, .limit = KTH_PAGE_MAX, .take_job = take_job, .on_page = on_page};
+    buffer_init(&run->list.body, REQUEST_ANSWER_MAX);
+    for (size_t i = 0; i < LANES; i++) {
+        call_init(&run->lanes[i].asked.call, KTH_COMMAND_BYTES_MAX);
+        run->lanes[i].run = run;
+    }
+    request->list = &run->list;
+    request->on_stop = on_stop;
+    return run;
+}
+
+/* What the request sent, or what the first one did. */
+static void read_body(struct run *run, bool goes_on, struct fault *fault)
+{
+    static const char *const keys[] = {"next"};
+    struct api_request *request = run->request;
+    struct fields fields;
+    if (goes_on) {
+        fields_init(&fields, request->body, keys, 1, &request->texts);
+        struct slice next = field_text(&fields, 0, 2 * NEXT_MAX);
+        *fault = fields.fault;
+        if (fault->status == KTH_OK) read_next(run, next, fault);
+        buffer_clear(&request->texts);
+    } else {
+        buffer_put(&run->own, request->body.data, request->body.size);
+        if (run->own.failed) fault_set(fault, KTH_ERR_TOO_LARGE, NULL, "the request is too long");
+    }
+    if (fault->status == KTH_OK && !buffer_reserve(&run->texts, run->own.size)) {
+        fault_set(fault, KTH_ERR_NOMEM, NULL, "no memory for the request");
+    }
+    if (fault->status == KTH_OK) read_own(run, fault);
+}
+
+void run_begin(struct api_request *request, const struct verb *verb)
+{
+    static const char *const keys[] = {"next"};
+    struct fault fault = {.status = KTH_OK};
+    struct slice next = {NULL, 0};
+    struct error err;
+    if (states_of(verb) == 0) {
+        api_refuse(request, KTH_ERR_INVALID, "where",
+                   "where: cancel, retry, change and delete are done to all that match; others "
+                   "want \"jobs\"");
+        return;
+    }
+    struct run *run = run_new(request, verb, &fault);
+    if (run == NULL || api_fault(request, &fault)) return;
+    (void)json_pick(request->body, keys, 1, &next, &err); /* twice is found by who reads it */
+    bool goes_on = next.size > 0 && json_type(next) != JSON_NULL;
+    read_body(run, goes_on, &fault);
+    if (api_fault(request, &fault)) return;
+    if (goes_on) {
+        page_ask(run);
+        return;
+    }
+    /* The clock stands among totals, which are not for everybody who may manage a queue. */
+    run->asker = request->visitor;
+    request->visitor = NULL;
+    sign_in_as_node(request, ask_clock);
+}

@@ -1,0 +1,191 @@
+/* job_action_routes.c - the verbs of job_actions.h over HTTP: for the job that the path names, and for up to 1,000 that the body
+ * names, some of which are on their way at a time. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "raft_fsm/base/assert.h"
+#include "raft_fsm/base/limits.h"
+#include "rpc/api/api_internal.h"
+#include "rpc/api/auth.h"
+#include "rpc/api/handlers/job_action_filter.h"
+#include "rpc/api/handlers/job_actions.h"
+#include "rpc/api/routes.h"
+#include "rpc/json/json_read.h"
+
+#define ROWS_MAX 1000u
+#define LANES    32u
+
+/* ---- One ---- */
+
+static void on_one(struct api_request *request)
+{
+    const struct call *call = &request->asked.call;
+    unsigned code = verb_answer(call, request->own, api_out(request)->to);
+    if (sign_in_is_wanted(request, call->status)) {
+        sign_in_ask(request, slice_text(call->words));
+    } else if (code == 200) {
+        api_answer(request, code);
+    } else {
+        api_answer_problem(request, code);
+    }
+}
+
+/* The last segment of the route says which, or its method. */
+static const struct verb *verb_of(const struct api_request *request)
+{
+    const struct route *route = request->route;
+    const char *name = strrchr(route->path, '/') + 1;
+    if (strcmp(route->method, "PATCH") == 0) name = "change";
+    if (strcmp(route->method, "DELETE") == 0) name = "delete";
+    const struct verb *verb = verb_find(name);
+    KTH_ASSERT(verb != NULL);
+    return verb;
+}
+
+void job_do(struct api_request *request)
+{
+    const struct verb *verb = verb_of(request);
+    struct fault fault = {.status = KTH_OK};
+    struct verb_row row = {.request = request, .job = api_id(request, 0, &fault)};
+    struct buffer *command = api_command(request);
+    if (fault.status == KTH_OK) {
+        verb_ask(verb, request->body, &row, command, &fault);
+    }
+    if (api_fault(request, &fault) || !api_keep(request, &row.shown, sizeof row.shown)) return;
+    request->sees_refusals = true;
+    api_ask(request, on_one);
+}
+
+/* ---- Many ---- */
+
+struct lane {
+    struct asked asked;
+    struct many *many;
+    size_t row;
+    struct kth_id shown;
+};
+
+struct many {
+    struct api_request *request;
+    const struct verb *verb;
+    struct json_cursor rows;
+    size_t next; /* row to be asked */
+    size_t count;
+    size_t answered;
+    bool refused; /* one of them was */
+    struct lane lanes[LANES];
+    struct buffer answers[ROWS_MAX]; /* of each row */
+};
+
+static void many_free(void *own)
+{
+    struct many *many = own;
+    for (size_t i = 0; i < LANES; i++) {
+        uplink_withdraw(&many->lanes[i].asked);
+        call_release(&many->lanes[i].asked.call);
+    }
+    for (size_t i = 0; i < many->count; i++) {
+        buffer_release(&many->answers[i]);
+    }
+    free(many);
+}
+
+static void answer_many(struct many *many)
+{
+    struct json_out *out = api_object(many->request);
+    json_add_array(out, "jobs");
+    for (size_t i = 0; i < many->count; i++) {
+        json_put_raw(out, buffer_slice(&many->answers[i]));
+        out->to->failed |= many->answers[i].failed; /* a part of a row is no answer */
+    }
+    json_close_array(out);
+    api_answer_object(many->request, many->refused ? 207 : 200);
+}
+
+static void lane_go(struct lane *lane);
+
+static void on_lane(struct call *call)
+{
+    struct lane *lane = call->owner;
+    struct many *many = lane->many;
+    uplink_answered(&lane->asked);
+    many->refused |= verb_answer(call, &lane->shown, &many->answers[lane->row]) != 200;
+    many->answered++;
+    lane_go(lane);
+    if (many->answered == many->count) answer_many(many);
+}
+
+/* Asks for the next row that can be asked. */
+static void lane_go(struct lane *lane)
+{
+    struct many *many = lane->many;
+    struct api_request *request = many->request;
+    struct slice item;
+    while (many->next < many->count && json_next_item(&many->rows, &item)) {
+        struct fault fault = {.status = KTH_OK};
+        struct verb_row row = {.request = request, .number = ++many->next};
+        struct buffer *command = uplink_renew(&lane->asked);
+        lane->row = many->next - 1;
+        buffer_clear(&request->texts);
+        verb_ask(many->verb, item, &row, command, &fault);
+        lane->shown = row.shown;
+        if (fault.status == KTH_OK && api_ask_beside(request, &lane->asked, lane, on_lane)) {
+            return;
+        }
+        if (fault.status == KTH_OK) fault_set(&fault, KTH_ERR_NOMEM, NULL, "no memory");
+        const struct problem problem = {.status = fault.status,
+                                        .field = fault.field,
+                                        .detail = slice_text(fault.text),
+                                        .job = kth_id_is_zero(&row.shown) ? NULL : &row.shown};
+        problem_write(&problem, &many->answers[lane->row]);
+        many->refused = true;
+        many->answered++;
+    }
+}
+
+/* The items of {"jobs": [...]}. */
+static bool read_rows(struct api_request *request, struct many *many)
+{
+    static const char *const keys[] = {"jobs"};
+    struct slice item;
+    struct fields fields;
+    struct json_cursor cursor;
+    fields_init(&fields, request->body, keys, 1, &request->texts);
+    field_need(&fields, 0);
+    if (field_items(&fields, 0, "an array of objects is wanted", &many->rows)) {
+        cursor = many->rows;
+        while (json_next_item(&cursor, &item)) {
+            many->count++;
+        }
+    }
+    if (many->count > ROWS_MAX) {
+        many->count = 0;
+        fault_set(&fields.fault, KTH_ERR_TOO_LARGE, "jobs", "jobs: at most %u are taken at once",
+                  ROWS_MAX);
+    }
+    return !api_fault(request, &fields.fault);
+}
+
+void jobs_do(struct api_request *request)
+{
+    if (run_is_meant(request->body)) {
+        run_begin(request, verb_of(request));
+        return;
+    }
+    struct many *many = api_own(request, sizeof *many, many_free);
+    if (many == NULL) return;
+    many->request = request;
+    for (size_t i = 0; i < LANES; i++) {
+        call_init(&many->lanes[i].asked.call, KTH_COMMAND_BYTES_MAX);
+        many->lanes[i].many = many;
+    }
+    many->verb = verb_of(request);
+    if (!read_rows(request, many)) return;
+    for (size_t i = 0; i < many->count; i++) {
+        buffer_init(&many->answers[i], REQUEST_ANSWER_MAX);
+    }
+    for (size_t i = 0; i < LANES && many->next < many->count; i++) {
+        lane_go(&many->lanes[i]);
+    }
+    if (many->answered == many->count) answer_many(many);
+}

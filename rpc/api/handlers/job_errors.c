@@ -1,0 +1,156 @@
+/* job_errors.c - GET /v1/jobs/errors: failures grouped by worker and kind of error. The state machine groups each page; here the
+ * pages are added up, for two seconds at most. */
+#include <stdlib.h>
+
+#include "raft_fsm/base/limits.h"
+#include "rpc/api/handlers/job_list.h"
+#include "rpc/api/routes.h"
+#include "rpc/client/os.h"
+
+#define GROUPS_MAX 1000u /* another page is asked for only while all that it may bring have room */
+
+struct group {
+    struct error_row row; /* its texts lie in `bytes` */
+    uint8_t bytes[KTH_WORKER_NAME_MAX + KTH_ERROR_KIND_MAX + KTH_SEARCH_TEXT_MAX];
+};
+
+struct errors {
+    struct list list;
+    uint64_t until_ms;
+    size_t count;
+    struct group at[GROUPS_MAX];
+};
+
+static void errors_free(void *own)
+{
+    struct errors *errors = own;
+    buffer_release(&errors->list.body);
+    free(errors);
+}
+
+static struct slice copy(uint8_t **at, struct slice bytes)
+{
+    uint8_t *to = *at;
+    if (bytes.size > 0) memcpy(to, bytes.data, bytes.size);
+    *at += bytes.size;
+    return slice_of(to, bytes.size);
+}
+
+/* The row of the later error, with what both count. */
+static void merge(struct group *group, const struct error_row *row)
+{
+    struct error_row sum = row->last_ms >= group->row.last_ms ? *row : group->row;
+    bool is_known = group->row.count > 0;
+    sum.count = row->count + group->row.count;
+    sum.first_ms =
+        is_known && group->row.first_ms < row->first_ms ? group->row.first_ms : row->first_ms;
+    uint8_t bytes[sizeof(group->bytes)];
+    uint8_t *at = bytes;
+    struct slice worker = copy(&at, sum.worker);
+    struct slice error = copy(&at, sum.error);
+    struct slice text = copy(&at, sum.text);
+    memcpy(group->bytes, bytes, (size_t)(at - bytes));
+    sum.worker = slice_of(group->bytes + (worker.data - bytes), worker.size);
+    sum.error = slice_of(group->bytes + (error.data - bytes), error.size);
+    sum.text = slice_of(group->bytes + (text.data - bytes), text.size);
+    group->row = sum;
+}
+
+static void take_error(struct list *list, const struct error_row *row)
+{
+    struct errors *errors = list->request->own;
+    size_t at = 0;
+    bool fits = row->worker.size <= KTH_WORKER_NAME_MAX && row->error.size <= KTH_ERROR_KIND_MAX &&
+                row->text.size <= KTH_SEARCH_TEXT_MAX;
+    while (at < errors->count && !(slice_equal(errors->at[at].row.error, row->error) &&
+                                   slice_equal(errors->at[at].row.worker, row->worker))) {
+        at++;
+    }
+    if (!fits || at == GROUPS_MAX) {
+        list->failed = true; /* no node answers so */
+        return;
+    }
+    if (at == errors->count) errors->at[errors->count++].row = (struct error_row){.count = 0};
+    merge(&errors->at[at], row);
+}
+
+/* The most frequent first; of those as many, the latest. */
+static int compare(const void *a, const void *b)
+{
+    const struct error_row *left = &(*(const struct group *const *)a)->row;
+    const struct error_row *right = &(*(const struct group *const *)b)->row;
+    if (left->count != right->count) return left->count < right->count ? 1 : -1;
+    if (left->last_ms != right->last_ms) return left->last_ms < right->last_ms ? 1 : -1;
+    return slice_compare(left->error, right->error);
+}
+
+static void put_row(struct json_out *out, const struct error_row *row)
+{
+    json_open_object(out);
+    json_add_text(out, "worker", row->worker);
+    json_add_text(out, "error", row->error);
+    json_add_u64(out, "count", row->count);
+    json_add_u64(out, "first_at_ms", row->first_ms);
+    json_add_u64(out, "last_at_ms", row->last_ms);
+    json_add_id(out, "job", &row->job);
+    json_add_text(out, "reason", row->text);
+    json_close_object(out);
+}
+
+static void answer(struct errors *errors)
+{
+    const struct group *order[GROUPS_MAX];
+    for (size_t i = 0; i < errors->count; i++) {
+        order[i] = &errors->at[i];
+    }
+    qsort(order, errors->count, sizeof order[0], compare);
+    struct json_out *out = api_object(errors->list.request);
+    json_add_array(out, "errors");
+    for (size_t i = 0; i < errors->count; i++) {
+        put_row(out, &order[i]->row);
+    }
+    json_close_array(out);
+    api_put_cursor(out, errors->list.cursor);
+    api_answer_object(errors->list.request, 200);
+}
+
+static void on_page(struct list *list, bool good)
+{
+    struct api_request *request = list->request;
+    struct errors *errors = request->own;
+    if (!good) {
+        if (!api_refused(request)) api_broken(request);
+    } else if (list->ended || errors->count > GROUPS_MAX - KTH_ERROR_GROUPS_MAX ||
+               os_now_ms() >= errors->until_ms) {
+        answer(errors);
+    } else {
+        list_run(list);
+    }
+}
+
+void errors_list(struct api_request *request)
+{
+    struct fault fault = {.status = KTH_OK};
+    struct job_filter filter;
+    struct slice cursor;
+    uint32_t limit;
+    if (!job_list_filter(request, &filter)) return;
+    api_page(request, &limit, &cursor, &fault);
+    if (api_fault(request, &fault)) return;
+    struct errors *errors = api_own(request, sizeof *errors, errors_free);
+    if (errors == NULL) return;
+    struct list *list = &errors->list;
+    *list =
+        (struct list){.request = request, .limit = 1, .take_error = take_error, .on_page = on_page};
+    buffer_init(&list->body, REQUEST_ANSWER_MAX);
+    request->list = list;
+    errors->until_ms = api_run_until(request, API_RUN_MS);
+    list_set_cursor(list, cursor);
+    list->ended = false;
+    if (job_list_set(list, &filter)) {
+        list_run(list);
+    } else {
+        api_refuse(request, KTH_ERR_INVALID, "cursor",
+                   "cursor is not one that this list has given");
+    }
+}

@@ -1,0 +1,333 @@
+/* job_list.c - GET /v1/jobs: jobs of one state, in one queue or in all; or of one batch. */
+#include "rpc/api/handlers/job_list.h"
+
+#include <string.h>
+
+#include "raft_fsm/base/limits.h"
+#include "raft_fsm/command/command.h"
+#include "raft_fsm/command/job_options.h"
+#include "raft_fsm/command/result.h"
+#include "raft_fsm/command/types/dead_commands.h"
+#include "rpc/api/bulk/list_export.h"
+#include "rpc/api/routes.h"
+#include "rpc/json/job_json.h"
+
+/* Of a batch the cluster gives all members: the rest of the filter is looked at here. */
+static bool is_meant(const struct job_filter *filter, const struct kth_job *job)
+{
+    const struct query_search *by = &filter->by;
+    const struct slice queue = slice_of(job->queue.data, job->queue.size);
+    const struct slice worker = slice_of(job->worker.data, job->worker.size);
+    if (kth_id_is_zero(&filter->batch)) return true;
+    if (by->state != 0 && job->state != by->state) return false;
+    if (by->queue.size > 0 && !slice_equal(by->queue, queue)) return false;
+    if (by->worker.size > 0 && !slice_equal(by->worker, worker)) return false;
+    return by->tag.size == 0 ||
+           job_option_has_tag(slice_of(job->options.data, job->options.size), by->tag);
+}
+
+static bool take_errors(struct list *list, struct slice body, struct slice *cursor_out)
+{
+    struct reader reader;
+    struct error_row row;
+    reader_init(&reader, body);
+    for (uint16_t left = read_u16(&reader); left > 0; left--) {
+        if (!error_row_next(&reader, &row)) return false;
+        list->take_error(list, &row);
+    }
+    *cursor_out = read_slice16(&reader);
+    return reader_done(&reader);
+}
+
+/* QUERY_SEARCH has no such fields. */
+static bool is_find(const struct job_filter *filter)
+{
+    return kth_id_is_zero(&filter->batch) &&
+           (filter->any_case || !kth_id_is_zero(&filter->by.session));
+}
+
+/* The rows of a page of jobs, or of their errors; *@cursor_out: behind them. */
+static bool put_rows(struct list *list, struct slice body, struct slice *cursor_out)
+{
+    struct reader reader;
+    struct kth_job job;
+    if (list->take_error != NULL) return take_errors(list, body, cursor_out);
+    reader_init(&reader, body);
+    for (uint16_t left = read_u16(&reader); left > 0; left--) {
+        struct slice record = read_slice32(&reader);
+        if (kth_job_decode(record.data, record.size, &job) != KTH_OK) return false;
+        if (!is_meant(&list->jobs, &job)) continue;
+        if (list->take_job != NULL) {
+            list->take_job(list, &job);
+            continue;
+        }
+        if (list->whole != NULL) {
+            whole_want(list->whole, slice_of(job.id.bytes, KTH_ID_BYTES));
+            continue;
+        }
+        (void)job_json(&list->out, &job, (struct job_json_form){.row = true}, NULL);
+        list_row_end(list);
+    }
+    if (is_find(&list->jobs)) (void)read_u32(&reader); /* how many they are */
+    *cursor_out = read_slice16(&reader);
+    return reader_done(&reader);
+}
+
+static void encode_one(struct slice key, struct buffer *to)
+{
+    struct query_job query;
+    memcpy(query.id.bytes, key.data, sizeof query.id.bytes);
+    command_encode_query_job(to, &query);
+}
+
+static bool put_one(struct list *list, struct slice body)
+{
+    struct kth_job job;
+    return kth_job_decode(body.data, body.size, &job) == KTH_OK &&
+           job_json(&list->out, &job, (struct job_json_form){.row = false},
+                    &list->request->unpacked);
+}
+
+/* What the list wants of one queue. Only what an older leader does not know has a query of its own. */
+static void encode_jobs(const struct list *list, struct slice queue, struct slice cursor,
+                        struct buffer *to)
+{
+    const struct job_filter *filter = &list->jobs;
+    struct query_find find = {.search = filter->by};
+    find.search.limit = list->limit;
+    find.search.queue = queue;
+    find.search.cursor = cursor;
+    const struct query_jobs jobs = {
+        .queue = queue,
+        .state = filter->by.state,
+        .limit = list->limit,
+        .cursor = cursor,
+        .worker = filter->by.worker,
+        .tag = filter->by.tag,
+    };
+    bool searches = filter->by.since_ms + filter->by.until_ms > 0 || filter->by.text.size > 0 ||
+                    filter->by.error.size > 0;
+    if (list->take_error != NULL) {
+        command_encode_search(to, QUERY_ERRORS, &find.search);
+    } else if (is_find(filter)) {
+        command_encode_query_find(to, &find);
+    } else if (searches) {
+        command_encode_search(to, QUERY_SEARCH, &find.search);
+    } else {
+        command_encode_query_jobs(to, &jobs);
+    }
+}
+
+/* Whether the list is that of all discarded jobs, which the cluster keeps over all queues. */
+static bool is_dead(const struct list *list)
+{
+    const struct query_search *by = &list->jobs.by;
+    return by->queue.size + by->tag.size + by->text.size + by->error.size == 0 &&
+           by->state == KTH_JOB_DISCARDED && list->take_error == NULL && !is_find(&list->jobs);
+}
+
+static void encode_one_list(struct list *list, struct buffer *to)
+{
+    const struct job_filter *filter = &list->jobs;
+    const struct batch_members members = {
+        .id = filter->batch, .limit = list->limit, .cursor = list->cursor};
+    const struct query_dead dead = {.limit = list->limit,
+                                    .filter = {.from_ms = filter->by.since_ms,
+                                               .to_ms = filter->by.until_ms,
+                                               .worker = filter->by.worker},
+                                    .cursor = list->cursor};
+    if (!kth_id_is_zero(&filter->batch)) {
+        command_encode_batch_members(to, QUERY_MEMBERS, &members);
+    } else if (is_dead(list)) {
+        command_encode_query_dead(to, &dead);
+    } else {
+        encode_jobs(list, filter->by.queue, list->cursor, to);
+    }
+}
+
+static enum list_step decode_rows(struct list *list, const struct call *call)
+{
+    struct slice cursor;
+    if (!put_rows(list, call->body, &cursor)) return LIST_BROKEN;
+    list_set_cursor(list, cursor);
+    return LIST_PAGE;
+}
+
+static const struct list_kind of_one = {.name = "jobs",
+                                        .encode = encode_one_list,
+                                        .decode = decode_rows,
+                                        .encode_one = encode_one,
+                                        .put_one = put_one};
+
+/* ---- All queues, one after the other ----
+ *
+ * The cursor: {slice16 where the list of queues goes on, slice16 name of the queue at hand, where its list goes on}.
+ * Without a name the next queue that has such jobs is looked for: among a page of queues, and then up to that one, so
+ * that the cursor behind it is known. */
+
+struct place {
+    struct slice queues;
+    struct slice name;
+    struct slice jobs;
+};
+
+static bool place_read(struct slice cursor, struct place *place_out)
+{
+    struct reader reader;
+    *place_out = (struct place){.queues = {NULL, 0}};
+    if (cursor.size == 0) return true;
+    reader_init(&reader, cursor);
+    place_out->queues = read_slice16(&reader);
+    place_out->name = read_slice16(&reader);
+    place_out->jobs = read_slice(&reader, reader_left(&reader));
+    return reader_done(&reader);
+}
+
+static void place_set(struct list *list, const struct place *place)
+{
+    struct buffer bytes;
+    buffer_init(&bytes, CURSOR_BYTES_MAX);
+    buffer_put_slice16(&bytes, place->queues);
+    buffer_put_slice16(&bytes, place->name);
+    buffer_put(&bytes, place->jobs.data, place->jobs.size);
+    if (bytes.failed) list->failed = true;
+    list_set_cursor(list, buffer_slice(&bytes));
+    buffer_release(&bytes);
+}
+
+static void encode_all(struct list *list, struct buffer *to)
+{
+    struct place place;
+    (void)place_read(list->cursor, &place); /* jobs_list() has looked at it */
+    if (place.name.size == 0) {
+        const struct query_page page = {.limit = list->queue_limit > 0 ? list->queue_limit
+                                                                       : KTH_PAGE_MAX,
+                                        .cursor = place.queues};
+        command_encode_query_page(to, QUERY_QUEUES, &page);
+        return;
+    }
+    encode_jobs(list, place.name, place.jobs, to);
+}
+
+/* A page of queues: the first that has such jobs is the next one. */
+static enum list_step decode_queues(struct list *list, struct slice body)
+{
+    struct reader reader;
+    struct queue_row row;
+    struct slice name = {NULL, 0};
+    uint16_t found = 0; /* its place in the page, from 1 */
+    reader_init(&reader, body);
+    uint16_t count = read_u16(&reader);
+    for (uint16_t i = 1; i <= count; i++) {
+        if (!queue_row_next(&reader, &row)) return LIST_BROKEN;
+        if (found > 0 || row.counts[list->jobs.by.state] == 0) continue;
+        found = i;
+        name = row.name;
+    }
+    struct slice next = read_slice16(&reader);
+    if (!reader_done(&reader)) return LIST_BROKEN;
+    if (found > 0 && found < count) { /* the same again, but no further */
+        list->queue_limit = found;
+        return LIST_AGAIN;
+    }
+    list->queue_limit = 0;
+    if (found == 0 && next.size == 0) {
+        list_set_cursor(list, slice_of(NULL, 0));
+        return LIST_PAGE;
+    }
+    place_set(list, &(struct place){.queues = next, .name = name});
+    return found > 0 ? LIST_AGAIN : LIST_PAGE;
+}
+
+static enum list_step decode_all(struct list *list, const struct call *call)
+{
+    struct place place;
+    uint8_t before[CURSOR_BYTES_MAX];
+    if (command_type_peek(buffer_slice(&call->command)) == QUERY_QUEUES) {
+        return decode_queues(list, call->body);
+    }
+    memcpy(before, list->cursor.data, list->cursor.size);
+    (void)place_read(slice_of(before, list->cursor.size), &place);
+    if (!put_rows(list, call->body, &place.jobs)) return LIST_BROKEN;
+    if (place.jobs.size == 0) place.name = slice_of(NULL, 0);
+    if (place.name.size == 0 && place.queues.size == 0) {
+        list_set_cursor(list, slice_of(NULL, 0));
+    } else {
+        place_set(list, &place);
+    }
+    return LIST_PAGE;
+}
+
+static const struct list_kind of_all = {.name = "jobs",
+                                        .encode = encode_all,
+                                        .decode = decode_all,
+                                        .encode_one = encode_one,
+                                        .put_one = put_one};
+
+bool job_list_set(struct list *list, const struct job_filter *filter)
+{
+    struct place place;
+    list->jobs = *filter;
+    bool is_one = filter->by.queue.size > 0 || !kth_id_is_zero(&filter->batch) || is_dead(list);
+    list->kind = is_one ? &of_one : &of_all;
+    return is_one || place_read(list->cursor, &place);
+}
+
+void job_filter_check(const struct job_filter *filter, struct fault *fault)
+{
+    bool searches = filter->by.text.size + filter->by.error.size > 0 || filter->any_case ||
+                    !kth_id_is_zero(&filter->by.session);
+    if (kth_id_is_zero(&filter->batch)) return;
+    if (searches || filter->by.since_ms > 0 || filter->by.until_ms > 0) {
+        fault_set(fault, KTH_ERR_INVALID, "batch",
+                  "batch goes with state, queue, worker and tag, not with a text or a time");
+    }
+}
+
+void job_filter_read(const struct api_request *request, struct job_filter *filter_out,
+                     struct fault *fault)
+{
+    *filter_out = (struct job_filter){
+        .by = {.state = api_state(request, fault),
+               .since_ms = api_number(request, "since_ms", KTH_TIME_MS_MAX, 0, fault),
+               .until_ms = api_number(request, "until_ms", KTH_TIME_MS_MAX, 0, fault),
+               .queue = api_text(request, "queue"),
+               .worker = api_text(request, "worker"),
+               .tag = api_text(request, "tag"),
+               .text = api_text(request, "text"),
+               .error = api_text(request, "error")},
+        .any_case = api_flag(request, "any_case", fault),
+    };
+    struct slice session = api_text(request, "session");
+    if (session.size > 0 && !id_read(session, &filter_out->by.session)) {
+        fault_set(fault, KTH_ERR_INVALID, "session", "session: an id of 32 hex digits is wanted");
+    }
+}
+
+bool job_list_filter(struct api_request *request, struct job_filter *filter_out)
+{
+    struct fault fault = {.status = KTH_OK};
+    job_filter_read(request, filter_out, &fault);
+    struct slice batch = api_text(request, "batch");
+    if (batch.size > 0 && !id_read(batch, &filter_out->batch)) {
+        fault_set(&fault, KTH_ERR_INVALID, "batch", "batch: an id of 32 hex digits is wanted");
+    } else if (batch.size == 0 && filter_out->by.state == 0) {
+        fault_set(&fault, KTH_ERR_INVALID, "state", "state: a list wants one, or a batch");
+    }
+    job_filter_check(filter_out, &fault);
+    return !api_fault(request, &fault);
+}
+
+void jobs_list(struct api_request *request)
+{
+    struct job_filter filter;
+    if (!job_list_filter(request, &filter)) return;
+    struct list *list = list_new(request);
+    if (list == NULL) return;
+    if (job_list_set(list, &filter)) {
+        list_run(list);
+    } else {
+        api_refuse(request, KTH_ERR_INVALID, "cursor",
+                   "cursor is not one that this list has given");
+    }
+}

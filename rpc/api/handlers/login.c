@@ -1,0 +1,142 @@
+/* login.c - who it is that asks, and browsers that sign in. */
+#include "raft_fsm/command/command.h"
+#include "rpc/api/api_internal.h"
+#include "rpc/api/auth.h"
+#include "rpc/api/routes.h"
+#include "rpc/json/user_json.h"
+#include "rpc/net/secret.h"
+
+/* ---- Who asks ---- */
+
+struct self {
+    struct slice name; /* empty: whoever has the token @token */
+    uint32_t token;    /* 0: none was shown */
+};
+
+static void tell(struct api_request *request, struct slice name, struct slice rights,
+                 const struct user_token_row *token)
+{
+    struct json_out *out = api_object(request);
+    json_add_text(out, "name", name);
+    user_json_rights(out, rights);
+    json_put_key(out, "token");
+    if (token == NULL) {
+        json_put_null(out);
+    } else {
+        user_json_token(out, token);
+    }
+    if (request->own != NULL) json_add_text(out, "session", slice_text(request->own));
+    api_answer_object(request, 200);
+}
+
+/* Who may do everything without standing in the list: everybody in a cluster that knows no users, and nodes. */
+static void tell_all(struct api_request *request, const char *name)
+{
+    static const uint8_t all[] = {COMMAND_VERB_CLUSTER, 0};
+    tell(request, slice_text(name), slice_of(all, sizeof all), NULL);
+}
+
+static struct self self_of(const struct visitor *visitor)
+{
+    uint8_t hash[SECRET_HASH_BYTES];
+    struct slice token = token_slice(&visitor->token);
+    if (token.size == 0) return (struct self){.name = slice_text(USER_ANONYMOUS)};
+    if (secret_hash(token, hash)) return (struct self){.token = user_token_id(hash)};
+    /* A node's pass, and the name for whom it speaks. */
+    const uint8_t *blank = memchr(token.data, ' ', token.size);
+    if (blank == NULL) return (struct self){.token = 0};
+    return (struct self){.name =
+                             slice_of(blank + 1, token.size - (size_t)(blank + 1 - token.data))};
+}
+
+static const struct user_token_row *find_token(const struct user_row *row, uint32_t id)
+{
+    for (uint8_t i = 0; i < row->token_count; i++) {
+        if (row->tokens[i].id == id) return &row->tokens[i];
+    }
+    return NULL;
+}
+
+static void ask(struct api_request *request, struct slice cursor);
+
+/* Who may not see all users gets himself alone; the others have to be looked through. */
+static void on_users(struct api_request *request)
+{
+    const struct call *call = &request->asked.call;
+    struct self self = self_of(request->visitor);
+    struct reader reader;
+    struct user_row row;
+    request->sees_refusals = false;
+    if (call->status == KTH_ERR_VERSION || call->status == KTH_ERR_FORMAT) {
+        tell_all(request, USER_ANONYMOUS); /* the cluster is of the first release */
+        return;
+    }
+    if (api_refused(request)) return;
+    reader_init(&reader, call->body);
+    for (uint16_t left = read_u16(&reader); left > 0 && users_result_next(&reader, &row); left--) {
+        const struct user_token_row *token = find_token(&row, self.token);
+        if (token == NULL && !slice_equal(row.name, self.name)) continue;
+        tell(request, row.name, row.rights, token);
+        return;
+    }
+    struct slice cursor = read_slice16(&reader);
+    if (!reader_done(&reader)) {
+        api_broken(request);
+    } else if (cursor.size > 0) {
+        ask(request, cursor);
+    } else if (self.token == 0 && self.name.size == 0) {
+        tell_all(request, "node");
+    } else {
+        api_refuse(request, KTH_ERR_UNAVAILABLE, NULL, "the users are changing");
+    }
+}
+
+static void ask(struct api_request *request, struct slice cursor)
+{
+    uint8_t name[KTH_USER_NAME_MAX];
+    const struct query_page query = {.limit = KTH_PAGE_MAX, .cursor = slice_of(name, cursor.size)};
+    if (cursor.size > sizeof name) {
+        api_broken(request);
+        return;
+    }
+    if (cursor.size > 0) memcpy(name, cursor.data, cursor.size); /* it lies in the last answer */
+    request->sees_refusals = true;
+    command_encode_query_page(api_command(request), QUERY_USERS, &query);
+    api_ask(request, on_users);
+}
+
+void whoami(struct api_request *request)
+{
+    ask(request, slice_of(NULL, 0));
+}
+
+/* ---- Browsers ---- */
+
+static void on_let_in(struct api_request *request)
+{
+    if (sign_in_begin(request)) whoami(request);
+}
+
+void login_begin(struct api_request *request)
+{
+    static const char *const keys[] = {"token"};
+    struct fields fields;
+    struct token token;
+    struct error err;
+    fields_init(&fields, request->body, keys, 1, &request->texts);
+    struct slice text = field_text(&fields, 0, WIRE_TOKEN_MAX);
+    field_need(&fields, 0);
+    if (fields.fault.status == KTH_OK && token_parse(text, "token", &token, &err) != KTH_OK) {
+        fault_set(&fields.fault, KTH_ERR_INVALID, "token", "token: kth_ and 64 digits are wanted");
+    }
+    if (api_fault(request, &fields.fault)) return;
+    request->stale = true; /* also when there is no leader */
+    sign_in_with(request, &token, on_let_in);
+    token_wipe(&token);
+}
+
+void login_end(struct api_request *request)
+{
+    sign_in_forget(request);
+    api_deleted(request);
+}

@@ -1,0 +1,184 @@
+/* queues.c - queues with their counts and settings. */
+#include <string.h>
+
+#include "raft_fsm/base/limits.h"
+#include "raft_fsm/command/command.h"
+#include "raft_fsm/command/result.h"
+#include "rpc/api/bulk/list.h"
+#include "rpc/api/bulk/list_export.h"
+#include "rpc/api/parse/queue_fields.h"
+#include "rpc/api/routes.h"
+#include "rpc/json/queue_json.h"
+
+/* ---- List ---- */
+
+static bool put_row(struct list *list, struct reader *reader)
+{
+    struct queue_row row;
+    if (!queue_row_next(reader, &row)) return false;
+    if (list->whole != NULL) {
+        whole_want(list->whole, row.name);
+    } else {
+        queue_json_row(&list->out, &row);
+    }
+    return true;
+}
+
+static void encode_one(struct slice key, struct buffer *to)
+{
+    command_encode_queue_name(to, QUERY_QUEUE, &(struct command_queue_name){.queue = key});
+}
+
+static bool put_one(struct list *list, struct slice body)
+{
+    struct queue_result queue;
+    if (queue_result_decode(body, &queue) != KTH_OK) return false;
+    queue_json(&list->out, &queue, NULL);
+    return true;
+}
+
+static const struct list_kind queues = {.name = "queues",
+                                        .query = QUERY_QUEUES,
+                                        .put_row = put_row,
+                                        .encode_one = encode_one,
+                                        .put_one = put_one};
+
+void queues_list(struct api_request *request)
+{
+    list_show(request, &queues);
+}
+
+/* ---- One ---- */
+
+static void answer_queue(struct api_request *request, struct slice bytes,
+                         const struct pause_result *pause)
+{
+    struct queue_result queue;
+    if (api_unread(request, queue_result_decode(bytes, &queue))) return;
+    struct json_out *out = api_out(request);
+    queue_json(out, &queue, pause);
+    api_answer(request, 200);
+}
+
+static void on_queue(struct api_request *request)
+{
+    answer_queue(request, request->asked.call.body, NULL);
+}
+
+/* What is kept of a paused queue while it is asked who did it. */
+struct kept {
+    uint32_t size;
+    uint8_t bytes[KTH_QUEUE_NAME_MAX + 256];
+};
+
+/* An earlier leader does not know. */
+static void on_pause(struct api_request *request)
+{
+    const struct kept *kept = request->own;
+    const struct call *call = &request->asked.call;
+    struct pause_result pause = {.since_ms = 0};
+    bool is_known = call->status == KTH_OK && pause_result_decode(call->body, &pause) == KTH_OK &&
+                    pause.since_ms > 0;
+    answer_queue(request, slice_of(kept->bytes, kept->size), is_known ? &pause : NULL);
+}
+
+static void on_shown(struct api_request *request)
+{
+    struct queue_result queue;
+    struct kept kept = {.size = (uint32_t)request->asked.call.body.size};
+    const struct command_queue_name name = {.queue = request->names[0]};
+    bool good = queue_result_decode(request->asked.call.body, &queue) == KTH_OK;
+    if (!good || queue.settings.paused == 0 || kept.size > sizeof kept.bytes) {
+        on_queue(request);
+        return;
+    }
+    memcpy(kept.bytes, request->asked.call.body.data, kept.size);
+    if (!api_keep(request, &kept, sizeof kept)) return;
+    request->sees_refusals = true;
+    command_encode_queue_name(api_command(request), QUERY_PAUSE, &name);
+    api_ask(request, on_pause);
+}
+
+void queue_show(struct api_request *request)
+{
+    const struct command_queue_name query = {.queue = request->names[0]};
+    command_encode_queue_name(api_command(request), QUERY_QUEUE, &query);
+    api_ask(request, on_shown);
+}
+
+void queue_delete(struct api_request *request)
+{
+    const struct command_queue_name name = {.queue = request->names[0]};
+    command_encode_queue_name(api_command(request), COMMAND_QUEUE_DELETE, &name);
+    api_ask(request, api_deleted);
+}
+
+/* ---- Settings ---- */
+
+static void on_before(struct api_request *request)
+{
+    const struct call *call = &request->asked.call;
+    struct fault fault = {.status = KTH_OK};
+    struct queue_result before = {.rate_left = 0};
+    struct command_queue_set set = {.queue = request->names[0]};
+    if (call->status != KTH_ERR_NOT_FOUND && api_refused(request)) return;
+    if (call->status == KTH_OK && queue_result_decode(call->body, &before) != KTH_OK) {
+        api_broken(request);
+        return;
+    }
+    set.settings = before.settings;
+    set.mask = queue_settings_read(request->body, &request->texts, &set.settings, &fault);
+    if (api_fault(request, &fault)) return;
+    request->sees_refusals = false;
+    command_encode_queue_set(api_command(request), &set);
+    api_ask(request, on_queue);
+}
+
+void queue_set(struct api_request *request)
+{
+    request->sees_refusals = true;
+    const struct command_queue_name query = {.queue = request->names[0]};
+    command_encode_queue_name(api_command(request), QUERY_QUEUE, &query);
+    api_ask(request, on_before);
+}
+
+/* ---- Pause and resume ---- */
+
+static void set_paused(struct api_request *request, bool paused)
+{
+    const struct command_queue_set set = {
+        .queue = request->names[0], .mask = KTH_QUEUE_PAUSED, .settings = {.paused = paused}};
+    command_encode_queue_set(api_command(request), &set);
+    api_ask(request, on_queue);
+}
+
+/* Below feature level 3, and by an earlier leader, the queue is paused without a word. */
+static void on_noted(struct api_request *request)
+{
+    const struct call *call = &request->asked.call;
+    request->sees_refusals = false;
+    if (call->status == KTH_ERR_VERSION || call->status == KTH_ERR_FORMAT) {
+        set_paused(request, true);
+    } else if (!api_refused(request)) {
+        on_queue(request);
+    }
+}
+
+void queue_pause(struct api_request *request)
+{
+    static const char *const keys[] = {"reason"};
+    struct fields fields;
+    /* Releases up to 0.2 passed over the whole body. */
+    fields_init_shown(&fields, request->body, keys, 1, &request->texts);
+    const struct command_queue_pause pause = {
+        .queue = request->names[0], .reason = field_text(&fields, 0, KTH_PAUSE_REASON_MAX)};
+    if (api_fault(request, &fields.fault)) return;
+    request->sees_refusals = true;
+    command_encode_queue_pause(api_command(request), &pause);
+    api_ask(request, on_noted);
+}
+
+void queue_resume(struct api_request *request)
+{
+    set_paused(request, false);
+}

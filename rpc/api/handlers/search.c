@@ -1,0 +1,349 @@
+/* search.c - GET /v1/jobs/search: jobs in any state and queue, by when something last happened to them. The state machine finds
+ * those of one queue and state, from either end; here the first of them all are kept, for two seconds at most. */
+#include <stdlib.h>
+
+#include "raft_fsm/base/limits.h"
+#include "raft_fsm/command/command.h"
+#include "raft_fsm/command/result.h"
+#include "rpc/api/handlers/job_list.h"
+#include "rpc/api/routes.h"
+#include "rpc/client/os.h"
+#include "rpc/json/job_json.h"
+
+#define ROWS_MAX   100u
+#define MARK_BYTES 17u
+
+struct found {
+    uint64_t at_ms;
+    uint64_t seq;
+    struct buffer record;
+};
+
+struct search {
+    struct api_request *request;
+    struct job_filter filter; /* state 0: any */
+    bool newest;
+    bool counts;
+    bool has_mark;
+    struct found mark; /* the last row of the page before */
+    uint64_t until_ms;
+
+    /* The place: a page of queues, one of them, one of its states. */
+    struct buffer page;
+    struct reader rows;
+    uint16_t left;
+    struct queue_row queue;
+    uint8_t state;
+    bool counting; /* its rows are there, and their number is wanted */
+    size_t cursor_size;
+    uint8_t cursor[CURSOR_BYTES_MAX];
+
+    uint64_t matches[KTH_JOB_STATE_COUNT];
+    uint32_t limit;
+    uint32_t count;
+    struct found best[ROWS_MAX]; /* in their order */
+};
+
+static void search_free(void *own)
+{
+    struct search *search = own;
+    for (uint32_t i = 0; i < ROWS_MAX; i++) {
+        buffer_release(&search->best[i].record);
+    }
+    buffer_release(&search->page);
+    free(search);
+}
+
+/* ---- The rows that are kept ---- */
+
+/* Whether @a comes before @b. Of the same time, the order in which they were enqueued tells. */
+static bool is_before(const struct search *search, const struct found *a, const struct found *b)
+{
+    if (a->at_ms != b->at_ms) return search->newest == (a->at_ms > b->at_ms);
+    return a->seq != b->seq && search->newest == (a->seq > b->seq);
+}
+
+static void keep(struct search *search, const struct kth_job *job, struct slice record)
+{
+    struct found one = {.at_ms = job_since_ms(job), .seq = job->seq};
+    uint32_t at = search->count;
+    if (search->has_mark && !is_before(search, &search->mark, &one)) return;
+    if (at == search->limit) {
+        if (!is_before(search, &one, &search->best[--at])) return;
+    } else {
+        search->count++;
+    }
+    one.record = search->best[at].record;
+    buffer_clear(&one.record);
+    buffer_put(&one.record, record.data, record.size);
+    for (; at > 0 && is_before(search, &one, &search->best[at - 1]); at--) {
+        search->best[at] = search->best[at - 1];
+    }
+    search->best[at] = one;
+}
+
+/* Nothing that comes behind a job of @at_ms in its list can be one of the first. */
+static bool is_behind(const struct search *search, uint64_t at_ms)
+{
+    if (search->count < search->limit) return false;
+    uint64_t last_ms = search->best[search->count - 1].at_ms;
+    return search->newest ? at_ms < last_ms : at_ms > last_ms;
+}
+
+/* ---- The answer ---- */
+
+static void put_counts(const struct search *search, struct json_out *out)
+{
+    json_add_object(out, "counts");
+    for (int state = 1; state < KTH_JOB_STATE_COUNT; state++) {
+        json_add_u64(out, kth_job_state_text(state), search->matches[state]);
+    }
+    json_close_object(out);
+}
+
+static void put_mark(const struct search *search, struct json_out *out)
+{
+    uint8_t mark[MARK_BYTES] = {search->newest ? 1 : 0};
+    bool is_full = search->count == search->limit;
+    if (is_full) {
+        const struct found *last = &search->best[search->count - 1];
+        put_u64(mark + 1, last->at_ms);
+        put_u64(mark + 9, last->seq);
+    }
+    api_put_cursor(out, slice_of(mark, is_full ? sizeof mark : 0));
+}
+
+static void answer(struct search *search, bool is_whole)
+{
+    struct json_out *out = api_object(search->request);
+    json_add_array(out, "jobs");
+    for (uint32_t i = 0; i < search->count; i++) {
+        struct kth_job job;
+        const struct slice record = buffer_slice(&search->best[i].record);
+        if (search->best[i].record.failed ||
+            kth_job_decode(record.data, record.size, &job) != KTH_OK) {
+            out->to->failed = true; /* no memory for it: it was read before */
+            break;
+        }
+        (void)job_json(out, &job, (struct job_json_form){.row = true, .found = true}, NULL);
+    }
+    json_close_array(out);
+    put_mark(search, out);
+    if (search->counts) put_counts(search, out);
+    json_add_bool(out, "whole", is_whole);
+    api_answer_object(search->request, 200);
+}
+
+/* ---- One list after the other ---- */
+
+static void go_on(struct search *search);
+
+static void ask(struct search *search, void (*then)(struct api_request *request))
+{
+    search->request->sees_refusals = true;
+    api_ask(search->request, then);
+}
+
+/* Whether the counts of a queue are not those of what is looked for. */
+static bool is_narrow(const struct search *search)
+{
+    const struct query_search *by = &search->filter.by;
+    return by->worker.size + by->tag.size + by->text.size + by->error.size > 0 ||
+           by->since_ms + by->until_ms > 0 || !kth_id_is_zero(&by->session);
+}
+
+/* The list at hand is done with: its number next, or the next one. */
+static void end_list(struct search *search)
+{
+    search->cursor_size = 0;
+    bool counts = search->counts && !search->counting && is_narrow(search);
+    if (search->counts && !is_narrow(search)) {
+        search->matches[search->state] += search->queue.counts[search->state];
+    }
+    search->counting = counts;
+    if (!counts) search->state++;
+}
+
+static bool read_found(struct search *search, struct slice body)
+{
+    struct reader reader;
+    struct kth_job job;
+    bool ends = false;
+    reader_init(&reader, body);
+    for (uint16_t left = read_u16(&reader); left > 0; left--) {
+        struct slice record = read_slice32(&reader);
+        if (kth_job_decode(record.data, record.size, &job) != KTH_OK) return false;
+        keep(search, &job, record);
+        ends = is_behind(search, job_since_ms(&job));
+    }
+    uint32_t matches = read_u32(&reader);
+    struct slice cursor = read_slice16(&reader);
+    if (!reader_done(&reader) || cursor.size > sizeof search->cursor) return false;
+    if (search->counting) search->matches[search->state] += matches;
+    search->cursor_size = cursor.size;
+    if (cursor.size > 0) memcpy(search->cursor, cursor.data, cursor.size);
+    if (cursor.size == 0 || ends) end_list(search);
+    return true;
+}
+
+static void on_found(struct api_request *request)
+{
+    struct search *search = request->own;
+    const struct call *call = &request->asked.call;
+    if (call->status == KTH_ERR_NOT_FOUND) {
+        search->state = KTH_JOB_STATE_COUNT; /* the queue has just gone */
+    } else if (call->status != KTH_OK) {
+        api_refuse(request, call->status, NULL, call->words);
+        return;
+    } else if (!read_found(search, call->body)) {
+        api_broken(request);
+        return;
+    }
+    go_on(search);
+}
+
+static void ask_list(struct search *search)
+{
+    struct query_find query = {.search = search->filter.by};
+    query.search.limit = search->counting ? 0 : search->limit;
+    query.search.state = search->state;
+    query.search.newest = search->newest;
+    query.search.queue = search->queue.name;
+    query.search.cursor = slice_of(search->cursor, search->cursor_size);
+    uint64_t mark_ms = search->mark.at_ms;
+    if (search->has_mark && !search->counting) { /* the rows of its time are compared here */
+        uint64_t until_ms = query.search.until_ms;
+        if (search->newest && (until_ms == 0 || mark_ms < until_ms)) {
+            query.search.until_ms = mark_ms + 1;
+        } else if (!search->newest && mark_ms > query.search.since_ms) {
+            query.search.since_ms = mark_ms;
+        }
+    }
+    command_encode_query_find(api_command(search->request), &query);
+    ask(search, on_found);
+}
+
+/* ---- Queues ---- */
+
+static void on_queues(struct api_request *request)
+{
+    struct search *search = request->own;
+    const struct call *call = &request->asked.call;
+    struct queue_result one;
+    buffer_clear(&search->page);
+    if (api_refused(request)) return;
+    if (search->filter.by.queue.size == 0) {
+        buffer_put(&search->page, call->body.data, call->body.size);
+    } else if (queue_result_decode(call->body, &one) == KTH_OK) { /* as a page of one */
+        buffer_put_u16(&search->page, 1);
+        queue_row_encode(&search->page, &one.row);
+        buffer_put_slice16(&search->page, slice_of(NULL, 0));
+    }
+    if (search->page.failed || search->page.size == 0) {
+        api_broken(request);
+        return;
+    }
+    reader_init(&search->rows, buffer_slice(&search->page));
+    search->left = read_u16(&search->rows);
+    search->state = KTH_JOB_STATE_COUNT;
+    go_on(search);
+}
+
+static void ask_queues(struct search *search, struct slice cursor)
+{
+    const struct query_page page = {.limit = KTH_PAGE_MAX, .cursor = cursor};
+    const struct command_queue_name one = {.queue = search->filter.by.queue};
+    struct buffer *command = api_command(search->request);
+    if (one.queue.size > 0) {
+        command_encode_queue_name(command, QUERY_QUEUE, &one);
+    } else {
+        command_encode_query_page(command, QUERY_QUEUES, &page);
+    }
+    ask(search, on_queues);
+}
+
+/* Whether the rows of the list at hand are wanted, and not its number alone. */
+static bool is_meant(const struct search *search)
+{
+    uint8_t state = search->filter.by.state;
+    return state == 0 || state == search->state;
+}
+
+/* Moves to the next list that has jobs. False: the page of queues has none. */
+static bool next_list(struct search *search)
+{
+    for (;;) {
+        for (; search->state < KTH_JOB_STATE_COUNT; search->state++) {
+            bool has_jobs = search->queue.counts[search->state] > 0;
+            if (has_jobs && (is_meant(search) || search->counts)) return true;
+        }
+        if (search->left == 0 || !queue_row_next(&search->rows, &search->queue)) return false;
+        search->left--;
+        search->state = 1;
+        search->cursor_size = 0;
+        search->counting = false;
+    }
+}
+
+static void go_on(struct search *search)
+{
+    while (next_list(search)) {
+        if (os_now_ms() >= search->until_ms) {
+            answer(search, false);
+            return;
+        }
+        if (is_meant(search) || search->counting) {
+            ask_list(search);
+            return;
+        }
+        end_list(search); /* only its number is wanted */
+    }
+    struct slice cursor = read_slice16(&search->rows);
+    if (!reader_done(&search->rows)) {
+        api_broken(search->request);
+    } else if (cursor.size > 0) {
+        ask_queues(search, cursor);
+    } else {
+        answer(search, true);
+    }
+}
+
+/* ---- What is asked ---- */
+
+static void read_order(struct search *search, struct slice cursor, struct fault *fault)
+{
+    struct slice order = api_text(search->request, "order");
+    search->newest = !slice_equal(order, slice_text("oldest"));
+    if (order.size > 0 && search->newest && !slice_equal(order, slice_text("newest"))) {
+        fault_set(fault, KTH_ERR_INVALID, "order", "order: newest or oldest is wanted");
+    }
+    if (cursor.size == 0) return;
+    if (cursor.size != MARK_BYTES || cursor.data[0] != (search->newest ? 1 : 0)) {
+        fault_set(fault, KTH_ERR_INVALID, "cursor", "cursor is not one that this search has given");
+        return;
+    }
+    search->has_mark = true;
+    search->mark.at_ms = get_u64(cursor.data + 1);
+    search->mark.seq = get_u64(cursor.data + 9);
+}
+
+void jobs_search(struct api_request *request)
+{
+    struct fault fault = {.status = KTH_OK};
+    struct slice cursor;
+    struct search *search = api_own(request, sizeof *search, search_free);
+    if (search == NULL) return;
+    search->request = request;
+    for (uint32_t i = 0; i < ROWS_MAX; i++) {
+        buffer_init(&search->best[i].record, KTH_RESULT_BYTES_MAX);
+    }
+    buffer_init(&search->page, KTH_RESULT_BYTES_MAX);
+    job_filter_read(request, &search->filter, &fault);
+    api_page(request, &search->limit, &cursor, &fault);
+    if (search->limit > ROWS_MAX) search->limit = ROWS_MAX;
+    search->counts = api_flag(request, "counts", &fault);
+    read_order(search, cursor, &fault);
+    if (api_fault(request, &fault)) return;
+    search->until_ms = api_run_until(request, API_RUN_MS);
+    ask_queues(search, slice_of(NULL, 0));
+}

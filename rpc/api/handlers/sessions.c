@@ -1,0 +1,185 @@
+/* sessions.c - sessions of workers that live longer than one claim. */
+#include "raft_fsm/base/limits.h"
+#include "raft_fsm/command/command.h"
+#include "raft_fsm/command/result.h"
+#include "rpc/api/bulk/list.h"
+#include "rpc/api/routes.h"
+
+/* ---- List ---- */
+
+static void put_wish(struct json_out *out, uint8_t wish)
+{
+    const char *text = session_wish_text(wish);
+    json_put_key(out, "wish");
+    if (text == NULL) {
+        json_put_null(out);
+    } else {
+        json_put_text(out, slice_text(text));
+    }
+}
+
+static bool put_row(struct list *list, struct reader *reader)
+{
+    struct session_row row;
+    struct json_out *out = &list->out;
+    bool good = list->older ? session_row_next(reader, &row) : worker_row_next(reader, &row);
+    if (!good) return false;
+    json_open_object(out);
+    json_add_id(out, "id", &row.id);
+    json_add_u64(out, "number", row.number);
+    json_add_text(out, "name", row.name);
+    json_add_text(out, "host", row.host);
+    json_add_u64(out, "pid", row.pid);
+    json_add_u64(out, "ttl_ms", row.ttl_ms);
+    json_add_u64(out, "jobs", row.leases);
+    json_add_u64(out, "opened_at_ms", row.opened_at_ms);
+    put_wish(out, row.wish);
+    json_close_object(out);
+    return true;
+}
+
+static const struct list_kind sessions = {
+    .name = "sessions", .query = QUERY_WORKERS, .older_query = QUERY_SESSIONS, .put_row = put_row};
+
+void sessions_list(struct api_request *request)
+{
+    list_show(request, &sessions);
+}
+
+/* ---- One ---- */
+
+static void answer_number(struct api_request *request, const char *key, uint64_t number)
+{
+    struct json_out *out = api_object(request);
+    json_add_u64(out, key, number);
+    api_answer_object(request, 200);
+}
+
+static void ask_open(struct api_request *request, uint8_t version);
+
+static void on_open(struct api_request *request)
+{
+    struct session_opened opened;
+    const struct call *call = &request->asked.call;
+    uint8_t version = request->sees_refusals ? SESSION_OPEN_VERSION : 1;
+    if (call->status == KTH_ERR_VERSION) { /* feature level 1 knows no wishes */
+        ask_open(request, 1);
+        return;
+    }
+    if (api_refused(request)) return;
+    if (api_unread(request, session_opened_decode(call->body, version, &opened))) return;
+    struct json_out *out = api_object(request);
+    json_add_u64(out, "number", opened.number);
+    put_wish(out, opened.wish);
+    api_answer_object(request, 200);
+}
+
+static void ask_open(struct api_request *request, uint8_t version)
+{
+    enum { NAME, HOST, PID, TTL, KEYS };
+    static const char *const keys[KEYS] = {"name", "host", "pid", "ttl_ms"};
+    struct fields fields;
+    fields_init(&fields, request->body, keys, KEYS, &request->texts);
+    const struct command_session_open open = {
+        .session = api_id(request, 0, &fields.fault),
+        .name = field_text(&fields, NAME, KTH_SESSION_NAME_MAX),
+        .host = field_text(&fields, HOST, KTH_SESSION_NAME_MAX),
+        .pid = (uint32_t)field_number(&fields, PID, 0, UINT32_MAX, 0),
+        .ttl_ms =
+            (uint32_t)field_number(&fields, TTL, KTH_SESSION_TTL_MS_MIN, KTH_SESSION_TTL_MS_MAX, 0),
+        .version = version,
+    };
+    if (api_fault(request, &fields.fault)) return;
+    command_encode_session_open(api_command(request), &open);
+    request->sees_refusals = version == SESSION_OPEN_VERSION;
+    api_ask(request, on_open);
+}
+
+void session_open(struct api_request *request)
+{
+    ask_open(request, SESSION_OPEN_VERSION);
+}
+
+static void on_heartbeat(struct api_request *request)
+{
+    struct reader reader;
+    struct held_lease held;
+    struct json_out *out = api_out(request);
+    reader_init(&reader, request->asked.call.body);
+    json_open_object(out);
+    json_add_array(out, "jobs");
+    for (uint32_t left = read_u32(&reader); left > 0 && held_lease_next(&reader, &held); left--) {
+        json_open_object(out);
+        json_add_id(out, "id", &held.id);
+        json_add_digits(out, "token", held.token);
+        json_add_bool(out, "cancel_requested", (held.flags & HELD_CANCEL_REQUESTED) != 0);
+        json_close_object(out);
+    }
+    json_close_array(out);
+    api_answer_object(request, 200);
+}
+
+void session_heartbeat(struct api_request *request)
+{
+    struct fault fault = {.status = KTH_OK};
+    const struct command_heartbeat heartbeat = {.session = api_id(request, 0, &fault)};
+    if (api_fault(request, &fault)) return;
+    command_encode_heartbeat(api_command(request), &heartbeat);
+    api_ask(request, on_heartbeat);
+}
+
+static void on_end(struct api_request *request)
+{
+    struct reader reader;
+    reader_init(&reader, request->asked.call.body);
+    answer_number(request, "released", read_u32(&reader));
+}
+
+void session_end(struct api_request *request)
+{
+    struct fault fault = {.status = KTH_OK};
+    const struct command_session_end end = {.session = api_id(request, 0, &fault)};
+    if (api_fault(request, &fault)) return;
+    command_encode_session_end(api_command(request), &end);
+    api_ask(request, on_end);
+}
+
+/* ---- Steering ---- */
+
+static void on_wish(struct api_request *request)
+{
+    const struct call *call = &request->asked.call;
+    uint8_t wish = SESSION_WISH_NONE;
+    if (call->status == KTH_ERR_FORMAT) {
+        api_refuse(request, KTH_ERR_VERSION, NULL, SESSION_WISH_TOO_EARLY);
+        return;
+    }
+    if (api_refused(request)) return;
+    if (api_unread(request, session_wish_result_decode(call->body, &wish))) return;
+    struct json_out *out = api_object(request);
+    put_wish(out, wish);
+    api_answer_object(request, 200);
+}
+
+static void steer(struct api_request *request, uint8_t wish)
+{
+    struct fault fault = {.status = KTH_OK};
+    const struct command_session_wish command = {
+        .session = api_id(request, 0, &fault),
+        .wish = wish,
+    };
+    if (api_fault(request, &fault)) return;
+    command_encode_session_wish(api_command(request), &command);
+    request->sees_refusals = true;
+    api_ask(request, on_wish);
+}
+
+void session_quiet(struct api_request *request)
+{
+    steer(request, SESSION_WISH_QUIET);
+}
+
+void session_stop(struct api_request *request)
+{
+    steer(request, SESSION_WISH_STOP);
+}

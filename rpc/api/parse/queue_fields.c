@@ -1,0 +1,75 @@
+#include "rpc/api/parse/queue_fields.h"
+
+#include "raft_fsm/base/limits.h"
+
+enum {
+#define X(width, name, mask) KEY_##name,
+    KTH_QUEUE_FIELDS(X)
+#undef X
+        KEYS,
+    KEY_name = KEYS,
+    SHOWN_KEYS
+};
+
+static const char *const keys[SHOWN_KEYS] = {
+#define X(width, name, mask) #name,
+    KTH_QUEUE_FIELDS(X)
+#undef X
+        "name",
+};
+
+#define MAX_u8  UINT8_MAX
+#define MAX_u16 UINT16_MAX
+#define MAX_u32 UINT32_MAX
+#define MAX_u64 KTH_TIME_MS_MAX
+
+/* What is given for the setting @key; null is the default, which is 0. */
+static uint64_t setting(struct fields *fields, size_t key, uint64_t most)
+{
+    static const char *const backoffs[] = {"quadratic", "exponential", "fixed", NULL};
+    if (key == KEY_paused) return field_bool(fields, key, false);
+    if (key == KEY_backoff) return field_word(fields, key, backoffs, 0);
+    return field_number(fields, key, 0, most, 0);
+}
+
+/* Reads what is given over @settings. Returns the groups. */
+static uint32_t take_settings(struct fields *fields, struct kth_queue_settings *settings)
+{
+    uint32_t mask = 0;
+#define X(width, name, group)                                                                  \
+    if (fields->values[KEY_##name].size > 0) {                                                 \
+        mask |= (group);                                                                       \
+        settings->name = (__typeof__(settings->name))setting(fields, KEY_##name, MAX_##width); \
+    }
+    KTH_QUEUE_FIELDS(X)
+#undef X
+    return mask;
+}
+
+uint32_t queue_settings_read(struct slice object, struct buffer *texts,
+                             struct kth_queue_settings *settings, struct fault *fault)
+{
+    struct fields fields;
+    fields_init(&fields, object, keys, KEYS, texts);
+    uint32_t mask = take_settings(&fields, settings);
+    if (mask == 0) {
+        fault_set(&fields.fault, KTH_ERR_INVALID, NULL,
+                  "nothing is to change: any setting that GET shows is taken");
+    }
+    *fault = fields.fault;
+    return mask;
+}
+
+bool queue_read_shown(struct slice object, struct buffer *texts, struct command_queue_set *set_out,
+                      struct fault *fault)
+{
+    struct fields fields;
+    struct command_queue_set set = {.mask = KTH_QUEUE_ALL};
+    fields_init_shown(&fields, object, keys, SHOWN_KEYS, texts);
+    field_need(&fields, KEY_name);
+    set.queue = field_text(&fields, KEY_name, KTH_QUEUE_NAME_MAX);
+    (void)take_settings(&fields, &set.settings);
+    *fault = fields.fault;
+    if (fault->status == KTH_OK) *set_out = set;
+    return fault->status == KTH_OK;
+}

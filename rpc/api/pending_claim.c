@@ -1,0 +1,182 @@
+#include "rpc/api/pending_claim.h"
+
+#include <stdlib.h>
+
+#include "rpc/api/api_internal.h"
+#include "rpc/api/claim_response.h"
+#include "rpc/client/os.h"
+
+#define TRIES_MAX  4u     /* with other sessions, or the same one opened again */
+#define FULL_MS    60000u /* a session that holds as many jobs as it may is left alone for so long */
+#define RELEASE_MS 30000u
+
+void claim_drop(struct claim *claim)
+{
+    uplink_withdraw(&claim->asked);
+    ring_remove(&claim->link);
+    if (claim->session != NULL) leases_give_back(&claim->visitor->leases, claim->session);
+    call_release(&claim->asked.call);
+    buffer_release(&claim->names);
+    buffer_release(&claim->releases);
+    if (claim->request != NULL) claim->request->own = NULL;
+    visitor_leave(claim->visitor);
+    free(claim);
+}
+
+/* ---- Jobs that nobody wants any more ---- */
+
+static void release_next(struct claim *claim);
+
+static void on_released(struct call *call)
+{
+    struct claim *claim = call->owner;
+    uplink_answered(&claim->asked);
+    release_next(claim); /* a lease that could not be released runs out */
+}
+
+static void release_next(struct claim *claim)
+{
+    struct slice command;
+    struct call *call = &claim->asked.call;
+    if (reader_left(&claim->left) == 0 || command_split(&claim->left, &command) != KTH_OK) {
+        claim_drop(claim);
+        return;
+    }
+    call_reset(call);
+    buffer_clear(&call->command);
+    buffer_put(&call->command, command.data, command.size);
+    call->prepare = NULL;
+    call->done = on_released;
+    call->deadline_ms = os_now_ms() + RELEASE_MS;
+    if (!uplink_submit(&claim->visitor->uplink, &claim->asked, false)) claim_drop(claim);
+}
+
+static void give_back(struct claim *claim)
+{
+    reader_init(&claim->left, buffer_slice(&claim->releases));
+    release_next(claim);
+}
+
+/* ---- Jobs for who asked ---- */
+
+static void give(struct claim *claim)
+{
+    struct api_request *request = claim->request;
+    if (claim_answer_write(claim->asked.call.body, api_wants_text(request), api_out(request)->to,
+                           &claim->releases)) {
+        api_answer(request, 200);
+    } else {
+        api_refuse(request, KTH_ERR_NOMEM, NULL, "the node has no memory for the answer");
+    }
+    request->own = NULL;
+    claim->request = NULL;
+    give_back(claim);
+}
+
+/* ---- The way there ---- */
+
+static void refuse(struct claim *claim)
+{
+    const struct call *call = &claim->asked.call;
+    struct api_request *request = claim->request;
+    if (request != NULL) {
+        api_refuse(request, call->status, NULL, call->words);
+        request->own = NULL;
+        claim->request = NULL;
+    }
+    claim_drop(claim);
+}
+
+/* True: it is asked again, with a session that is open and has room. */
+static bool try_other_session(struct claim *claim, enum kth_status status)
+{
+    if (claim->session == NULL || ++claim->tries > TRIES_MAX) return false;
+    if (status == KTH_ERR_SESSION) {
+        claim->session->opened_ms = 0;
+        return true;
+    }
+    if (status != KTH_ERR_LEASES) return false;
+    claim->session->full_until_ms = os_now_ms() + FULL_MS;
+    leases_give_back(&claim->visitor->leases, claim->session);
+    claim->session = leases_take(&claim->visitor->leases);
+    return claim->session != NULL;
+}
+
+static void on_answer(struct call *call)
+{
+    struct claim *claim = call->owner;
+    uplink_answered(&claim->asked);
+    if (call->status != KTH_OK) {
+        if (try_other_session(claim, call->status)) {
+            claim_ask(claim);
+        } else {
+            refuse(claim);
+        }
+    } else if (claim->opening) {
+        claim->session->opened_ms = os_now_ms();
+        claim_ask(claim);
+    } else {
+        if (claim->session != NULL) {
+            claim->session->number = claim->command.claim_no;
+            claim->session->opened_ms = os_now_ms();
+        }
+        if (claim->request != NULL) {
+            give(claim);
+        } else {
+            claim_answer_refuse(claim->asked.call.body, &claim->releases);
+            give_back(claim);
+        }
+    }
+}
+
+/* Each sending says what is left of the wait. */
+static bool prepare(struct call *call, uint64_t now_ms)
+{
+    struct claim *claim = call->context;
+    claim->command.wait_ms = call_wait_left_ms(claim->wait_until_ms, now_ms);
+    buffer_clear(&call->command);
+    command_encode_claim(&call->command, &claim->command);
+    return !call->command.failed;
+}
+
+void claim_ask(struct claim *claim)
+{
+    struct call *call = &claim->asked.call;
+    struct lease_session *session = claim->session;
+    call_reset(call);
+    buffer_clear(&call->command);
+    call->owner = claim;
+    call->context = claim;
+    call->done = on_answer;
+    call->deadline_ms = claim->deadline_ms;
+    claim->opening = session != NULL && session->opened_ms == 0;
+    call->prepare = claim->opening ? NULL : prepare;
+    if (claim->opening) {
+        lease_session_encode_open(session, &call->command);
+    } else if (session != NULL) {
+        claim->command.session = session->id;
+        claim->command.claim_no = session->number + 1;
+    }
+    bool held = !claim->opening && claim->wait_until_ms > os_now_ms();
+    if (uplink_submit(&claim->visitor->uplink, &claim->asked, held)) return;
+    call->status = KTH_ERR_OVERLOADED;
+    refuse(claim);
+}
+
+void claim_hurry(struct claim *claim)
+{
+    claim->wait_until_ms = 0;
+    if (claim->asked.line == NULL) return;
+    uplink_withdraw(&claim->asked);
+    claim_ask(claim);
+}
+
+void claim_abandon(struct claim *claim)
+{
+    claim->request = NULL;
+    if (claim->session == NULL) {
+        claim_drop(claim); /* its worker asks again under its number */
+    } else {
+        claim_hurry(claim);
+    }
+}

@@ -1,0 +1,392 @@
+#include "rpc/client/call_events.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raft_fsm/base/assert.h"
+#include "raft_fsm/command/command.h"
+#include "raft_fsm/command/result.h"
+#include "rpc/client/values/safe_text.h"
+
+#define REDIRECTS_MAX 3u   /* after that the node at hand has to do, and forwards */
+#define OVERLOADS_MAX 2u   /* of one call, before another node is tried */
+#define LEAVE_MS      250u /* for answers that are on their way when a node is left */
+#define LATE_MS       900u /* a node that owes answers so long, and gives none, is left */
+
+/* ---- Ends of calls ---- */
+
+void calls_finish(struct calls *calls, struct call *call, enum kth_status status)
+{
+    KTH_ASSERT(call->state != CALL_OVER);
+    if (call_is_open(call)) open_calls_remove(&calls->open, call);
+    call->state = CALL_OVER;
+    call->status = status;
+    call_list_add(&calls->over, call);
+}
+
+/* What to say where an earlier sending of a command may have been done. */
+static void finish_refused(struct calls *calls, struct call *call, enum kth_status status,
+                           struct slice text)
+{
+    words_set(call->words, sizeof call->words, text, kth_status_text(status));
+    bool same_at_each_node = status == KTH_ERR_INVALID || status == KTH_ERR_FORMAT ||
+                             status == KTH_ERR_TOO_LARGE || status == KTH_ERR_VERSION;
+    if (call->maybe && call_is_write(call) && !same_at_each_node) status = KTH_ERR_UNKNOWN;
+    calls_finish(calls, call, status);
+}
+
+/* ---- Connections ---- */
+
+/* "HOST:PORT" @verb @why, or @otherwise where @why is empty; unless that of another node tells more. */
+static void set_trouble(struct calls *calls, enum trouble tells, const char *verb, struct slice why,
+                        const char *otherwise)
+{
+    char node[ENDPOINT_TEXT_SIZE];
+    bool elsewhere = calls->trouble[0] != '\0' && calls->trouble_node != calls->node;
+    if (elsewhere && (uint8_t)tells < calls->trouble_tells) return;
+    calls->trouble_node = calls->node;
+    calls->trouble_tells = (uint8_t)tells;
+    endpoint_show(&calls->endpoints.nodes[calls->node], node);
+    int size = snprintf(calls->trouble, sizeof calls->trouble, "%s%.32s", node, verb);
+    KTH_ASSERT(size > 0);
+    KTH_ASSERT((size_t)size < sizeof calls->trouble);
+    words_set(calls->trouble + size, sizeof calls->trouble - (size_t)size, why, otherwise);
+}
+
+void calls_hang_up(struct calls *calls, uint64_t now_ms, bool failed)
+{
+    dial_close(&calls->dial);
+    open_calls_return_all(&calls->open);
+    calls->leaving = false;
+    calls->ping_at_ms = 0;
+    calls->owes_since_ms = 0;
+    calls->resume_at_ms = now_ms;
+    if (failed) {
+        calls->dial.is_node = false;
+        endpoints_failed(&calls->endpoints, calls->node, now_ms);
+        calls->resume_at_ms = now_ms + endpoints_pause_ms(&calls->endpoints);
+    }
+}
+
+void calls_lose(struct calls *calls, uint64_t now_ms, const char *why)
+{
+    /* One that was idle had every reason to go: the node is as good as it was. */
+    bool idle = calls->dial.state == DIAL_OPEN && calls->open.sent.count == 0;
+    enum trouble tells = calls->dial.misfit ? TROUBLE_SETTINGS : TROUBLE_AWAY;
+    if (!idle) set_trouble(calls, tells, ": ", slice_text(why), "lost");
+    calls_hang_up(calls, now_ms, !idle);
+}
+
+/* Sends no more here; the connection ends with its last answer, or soon. */
+static void leave(struct calls *calls, uint64_t now_ms)
+{
+    if (calls->leaving) return;
+    calls->leaving = true;
+    calls->leave_at_ms = now_ms + LEAVE_MS;
+}
+
+void calls_note_late(struct calls *calls, uint64_t now_ms)
+{
+    if (calls->owes_since_ms == 0 || now_ms - calls->owes_since_ms < LATE_MS) return;
+    if (calls->leaving || calls->endpoints.count == 1) return;
+    set_trouble(calls, TROUBLE_NODE, ": ", slice_of(NULL, 0), "it answers no call in time");
+    endpoints_failed(&calls->endpoints, calls->node, now_ms);
+    leave(calls, now_ms);
+}
+
+bool calls_try_another(struct calls *calls, uint64_t now_ms)
+{
+    if (calls->endpoints.count == 1) return false;
+    if (calls->dial.state != DIAL_OPEN || calls->leaving) return true;
+    endpoints_failed(&calls->endpoints, calls->node, now_ms);
+    leave(calls, now_ms);
+    return true;
+}
+
+bool calls_check_cluster(struct calls *calls, struct call *call, uint64_t now_ms)
+{
+    char why[96] = "it is not in a cluster yet";
+    uint64_t wanted = call->cluster_id != 0 ? call->cluster_id : calls->pinned_id;
+    /* A node may join after its welcome. Its leader's answer could then not be pinned. */
+    bool needs_id = calls->pins && !call->any_node;
+    bool fits = wanted != 0 ? calls->cluster_id == wanted : calls->cluster_id != 0 || !needs_id;
+    if (fits) return true;
+    if (calls->cluster_id != 0) {
+        (void)snprintf(why, sizeof why,
+                       "it belongs to cluster %016" PRIx64 ", not to cluster %016" PRIx64,
+                       calls->cluster_id, wanted);
+    }
+    set_trouble(calls, wanted != 0 ? TROUBLE_AWAY : TROUBLE_NODE, ": ", slice_text(why), "");
+    if (wanted != 0 && endpoints_are_foreign(&calls->endpoints, wanted)) {
+        finish_refused(calls, call, KTH_ERR_CONFLICT, slice_text(calls->trouble));
+    }
+    endpoints_failed(&calls->endpoints, calls->node, now_ms);
+    leave(calls, now_ms);
+    if (calls->open.sent.count == 0) calls->leave_at_ms = now_ms;
+    return false;
+}
+
+/* ---- Events ---- */
+
+static void on_welcome(struct calls *calls, const struct wire_welcome *welcome, uint64_t now_ms)
+{
+    bool elsewhere = welcome->leader_id != 0 && welcome->leader_id != welcome->node_id;
+    dial_welcomed(&calls->dial);
+    calls->cluster_id = calls->endpoints.nodes[calls->node].cluster_id = welcome->cluster_id;
+    calls->refusals = calls->ignored = 0;
+    calls->sent_max = welcome->in_flight_max;
+    if (calls->sent_max > calls->sent_limit) calls->sent_max = calls->sent_limit;
+    if (calls->sent_max == 0) calls->sent_max = 1;
+    endpoints_learn(&calls->endpoints, welcome->nodes);
+    if (elsewhere && calls->redirects < REDIRECTS_MAX && calls->open.leader_count > 0 &&
+        endpoints_hint(&calls->endpoints, welcome->leader_address, now_ms)) {
+        calls->redirects++;
+        calls_hang_up(calls, now_ms, false);
+    }
+}
+
+/* None is on its way; those that pause end, too. */
+static void finish_all(struct calls *calls, enum kth_status status)
+{
+    struct call *call = open_calls_next(&calls->open, SIZE_MAX, UINT64_MAX);
+    while (call != NULL) {
+        finish_refused(calls, call, status, slice_text(calls->trouble));
+        call = open_calls_next(&calls->open, SIZE_MAX, UINT64_MAX);
+    }
+}
+
+/* No node will serve: there is no use in waiting for the deadline. Who is let in is the same at all of them, and a node that
+ * cannot tell says KTH_ERR_UNAVAILABLE; but their releases may differ. */
+static void give_up_if_hopeless(struct calls *calls, enum kth_status status)
+{
+    if (status != KTH_ERR_VERSION && status != KTH_ERR_REFUSED) {
+        calls->refusals = 0;
+        return;
+    }
+    calls->refusals++;
+    if (status == KTH_ERR_VERSION && calls->refusals < calls->endpoints.count) return;
+    calls->refusals = 0;
+    finish_all(calls, status);
+}
+
+/* The connection ends with these words of the node. */
+static void on_connection_error(struct calls *calls, const struct wire_error *error,
+                                uint64_t now_ms)
+{
+    bool greeting = calls->dial.state == DIAL_GREETING;
+    bool never = error->status == KTH_ERR_VERSION || error->status == KTH_ERR_REFUSED;
+    if (!never) (void)endpoints_hint(&calls->endpoints, error->leader_address, now_ms);
+    set_trouble(calls, never ? TROUBLE_SETTINGS : TROUBLE_NODE, " refused: ", error->text,
+                kth_status_text(error->status));
+    calls_hang_up(calls, now_ms, true);
+    if (greeting) give_up_if_hopeless(calls, error->status);
+}
+
+static void on_goodbye(struct calls *calls, const struct wire_error *error, uint64_t now_ms)
+{
+    /* An idle connection is ended with a time-out; that is no fault of the node. */
+    if (error->status != KTH_ERR_TIMEOUT) {
+        set_trouble(calls, TROUBLE_AWAY, " says goodbye: ", error->text,
+                    kth_status_text(error->status));
+        endpoints_failed(&calls->endpoints, calls->node, now_ms);
+        (void)endpoints_hint(&calls->endpoints, error->leader_address, now_ms);
+    }
+    leave(calls, now_ms);
+}
+
+/* True if a command that may have been done before, its answer lost, met what it had done itself: what it
+ * was to delete is not there. */
+static bool is_done_before(const struct call *call, enum kth_status status)
+{
+    bool deletes = command_info(call->type)->kind == COMMAND_KIND_DELETES;
+    return call->maybe && deletes && status == KTH_ERR_NOT_FOUND;
+}
+
+/* False: the answer is not one to this command. */
+static bool on_result(struct calls *calls, struct call *call, struct slice result)
+{
+    struct result_header header;
+    if (result_decode(result, &header) != KTH_OK || header.type != call->type) return false;
+    call->answered_by = calls->cluster_id;
+    if (calls->pins && calls->pinned_id == 0) calls->pinned_id = calls->cluster_id;
+    if (is_done_before(call, header.status)) header.status = KTH_OK;
+    if (header.status != KTH_OK) {
+        words_set(call->words, sizeof call->words, header.text, kth_status_text(header.status));
+        calls_finish(calls, call, header.status);
+        return true;
+    }
+    if (header.body.size > 0) {
+        call->answer = malloc(header.body.size);
+        if (call->answer == NULL) {
+            /* It was done, but cannot be shown; asked again it will be answered the same. */
+            (void)snprintf(call->words, sizeof call->words, "no memory for the answer");
+            calls_finish(calls, call, call_is_write(call) ? KTH_ERR_UNKNOWN : KTH_ERR_NOMEM);
+            return true;
+        }
+        memcpy(call->answer, header.body.data, header.body.size);
+    }
+    call->body = slice_of(call->answer, header.body.size);
+    call->words[0] = '\0';
+    calls_finish(calls, call, KTH_OK);
+    return true;
+}
+
+/* There is no other node to ask, and this one will never serve: one that has no leader just now has no words of its own
+ * for that. */
+static bool is_for_good(const struct calls *calls, const struct wire_error *error)
+{
+    return calls->endpoints.alone && error->status == KTH_ERR_UNAVAILABLE &&
+           !slice_equal(error->text, slice_text(kth_status_text(error->status)));
+}
+
+/* What a node that did not let the state machine answer means by it. */
+static void on_call_error(struct calls *calls, struct call *call, const struct wire_error *error,
+                          uint64_t now_ms)
+{
+    bool move = false;  /* try another node */
+    bool maybe = false; /* it may have been done */
+    bool pause = true;
+    switch (error->status) {
+    case KTH_ERR_NOT_LEADER:
+        move = true;
+        pause = !endpoints_hint(&calls->endpoints, error->leader_address, now_ms) ||
+                calls->redirects >= REDIRECTS_MAX;
+        calls->redirects++;
+        break;
+    case KTH_ERR_UNAVAILABLE: move = calls->endpoints.count > 1; break;
+    case KTH_ERR_OVERLOADED:
+    case KTH_ERR_NOMEM:
+        /* Connecting anew costs it more than waiting does: only if it lasts. */
+        move = calls->endpoints.count > 1 && call->attempts >= OVERLOADS_MAX;
+        break;
+    case KTH_ERR_SHUTDOWN:
+        move = true;
+        pause = false;
+        (void)endpoints_hint(&calls->endpoints, error->leader_address, now_ms);
+        break;
+    case KTH_ERR_IO:
+    case KTH_ERR_CLOSED:
+        move = true;
+        maybe = true;
+        break;
+    case KTH_ERR_TIMEOUT: calls_note_late(calls, now_ms); break;
+    case KTH_ERR_UNKNOWN:
+        maybe = true;
+        move = error->leader_id == 0 && calls->endpoints.count > 1; /* it is cut off */
+        break;
+    case KTH_OK:
+    case KTH_ERR_BUSY:
+    case KTH_ERR_LIMIT:
+    case KTH_ERR_FENCED:
+    case KTH_ERR_NOT_FOUND:
+    case KTH_ERR_FORMAT:
+    case KTH_ERR_INVALID:
+    case KTH_ERR_EXISTS:
+    case KTH_ERR_CONFLICT:
+    case KTH_ERR_STATE:
+    case KTH_ERR_EXECUTING:
+    case KTH_ERR_NOSPACE:
+    case KTH_ERR_VERSION:
+    case KTH_ERR_TOO_LARGE:
+    case KTH_ERR_MISUSE:
+    case KTH_ERR_CORRUPT:
+    case KTH_ERR_SESSION:
+    case KTH_ERR_REFUSED:
+    case KTH_ERR_BEHIND:
+    case KTH_ERR_SCHEDULES:
+    case KTH_ERR_NOT_EMPTY:
+    case KTH_ERR_BATCHES:
+    case KTH_ERR_SPOOLED:
+    case KTH_ERR_QUEUES:
+    case KTH_ERR_SESSIONS:
+    case KTH_ERR_LEASES:
+    case KTH_ERR_MEMORY:
+    case KTH_ERR_DUPLICATE: finish_refused(calls, call, error->status, error->text); return;
+    }
+    set_trouble(calls, TROUBLE_NODE, " answers: ", error->text, kth_status_text(error->status));
+    call->attempts++;
+    if (maybe) call->maybe = true;
+    uint32_t pause_ms = pause ? endpoints_backoff_ms(&calls->endpoints, call->attempts) : 0;
+    open_calls_return(&calls->open, call, now_ms + pause_ms);
+    if (move && !calls->leaving) {
+        endpoints_failed(&calls->endpoints, calls->node, now_ms);
+        leave(calls, now_ms);
+    }
+}
+
+/* An answer that counts: the node is good, and so is the way to it. */
+static void note_answer(struct calls *calls)
+{
+    endpoints_succeeded(&calls->endpoints, calls->node);
+    calls->redirects = 0;
+    calls->trouble[0] = '\0';
+}
+
+/* That the time is over is none. */
+static bool is_answer(const struct protocol_event *event)
+{
+    return event->type == PROTOCOL_RESULT ||
+           (event->type == PROTOCOL_ERROR && event->error.status != KTH_ERR_TIMEOUT);
+}
+
+/* What came is no answer of a node, or none that can be read. */
+static void on_broken(struct calls *calls, const struct protocol_event *event, uint64_t now_ms)
+{
+    bool greeting = calls->dial.state == DIAL_GREETING;
+    set_trouble(calls, greeting ? TROUBLE_SETTINGS : TROUBLE_NODE, ": ", slice_text(event->why),
+                "lost");
+    calls_hang_up(calls, now_ms, true);
+    if (greeting) give_up_if_hopeless(calls, event->status);
+    if (event->status == KTH_ERR_MISUSE) endpoints_note_http(&calls->endpoints, calls->node);
+    if (endpoints_are_http(&calls->endpoints)) finish_all(calls, KTH_ERR_TIMEOUT);
+}
+
+static void handle_event(struct calls *calls, const struct protocol_event *event, uint64_t now_ms)
+{
+    struct call *call = NULL;
+    /* What else it owes counts from now on. */
+    if (is_answer(event)) calls->owes_since_ms = calls->open.sent.count > 1 ? now_ms : 0;
+    switch (event->type) {
+    case PROTOCOL_WELCOME: on_welcome(calls, &event->welcome, now_ms); break;
+    case PROTOCOL_GOODBYE: on_goodbye(calls, &event->error, now_ms); break;
+    case PROTOCOL_PONG: break;
+    case PROTOCOL_RESULT:
+        /* One that is not known was for a call that is over. */
+        call = open_calls_find(&calls->open, event->request_id);
+        if (call == NULL) break;
+        if (!calls->leaving) note_answer(calls);
+        if (!on_result(calls, call, event->result)) {
+            calls_lose(calls, now_ms, "its answer cannot be read");
+        }
+        break;
+    case PROTOCOL_ERROR:
+        if (calls->dial.protocol.held && event->error.status == KTH_ERR_FORMAT) {
+            calls_hang_up(calls, now_ms, false);
+            calls->dial.is_node = true;
+            break;
+        }
+        if (event->request_id == 0) {
+            on_connection_error(calls, &event->error, now_ms);
+            break;
+        }
+        call = open_calls_find(&calls->open, event->request_id);
+        if (call == NULL) break;
+        if (is_for_good(calls, &event->error)) {
+            finish_refused(calls, call, event->error.status, event->error.text);
+        } else {
+            on_call_error(calls, call, &event->error, now_ms);
+        }
+        break;
+    case PROTOCOL_BROKEN: on_broken(calls, event, now_ms); break;
+    }
+}
+
+void calls_handle_events(struct calls *calls, uint64_t now_ms)
+{
+    struct protocol_event event;
+    while (calls->dial.state >= DIAL_GREETING && protocol_next(&calls->dial.protocol, &event)) {
+        handle_event(calls, &event, now_ms);
+    }
+}

@@ -1,0 +1,323 @@
+#include "rpc/client/calls.h"
+
+#include <stdio.h>
+
+#include "raft_fsm/command/command.h"
+#include "rpc/client/call_events.h"
+#include "rpc/client/os.h"
+
+#define QUIET_MS        2000u              /* a node that owes answers and is silent is pinged */
+#define PONG_MS         2000u              /* and given up so long after it */
+#define DOUBLED_MAX     3u                 /* how often the time for a greeting is doubled */
+#define PATIENCE_MS_MIN 100u               /* with a node that is connected to */
+#define STEPS_MAX       256                /* of one calls_step(): bounds a flood of answers */
+#define PENDING_MAX     (4u * 1024 * 1024) /* bytes to be written above which none are added */
+
+/* ---- Deadlines ---- */
+
+static uint64_t earlier(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* Ends the next one whose deadline is before @end_ms; false: there is none. */
+static bool expire_one(struct calls *calls, uint64_t end_ms, uint64_t now_ms)
+{
+    struct call *call = open_calls_overdue(&calls->open, end_ms);
+    if (call == NULL) return false;
+    bool sent = call->state == CALL_SENT;
+    bool unknown = call_is_write(call) && (sent || call->maybe);
+    const char *trouble = calls->trouble[0] != '\0' ? calls->trouble : NULL;
+    if (sent) {
+        protocol_forget(&calls->dial.protocol, call->request_id);
+        calls_note_late(calls, now_ms);
+    }
+    (void)snprintf(call->words, sizeof call->words, "%s%s%s",
+                   sent ? "the node did not answer in time" : "no node took the request in time",
+                   trouble != NULL ? "; last trouble: " : "", trouble != NULL ? trouble : "");
+    calls_finish(calls, call, unknown ? KTH_ERR_UNKNOWN : KTH_ERR_TIMEOUT);
+    return true;
+}
+
+void calls_give_up(struct calls *calls)
+{
+    uint64_t now_ms = os_now_ms();
+    while (expire_one(calls, UINT64_MAX, now_ms)) {
+    }
+}
+
+/* Extends the deadline of a call with stall_ms while its answer arrives. Bytes that an earlier attempt also received do not
+ * count, so a connection that keeps breaking cannot keep the call open forever. */
+static void note_partial(struct calls *calls, uint64_t now_ms)
+{
+    uint64_t request_id = 0;
+    if (calls->dial.state != DIAL_OPEN) return;
+    size_t size = protocol_partial(&calls->dial.protocol, &request_id);
+    struct call *call = size > 0 ? open_calls_find(&calls->open, request_id) : NULL;
+    if (call == NULL || call->stall_ms == 0 || size <= call->arrived_max) return;
+    call->arrived_max = size;
+    open_calls_set_deadline(&calls->open, call, now_ms + call->stall_ms);
+}
+
+/* ---- Sending ---- */
+
+static void fail_memory(struct calls *calls, struct call *call)
+{
+    (void)snprintf(call->words, sizeof call->words, "no memory for the request");
+    calls_finish(calls, call, call->maybe ? KTH_ERR_UNKNOWN : KTH_ERR_NOMEM);
+}
+
+/* False: no more can be sent for now. */
+static bool send_call(struct calls *calls, struct call *call, uint64_t now_ms)
+{
+    bool first = calls->open.sent.count == 0;
+    bool waits = protocol_pending(&calls->dial.protocol).size > 0;
+    if ((call->prepare != NULL && !call->prepare(call, now_ms)) ||
+        !open_calls_send(&calls->open, call)) {
+        fail_memory(calls, call);
+        return true;
+    }
+    uint64_t left = call->deadline_ms - now_ms;
+    struct frame frame = {
+        .request_id = call->request_id,
+        .type = FRAME_REQUEST,
+        .flags = call->stale ? FRAME_FLAG_STALE : 0,
+        .deadline_ms = left < UINT32_MAX ? (uint32_t)left : UINT32_MAX,
+        .payload = buffer_slice(&call->command),
+    };
+    if (call->from != NULL && (calls->names_each || command_is_told(call->type))) {
+        protocol_speak_for(&calls->dial.protocol, call->from);
+    }
+    if (!protocol_request(&calls->dial.protocol, &frame)) {
+        open_calls_return(&calls->open, call, 0);
+        if (waits) return false; /* there will be room */
+        fail_memory(calls, call);
+        return true;
+    }
+    if (calls->owes_since_ms == 0) calls->owes_since_ms = now_ms;
+    /* A node owes an answer from now on, not since it last said something. */
+    if (first) {
+        calls->dial.heard_at_ms = now_ms;
+        calls->ping_at_ms = 0;
+    }
+    return true;
+}
+
+static void send_calls(struct calls *calls, uint64_t now_ms)
+{
+    if (calls->dial.state != DIAL_OPEN || calls->leaving) return;
+    for (;;) {
+        struct call *call = open_calls_next(&calls->open, calls->sent_max, now_ms);
+        if (call == NULL || !calls_check_cluster(calls, call, now_ms)) break;
+        if (protocol_pending(&calls->dial.protocol).size > PENDING_MAX) break;
+        if (!send_call(calls, call, now_ms)) break;
+    }
+}
+
+/* A node that owes answers and says nothing is asked if it is there, and then given up. */
+static void watch(struct calls *calls, uint64_t now_ms)
+{
+    if (calls->dial.state != DIAL_OPEN || calls->open.sent.count == 0) return;
+    uint64_t heard_at_ms = calls->dial.heard_at_ms;
+    if (calls->ping_at_ms != 0 && heard_at_ms >= calls->ping_at_ms) calls->ping_at_ms = 0;
+    if (calls->ping_at_ms != 0) {
+        if (now_ms >= calls->ping_at_ms + PONG_MS) {
+            calls_lose(calls, now_ms, "it gives no sign of life");
+        }
+    } else if (now_ms >= heard_at_ms + QUIET_MS) {
+        protocol_ping(&calls->dial.protocol);
+        calls->ping_at_ms = now_ms;
+        if (!dial_flush(&calls->dial)) calls_lose(calls, now_ms, calls->dial.why);
+    }
+}
+
+/* How long a node may take to let itself be connected to: with others to ask, half of the time that is left for the call that has
+ * the most, so that one that hangs does not use it all up. */
+static uint32_t patience_ms(const struct calls *calls, uint64_t now_ms)
+{
+    uint64_t most_ms = calls->connect_timeout_ms;
+    if (calls->endpoints.count == 1) return calls->connect_timeout_ms;
+    uint64_t share_ms = open_calls_left_ms(&calls->open, now_ms, 2 * most_ms) / 2;
+    if (share_ms < PATIENCE_MS_MIN) share_ms = PATIENCE_MS_MIN;
+    return (uint32_t)(share_ms < most_ms ? share_ms : most_ms);
+}
+
+/* False: it could not even begin with the next node. */
+static bool connect_next(struct calls *calls, uint64_t now_ms)
+{
+    /* One of an earlier release is asked again without a ping. */
+    if (!calls->dial.is_node) calls->node = endpoints_take(&calls->endpoints);
+    const struct endpoint *endpoint = &calls->endpoints.nodes[calls->node];
+    /* Nodes to which thousands come at once, after a fail-over say, are slow to greet them all: who goes
+     * away and comes again makes them slower. */
+    uint32_t doubled = calls->ignored < DOUBLED_MAX ? calls->ignored : DOUBLED_MAX;
+    uint32_t timeout_ms = patience_ms(calls, now_ms);
+    if (!dial_start(&calls->dial, endpoint, now_ms, timeout_ms, timeout_ms << doubled)) {
+        calls_lose(calls, now_ms, calls->dial.why);
+        return false;
+    }
+    return true;
+}
+
+/* ---- The face ---- */
+
+void calls_init(struct calls *calls, const char *name, uint32_t connect_timeout_ms)
+{
+    calls->name = name;
+    calls->connect_timeout_ms = connect_timeout_ms;
+    calls->sent_max = 1;
+    calls->sent_limit = CALLS_SENT_MAX;
+    open_calls_init(&calls->open);
+    dial_init(&calls->dial);
+}
+
+void calls_release(struct calls *calls)
+{
+    if (calls->dial.state == DIAL_OPEN) (void)dial_flush(&calls->dial);
+    dial_close(&calls->dial);
+    open_calls_release(&calls->open);
+}
+
+void calls_drop(struct calls *calls)
+{
+    dial_close(&calls->dial);
+    open_calls_drop(&calls->open);
+}
+
+void calls_submit(struct calls *calls, struct call *call)
+{
+    call_reset(call);
+    if (call->stale) call->any_node = true;
+    calls->fresh = true;
+    bool good = call->prepare == NULL || call->prepare(call, os_now_ms());
+    if (good && !call->command.failed) {
+        call->type = command_type_peek(buffer_slice(&call->command));
+        if (open_calls_add(&calls->open, call)) return;
+    }
+    fail_memory(calls, call);
+}
+
+void calls_withdraw(struct calls *calls, struct call *call)
+{
+    if (call->state == CALL_OVER) {
+        call_list_remove(&calls->over, call);
+        call->state = CALL_NEW;
+        return;
+    }
+    if (call->state == CALL_SENT) {
+        protocol_forget(&calls->dial.protocol, call->request_id);
+    }
+    open_calls_remove(&calls->open, call);
+}
+
+static void tell_over(struct calls *calls)
+{
+    while (calls->over.first != NULL) {
+        struct call *call = calls->over.first;
+        call_list_remove(&calls->over, call);
+        call->state = CALL_DONE;
+        if (call->done != NULL) call->done(call);
+    }
+}
+
+static void hear(struct calls *calls, uint64_t now_ms)
+{
+    struct dial *dial = &calls->dial;
+    if (dial->state == DIAL_CLOSED) return;
+    if (dial_step(dial, now_ms, calls->name)) {
+        calls_handle_events(calls, now_ms);
+        note_partial(calls, now_ms);
+        return;
+    }
+    if (dial->ignored && calls->ignored < DOUBLED_MAX) calls->ignored++;
+    calls_lose(calls, now_ms, dial->why);
+}
+
+static void turn(struct calls *calls, uint64_t now_ms)
+{
+    struct dial *dial = &calls->dial;
+    /* Before a call is held to be late: it may be this program that was busy. */
+    hear(calls, now_ms);
+    while (expire_one(calls, now_ms, now_ms)) {
+    }
+    if (dial->state == DIAL_CLOSED) {
+        if (open_calls_count(&calls->open) > 0 && now_ms >= calls->resume_at_ms) {
+            (void)connect_next(calls, now_ms);
+        }
+        return;
+    }
+    if (calls->leaving && (calls->open.sent.count == 0 || now_ms >= calls->leave_at_ms)) {
+        calls_hang_up(calls, now_ms, false);
+        calls->resume_at_ms = now_ms + endpoints_pause_ms(&calls->endpoints);
+        return;
+    }
+    send_calls(calls, now_ms);
+    if (dial->state == DIAL_OPEN && !dial_flush(dial)) {
+        calls_lose(calls, now_ms, dial->why);
+        return;
+    }
+    watch(calls, now_ms);
+}
+
+void calls_step(struct calls *calls)
+{
+    calls->fresh = false;
+    for (int i = 0; i < STEPS_MAX; i++) {
+        enum dial_state before = calls->dial.state;
+        uint32_t node_before = calls->node;
+        uint64_t now_ms = os_now_ms();
+        turn(calls, now_ms);
+        bool again = calls->dial.more || calls->dial.state != before || calls->node != node_before;
+        if (calls->dial.state == DIAL_CLOSED) {
+            again = open_calls_count(&calls->open) > 0 && now_ms >= calls->resume_at_ms;
+        }
+        if (!again) break;
+    }
+    tell_over(calls);
+}
+
+void calls_push(struct calls *calls)
+{
+    if (calls->dial.state != DIAL_OPEN || calls->leaving) return;
+    send_calls(calls, os_now_ms());
+    calls->fresh = false;
+    /* That it was lost is told to who polls it. */
+    (void)dial_flush(&calls->dial);
+}
+
+int calls_wait_fd(const struct calls *calls, short *events_out)
+{
+    *events_out = dial_events(&calls->dial);
+    return dial_fd(&calls->dial);
+}
+
+/* When a call may be sent after its pause. */
+static uint64_t pause_over_ms(const struct calls *calls)
+{
+    if (calls->dial.state != DIAL_OPEN || calls->leaving) return UINT64_MAX;
+    if (calls->open.sent.count >= calls->sent_max) return UINT64_MAX;
+    return open_calls_pause_ms(&calls->open);
+}
+
+uint64_t calls_due_ms(const struct calls *calls)
+{
+    const struct dial *dial = &calls->dial;
+    if (calls->fresh || calls->over.first != NULL) return 0;
+    uint64_t due = earlier(open_calls_deadline_ms(&calls->open), pause_over_ms(calls));
+    switch (dial->state) {
+    case DIAL_CLOSED:
+        if (open_calls_count(&calls->open) > 0) due = earlier(due, calls->resume_at_ms);
+        break;
+    case DIAL_LOOKING: due = earlier(due, dial->deadline_ms); break;
+    case DIAL_CONNECTING: due = earlier(due, dial->address_deadline_ms); break;
+    case DIAL_GREETING: due = earlier(due, dial->deadline_ms); break;
+    case DIAL_OPEN:
+        if (calls->leaving) due = earlier(due, calls->leave_at_ms);
+        if (calls->open.sent.count > 0) {
+            due = earlier(due, calls->ping_at_ms != 0 ? calls->ping_at_ms + PONG_MS
+                                                      : dial->heard_at_ms + QUIET_MS);
+        }
+        break;
+    }
+    return due;
+}

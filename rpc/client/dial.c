@@ -1,0 +1,346 @@
+#include "rpc/client/dial.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "raft_fsm/base/assert.h"
+#include "rpc/net/address.h"
+
+static void set_why(struct dial *dial, const char *what, int error_number)
+{
+    char text[128];
+    /* The GNU form: it returns where the text is. */
+    const char *words = strerror_r(error_number, text, sizeof text);
+    (void)snprintf(dial->why, sizeof dial->why, "%s: %s", what, words);
+}
+
+void dial_init(struct dial *dial)
+{
+    *dial = (struct dial){.state = DIAL_CLOSED, .fd = -1, .program = ""};
+    protocol_init(&dial->protocol);
+}
+
+/* Who polls the descriptor must let go of it before its number is somebody else's. */
+static void drop_fd(struct dial *dial)
+{
+    if (dial->fd < 0 && dial->lookup == NULL) return;
+    if (dial->leave_fd != NULL) dial->leave_fd(dial->leave_context);
+    if (dial->fd >= 0) (void)close(dial->fd);
+    lookup_drop(dial->lookup);
+    dial->fd = -1;
+    dial->lookup = NULL;
+}
+
+void dial_close(struct dial *dial)
+{
+    drop_fd(dial);
+    secure_free(dial->secure);
+    dial->secure = NULL;
+    if (dial->addresses != NULL) freeaddrinfo(dial->addresses);
+    dial->addresses = NULL;
+    dial->address = NULL;
+    dial->state = DIAL_CLOSED;
+    protocol_release(&dial->protocol);
+}
+
+/* Begins to connect to the address at hand, or to the first after it that can be tried. */
+static bool try_address(struct dial *dial, uint64_t now_ms)
+{
+    for (; dial->address != NULL; dial->address = dial->address->ai_next) {
+        const struct addrinfo *address = dial->address;
+        if (now_ms >= dial->deadline_ms) break;
+        dial->address_deadline_ms = now_ms + address_share_ms(address, dial->deadline_ms - now_ms);
+        int fd = socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+        if (fd < 0) {
+            set_why(dial, "no socket", errno);
+            continue;
+        }
+        int on = 1;
+        (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+        (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+        if (connect(fd, address->ai_addr, address->ai_addrlen) == 0 || errno == EINPROGRESS) {
+            dial->fd = fd;
+            return true;
+        }
+        set_why(dial, "cannot connect", errno);
+        (void)close(fd);
+    }
+    return false;
+}
+
+/* A number needs no name server and cannot block. False: it is a name. */
+static bool read_number(const struct endpoint *endpoint, struct addrinfo **addresses_out)
+{
+    char port[8];
+    struct addrinfo hints = {
+        .ai_family = AF_UNSPEC,
+        .ai_socktype = SOCK_STREAM,
+        .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV,
+    };
+    (void)snprintf(port, sizeof port, "%u", (unsigned)endpoint->port);
+    return getaddrinfo(endpoint->host, port, &hints, addresses_out) == 0;
+}
+
+/* The addresses are there: connects to the first that can be tried. */
+static bool begin_connect(struct dial *dial, struct addrinfo *addresses, uint64_t now_ms)
+{
+    dial->addresses = addresses;
+    dial->address = addresses;
+    if (!try_address(dial, now_ms)) return false;
+    dial->state = DIAL_CONNECTING;
+    return true;
+}
+
+static bool take_fd(struct dial *dial)
+{
+    dial->fd = dial->open_fd(dial->open_context);
+    if (dial->fd < 0) {
+        (void)snprintf(dial->why, sizeof dial->why, "it takes no connection now");
+        return false;
+    }
+    dial->address_deadline_ms = dial->deadline_ms;
+    dial->state = DIAL_CONNECTING;
+    return true;
+}
+
+bool dial_start(struct dial *dial, const struct endpoint *endpoint, uint64_t now_ms,
+                uint32_t connect_ms, uint32_t greeting_ms)
+{
+    KTH_ASSERT(dial->state == DIAL_CLOSED);
+    struct addrinfo *addresses = NULL;
+    const char *why = NULL;
+    dial->deadline_ms = now_ms + connect_ms;
+    dial->greeting_ms = greeting_ms;
+    dial->why[0] = '\0';
+    dial->more = dial->ignored = dial->misfit = false;
+    if (dial->open_fd != NULL) return take_fd(dial);
+    if (read_number(endpoint, &addresses)) {
+        if (begin_connect(dial, addresses, now_ms)) return true;
+        dial_close(dial);
+        return false;
+    }
+    dial->lookup = lookup_start(endpoint->host, endpoint->port, &why);
+    if (dial->lookup == NULL) {
+        (void)snprintf(dial->why, sizeof dial->why, "%s", why);
+        return false;
+    }
+    dial->state = DIAL_LOOKING;
+    return true;
+}
+
+/* False: the name is not found, or not in time. */
+static bool finish_lookup(struct dial *dial, uint64_t now_ms)
+{
+    struct addrinfo *addresses = NULL;
+    int code = 0;
+    if (!lookup_take(dial->lookup, &code, &addresses)) {
+        if (now_ms < dial->deadline_ms) return true;
+        (void)snprintf(dial->why, sizeof dial->why, "the host's name is not found in time");
+        return false;
+    }
+    drop_fd(dial);
+    if (code == 0) return begin_connect(dial, addresses, now_ms);
+    (void)snprintf(dial->why, sizeof dial->why, "the host's name is not found: %s",
+                   gai_strerror(code));
+    return false;
+}
+
+/* The address at hand did not work: takes the next one. */
+static bool next_address(struct dial *dial, uint64_t now_ms)
+{
+    drop_fd(dial);
+    if (dial->address == NULL) return false;
+    dial->address = dial->address->ai_next;
+    return try_address(dial, now_ms);
+}
+
+/* False: it cannot be told who asks. */
+static bool say_hello(struct dial *dial, const char *name)
+{
+    struct token token = {0};
+    struct error err = {.status = KTH_OK};
+    if (dial->get_token != NULL && !dial->get_token(dial->token_context, &token, &err)) {
+        dial->misfit = true;
+        (void)snprintf(dial->why, sizeof dial->why, "%.255s", err.text);
+        return false;
+    }
+    bool is_open = dial->tls == NULL && dial->open_fd == NULL; /* others can listen */
+    if (is_open && token.size > 0 && !dial->is_node) {
+        protocol_hello_held(&dial->protocol, dial->program, name, token_slice(&token));
+    } else {
+        protocol_hello(&dial->protocol, dial->program, name, token_slice(&token));
+    }
+    dial->is_node = false;
+    token_wipe(&token);
+    return true;
+}
+
+/* Looks how the connect went; false: no address is left. */
+static bool finish_connect(struct dial *dial, uint64_t now_ms, const char *name)
+{
+    struct pollfd pollfd = {.fd = dial->fd, .events = POLLOUT};
+    int error_number = 0;
+    socklen_t size = sizeof error_number;
+    if (poll(&pollfd, 1, 0) <= 0) {
+        if (now_ms < dial->address_deadline_ms) return true;
+        (void)snprintf(dial->why, sizeof dial->why, "cannot connect in time");
+        return next_address(dial, now_ms);
+    }
+    if (getsockopt(dial->fd, SOL_SOCKET, SO_ERROR, &error_number, &size) != 0) {
+        error_number = errno;
+    }
+    if (error_number != 0) {
+        set_why(dial, "cannot connect", error_number);
+        return next_address(dial, now_ms);
+    }
+    if (dial->addresses != NULL) freeaddrinfo(dial->addresses);
+    dial->addresses = NULL;
+    dial->address = NULL;
+    if (dial->tls != NULL) {
+        dial->secure = secure_new(dial->tls);
+        if (dial->secure == NULL) {
+            (void)snprintf(dial->why, sizeof dial->why, "no memory for TLS");
+            return false;
+        }
+    }
+    dial->state = DIAL_GREETING;
+    dial->deadline_ms = now_ms + dial->greeting_ms;
+    dial->heard_at_ms = now_ms;
+    return say_hello(dial, name);
+}
+
+/* What went wrong with the socket, or what TLS says of it. */
+static void set_broken(struct dial *dial)
+{
+    if (errno == EPROTO && dial->secure != NULL) {
+        dial->misfit = true;
+        (void)snprintf(dial->why, sizeof dial->why, "%.255s", dial->secure->err.text);
+        return;
+    }
+    set_why(dial, "the connection broke", errno);
+}
+
+static ssize_t send_bytes(struct dial *dial, struct slice bytes)
+{
+    if (dial->secure == NULL) {
+        return send(dial->fd, bytes.data, bytes.size, MSG_NOSIGNAL);
+    }
+    return secure_send(dial->secure, dial->fd, bytes.data, bytes.size);
+}
+
+static ssize_t receive_bytes(struct dial *dial, void *room, size_t size)
+{
+    if (dial->secure == NULL) return recv(dial->fd, room, size, 0);
+    return secure_recv(dial->secure, dial->fd, room, size);
+}
+
+bool dial_flush(struct dial *dial)
+{
+    if (dial->secure != NULL && !secure_flush(dial->secure, dial->fd)) {
+        set_broken(dial);
+        return false;
+    }
+    for (;;) {
+        struct slice bytes = protocol_pending(&dial->protocol);
+        if (bytes.size == 0) return true;
+        ssize_t sent = send_bytes(dial, bytes);
+        if (sent < 0 && errno == EINTR) continue;
+        if (sent < 0 && (errno == EAGAIN)) return true;
+        if (sent < 0) {
+            set_broken(dial);
+            return false;
+        }
+        protocol_sent(&dial->protocol, (size_t)sent);
+    }
+}
+
+static bool read_some(struct dial *dial, uint64_t now_ms)
+{
+    size_t size = 0;
+    ssize_t got = -1;
+    uint8_t *room = protocol_room(&dial->protocol, &size);
+    dial->more = false;
+    if (room == NULL) {
+        (void)snprintf(dial->why, sizeof dial->why, "no memory for an answer");
+        return false;
+    }
+    do {
+        got = receive_bytes(dial, room, size);
+    } while (got < 0 && errno == EINTR);
+    if (got > 0) {
+        protocol_received(&dial->protocol, (size_t)got);
+        dial->heard_at_ms = now_ms;
+        dial->more =
+            (size_t)got == size || (dial->secure != NULL && secure_has_plain(dial->secure));
+        return true;
+    }
+    if (got == 0) {
+        (void)snprintf(dial->why, sizeof dial->why, "the node closed the connection");
+        return false;
+    }
+    if (errno == EAGAIN) return true;
+    set_broken(dial);
+    return false;
+}
+
+static bool is_secured(const struct dial *dial)
+{
+    return dial->secure != NULL && tls_is_ready(dial->secure->session);
+}
+
+/* Reads first, and looks at the clock afterwards: it may be this program that was busy. */
+static bool greet(struct dial *dial, uint64_t now_ms)
+{
+    bool was_secured = is_secured(dial);
+    if (!read_some(dial, now_ms)) return false;
+    if (!was_secured && is_secured(dial)) {
+        dial->deadline_ms = now_ms + dial->greeting_ms;
+    }
+    if (now_ms < dial->deadline_ms || dial->heard_at_ms == now_ms) return true;
+    (void)snprintf(dial->why, sizeof dial->why, "it does not answer the greeting");
+    dial->ignored = true;
+    return false;
+}
+
+bool dial_step(struct dial *dial, uint64_t now_ms, const char *name)
+{
+    if (dial->state == DIAL_LOOKING && !finish_lookup(dial, now_ms)) return false;
+    if (dial->state == DIAL_CONNECTING && !finish_connect(dial, now_ms, name)) {
+        return false;
+    }
+    if (dial->state < DIAL_GREETING) return true;
+    /* Read first: a node that has gone said so there, and its goodbye must not be lost. */
+    bool sound = dial->state == DIAL_GREETING ? greet(dial, now_ms) : read_some(dial, now_ms);
+    return sound && dial_flush(dial);
+}
+
+int dial_fd(const struct dial *dial)
+{
+    return dial->lookup != NULL ? lookup_fd(dial->lookup) : dial->fd;
+}
+
+short dial_events(const struct dial *dial)
+{
+    if (dial->state == DIAL_LOOKING) return POLLIN;
+    if (dial->state == DIAL_CONNECTING) return POLLOUT;
+    if (dial->state == DIAL_CLOSED) return 0;
+    bool waits = protocol_pending(&dial->protocol).size > 0;
+    if (dial->secure != NULL) {
+        /* What is not encrypted yet waits for the handshake, not for the socket. */
+        waits =
+            secure_wants_to_send(dial->secure) || (waits && tls_is_ready(dial->secure->session));
+    }
+    return waits ? POLLIN | POLLOUT : POLLIN;
+}
+
+void dial_welcomed(struct dial *dial)
+{
+    KTH_ASSERT(dial->state == DIAL_GREETING);
+    dial->state = DIAL_OPEN;
+}

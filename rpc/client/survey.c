@@ -1,0 +1,103 @@
+#include "rpc/client/survey.h"
+
+#include <poll.h>
+#include <stdlib.h>
+
+#include "raft_fsm/base/cluster_id.h"
+#include "raft_fsm/command/command.h"
+#include "rpc/client/os.h"
+
+/* A connection to one node. The engine connects only while a call is open, so there is one that every user may send. */
+struct probe {
+    struct calls calls;
+    struct call call;
+};
+
+static void probe_start(struct probe *probe, const struct endpoint *node, const struct dial *model,
+                        uint64_t deadline_ms)
+{
+    probe->calls.endpoints =
+        (struct endpoints){.count = 1, .alone = true, .hinted = ENDPOINTS_NONE, .nodes = {*node}};
+    calls_init(&probe->calls, "", UINT32_MAX / 16); /* the call's deadline comes first */
+    probe->calls.dial.program = model->program;
+    probe->calls.dial.tls = model->tls;
+    probe->calls.dial.get_token = model->get_token;
+    probe->calls.dial.token_context = model->token_context;
+    call_init(&probe->call, KTH_COMMAND_BYTES_MAX);
+    probe->call.any_node = true;
+    probe->call.deadline_ms = deadline_ms;
+    command_encode_query_plain(&probe->call.command, QUERY_CLUSTER);
+    calls_submit(&probe->calls, &probe->call);
+}
+
+/* Returns false once the node has answered or failed. A failed connection is not retried. */
+static bool probe_step(struct probe *probe)
+{
+    if (probe->call.state == CALL_DONE) return false;
+    calls_step(&probe->calls);
+    if (probe->calls.endpoints.streak > 0) {
+        calls_give_up(&probe->calls);
+        calls_step(&probe->calls);
+    }
+    return probe->call.state != CALL_DONE;
+}
+
+static void probes_wait(struct probe *probes, uint32_t count, uint64_t deadline_ms)
+{
+    for (;;) {
+        struct pollfd polled[ENDPOINTS_MAX];
+        nfds_t open = 0;
+        uint64_t due_ms = deadline_ms;
+        for (uint32_t i = 0; i < count; i++) {
+            if (!probe_step(&probes[i])) continue;
+            polled[open].fd = calls_wait_fd(&probes[i].calls, &polled[open].events);
+            open++;
+            uint64_t own_ms = calls_due_ms(&probes[i].calls);
+            if (own_ms < due_ms) due_ms = own_ms;
+        }
+        if (open == 0) return;
+        uint64_t now_ms = os_now_ms();
+        (void)poll(polled, open, due_ms > now_ms ? (int)(due_ms - now_ms) : 1);
+    }
+}
+
+bool survey_run(const struct endpoints *endpoints, const struct dial *model, uint64_t deadline_ms,
+                struct survey *survey_out)
+{
+    struct probe *probes = calloc(endpoints->count, sizeof *probes);
+    if (probes == NULL) return false;
+    for (uint32_t i = 0; i < endpoints->count; i++) {
+        probe_start(&probes[i], &endpoints->nodes[i], model, deadline_ms);
+    }
+    probes_wait(probes, endpoints->count, deadline_ms);
+    survey_out->count = endpoints->count;
+    for (uint32_t i = 0; i < endpoints->count; i++) {
+        survey_out->cluster_ids[i] = probes[i].calls.cluster_id;
+        call_release(&probes[i].call);
+        calls_release(&probes[i].calls);
+    }
+    free(probes);
+    return true;
+}
+
+uint64_t survey_successor(const struct survey *survey)
+{
+    uint64_t newest = 0;
+    for (uint32_t i = 0; i < survey->count; i++) {
+        uint64_t id = survey->cluster_ids[i];
+        for (uint32_t k = 0; k < survey->count && id != 0; k++) {
+            uint64_t older = newest != 0 ? newest : survey->cluster_ids[k];
+            if (older != 0 && cluster_id_is_after(id, older)) newest = id;
+        }
+    }
+    return newest;
+}
+
+uint64_t survey_rival(const struct survey *survey, uint64_t cluster_id)
+{
+    for (uint32_t i = 0; i < survey->count; i++) {
+        uint64_t id = survey->cluster_ids[i];
+        if (id != 0 && id != cluster_id && !cluster_id_is_after(cluster_id, id)) return id;
+    }
+    return 0;
+}

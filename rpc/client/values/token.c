@@ -1,0 +1,104 @@
+#include "rpc/client/values/token.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "raft_fsm/base/text.h"
+#include "rpc/json/user_input.h"
+
+#define FILE_BYTES_MAX (2u * WIRE_TOKEN_MAX) /* blanks around it and all */
+
+static const char token_begin[] = "kth"; /* of all kinds of them */
+
+void token_wipe(struct token *token)
+{
+    explicit_bzero(token, sizeof *token);
+}
+
+/* A token has one byte for each of its characters, also where PowerShell has written two. */
+static struct slice narrow(struct slice text, uint8_t to[FILE_BYTES_MAX])
+{
+    size_t size = 0;
+    if (text.size < 2 || text.size > FILE_BYTES_MAX || memcmp(text.data, "\xff\xfe", 2) != 0) {
+        return text;
+    }
+    for (size_t i = 2; i + 1 < text.size; i += 2) {
+        to[size++] = text.data[i + 1] == 0 ? text.data[i] : 0;
+    }
+    return slice_of(to, size);
+}
+
+static bool is_token(struct slice text)
+{
+    return text.size > strlen(token_begin) && text.size <= WIRE_TOKEN_MAX &&
+           memcmp(text.data, token_begin, strlen(token_begin)) == 0 && text_is_printable_utf8(text);
+}
+
+enum kth_status token_parse(struct slice text, const char *where, struct token *token_out,
+                            struct error *err)
+{
+    uint8_t narrowed[FILE_BYTES_MAX];
+    text = typed_plain(narrow(text, narrowed));
+    const uint8_t *equals = text.size == 0 ? NULL : memchr(text.data, '=', text.size);
+    if (!is_token(text) && equals != NULL) { /* a line for systemd or a shell */
+        text = slice_of(equals + 1, text.size - (size_t)(equals + 1 - text.data));
+        text = typed_plain(text);
+    }
+    bool good = is_token(text); /* else, perhaps by mistake, it is no node's business */
+    if (good) {
+        memcpy(token_out->text, text.data, text.size);
+        token_out->size = text.size;
+    }
+    explicit_bzero(narrowed, sizeof narrowed);
+    return good ? KTH_OK : error_set(err, KTH_ERR_INVALID, "%.160s holds no token", where);
+}
+
+/* Reads until the end, or until @bytes are full; SIZE_MAX: errno says why not. */
+static size_t read_all(int fd, uint8_t *bytes, size_t size)
+{
+    size_t used = 0;
+    while (used < size) {
+        ssize_t got = read(fd, bytes + used, size - used);
+        if (got < 0 && errno == EINTR) continue;
+        if (got < 0) return SIZE_MAX;
+        if (got == 0) break;
+        used += (size_t)got;
+    }
+    return used;
+}
+
+enum kth_status token_read_once(int fd, const char *where, struct token *token_out,
+                                struct error *err)
+{
+    uint8_t bytes[FILE_BYTES_MAX];
+    size_t size = read_all(fd, bytes, sizeof bytes);
+    enum kth_status status = size == SIZE_MAX
+                                 ? error_unreadable(err, errno, where)
+                                 : token_parse(slice_of(bytes, size), where, token_out, err);
+    explicit_bzero(bytes, sizeof bytes);
+    return status;
+}
+
+enum kth_status token_read(const char *path, struct token *token_out, struct error *err)
+{
+    struct stat info;
+    if (strncmp(path, "kth_", 4) == 0 || strncmp(path, "kthn_", 5) == 0) { /* it would be shown */
+        return error_set(err, KTH_ERR_INVALID,
+                         "the name of a file is wanted here, and not the token itself");
+    }
+    /* A pipe without a writer would not let go. */
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+    if (fd < 0) return error_unreadable(err, errno, path);
+    enum kth_status status = KTH_ERR_INVALID;
+    if (fstat(fd, &info) == 0 && S_ISREG(info.st_mode)) {
+        status = token_read_once(fd, path, token_out, err);
+    } else {
+        (void)error_set(err, status,
+                        "'%.160s' is no file: a token is read anew for each connection", path);
+    }
+    (void)close(fd);
+    return status;
+}

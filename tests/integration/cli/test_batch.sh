@@ -1,0 +1,116 @@
+#!/usr/bin/env bash
+# kathikon batch against a real node: members in pieces, from inside a worker's command, nested; waiting; a kill of the node.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+cd "$root" || exit 1
+
+pick_port
+export KATHIKON_NODES=127.0.0.1:$port kathikon
+
+start_node() {
+  env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>>"$scratch/log" &
+  node=$!
+}
+
+is() { # ID FILTER VALUE
+  [ "$("$kathikon" --json batch show "$1" | jq -r "$2")" = "$3" ]
+}
+
+start_node
+within 10 "$kathikon" stats >/dev/null || fail 'the node does not answer'
+
+# ---- in pieces, over a kill of the node ----
+batch=$("$kathikon" batch open --then report --args '{"of":"march"}' --queue ends --note 'march') || fail 'batch open'
+[ "$("$kathikon" batch open --id "$batch" --then report --args '{"of":"march"}' --queue ends --note 'march')" = "$batch" ] ||
+  fail 'the same open again'
+"$kathikon" batch open --id "$batch" --then other >"$scratch/out" 2>&1 && fail 'another batch under the same id'
+expect_text "$scratch/out" 'another batch'
+seq 1500 | sed 's/.*/{"worker":"page","args":&}/' >"$scratch/lines"
+"$kathikon" enqueue --batch "$batch" --jsonl "$scratch/lines" >"$scratch/out" 2>/dev/null || fail 'enqueue --jsonl --batch'
+"$kathikon" enqueue page --batch "$batch" >/dev/null || fail 'enqueue --batch'
+is "$batch" .members 1501 || fail 'the members are not counted'
+kill -KILL "$node" && wait "$node" 2>/dev/null
+start_node
+within 10 is "$batch" .members 1501 || fail 'the batch did not outlive a kill'
+"$kathikon" batch close "$batch" >/dev/null || fail 'batch close'
+"$kathikon" enqueue page --batch "$batch" >"$scratch/out" 2>&1 && fail 'a closed batch took a job'
+expect_text "$scratch/out" 'closed'
+"$kathikon" batch wait "$batch" --for 100ms >/dev/null 2>&1
+[ $? -eq 4 ] || fail 'wait: not ended is 4'
+"$kathikon" purge default --state available --yes >/dev/null || fail 'purge'
+"$kathikon" batch wait "$batch" >"$scratch/out"
+[ $? -eq 7 ] || fail 'wait: failed is 7'
+expect_text "$scratch/out" 'cancelled     1501'
+job=$("$kathikon" --json batch show "$batch" | jq -r .job)
+[ "$("$kathikon" --json show "$job" | jq -r .worker)" = report ] || fail 'there is no completion job'
+"$kathikon" before "$job" >"$scratch/out" 2>&1
+[ $? -eq 3 ] || fail 'before: missing jobs are 3'
+expect_text "$scratch/out" '1501 jobs are missing'
+passed 'a batch takes its members in pieces and makes its job when they have ended'
+
+# ---- from inside: each page that is fetched finds another one, though the batch is closed ----
+batch=$("$kathikon" batch open --then index --queue ends) || fail 'batch open'
+"$kathikon" enqueue fetch --batch "$batch" --args 3 --queue web >/dev/null || fail 'enqueue'
+"$kathikon" batch close "$batch" >/dev/null || fail 'batch close'
+# shellcheck disable=SC2016
+"$kathikon" work --queue web --max-jobs 4 --exec '
+  n=$(cat)
+  [ "$n" -eq 0 ] || "$kathikon" enqueue fetch --batch "$KATHIKON_BATCH" --args $((n - 1)) --queue web' \
+  >/dev/null 2>"$scratch/work" &
+worker=$!
+"$kathikon" batch wait "$batch" --for $((60 * factor))s >"$scratch/out" || { cat "$scratch/work"; fail 'it did not succeed'; }
+expect_text "$scratch/out" 'members       4'
+job=$("$kathikon" --json batch show "$batch" | jq -r .job)
+[ "$("$kathikon" before "$job" --json | jq -r .state | sort | uniq -c | xargs)" = '4 completed' ] || fail 'before: not all members'
+"$kathikon" before "$job" | matches 'completed  *fetch' || fail 'before: no line for people'
+wait "$worker" || fail 'work'
+passed 'who works on a member adds to a closed batch'
+
+# ---- a job for one kind of end ----
+batch=$("$kathikon" batch open --then publish --when succeeded --queue ends) || fail 'batch open --when'
+"$kathikon" batch close "$batch" >/dev/null || fail 'batch close'
+job=$("$kathikon" --json batch show "$batch" | jq -r .job)
+[ "$("$kathikon" --json show "$job" | jq -r .worker)" = publish ] || fail 'no job for a success'
+batch=$("$kathikon" batch open --then alarm --when failed --queue ends) || fail 'batch open --when'
+"$kathikon" batch close "$batch" >/dev/null || fail 'batch close'
+is "$batch" .job null || fail 'a job for a failure that was none'
+"$kathikon" batch open --when failed >/dev/null 2>&1 && fail '--when without --then'
+"$kathikon" batch open --then x --when never >"$scratch/out" 2>&1 && fail 'an unknown --when'
+expect_text "$scratch/out" 'ended, succeeded or failed'
+passed 'a batch makes its job only for the end that was asked for'
+
+# ---- cancelled, with more members than one command takes ----
+batch=$("$kathikon" batch open --then report --queue ends) || fail 'batch open'
+"$kathikon" enqueue --batch "$batch" --queue given-up --jsonl "$scratch/lines" >"$scratch/out" 2>/dev/null || fail 'enqueue --jsonl'
+[ "$("$kathikon" batch cancel "$batch")" = "$batch: cancelled" ] || fail 'batch cancel'
+"$kathikon" batch cancel "$batch" >/dev/null || fail 'batch cancel, once more'
+is "$batch" .state failed || fail 'a cancelled batch did not end'
+is "$batch" .cancelled 1500 || fail 'its members were not cancelled'
+is "$batch" .job null || fail 'a cancelled batch made its job'
+[ "$("$kathikon" --json jobs --batch "$batch" --limit 1000 | jq '[.jobs[] | select(.state == "cancelled")] | length')" -eq 1000 ] ||
+  fail 'jobs --batch'
+"$kathikon" jobs --batch "$batch" --queue x >/dev/null 2>&1
+[ $? -eq 2 ] || fail '--batch with --queue'
+"$kathikon" batch show "$batch" >"$scratch/out" || fail 'batch show'
+expect_text "$scratch/out" 'it was cancelled'
+"$kathikon" batch cancel 00000000000000000000000000000001 >/dev/null 2>&1
+[ $? -eq 3 ] || fail 'no such batch is 3'
+passed 'a batch is cancelled with all its members'
+
+# ---- nested; list; delete ----
+outer=$("$kathikon" batch open --note outer) || fail 'batch open'
+inner=$("$kathikon" batch open --in "$outer" --need any --then part --queue parts) || fail 'batch open --in'
+"$kathikon" batch close "$outer" >/dev/null || fail 'batch close'
+"$kathikon" batch close "$inner" >/dev/null || fail 'batch close'
+is "$inner" .state failed || fail 'without members none can be completed'
+is "$outer" .state closed || fail 'the outer batch does not wait for the job of the inner one'
+"$kathikon" batch delete "$outer" >/dev/null 2>&1 && fail 'a batch was deleted that has not ended'
+unless_hung "$kathikon" work --queue parts --max-jobs 1 --exec true >/dev/null 2>&1 || fail 'work'
+is "$outer" .state failed || fail 'the outer batch has not ended'
+[ "$("$kathikon" --json batch list --limit 2 | jq -r '.batches[0].id')" = "$inner" ] || fail 'the youngest is not first'
+cursor=$("$kathikon" --json batch list --limit 2 | jq -r .cursor)
+[ "$("$kathikon" --json batch list --cursor "$cursor" | jq '.batches | length')" -eq 5 ] || fail 'the second page'
+"$kathikon" batch delete "$outer" >/dev/null || fail 'batch delete'
+"$kathikon" batch show "$outer" >/dev/null 2>&1
+[ $? -eq 3 ] || fail 'a deleted batch is there'
+passed 'batches are nested, listed and deleted'

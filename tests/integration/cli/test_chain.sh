@@ -1,0 +1,57 @@
+#!/usr/bin/env bash
+# kathikon enqueue --after against a real node: one job after others, what happens if one fails, and a kill of the node.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+cd "$root" || exit 1
+
+pick_port
+export KATHIKON_NODES=127.0.0.1:$port
+
+start_node() {
+  env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>>"$scratch/log" &
+  node=$!
+}
+
+state() {
+  "$kathikon" --json show "$1" | jq -r .state
+}
+
+is() { # ID STATE
+  [ "$(state "$1")" = "$2" ]
+}
+
+start_node
+within 10 "$kathikon" stats >/dev/null || fail 'the node does not answer'
+
+# ---- fetch, three parts, join ----
+fetch=$("$kathikon" enqueue fetch --queue first) || fail 'enqueue'
+parts=$(seq 3 | sed 's/.*/{"worker":"part","args":&}/' | "$kathikon" enqueue --jsonl - --after "$fetch" 2>/dev/null | paste -sd,)
+join=$("$kathikon" enqueue join --after "$parts") || fail 'enqueue --after'
+is "$join" scheduled || fail 'it does not wait'
+[ "$("$kathikon" --json show "$join" | jq '.after | length')" -eq 3 ] || fail 'show does not say what it runs after'
+unless_hung "$kathikon" work --queue first --max-jobs 1 --exec true >/dev/null 2>&1 || fail 'work'
+within 10 is "${parts%%,*}" available || fail 'the parts still wait'
+is "$join" scheduled || fail 'it does not wait any more'
+kill -KILL "$node" && wait "$node" 2>/dev/null
+start_node
+within 10 is "$join" scheduled || fail 'it did not outlive a kill'
+# shellcheck disable=SC2016
+unless_hung "$kathikon" work --max-jobs 4 --exec 'printf %s "$KATHIKON_WORKER"' >/dev/null 2>&1 || fail 'work'
+[ "$("$kathikon" wait "$join")" = join ] || fail 'the last job did not run'
+passed 'jobs run after others, also over a kill of the node'
+
+# ---- one that fails ----
+bad=$("$kathikon" enqueue bad) || fail 'enqueue'
+stop=$("$kathikon" enqueue next --after "$bad") || fail 'enqueue'
+anyway=$("$kathikon" enqueue next --after "$bad" --if-failed run) || fail 'enqueue'
+patient=$("$kathikon" enqueue next --after "$bad" --if-failed wait) || fail 'enqueue'
+"$kathikon" cancel "$bad" >/dev/null || fail 'cancel'
+within 5 is "$stop" cancelled || fail 'cancel: it was not cancelled'
+within 10 is "$anyway" available || fail 'run: it does not run'
+is "$patient" scheduled || fail 'wait: it does not wait'
+"$kathikon" enqueue next --after "$(printf '%032d' 7)" >"$scratch/out" 2>&1
+[ $? -eq 3 ] || fail 'after a job that never was'
+expect_text "$scratch/out" 'never was, or was removed'
+"$kathikon" enqueue next --after "$bad" --if-failed maybe >"$scratch/out" 2>&1
+[ $? -eq 2 ] || fail 'an unknown rule'
+passed 'what becomes of a job when one before it fails is chosen with it'

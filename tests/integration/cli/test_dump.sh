@@ -1,0 +1,251 @@
+#!/usr/bin/env bash
+# kathikon cluster dump and load: queues with their settings, schedules, and jobs with any bytes come over to another cluster,
+# which says the same of itself; a dump that something moved under says so.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+cd "$root" || exit 1
+
+start() { # NAME: sets nodes_NAME
+  pick_port
+  env "$mark=1" "$kathikond" --data "$scratch/$1" --listen_client "127.0.0.1:$port" 2>"$scratch/$1.log" &
+  declare -g "nodes_$1=127.0.0.1:$port"
+  within 10 "$kathikon" --nodes "127.0.0.1:$port" stats >/dev/null 2>&1 || fail "$(cat "$scratch/$1.log")"
+}
+start old
+start fresh
+
+# shellcheck disable=SC2154 # start sets them
+{
+  export KATHIKON_NODES=$nodes_old
+  new=(--nodes "$nodes_fresh")
+}
+"$kathikon" queues set mail --executing-max 3 --keep-completed 2d >/dev/null || fail 'queues set'
+"$kathikon" queues set slow --executing-max 1 >/dev/null || fail 'queues set'
+"$kathikon" queues pause slow >/dev/null || fail 'queues pause'
+"$kathikon" cron set nightly '0 3 29 2 *' --zone Europe/Berlin --worker clean --args '{"deep":1}' --tag t --meta m --unique u >/dev/null || fail 'cron set'
+for i in 1 2 3; do "$kathikon" enqueue send --queue mail --priority "$i" --args "\"$i\"" >/dev/null || fail 'enqueue'; done
+printf 'a\000\377"\n' >"$scratch/bytes"
+bytes=$("$kathikon" enqueue raw --queue mail --args-file "$scratch/bytes") || fail 'enqueue of any bytes'
+later=$("$kathikon" enqueue send --queue mail --in 2h --tag a --tag b --meta m --unique k) || fail 'enqueue'
+"$kathikon" queues set other --backoff fixed --backoff-base 1h >/dev/null || fail 'queues set'
+"$kathikon" enqueue failing --queue other --max-attempts 5 >/dev/null || fail 'enqueue'
+"$kathikon" work --queue other --exec 'exit 1' --max-jobs 1 >/dev/null 2>&1
+"$kathikon" enqueue over --queue over >/dev/null || fail 'enqueue'
+"$kathikon" work --queue over --exec true --max-jobs 1 >/dev/null 2>&1 || fail 'work'
+
+"$kathikon" cluster dump >"$scratch/dump" 2>"$scratch/out" || fail "dump: $(cat "$scratch/out")"
+expect_text "$scratch/out" '7 jobs'
+"$kathikon" "${new[@]}" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
+expect_text "$scratch/out" '6 jobs; 0 jobs were there already, 1 had ended'
+"$kathikon" "${new[@]}" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load again: $(cat "$scratch/out")"
+expect_text "$scratch/out" '0 jobs; 6 jobs were there already'
+
+# What the new one says of itself is the same, but for what its state machine counts anew.
+"$kathikon" "${new[@]}" cluster dump >"$scratch/second" 2>/dev/null || fail 'dump of the new cluster'
+same() {
+  jq -cS 'select(.state != "completed") | del(.available_at_ms, .attempts, .max_attempts, .state, .error)' "$1" | sort
+}
+diff <(same "$scratch/dump") <(same "$scratch/second") || fail 'the new cluster is another'
+jq -c 'select(.kind == "job" and .queue == "other") | [.state, .attempts, .max_attempts]' "$scratch/second" >"$scratch/out"
+expect_text "$scratch/out" '["scheduled",0,4]'
+[ "$("$kathikon" "${new[@]}" --json show "$later" | jq -r .state)" = scheduled ] || fail 'a scheduled job'
+"$kathikon" "${new[@]}" work --queue mail --exec "cat >$scratch/\$KATHIKON_JOB_ID" --max-jobs 4 >/dev/null 2>&1
+cmp "$scratch/bytes" "$scratch/$bytes" || fail 'the bytes of a job are others'
+passed 'a dump is loaded into another cluster'
+
+# ---- Jobs that wait for others go on waiting for those that have not ended ----
+start one
+start two
+# shellcheck disable=SC2154 # start sets them
+export KATHIKON_NODES=$nodes_one
+over=$("$kathikon" enqueue over --queue over)
+"$kathikon" work --queue over --exec true --max-jobs 1 >/dev/null 2>&1 || fail 'work'
+printf 'a\000b' >"$scratch/nul"
+first=$("$kathikon" enqueue first --args-file "$scratch/nul")
+second=$("$kathikon" enqueue second --after "$first,$over" --queue a)
+third=$("$kathikon" enqueue third --after "$second" --if-failed run --queue a)
+batch=$("$kathikon" --json batch open | jq -r .id)
+"$kathikon" enqueue member --queue b --batch "$batch" >/dev/null || fail 'enqueue into a batch'
+"$kathikon" cluster dump >"$scratch/dump" 2>"$scratch/out" || fail "dump: $(cat "$scratch/out")"
+expect_text "$scratch/out" '1 of them are in batches'
+sort -r "$scratch/dump" >"$scratch/turned" # in whatever order
+# shellcheck disable=SC2154
+export KATHIKON_NODES=$nodes_two
+for file in turned dump; do
+  "$kathikon" cluster load "$scratch/$file" 2>"$scratch/out" || fail "load $file: $(cat "$scratch/out")"
+  expect_text "$scratch/out" '1 jobs were in batches'
+done
+expect_text "$scratch/out" '0 jobs; 4 jobs were there already'
+for id in "$second" "$third"; do
+  [ "$("$kathikon" --json show "$id" | jq -r .state)" = scheduled ] || fail 'a job no longer waits for another'
+done
+"$kathikon" work --exec "cat >'$scratch/came'" --max-jobs 1 >/dev/null 2>&1 || fail work
+cmp "$scratch/nul" "$scratch/came" || fail 'text with a NUL came as another'
+"$kathikon" work --queue a --exec true --max-jobs 2 >/dev/null 2>&1 || fail work
+[ "$("$kathikon" --json show "$third" | jq -r .state)" = completed ] || fail 'the chain did not go on'
+jq -c --arg id "$first" 'select(.id != $id)' "$scratch/dump" >"$scratch/cut"
+"$kathikon" --nodes "$nodes_old" cluster load "$scratch/cut" 2>"$scratch/out" && fail 'a job without the one that it waits for was taken'
+expect_text "$scratch/out" 'a job to wait for is not there'
+for id in "$second" "$third"; do expect_text "$scratch/out" "$id"; done # all that are missing are named
+passed 'jobs wait for the same jobs after a load'
+
+# ---- Also for one that has failed, until it is retried; and two jobs that had one key after each other both come ----
+start three
+start four
+# shellcheck disable=SC2154
+export KATHIKON_NODES=$nodes_three
+dead=$("$kathikon" enqueue dead --max-attempts 3 --queue a --unique dead)
+"$kathikon" work --queue a --exec 'exit 100' --max-jobs 1 >/dev/null 2>&1
+waiting=$("$kathikon" enqueue waiting --after "$dead" --if-failed wait --queue a) || fail 'enqueue after a discarded job'
+behind=$("$kathikon" enqueue behind --after "$waiting" --queue a) || fail 'enqueue'
+"$kathikon" enqueue solid --unique solid --queue b >/dev/null || fail 'enqueue'
+for _ in 1 2; do
+  within 10 "$kathikon" enqueue once --unique once --unique-until 100ms --queue b >/dev/null 2>&1 || fail 'the key is not free'
+done
+"$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail dump
+# shellcheck disable=SC2154
+export KATHIKON_NODES=$nodes_four
+"$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
+expect_text "$scratch/out" '6 jobs; 0 jobs were there already, 0 had ended'
+"$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load again: $(cat "$scratch/out")"
+[ "$("$kathikon" --json show "$dead" | jq -r '[.state, .max_attempts] | @csv')" = '"cancelled",3' ] || fail 'the job that failed is another'
+unless_hung "$kathikon" work --queue a --exec true --exit-when-idle 300ms >/dev/null 2>&1 || fail 'an idle worker does not exit'
+"$kathikon" retry "$dead" >/dev/null || fail retry
+"$kathikon" work --queue a --exec true --max-jobs 3 >/dev/null 2>&1 || fail work
+[ "$("$kathikon" --json show "$behind" | jq -r .state)" = completed ] || fail 'the chain did not go on'
+passed 'jobs that wait for a failed one are not lost'
+
+# A load that was interrupted between two steps is completed by the next one; a key that another job has is told, not dropped.
+start five
+# shellcheck disable=SC2154
+export KATHIKON_NODES=$nodes_five
+jq -c --arg id "$dead" 'select(.id == $id) | .state = "scheduled" | .available_at_ms = 253402300799999 | .attempts = 0' "$scratch/dump" >"$scratch/half"
+"$kathikon" cluster load "$scratch/half" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
+"$kathikon" enqueue other --unique solid >/dev/null || fail enqueue
+"$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" && fail 'two jobs have one key'
+expect_text "$scratch/out" '4 jobs; 1 jobs were there already, 0 had ended'
+expect_text "$scratch/out" 'unique key'
+[ "$("$kathikon" --json show "$dead" | jq -r .state)" = cancelled ] || fail 'the job that failed was left half-way'
+
+# Two that wanted a key until they start: the one that has it came second. And a job that was removed since is no matter.
+jq -c 'select(.worker == "once") | .unique_key = "both" | .unique_until = 1 | .unique_ms = 0' "$scratch/dump" |
+  sed 's/"id": *"\(..\)../"id":"\1ff/' >"$scratch/both"
+[ "$(wc -l <"$scratch/both")" = 2 ] || fail 'no two jobs'
+"$kathikon" cluster load "$scratch/both" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
+expect_text "$scratch/out" '2 jobs; 0 jobs were there already'
+expect_text "$scratch/out" 'without its unique key'
+"$kathikon" --yes delete "$dead" >/dev/null || fail delete
+"$kathikon" cluster load "$scratch/dump" 2>"$scratch/out"
+expect_text "$scratch/out" '0 jobs; 5 jobs were there already'
+passed 'a load goes on where another one ended'
+
+# ---- An attempt that was running counts as made: the job gets as many runs as it may have, and a person decides on more ----
+start six
+start seven
+# shellcheck disable=SC2154
+export KATHIKON_NODES=$nodes_six
+more=$("$kathikon" enqueue more --max-attempts 3)
+once=$("$kathikon" enqueue once --max-attempts 1)
+"$kathikon" work --concurrency 2 --exec "touch '$scratch/'\$KATHIKON_WORKER; sleep 600" 2>/dev/null &
+worker=$!
+within 10 test -e "$scratch/more" -a -e "$scratch/once" || fail 'the jobs do not run'
+"$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail dump
+kill -KILL "$worker"
+# shellcheck disable=SC2154
+export KATHIKON_NODES=$nodes_seven
+"$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
+expect_text "$scratch/out" '2 jobs; 0 jobs were there already, 0 had ended'
+expect_text "$scratch/out" "kathikon retry $once"
+[ "$("$kathikon" --json show "$more" | jq -c '[.state, .max_attempts]')" = '["available",2]' ] || fail 'a job has other attempts left'
+[ "$("$kathikon" --json show "$once" | jq -c '[.state, .max_attempts]')" = '["cancelled",1]' ] || fail 'a job that may run once runs again'
+"$kathikon" retry "$once" >/dev/null || fail retry
+"$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load again: $(cat "$scratch/out")"
+expect_text "$scratch/out" '0 jobs; 2 jobs were there already'
+[ "$("$kathikon" --json show "$once" | jq -r .state)" = available ] || fail 'a retry is undone'
+passed 'jobs that were running get no attempt too many'
+
+# ---- What cannot be read is named, and a dump of a moving cluster is known as one ----
+export KATHIKON_NODES=$nodes_old
+printf '%s\n' '{"kind":"job","id":"x","state":"available"}' >"$scratch/bad"
+"$kathikon" cluster load "$scratch/bad" 2>"$scratch/out" && fail 'a line without a job was taken'
+expect_text "$scratch/out" 'line 1:'
+passed 'bad lines are named'
+
+# ---- A trace comes along, and queues and schedules of the new cluster stay as they are, if that is wanted ----
+http() { # NODE
+  echo "127.0.0.1:$(sed -n 's/.* event=ready .*http_port=\([0-9]*\).*/\1/p' "$scratch/$1.log")/v1/jobs"
+}
+traced=$(curl -sf --json '{"worker":"w","queue":"slow","trace":"00-t é"}' "$(http old)" | jq -r .id)
+"$kathikon" "${new[@]}" queues resume slow >/dev/null || fail 'queues resume'
+"$kathikon" "${new[@]}" --yes cron delete nightly >/dev/null || fail 'cron delete'
+"$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail dump
+paused() {
+  "$kathikon" "${new[@]}" --json queues show slow | jq .paused
+}
+before=$(paused)
+"$kathikon" "${new[@]}" cluster load --jobs-only "$scratch/dump" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
+expect_text "$scratch/out" ': 0 queues and schedules, '
+[ "$(paused)" = "$before" ] || fail 'a queue is paused again'
+[ "$(curl -sf "$(http fresh)/$traced" | jq -r .trace)" = '00-t é' ] || fail 'the trace is lost'
+"$kathikon" "${new[@]}" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
+[ "$(paused)" != "$before" ] || fail 'a queue does not get its settings'
+jq -c --arg id "$traced" 'select(.id == $id) | .trace = ""' "$scratch/dump" >"$scratch/bad"
+"$kathikon" "${new[@]}" cluster load "$scratch/bad" 2>"$scratch/out" && fail 'an empty trace was taken'
+expect_text "$scratch/out" 'line 1: trace is no text of 1 to 640 bytes'
+passed 'traces come along, and settings only if they are wanted'
+
+# ---- Producers go on meanwhile, and what they had stored when the dump ends is in it ----
+for _ in {1..2000}; do echo '{"worker":"w","queue":"many"}'; done | "$kathikon" enqueue --jsonl - >/dev/null 2>&1 || fail enqueue
+mkfifo "$scratch/pipe"
+"$kathikon" cluster dump >"$scratch/pipe" 2>"$scratch/out" &
+dumper=$!
+exec 3<"$scratch/pipe"
+read -r _ <&3 # it has begun, and a full pipe lets it get no further
+for queue in many a.new; do
+  "$kathikon" enqueue late --queue "$queue" || fail enqueue
+  "$kathikon" enqueue late --queue "$queue" --in 1h || fail enqueue
+done >"$scratch/late"
+cat <&3 >"$scratch/dump"
+wait "$dumper" || fail "a dump beside a producer: $(cat "$scratch/out")"
+while read -r id; do grep -q "\"id\":\"$id\"" "$scratch/dump" || fail 'a job that came during the dump is missing'; done <"$scratch/late"
+"$kathikon" --nodes "$nodes_fresh" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
+while read -r id; do "$kathikon" --nodes "$nodes_fresh" show "$id" >/dev/null || fail 'a job that came during the dump is not loaded'; done <"$scratch/late"
+passed 'producers go on during a dump'
+
+# A retry whose time comes goes to the front of its list, which no event tells.
+start eight
+# shellcheck disable=SC2154
+export KATHIKON_NODES=$nodes_eight
+first=$("$kathikon" enqueue first --priority 9) || fail enqueue
+for _ in {1..1000}; do echo '{"worker":"w"}'; done | "$kathikon" enqueue --jsonl - >/dev/null 2>&1 || fail enqueue
+claim() { # COUNT MS: claims so many, and prints what makes them retryable for so long
+  curl -sf --json "{\"count\":$1,\"lease_ms\":600000}" "$(http eight)/claim" | jq -c "{jobs: [.jobs[] | {id, token, retry_in_ms: $2}]}"
+}
+claim 1 3000 >"$scratch/later"
+claim 1000 0 >"$scratch/soon"
+for file in soon later; do curl -sf --json @"$scratch/$file" "$(http eight)/fail" >/dev/null || fail 'jobs do not fail'; done
+"$kathikon" cluster dump >"$scratch/pipe" 2>"$scratch/out" &
+dumper=$!
+exec 3<"$scratch/pipe"
+read -r _ <&3
+leads() {
+  [ "$("$kathikon" --json jobs --state retryable --limit 1 | jq -r '.jobs[0].id')" = "$first" ]
+}
+within 20 leads || fail 'the retry is not due'
+cat <&3 >"$scratch/dump"
+wait "$dumper" || fail "dump: $(cat "$scratch/out")"
+grep -q "\"id\":\"$first\"" "$scratch/dump" || fail 'a job whose retry was due during the dump is missing'
+export KATHIKON_NODES=$nodes_old
+passed 'a retry that is due during a dump is not missed'
+
+# ---- Workers do not: a job that they end would run again ----
+"$kathikon" cluster dump >"$scratch/pipe" 2>"$scratch/out" &
+dumper=$!
+exec 3<"$scratch/pipe"
+read -r _ <&3
+"$kathikon" work --queue many --exec true --max-jobs 1 >/dev/null 2>&1 || fail work
+cat <&3 >"$scratch/dump"
+wait "$dumper"
+[ $? -eq 1 ] || fail 'a dump beside a worker says nothing'
+expect_text "$scratch/out" 'stop workers'
+passed 'a dump beside a worker says so'

@@ -1,0 +1,91 @@
+#!/usr/bin/env bash
+# kathikon enqueue --jsonl with very many lines: bounded memory, every line answered for, a bar for people alone.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+cd "$root" || exit 1
+
+pick_port
+export KATHIKON_NODES=127.0.0.1:$port
+first_node=$KATHIKON_NODES
+env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>"$scratch/log" &
+node=$!
+"$kathikon" stats >/dev/null || fail 'the node does not answer'
+
+lines=100000
+seq "$lines" | sed 's/.*/{"worker":"w","queue":"many","args":{"n":&},"schedule_in_ms":9000000}/' >"$scratch/jobs"
+# The sanitizers reserve address space without end.
+[ "${build##*/}" != release ] || ulimit -S -v 150000
+"$kathikon" enqueue --jsonl - <"$scratch/jobs" >"$scratch/ids" 2>"$scratch/said" || fail "enqueue: $(tail -n 3 "$scratch/said")"
+ulimit -S -v unlimited
+[ "$(sort -u "$scratch/ids" | wc -l)" -eq "$lines" ] || fail 'not every line has its id'
+grep -q "^kathikon: $lines new, 0 existed already, 0 refused$" "$scratch/said" || fail "it says: $(cat "$scratch/said")"
+grep -q $'\r' "$scratch/said" && fail 'a bar without a terminal'
+[ "$("$kathikon" --json stats | jq .counts.scheduled)" = "$lines" ] || fail 'the cluster has another number'
+passed "$lines lines with bounded memory"
+
+# script(1) is the terminal.
+head -n 3000 "$scratch/jobs" >"$scratch/some"
+# shellcheck disable=SC2094 # it is a terminal's log
+script -qefc "'$kathikon' enqueue --jsonl '$scratch/some' >'$scratch/ids'" "$scratch/screen" >/dev/null </dev/null || fail "in a terminal: $(cat "$scratch/screen")"
+grep -q '\[#*\.*\] *[0-9]*%  [0-9]* jobs, [0-9]* a second' "$scratch/screen" || fail "no bar: $(cat "$scratch/screen")"
+grep -q '3000 new' "$scratch/screen" || fail 'the sum is missing behind the bar'
+passed 'the bar on a terminal'
+
+# ---- What flags say holds for lines that do not say it themselves ----
+printf '%s\n' '{"worker":"w"}' '{"worker":"w","queue":"own","priority":2,"schedule_at_ms":9000000000000,"tags":["b"]}' >"$scratch/two"
+mapfile -t ids < <("$kathikon" enqueue --jsonl "$scratch/two" --queue mail --priority 9 --in 1h --tag a --args '[1]' 2>/dev/null)
+about() { # ID: queue, priority, tags, whether it waits for more than a day
+  "$kathikon" --json show "$1" | jq -c '[.queue, .priority, .tags, .scheduled_at_ms - .inserted_at_ms > 86400000]'
+}
+[ "$(about "${ids[0]}")" = '["mail",9,["a"],false]' ] || fail "the first line: $(about "${ids[0]}")"
+[ "$("$kathikon" --json show "${ids[0]}" | jq -r .state)" = scheduled ] || fail 'the first line runs at once'
+[ "$(about "${ids[1]}")" = '["own",2,["b"],true]' ] || fail "the second line: $(about "${ids[1]}")"
+"$kathikon" enqueue --jsonl "$scratch/two" --id "${ids[0]}" 2>"$scratch/said" && fail 'one id for all lines'
+passed 'flags hold for all lines'
+
+# ---- No answer: what may be stored can be sent again without making second jobs ----
+kill -STOP "$node"
+"$kathikon" --timeout 1s enqueue --jsonl "$scratch/two" --queue again >"$scratch/ids" 2>"$scratch/said"
+code=$?
+kill -CONT "$node"
+[ "$code" -eq 5 ] || [ "$code" -eq 4 ] || fail "exit code $code without an answer"
+[ ! -s "$scratch/ids" ] || fail 'an id was printed as if the job were stored'
+sed -n 's/.*line [0-9]*: it is not known.*"id":"\([0-9a-f-]*\)".*/\1/p' "$scratch/said" >"$scratch/open"
+[ "$(wc -l <"$scratch/open")" -eq 2 ] || fail "it says: $(cat "$scratch/said")"
+expect_text "$scratch/said" 'if 2 lines from line 1 on were stored'
+sed 's/.*/{"worker":"w","queue":"again","id":"&"}/' "$scratch/open" >"$scratch/two"
+for _ in 1 2; do
+  "$kathikon" enqueue --jsonl "$scratch/two" >"$scratch/ids" 2>"$scratch/said"
+done
+[ "$("$kathikon" --json jobs --queue again | jq '.jobs | length')" -eq 2 ] || fail 'lines were stored twice'
+passed 'lines whose outcome is open are named with their ids'
+
+# ---- No room: each line is stored or refused, and nobody has to guess ----
+pick_port
+export KATHIKON_NODES=127.0.0.1:$port
+env "$mark=1" "$kathikond" --data "$scratch/small" --listen_client "127.0.0.1:$port" --state_max 16M 2>"$scratch/small.log" &
+within 20 contains "$scratch/small.log" 'event=state_max' || fail "$(cat "$scratch/small.log")"
+words=$(noise 3000 1)
+for _ in {1..6000}; do echo "{\"worker\":\"w\",\"args\":\"$words\"}"; done >"$scratch/large"
+for _ in 1 2; do # until it is full, and when it is
+  "$kathikon" enqueue --jsonl "$scratch/large" >"$scratch/ids" 2>"$scratch/said"
+  [ $? -eq 1 ] || fail "no room, and it says $(tail -n 3 "$scratch/said")"
+  grep -q 'it is not known' "$scratch/said" && fail "it does not know: $(grep 'it is not known' "$scratch/said" | tail -n 3)"
+  # What it read is stored or refused, and it says where it ended.
+  answered=$(sed -n 's/^kathikon: \([0-9]*\) new, 0 existed already, \([0-9]*\) refused$/\1 + \2/p' "$scratch/said")
+  expect_text "$scratch/said" "the lines behind line $((answered)) were not sent"
+done
+expect_text "$scratch/said" ': 0 new, 0 existed already'
+"$kathikon" relay --spool "$scratch/spool" --exit-when-idle 1ms 2>"$scratch/said" || fail "relay: $(cat "$scratch/said")"
+"$kathikon" enqueue w --args "\"$words\"" --spool "$scratch/spool" >/dev/null 2>"$scratch/said" || fail "no room, and a job is not spooled: $(cat "$scratch/said")"
+expect_text "$scratch/said" 'waits in'
+passed 'lines for which there is no room are refused'
+
+# ---- A job comes after the one that it waits for, also if they do not fit one request ----
+export KATHIKON_NODES=$first_node
+for i in {1..40}; do
+  printf '{"worker":"w","queue":"chain","id":"%032x","args":"%s"%s}\n' "$i" "$(noise 60000 "$i")" \
+    "$([ "$i" = 1 ] || printf ',"after":["%032x"]' $((i - 1)))"
+done >"$scratch/chain"
+"$kathikon" enqueue --jsonl "$scratch/chain" >/dev/null 2>"$scratch/said" || fail "a job came before the one that it waits for: $(cat "$scratch/said")"
+passed 'jobs that wait for others keep their order'

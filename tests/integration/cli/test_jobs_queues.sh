@@ -1,0 +1,119 @@
+#!/usr/bin/env bash
+# kathikon queues: settings of a queue, seen by real workers of a real node, and across its restart. Cases C39, C57 and C84.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+cd "$root" || exit 1
+
+pick_port
+export KATHIKON_NODES=127.0.0.1:$port
+
+start_node() {
+  env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>>"$scratch/log" &
+  node=$!
+}
+
+start_worker() {
+  env "$mark=1" "$kathikon" work "$@" >"$scratch/worker" 2>&1 &
+  worker=$!
+}
+
+stop_worker() {
+  kill -TERM "$worker"
+  wait "$worker" || fail "the worker ended with $?"
+}
+
+# The value of a field of a queue: queue NAME FILTER.
+queue() {
+  "$kathikon" --json queues show "$1" | jq -r "$2"
+}
+
+has() { # QUEUE FILTER VALUE
+  [ "$(queue "$1" "$2")" = "$3" ]
+}
+
+enqueue() {
+  "$kathikon" enqueue job --queue "$1" "${@:2}" >/dev/null || fail "enqueue: $1"
+}
+
+start_node
+"$kathikon" stats >/dev/null || fail 'the node does not answer'
+
+# ---- C84: a paused queue loses nothing, and a claim that waits for it wakes with the resume ----
+
+enqueue c84
+"$kathikon" queues pause 'c84 ' 2>"$scratch/said" && fail 'a name with a blank was taken'
+expect_text "$scratch/said" 'this one has a blank'
+"$kathikon" queues pause c84 early >/dev/null || fail 'pause'
+enqueue c84
+has c84 .counts.available 2 || fail 'a count changed with the pause'
+has early .paused true || fail 'a queue could not be paused before its first job'
+start_worker --exec true --queue c84,early
+enqueue early
+within 5 has early .counts.available 1 || fail 'a paused queue does not take jobs'
+kill -KILL "$node"
+wait "$node" 2>/dev/null
+start_node
+within 10 has c84 .paused true || fail 'the pause did not survive the node'
+has c84 .counts.available 2 || fail 'a job of a paused queue was handed out'
+said=$("$kathikon" queues resume --all 2>&1 >/dev/null) || fail 'resume --all'
+grep -q 'first used from now on' <<<"$said" || fail 'resume --all does not say what it does not bind'
+within 10 has c84 .counts.completed 2 || fail 'the waiting worker did not wake with the resume'
+within 10 has early .counts.completed 1 || fail 'the waiting worker did not wake with the resume'
+stop_worker
+passed 'C84 pause keeps all counts, survives a restart, and resume wakes who waits'
+
+# ---- At most so many at once, whatever the workers would take ----
+
+"$kathikon" queues set few --executing-max 2 >/dev/null || fail 'set'
+for _ in 1 2 3 4 5 6; do enqueue few; done
+mkdir "$scratch/few"
+start_worker --exec "cd '$scratch/few' && mkdir r\$\$ && ls -d r* | wc -l >>seen; sleep 0.2; rmdir r\$\$" --queue few \
+  --concurrency 6
+within 15 has few .counts.completed 6 || fail "the jobs were not done: $(queue few .counts)"
+stop_worker
+[ "$(sort -n "$scratch/few/seen" | tail -1)" -le 2 ] || fail 'more than two ran at once'
+passed 'no more than executing_max jobs run at once, and each that ends lets the next one start'
+
+# ---- A rate limit wakes who waits when the next token comes ----
+
+"$kathikon" queues set slow --rate 2/1s >/dev/null || fail 'set --rate'
+for _ in 1 2 3 4 5; do enqueue slow; done
+begin=$(date +%s%N)
+start_worker --exec true --queue slow --concurrency 4
+within 15 has slow .counts.completed 5 || fail 'the rate limit lets nothing through'
+took=$((($(date +%s%N) - begin) / 1000000))
+[ "$took" -ge 1400 ] || fail "five jobs at 2 a second took $took ms"
+stop_worker
+passed "five jobs at 2 a second took $took ms"
+
+# ---- C39: weights share out the turns ----
+
+for _ in 1 2 3 4; do
+  enqueue heavy
+  enqueue light
+done
+# shellcheck disable=SC2016 # the words with $ are for the command
+start_worker --exec "echo \"\$KATHIKON_QUEUE\" >>'$scratch/order'" --queue heavy=2,light=1
+within 15 has light .counts.completed 4 || fail 'a queue starves'
+stop_worker
+order=$(tr '\n' ' ' <"$scratch/order")
+[ "$order" = 'heavy light heavy heavy light heavy light light ' ] || fail "the order is $order"
+"$kathikon" work --exec true --queue a=0 2>"$scratch/said" && fail 'a weight of 0 was taken'
+grep -q '1 to 1000' "$scratch/said" || fail "a weight of 0: $(cat "$scratch/said")"
+passed "C39 two queues share by weight: $order"
+
+# ---- Purge and delete; C57: nothing is left of it ----
+
+seq 2500 | sed 's/.*/{"worker":"w","queue":"many","schedule_in_ms":9000000}/' >"$scratch/many"
+"$kathikon" enqueue --jsonl "$scratch/many" >/dev/null || fail 'enqueue --jsonl'
+"$kathikon" queues delete many --yes 2>"$scratch/said" && fail 'a queue with jobs was deleted'
+grep -q 'purge it first' "$scratch/said" || fail "delete says: $(cat "$scratch/said")"
+"$kathikon" queues purge many --state scheduled 2>"$scratch/said" </dev/null && fail 'purged without --yes'
+grep -q '2500 scheduled jobs.*--yes' "$scratch/said" || fail "purge says: $(cat "$scratch/said")"
+[ "$("$kathikon" queues purge many --state scheduled --yes)" = 'many: 2500 removed, 0 left' ] || fail 'purge'
+"$kathikon" queues delete many --yes >/dev/null || fail 'the empty queue was not deleted'
+"$kathikon" queues show many 2>/dev/null
+[ $? -eq 3 ] || fail 'a deleted queue is shown'
+"$kathikon" queues set x --rate 0/1s 2>"$scratch/said" && fail 'a rate of nothing was taken'
+"$kathikon" queues set x --jitter 101 2>"$scratch/said" && fail 'a jitter of 101 % was taken'
+passed 'C57 purge says what it will do and wants --yes; an empty queue can be deleted'

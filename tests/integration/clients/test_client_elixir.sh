@@ -1,0 +1,82 @@
+#!/usr/bin/env bash
+# The package for Elixir: alone, against a real node, under TLS, and as its page shows it to somebody who has just called `mix new`. With
+# names of these parts as arguments, these alone.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+export KATHIKOND=$kathikond KTH_TIME_FACTOR=$factor KATHIKON_TIMEOUT=$((30 * factor))s HOME=$scratch MIX_HOME=$scratch/mix "$mark=1"
+package=$root/client/elixir
+(cd "$package" && MIX_BUILD_PATH=$scratch/build mix compile --warnings-as-errors) >"$scratch/said" 2>&1 || fail "$(cat "$scratch/said")"
+export ERL_LIBS=$scratch/build/lib
+
+unit() {
+  cd "$root/tests/unit/client/elixir" && elixir ../../../integration/clients/elixir/start.exs ./*_test.exs
+}
+
+cluster() {
+  cd "$root/tests/integration/clients/elixir" && elixir start.exs ./*_test.exs
+}
+
+# Its version is the server's.
+version() {
+  local version
+  version=$(sed -n 's/^#define KTH_VERSION "\(.*\)"/\1/p' "$root/client/include/kathikon/kathikon.h")
+  grep -qF "version: \"${version/\~/-}\"" "$package/mix.exs"
+}
+
+# With the cluster's own certificates, which have no host names: a node's are taken, and a client's are none of a node. No token goes there in
+# clear text. A worker that kills itself has failed its job, also there.
+tls() {
+  local certs=$scratch/certs who one='{:ok, _} = Application.ensure_all_started(:kathikon); IO.inspect(Kathikon.insert(:w, %{}))'
+  "$root/deploy/tls/make-certs" "$certs" ca && "$root/deploy/tls/make-certs" "$certs" node 1 &&
+    "$root/deploy/tls/make-certs" "$certs" client app || return 1
+  pick_port
+  "$kathikond" --data "$scratch/secret" --listen_client "127.0.0.1:$port" --tls_ca "$certs/ca.crt" --tls_cert "$certs/node-1.crt" \
+    --tls_key "$certs/node-1.key" --tls_clients yes --http_tls yes 2>"$scratch/log" &
+  export KATHIKON_TLS_CA=$certs/ca.crt KATHIKON_TLS_CERT=$certs/app.crt KATHIKON_TLS_KEY=$certs/app.key
+  for who in "KATHIKON_NODES=127.0.0.1:$port" "KATHIKON_URL=https://127.0.0.1:$((port + 80))"; do
+    env "$who" elixir -e "$one" | tee -a "$scratch/made" | grep -F 'outcome: :new' || return 1
+  done
+  KATHIKON_URL=http://127.0.0.1:$((port + 80)) KATHIKON_TOKEN=kth_secret KATHIKON_TIMEOUT=$((2 * factor))s elixir -e "$one" |
+    grep -F 'so the token was not sent; if it speaks TLS, write https://' || return 1
+  export KATHIKON_NODES=127.0.0.1:$port
+  elixir -e 'defmodule :w do
+    use Kathikon.Worker
+    def perform(_), do: System.cmd("kill", ["-KILL", System.pid()])
+  end
+  {:ok, _} = Application.ensure_all_started(:kathikon)
+  Kathikon.run(workers: [:w], concurrency: 1)'
+  within 60 has_failed "$(grep -oEm 1 '[0-9a-f]{32}' "$scratch/made")" || return 1
+  pick_port
+  openssl s_server -quiet -accept "127.0.0.1:$port" -cert "$certs/app.crt" -key "$certs/app.key" </dev/zero >/dev/null 2>&1 &
+  within 30 listens "$port" || return 1
+  KATHIKON_URL=https://127.0.0.1:$port KATHIKON_TIMEOUT=$((2 * factor))s elixir -e "$one" | tee "$scratch/refused"
+  grep -q 'reason: :unavailable' "$scratch/refused" && grep -qi 'key.*usage' "$scratch/refused"
+}
+
+has_failed() { # JOB
+  "$kathikon" show "$1" | grep -F "the worker's process ended"
+}
+
+# The blocks of the page in a new project, which finds the package by its path alone. Says how long it takes to the first job.
+page() {
+  local since=$EPOCHREALTIME
+  pick_port
+  "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>"$scratch/log" &
+  export KATHIKON_NODES=127.0.0.1:$port
+  unset ERL_LIBS
+  cd "$scratch" && mix new shop && cd shop || return 1
+  awk '/^```/ { file = /^```(sh run|elixir [^ ]+)$/ ? ($2 == "run" ? "run.sh" : $2) : ""; next } file { print >file }' "$package/README.md"
+  sed -i "s|/path/to/kathikon|$root|" mix.exs
+  head -n 4 run.sh >first.sh
+  bash -e first.sh >said && grep -x 'hello sent to you@example.org' said || return 1
+  awk -v since="$since" -v now="$EPOCHREALTIME" 'BEGIN { printf "first job after %.1f s\n", now - since }' >"$scratch/took"
+  tail -n +5 run.sh | bash -e
+}
+
+[ $# -gt 0 ] || set -- unit cluster version tls page
+for part; do
+  ("$part") >"$scratch/said" 2>&1 || fail "$part: $(cut -c 1-300 "$scratch/said" | tail -n 100)"
+  passed "$part"
+done
+[ ! -e "$scratch/took" ] || cat "$scratch/took"
+[ -z "$(cd "$package" && git status --porcelain --ignored . 2>/dev/null | grep '^!!')" ] || fail 'a build leaves files in the tree'

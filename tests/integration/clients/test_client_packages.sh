@@ -1,0 +1,96 @@
+#!/usr/bin/env bash
+# The packages for Python and JavaScript as people install them: by what the pages say, in new environments outside of this tree, and
+# with no network. Each installation runs a job.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+export HOME=$scratch/home npm_config_cache=$scratch/npm npm_config_audit=false npm_config_fund=false npm_config_update_notifier=false
+export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=safe.directory GIT_CONFIG_VALUE_0='*'
+export PIP_NO_INDEX=1 npm_config_offline=true # what asks a registry fails, as without a network
+mkdir "$HOME"
+
+pick_port
+env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>"$scratch/log" &
+export KATHIKON_NODES=127.0.0.1:$port KATHIKON_TIMEOUT=$((10 * factor))s
+
+# quietly COMMAND...: its words are shown if it fails.
+quietly() {
+  "$@" >"$scratch/said" 2>&1 || fail "$*: $(tail -n 20 "$scratch/said")"
+}
+
+# The tree as it is committed: what people clone.
+quietly git clone -q "file://$root" "$scratch/tree"
+
+# runs_python NAME WHAT...: installs it in a new environment, then a worker does a task there.
+runs_python() {
+  local environment=$scratch/$1
+  quietly /usr/bin/python3 -m venv "$environment"
+  quietly "$environment/bin/pip" install "${@:2}"
+  mkdir -p "$scratch/python"
+  printf '%s\n' 'from kathikon import task' '@task("add", queue="python")' 'def add(a: int, b: int) -> int:' '    return a + b' \
+    >"$scratch/python/tasks.py"
+  (cd "$scratch/python" && "$environment/bin/python" -B -c 'from kathikon import Worker
+from tasks import add
+with Worker():
+    assert add.enqueue(1, b=2).result(60) == 3') >"$scratch/said" 2>&1 || fail "$*: $(cat "$scratch/said")"
+  passed "pip install ${*:2}"
+}
+
+runs_python from_git "git+file://$scratch/tree#subdirectory=client/python"
+runs_python editable -e "$scratch/tree/client/python"
+
+# The wheel is the same each time, also if it is made from the archive of sources.
+quietly /usr/bin/python3 -m pip wheel --no-deps -w "$scratch/first" "$scratch/tree/client/python"
+(cd "$scratch/tree/client/python" && quietly /usr/bin/python3 -B -c "import backend; backend.build_sdist('$scratch')") || exit 1
+quietly /usr/bin/python3 -m pip wheel --no-deps -w "$scratch/second" "$(echo "$scratch"/kathikon-*.tar.gz)"
+diff -r "$scratch/first" "$scratch/second" || fail 'two builds differ'
+runs_python wheel "$(echo "$scratch"/first/kathikon-*.whl)"
+[ -e "$(echo "$scratch"/wheel/lib/python3*/site-packages/kathikon/py.typed)" ] || fail 'a type checker sees no types in the wheel'
+git -C "$scratch/tree" status --porcelain --ignored | grep -v __pycache__ && fail 'a build leaves files in the tree'
+
+# runs_javascript FOLDER WHAT: installs it there, then a worker does a job.
+runs_javascript() {
+  mkdir "$scratch/$1"
+  echo '{"private": true, "type": "module"}' >"$scratch/$1/package.json"
+  cat >"$scratch/$1/add.js" <<'PROGRAM'
+import {Client} from "kathikon";
+import {Worker} from "kathikon/worker";
+const worker = new Worker({queues: ["javascript"]}).handle("add", ({a, b}) => a + b);
+const running = worker.run();
+const job = await new Client().enqueue("add", {a: 1, b: 2}, {queue: "javascript"});
+if (await job.result({timeoutMs: 60000}) !== 3) throw new Error("wrong sum");
+worker.stop();
+await running;
+PROGRAM
+  (cd "$scratch/$1" && npm install "$2" && node add.js) >"$scratch/said" 2>&1 || fail "$2: $(cat "$scratch/said")"
+  passed "npm install $2"
+}
+
+(cd "$scratch" && quietly npm pack --silent "$scratch/tree/client/javascript") || exit 1
+runs_javascript archive "$(echo "$scratch"/kathikon-*.tgz)"
+runs_javascript git "git+file://$scratch/tree"
+[ ! -e "$scratch/git/node_modules/kathikon/raft_fsm" ] || fail 'npm installs the whole tree'
+
+# compiles TYPE OPTION...: a program of such a package.
+compiles() {
+  echo "{\"private\": true, \"type\": \"$1\"}" >"$scratch/git/package.json"
+  (cd "$scratch/git" && quietly tsc --noEmit --strict --target es2022 --lib es2022,dom "${@:2}" settings.ts) || exit 1
+  passed "tsc ${*:2} in a package of type $1"
+}
+
+cp "$root/tests/integration/clients/types/settings.ts" "$scratch/git"
+compiles commonjs --module commonjs --moduleResolution node
+compiles module --module es2022 --moduleResolution node
+compiles module --module node16 --moduleResolution node16
+compiles module --module nodenext --moduleResolution nodenext
+case $(tsc --version) in
+*' 4.'*) echo '(moduleResolution bundler: left out, it came with TypeScript 5)' ;;
+*) compiles module --module esnext --moduleResolution bundler ;;
+esac
+
+# The tree's package.json is what npm reads in a clone, the inner one what `npm pack` reads. They say the same.
+(cd "$root" && quietly node -e '
+  const [outer, inner] = ["./package.json", "./client/javascript/package.json"].map(require);
+  const {type, files, ...same} = JSON.parse(JSON.stringify(inner).replaceAll("\"./lib/", "\"./client/javascript/lib/"));
+  const own = {private: true, files: ["lib", "package.json", "README.md"].map((file) => "client/javascript/" + file)};
+  require("node:assert/strict").deepEqual(outer, {...same, ...own});') || exit 1
+passed 'both package.json say the same'

@@ -1,0 +1,76 @@
+#!/usr/bin/env bash
+# The package for Ruby: alone, against a real node, under Rails, as its page shows it, and as a gem. With names of these parts as arguments,
+# these alone.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+package=$root/client/ruby
+export KATHIKOND=$kathikond RUBYLIB=$package/lib PATH=/usr/bin:$PATH TMPDIR=$scratch MT_NO_PLUGINS=1 "$mark=1"
+export KATHIKON_TIMEOUT=$((30 * factor))s KTH_TIME_FACTOR=$factor SEED=1 # the order of the tests
+
+unit() {
+  ruby -w -e 'ARGV.each { |file| require file }' "$root"/tests/unit/client/ruby/test_*.rb
+}
+
+worker() {
+  ruby -w "$root/tests/integration/clients/ruby/test_worker.rb"
+}
+
+rails() {
+  ruby "$root/tests/integration/clients/ruby/test_rails.rb"
+}
+
+rails_queues() {
+  ruby "$root/tests/integration/clients/ruby/test_rails_queues.rb"
+}
+
+forks() {
+  ruby -w "$root/tests/integration/clients/ruby/test_forks.rb"
+}
+
+# With the cluster's own certificates, which have no host names. Another client's is none of a node.
+tls() {
+  local certs=$scratch/certs
+  "$root/deploy/tls/make-certs" "$certs" ca && "$root/deploy/tls/make-certs" "$certs" node 1 &&
+    "$root/deploy/tls/make-certs" "$certs" client app || return 1
+  pick_port
+  "$kathikond" --data "$scratch/secret" --listen_client "127.0.0.1:$port" --tls_ca "$certs/ca.crt" --tls_cert "$certs/node-1.crt" \
+    --tls_key "$certs/node-1.key" --tls_clients yes --http_tls yes 2>"$scratch/log" &
+  export KATHIKON_TLS_CA=$certs/ca.crt KATHIKON_TLS_CERT=$certs/app.crt KATHIKON_TLS_KEY=$certs/app.key
+  KATHIKON_NODES=127.0.0.1:$port ruby -w "$root/tests/integration/clients/ruby/hears.rb" || return 1
+  pick_port
+  openssl s_server -quiet -accept "127.0.0.1:$port" -cert "$certs/app.crt" -key "$certs/app.key" </dev/zero >/dev/null 2>&1 &
+  within 30 listens "$port" || return 1
+  KATHIKON_URL=https://127.0.0.1:$port KATHIKON_TIMEOUT=$((2 * factor))s ruby -rkathikon -e 'begin
+    Kathikon.client.enqueue("w")
+  rescue Kathikon::Unavailable => e
+    exit e.message.include?("unsuitable certificate purpose")
+  end
+  exit 1'
+}
+
+page() {
+  mkdir "$scratch/page"
+  blocks "$package/README.md" "$scratch/page"
+  pick_port
+  "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>"$scratch/log" &
+  export KATHIKON_NODES=127.0.0.1:$port
+  cd "$scratch/page" && PATH=$package/exe:$PATH bash -m -e run.sh >said && grep -q 'hello sent to you@example.org' said
+}
+
+# Two builds give the same bytes, and what they hold runs without this tree.
+gem() {
+  local version
+  version=$(sed -n 's/^#define KTH_VERSION "\(.*\)"/\1/p' "$root/client/include/kathikon/kathikon.h")
+  export SOURCE_DATE_EPOCH=1 HOME=$scratch/home GEM_HOME=$scratch/gems
+  unset RUBYLIB
+  cd "$package" && command gem build -o "$scratch/one.gem" kathikon.gemspec && command gem build -o "$scratch/two.gem" kathikon.gemspec &&
+    cmp "$scratch/one.gem" "$scratch/two.gem" && command gem install --local --no-document "$scratch/one.gem" &&
+    cd "$scratch" && "$GEM_HOME/bin/kathikon-ruby" --help | grep -q concurrency &&
+    [ "$(ruby -e 'require "kathikon"; puts Kathikon::VERSION')" = "${version/\~/.}" ]
+}
+
+[ $# -gt 0 ] || set -- unit worker forks rails rails_queues tls page gem
+for part; do
+  ("$part") >"$scratch/said" 2>&1 || fail "$part: $(cat "$scratch/said")"
+  passed "$part"
+done

@@ -1,0 +1,180 @@
+#!/usr/bin/env bash
+# Backups: taken from a follower while jobs come in, without an election; read again offline; and a new cluster of three that
+# begins with one, where nothing counts that the old one has given its workers.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+# shellcheck source=tests/integration/shell/cluster.sh
+. "$root/tests/integration/shell/cluster.sh"
+cd "$root" || exit 1
+
+cluster_make old 3
+# Beside many other tests a leader may get no processor for a while, which is not the backup's fault.
+sed -i "s/^election_timeout .*/election_timeout = $((500 * factor))/" "$scratch"/old/*.conf
+cluster_start old 3
+# shellcheck disable=SC2154 # cluster_make sets them
+export KATHIKON_NODES=$nodes_old
+
+# ---- A backup under load ----
+head -c 20000 /dev/urandom | base64 -w0 | jq -c '{queue: "bulk", worker: "w", args: .}' -R >"$scratch/job"
+for _ in {1..400}; do cat "$scratch/job"; done >"$scratch/jobs"
+"$kathikon" enqueue --jsonl "$scratch/jobs" >/dev/null || fail 'enqueue'
+"$kathikon" enqueue held --queue held >"$scratch/held" || fail 'enqueue'
+env "$mark=1" "$kathikon" work --queue held --exec 'sleep 1000' >/dev/null 2>&1 &
+worker=$!
+is_held() {
+  [ "$("$kathikon" --json show "$(cat "$scratch/held")" | jq -r .state)" = executing ]
+}
+within 10 is_held || fail 'the job is not claimed'
+elections=$(cat "$scratch"/old/*.log | grep -c 'event=leader_ready')
+leader=$(cluster_leader "$nodes_old")
+follower=$((leader % 3 + 1))
+from=$(cut -d , -f "$follower" <<<"$nodes_old")
+env "$mark=1" "$kathikon" enqueue --jsonl "$scratch/jobs" >/dev/null 2>&1 &
+load=$!
+"$kathikon" cluster backup "$scratch/backup" --from "$from" >"$scratch/out" || fail 'backup'
+wait "$load" || fail 'a job was refused while the backup was taken'
+grep -q 'event=snapshot ' "$scratch/old/$follower.log" || fail 'it was not taken from the follower that was named'
+[ "$(cat "$scratch"/old/*.log | grep -c 'event=leader_ready')" = "$elections" ] || fail 'an election while a backup was taken'
+[ "$(stat -c %a "$scratch/backup")" = 600 ] || fail 'others may read the backup'
+passed 'a backup of a follower, under load, without an election'
+
+# ---- It can be told from a damaged one ----
+"$kathikond" --verify "$scratch/backup" >"$scratch/out" || fail 'verify'
+expect_text "$scratch/out" sound
+cp "$scratch/backup" "$scratch/damaged"
+printf 'not as it was' | dd of="$scratch/damaged" bs=1 seek=100000 conv=notrunc status=none
+for broken in damaged cut; do
+  head -c 90000 "$scratch/backup" >"$scratch/cut"
+  "$kathikond" --verify "$scratch/$broken" >"$scratch/out" 2>&1 && fail "a $broken backup is called sound"
+  expect_text "$scratch/out" 'take another backup'
+done
+passed 'a damaged backup is known as one'
+
+# ---- By themselves: the newest are kept, and a failure is seen ----
+mkdir "$scratch/kept"
+touch "$scratch"/kept/kathikon-{20200101T000000Z.kth,20210101T000000Z.kth,20220101T000000Z.kth,20220102T000000Z.kth.part,notes}
+keep() { # NODES
+  env PATH="$build:$PATH" KATHIKON_NODES="$1" KATHIKON_TIMEOUT=2s deploy/backup "$scratch/kept" 2 >"$scratch/out" 2>&1
+}
+deploy/backup "$scratch/kept" 30d 2>"$scratch/out" && fail 'a time is taken for a number of backups'
+expect_text "$scratch/out" "how many backups are kept, such as 30, and not '30d'"
+pick_port
+keep "127.0.0.1:$port" && fail 'no backup was taken, and nothing is wrong'
+[ "$(find "$scratch/kept" -name '*.kth' | wc -l)" = 3 ] || fail 'a backup went though no new one came'
+keep "$nodes_old" || fail "deploy/backup: $(cat "$scratch/out")"
+left=$(cd "$scratch/kept" && echo *)
+[[ $left =~ ^kathikon-20220101T000000Z.kth\ kathikon-20[0-9]{6}T[0-9]{6}Z.kth\ kathikon-notes$ ]] || fail "there are: $left"
+passed 'the newest backups are kept'
+
+# ---- A new cluster begins with it; the old one goes on ----
+cluster_make fresh 3
+for node in 1 2 3; do
+  "$kathikond" --config "$scratch/fresh/$node.conf" --restore "$scratch/backup" >"$scratch/out" || fail "restore on $node"
+done
+"$kathikond" --config "$scratch/fresh/1.conf" --restore "$scratch/backup" >"$scratch/out" 2>&1 && fail 'restored over data'
+expect_text "$scratch/out" 'not empty'
+cluster_start fresh 3
+# shellcheck disable=SC2154
+jobs=$("$kathikon" --nodes "$nodes_fresh" --json queues show bulk | jq .counts.available)
+if [ "$jobs" -lt 400 ] || [ "$jobs" -gt 800 ]; then fail "$jobs jobs instead of the 400 and some"; fi
+job=$("$kathikon" --nodes "$nodes_fresh" --json show "$(cat "$scratch/held")")
+[ "$(jq -r .state <<<"$job")" = available ] || fail "the job of the old cluster's worker: $job"
+is_held || fail 'the old cluster has lost its lease'
+kill "$worker"
+ids=$(for nodes in "$nodes_old" "$nodes_fresh"; do grep -ho 'cluster=[0-9a-f]*' "$scratch"/{old,fresh}/1.log; done | sort -u | wc -l)
+[ "$ids" = 2 ] || fail 'the new cluster has the id of the old one'
+passed 'a new cluster of three begins with the backup, while the old one goes on'
+
+# ---- Data folders are read from end to end ----
+node_stop fresh 1
+"$kathikond" --verify "$scratch/fresh/1" >"$scratch/out" || fail 'verify a folder'
+expect_text "$scratch/out" sound
+"$kathikond" --verify "$scratch/fresh/2" >"$scratch/out" 2>&1 && fail 'a folder in use was read'
+expect_text "$scratch/out" 'in use'
+snapshot=$(ls "$scratch"/fresh/1/snapshot-*)
+old=$(dd if="$snapshot" bs=1 skip=90000 count=1 status=none | od -An -tu1)
+# shellcheck disable=SC2059 # the byte with one bit turned
+printf "\\x$(printf %x $((old ^ 1)))" | dd of="$snapshot" bs=1 seek=90000 conv=notrunc status=none
+code=0
+"$kathikond" --verify "$scratch/fresh/1" >"$scratch/out" 2>&1 || code=$?
+[ "$code" = 73 ] || fail "exit code $code for a damaged folder"
+expect_text "$scratch/out" 'snapshot-'
+passed 'a data folder is read offline, and what is wrong is named'
+
+# ---- A disk that hangs: the node answers, but its snapshot makes no progress ----
+# A snapshot starts by removing the temporary file of an earlier one.
+cat >"$scratch/hang.c" <<'END'
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+int unlinkat(int folder, const char *name, int flags)
+{
+    while (strstr(name, "snapshot") != NULL && access(HANG, F_OK) == 0) usleep(10000);
+    return (int)syscall(SYS_unlinkat, folder, name, flags);
+}
+END
+cc -D_GNU_SOURCE -DHANG="\"$scratch/hang\"" -shared -fPIC "$scratch/hang.c" -o "$scratch/hang.so" || fail 'cannot build hang.so'
+cluster_make slow 1
+LD_PRELOAD=$scratch/hang.so ASAN_OPTIONS=verify_asan_link_order=0 node_start slow 1
+# shellcheck disable=SC2154
+export KATHIKON_NODES=$nodes_slow
+within 30 cluster_serves "$KATHIKON_NODES" || fail 'the node does not serve'
+touch "$scratch/hang"
+cp "$scratch/backup" "$scratch/earlier"
+timeout_ms=$((500 * factor))
+curl -s -m $((30 * factor)) -o "$scratch/problem" "http://127.0.0.1:$((${KATHIKON_NODES#*:} + 80))/v1/cluster/backup?timeout_ms=$timeout_ms" &
+http=$!
+code=0
+timeout $((30 * factor)) "$kathikon" --yes --timeout "${timeout_ms}ms" cluster backup "$scratch/backup" >"$scratch/out" 2>&1 || code=$?
+[ "$code" = 4 ] || fail "exit code $code for a stalled backup: $(cat "$scratch/out")"
+expect_text "$scratch/out" 'no progress'
+cmp -s "$scratch/backup" "$scratch/earlier" || fail 'a stalled backup replaced the earlier file'
+[ ! -e "$scratch/backup.part" ] || fail 'a stalled backup left a partial file'
+wait "$http" || fail 'GET /v1/cluster/backup ignores timeout_ms'
+expect_text "$scratch/problem" 'no progress'
+# With one listed node, the command connects only after it has created the partial file.
+has_connected() {
+  [ -e "$scratch/backup.part" ] && [ -n "$(find "/proc/$1/fd" -lname 'socket:*' ! -name '[012]')" ]
+}
+for signal in TERM INT HUP; do
+  # A background job of a script ignores SIGINT unless it is reset.
+  env --default-signal "$kathikon" --yes --timeout 1h cluster backup "$scratch/backup" &
+  stopped=$!
+  within 30 has_connected "$stopped" || fail 'the backup does not start'
+  kill -"$signal" "$stopped"
+  code=0
+  wait "$stopped" 2>/dev/null || code=$?
+  [ "$(kill -l "$code")" = "$signal" ] || fail "exit code $code after SIG$signal"
+  [ ! -e "$scratch/backup.part" ] || fail "SIG$signal left a partial file"
+  cmp -s "$scratch/backup" "$scratch/earlier" || fail "SIG$signal changed the earlier file"
+done
+# As process 1 of a container, it gets no default action from the kernel.
+unshare --user --map-root-user --pid --fork --kill-child "$kathikon" --yes --timeout 1h cluster backup "$scratch/backup" &
+container=$!
+within 30 test -e "$scratch/backup.part" || fail 'the backup does not start in a container'
+stopped=$(pgrep -P "$container")
+within 30 has_connected "$stopped" || fail 'the backup does not connect in a container'
+kill "$stopped"
+within 30 test ! -e "/proc/$stopped" || fail 'process 1 continues after SIGTERM'
+wait "$container" && fail 'the interrupted backup reports success'
+rm "$scratch/hang"
+"$kathikon" --yes cluster backup "$scratch/backup" >"$scratch/out" 2>&1 || fail "the disk works again: $(cat "$scratch/out")"
+passed 'a backup without progress ends at its timeout or at a signal, and leaves no partial file'
+
+stalled_output() { # MESSAGE
+  unless_hung "$kathikon" --timeout "${factor}s" cluster backup "$scratch/blocked" 2>"$scratch/out"
+  [ $? -eq 4 ] || fail "a backup to a stalled pipe: $(cat "$scratch/out")"
+  expect_text "$scratch/out" "$1"
+}
+mkfifo "$scratch/blocked"
+stalled_output 'no program opened this pipe'
+exec {reader}<>"$scratch/blocked"
+dd if=/dev/zero of="$scratch/blocked" bs=4096 oflag=nonblock 2>/dev/null # fills the pipe
+stalled_output 'the output took no bytes'
+exec {reader}<&-
+passed 'a backup ends at its timeout if its output stalls'
+
+"$kathikon" cluster backup - >"$scratch/mixed" 2>&1 && fail 'messages were written into a backup'
+expect_text "$scratch/mixed" 'stderr leads into the backup'
+"$kathikon" cluster backup - >/dev/null 2>&1 || fail 'a backup to /dev/null'
+passed 'a backup is rejected if stderr leads into it'

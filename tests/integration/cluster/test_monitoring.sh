@@ -1,0 +1,115 @@
+#!/usr/bin/env bash
+# The HTTP port of real nodes: probes that tell the truth about the majority, and metrics that follow what happens.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+# shellcheck source=tests/integration/shell/cluster.sh
+. "$root/tests/integration/shell/cluster.sh"
+cd "$root" || exit 1
+
+cluster_make c 3
+web=()
+for node in 1 2 3; do
+  pick_port
+  web[node]=127.0.0.1:$port
+  echo "listen_http = 127.0.0.1:$port" >>"$scratch/c/$node.conf"
+done
+
+# code NODE PATH: what the node answers.
+code() {
+  curl -s -o "$scratch/page" -w '%{http_code}' --max-time $((30 * factor)) "http://${web[$1]}$2"
+}
+answers() { # NODE PATH CODE
+  [ "$(code "$1" "$2")" = "$3" ]
+}
+# metric NODE NAME{LABELS}: its value.
+metric() {
+  curl -s --max-time $((30 * factor)) "http://${web[$1]}/metrics" | awk -v name="$2" '$1 == name { print $2 }'
+}
+shows() { # NODE METRIC VALUE
+  [ "$(metric "$1" "$2")" = "$3" ]
+}
+
+# ---- C85: probes tell the truth ----
+node_start c 1
+within 10 answers 1 /healthz 200 || fail 'a node alone is alive'
+answers 1 /readyz 503 || fail 'a node without the others says that it is ready'
+node_start c 2
+node_start c 3
+for node in 1 2 3; do within 20 answers "$node" /readyz 200 || fail "node $node: $(cat "$scratch/page")"; done
+# shellcheck disable=SC2154 # cluster_make sets it
+export KATHIKON_NODES=$nodes_c
+leader=$(cluster_leader "$nodes_c")
+one=$((leader % 3 + 1))
+other=$((one % 3 + 1))
+node_stop c "$one" KILL
+within 20 answers "$leader" /readyz 200 || fail 'two of three are enough'
+node_stop c "$other" KILL
+within 20 answers "$leader" /readyz 503 || fail 'one of three says that it is ready'
+expect_text "$scratch/page" majority
+within 20 answers "$leader" /healthz 200 || fail 'a node without a majority must not be killed'
+node_start c "$one"
+node_start c "$other"
+for node in 1 2 3; do within 20 answers "$node" /readyz 200 || fail "node $node: $(cat "$scratch/page")"; done
+passed 'healthz and readyz tell of the node and of the majority'
+
+# ---- Metrics follow ----
+for _ in 1 2 3; do "$kathikon" enqueue w --queue mail >/dev/null || fail 'enqueue'; done
+"$kathikon" work --queue mail --exec true --max-jobs 1 >/dev/null 2>&1 || fail 'work'
+for node in 1 2 3; do
+  within 10 shows "$node" 'kathikon_jobs{queue="mail",state="available"}' 2 || fail "node $node: jobs"
+  within 10 shows "$node" 'kathikon_jobs{queue="mail",state="completed"}' 1 || fail "node $node: completed"
+  within 10 shows "$node" kathikon_has_leader 1 || fail "node $node: leader"
+done
+"$kathikon" queues pause mail >/dev/null || fail 'queues pause'
+for node in 1 2 3; do within 10 shows "$node" 'kathikon_queue_paused{queue="mail"}' 1 || fail "node $node: paused"; done
+leader_shows_follower() { # sets leader and follower
+  leader=$(cluster_leader "$nodes_c")
+  follower=$((leader % 3 + 1))
+  shows "$leader" kathikon_is_leader 1 && shows "$leader" "kathikon_member_lag_entries{member=\"$follower\"}" 0
+}
+within 20 leader_shows_follower || fail 'the leader, and the lag of a follower'
+[ "$(metric "$leader" kathikon_log_write_seconds_count)" -gt 3 ] || fail 'writes to the log'
+before=$(date +%s)
+"$kathikon" cluster backup "$scratch/backup" >/dev/null || fail 'backup'
+given=$(for node in 1 2 3; do metric "$node" kathikon_backup_time_seconds; done | sort -n | tail -n 1)
+[ "${given%.*}" -ge "$before" ] || fail "the last backup was at $given, not after $before"
+passed 'metrics follow what happens'
+
+# ---- A standby serves clients, and is ready without a vote ----
+"$kathikon" cluster role "$follower" standby >/dev/null || fail 'cluster role standby'
+has_role() { # NODE ROLE
+  "$kathikon" --json cluster status | jq -e --argjson id "$1" --arg role "$2" '.members[] | select(.id == $id) | .[$role]' >/dev/null
+}
+within 10 has_role "$follower" standby || fail 'the standby has a vote'
+within 10 answers "$follower" /readyz 200 || fail "a standby is not ready: $(cat "$scratch/page")"
+unless_hung "$kathikon" cluster replace "$follower" >/dev/null 2>"$scratch/out" || fail 'replace waits for the vote of a standby'
+expect_text "$scratch/out" 'stays one'
+"$kathikon" cluster role "$follower" voter >/dev/null || fail 'cluster role voter'
+within 10 has_role "$follower" voter || fail 'it has no vote'
+"$kathikon" cluster role "$follower" king 2>"$scratch/out" && fail 'a king was made'
+expect_text "$scratch/out" 'voter or standby'
+passed 'a member without a vote'
+
+# ---- How far a member is behind ----
+leader=$(cluster_leader "$nodes_c")
+behind=$((leader % 3 + 1))
+witness=$((behind % 3 + 1)) # any node tells what the leader said
+lags() { # TEST: of the milliseconds that the member is behind
+  "$kathikon" --nodes "$(cut -d , -f "$witness" <<<"$nodes_c")" --json cluster status |
+    jq -e --argjson id "$behind" ".members[] | select(.id == \$id) | .lag_ms | . != null and $1" >/dev/null
+}
+lags_by_metric() { # TEST: of the seconds that the leader tells, whichever of the others that is by now
+  local node
+  for node in "$leader" "$witness"; do metric "$node" "kathikon_member_lag_seconds{member=\"$behind\"}"; done |
+    awk "{ lag = \$1; told = 1 } END { exit !(told && lag $1) }"
+}
+within 20 lags_by_metric '== 0' || fail 'a member that has everything is behind'
+pid=pid_c_$behind
+kill -STOP "${!pid}"
+"$kathikon" enqueue w >/dev/null || fail 'enqueue without one of three'
+within 30 lags_by_metric '> 2' || fail 'the member that stands still is not behind'
+within 30 lags '. > 2000' || fail 'cluster status does not tell that it is behind'
+kill -CONT "${!pid}"
+within 30 lags_by_metric '== 0' || fail 'the member is still behind'
+within 30 lags '. == 0' || fail 'cluster status still says that it is behind'
+passed 'how far a member is behind'

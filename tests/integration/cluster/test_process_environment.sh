@@ -1,0 +1,50 @@
+#!/usr/bin/env bash
+# What a node is started in: nobody reads its log, its three standard files are closed, its files may not grow.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+
+# ended PID: it has ended, or is only waited for.
+ended() {
+  ! grep -q '^State:[[:space:]]*[^Z[:space:]]' "/proc/$1/status" 2>/dev/null
+}
+
+# start_alone: a node of its own folder on $port, with the standard files of the caller.
+start_alone() {
+  env "$mark=1" "$kathikond" --data "$scratch/$port" --listen_client "127.0.0.1:$port" &
+  node=$!
+}
+
+# serves: a job can be stored.
+serves() {
+  "$kathikon" --nodes "127.0.0.1:$port" --timeout 3s enqueue mail.send >/dev/null 2>&1
+}
+
+pick_port
+mkfifo "$scratch/pipe"
+exec 9<>"$scratch/pipe" # a reader that never reads
+/usr/bin/python3 -c 'import os; os.set_blocking(9, False)
+try:
+    while True: os.write(9, b"x" * 4096)
+except BlockingIOError: os.set_blocking(9, True)'
+start_alone 2>"$scratch/pipe" 9>&-
+within 20 serves || fail 'a node whose log nobody reads does not serve'
+kill -TERM "$node"
+within 20 ended "$node" || fail 'a node whose log nobody reads ignores SIGTERM'
+passed 'a node whose log nobody reads serves, and ends'
+
+pick_port
+start_alone <&- >&- 2>&-
+within 20 serves || fail 'a node without standard files does not serve'
+kill -TERM "$node"
+wait "$node" || fail "a node without standard files ended with $?"
+passed 'a node without standard files serves, and ends'
+
+pick_port
+(
+  ulimit -f 1000
+  "$kathikond" --data "$scratch/small" --listen_client "127.0.0.1:$port" 2>"$scratch/err"
+)
+code=$?
+[ "$code" -eq 1 ] || fail "with small files it ended with $code: $(cat "$scratch/err")"
+grep -q 'ulimit -f' "$scratch/err" || fail "the limit is not named: $(cat "$scratch/err")"
+passed 'a limit for the size of files is named'

@@ -1,0 +1,68 @@
+#!/usr/bin/env bash
+# Commands for nodes in trouble: they do no harm where they are no help, and what they say to do works as it is said.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+# shellcheck source=tests/integration/shell/cluster.sh
+. "$root/tests/integration/shell/cluster.sh"
+cd "$root" || exit 1
+
+# ---- A cluster of one has nobody to rebuild it ----
+pick_port
+alone=127.0.0.1:$port
+start_alone() {
+  env "$mark=1" "$kathikond" --data "$scratch/alone" --listen_client "$alone" 2>>"$scratch/log" &
+  node=$!
+  within 10 "$kathikon" --nodes "$alone" stats >/dev/null 2>&1 || fail "$(tail -n 3 "$scratch/log")"
+}
+start_alone
+id=$("$kathikon" --nodes "$alone" enqueue w) || fail enqueue
+kill -KILL "$node" && wait "$node" 2>/dev/null
+"$kathikond" --data "$scratch/alone" --rejoin >"$scratch/out" 2>&1 && fail 'the only copy was put aside'
+expect_text "$scratch/out" 'nobody could rebuild it'
+"$kathikond" --data "$scratch/new" --rejoin >"$scratch/out" 2>&1 && fail 'an empty folder is to be rebuilt by nobody'
+[ -z "$(find "$scratch/new" -name 'wal*')" ] || fail 'it has begun a log where there was none'
+start_alone
+"$kathikon" --nodes "$alone" show "$id" >/dev/null || fail 'the job is gone'
+kill -KILL "$node" && wait "$node" 2>/dev/null
+"$kathikond" --data "$scratch/alone" --join yes --listen_peer 127.0.0.1:1 --rejoin >"$scratch/out" 2>&1 &&
+  fail 'the only copy was put aside, because join = yes was left in its settings'
+start_alone
+passed 'a cluster of one is not emptied to be rebuilt by nobody'
+
+# ---- Two of three are lost: the command that is printed works, on whichever node is left ----
+cluster_make c 3
+for i in 1 2 3; do node_start c "$i"; done
+# shellcheck disable=SC2154 # cluster_make sets it
+within 20 "$kathikon" --nodes "$nodes_c" stats >/dev/null 2>&1 || fail 'no cluster'
+enqueued=$(date +%s)
+id=$("$kathikon" --nodes "$nodes_c" enqueue w) || fail enqueue
+all_have_it() { # as the leader sees it
+  local node
+  for node in ${nodes_c//,/ }; do
+    "$kathikon" --nodes "$node" --json cluster status |
+      jq -e '(.members[] | select(.self) | .leader) and ([.members[].last_index] | unique | length == 1)' >/dev/null && return 0
+  done
+  return 1
+}
+within 10 all_have_it || fail 'a node lacks the job'
+for i in 1 2 3; do node_stop c "$i" KILL; done
+"$kathikond" --config "$scratch/c/2.conf" --force-new-cluster ask >"$scratch/out" 2>&1 && fail 'a cluster was forced by asking'
+said=$(sed -n 's/.* the last job or change is of \(.*\)\.$/\1/p' "$scratch/out")
+[ "$(date -d "$said" +%s)" -ge "$enqueued" ] || fail "the last entry came at $enqueued, and not: $said"
+command=$(sed -n 's/^ *kathikond \(--config .*\)/\1/p' "$scratch/out")
+[ -n "$command" ] || fail "it names no command: $(cat "$scratch/out")"
+# shellcheck disable=SC2086
+"$kathikond" $command >"$scratch/out" 2>&1 || fail "the command that it names: $(cat "$scratch/out")"
+node_start c 2
+within 20 "$kathikon" --nodes "$nodes_c" --timeout 1s show "$id" >/dev/null 2>&1 || fail 'node 2 does not go on alone'
+passed 'a lost majority is left behind with the command that is printed'
+
+# ---- A backup that another one writes to is left alone ----
+exec 9>"$scratch/b.part"
+flock 9
+"$kathikon" --nodes "$alone" cluster backup "$scratch/b" >"$scratch/out" 2>&1 && fail 'two backups write to one file'
+expect_text "$scratch/out" 'another backup'
+exec 9>&-
+"$kathikon" --nodes "$alone" cluster backup "$scratch/b" >"$scratch/out" 2>&1 || fail "backup: $(cat "$scratch/out")"
+"$kathikond" --verify "$scratch/b" >/dev/null || fail 'the backup is damaged'
+passed 'a backup has its file for itself'

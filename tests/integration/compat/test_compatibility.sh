@@ -1,0 +1,143 @@
+#!/usr/bin/env bash
+# Everything that the programs, scripts and monitoring of an earlier release rely on is unchanged. Each list below is generated from
+# that release and from this tree, and every line of the first list must be in the second.
+#
+#   tests/integration/compat/test_compatibility.sh [VERSION]      a release of tests/releases/build; the default is each in turn
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+# shellcheck source=tests/integration/shell/release.sh
+. "$root/tests/integration/shell/release.sh"
+release_choose "$@"
+cd "$root" || exit 1
+
+# This one, laid out like an installed one.
+ours=$scratch/ours
+mkdir -p "$ours"/{bin,sbin,lib,include/kathikon}
+ln -s "$kathikon" "$ours/bin"
+ln -s "$kathikond" "$ours/sbin"
+ln -s "$(realpath "$(dirname "$build")")/release/libkathikon.so.1" "$ours/lib"
+ln -s "$root"/client/include/kathikon/*.h "$(realpath "$(dirname "$build")")"/include/kathikon/*.h "$ours/include/kathikon"
+
+# A node of each, with one of everything, which is made while we look at the rest.
+declare -A nodes pages
+fills=()
+fill_build "$release" "$version"
+for prefix in "$release" "$ours"; do
+  pick_port
+  pages[$prefix]=127.0.0.1:$port
+  pick_port
+  nodes[$prefix]=127.0.0.1:$port
+  env "$mark=1" "$prefix/sbin/kathikond" --data "$scratch/node$port" --segment_size 8M --listen_client "${nodes[$prefix]}" \
+    --listen_http "${pages[$prefix]}" 2>"$scratch/log" &
+  KATHIKON_NODES=${nodes[$prefix]} LD_LIBRARY_PATH=$release/lib "$scratch/fill" first >"$scratch/fill$port" 2>&1 &
+  fills+=($!)
+done
+
+# kept LIST: a function below that prints it for the release that is installed in $1.
+kept() {
+  local gone
+  "$1" "$release" | sort -u >"$scratch/before"
+  "$1" "$ours" | sort -u >"$scratch/now"
+  [ -s "$scratch/before" ] || fail "$1: nothing to compare"
+  gone=$(comm -23 "$scratch/before" "$scratch/now")
+  [ -z "$gone" ] || fail "$1: gone, or not as it was:"$'\n'"$gone"
+  passed "$1: all $(wc -l <"$scratch/before") are there"
+}
+
+# ---- The library. Programs have its structs compiled in, so these never change: what comes later is a function of its own ----
+declarations() {
+  printf '#include <kathikon/%s.h>\n' async testing users worker | cc -std=c11 -E -I"$1/include" - | awk -f tests/releases/declarations.awk
+}
+constants() {
+  printf '#include <kathikon/%s.h>\n' async testing users worker | cc -std=c11 -E -dM -I"$1/include" - |
+    grep -E '^#define KTH_[A-Z_]+ +[A-Z0-9"(-]' | grep -v 'KTH_VERSION'
+}
+symbols() {
+  nm -D --defined-only "$1/lib/libkathikon.so.1" | cut -d ' ' -f 3
+}
+kept declarations
+kept constants
+kept symbols
+
+# ---- Command lines ----
+flags() {
+  local command
+  "$1/bin/kathikon" completion bash | sed -n "s/^ *'.*') command='\(.*\)' ;;/\1/p" | while IFS= read -r command; do
+    echo ">command $command"
+    # shellcheck disable=SC2086 # a command may have two words
+    "$1/bin/kathikon" $command --help
+  done | awk '/^>command / { command = substr($0, 2) } match($0, /^  --[a-z-]+( [^ ]+)?  /) {
+    flag = substr($0, 3, RLENGTH - 4)
+    sub(/ .*/, " VALUE", flag)
+    print command, flag
+  }'
+}
+settings() {
+  "$1/sbin/kathikond" --help | sed -n 's/^  \(--[a-z_-]*\).*/\1/p'
+}
+kept flags
+kept settings
+
+# ---- What nodes and the tool print, of the same jobs ----
+# Every key with the type of its value, and the exit code; then what monitoring reads.
+answers() {
+  local words id lost batch later=
+  export KATHIKON_NODES=${nodes[$1]}
+  id=$("$1/bin/kathikon" --json jobs --queue first.waiting | jq -r '.jobs[0].id')
+  lost=$("$1/bin/kathikon" --json dead list --queue first.lost | jq -r '.jobs[0].id')
+  batch=$("$1/bin/kathikon" --json batch list | jq -r '.batches[0].id')
+  # Commands and flags that 0.3.0 added.
+  [ "$version" = 0.2.0 ] || later="before $("$1/bin/kathikon" --json jobs --queue first.follows | jq -r '.jobs[0].id')
+queues show first.red.jobs
+queues pause first.common --reason moving
+batch open --if-failed wait
+relay --spool $scratch --status"
+  while IFS= read -r words; do
+    [ -n "$words" ] || continue
+    echo "\"$words\""
+    # shellcheck disable=SC2086
+    "$1/bin/kathikon" --json $words 2>/dev/null </dev/null
+    echo $?
+  done <<END | jq -nr 'foreach inputs as $value (""; if $value | type == "string" then $value else . end;
+    "\(.): " + ($value | (numbers | "exit code \(.)"), (paths as $path |
+      "\([$path[] | if type == "number" then "[]" else . end] | join(".")) is \(getpath($path) | type)")))' | sed "s/$id/ID/; s/$lost/LOST/; s/$batch/ID/; s/^before [0-9a-f]*/before ID/"
+stats
+queues
+queues show first.set
+queues set first.set --lease 10s
+queues pause nobody/knows
+jobs --queue first.waiting
+show $id
+show $lost
+show 00000000000000000000000000000001
+wait $id --for 1ms
+dead list
+dead retry --queue nothing
+cron list
+cron show first.yearly
+cron run first.yearly
+workers
+batch open
+batch list
+batch show $batch
+events --limit 300
+enqueue w --queue new
+enqueue
+cancel $id
+cancel $id --request
+retry $id
+delete $id
+purge nothing --state available
+top --frames 1
+cluster status
+cluster transfer 9
+users
+whoami
+--yes cluster upgrade
+$later
+END
+  curl -fsS "http://${pages[$1]}/healthz" "http://${pages[$1]}/readyz" >/dev/null && echo 'healthz and readyz'
+  curl -fsS "http://${pages[$1]}/metrics" | sed -n 's/="[^"]*"/=/g; s/^\([a-z].*\) .*/\1/p'
+}
+for fill in "${fills[@]}"; do wait "$fill" || fail "$(cat "$scratch"/fill[0-9]*)"; done
+kept answers

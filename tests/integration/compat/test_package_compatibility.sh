@@ -1,0 +1,89 @@
+#!/usr/bin/env bash
+# Backward compatibility of the language packages, for each release that has programs in tests/releases/programs:
+#
+# - The release's public names and signatures are all in today's package.
+# - The programs pass against today's node with the release's package, which comes from git, and with today's package. So a program
+#   cannot be adapted to a breaking change: it would then fail with the release's package.
+#
+#   tests/integration/compat/test_package_compatibility.sh [LANGUAGE...]      python, javascript, ruby, go, elixir; the default is all
+#
+# The scripts in tests/releases/api print one fact per line, beginning with a public name. Today's package may add facts, but no
+# "NAME requires ..." for a name that the release has.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+api=$root/tests/releases/api
+pick_port # stays closed, for the tests of unreachable nodes
+export CLOSED_URL=http://127.0.0.1:$port KATHIKOND=$kathikond KATHIKON_TIMEOUT=$((30 * factor))s TMPDIR=$scratch "$mark=1"
+
+# The programs wait without deadlines, so this one detects a hang.
+bounded() {
+  timeout -k 5 $((60 * factor)) "$@"
+}
+
+# Each function below runs in a copy of the programs. It writes the API of the package in $1 to api.txt, and runs the programs.
+
+run_python() {
+  export PYTHONPATH=$1
+  /usr/bin/python3 -B "$api/api.py" >api.txt && bounded /usr/bin/python3 -B -m unittest -v test_program
+}
+
+run_javascript() {
+  mkdir node_modules
+  cp -r "$1" node_modules/kathikon
+  cp "$api/api.mjs" .
+  NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs node api.mjs >api.txt && bounded node program.mjs | tee printed && contains printed 'all passed'
+}
+
+run_ruby() {
+  export RUBYLIB=$1/lib PATH=$1/exe:/usr/bin:$PATH MT_NO_PLUGINS=1
+  ruby "$api/api.rb" >api.txt && bounded ruby program.rb && cd shop && bounded ruby program.rb
+}
+
+run_go() {
+  export HOME=$scratch GOCACHE=${build%/*}/go GOPROXY=off GOFLAGS='' GOTOOLCHAIN=local GOWORK=off
+  go mod init program && go mod edit -require=kathikon@v0.0.0 -replace=kathikon="$1" &&
+    go run "$api/api.go" "$1" "$1/kathikontest" >api.txt && go test -vet=off -c -o program . && bounded ./program -test.v
+}
+
+run_elixir() {
+  # The Erlang VM's busy waiting costs CPU time that other tests need.
+  export HOME=$scratch MIX_HOME=$scratch/mix MIX_BUILD_PATH=$PWD/build ERL_FLAGS='+sbwt none +sbwtdcpu none +sbwtdio none'
+  (cd "$1" && mix compile) || return 1
+  export ERL_LIBS=$MIX_BUILD_PATH/lib
+  elixir "$api/api.exs" >api.txt && bounded elixir program.exs
+}
+
+# passes LANGUAGE NAME TREE: the programs of $version pass with the package in that tree.
+passes() {
+  local here=$scratch/$version/$1-$2
+  cp -r "$root/tests/releases/programs/$version/$1" "$here"
+  (cd "$here" && "run_$1" "$3/client/$1") >"$here.log" 2>&1 </dev/null ||
+    fail "$1: the programs of $version fail with the package of $2:"$'\n'"$(tail -n 60 "$here.log" | cut -c 1-300)"
+  passed "$1: the programs of $version pass with the package of $2"
+}
+
+# keeps_api LANGUAGE
+keeps_api() {
+  local before=$scratch/$version/$1-$version/api.txt now=$scratch/$version/$1-today/api.txt broken
+  [ "$(wc -l <"$before")" -ge 50 ] || fail "$1: the API of $version is too short to be complete: $(cat "$before")"
+  broken=$(awk 'NR == FNR { before[$0]; next }
+    { now[$0] }
+    $2 == "requires" && $1 in before && !($0 in before) { print "new:  " $0 }
+    END { for (fact in before) if (!(fact in now) && fact !~ /^[^ ]+ requires /) print "gone: " fact }' "$before" "$now" | sort -u)
+  [ -z "$broken" ] || fail "$1: the API of $version has changed:"$'\n'"$broken"
+  passed "$1: all $(sort -u "$before" | wc -l) facts about the API of $version hold"
+}
+
+[ $# -gt 0 ] || set -- python javascript ruby go elixir
+for programs in "$root"/tests/releases/programs/*; do
+  version=${programs##*/}
+  commit=$("$root/tests/releases/build" --list | awk -v version="$version" '$1 == version { print $2 }')
+  mkdir "$scratch/$version"
+  git -C "$root" archive "$commit" "${@/#/client/}" | tar -x -C "$scratch/$version" ||
+    fail "cannot take the packages of $version from git; in a shallow clone, run git fetch --unshallow"
+  for language; do
+    passes "$language" "$version" "$scratch/$version"
+    passes "$language" today "$root"
+    keeps_api "$language"
+  done
+done

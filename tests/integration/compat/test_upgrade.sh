@@ -1,0 +1,171 @@
+#!/usr/bin/env bash
+# Two releases in one cluster: an earlier one and this tree. Its nodes are replaced one by one, back and
+# forth, under load of both releases' tools and of a program that was linked with the earlier library. No request fails, snapshots go
+# both ways, and all nodes come to the same state. Then the feature level is raised, and the earlier release refuses to go on, in words.
+#
+#   tests/integration/compat/test_upgrade.sh [VERSION]      a release of tests/releases/build; the default is each in turn
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+# shellcheck source=tests/integration/shell/cluster.sh
+. "$root/tests/integration/shell/cluster.sh"
+# shellcheck source=tests/integration/shell/release.sh
+. "$root/tests/integration/shell/release.sh"
+release_choose "$@"
+cd "$root" || exit 1
+
+cluster_make c 3 'segment_size = 8M' 'log_keep = 0'
+# shellcheck disable=SC2154 # cluster_make sets it
+export KATHIKON_NODES=$nodes_c
+before=$release/sbin/kathikond
+ours=$scratch/kathikond
+
+# runs N PROGRAM: stops the node as a package's upgrade does, and starts that release.
+runs() {
+  node_stop c "$1"
+  starts "$@"
+}
+starts() {
+  declare -g "kathikond_$1=$2"
+  node_start c "$1"
+  within 30 is_joined "$1" || fail "node $1 does not come back: $(tail -n 3 "$scratch/c/$1.log")"
+}
+# The leader is connected to it, and it has what the others have.
+is_joined() {
+  "$kathikon" --timeout 2s --json cluster status 2>/dev/null |
+    jq -e '[.members[] | select(.connected)] | length == 3' >/dev/null &&
+    "$kathikon" --nodes "$(cut -d , -f "$1" <<<"$nodes_c")" --timeout 2s stats >/dev/null 2>&1
+}
+upgrade_says() { # WORDS
+  "$kathikon" --yes cluster upgrade >"$scratch/out" 2>&1 || fail "cluster upgrade: $(cat "$scratch/out")"
+  expect_text "$scratch/out" "$1"
+}
+
+# ---- The load: each job is acknowledged, or the test fails; it pauses while there is a file `quiet` ----
+load() { # TOOL
+  while [ ! -e "$scratch/stop" ]; do
+    if [ -e "$scratch/quiet" ]; then sleep 0.05 && continue; fi
+    "$1" enqueue w --queue load >>"$scratch/acked" 2>>"$scratch/refused" || echo failed >>"$scratch/refused"
+  done
+}
+# Nodes that have applied the same entries have the same state, whatever release they run.
+agree() {
+  touch "$scratch/quiet"
+  within 20 are_equal || fail "the nodes do not come to one index: $states"
+  rm "$scratch/quiet"
+}
+are_equal() {
+  states=$(for node in ${nodes_c//,/ }; do
+    "$kathikon" --nodes "$node" --json stats --stale | jq -r '"\(.applied_index) \(.digest)"'
+  done | sort -u)
+  [ -z "$(cut -d ' ' -f 1 <<<"$states" | uniq -d)" ] || fail "the nodes differ after one entry: $states"
+  [ "$(wc -l <<<"$states")" = 1 ]
+}
+
+# leads_and_sends N TO PROGRAM: node N gets the lead, and node TO, which is away meanwhile and runs PROGRAM then, a snapshot. On a
+# busy machine the lead may go elsewhere in between: then once more.
+leads_and_sends() {
+  for _ in {1..5}; do
+    "$kathikon" cluster transfer "$1" >/dev/null 2>&1
+    node_stop c "$2"
+    for _ in {1..10}; do "$kathikon" enqueue w --queue large --args-file "$scratch/large" >/dev/null || fail 'enqueue'; done
+    "$kathikon" cluster snapshot >/dev/null || fail 'snapshot'
+    starts "$2" "$3"
+    "$kathikon" --yes queues purge large --state available >/dev/null 2>&1 || fail 'purge'
+    within 5 grep -q "event=snapshot_installed .*from=$1" "$scratch/c/$2.log" && return 0
+  done
+  fail "node $2 has no snapshot of node $1"
+}
+# A program of the earlier release makes and reads one of everything.
+everything() { # PREFIX LIBRARIES
+  LD_LIBRARY_PATH=$2 "$scratch/fill" "$1" >"$scratch/out" 2>&1 || fail "$(cat "$scratch/out")"
+}
+
+# A producer gives a trace to the HTTP port of node 1, whoever leads: it is shown as WANTED.
+trace_is() { # WANTED
+  local http id client=${nodes_c%%,*}
+  http=127.0.0.1:$((${client##*:} + 80))/v1/jobs
+  id=$(curl -sf --json '{"worker":"w","queue":"traced","trace":"00-t"}' "$http" | jq -r .id)
+  [ -n "$id" ] || fail 'a trace is refused'
+  [ "$(curl -sf "$http/$id" | jq -r .trace)" = "$1" ]
+}
+
+head -c 1000000 /dev/urandom >"$scratch/large"
+fill_build "$release" "$version"
+
+# The cluster says that it could rise, or does not.
+offers() { # LEVEL
+  [ "$("$kathikon" --timeout 2s --json cluster status | jq .level_possible)" = "$1" ]
+}
+
+# ---- Back and forth ----
+for node in 1 2 3; do declare "kathikond_$node=$before"; done
+cluster_start c 3
+# A build that knows no feature level above those of the earlier release pretends to, so that there is one to switch on.
+known=$("$kathikon" --json stats | jq .level_known)
+level=$(sed -n 's/^#define FSM_LEVEL \([0-9]*\)u$/\1/p' raft_fsm/fsm.h)
+[ "$level" -gt "$known" ] || level=$((known + 1))
+printf '#!/bin/sh\nKTH_PRETEND_LEVEL=%d exec "%s" "$@"\n' "$level" "$kathikond" >"$ours"
+chmod +x "$ours"
+
+: >"$scratch/refused"
+loaders=()
+for tool in "$release/bin/kathikon" "$kathikon"; do
+  load "$tool" &
+  loaders+=($!)
+  env "$mark=1" "$tool" work --queue load --exec true --concurrency 2 >/dev/null 2>"$scratch/worker" &
+done
+runs 1 "$ours"
+upgrade_says 'as before' # the others know no more
+if [ "$known" -lt 3 ]; then
+  trace_is null || fail 'a trace is stored although the other nodes do not know traces'
+else
+  trace_is 00-t || fail 'a trace is not stored in a cluster of two releases that both know traces'
+fi
+leads_and_sends 1 3 "$before"
+everything old "$release/lib"
+agree
+leads_and_sends 2 1 "$ours"
+everything new "$(dirname "$build")/release" # which has our libkathikon.so.1
+agree
+runs 3 "$ours"
+runs 1 "$before" # and back
+runs 2 "$ours"
+agree
+runs 1 "$ours"
+touch "$scratch/stop"
+wait "${loaders[@]}"
+[ ! -s "$scratch/refused" ] || fail "$(sort "$scratch/refused" | uniq -c | head -n 3)"
+acked=$(wc -l <"$scratch/acked")
+all_done() {
+  [ "$("$kathikon" --json queues show load | jq .counts.completed)" = "$acked" ]
+}
+within 30 all_done || fail "of $acked jobs not all are completed: $("$kathikon" queues show load)"
+agree
+passed "two releases at work together, and back: $acked jobs, none refused, none lost; all nodes agree"
+
+# ---- The level rises, for good ----
+within 10 offers "$level" || fail 'the cluster does not say that it could rise'
+"$kathikon" cluster status >"$scratch/out"
+expect_text "$scratch/out" 'kathikon cluster upgrade'
+grep -q "event=upgrade_possible level=$level" "$scratch"/c/?.log || fail 'no leader says that the cluster could rise'
+"$kathikon" cluster upgrade >"$scratch/out" 2>&1 </dev/null && fail 'the level was raised without being asked'
+expect_text "$scratch/out" 'no node can go back'
+node_stop c 3
+"$kathikon" --yes --timeout 2s cluster upgrade >"$scratch/out" 2>&1 && fail 'the level was raised while a node was away'
+expect_text "$scratch/out" 'node 3 does not say what it knows'
+starts 3 "$ours"
+upgrade_says "feature level $level, was $known"
+node_stop c 3
+kathikond_3=$before node_start c 3
+# shellcheck disable=SC2154 # node_start sets it
+has_ended() {
+  ! kill -0 "$pid_c_3" 2>/dev/null
+}
+within 20 has_ended || fail 'a release that does not know the level goes on'
+wait "$pid_c_3" && fail 'it ended with 0'
+expect_text "$scratch/c/3.log" "feature level $level, and this kathikond knows only $known"
+starts 3 "$ours"
+within 15 trace_is 00-t || fail 'a trace is not stored'
+everything raised "$release/lib"
+agree
+passed "feature level $level is switched on once all nodes know it; the earlier release refuses it, and its programs work on"

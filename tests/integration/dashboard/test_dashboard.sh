@@ -1,0 +1,48 @@
+#!/usr/bin/env bash
+# The dashboard in a real browser: the tests lie in dashboard/. With names of tests as arguments, these alone.
+#
+#   KTH_PICTURES=FOLDER   keeps a picture of each page there, in both themes and both widths, for people to look at. That takes
+#                         some minutes more, in which dashboard.png comes to be, which is in deploy/
+#   KTH_BULK=NUMBER       of failed jobs that are retried at once: 5000
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+# shellcheck source=tests/integration/shell/cluster.sh
+. "$root/tests/integration/shell/cluster.sh"
+cd "$root/tests/integration/dashboard" || exit 1
+
+cluster_make empty 1
+cluster_make busy 1
+cluster_make shop 1
+cluster_make club 1
+cluster_make crowd 1
+cluster_make lost 3
+for node in 1 2 3; do node_start lost "$node"; done
+cluster_start empty 1
+cluster_start busy 1
+cluster_start shop 1
+cluster_start club 1
+cluster_start crowd 1
+
+# Of three nodes one is left: nobody leads, and there is still something to see.
+within 30 cluster_serves "${nodes_lost:?}" || fail 'the cluster lost does not serve'
+"$kathikon" --nodes "$nodes_lost" enqueue mail.send --queue mail >"$scratch/id" || fail 'nothing was enqueued'
+first=${nodes_lost%%,*}
+knows_job() {
+  "$kathikon" --nodes "$first" --json stats --stale | jq -e '.counts.available == 1' >/dev/null
+}
+within 30 knows_job || fail 'node 1 does not hear of the job'
+disown -a # two are killed, which is no news
+kill -KILL "${pid_lost_2:?}" "${pid_lost_3:?}"
+
+http_of() {
+  printf 'http://127.0.0.1:%d' $((${1##*:} + 80))
+}
+KTH_EMPTY=$(http_of "${nodes_empty:?}")
+KTH_BUSY=$(http_of "${nodes_busy:?}")
+KTH_SHOP=$(http_of "${nodes_shop:?}")
+KTH_CLUB=$(http_of "${nodes_club:?}")
+KTH_CROWD=$(http_of "${nodes_crowd:?}")
+KTH_LOST=$(http_of "$first")
+export KTH_EMPTY KTH_BUSY KTH_SHOP KTH_CLUB KTH_CROWD KTH_LOST HOME=$scratch
+[ $# -gt 0 ] || set -- discover
+env "$mark=1" /usr/bin/python3 -B -m unittest "$@" 2>&1 || fail 'see above'

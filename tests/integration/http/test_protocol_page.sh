@@ -1,0 +1,25 @@
+#!/usr/bin/env bash
+# client/protocol.md: its commands are run as they stand, and the answers are what the page says.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+
+pick_port
+env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>"$scratch/log" &
+export KATHIKON_NODES=127.0.0.1:$port KATHIKON_HTTP=127.0.0.1:$((port + 80))
+"$kathikon" --timeout "$((30 * factor))s" cluster wait >"$scratch/said" 2>&1 || fail "no node: $(cat "$scratch/said")"
+
+awk '/^```sh run/ { on = 1; next } /^```/ { on = 0 } on' "$root/client/protocol.md" >"$scratch/run.sh"
+timeout $((60 * factor)) bash -e "$scratch/run.sh" >"$scratch/out" 2>&1 || fail "a command of the page failed: $(cat "$scratch/out")"
+
+# An answer a line, in the order of the page.
+jq -es '
+  (.[0] | .outcome == "new") and (.[1] | .outcome == "exists") and
+  (.[2] | .new == 1 and .refused == 1 and .errors[0].line == 2) and
+  (.[3] | .state == "available" and .args.to == "ada@example.org") and
+  (.[4] | .number > 0 and .wish == null) and
+  (.[5].jobs[0].token == .[6].jobs[0].token) and (.[5].jobs[0].id == .[0].id) and
+  (.[7].jobs[0] | .cancel_requested == false) and
+  (.[8] | .state == "completed") and
+  (.[9].jobs | length == 1) and
+  (.[10] | .released == 1) and length == 11' "$scratch/out" >"$scratch/said" 2>&1 || fail "other answers: $(cat "$scratch/said" "$scratch/out")"
+passed 'the page for other languages'

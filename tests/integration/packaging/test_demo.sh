@@ -1,0 +1,76 @@
+#!/usr/bin/env bash
+# deploy/run-demo as people call it: with the file that is shipped and with others, good and bad. It must prove what it says, and
+# leave nothing behind.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "$0")/../shell/common.sh"
+# shellcheck source=tests/integration/shell/demo.sh
+. "$root/tests/integration/shell/demo.sh"
+cd "$root" || exit 1
+
+# ---- It proves what it says ----
+
+demo
+expect_code 0
+expect_text "$out" '60 jobs in the file, 60 jobs in the cluster'
+expect_text "$out" '60 ids looked up: each has ended, and its history has exactly one end'
+expect_text "$out" '59 completed, 1 discarded, 0 cancelled; 1 needed more than one attempt'
+expect_text "$out" 'nodes 1, 2 and 3: index '
+grep -qE 'kill -9 of process [0-9]+, the leader \(node [123]\)' "$out" || fail 'nobody was killed'
+grep -qE 'node [123] leads; the next command was acknowledged [0-9]+\.[0-9]{2} s after the kill' "$out" ||
+  fail 'no new leader is shown'
+expect_nothing_left
+passed 'the shipped jobs end exactly once, and nothing is left'
+
+cat >"$scratch/my jobs.jsonl" <<'JOBS'
+{"worker":"w","args":{"n":12345678901234567}}
+
+  {"id":"0190aaaabbbb7ccc8dddeeeeffff0001","worker":"w","queue":"a/b","args":[1,"two"],"schedule_in_ms":300}
+{"worker":"w","queue":"c","max_attempts":1,"args":{"trouble":"first attempt times out"}}
+JOBS
+demo JOBS="$scratch/my jobs.jsonl"
+expect_code 0
+expect_text "$out" '3 jobs in the file, 3 jobs in the cluster'
+expect_text "$out" '2 completed, 1 discarded, 0 cancelled; 0 needed more than one attempt'
+printf '\xef\xbb\xbf[{"worker": "only",\r\n "args": {"a": 1}}]\r\n' >"$scratch/array"
+demo JOBS="$scratch/array"
+expect_code 0
+expect_text "$out" '1 ids looked up'
+printf '{"worker":"only"}' >"$scratch/one"
+demo JOBS="$scratch/one"
+expect_code 0
+expect_text "$out" '1 ids looked up'
+expect_nothing_left
+passed 'a file of your own: blank lines, ids, other queues, no end of line, one job only'
+
+# ---- Files that are no good: words, nothing started, or nothing left running ----
+
+bad_file() {
+  local text=$1
+  shift
+  printf '%s\n' "$@" >"$scratch/bad.jsonl"
+  demo JOBS="$scratch/bad.jsonl"
+  expect_code 1
+  expect_text "$out" "$text"
+}
+demo JOBS="$scratch/missing.jsonl"
+expect_code 1
+expect_text "$out" "there is no file $scratch/missing.jsonl"
+demo JOBS="$scratch"
+expect_code 1
+expect_text "$out" 'is no file'
+bad_file 'holds no job' ''
+bad_file 'line 2 is no JSON object' '{"worker":"w"}' '{"worker":'
+bad_file 'line 3 is no JSON object: ["w"]' '' '{"worker":"w"}' '["w"]'
+bad_file 's ahead; this demo waits for all of them, at most 600 s' '{"worker":"w","schedule_in_ms":900000}'
+expect_nothing_left
+bad_file 'line 2' '{"worker":"w"}' '{"worker":"w","priority":70000}'
+expect_text "$out" 'priority'
+expect_folder_kept
+bad_file 'an id stands twice' '{"id":"0190aaaabbbb7ccc8dddeeeeffff0001","worker":"w"}' \
+  '{"id":"0190aaaabbbb7ccc8dddeeeeffff0001","worker":"w"}'
+expect_folder_kept
+demo KTH_BUILD="$scratch"
+expect_code 1
+expect_text "$out" 'run make first'
+expect_nothing_left
+passed 'files that are no good are refused with the line and the reason'

@@ -1,0 +1,192 @@
+#!/usr/bin/env bash
+# What deploy/ and `make install` ship: configurations that start, an installation that is complete, a unit that systemd
+# reads, and what deploy/README.md says of events, exit codes and files.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "$0")/../shell/common.sh"
+cd "$root" || exit 1
+readme=deploy/README.md
+events=deploy/events.md
+
+# ---- The configurations ----
+
+for file in deploy/config/*.conf; do
+  "$kathikond" --config "$file" --check-config >"$scratch/out" 2>&1 || fail "$file: $(cat "$scratch/out")"
+done
+
+# One that is shipped, as it is but for ports and folder, which belong to this test.
+pick_port
+env "$mark=1" "$kathikond" --config deploy/config/single.conf --data "$scratch/single" \
+  --listen_client "127.0.0.1:$port" --listen_http 127.0.0.1:0 2>"$scratch/single.log" &
+single=$!
+stats_answer() {
+  "$kathikon" --nodes "$1" --timeout 2s stats >/dev/null 2>&1
+}
+within 20 stats_answer "127.0.0.1:$port" || fail "single.conf: $(cat "$scratch/single.log")"
+[ "$(stat -c %a "$scratch/single")" = 700 ] || fail 'the data folder is not 0700'
+kill -TERM "$single"
+wait "$single" || fail "exit code $? after SIGTERM instead of 0"
+
+members='' nodes=''
+for node in 1 2 3; do
+  pick_port
+  members+="${members:+ }$node=127.0.0.1:$port"
+done
+pids=()
+for node in 1 2 3; do
+  pick_port
+  nodes+="${nodes:+,}127.0.0.1:$port"
+  env "$mark=1" "$kathikond" --config "deploy/config/node$node.conf" --data "$scratch/node$node" --members "$members" \
+    --listen_client "127.0.0.1:$port" --listen_http 127.0.0.1:0 2>"$scratch/node$node.log" &
+  pids+=($!)
+done
+within 30 stats_answer "$nodes" || fail "node1..3.conf: $(tail -n 3 "$scratch"/node?.log)"
+"$kathikon" --nodes "$nodes" --json cluster status >"$scratch/out" || fail 'cluster status'
+[ "$(jq '.members | length' "$scratch/out")" = 3 ] || fail "not three members: $(cat "$scratch/out")"
+passed 'the configurations that are shipped start, alone and as three'
+
+# ---- What the README of deploy says ----
+
+for name in $(cd "$scratch/node1" && ls); do
+  case $name in
+  wal-*) name='wal-\*' ;;
+  snapshot-*) name='snapshot-\*' ;;
+  esac
+  grep -q "^| .*\`$name\`" "$readme" || fail "$readme does not say what the file $name is"
+done
+
+kill -TERM "${pids[@]}"
+for pid in "${pids[@]}"; do wait "$pid" || fail "a node of three ended with $? after SIGTERM"; done
+
+# expect_end CODE EVENT ARGUMENT...: the node ends with the code, and the README has a line about it.
+expect_end() {
+  local wanted=$1 event=$2 code
+  shift 2
+  timeout -k 5 $((20 * factor)) "$kathikond" "$@" >"$scratch/out" 2>&1
+  code=$?
+  [ "$code" -eq "$wanted" ] || fail "kathikond $*: exit code $code instead of $wanted: $(cat "$scratch/out")"
+  grep -q "^| $wanted |" "$readme" || fail "$readme says nothing about exit code $wanted"
+  [ -z "$event" ] && return 0
+  expect_text "$scratch/out" "event=$event"
+}
+expect_end 64 '' --no-such-option
+expect_end 78 '' --data "$scratch/x" --listen_client 0.0.0.0:7600
+expect_end 78 '' --data "$scratch/x" --members '1=10.0.0.1:7700 2=10.0.0.2:7700 3=10.0.0.3:7700'
+expect_end 73 data_folder_refused --data "$scratch/no/such/folder"
+expect_end 73 data_folder_refused --data "$scratch/single" --node_id 2
+pick_port
+env "$mark=1" "$kathikond" --data "$scratch/busy" --listen_client "127.0.0.1:$port" 2>"$scratch/busy.log" &
+busy=$!
+within 20 contains "$scratch/busy.log" 'event=ready' || fail "the node does not start: $(cat "$scratch/busy.log")"
+expect_end 73 data_folder_refused --data "$scratch/busy"
+expect_end 69 client_port_refused --data "$scratch/x" --listen_client "127.0.0.1:$port"
+expect_end 69 http_port_refused --data "$scratch/x" --listen_client 127.0.0.1:0 --listen_http "127.0.0.1:$port"
+kill -TERM "$busy"
+wait "$busy" || fail "exit code $? after SIGTERM instead of 0"
+
+# A killed process holds its folder and its ports until its last thread is gone, and whoever starts the next does not wait.
+for end in folder port; do
+  rm -f "$scratch/busy.log" "$scratch/next.log" # what the last ones said
+  env "$mark=1" "$kathikond" --data "$scratch/busy" --listen_client "127.0.0.1:$port" 2>"$scratch/busy.log" &
+  busy=$!
+  within 20 contains "$scratch/busy.log" 'event=ready' || fail "the node does not start: $(cat "$scratch/busy.log")"
+  data=$scratch/busy
+  [ "$end" = folder ] || data=$scratch/next
+  env "$mark=1" "$kathikond" --data "$data" --listen_client "127.0.0.1:$port" 2>"$scratch/next.log" &
+  next=$!
+  within 20 contains "$scratch/next.log" 'event=waiting' || fail "the $end is not waited for: $(cat "$scratch/next.log")"
+  kill -KILL "$busy"
+  within 20 contains "$scratch/next.log" 'event=ready' || fail "the $end is given up: $(cat "$scratch/next.log")"
+  kill -TERM "$next"
+  wait "$next" || fail "exit code $? after SIGTERM instead of 0"
+  wait "$busy" 2>/dev/null
+done
+
+# Each event that the sources log stands in the page, and no other. Their names are written there with "event=" before them.
+grep -rhoE --include='*.c' '"event=[a-z_]+' node rpc | sed 's/"event=//' | sort -u >"$scratch/logged"
+grep '^| .event=' "$events" | cut -d '|' -f 2 | grep -oE 'event=[a-z_]+' | sed 's/event=//' | sort >"$scratch/explained"
+[ "$(wc -l <"$scratch/logged")" -gt 50 ] || fail 'the sources log hardly anything'
+diff "$scratch/logged" "$scratch/explained" >"$scratch/out" || fail "the sources (<) and $events (>) differ: $(cat "$scratch/out")"
+grep -rn --include='*.c' 'event=%' node rpc && fail 'the name of an event cannot be found in the sources'
+passed 'exit codes, events and files are those that the pages explain'
+
+# ---- make install ----
+
+# A path below this folder, for make takes a blank in a path for its end.
+env -u MAKEFLAGS make -s install "BUILD=$(realpath --relative-to=. "${build%/*}")" "VARIANT=${build##*/}" DESTDIR="$scratch/root" PREFIX=/opt/kathikon >"$scratch/out" 2>&1 ||
+  fail "make install: $(cat "$scratch/out")"
+to=$scratch/root/opt/kathikon
+version=$(sed -n 's/^#define KTH_VERSION "\(.*\)"/\1/p' client/include/kathikon/kathikon.h)
+[ "$("$to/sbin/kathikond" --version)" = "kathikond $version" ] || fail 'the installed kathikond does not know its version'
+"$to/bin/kathikon" --version >/dev/null || fail 'the installed kathikon does not run'
+for page in "$to"/share/man/man1/kathikon.1 "$to"/share/man/man8/kathikond.8; do
+  mandoc -T lint -W error "$page" || fail "$page"
+done
+cat >"$scratch/user.c" <<'SOURCE'
+#include <kathikon/kathikon.h>
+#include <stdio.h>
+int main(void)
+{
+    struct kth_client_options options;
+    struct kth_client *client = NULL;
+    const char *why = NULL;
+    kth_client_options_init(&options);
+    if (kth_client_open(&options, &client, &why) != KTH_OK) return 1;
+    kth_client_close(client, 0);
+    puts(kth_status_text(KTH_OK));
+    return 0;
+}
+SOURCE
+sanitize=
+[ "${build##*/}" != asan ] || sanitize=-fsanitize=address,undefined
+for compiler in 'cc -xc -std=c11' 'c++ -xc++ -std=c++11'; do
+  # shellcheck disable=SC2046,SC2086 # lists of flags
+  $compiler -Wall -Wextra -Werror "$scratch/user.c" -xnone $sanitize -o "$scratch/user" \
+    $(PKG_CONFIG_PATH=$to/lib/pkgconfig pkg-config --cflags --libs libkathikon |
+      sed "s|/opt/kathikon|$to|g") || fail "a program with the installed library: $compiler"
+  [ "$(LD_LIBRARY_PATH=$to/lib "$scratch/user")" = success ] || fail 'a program with the installed library does not run'
+done
+[ -z "$(nm -g --defined-only "$to/lib/libkathikon.a" 2>/dev/null | awk 'NF == 3 && $3 !~ /^kth_/ { print $3 }')" ] ||
+  fail 'the library shows names that are not its face'
+passed 'make install is complete: programs, manual pages, and a library that C and C++ can use'
+
+expect_text "$to/lib/systemd/system/kathikond.service" 'ExecStart=/opt/kathikon/bin/kathikond '
+if command -v systemd-analyze >/dev/null; then
+  mkdir "$scratch/units"
+  for unit in "$to"/lib/systemd/system/*; do
+    sed "s|/opt/kathikon|$to|; /^Documentation=/d" "$unit" >"$scratch/units/${unit##*/}"
+  done
+  systemd-analyze verify "$scratch"/units/* >"$scratch/out" 2>&1 || fail "the units: $(cat "$scratch/out")"
+  [ ! -s "$scratch/out" ] || fail "the units: $(cat "$scratch/out")"
+  passed 'the units are such that systemd reads them without a word'
+fi
+CFLAGS=$sanitize deploy/install-check "$scratch/root" /opt/kathikon /opt/kathikon/lib >"$scratch/out" 2>&1 || fail "$(cat "$scratch/out")"
+for shell in bash zsh; do
+  "$to/bin/kathikon" completion "$shell" >"$scratch/completion" || fail "completion $shell"
+done
+cmp -s "$scratch/completion" "$to/share/zsh/vendor-completions/_kathikon" || fail 'the installed completion is another one'
+# shellcheck disable=SC2016 # the words are for the other shell
+words=$(bash --norc -c '. "$1"; COMP_WORDS=(kathikon queues pa); COMP_CWORD=2; _kathikon; echo "${COMPREPLY[@]}"' _ \
+  "$to/share/bash-completion/completions/kathikon") || fail 'the completion does not run'
+[ "$words" = pause ] || fail "'kathikon queues pa' is completed as '$words'"
+passed 'make install, and programs built with what it installed, shared and static'
+
+while read -r _ place target; do
+  [ -e "${place%/*}/$target" ] || fail "installed, $place has a dead link to $target"
+done < <(find "$to/share/doc" -name '*.md' -exec awk -f tests/lint/markdown.awk {} +)
+for name in runbooks/restore.md monitoring/alerts.yaml; do
+  [ -s "$to/share/doc/kathikon/deploy/$name" ] || fail "$name is not installed"
+done
+"$to/bin/kathikon-make-certs" "$scratch/certs" ca >/dev/null || fail 'kathikon-make-certs'
+passed 'the installed pages have no dead links'
+
+# ---- The unit ----
+
+if command -v systemd-analyze >/dev/null; then
+  for unit in "$to"/lib/systemd/system/*.service; do
+    exposure=$(systemd-analyze security --offline=true --no-pager "$unit" 2>/dev/null |
+      sed -n 's/.*Overall exposure level for [^:]*: \([0-9.]*\).*/\1/p')
+    awk -v e="${exposure:-10}" 'BEGIN { exit !(e <= 2.0) }' || fail "the exposure of ${unit##*/} is $exposure, over 2.0"
+    grep -qx 'LimitCORE=0' "$unit" || fail "${unit##*/}: a core dump may hold tokens"
+  done
+  passed 'the units: exposure 2.0 at most by systemd-analyze security, and no core dumps'
+fi

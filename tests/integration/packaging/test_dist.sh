@@ -1,0 +1,98 @@
+#!/usr/bin/env bash
+# All that `make dist` makes: sums that hold, sources that are complete, and the packages for Python and JavaScript, installed
+# elsewhere, where one does a job of the other. deb_check.sh installs the rest, in new systems.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+cd "$root" || exit 1
+export HOME=$scratch npm_config_cache=$scratch/npm npm_config_update_notifier=false
+version=$(sed -n 's/^#define KTH_VERSION "\(.*\)"/\1/p' client/include/kathikon/kathikon.h)
+dist=$scratch/dist
+unset MAKEFLAGS MAKEOVERRIDES
+
+# quietly COMMAND...: its words are shown if it fails.
+quietly() {
+  "$@" >"$scratch/said" 2>&1 || fail "$*: $(tail -n 20 "$scratch/said")"
+}
+
+# In the place of the Debian packages, which take a minute to make and to check: deb_check.sh has real ones.
+mkdir "$scratch/deb"
+for package in kathikon kathikond libkathikon1 libkathikon-dev; do echo "$package" >"$scratch/deb/${package}_${version}_all.deb"; done
+deploy/container/fit >"$scratch/deb/Containerfile"
+quietly deploy/dist/build "$scratch" "$version" "$build"
+(cd "$dist" && quietly sha256sum --strict --check SHA256SUMS) || exit 1
+[ "$(find "$dist" -type f | wc -l)" -eq $(($(wc -l <"$dist/SHA256SUMS") + 1)) ] || fail "files without a sum: $(ls -R "$dist")"
+for file in "$dist"/{kathikon-*.{tar.gz,whl,tgz,gem},{kathikon,container/kathikond}_*.deb,container/compose.yaml}; do
+  [ -s "$file" ] || fail "there is no $file"
+done
+passed 'a release is complete, and its sums hold'
+
+# What scanners read, by the schema's required fields; each version is that of the package which the program was linked with.
+sbom=$dist/kathikon-$version.cdx.json
+jq -e --arg version "$version" '.bomFormat == "CycloneDX" and .specVersion == "1.5" and .metadata.component.version == $version
+  and all(.metadata.component, .components[]; .type and .name) and (.dependencies[0] | .ref == "kathikon" and
+  (.dependsOn | length) > 5) and .dependencies[0].dependsOn == [.components[]."bom-ref"]' "$sbom" >/dev/null || fail "$(cat "$sbom")"
+jq -r '.components[] | "\(.name) \(.version)"' "$sbom" | sort >"$scratch/parts"
+for library in $(ldd "$kathikond" | awk '$1 ~ /^lib(uv|gnutls|microhttpd)\.so/ { print $3 }'); do
+  package=$(dpkg -S "*/$(basename "$(realpath "$library")")" | cut -d : -f 1)
+  grep -qxF "$(dpkg-query -W -f '${Package} ${Version}\n' "$package")" "$scratch/parts" || fail "no $package in: $(cat "$scratch/parts")"
+done
+grep -q '^libraft-dev 0\.22\.1' "$scratch/parts" || fail "another libraft than the build takes: $(cat "$scratch/parts")"
+passed 'the SBOM names the libraries, and the libraft that is linked in'
+
+# All that make wants is there, and one test of it compiles; deb_check.sh builds the programs.
+mkdir "$scratch/elsewhere"
+tar -xzf "$dist/kathikon-$version.tar.gz" -C "$scratch/elsewhere"
+(cd "$scratch/elsewhere" && tar -xzf "$dist/kathikon-elixir-$version.tar.gz") || exit 1
+diff -r "$scratch/elsewhere"/kathikon-{"elixir-$version","$version/client/elixir"} || fail 'the package for Elixir is another one'
+quietly make -C "$scratch/elsewhere/kathikon-$version" -n all tests install
+quietly make -C "$scratch/elsewhere/kathikon-$version" build/release/tests/unit/raft_fsm/base/test_job_id.o
+passed 'the sources are complete, without git'
+
+pick_port
+env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>"$scratch/log" &
+export KATHIKON_NODES=127.0.0.1:$port KATHIKON_TIMEOUT=$((30 * factor))s
+quietly /usr/bin/python3 -m venv "$scratch/python"
+quietly "$scratch/python/bin/pip" install --no-index "$dist"/*.whl
+cd "$scratch/elsewhere" || exit 1
+echo '{"type": "module"}' >package.json
+quietly npm install --offline --no-audit --no-fund "$dist"/*.tgz
+cat >worker.js <<'JS'
+import {Worker} from "kathikon/worker";
+await new Worker({queues: ["sums"]}).handle("add", ({a, b}) => a + b).run();
+JS
+env "$mark=1" node worker.js >"$scratch/worker.log" 2>&1 &
+unless_hung "$scratch/python/bin/python" -c 'from kathikon import Client, NewJob
+job = Client().enqueue(NewJob("add", {"a": 1, "b": 2}).with_options(queue="sums"))
+assert job.result() == 3' >"$scratch/said" 2>&1 || fail "no sum: $(cat "$scratch/said" "$scratch/worker.log")"
+passed 'a job of the package for Python is done by the one for JavaScript'
+
+tar -xzf "$dist/kathikon-go-$version.tar.gz"
+cat >sum.go <<'GO'
+package main
+
+import (
+	"context"
+
+	"kathikon"
+)
+
+func main() {
+	client, err := kathikon.NewClient(kathikon.Config{})
+	if err != nil {
+		panic(err)
+	}
+	add := kathikon.NewTask[map[string]int, int]("add", kathikon.Options{Queue: "sums"})
+	job, err := add.Enqueue(context.Background(), client, map[string]int{"a": 1, "b": 2})
+	if err != nil {
+		panic(err)
+	}
+	if sum, err := job.Result(context.Background()); sum != 3 {
+		panic(err)
+	}
+}
+GO
+export GOCACHE=${build%/*}/go GOPROXY=off GOTOOLCHAIN=local
+quietly go mod init sums
+quietly go mod edit -require=kathikon@v0.0.0 -replace="kathikon=$PWD/kathikon-go-$version"
+quietly timeout $((60 * factor)) go run sum.go
+passed 'and one of the package for Go'

@@ -1,0 +1,202 @@
+#!/usr/bin/env bash
+# kathikon relay --spool and the programs that write there: what becomes of files and jobs, rights, full disks.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+cd "$scratch" || exit 1
+spool=$scratch/spool
+
+pick_port
+http=$port
+pick_port
+export KATHIKON_NODES=127.0.0.1:$port KATHIKON_URL=http://127.0.0.1:$http KATHIKON_TIMEOUT=$((30 * factor))s
+node_start() {
+  env "$mark=1" "$kathikond" --data node --listen_client "$KATHIKON_NODES" --listen_http "127.0.0.1:$http" 2>>log &
+  node=$!
+  within 30 "$kathikon" --timeout 1s stats >/dev/null 2>&1 || fail "the node does not serve: $(tail -n 3 log)"
+}
+# once [OPTION...]: what is there is relayed, and the words are in the file said.
+once() {
+  "$kathikon" relay --spool "$spool" --exit-when-idle 100ms "$@" 2>said || fail "relay: $(cat said)"
+}
+status() { # FILTER
+  "$kathikon" --json relay --spool "$spool" --status | jq -r "$1"
+}
+id_of() { # NUMBER
+  printf '%032x' "$1"
+}
+line() { # NUMBER [KEYS]
+  printf '{"id":"%032x","worker":"w"%s}\n' "$1" "${2:-}"
+}
+has() { # NUMBER
+  "$kathikon" show "$(id_of "$1")" >/dev/null 2>&1
+}
+
+# ---- Producers want a folder that a relay has made ----
+
+"$kathikon" enqueue w --spool "$spool" 2>said
+[ $? -eq 2 ] || fail "there is no folder, and enqueue says $(cat said)"
+expect_text said 'kathikon relay --spool makes it'
+"$kathikon" relay --spool "$spool" --status 2>said
+[ $? -eq 4 ] || fail "there is no folder, and --status says $(cat said)"
+node_start
+once
+expect_text said "event=connected spool=$spool"
+[ "$(stat -c %a "$spool")" = 700 ] || fail "the folder has the rights $(stat -c %a "$spool")"
+group=$(id -gn)
+once --group "$group"
+[ "$(stat -c '%a %G' "$spool")" = "2770 $group" ] || fail "for a group the folder has the rights $(stat -c '%a %G' "$spool")"
+"$kathikon" relay --spool "$spool" --group 'no such' 2>said
+[ $? -eq 2 ] || fail "a group that there is not, and the relay says $(cat said)"
+passed 'the relay makes the folder'
+
+# ---- While the cluster is there, nothing is written; else the call returns all the same ----
+
+before=$("$kathikon" enqueue w --spool "$spool") || fail 'enqueue'
+"$kathikon" show "$before" >/dev/null || fail 'the cluster is there, and has no job'
+kill "$node" && wait "$node"
+id=$("$kathikon" --timeout 300ms enqueue w --in 1h --unique k --unique-until 10m --spool "$spool" 2>said) || fail "enqueue: $(cat said)"
+expect_text said 'waits in'
+printf '%s\n' "{\"worker\":\"a\",\"tags\":[\"x\",\"y\"],\"after\":[\"$before\"]}" '{"worker":"b"}' |
+  "$kathikon" --json --timeout 300ms enqueue --jsonl - --spool "$spool" >out 2>said ||
+  fail "enqueue --jsonl: $(cat said)"
+[ "$(jq -r .outcome out | sort | uniq -c | tr -s ' ')" = ' 2 spooled' ] || fail "--jsonl says $(cat out)"
+"$kathikon" --timeout 300ms enqueue w --batch "$(id_of 1)" --spool "$spool" 2>/dev/null
+[ $? -eq 4 ] || fail 'a job of a batch is spooled'
+[ "$(status .waiting)" = 2 ] || fail "two calls wrote $(ls "$spool")"
+[ "$(stat -c %a "$spool"/*.jobs | sort -u)" = 640 ] || fail 'a relay of the group may not read the files'
+node_start
+once
+expect_text said 'event=did new=3 known=0 duplicate=0 refused=0'
+[ "$("$kathikon" --json show "$id" | jq -r .state)" = scheduled ] || fail 'the delay is lost'
+job=$("$kathikon" --json show "$(jq -r 'select(.line == 1).id' out)" | jq -c '[.state, .tags, .after]')
+[ "$job" = "[\"scheduled\",[\"x\",\"y\"],[\"$before\"]]" ] || fail "tags and the job before it became $job"
+[ "$(status .waiting)" = 0 ] || fail "files stay: $(ls "$spool")"
+passed 'jobs that no node took come later'
+
+# ---- A first try may have arrived: then what is written is the same job ----
+
+cat >twice.py <<'PYTHON'
+import sys
+from kathikon import Client, NewJob, Options, Spool
+
+job = NewJob("python", {"n": 1.5, "ä": None}, Options("q", 3, meta={"n": [1, "ä"]}, tags=["a"], unique="p", unique_until=60, lease=90, max_attempts=4))
+Client().enqueue(job)
+Spool(sys.argv[1]).enqueue(job)
+PYTHON
+cat >twice.mjs <<JAVASCRIPT
+import {Client, Spool, newJob} from "$root/client/javascript/lib/index.js";
+
+const job = newJob("javascript", {n: 1.5, "ä": null}, {meta: null, at: Date.now() + 60000, tags: ["a"], unique: "j", uniqueUntil: 60000, queue: "q"});
+await new Client().enqueue(job);
+await new Spool(process.argv[2]).enqueue(job);
+JAVASCRIPT
+PYTHONPATH=$root/client/python /usr/bin/python3 twice.py "$spool" || fail 'the producer in Python'
+node twice.mjs "$spool" || fail 'the producer in JavaScript'
+once
+expect_text said 'event=did new=0 known=2 duplicate=0 refused=0'
+passed 'a job that had arrived is the same one'
+
+# ---- Each answer has its end ----
+
+{ line 1; line 2 ',"priority":-1'; line 3 ',"unique_key":"k"'; echo 'no JSON'; printf '{"worker":"w"}\n'; line 4; } >"$spool/b.jobs"
+{ line 5; line 1; } >"$spool/a.jobs"
+mkfifo "$spool/pipe.jobs"
+ln -s /etc/shadow "$spool/link.jobs"
+for ((i = 0; i < 1001; i++)); do line $((i + 2000)); done >"$spool/long.jobs"
+: >"$spool/none.jobs"
+line 6 >"$spool/.left.jobs"
+touch -d '2 hours ago' "$spool/.left.jobs"
+line 7 >"$spool/.new.jobs"
+once
+expect_text said 'event=did new=3 known=1 duplicate=1 refused=6'
+expect_text said 'event=refused rows=3 file=b.jobs why=priority: a number from 0 to 65535 is wanted'
+for i in 1 4 5; do has "$i" || fail "job $i is missing"; done
+[ "$(cd "$spool" && echo ./* .[a-z]*)" = './refused .new.jobs' ] || fail "this is left: $(ls -A "$spool")"
+[ "$(cd "$spool/refused" && echo *.jobs)" = 'b.jobs link.jobs long.jobs pipe.jobs' ] || fail "refused: $(ls "$spool/refused")"
+[ "$(sed -n 2p "$spool/refused/b.jobs")" = 'no JSON' ] || fail "refused: $(cat "$spool/refused/b.jobs")"
+expect_text "$spool/refused/b.why" 'id: is missing'
+expect_text "$spool/refused/long.why" 'more than 1,000 lines'
+[ "$(status .refused)" = 4 ] || fail '--status counts other refused files'
+sed -i 's/-1/1/' "$spool/refused/b.jobs" && mv "$spool/refused/b.jobs" "$spool"
+once
+has 2 || fail 'a job that was mended does not come'
+[ -e "$spool/refused/b.jobs" ] || fail 'what was not mended is lost'
+rm -r "$spool/refused"
+passed 'each answer of the cluster has its end, and refused jobs go back mended'
+
+# ---- A job may wait for one before it, also if they do not fit one request ----
+
+for i in 1 2 3; do
+  line "30$i" ",\"args_text\":\"$(head -c 900000 /dev/zero | tr '\0' x)\"$([ "$i" = 1 ] || printf ',"after":["%s"]' "$(id_of "30$((i - 1))")")"
+done >"$spool/1.jobs"
+once
+expect_text said 'new=3 known=0 duplicate=0 refused=0'
+passed 'large jobs keep their order'
+
+# ---- Two relays take turns; many files ----
+
+for ((i = 0; i < 1500; i++)); do line $((i + 5000)) >"$spool/$i.jobs"; done
+"$kathikon" relay --spool "$spool" --exit-when-idle 500ms 2>first &
+first=$!
+"$kathikon" relay --spool "$spool" --exit-when-idle 500ms 2>second || fail "the second relay: $(cat second)"
+wait "$first" || fail "the first relay: $(cat first)"
+cat first second | grep -o 'new=[0-9]* known=[0-9]*' | awk -F '[= ]' '{ sum += $2 + $4 } END { exit sum != 1500 }' ||
+  fail "together they did $(cat first second)"
+passed 'two relays take turns'
+
+# ---- The page, the service and the manifest ----
+
+block() { # LANGUAGE
+  awk -v open="\`\`\`$1" '$0 == "```" { on = 0 } on; $0 == open { on = found = 1 } END { exit !found }' "$root/deploy/spool.md" ||
+    fail "the page has no block of $1"
+}
+alert() {
+  block sh | SPOOL=$spool PATH=$build:$PATH bash >/dev/null
+}
+alert || fail 'an alert, and nothing is wrong'
+block json >"$spool/0000000000001-0000000000000000.jobs"
+block python | sed "s|/var/lib/kathikon-spool/shop|$spool|" | PYTHONPATH=$root/client/python /usr/bin/python3 || fail 'the recipe for Python'
+echo '{}' >"$spool/bad.jobs"
+once
+expect_text said 'new=2 known=0 duplicate=0 refused=1'
+alert && fail 'no alert for a refused job'
+rm -r "$spool/refused"
+
+unit=$root/deploy/systemd/kathikon-spool@.service
+start=$(sed -n "s|^ExecStart=/usr/local/bin/kathikon \\(.*\\)/var/lib/\\(.*\\)/%i|\\1 '$spool'|p" "$unit")
+folder=$(sed -n 's|^StateDirectory=|/var/lib/|p' "$unit")
+grep -q "^ExecStart=.* --spool $folder " "$unit" || fail "the service makes $folder, and uses another folder"
+line 901 >"$spool/901.jobs"
+(
+  set -a
+  # shellcheck source=deploy/systemd/spool.conf
+  . "$root/deploy/systemd/spool.conf"
+  # shellcheck disable=SC2034 # for eval
+  KATHIKON_NODES=127.0.0.1:$port
+  eval "'$kathikon' $start --exit-when-idle 100ms" 2>said
+) || fail "the settings of the service are refused: $start: $(cat said)"
+has 901 || fail "the service does not hand over jobs: $(cat said)"
+mapfile -t command < <(/usr/bin/python3 -c 'import sys, yaml
+spec = yaml.safe_load(open(sys.argv[1]))["spec"]
+pod = spec["template"]["spec"]
+program, relay = pod["containers"]
+assert spec["selector"]["matchLabels"].items() <= spec["template"]["metadata"]["labels"].items()
+assert program["volumeMounts"] == relay["volumeMounts"] == [{"name": spec["volumeClaimTemplates"][0]["metadata"]["name"], "mountPath": "/spool"}]
+assert {"name": "KATHIKON_SPOOL", "value": relay["command"][-1]} in program["env"]
+print(*relay["command"], sep="\n")' "$root/deploy/kubernetes/spool.yaml")
+[ "${command[*]:0:3}" = 'kathikon relay --spool' ] || fail "the manifest starts something else: ${command[*]}"
+line 902 >"$spool/902.jobs"
+"$kathikon" "${command[@]:1:2}" "$spool" --exit-when-idle 100ms 2>said || fail "the manifest's command is refused: $(cat said)"
+has 902 || fail "the manifest's relay does not hand over jobs: $(cat said)"
+passed 'the page, the service and the manifest'
+
+# ---- A disk that is nearly full: the call fails as without a spool, and what is there is handed over ----
+
+kill "$node" && wait "$node"
+# shellcheck disable=SC2016 # for the inner shell
+unshare --map-root-user --mount bash -c '
+  mount -t tmpfs -o size=1m none "$2" && head -c 1000000 /dev/zero >"$2/filler" &&
+    "$1" --timeout 300ms enqueue w --spool "$2"' sh "$kathikon" "$spool" 2>said
+[ $? -eq 4 ] || fail "on a full disk enqueue says $(cat said)"
+expect_text said 'less than a tenth of its file system is free'
+passed 'a disk that is nearly full takes no jobs'

@@ -1,0 +1,180 @@
+#!/usr/bin/env bash
+# Three nodes and their clients under TLS, with certificates made as deploy/tls/README.md says: who has none, or a wrong one,
+# is refused, and certificates are replaced while the nodes run.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+cd "$root" || exit 1
+
+certs=$scratch/certs
+mkdir "$scratch/page"
+ln -s "$root/deploy" "$scratch/page/deploy"
+awk '/^```sh run/ { on = 1; next } /^```/ { on = 0 } on' deploy/tls/README.md >"$scratch/page/blocks.sh"
+[ "$(wc -l <"$scratch/page/blocks.sh")" -ge 7 ] || fail 'deploy/tls/README.md has lost its blocks'
+(cd "$scratch/page" && bash -e blocks.sh >"$scratch/out" 2>&1) || fail "a block failed: $(tail -n 3 "$scratch/out")"
+mv "$scratch/page/certs" "$certs"
+passed 'the commands of deploy/tls/README.md'
+deploy/tls/make-certs "$scratch/other" ca >/dev/null
+deploy/tls/make-certs "$scratch/other" node 1 >/dev/null
+
+peers=() clients=() nodes=()
+for i in 1 2 3; do
+  pick_port && peers[i]=$port
+  pick_port && clients[i]=$port
+done
+members="1=127.0.0.1:${peers[1]} 2=127.0.0.1:${peers[2]} 3=127.0.0.1:${peers[3]}"
+all=127.0.0.1:${clients[1]},127.0.0.1:${clients[2]},127.0.0.1:${clients[3]}
+
+start_node() { # ID [SETTING...]
+  local id=$1
+  shift
+  env "$mark=1" "$kathikond" --data "$scratch/node$id" --node_id "$id" --members "$members" \
+    --listen_client "127.0.0.1:${clients[id]}" --tls_ca "$certs/ca.crt" --tls_cert "$certs/node-$id.crt" \
+    --tls_key "$certs/node-$id.key" "$@" 2>>"$scratch/log$id" &
+  nodes[id]=$!
+}
+tool() {
+  KATHIKON_NODES=$all KATHIKON_TLS_CA=$certs/ca.crt unless_hung "$kathikon" "$@"
+}
+serves() {
+  tool stats >/dev/null 2>&1
+}
+
+for i in 1 2 3; do start_node "$i"; done
+within 20 serves || fail "no cluster under TLS: $(tail -n 3 "$scratch/log1")"
+id=$(tool enqueue mail --args '"hello"') || fail 'enqueue under TLS'
+tool work --exec cat --max-jobs 1 >/dev/null 2>&1 || fail 'work under TLS'
+[ "$(tool --json show "$id" | jq -r .state)" = completed ] || fail 'the job did not end'
+head -c 900000 /dev/zero | tr '\0' x | jq -R . >"$scratch/large"
+tool enqueue mail --args-file "$scratch/large" >/dev/null || fail 'a large job'
+passed 'jobs are stored and done under TLS'
+
+# ---- Who is refused ----
+refused() { # WORDS SETTING...
+  local words=$1 code=0
+  shift
+  env KATHIKON_NODES="$all" "$@" "$kathikon" --timeout "${timeout:-$((1 + factor))s}" stats >"$scratch/out" 2>&1 || code=$?
+  [ "$code" -ne 0 ] || fail "$* was let in"
+  expect_text "$scratch/out" "$words"
+}
+timeout=1s refused '' KATHIKON_COLOR=never
+refused 'NOT trusted' KATHIKON_TLS_CA="$scratch/other/ca.crt"
+refused 'belong together' KATHIKON_TLS_CA="$certs/ca.crt" KATHIKON_TLS_CERT="$certs/mailer.crt"
+refused '/nowhere' KATHIKON_TLS_CA=/nowhere
+passed 'clients without TLS or with another authority are refused'
+
+# ---- A node with another's certificate, and one that wants clients to have their own ----
+kill -TERM "${nodes[3]}"
+wait "${nodes[3]}" || fail 'node 3 did not stop well'
+start_node 3 --tls_cert "$certs/node-2.crt" --tls_key "$certs/node-2.key"
+code=0
+wait "${nodes[3]}" || code=$?
+[ "$code" = 78 ] || fail "node 3 with the certificate of node 2 ends with $code"
+expect_text "$scratch/log3" 'is no certificate for node-3.kathikon'
+pick_port && web=$port
+start_node 3 --tls_clients yes --http_tls yes --listen_http "127.0.0.1:$web"
+all=127.0.0.1:${clients[3]}
+mailer() {
+  KATHIKON_TLS_CERT=$certs/mailer.crt KATHIKON_TLS_KEY=$certs/mailer.key tool "$@"
+}
+serves_mailer() {
+  mailer --timeout 2s stats >/dev/null 2>&1
+}
+within 20 serves_mailer || fail "a client with a certificate is refused: $(mailer stats 2>&1)"
+tool --timeout 2s stats >/dev/null 2>&1 && fail 'a client without a certificate was let in'
+passed 'certificates say which node it is, and who may be a client'
+
+# ---- Who has a certificate for "mailer" is the user of that name, once there is one ----
+is_named() { [ "$(mailer --json whoami | jq -r .name)" = "$1" ]; }
+is_named anonymous || fail "without users he is $(mailer whoami)"
+all=127.0.0.1:${clients[1]} tool user set mailer 'enqueue:mail' --no-token 2>"$scratch/out" || fail "no user: $(cat "$scratch/out")"
+within 10 is_named mailer || fail "his certificate makes him $(mailer whoami)"
+mailer enqueue letter --queue mail >/dev/null || fail 'mailer may not enqueue'
+mailer enqueue letter --queue other >/dev/null 2>"$scratch/out" && fail 'mailer may do what his user may not'
+expect_text "$scratch/out" "user 'mailer' may not"
+all=127.0.0.1:${clients[1]} tool user delete mailer --yes 2>/dev/null || fail 'mailer stays'
+within 10 is_named anonymous || fail "without his user he is $(mailer whoami)"
+passed 'a client is the user whom his certificate names'
+
+# ---- The port for monitoring, which speaks TLS as well ----
+code() { # PATH CODE [CURL'S OPTION...]
+  local path=$1 code=$2
+  shift 2
+  [ "$(curl -s -o "$scratch/page.txt" -w '%{http_code}' --max-time $((30 * factor)) --cacert "$certs/ca.crt" \
+    --connect-to "node-3.kathikon::127.0.0.1:" "$@" "https://node-3.kathikon:$web$path")" = "$code" ]
+}
+within 10 code /healthz 200 || fail 'a probe without a certificate'
+code /metrics 403 || fail 'figures for who shows no certificate'
+expect_text "$scratch/page.txt" tls_clients
+code /metrics 200 --cert "$certs/mailer.crt" --key "$certs/mailer.key" || fail 'no figures for a client'
+expect_text "$scratch/page.txt" kathikon_is_leader
+code /metrics 403 --cert "$scratch/other/node-1.crt" --key "$scratch/other/node-1.key" || fail 'figures for a stranger'
+code /healthz 000 --cacert "$scratch/other/ca.crt" || fail 'a node of another authority is believed'
+code /healthz 000 --tls-max 1.2 || fail 'TLS 1.2 is spoken'
+curl -s -o /dev/null --max-time $((30 * factor)) "http://127.0.0.1:$web/healthz" && fail 'it is plain'
+serial() {
+  openssl s_client -connect "127.0.0.1:$web" </dev/null 2>/dev/null | openssl x509 -noout -serial
+}
+is_replaced() {
+  [ "$(serial)" = "$(openssl x509 -noout -serial -in "$certs/node-3.crt")" ]
+}
+is_replaced || fail 'the node shows a certificate that is not its own'
+rm "$certs/node-3.crt"
+deploy/tls/make-certs "$certs" node 3 >/dev/null
+is_replaced && fail 'how can it know?'
+kill -HUP "${nodes[3]}"
+within 10 is_replaced || fail 'the new certificate is not shown'
+within 10 code /healthz 200 || fail 'a probe after the reload'
+passed 'monitoring under TLS, for clients alone if so set'
+
+# ---- Other certificates while the node runs ----
+mv "$certs/node-1.key" "$certs/node-1.kept"
+echo nonsense >"$certs/node-1.key"
+kill -HUP "${nodes[1]}"
+within 10 contains "$scratch/log1" event=certificates_kept || fail 'a bad key was not told of'
+mv "$certs/node-1.kept" "$certs/node-1.key"
+cp -a "$certs" "$scratch/kept"
+kept() { [ "$(grep -c event=certificates_kept "$scratch/log1")" = "$1" ]; }
+cp "$certs/node-2.crt" "$certs/node-1.crt" && cp "$certs/node-2.key" "$certs/node-1.key"
+kill -HUP "${nodes[1]}"
+within 10 kept 2 || fail 'the certificate of another node is taken'
+cp "$scratch/other/node-1.crt" "$scratch/other/node-1.key" "$certs/"
+kill -HUP "${nodes[1]}"
+within 10 kept 3 || fail 'the certificate of another authority is taken'
+grep -q 'is no certificate for node-1.kathikon' "$scratch/log1" || fail 'nobody says what is wrong'
+"$kathikond" --data "$scratch/x" --listen_client 127.0.0.1:1 --listen_peer 127.0.0.1:2 --tls_ca "$certs/ca.crt" --tls_cert "$certs/node-1.crt" \
+  --tls_key "$certs/node-1.key" --check-config >/dev/null 2>"$scratch/out" && fail 'a node would refuse to start, and the check does not'
+expect_text "$scratch/out" 'is no certificate for node-1.kathikon'
+rm "$certs"/node-1.*
+DAYS=0 deploy/tls/make-certs "$certs" node 1 >/dev/null || fail 'no certificate that has ended'
+check_fails() {
+  ! "$kathikond" --data "$scratch/x" --listen_client 127.0.0.1:1 --listen_peer 127.0.0.1:2 --tls_ca "$certs/ca.crt" \
+    --tls_cert "$certs/node-1.crt" --tls_key "$certs/node-1.key" --check-config >/dev/null 2>"$scratch/out"
+}
+within 10 check_fails || fail 'an expired certificate passes the check' # it is valid for the rest of this second
+expect_text "$scratch/out" 'expired'
+cp "$scratch/kept/node-1.crt" "$scratch/kept/node-1.key" "$certs/"
+
+# Root may read everything; the user to whom the data folder belongs may not.
+user=$(id -un)
+mkdir "$scratch/home"
+if [ "$(id -u)" -eq 0 ]; then
+  user=nobody
+  chmod 755 "$scratch"
+  chown nobody "$scratch/home"
+else
+  chmod 000 "$certs/node-1.key"
+fi
+check_home() {
+  "$kathikond" --data "$scratch/home/data/node" --tls_ca "$certs/ca.crt" --tls_cert "$certs/node-1.crt" --tls_key "$certs/node-1.key" \
+    --check-config >/dev/null 2>"$scratch/out"
+}
+check_home && fail 'the service could not read its key, and the check does not say so'
+expect_text "$scratch/out" "user $user may not read '$certs/node-1.key'"
+chown "$user" "$certs/node-1.key" && chmod 400 "$certs/node-1.key"
+check_home || fail "the owner may not read the key: $(cat "$scratch/out")"
+passed 'a check reads the files as the service does'
+kill -HUP "${nodes[1]}"
+within 10 contains "$scratch/log1" event=certificates_read || fail 'the certificates were not read again'
+all=127.0.0.1:${clients[1]}
+within 20 serves || fail 'node 1 does not serve after a reload'
+passed 'certificates are read again while the node runs'

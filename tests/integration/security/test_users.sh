@@ -1,0 +1,185 @@
+#!/usr/bin/env bash
+# Users and tokens as who runs a cluster handles them: made, shown, given a second token, taken away; by hand and as
+# deploy/access.md says. And no token is ever found but where it belongs (case C78).
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+
+# node NAME [LEVEL]: starts one that pretends to know no more than LEVEL, and has the tool talk to it.
+node() {
+  pick_port
+  env "$mark=1" ${2:+KTH_PRETEND_LEVEL=$2} "$kathikond" --data "$scratch/$1.data" --listen_client "127.0.0.1:$port" \
+    --log_level debug 2>"$scratch/$1.log" &
+  export KATHIKON_NODES=127.0.0.1:$port
+  "$kathikon" stats >/dev/null || fail 'the node does not answer'
+}
+# refused CODE WORDS COMMAND...: the tool ends with CODE, says WORDS and prints nothing.
+refused() {
+  local wanted=$1 words=$2 code=0
+  shift 2
+  "$kathikon" "$@" >"$scratch/printed" 2>"$scratch/out" </dev/null || code=$?
+  [ "$code" -eq "$wanted" ] || fail "$* ended with $code: $(cat "$scratch/out")"
+  expect_text "$scratch/out" "$words"
+  [ -s "$scratch/printed" ] && fail "$* prints: $(cat "$scratch/printed")"
+  return 0
+}
+# is_token FILE: it holds a token and nothing else.
+is_token() {
+  [[ $(cat "$1") =~ ^kth_[0-9a-f]{64}$ ]] || fail "no token: $(cat "$1")"
+}
+# row FILTER: what jq finds in the list of users.
+row() {
+  "$kathikon" --json users | jq -c "$1"
+}
+umask 022 # as most people have it
+cd "$root" || exit 1
+
+# ---- An administrator before the first start: nobody else ever comes in ----
+pick_port
+env "$mark=1" "$kathikond" --data "$scratch/closed.data" --listen_client "127.0.0.1:$port" --first_admin "$scratch/first" \
+  --audit_log "$scratch/audit" 2>"$scratch/closed.log" &
+closed=$!
+export KATHIKON_NODES=127.0.0.1:$port
+told() { grep -q 'event=no_first_admin' "$scratch/closed.log"; }
+within 20 told || fail "a node without its administrator does not say so: $(tail -n 3 "$scratch/closed.log")"
+"$kathikon" --timeout "${factor}s" enqueue w >"$scratch/out" 2>&1 && fail 'whoever comes first is let in'
+expect_text "$scratch/out" 'no administrator yet'
+"$kathikon" token >"$scratch/first"
+[ "$("$kathikon" --token-file "$scratch/first" --timeout $((30 * factor))s --json whoami | jq -c '[.name, .rights]')" = '["admin",["cluster"]]' ] ||
+  fail "the first administrator is not let in: $(tail -n 3 "$scratch/closed.log")"
+refused 1 'show the token of a user' stats
+within 20 grep -q 'event=did.*command=user_set name=admin status=ok' "$scratch/closed.log" || fail 'the log does not tell of the first user'
+
+# ---- The audit log: also of what comes over HTTP, and through a rotation ----
+http_enqueue() { # QUEUE: prints the port that the request came from
+  curl -s -o /dev/null -w '%{local_port}' -H "Authorization: Bearer $(cat "$scratch/first")" --json "{\"worker\":\"w\",\"queue\":\"$1\"}" \
+    "http://127.0.0.1:$((port + 80))/v1/jobs"
+}
+audited() { # FILE QUEUE PORT
+  jq -e -s --arg queue "$2" --arg client "127.0.0.1:$3" 'any(.user == "admin" and .command == "enqueue" and .queues == [$queue] and
+    (.jobs | length) == 1 and .client == $client and .status == "ok")' "$1" >/dev/null
+}
+from=$(http_enqueue before)
+within 20 audited "$scratch/audit" before "$from" || fail "no line for a job over HTTP from $from: $(cat "$scratch/audit")"
+jq -e -s 'any(.command == "user_set" and .name == "admin" and .rights == ["cluster"])' "$scratch/audit" >/dev/null || fail "no first user: $(cat "$scratch/audit")"
+mv "$scratch/audit" "$scratch/audit.1"
+kill -HUP "$closed"
+within 20 test -e "$scratch/audit" || fail 'after a rotation there is no new file'
+from=$(http_enqueue after)
+within 20 audited "$scratch/audit" after "$from" || fail "no line after the rotation: $(cat "$scratch/audit")"
+passed 'the audit log has what came over HTTP, and goes on after a rotation'
+kill "$closed"
+wait "$closed" || fail "the node ended with $?"
+passed 'a cluster begins with its administrator'
+
+node new
+[ "$("$kathikon" --json whoami)" = '{"name":"anonymous","rights":["cluster"],"token":null}' ] || fail "at first: $("$kathikon" whoami)"
+"$kathikon" user set admin cluster >"$scratch/admin" 2>"$scratch/out" || fail "user set: $(cat "$scratch/out")"
+is_token "$scratch/admin"
+[ "$(stat -c %a "$scratch/admin")" = 600 ] || fail "others may read a new token: $(stat -c %a "$scratch/admin")"
+chmod 644 "$scratch/admin"
+"$kathikon" --token-file "$scratch/admin" whoami >/dev/null 2>"$scratch/warned"
+expect_text "$scratch/warned" "others may read the token in $scratch/admin: chmod 600"
+chmod 600 "$scratch/admin"
+"$kathikon" --token-file "$scratch/admin" whoami 2>&1 >/dev/null | grep . && fail 'it warns of a file of its owner alone'
+expect_text "$scratch/out" 'whoever shows no token may still do everything'
+refused 1 'only who shows a token' user set anonymous none
+"$kathikon" user set mailer 'enqueue,claim,enqueue:mail.*' 'inspect:*' --expires 30d >"$scratch/mailer" 2>/dev/null || fail 'no second user'
+is_token "$scratch/mailer"
+[ "$(row '.users[] | select(.name == "mailer").rights')" = '["enqueue,claim:mail.*","inspect:*"]' ] || fail "rights: $(row .)"
+[ "$(row '.users[] | select(.name == "mailer").tokens | map((.expires_at_ms - .created_at_ms) / 86400000 | round)')" = '[30]' ] ||
+  fail "it does not end in 30 days: $(row .)"
+[ -z "$("$kathikon" user set mailer 'claim:mail.*' 2>/dev/null)" ] || fail 'who has a token is given another'
+[ "$("$kathikon" --token-file "$scratch/mailer" --json whoami | jq -r '.name, .rights[]' | paste -sd ' ')" = 'mailer claim:mail.*' ] ||
+  fail "it is $("$kathikon" --token-file "$scratch/mailer" whoami)"
+passed 'users are made, changed, and know who they are'
+
+# ---- One that a secret store has made, twice the same; then a second one, and the first goes ----
+"$kathikon" token >"$scratch/store" || fail 'no token'
+is_token "$scratch/store"
+for _ in 1 2; do
+  printed=$("$kathikon" user set ci 'enqueue:build.*' --token-from "$scratch/store" 2>"$scratch/out") || fail "$(cat "$scratch/out")"
+  [ -z "$printed" ] || fail 'a token is printed that was given'
+done
+expect_text "$scratch/out" 'as it was'
+id=$(row '.users[] | select(.name == "ci").tokens[0].id' | tr -d '"')
+"$kathikon" user token ci --token-from - <"$scratch/store" 2>/dev/null || fail 'not from stdin'
+"$kathikon" user token ci >"$scratch/second" 2>/dev/null || fail 'no second token'
+"$kathikon" user revoke ci "$id" 2>/dev/null || fail "revoke $id"
+[ "$(row '.users[] | select(.name == "ci").tokens | length')" = 1 ] || fail "it has others: $(row .)"
+"$kathikon" user delete ci --yes 2>/dev/null || fail 'ci stays'
+[ "$(row '[.users[].name]')" = '["admin","anonymous","mailer"]' ] || fail "there are others: $(row .)"
+passed 'tokens come from a store, are exchanged, and go'
+
+# ---- What is mistyped ----
+refused 2 'did you mean claim?' user set x clam:a
+refused 2 "did you mean 'user set'?" user sett x
+refused 2 "none of the verbs" user set x none "claim:$(printf %0200d 0)"
+refused 2 "a * behind it" user set x "$(printf 'claim,%.0s' {1..90})claim:a b"
+refused 2 'write enqueue:mail.* or' user set x enqueue
+refused 2 '--no-token and --token-from exclude each other' user set x none --no-token --token-from "$scratch/store"
+refused 2 '--expires is for a new token' user set mailer none --expires 1d
+refused 2 "did you mean --token-file?" whoami --tokn-file x
+refused 2 "cannot read '$scratch/none'" whoami --token-file "$scratch/none"
+refused 2 'holds no token' user set x none --token-from <(echo hunter2)
+refused 3 'no user has that name' user token nobody
+refused 1 'say --yes to do it' user delete mailer
+refused 3 'no user has that name' user delete nobody --yes
+refused 3 'the user has no token of that id' user revoke mailer 00000001
+refused 2 'is no id of a token' user revoke mailer "$(cat "$scratch/mailer")"
+passed 'what is mistyped is told'
+
+# ---- The page, on a cluster of its own ----
+node page
+mkdir "$scratch/page"
+awk '/^```sh run/ { on = 1; next } /^```/ { on = 0 } on' deploy/access.md >"$scratch/page/blocks"
+[ "$(wc -l <"$scratch/page/blocks")" -ge 11 ] || fail 'deploy/access.md has lost its blocks'
+(cd "$scratch/page" && PATH=$build:$PATH bash -e blocks) >"$scratch/out" 2>&1 || fail "a block failed: $(tail -n 3 "$scratch/out")"
+export KATHIKON_TOKEN_FILE=$scratch/page/admin.token
+[ "$(row '[.users[] | [.name, (.tokens | length)]]')" = '[["admin",1],["anonymous",0],["ci",1],["mailer",1],["wall",1]]' ] ||
+  fail "the page leaves: $(row .)"
+passed 'the commands of deploy/access.md'
+
+# ---- Each may what his rights say, and hears at once what to do if he may not ----
+as() { # USER COMMAND...
+  local user=$1
+  shift
+  KATHIKON_TOKEN_FILE=$scratch/page/$user.token "$kathikon" "$@"
+}
+KATHIKON_TOKEN_FILE='' refused 1 'KATHIKON_TOKEN' stats
+KATHIKON_TOKEN=$(cat "$scratch/mailer") refused 1 'no user has token' stats
+refused 1 "user 'ci' may not enqueue" enqueue w --queue mail.x --token-file "$scratch/page/ci.token"
+refused 1 "user 'wall' may not" user set wall cluster --token-file "$scratch/page/wall.token"
+as mailer enqueue first --queue mail.x >/dev/null || fail 'mailer may not enqueue'
+# What a job's command asks, it asks as its worker's user.
+as mailer work --queue mail.x --max-jobs 1 --exec "'$kathikon' enqueue next --queue mail.y" >"$scratch/out" 2>&1 ||
+  fail "mailer may not work: $(cat "$scratch/out")"
+KATHIKON_TOKEN_FILE='' KATHIKON_TOKEN=$(cat "$scratch/page/mailer.token") "$kathikon" work --queue mail.y --max-jobs 1 \
+  --exec "[ \$KATHIKON_TOKEN -gt 0 ] && '$kathikon' enqueue third --queue mail.z" >"$scratch/out" 2>&1 || fail "mailer may not work: $(cat "$scratch/out")"
+[ "$(as wall --json queues | jq -c '[.queues[] | [.name, .counts.available]]')" = '[["mail.x",0],["mail.y",0],["mail.z",1]]' ] ||
+  fail "the jobs' commands made none: $(as wall queues) $(cat "$scratch/out")"
+passed 'users may what their rights say'
+
+# ---- A worker goes on when its user has other rights, and ends when that is gone ----
+KATHIKON_TOKEN=$(cat "$scratch/page/mailer.token") "$kathikon" work --queue mail.z --exec true 2>"$scratch/worker" &
+has_worker() { as admin --json workers | jq -e '.workers | length > 0' >/dev/null; }
+within 20 has_worker || fail "the worker does not start: $(cat "$scratch/worker")"
+ps -eo args >"$scratch/ps"
+"$kathikon" user set mailer 'enqueue,claim,inspect:mail.*' 2>/dev/null || fail 'no other rights'
+id=$(as mailer enqueue last --queue mail.z) || fail 'mailer may no longer enqueue'
+as mailer wait "$id" --for $((60 * factor))s >/dev/null || fail "its worker has stopped: $(cat "$scratch/worker")"
+"$kathikon" user delete mailer --yes 2>/dev/null || fail 'mailer stays'
+wait $! && fail 'a worker ends well that is not let in'
+expect_text "$scratch/worker" 'no user has token'
+passed 'a worker follows its user'
+
+# ---- Secrets: by file, by the environment, and by mistake ----
+cat "$scratch"/page/*.token "$scratch"/{admin,mailer,store,second} | cut -c 5- >"$scratch/secrets"
+[ "$(grep -c . "$scratch/secrets")" -ge 8 ] || fail 'there are no tokens to look for'
+found=$(grep -rlFf "$scratch/secrets" "$scratch" | sed "s|^$scratch/||" | LC_ALL=C sort | paste -sd ' ')
+[ "$found" = 'admin mailer page/admin.token page/ci.token page/mailer.token page/wall.token second secrets store' ] ||
+  fail "tokens are found in: $found"
+passed 'tokens are found in their files alone'
+
+node old 1
+refused 1 'kathikon cluster upgrade' user set admin cluster
+passed 'at feature level 1 the operator is told what to do'

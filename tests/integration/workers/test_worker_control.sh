@@ -1,0 +1,62 @@
+#!/usr/bin/env bash
+# An operator wants workers to be quiet, or to stop: by the tool and over HTTP, seen by both; and is told what to do in a
+# cluster whose feature level has no wishes. How workers obey is seen in unit/client/lib/test_wish.c.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+
+# node NAME [LEVEL]: starts one that pretends to know no more than LEVEL, and has the tool talk to it. Sets web.
+node() {
+  local client
+  pick_port
+  client=$port
+  pick_port
+  web=http://127.0.0.1:$port
+  env "$mark=1" ${2:+KTH_PRETEND_LEVEL=$2} "$kathikond" --data "$scratch/$1" --listen_client "127.0.0.1:$client" \
+    --listen_http "127.0.0.1:$port" 2>"$scratch/$1.log" &
+  export KATHIKON_NODES=127.0.0.1:$client
+  "$kathikon" stats >/dev/null || fail 'the node does not answer'
+}
+# refused CODE WORDS COMMAND...: the tool ends with CODE, and says WORDS.
+refused() {
+  local wanted=$1 words=$2 code=0
+  shift 2
+  "$kathikon" "$@" 2>"$scratch/out" || code=$?
+  [ "$code" -eq "$wanted" ] || fail "$* ended with $code: $(cat "$scratch/out")"
+  expect_text "$scratch/out" "$words"
+}
+# open ID: a worker over HTTP. Prints its number.
+open() {
+  curl -sS --fail-with-body -X PUT --json '{"name":"mailer"}' "$web/v1/sessions/$1" | jq .number
+}
+wishes() {
+  "$kathikon" --json workers | jq -c '[.workers[].wish]'
+}
+one=0a6a2c6c3f7b4f0e9b1d2c3e4f5a6b7c two=1a6a2c6c3f7b4f0e9b1d2c3e4f5a6b7c
+
+node new
+number=$(open "$one") || fail 'no session'
+open "$two" >/dev/null || fail 'no second session'
+[ "$(wishes)" = '[null,null]' ] || fail "at first: $(wishes)"
+"$kathikon" workers quiet "$number" "$two" >"$scratch/out" || fail "workers quiet ended with $?"
+[ "$(cat "$scratch/out")" = "$number: quiet"$'\n'"$two: quiet" ] || fail "it says: $(cat "$scratch/out")"
+[ "$(curl -sS --fail-with-body -X POST "$web/v1/sessions/$one/stop")" = '{"wish":"stop"}' ] || fail 'no stop over HTTP'
+[ "$(curl -sS --fail-with-body -X POST "$web/v1/sessions/$one/quiet")" = '{"wish":"stop"}' ] || fail 'a wish went back'
+[ "$(wishes)" = '["stop","quiet"]' ] || fail "the tool shows $(wishes)"
+[ "$(curl -sS "$web/v1/sessions" | jq -c '[.sessions[].wish]')" = '["stop","quiet"]' ] || fail 'HTTP shows others'
+"$kathikon" workers | matches 'mailer.* quiet$' || fail "the table: $("$kathikon" workers)"
+passed 'workers are steered by the tool and over HTTP'
+
+refused 3 'no worker has the session 4711' workers stop 4711
+refused 3 'no worker has the session' workers stop 2a6a2c6c3f7b4f0e9b1d2c3e4f5a6b7c
+refused 2 "'mailer' is no session" workers stop mailer
+code=$(curl -sS -o "$scratch/out" -w '%{http_code}' -X POST "$web/v1/sessions/2a6a2c6c3f7b4f0e9b1d2c3e4f5a6b7c/stop")
+[ "$code" = 409 ] || fail "HTTP answers $code: $(cat "$scratch/out")"
+passed 'who is not there cannot be steered'
+
+node old 1
+number=$(open "$one") || fail 'no session'
+refused 1 'kathikon cluster upgrade' workers quiet "$number"
+curl -sS -X POST "$web/v1/sessions/$one/quiet" >"$scratch/out"
+expect_text "$scratch/out" 'kathikon cluster upgrade'
+[ "$(wishes)" = '[null]' ] || fail "at level 1: $(wishes)"
+passed 'at feature level 1 the operator is told what to do'

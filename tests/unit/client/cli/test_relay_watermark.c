@@ -1,0 +1,85 @@
+/* Where the relay looks for rows. */
+
+#include "client/cli/relay/relay_watermark.h"
+#include "tests/support/test.h"
+
+static struct relay_mark mark;
+static uint64_t now_ms;
+
+/* Looks, and finds the rows from @first to @last. Returns from where it looked. */
+static uint64_t look(uint64_t first, uint64_t last)
+{
+    uint64_t from = relay_mark_from(&mark, now_ms);
+    relay_mark_saw(&mark, first, last);
+    return from;
+}
+
+static int begin(void **state)
+{
+    (void)state;
+    now_ms = 1000;
+    relay_mark_init(&mark, now_ms);
+    return 0;
+}
+
+/* The mark is what was seen a whole period ago. */
+static void settle_at(uint64_t seq)
+{
+    for (int i = 0; i < 3; i++) {
+        (void)look(seq, seq);
+        (void)look(0, 0);
+        now_ms += RELAY_MARK_MS;
+    }
+    (void)look(0, 0);
+}
+
+TEST(rows_that_are_gone_are_passed_over)
+{
+    assert_int_equal(look(1, 1000), 0);
+    assert_int_equal(look(1001, 2000), 0);
+    settle_at(2000);
+    assert_int_equal(look(0, 0), 2000);
+    assert_int_equal(look(2001, 2001), 2000);
+}
+
+TEST(who_committed_late_is_found_within_a_period)
+{
+    settle_at(500);
+    assert_int_equal(look(0, 0), 500);
+    now_ms += RELAY_MARK_MS;
+    assert_int_equal(look(17, 17), 0);
+    assert_int_equal(look(18, 18), 0); /* until there is nothing before the mark */
+    assert_int_equal(look(0, 0), 0);
+    assert_int_equal(look(0, 0), 500);
+}
+
+TEST(who_committed_late_is_found_at_once_if_that_is_wanted)
+{
+    settle_at(500);
+    assert_int_equal(look(0, 0), 500);
+    relay_mark_sweep(&mark);
+    assert_int_equal(look(17, 17), 0);
+    assert_int_equal(look(0, 0), 0);
+    assert_int_equal(look(0, 0), 500);
+}
+
+/* Rows that the cluster did not take must be sent before those behind them. */
+TEST(rows_that_stay_are_found_again)
+{
+    settle_at(500);
+    for (int i = 0; i < 10; i++) {
+        assert_true(look(501, 1500) < 501);
+        now_ms += RELAY_MARK_MS / 2;
+    }
+    assert_true(look(501, 1500) < 501);
+}
+
+TEST(a_table_that_counts_from_1_again_is_followed)
+{
+    settle_at(1000000);
+    assert_int_equal(look(0, 0), 1000000);
+    settle_at(3);
+    assert_int_equal(look(0, 0), 3);
+}
+
+EACH_TEST_WITH(begin, NULL)

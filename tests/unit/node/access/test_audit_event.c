@@ -1,0 +1,86 @@
+/* What the log says of each command that changes what others have: who, from where, by which token, and to what. What is
+ * expected is written by hand. */
+#include "node/access/audit_event.h"
+
+#include "tests/support/golden.h"
+#include "tests/support/test.h"
+#include "tests/unit/node/access/world.h"
+
+static const struct expected {
+    uint16_t type;
+    const char *words;
+} acts[] = {
+    {COMMAND_SESSION_WISH, "command=session_wish session="},
+    {COMMAND_CANCEL, "command=cancel job="},
+    {COMMAND_RETRY, "command=retry job="},
+    {COMMAND_DELETE, "command=delete job="},
+    {COMMAND_CHANGE, "command=change job="},
+    {COMMAND_RERUN, "command=rerun job="},
+    {COMMAND_QUEUE_SET, "command=queue_set queue="},
+    {COMMAND_QUEUE_PAUSE, "command=queue_pause queue="},
+    {COMMAND_QUEUE_DELETE, "command=queue_delete queue="},
+    {COMMAND_QUEUE_PURGE, "command=queue_purge queue="},
+    {COMMAND_DEAD, "command=dead queue="},
+    {COMMAND_SCHEDULE_SET, "command=schedule_set schedule="},
+    {COMMAND_SCHEDULE_DELETE, "command=schedule_delete schedule="},
+    {COMMAND_SCHEDULE_PAUSE, "command=schedule_pause schedule="},
+    {COMMAND_SCHEDULE_RESUME, "command=schedule_resume schedule="},
+    {COMMAND_SCHEDULE_RUN, "command=schedule_run schedule="},
+    {COMMAND_BATCH_DELETE, "command=batch_delete batch="},
+    {COMMAND_BATCH_CANCEL, "command=batch_cancel batch="},
+    {COMMAND_LEVEL, "command=level level="},
+    {COMMAND_USER_SET, "command=user_set name="},
+    {COMMAND_USER_DELETE, "command=user_delete name="},
+};
+
+static const char *words_of(uint16_t type)
+{
+    for (size_t i = 0; i < sizeof(acts) / sizeof(*acts); i++) {
+        if (acts[i].type == type) return acts[i].words;
+    }
+    return NULL;
+}
+
+/* Whoever stores jobs, works on them, or leads, has no line for each. */
+static bool is_work(uint8_t verb)
+{
+    return verb == COMMAND_VERB_ENQUEUE || verb == COMMAND_VERB_CLAIM ||
+           verb == COMMAND_VERB_NOBODY;
+}
+
+static void look_at(const struct caller *caller, const char *name)
+{
+    char path[64];
+    struct buffer bytes;
+    struct command command;
+    struct deed deed;
+    buffer_init(&bytes, KTH_COMMAND_BYTES_MAX);
+    (void)snprintf(path, sizeof(path), "command/%s.hex", name);
+    assert_true(golden_load(path, &bytes));
+    assert_int_equal(command_decode(buffer_slice(&bytes), &command, NULL), KTH_OK);
+    bool counts = deed_counts(&command);
+    if (counts == is_work((uint8_t)command_info(command.type)->verb)) {
+        fail_msg("%s %s", name, counts ? "has a line" : "has no line");
+    }
+    if (counts) {
+        const char *words = words_of(command.type);
+        deed_describe(&deed, caller, &command);
+        if (words == NULL || strstr(deed.text, words) == NULL) fail_msg("%s", deed.text);
+        assert_non_null(strstr(deed.text, "user=ada token=0000abcd client=10.0.0.9:51514 "));
+    }
+    buffer_release(&bytes);
+}
+
+TEST(each_command_that_changes_something_has_a_line_that_names_it)
+{
+    world_user("ada", "cluster", 0);
+    struct caller *caller = world_caller("ada");
+    caller->token = 0xabcd;
+    (void)snprintf(caller->client, sizeof(caller->client), "10.0.0.9:51514");
+#define X(type, number, name, ...) look_at(caller, #name);
+    COMMAND_TABLE(X)
+#undef X
+    free(caller);
+}
+
+EACH_TEST_WITH(world_setup, world_teardown)

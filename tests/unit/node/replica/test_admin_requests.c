@@ -1,0 +1,126 @@
+/* What operators ask of a running cluster: to give the lead to a node, and to take a snapshot. */
+#include <string.h>
+
+#include "node/replica/replica_internal.h"
+#include "tests/unit/node/replica/one_cluster.h"
+
+static int setup(void **state)
+{
+    (void)state;
+    struct cluster_options options;
+    cluster_options_init(&options, 3, 33);
+    cluster_begin(&options);
+    return 0;
+}
+
+static void change(struct ask *ask, enum cluster_action action, uint64_t id)
+{
+    ask_change(ask, cluster, ask_leader(cluster), action, id, NULL);
+    assert_int_equal(ask->refused, KTH_OK);
+    assert_true(ask_wait(ask, 20000));
+    assert_int_equal(ask->status, KTH_OK);
+}
+
+TEST(the_lead_goes_to_the_node_that_was_named)
+{
+    struct ask ask;
+    cluster_run(cluster, 200);
+    for (int round = 0; round < 6; round++) {
+        uint64_t next = round % 2 == 0 ? other_than(leader) : other_than(other_than(leader));
+        change(&ask, CLUSTER_TRANSFER, next);
+        assert_int_equal(ask.result, KTH_OK);
+        assert_true(ask.changed);
+        assert_int_equal(ask_leader(cluster), next);
+        change(&ask, CLUSTER_TRANSFER, next); /* again: it is done already */
+        assert_int_equal(ask.result, KTH_OK);
+        assert_false(ask.changed);
+        leader = next;
+        cluster_run(cluster, 200);
+    }
+}
+
+TEST(a_transfer_that_cannot_be_says_why_and_changes_nothing)
+{
+    struct ask ask;
+    change(&ask, CLUSTER_TRANSFER, 9);
+    assert_int_equal(ask.result, KTH_ERR_NOT_FOUND);
+    assert_non_null(strstr(ask.text, "node 9 is no member"));
+    cluster_cut(cluster, leader, other_than(leader), true);
+    change(&ask, CLUSTER_TRANSFER, other_than(leader));
+    assert_int_equal(ask.result, KTH_ERR_TIMEOUT);
+    assert_int_equal(ask_leader(cluster), leader);
+}
+
+TEST(a_second_change_is_refused_while_one_is_under_way)
+{
+    struct ask first;
+    struct ask second;
+    cluster_run(cluster, 200);
+    ask_change(&first, cluster, leader, CLUSTER_TRANSFER, other_than(leader), NULL);
+    ask_change(&second, cluster, leader, CLUSTER_TRANSFER, leader, NULL);
+    assert_true(ask_wait(&first, 5000));
+    assert_int_equal(first.result, KTH_OK);
+    /* Clients send it again to the next leader: it was neither done nor forgotten. */
+    assert_true(second.refused == KTH_ERR_UNAVAILABLE || ask_wait(&second, 5000));
+    if (second.refused == KTH_OK) assert_int_equal(second.result, KTH_ERR_BUSY);
+}
+
+TEST(a_snapshot_is_taken_when_it_is_asked_for)
+{
+    struct ask ask = done_enqueue(1, "jobs");
+    uint64_t applied = ask_applied(cluster, leader);
+    assert_int_equal(ask_snapshot_index(cluster, leader), 0);
+    change(&ask, CLUSTER_SNAPSHOT, 0);
+    assert_int_equal(ask.result, KTH_OK);
+    assert_true(ask.changed);
+    assert_int_equal(ask_snapshot_index(cluster, leader), applied);
+    change(&ask, CLUSTER_SNAPSHOT, 0);
+    assert_false(ask.changed);
+}
+
+TEST(a_snapshot_without_room_for_it_fails_at_once_and_with_words)
+{
+    struct disk_mem *disk = cluster_disk(cluster, leader);
+    struct ask ask = done_enqueue(1, "jobs");
+    disk_mem_limit(disk, disk_mem_used_bytes(disk));
+    uint64_t begin_ms = cluster_now_ms(cluster);
+    change(&ask, CLUSTER_SNAPSHOT, 0);
+    assert_int_equal(ask.result, KTH_ERR_NOSPACE);
+    assert_null(strstr(ask.text, "no new jobs")); /* which is another matter */
+    assert_true(cluster_now_ms(cluster) - begin_ms < 2000);
+    disk_mem_limit(disk, UINT64_MAX);
+    change(&ask, CLUSTER_SNAPSHOT, 0); /* without a pause */
+    assert_int_equal(ask.result, KTH_OK);
+}
+
+/* Whoever asked is told so from time to time, and asks again; that is not another one. */
+TEST(a_snapshot_may_take_longer_than_a_request)
+{
+    unsigned asked = 0;
+    struct ask ask = done_enqueue(1, "jobs");
+    uint64_t applied = ask_applied(cluster, leader);
+    cluster_slow_disk(cluster, leader, 200000);
+    do {
+        change(&ask, CLUSTER_SNAPSHOT, 0);
+        assert_int_equal(ask.result, KTH_OK);
+        asked++;
+        cluster_replica(cluster, leader)->taking.pieces++; /* the mock disk writes all at the end */
+        cluster_run(cluster, 300); /* it may be done before it is asked for again */
+    } while (ask.outcome == CHANGE_UNDER_WAY && asked < 20);
+    assert_true(asked > 1);
+    assert_int_equal(ask.outcome, CHANGE_MADE);
+    assert_int_equal(ask_snapshot_index(cluster, leader), applied);
+}
+
+TEST(a_snapshot_without_progress_is_not_reported_as_under_way_again)
+{
+    struct ask ask = done_enqueue(1, "jobs");
+    cluster_slow_disk(cluster, leader, 1000000);
+    change(&ask, CLUSTER_SNAPSHOT, 0);
+    assert_int_equal(ask.outcome, CHANGE_UNDER_WAY);
+    ask_change(&ask, cluster, leader, CLUSTER_SNAPSHOT, 0, NULL);
+    assert_true(ask_wait(&ask, 2000000));
+    assert_int_equal(ask.outcome, CHANGE_MADE);
+}
+
+EACH_TEST_WITH(setup, cluster_end)

@@ -1,0 +1,268 @@
+/* Nodes whose cluster is over, since another one was forced out of it: who has to believe that, and what follows. */
+#include <string.h>
+
+#include "node/replica/replica_internal.h"
+#include "tests/unit/node/replica/one_cluster.h"
+
+#define FORCED 4u /* a standby of three voters */
+
+static uint64_t old_id;
+static uint64_t new_id;
+
+static int begin(void **state)
+{
+    struct cluster_options options;
+    (void)state;
+    cluster_options_init(&options, 5, 42);
+    options.founder_count = 3;
+    cluster_begin(&options);
+    cluster_start_all(cluster);
+    ask_enqueue_many(cluster, 1, 3);
+    assert_int_equal(done_change(CLUSTER_ADD, FORCED).result, KTH_OK);
+    assert_int_equal(done_change(CLUSTER_STANDBY, FORCED).result, KTH_OK);
+    ask_enqueue_many(cluster, 4, 6);
+    cluster_run(cluster, 1000);
+    old_id = cluster_replica(cluster, 1)->founding.cluster_id;
+    new_id = cluster_id_after(old_id, 4711);
+    return 0;
+}
+
+EACH_TEST_WITH(begin, cluster_end)
+
+static void force(void)
+{
+    cluster_crash(cluster, FORCED, DISK_MEM_KEEP_ALL);
+    cluster_force(cluster, FORCED, new_id);
+    cluster_start(cluster, FORCED);
+}
+
+static bool are_left_behind(void)
+{
+    for (uint64_t id = 1; id <= 3; id++) {
+        if (!replica_is_left_behind(cluster_replica(cluster, id))) return false;
+    }
+    return true;
+}
+
+static enum kth_status stale_status(uint64_t node, uint32_t job)
+{
+    struct buffer query;
+    struct buffer answer;
+    struct result_header header;
+    const struct query_job wanted = {.id = ask_id(job)};
+    buffer_init(&query, 100);
+    buffer_init(&answer, 100000);
+    command_encode_query_job(&query, &wanted);
+    replica_query_stale(cluster_replica(cluster, node), buffer_slice(&query), NULL, &answer);
+    assert_int_equal(result_decode(buffer_slice(&answer), &header), KTH_OK);
+    buffer_release(&query);
+    buffer_release(&answer);
+    return header.status;
+}
+
+static void assert_out_of_service(uint64_t node, uint32_t last_job)
+{
+    struct replica_status status;
+    struct ask ask;
+    replica_status(cluster_replica(cluster, node), &status);
+    assert_int_equal(status.left_by, new_id);
+    assert_int_equal(status.cluster_id, old_id);
+    assert_int_equal(status.leader_id, 0);
+    assert_int_equal(status.role, REPLICA_FOLLOWER);
+    ask_enqueue(&ask, cluster, node, 99, "mail");
+    assert_int_equal(ask.refused, KTH_ERR_UNAVAILABLE);
+    for (uint32_t job = 1; job <= last_job; job++) {
+        assert_int_equal(stale_status(node, job), KTH_OK);
+    }
+}
+
+TEST(a_lost_region_that_comes_back_neither_votes_nor_serves)
+{
+    for (uint64_t id = 1; id <= 3; id++) {
+        cluster_crash(cluster, id, DISK_MEM_KEEP_ALL);
+    }
+    force();
+    assert_int_equal(ask_leader(cluster), FORCED);
+    ask_enqueue_many(cluster, 7, 9);
+    for (uint64_t id = 1; id <= 3; id++) {
+        cluster_start(cluster, id);
+    }
+    assert_within(5000, are_left_behind());
+    cluster_run(cluster, 5000);
+    for (uint64_t id = 1; id <= 3; id++) {
+        assert_out_of_service(id, 6);
+        assert_non_null(cluster_note(cluster, id, "event=left_behind"));
+    }
+    /* Nor after another start, without anybody who tells them. */
+    cluster_crash(cluster, FORCED, DISK_MEM_KEEP_ALL);
+    for (uint64_t id = 1; id <= 3; id++) {
+        cluster_crash(cluster, id, DISK_MEM_KEEP_NONE);
+        cluster_start(cluster, id);
+    }
+    cluster_run(cluster, 10000);
+    for (uint64_t id = 1; id <= 3; id++) {
+        assert_out_of_service(id, 6);
+    }
+    /* One comes home with an empty folder. */
+    cluster_start(cluster, FORCED);
+    cluster_crash(cluster, 1, DISK_MEM_KEEP_ALL);
+    cluster_rejoin(cluster, 1);
+    cluster_start(cluster, 1);
+    assert_int_equal(done_change(CLUSTER_ADD, 1).result, KTH_OK);
+    ask_all_there(cluster, 1, 9);
+}
+
+/* As after a cut between two regions: the old leader has commands on their way, and clients. */
+TEST(a_leader_that_hears_of_it_acknowledges_nothing_any_more)
+{
+    struct ask way;
+    struct ask before;
+    struct peer_hello hello = {.from = FORCED,
+                               .cluster_id = new_id,
+                               .membership = PEER_MEMBER_FULL,
+                               .configuration = 1000,
+                               .committed = 1000,
+                               .answers = true};
+    struct error why;
+    struct replica *replica = cluster_replica(cluster, leader);
+    hello.to = leader;
+    hello.instance = members_look(&replica->members, FORCED)->instance;
+    ask_enqueue(&way, cluster, leader, 50, "mail");
+    assert_int_equal(way.refused, KTH_OK);
+    ask_job(&before, cluster, leader, 1);
+    assert_int_equal(before.refused, KTH_OK);
+    assert_false(replica_hello_check(replica, &hello, &why));
+    assert_non_null(strstr(why.text, "left behind"));
+    cluster_touch(cluster, leader);
+    assert_int_equal(way.answers, 1);
+    assert_int_equal(way.status, KTH_ERR_UNKNOWN);
+    assert_int_equal(before.answers, 1);
+    assert_int_not_equal(before.status, KTH_OK);
+    /* The others have not heard of it but from this node. */
+    assert_within(5000, are_left_behind());
+    cluster_run(cluster, 5000);
+    for (uint64_t id = 1; id <= 3; id++) {
+        assert_out_of_service(id, 6);
+    }
+    assert_int_equal(stale_status(leader, 50), KTH_OK); /* to be brought over */
+}
+
+/* ---- Whom to believe ---- */
+
+struct claim {
+    const char *who;
+    void (*change)(struct peer_hello *hello);
+};
+
+static void other_cluster(struct peer_hello *hello)
+{
+    hello->cluster_id = old_id ^ 1ull << 50;
+}
+
+static void older_cluster(struct peer_hello *hello)
+{
+    hello->cluster_id = old_id - 1;
+}
+
+static void other_folder(struct peer_hello *hello)
+{
+    hello->instance++;
+}
+
+static void caller(struct peer_hello *hello)
+{
+    hello->answers = false;
+}
+
+static void no_member(struct peer_hello *hello)
+{
+    hello->from = 5;
+}
+
+static void beginner(struct peer_hello *hello)
+{
+    hello->membership = PEER_MEMBER_FOUNDING;
+}
+
+static void old_hearsay(struct peer_hello *hello)
+{
+    hello->flags = PEER_HELLO_KNOWN; /* the instance of a founder is 0 */
+    hello->configuration = cluster_replica(cluster, 1)->members_index - 1;
+}
+
+TEST(only_the_member_itself_is_believed_that_its_cluster_was_forced)
+{
+    static const struct claim claims[] = {
+        {"strangers at the old address, a cluster that began with a backup, or one that took in "
+         "the new "
+         "node that ours was told to add",
+         other_cluster},
+        {"a cluster out of which ours was forced", older_cluster},
+        {"another folder under the member's id", other_folder},
+        {"a copy of the folder elsewhere, which calls us", caller},
+        {"who is no member", no_member},
+        {"a cluster that is still being founded", beginner},
+        {"a peer that was away, and does not know today's members", old_hearsay},
+    };
+    struct replica *replica = cluster_replica(cluster, 1);
+    const struct peer_hello sound = {
+        .from = FORCED,
+        .to = 1,
+        .cluster_id = new_id,
+        .instance = members_look(&replica->members, FORCED)->instance,
+        .membership = PEER_MEMBER_FULL,
+        .configuration = 1000,
+        .committed = 1000,
+        .answers = true,
+    };
+    struct error why;
+    for (size_t i = 0; i < sizeof(claims) / sizeof(*claims); i++) {
+        struct peer_hello hello = sound;
+        claims[i].change(&hello);
+        (void)replica_hello_check(replica, &hello, &why);
+        if (replica_is_left_behind(replica)) fail_msg("believed: %s", claims[i].who);
+    }
+    assert_false(replica_hello_check(replica, &sound, &why));
+    assert_true(replica_is_left_behind(replica));
+    cluster_touch(cluster, 1);
+}
+
+TEST(a_copy_that_is_called_at_another_address_is_not_believed)
+{
+    struct ask ask;
+    struct error why;
+    struct replica *replica = cluster_replica(cluster, leader);
+    struct peer_hello hello = {.from = FORCED,
+                               .to = leader,
+                               .cluster_id = new_id,
+                               .instance = members_look(&replica->members, FORCED)->instance,
+                               .membership = PEER_MEMBER_FULL,
+                               .answers = true};
+    ask_change(&ask, cluster, leader, CLUSTER_REPLACE, FORCED, cluster_address(5));
+    assert_false(replica_hello_check(cluster_replica(cluster, leader), &hello, &why));
+    assert_false(replica_is_left_behind(replica));
+    assert_true(ask_wait(&ask, 20000));
+}
+
+/* The standby was removed while one node was away, and then forced: that node alone believes what it says. */
+TEST(who_was_away_does_not_stop_those_who_know_better)
+{
+    uint64_t away = other_than(ask_leader(cluster));
+    cluster_crash(cluster, away, DISK_MEM_KEEP_ALL);
+    assert_int_equal(done_change(CLUSTER_REMOVE, FORCED).result, KTH_OK);
+    force();
+    cluster_run(cluster, 1000);
+    /* It hears the forced one before its peers. */
+    for (uint64_t id = 1; id <= 3; id++) {
+        cluster_cut(cluster, away, id, true);
+        cluster_cut(cluster, id, away, true);
+    }
+    cluster_start(cluster, away);
+    cluster_run(cluster, 3000);
+    assert_true(replica_is_left_behind(cluster_replica(cluster, away)));
+    cluster_heal(cluster);
+    cluster_run(cluster, 10000);
+    for (uint64_t id = 1; id <= 3; id++) {
+        if (id != away) assert_false(replica_is_left_behind(cluster_replica(cluster, id)));
+    }
+}

@@ -1,0 +1,36 @@
+
+
+#include "rpc/client/request_ids.h"
+#include "tests/support/test.h"
+
+TEST(a_number_finds_its_thing_until_it_is_given_back_and_is_never_given_again)
+{
+    enum { COUNT = 1000 };
+    static uint64_t numbers[COUNT]; /* the things, too */
+    struct tickets tickets;
+    uint64_t last = 0;
+    tickets_init(&tickets);
+    assert_null(tickets_find(&tickets, 1));
+    for (unsigned round = 0; round < 5; round++) {
+        for (unsigned i = 0; i < COUNT; i++) {
+            if (round > 0 && i % 3 == 0) continue; /* these keep their places all the time */
+            assert_true(tickets_give(&tickets, &numbers[i], &numbers[i]));
+            assert_true(numbers[i] > last);
+            last = numbers[i];
+        }
+        assert_int_equal(tickets.count, COUNT);
+        for (unsigned i = 0; i < COUNT; i++) {
+            assert_ptr_equal(tickets_find(&tickets, numbers[i]), &numbers[i]);
+            if (i % 3 == 0) continue;
+            tickets_take_back(&tickets, numbers[i]);
+            assert_null(tickets_find(&tickets, numbers[i]));
+        }
+    }
+    assert_int_equal(tickets.capacity,
+                     2048); /* it grows with what is there, not with the numbers */
+    for (unsigned i = 0; i < COUNT; i += 3) {
+        tickets_take_back(&tickets, numbers[i]);
+    }
+    expect_assert_failure(tickets_take_back(&tickets, numbers[0]));
+    tickets_release(&tickets);
+}
