@@ -9,13 +9,13 @@ static void on_idle(uv_idle_t *idle)
 
 static void on_pace(uv_timer_t *pace)
 {
-    struct gather *gather = pace->data;
+    struct coalesce *gather = pace->data;
     gather->left_ns = 0;
 }
 
-void gather_init(struct gather *gather, uv_loop_t *loop)
+void coalesce_init(struct coalesce *gather, uv_loop_t *loop)
 {
-    *gather = (struct gather){.seen = 0};
+    *gather = (struct coalesce){.seen = 0};
     int code = uv_idle_init(loop, &gather->idle);
     KTH_ASSERT(code == 0);
     code = uv_timer_init(loop, &gather->pace);
@@ -23,18 +23,18 @@ void gather_init(struct gather *gather, uv_loop_t *loop)
     gather->pace.data = gather;
 }
 
-void gather_close(struct gather *gather, void (*closed)(uv_handle_t *handle))
+void coalesce_close(struct coalesce *gather, void (*closed)(uv_handle_t *handle))
 {
     uv_close((uv_handle_t *)&gather->idle, closed);
     uv_close((uv_handle_t *)&gather->pace, closed);
 }
 
 /* One more turn, for who comes again at once. */
-static bool look_again(struct gather *gather, uint64_t news)
+static bool look_again(struct coalesce *gather, uint64_t news)
 {
     bool came = news != gather->seen;
     gather->seen = news;
-    if (!came || gather->turns == GATHER_TURNS) {
+    if (!came || gather->turns == COALESCE_TURNS) {
         gather->turns = 0;
         (void)uv_idle_stop(&gather->idle);
         return false;
@@ -44,20 +44,20 @@ static bool look_again(struct gather *gather, uint64_t news)
     return true;
 }
 
-static bool is_too_early(const struct gather *gather, const struct gather_turn *turn)
+static bool is_too_early(const struct coalesce *gather, const struct coalesce_turn *turn)
 {
-    return turn->on_its_way && turn->commands >= GATHER_MANY &&
-           turn->now_ns < gather->left_ns + GATHER_PACE_NS;
+    return turn->on_its_way && turn->commands >= COALESCE_MANY &&
+           turn->now_ns < gather->left_ns + COALESCE_PACE_NS;
 }
 
-bool gather_more(struct gather *gather, const struct gather_turn *turn)
+bool coalesce_more(struct coalesce *gather, const struct coalesce_turn *turn)
 {
     if (look_again(gather, turn->news)) return true;
     if (!turn->is_ready) return false;
     if (is_too_early(gather, turn)) {
         if (uv_is_active((uv_handle_t *)&gather->pace)) return true;
         uv_update_time(gather->pace.loop); /* the timer counts from here */
-        (void)uv_timer_start(&gather->pace, on_pace, GATHER_PACE_NS / 1000000, 0);
+        (void)uv_timer_start(&gather->pace, on_pace, COALESCE_PACE_NS / 1000000, 0);
         return true;
     }
     gather->left_ns = turn->now_ns;

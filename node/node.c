@@ -15,7 +15,7 @@ static const int signal_numbers[] = {SIGTERM, SIGINT, SIGHUP};
 _Static_assert(sizeof(signal_numbers) / sizeof(signal_numbers[0]) == NODE_SIGNALS,
                "one handle each");
 
-void node_say(struct node *node, enum log_level level, const char *event, const char *why)
+void node_log(struct node *node, enum log_level level, const char *event, const char *why)
 {
     log_write(node->log, level, "node", "%s why=\"%s\"", event, why);
 }
@@ -38,12 +38,12 @@ static void on_timer(uv_timer_t *timer)
 static bool gathers_more(struct node *node)
 {
     struct replica_batches batches = replica_batches(node->replica);
-    struct gather_turn turn = {.news = node->service.requests + batches.over,
-                               .commands = batches.commands,
-                               .is_ready = batches.is_ready,
-                               .on_its_way = batches.in_flight > 0,
-                               .now_ns = uv_hrtime()};
-    return gather_more(&node->gather, &turn);
+    struct coalesce_turn turn = {.news = node->service.requests + batches.over,
+                                 .commands = batches.commands,
+                                 .is_ready = batches.is_ready,
+                                 .on_its_way = batches.in_flight > 0,
+                                 .now_ns = uv_hrtime()};
+    return coalesce_more(&node->gather, &turn);
 }
 
 /* The end of a loop turn: what has gathered is submitted, and the timer set. */
@@ -64,7 +64,7 @@ static void on_prepare(uv_prepare_t *prepare)
         peers_hello_changed(node->peers);
     }
     backups_run(&node->service.backups, now.mono_ms);
-    figures_run(&node->figures, &node->service, now);
+    history_sampler_run(&node->figures, &node->service, now);
     vitals_run(&node->vitals, node->replica, node->disk, now.mono_ms);
     uint64_t wake_ms = replica_timeout_ms(node->replica);
     if (wake_ms == node->wake_ms) return;
@@ -83,7 +83,7 @@ static void reload_tls(struct node *node)
     if (tls_reload(node->tls, &err) == KTH_OK) {
         log_write(node->log, LOG_LEVEL_INFO, "node", "event=certificates_read");
     } else {
-        node_say(node, LOG_LEVEL_ERROR, "event=certificates_kept", err.text);
+        node_log(node, LOG_LEVEL_ERROR, "event=certificates_kept", err.text);
     }
 }
 
@@ -91,7 +91,7 @@ static void reload_audit(struct node *node)
 {
     struct error err;
     if (audit_reopen(&node->audit, &err) == KTH_OK) return;
-    node_say(node, LOG_LEVEL_ERROR, "event=audit_log_kept", err.text);
+    node_log(node, LOG_LEVEL_ERROR, "event=audit_log_kept", err.text);
 }
 
 static void reload(struct node *node)
@@ -113,7 +113,7 @@ static void on_signal(uv_signal_t *handle, int number)
         return;
     }
     if (node->phase == NODE_STOPPING) {
-        node_say(node, LOG_LEVEL_ERROR, "event=stopped_at_once", "a second signal came");
+        node_log(node, LOG_LEVEL_ERROR, "event=stopped_at_once", "a second signal came");
         _exit(NODE_EXIT_FATAL);
     }
     log_write(node->log, LOG_LEVEL_INFO, "node", "event=stop signal=%d grace_ms=%llu", number,
@@ -134,14 +134,14 @@ static void init(struct node *node, const struct node_options *options)
     first_admin_init(&node->first_admin, &node->service, options->config->first_admin);
     node->calendar = cron_calendar_new(ZONE_FOLDER);
     KTH_ASSERT(node->calendar != NULL); /* as for the loop: there is no node without memory */
-    figures_init(&node->figures);
+    history_sampler_init(&node->figures);
     (void)signal(SIGPIPE, SIG_IGN);
     (void)signal(SIGXFSZ, SIG_IGN); /* `ulimit -f`: an error of the write, which has words */
     int code = uv_loop_init(&node->loop);
     KTH_ASSERT(code == 0);
     (void)uv_prepare_init(&node->loop, &node->prepare);
     (void)uv_timer_init(&node->loop, &node->timer);
-    gather_init(&node->gather, &node->loop);
+    coalesce_init(&node->gather, &node->loop);
     node->prepare.data = node;
     node->timer.data = node;
     for (size_t i = 0; i < NODE_SIGNALS; i++) {
@@ -175,7 +175,7 @@ enum node_exit node_run(const struct node_options *options)
     enum node_exit exit = node->exit;
     if (exit == NODE_EXIT_OK) log_write(node->log, LOG_LEVEL_INFO, "node", "event=stopped");
     first_admin_release(&node->first_admin);
-    figures_release(&node->figures);
+    history_sampler_release(&node->figures);
     free(node->calendar);
     tls_free(node->tls);
     free(node);

@@ -30,7 +30,7 @@ struct node {
     enum node_exit exit;
     uv_loop_t loop;
     uv_prepare_t prepare; /* the end of each loop turn */
-    struct gather gather;
+    struct coalesce gather;
     uv_timer_t timer; /* when the replica wants to be woken */
     uv_signal_t signals[NODE_SIGNALS];
     uint64_t wake_ms;         /* what the timer is set to; 0: nothing */
@@ -50,15 +50,15 @@ struct node {
     struct first_admin first_admin;
     struct audit audit;
     struct server *server;
-    struct about about;
-    struct figures figures;
+    struct node_health about;
+    struct history_sampler figures;
     struct node_vitals vitals;
     struct web *web; /* NULL: the port is not open */
 };
 
 /* A line of the node's own. @event begins with "event=", as everywhere: a test compares the names in the
  * sources with deploy/events.md. */
-void node_say(struct node *node, enum log_level level, const char *event, const char *why);
+void node_log(struct node *node, enum log_level level, const char *event, const char *why);
 
 /* Starts every part; what has started when one fails stays, and node_stop_parts() stops it. */
 enum node_exit node_start(struct node *node);

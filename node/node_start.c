@@ -54,7 +54,7 @@ static void say_if_open(struct node *node)
         fsm_user_find(replica_state(node->replica), slice_text(USER_ANONYMOUS), &anonymous);
     bool closed = !found || (rights_of(anonymous.rights).everywhere & COMMAND_VERB_CLUSTER) == 0;
     if (closed) return;
-    node_say(node, LOG_LEVEL_WARNING, "event=open_to_all",
+    node_log(node, LOG_LEVEL_WARNING, "event=open_to_all",
              "who reaches the client port may do everything: kathikon user set NAME cluster, then "
              "kathikon user set anonymous none");
 }
@@ -75,7 +75,7 @@ static void on_role(void *context)
 static void on_fatal(void *context, const struct error *err)
 {
     struct node *node = context;
-    node_say(node, LOG_LEVEL_ERROR, "event=fatal", err->text);
+    node_log(node, LOG_LEVEL_ERROR, "event=fatal", err->text);
     (void)sd_notifyf(0, "STATUS=%s", err->text);
     log_end(node->log);
     _exit(NODE_EXIT_FATAL);
@@ -138,7 +138,7 @@ static void on_connection(void *context, uint64_t id, enum net_channel channel, 
 static enum node_exit fail(struct node *node, const char *event, const struct error *err,
                            enum node_exit code)
 {
-    node_say(node, LOG_LEVEL_ERROR, event, err->text);
+    node_log(node, LOG_LEVEL_ERROR, event, err->text);
     return code;
 }
 
@@ -147,7 +147,7 @@ static enum node_exit fail(struct node *node, const char *event, const struct er
 static bool wait_for_last(struct node *node, const struct error *err)
 {
     if (err->status != KTH_ERR_BUSY || node->waited_ms >= BUSY_MS) return false;
-    if (node->waited_ms == 0) node_say(node, LOG_LEVEL_INFO, "event=waiting", err->text);
+    if (node->waited_ms == 0) node_log(node, LOG_LEVEL_INFO, "event=waiting", err->text);
     node->waited_ms += BUSY_STEP_MS;
     process_pause(BUSY_STEP_MS);
     return true;
@@ -174,7 +174,7 @@ static void choose_writer(struct node *node)
         return;
     }
     (void)snprintf(event, sizeof(event), "event=log_writer how=thread file_system=%s", about.name);
-    node_say(node, LOG_LEVEL_INFO, event, why.text);
+    node_log(node, LOG_LEVEL_INFO, event, why.text);
 }
 
 static enum node_exit start_disk(struct node *node)
@@ -254,7 +254,7 @@ static void draw_pass(struct node *node)
 {
     struct error err;
     if (access_draw_pass(&node->service.access, node->dir.dir_fd, &err) == KTH_OK) return;
-    node_say(node, LOG_LEVEL_WARNING, "event=no_pass", err.text);
+    node_log(node, LOG_LEVEL_WARNING, "event=no_pass", err.text);
 }
 
 static enum node_exit start_replica(struct node *node)
@@ -362,7 +362,7 @@ static enum node_exit start_web(struct node *node)
     };
     while (web_open(&options, &node->web, &err) != KTH_OK) {
         if (node->config->http_is_default) {
-            node_say(node, LOG_LEVEL_WARNING, "event=no_http_port", err.text);
+            node_log(node, LOG_LEVEL_WARNING, "event=no_http_port", err.text);
             return NODE_EXIT_OK;
         }
         if (wait_for_last(node, &err)) continue;
@@ -418,7 +418,7 @@ enum node_exit node_start(struct node *node)
               "event=start version=%s node=%llu members=%u data=%s", NODE_VERSION,
               (unsigned long long)config->node_id, config->members.count, config->data);
     if (config->insecure) {
-        node_say(node, LOG_LEVEL_WARNING, "event=insecure",
+        node_log(node, LOG_LEVEL_WARNING, "event=insecure",
                  "ports may be open to other machines without encryption or authentication");
     }
     node->is_local = is_local(config->listen_client);

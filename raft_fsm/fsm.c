@@ -51,14 +51,14 @@ static uint64_t earlier(uint64_t a, uint64_t b)
 /* When removals ask for a tick of their own. */
 static uint64_t late(const struct fsm *fsm, uint64_t due)
 {
-    return due == UINT64_MAX || keep_room_is_short(fsm) ? due : due + FSM_REMOVALS_LATE_MS;
+    return due == UINT64_MAX || retention_memory_is_low(fsm) ? due : due + FSM_REMOVALS_LATE_MS;
 }
 
 uint64_t fsm_due_wall_ms(const struct fsm *fsm)
 {
     uint64_t removal = timer_heap_due(&fsm->keeps);
-    removal = earlier(removal, keep_crowded_due(fsm));
-    removal = earlier(removal, idle_due(fsm));
+    removal = earlier(removal, retention_eviction_due(fsm));
+    removal = earlier(removal, idle_queue_due(fsm));
     removal = earlier(removal, timer_heap_due(&fsm->ended));
     removal = earlier(removal, timer_heap_due(&fsm->retire));
     uint64_t due = earlier(late(fsm, removal), timer_heap_due(&fsm->due));

@@ -61,15 +61,15 @@ enum kth_status fsm_apply(struct fsm *fsm, uint64_t index, struct slice batch,
 
 /* What the asker of a query may see; NULL: everything. Rows of other queues are left out of lists, and an id or a
  * name there is answered as one that nobody has. */
-struct fsm_sight {
+struct fsm_visibility {
     /* True if he may do any of @verbs (enum command_verb) on the queue or the schedule @name; if that is empty, on
      * all that there are or will be. */
-    bool (*sees)(const struct fsm_sight *sight, struct slice name, uint8_t verbs);
+    bool (*sees)(const struct fsm_visibility *visible, struct slice name, uint8_t verbs);
     struct slice user; /* his name: of the users he sees himself */
 };
 
 /* Answers a query (QUERY_TABLE in command/command_table.h) by appending one result. Changes nothing. */
-void fsm_query(const struct fsm *fsm, struct slice query, const struct fsm_sight *sight,
+void fsm_query(const struct fsm *fsm, struct slice query, const struct fsm_visibility *visible,
                struct buffer *result);
 
 /* The feature level of the cluster, from 1, and the highest that this node knows: once the first is above
@@ -104,7 +104,7 @@ struct fsm_schedule {
  * it yet. For events *@cursor_out is how far was looked, which may be before the newest one: move the query
  * there with query_events_move() before the next look. */
 bool fsm_query_waits(const struct fsm *fsm, const struct command *query,
-                     const struct fsm_sight *sight, uint64_t *cursor_out);
+                     const struct fsm_visibility *visible, uint64_t *cursor_out);
 
 /* --- who may do what: see command/user_commands.h. Asked before a command enters the log, never after --- */
 
@@ -226,7 +226,7 @@ bool fsm_check(const struct fsm *fsm, const char **why_out);
 
 /* Makes the state, which was restored from a backup, the first one of another cluster: all sessions end,
  * their jobs are given back without counting an attempt, and no token of the old cluster fits. */
-void fsm_refound(struct fsm *fsm);
+void fsm_reset_after_restore(struct fsm *fsm);
 
 /* --- snapshots --- */
 

@@ -17,7 +17,7 @@ bool tool_sign_in(const char *path, bool wins)
 {
     if (wins && user_token() != NULL) (void)unsetenv("KATHIKON_TOKEN");
     if (setenv("KATHIKON_TOKEN_FILE", path, wins ? 1 : 0) == 0) return true;
-    tool_say("no memory for the name of a file");
+    tool_message("no memory for the name of a file");
     return false;
 }
 
@@ -25,7 +25,7 @@ bool tool_hand_on(void)
 {
     const char *token = user_token();
     if (token == NULL || setenv("KATHIKON_USER_TOKEN", token, 1) == 0) return true;
-    tool_say("no memory for the environment of commands");
+    tool_message("no memory for the environment of commands");
     return false;
 }
 /* NOLINTEND(concurrency-mt-unsafe) */

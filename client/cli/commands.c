@@ -24,10 +24,10 @@ const struct tool_flag global_flags[] = {
 
 const char *commands_nearest(const char *words)
 {
-    struct nearest nearest;
-    nearest_init(&nearest, slice_text(words));
+    struct suggest nearest;
+    suggest_init(&nearest, slice_text(words));
     for (size_t i = 0; commands[i] != NULL; i++) {
-        nearest_look(&nearest, commands[i]->name);
+        suggest_consider(&nearest, commands[i]->name);
     }
     return nearest.name;
 }

@@ -50,10 +50,10 @@ static char *unquoted(char *value)
 static const char *key_unknown(const char *key)
 {
     static char words[128]; /* the tool has one thread */
-    struct nearest nearest;
-    nearest_init(&nearest, slice_text(key));
+    struct suggest nearest;
+    suggest_init(&nearest, slice_text(key));
     for (size_t i = 0; i < KEYS; i++) {
-        nearest_look(&nearest, keys[i].name);
+        suggest_consider(&nearest, keys[i].name);
     }
     (void)snprintf(words, sizeof(words),
                    "there is no key '%.40s'%s%s%s; known are nodes, timeout, color and token_file",
@@ -121,7 +121,7 @@ static bool lines_take(struct tool *tool, int fd, const char *path, bool shared)
     }
     lines_in_release(&in);
     if (wrong[0] == '\0' || of_node) return true;
-    tool_say("%s, %s", path, wrong);
+    tool_message("%s, %s", path, wrong);
     return false;
 }
 
@@ -143,14 +143,14 @@ static bool file_start(struct tool *tool)
         return true;
     }
     if (length < 0 || (size_t)length >= sizeof(path)) {
-        tool_say("the path of the configuration file is too long");
+        tool_message("the path of the configuration file is too long");
         return false;
     }
     bool asked = given != NULL && given[0] != '\0';
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
         if (!asked && (errno == ENOENT || errno == ENOTDIR || errno == EACCES)) return true;
-        tool_say("cannot read the configuration file '%s': %s", path, strerror(errno));
+        tool_message("cannot read the configuration file '%s': %s", path, strerror(errno));
         return false;
     }
     bool good = lines_take(tool, fd, path, asked);
@@ -172,7 +172,7 @@ bool config_start(struct tool *tool)
         const char *value = getenv(variables[i].name);
         if (value == NULL || value[0] == '\0') continue;
         if (tool_global_take(tool, variables[i].key, value)) continue;
-        tool_say("this value comes from the environment variable %s", variables[i].name);
+        tool_message("this value comes from the environment variable %s", variables[i].name);
         return false;
     }
     return true;

@@ -69,11 +69,11 @@ static void say(const struct calls *calls)
     endpoint_show(&calls->endpoints.nodes[calls->node], address);
     patience.said = true;
     if (patience.found[0] != '\0') {
-        tool_say("waits for a node: %s", patience.found);
+        tool_message("waits for a node: %s", patience.found);
     } else if (calls->trouble[0] != '\0') {
-        tool_say("waits for a node: %s", calls->trouble);
+        tool_message("waits for a node: %s", calls->trouble);
     } else {
-        tool_say("waits for a node: %s does not answer yet", address);
+        tool_message("waits for a node: %s does not answer yet", address);
     }
 }
 
@@ -83,8 +83,8 @@ static void say_slow(const struct calls *calls)
     char address[ENDPOINT_TEXT_SIZE];
     endpoint_show(&calls->endpoints.nodes[calls->node], address);
     patience.said = true;
-    tool_say("waits for an answer of %s; kathikon cluster status tells if there is a leader",
-             address);
+    tool_message("waits for an answer of %s; kathikon cluster status tells if there is a leader",
+                 address);
 }
 
 /* No node has taken the request since patience.since_ms. Returns when to look again. */
@@ -127,7 +127,7 @@ static uint64_t watch(void *context, uint64_t now_ms, uint64_t due_ms)
     return next_ms < due_ms ? next_ms : due_ms;
 }
 
-void patience_begin(const struct tool *tool)
+void diagnose_begin(const struct tool *tool)
 {
     /* These ask again and again, and say themselves what is wrong. */
     if (tool->command == &command_work || tool->command == &command_relay ||
@@ -139,17 +139,17 @@ void patience_begin(const struct tool *tool)
     tool->client->share.watch = watch;
 }
 
-const char *patience_words(void)
+const char *diagnose_reason(void)
 {
     return patience.found;
 }
 
-bool patience_is_over(const struct tool *tool)
+bool diagnose_is_hopeless(const struct tool *tool)
 {
     return patience.over || endpoints_are_http(&tool->client->share.calls.endpoints);
 }
 
-bool patience_is_alone(const struct tool *tool)
+bool diagnose_no_local_node(const struct tool *tool)
 {
     const struct calls *calls = &tool->client->share.calls;
     return tool->nodes == NULL && calls->trouble[0] != '\0' &&
@@ -164,9 +164,10 @@ bool leader_check(const struct kth_member_list *list)
         const struct kth_member *member = &list->members[i];
         if (member->leader) return false;
         if (strcmp(member->state, "left behind") == 0) {
-            tool_say("node %" PRIu64 " was left behind: another one was made a new cluster, which "
-                     "serves instead",
-                     member->id);
+            tool_message("node %" PRIu64
+                         " was left behind: another one was made a new cluster, which "
+                         "serves instead",
+                         member->id);
             return true;
         }
         if (!member->voter) continue;
@@ -174,9 +175,9 @@ bool leader_check(const struct kth_member_list *list)
         there += member->self || member->connected;
     }
     if (there > voters / 2) {
-        tool_say("no node leads now: one is being elected");
+        tool_message("no node leads now: one is being elected");
     } else {
-        tool_say(
+        tool_message(
             "no node leads: of %zu voters %zu %s there, and %zu are needed; no job is taken or "
             "given out until then",
             voters, there, there == 1 ? "is" : "are", voters / 2 + 1);
@@ -184,7 +185,7 @@ bool leader_check(const struct kth_member_list *list)
     return true;
 }
 
-void patience_leader(const struct tool *tool)
+void diagnose_leader(const struct tool *tool)
 {
     struct kth_member_list *list = NULL;
     const struct calls *calls = &tool->client->share.calls;

@@ -6,21 +6,21 @@
 #include "client/cli/tool.h"
 
 /* For tool->client, which was opened. */
-void patience_begin(const struct tool *tool);
+void diagnose_begin(const struct tool *tool);
 
 /* What was found out about the nodes that were named, and keeps them from answering; "": nothing. */
-const char *patience_words(void);
+const char *diagnose_reason(void);
 
 /* True if none of the ports that were named will ever serve this client: asking again is of no use. */
-bool patience_is_over(const struct tool *tool);
+bool diagnose_is_hopeless(const struct tool *tool);
 
 /* True if nobody listens where no node was named. */
-bool patience_is_alone(const struct tool *tool);
+bool diagnose_no_local_node(const struct tool *tool);
 
 /* Says it if no node of @list leads, and why: all that changes something waits then. True: it did. */
 bool leader_check(const struct kth_member_list *list);
 
 /* After a call that no node answered in time: the same for the cluster, if one of its nodes tells. */
-void patience_leader(const struct tool *tool);
+void diagnose_leader(const struct tool *tool);
 
 #endif

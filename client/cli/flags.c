@@ -44,7 +44,7 @@ static struct flag_parser *parser_new(const struct tool *tool)
     size_t bytes = sizeof(struct flag_parser) + ((size_t)tool->argc + 2) * sizeof(char *);
     struct flag_parser *parser = calloc(1, bytes);
     if (parser == NULL) {
-        tool_say("out of memory");
+        tool_message("out of memory");
         return NULL;
     }
     size_t count = options_add(parser->options, 0, flags_of(tool), OWN);
@@ -115,7 +115,7 @@ static bool is_missing(const struct tool_flag *flag, const char *text)
 {
     if (text == NULL || text[0] != '\0') return false;
     if (strcmp(flag->value, "TEXT") == 0 || strcmp(flag->value, "CURSOR") == 0) return false;
-    tool_say("--%s needs a value (%s), and an empty one was given", flag->name, flag->value);
+    tool_message("--%s needs a value (%s), and an empty one was given", flag->name, flag->value);
     return true;
 }
 
@@ -136,22 +136,22 @@ static bool flag_take(struct tool *tool, int key, const char *text)
 
 /* ---- All of them ---- */
 
-static void look_at(struct nearest *nearest, const struct tool_flag *flags)
+static void look_at(struct suggest *nearest, const struct tool_flag *flags)
 {
     for (; flags->name != NULL; flags++) {
-        nearest_look(nearest, flags->name);
+        suggest_consider(nearest, flags->name);
     }
 }
 
 /* getopt has said which flag it does not know. */
 static void say_nearest(const struct tool *tool, const char *text)
 {
-    struct nearest nearest;
+    struct suggest nearest;
     if (strncmp(text, "--", 2) != 0) return;
-    nearest_init(&nearest, slice_of(text + 2, strcspn(text + 2, "=")));
+    suggest_init(&nearest, slice_of(text + 2, strcspn(text + 2, "=")));
     look_at(&nearest, flags_of(tool));
     look_at(&nearest, global_flags);
-    if (nearest.name != NULL && nearest.apart > 0) tool_say("did you mean --%s?", nearest.name);
+    if (nearest.name != NULL && nearest.apart > 0) tool_message("did you mean --%s?", nearest.name);
 }
 
 bool tool_flags(struct tool *tool)

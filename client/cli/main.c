@@ -27,9 +27,10 @@ static int command_unknown(const char *words, const char *word)
     const char *meant = commands_nearest(words);
     if (meant == NULL) meant = commands_nearest(word);
     if (meant == NULL) {
-        tool_say("there is no command '%s'; see kathikon --help", words);
+        tool_message("there is no command '%s'; see kathikon --help", words);
     } else {
-        tool_say("there is no command '%s'; did you mean '%s'? See kathikon --help", words, meant);
+        tool_message("there is no command '%s'; did you mean '%s'? See kathikon --help", words,
+                     meant);
     }
     return TOOL_USAGE;
 }
@@ -94,7 +95,7 @@ static int tool_run(struct tool *tool)
         return TOOL_OK;
     }
     if (tool->argc == 0) {
-        tool_say("a command is missing; see kathikon --help");
+        tool_message("a command is missing; see kathikon --help");
         return TOOL_USAGE;
     }
     return command_run(tool);
@@ -110,7 +111,7 @@ static int output_end(int code)
     /* The command that noticed it first may have used up the cause. */
     const char *why = "its reader or its disk takes no more";
     if (errno != 0) why = strerror(errno); /* NOLINT(concurrency-mt-unsafe): one thread */
-    tool_say("the result could not be written: %s", why);
+    tool_message("the result could not be written: %s", why);
     bool of_result = code == TOOL_OK || code == TOOL_CANCELLED || code == TOOL_DISCARDED;
     return of_result ? TOOL_REFUSED : code;
 }

@@ -17,7 +17,7 @@ static void hide_tokens(char *words)
     }
 }
 
-void tool_say(const char *format, ...)
+void tool_message(const char *format, ...)
 {
     va_list args;
     char *words = NULL;

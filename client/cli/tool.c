@@ -18,7 +18,7 @@ int tool_usage(const struct tool *tool, const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(words, sizeof(words), format, args);
     va_end(args);
-    tool_say("%s: %s; see kathikon %s --help", tool->command->name, words, tool->command->name);
+    tool_message("%s: %s; see kathikon %s --help", tool->command->name, words, tool->command->name);
     return TOOL_USAGE;
 }
 
@@ -32,7 +32,7 @@ int tool_confirm(const struct tool *tool, const char *format, ...)
     (void)vsnprintf(words, sizeof(words), format, args);
     va_end(args);
     if (isatty(STDIN_FILENO) == 0 || isatty(STDERR_FILENO) == 0) {
-        tool_say("%s: %s; say --yes to do it", tool->command->name, words);
+        tool_message("%s: %s; say --yes to do it", tool->command->name, words);
         return TOOL_REFUSED;
     }
     (void)fprintf(stderr, "%s. Go on? [y/N] ", words);
@@ -42,7 +42,7 @@ int tool_confirm(const struct tool *tool, const char *format, ...)
          strcmp(answer, "yes\n") == 0)) {
         return TOOL_OK;
     }
-    tool_say("nothing was done");
+    tool_message("nothing was done");
     return TOOL_REFUSED;
 }
 
@@ -65,7 +65,7 @@ static void warn_of_silent_nodes(const struct tool *tool, const struct survey *s
     for (uint32_t i = 0; i < survey->count; i++) {
         if (survey->cluster_ids[i] != 0) continue;
         endpoint_show(&tool->client->share.calls.endpoints.nodes[i], address);
-        tool_say(
+        tool_message(
             "warning: %s did not name its cluster. If --force-new-cluster was run on that node, "
             "this backup may be of the old cluster",
             address);
@@ -80,7 +80,7 @@ static bool cluster_pin(struct tool *tool)
     if (strncmp(tool->command->name, prefix, sizeof prefix - 1) != 0) return true;
     bool is_backup = strcmp(tool->command->name, "cluster backup") == 0;
     if (pin_survey(tool->client, is_backup ? PIN_FOR_BACKUP : PIN_FOR_COMMAND, &survey) != KTH_OK) {
-        tool_say("%s", kth_client_error(tool->client));
+        tool_message("%s", kth_client_error(tool->client));
         return false;
     }
     if (is_backup) warn_of_silent_nodes(tool, &survey);
@@ -88,9 +88,10 @@ static bool cluster_pin(struct tool *tool)
     uint64_t one = successor != 0 ? successor : survey_rival(&survey, 0);
     uint64_t other = survey_rival(&survey, one);
     if (other != 0) {
-        tool_say("warning: the listed nodes belong to unrelated clusters, %016" PRIx64
-                 " and %016" PRIx64 ", and either may answer: list only the nodes of one cluster",
-                 one, other);
+        tool_message("warning: the listed nodes belong to unrelated clusters, %016" PRIx64
+                     " and %016" PRIx64
+                     ", and either may answer: list only the nodes of one cluster",
+                     one, other);
     }
     tool->lists_old_cluster = successor != 0;
     pin_set(tool->client, successor);
@@ -102,10 +103,10 @@ bool tool_connect(struct tool *tool)
     const char *why = "";
     token_file_look();
     if (tool_open(tool->nodes, tool->timeout_ms, "kathikon", &tool->client, &why) == KTH_OK) {
-        patience_begin(tool);
+        diagnose_begin(tool);
         return cluster_pin(tool);
     }
-    tool_say("%s", why);
+    tool_message("%s", why);
     return false;
 }
 
@@ -125,12 +126,12 @@ static void say_alone(void)
 {
     const char *url = getenv("KATHIKON_URL"); /* NOLINT(concurrency-mt-unsafe): one thread */
     if (url != NULL && url[0] != '\0') {
-        tool_say(
+        tool_message(
             "KATHIKON_URL names HTTP ports, which this tool does not use: set KATHIKON_NODES to "
             "the client ports of these nodes, 7600 unless they were set");
     } else {
-        tool_say("no node was named, with --nodes or KATHIKON_NODES, and none runs here: "
-                 "kathikond --data DIR starts one");
+        tool_message("no node was named, with --nodes or KATHIKON_NODES, and none runs here: "
+                     "kathikond --data DIR starts one");
     }
 }
 
@@ -138,12 +139,12 @@ int tool_failed(const struct tool *tool, const char *what, enum kth_status statu
 {
     const char *words = kth_client_error(tool->client);
     int code = tool_exit_of(status);
-    if (code == TOOL_UNREACHABLE && patience_words()[0] != '\0') words = patience_words();
-    tool_say("%s: %s", what, words[0] == '\0' ? kth_status_text(status) : words);
-    if (code == TOOL_UNREACHABLE && patience_is_alone(tool)) {
+    if (code == TOOL_UNREACHABLE && diagnose_reason()[0] != '\0') words = diagnose_reason();
+    tool_message("%s: %s", what, words[0] == '\0' ? kth_status_text(status) : words);
+    if (code == TOOL_UNREACHABLE && diagnose_no_local_node(tool)) {
         say_alone();
     } else if (code == TOOL_UNREACHABLE) {
-        patience_leader(tool);
+        diagnose_leader(tool);
     }
     return code;
 }

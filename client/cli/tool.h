@@ -100,7 +100,7 @@ bool tool_excludes(const struct tool *tool, const char *name, const char *other)
 bool tool_arguments(const struct tool *tool, int low, int high);
 
 /* Prints "kathikon: " and the words to stderr. */
-void tool_say(const char *format, ...) __attribute__((format(printf, 1, 2)));
+void tool_message(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* Says what is wrong with the arguments and returns TOOL_USAGE. */
 int tool_usage(const struct tool *tool, const char *format, ...)
@@ -135,7 +135,7 @@ bool value_time(const char *option, const char *text, uint64_t *ms_out);
 bool value_id(const char *option, const char *text, struct kth_id *id_out);
 /* Who sends this: a command that `kathikon work` has started may add to the batch of its job also when that
  * is closed, and finds id and token of the job in its environment. All zero: it is none. */
-bool value_insider(struct kth_id *member_out, uint64_t *token_out);
+bool value_member_lease(struct kth_id *member_out, uint64_t *token_out);
 /* A name of a job's state; TOOL_STATES are the ones that there are. */
 #define TOOL_STATES "scheduled|available|executing|retryable|completed|cancelled|discarded"
 bool value_state(const char *option, const char *text, int *state_out);

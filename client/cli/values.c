@@ -30,8 +30,8 @@ bool value_number(const char *option, const char *text, uint64_t low, uint64_t h
         *number_out = number;
         return true;
     }
-    tool_say("%s: '%s' is not a number from %llu to %llu", option, text, (unsigned long long)low,
-             (unsigned long long)high);
+    tool_message("%s: '%s' is not a number from %llu to %llu", option, text,
+                 (unsigned long long)low, (unsigned long long)high);
     return false;
 }
 
@@ -39,20 +39,21 @@ bool value_duration(const char *option, const char *text, uint64_t low_ms, uint6
                     uint64_t *ms_out)
 {
     uint64_t ms = 0;
-    if (typed_span(text, &ms) && ms >= low_ms && ms <= high_ms) {
+    if (user_input_span(text, &ms) && ms >= low_ms && ms <= high_ms) {
         *ms_out = ms;
         return true;
     }
     if (option == NULL) return false;
-    tool_say("%s: '%s' is not a duration from %llums to %llums (write 250ms, 30s, 5m, 2h or 1d)",
-             option, text, (unsigned long long)low_ms, (unsigned long long)high_ms);
+    tool_message(
+        "%s: '%s' is not a duration from %llums to %llums (write 250ms, 30s, 5m, 2h or 1d)", option,
+        text, (unsigned long long)low_ms, (unsigned long long)high_ms);
     return false;
 }
 
 bool value_time(const char *option, const char *text, uint64_t *ms_out)
 {
-    if (typed_time(text, ms_out)) return true;
-    tool_say(
+    if (user_input_time(text, ms_out)) return true;
+    tool_message(
         "%s: '%s' is not a time from 1970 to 9999 with its zone (write 2026-11-25T12:00:00Z or "
         "2026-11-25T13:00:00+01:00)",
         option, text);
@@ -62,7 +63,7 @@ bool value_time(const char *option, const char *text, uint64_t *ms_out)
 bool value_id(const char *option, const char *text, struct kth_id *id_out)
 {
     if (kth_id_parse(text, id_out)) return true;
-    tool_say("%s: '%s' is no id (32 hex digits)", option, text);
+    tool_message("%s: '%s' is no id (32 hex digits)", option, text);
     return false;
 }
 
@@ -70,7 +71,7 @@ bool value_state(const char *option, const char *text, int *state_out)
 {
     int state = kth_job_state_parse(text);
     if (state == 0) {
-        tool_say("%s: '%s' is not one of %s", option, text, TOOL_STATES);
+        tool_message("%s: '%s' is not one of %s", option, text, TOOL_STATES);
         return false;
     }
     *state_out = state;
@@ -85,11 +86,11 @@ bool value_color(const char *option, const char *text, enum tool_color *color_ou
         *color_out = (enum tool_color)i;
         return true;
     }
-    tool_say("%s: '%s' is not one of auto, always, never", option, text);
+    tool_message("%s: '%s' is not one of auto, always, never", option, text);
     return false;
 }
 
-bool value_insider(struct kth_id *member_out, uint64_t *token_out)
+bool value_member_lease(struct kth_id *member_out, uint64_t *token_out)
 {
     /* NOLINTBEGIN(concurrency-mt-unsafe): the tool has one thread */
     const char *id = getenv("KATHIKON_JOB_ID");

@@ -6,9 +6,9 @@ enum kth_status kth_client_set_token(struct kth_client *client, const char *toke
 {
     struct error err = {.status = KTH_OK};
     if (client == NULL) return KTH_ERR_MISUSE;
-    share_lock(&client->share);
+    shared_engine_lock(&client->share);
     enum kth_status status = credential_set(&client->credential, token, &err);
-    share_unlock(&client->share);
+    shared_engine_unlock(&client->share);
     return client_fail(client, status, "%s", err.text);
 }
 
@@ -17,9 +17,9 @@ enum kth_status kth_client_set_token_file(struct kth_client *client, const char 
     struct error err = {.status = KTH_OK};
     if (client == NULL) return KTH_ERR_MISUSE;
     if (path == NULL) return client_fail(client, KTH_ERR_MISUSE, "path is NULL");
-    share_lock(&client->share);
+    shared_engine_lock(&client->share);
     enum kth_status status = credential_set_file(&client->credential, path, &err);
-    share_unlock(&client->share);
+    shared_engine_unlock(&client->share);
     return client_fail(client, status, "%s", err.text);
 }
 

@@ -65,7 +65,7 @@ void audit_begin(struct audit_line *line, uint64_t wall_ms, const struct caller 
                  const struct command *command)
 {
     line_init(line, wall_ms);
-    deed_put_json(&line->out, caller, command);
+    audit_event_put_json(&line->out, caller, command);
 }
 
 /* The end of a full disk may take a part of a line, which is taken back: a reader wants whole ones. */

@@ -9,7 +9,7 @@
 struct line {
     struct json_out *json; /* NULL: text */
     bool weighs;
-    char *text; /* of DEED_TEXT_SIZE bytes */
+    char *text; /* of AUDIT_EVENT_TEXT_SIZE bytes */
     size_t size;
 };
 
@@ -17,7 +17,7 @@ static void put(struct line *line, const char *format, ...) __attribute__((forma
 
 static void put(struct line *line, const char *format, ...)
 {
-    size_t room = DEED_TEXT_SIZE - line->size;
+    size_t room = AUDIT_EVENT_TEXT_SIZE - line->size;
     va_list args;
     va_start(args, format);
     int size = vsnprintf(line->text + line->size, room, format, args);
@@ -188,7 +188,8 @@ static void describe(struct line *line, const struct caller *caller, const struc
     }
 }
 
-void deed_describe(struct deed *deed, const struct caller *caller, const struct command *command)
+void audit_event_describe(struct audit_event *deed, const struct caller *caller,
+                          const struct command *command)
 {
     struct line line = {.weighs = true, .text = deed->text};
     deed->text[0] = '\0';
@@ -196,14 +197,14 @@ void deed_describe(struct deed *deed, const struct caller *caller, const struct 
     deed->weighs = line.weighs;
 }
 
-void deed_put_json(struct json_out *json, const struct caller *caller,
-                   const struct command *command)
+void audit_event_put_json(struct json_out *json, const struct caller *caller,
+                          const struct command *command)
 {
     struct line line = {.json = json};
     describe(&line, caller, command);
 }
 
-bool deed_counts(const struct command *command)
+bool audit_event_has_outcome(const struct command *command)
 {
     bool first = command->type != QUERY_BACKUP || command->query_backup.offset == 0;
     return command_is_told(command->type) && first;

@@ -7,22 +7,23 @@
 #include "raft_fsm/command/command.h"
 #include "rpc/json/json_write.h"
 
-#define DEED_TEXT_SIZE 448u /* a line of the log has room for it */
+#define AUDIT_EVENT_TEXT_SIZE 448u /* a line of the log has room for it */
 
-struct deed {
+struct audit_event {
     /* An act on a queue, a schedule, users or nodes: it is told however much there is to tell. */
     bool weighs;
     /* "user=admin token=3cf2af67 client=... command=queue_purge queue=mail" */
-    char text[DEED_TEXT_SIZE];
+    char text[AUDIT_EVENT_TEXT_SIZE];
 };
 
 /* If @command is one whose line tells how it ended. */
-bool deed_counts(const struct command *command);
+bool audit_event_has_outcome(const struct command *command);
 
-void deed_describe(struct deed *deed, const struct caller *caller, const struct command *command);
+void audit_event_describe(struct audit_event *deed, const struct caller *caller,
+                          const struct command *command);
 
 /* The same as members of an object, with all that @command names: each job of a list, and the rights that a user gets. */
-void deed_put_json(struct json_out *json, const struct caller *caller,
-                   const struct command *command);
+void audit_event_put_json(struct json_out *json, const struct caller *caller,
+                          const struct command *command);
 
 #endif

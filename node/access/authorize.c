@@ -23,7 +23,7 @@ static const char *deed_of(uint8_t verbs)
 }
 
 /* "user 'ci' may not claim from queue 'mail'". @kind and @name say what. */
-static enum kth_status refuse(const struct admission *a, uint8_t verbs, const char *kind,
+static enum kth_status refuse(const struct authorization *a, uint8_t verbs, const char *kind,
                               struct slice name, struct error *err)
 {
     char who[KTH_USER_NAME_MAX + 16];
@@ -37,14 +37,14 @@ static enum kth_status refuse(const struct admission *a, uint8_t verbs, const ch
 
 /* ---- Names ---- */
 
-static enum kth_status on_queue(const struct admission *a, uint8_t verbs, struct slice queue,
+static enum kth_status on_queue(const struct authorization *a, uint8_t verbs, struct slice queue,
                                 struct error *err)
 {
     if (rights_allow(&a->caller->rights, verbs, queue)) return KTH_OK;
     return refuse(a, verbs, queue.size > 0 ? "queue" : "all queues", queue, err);
 }
 
-static enum kth_status on_any(const struct admission *a, uint8_t verbs, struct error *err)
+static enum kth_status on_any(const struct authorization *a, uint8_t verbs, struct error *err)
 {
     if ((a->caller->rights.somewhere & verbs) != 0) return KTH_OK;
     return refuse(a, verbs, "any queue", slice_of(NULL, 0), err);
@@ -53,7 +53,7 @@ static enum kth_status on_any(const struct admission *a, uint8_t verbs, struct e
 /* ---- Ids ---- */
 
 /* Puts @id in the place of the one at @offset. */
-static enum kth_status put_id(struct admission *a, size_t offset, const struct kth_id *id,
+static enum kth_status put_id(struct authorization *a, size_t offset, const struct kth_id *id,
                               struct error *err)
 {
     if (a->own.size == 0) {
@@ -67,7 +67,7 @@ static enum kth_status put_id(struct admission *a, size_t offset, const struct k
     return KTH_OK;
 }
 
-static struct kth_id id_at(const struct admission *a, size_t offset)
+static struct kth_id id_at(const struct authorization *a, size_t offset)
 {
     struct kth_id id;
     KTH_ASSERT(offset + KTH_ID_BYTES <= a->bytes.size);
@@ -76,7 +76,7 @@ static struct kth_id id_at(const struct admission *a, size_t offset)
 }
 
 /* Resolves the id at @offset, which names the job or batch on which the command acts. */
-static enum kth_status on_target(struct admission *a, enum resolve_kind kind, uint8_t verbs,
+static enum kth_status on_target(struct authorization *a, enum resolve_kind kind, uint8_t verbs,
                                  size_t offset, struct error *err)
 {
     const struct kth_id id = id_at(a, offset);
@@ -87,7 +87,7 @@ static enum kth_status on_target(struct admission *a, enum resolve_kind kind, ui
 }
 
 /* Resolves the id at @offset, which names a job to wait for or a batch to join. */
-static enum kth_status on_reference(struct admission *a, enum resolve_kind kind, uint8_t verbs,
+static enum kth_status on_reference(struct authorization *a, enum resolve_kind kind, uint8_t verbs,
                                     size_t offset, struct error *err)
 {
     const struct kth_id id = id_at(a, offset);
@@ -100,12 +100,12 @@ static enum kth_status on_reference(struct admission *a, enum resolve_kind kind,
 /* ---- Jobs that are made ---- */
 
 /* Where @place, in the command as it came, stands in what is carried out. */
-static size_t offset_of(const struct admission *a, const uint8_t *place)
+static size_t offset_of(const struct authorization *a, const uint8_t *place)
 {
     return (size_t)(place - a->command->bytes.data);
 }
 
-static enum kth_status option_jobs(struct admission *a, uint8_t verbs, struct slice value,
+static enum kth_status option_jobs(struct authorization *a, uint8_t verbs, struct slice value,
                                    struct error *err)
 {
     enum kth_status status = KTH_OK;
@@ -115,7 +115,7 @@ static enum kth_status option_jobs(struct admission *a, uint8_t verbs, struct sl
     return status;
 }
 
-static enum kth_status on_options(struct admission *a, struct slice options, struct error *err)
+static enum kth_status on_options(struct authorization *a, struct slice options, struct error *err)
 {
     struct slice value;
     enum kth_status status = KTH_OK;
@@ -140,27 +140,27 @@ static enum kth_status on_options(struct admission *a, struct slice options, str
 }
 
 /* True if nobody else may keep the caller from an id: those who may enqueue everywhere have theirs in common. */
-static bool has_stand_ins(const struct admission *a)
+static bool has_stand_ins(const struct authorization *a)
 {
     return (a->caller->rights.everywhere & COMMAND_VERB_ENQUEUE) == 0 &&
            feature_at(fsm_level(a->fsm), FEATURE_SPACES);
 }
 
 /* The id of a job that is made stands before @content. */
-static enum kth_status on_new_job(struct admission *a, const struct job_spec *spec,
+static enum kth_status on_new_job(struct authorization *a, const struct job_spec *spec,
                                   struct slice content, struct error *err)
 {
     struct kth_id other;
     bool is_later = a->command->type != COMMAND_ENQUEUE && a->command->type != COMMAND_BATCH_ADD;
     if (is_later || !has_stand_ins(a)) return KTH_OK; /* what is made later has no id yet */
-    enum kth_status status = stand_in_of(a->caller, &spec->id, &other, err);
+    enum kth_status status = scoped_id_of(a->caller, &spec->id, &other, err);
     if (status != KTH_OK) return status;
-    if (!stand_in_is_wanted(a->caller, a->fsm, spec, content, &other)) return KTH_OK;
+    if (!scoped_id_is_wanted(a->caller, a->fsm, spec, content, &other)) return KTH_OK;
     return put_id(a, offset_of(a, content.data) - KTH_ID_BYTES, &other, err);
 }
 
 /* Each job. Those that the state machine will refuse name nothing. */
-static enum kth_status on_jobs_of(struct admission *a, struct command_enqueue jobs,
+static enum kth_status on_jobs_of(struct authorization *a, struct command_enqueue jobs,
                                   struct error *err)
 {
     struct job_spec spec;
@@ -178,7 +178,7 @@ static enum kth_status on_jobs_of(struct admission *a, struct command_enqueue jo
 }
 
 /* @bytes: a whole ENQUEUE inside of another command, which the decoder has looked at. */
-static enum kth_status on_jobs_in(struct admission *a, struct slice bytes, struct error *err)
+static enum kth_status on_jobs_in(struct authorization *a, struct slice bytes, struct error *err)
 {
     struct command_enqueue jobs;
     const char *why = NULL;
@@ -191,24 +191,25 @@ static enum kth_status on_jobs_in(struct admission *a, struct slice bytes, struc
 
 /* Who may claim or manage everywhere uses sessions as they are: operators end workers. The others have some of their
  * own, since a claim that is repeated gives what its session holds, whatever queues it names. */
-static enum kth_status own_session(struct admission *a, struct error *err)
+static enum kth_status own_session(struct authorization *a, struct error *err)
 {
     uint8_t verbs = COMMAND_VERB_CLAIM | COMMAND_VERB_MANAGE;
     struct kth_id id = id_at(a, COMMAND_HEADER_BYTES);
     struct kth_id own;
     if ((a->caller->rights.everywhere & verbs) != 0) return KTH_OK;
-    enum kth_status status = stand_in_of_session(a->caller, &id, &own, err);
+    enum kth_status status = scoped_id_of_session(a->caller, &id, &own, err);
     return status == KTH_OK ? put_id(a, COMMAND_HEADER_BYTES, &own, err) : status;
 }
 
-static bool has_batch(const struct admission *a, const struct kth_id *id)
+static bool has_batch(const struct authorization *a, const struct kth_id *id)
 {
     struct slice queue;
     return fsm_batch_queue(a->fsm, id, &queue);
 }
 
 /* Like a job that is made: its id may be that of another one. */
-static enum kth_status on_new_batch(struct admission *a, const struct kth_id *id, struct error *err)
+static enum kth_status on_new_batch(struct authorization *a, const struct kth_id *id,
+                                    struct error *err)
 {
     struct slice queue;
     struct kth_id other;
@@ -216,7 +217,7 @@ static enum kth_status on_new_batch(struct admission *a, const struct kth_id *id
         return error_set(err, KTH_ERR_REFUSED, "only the cluster says who owns a batch");
     }
     if (!has_stand_ins(a)) return KTH_OK;
-    enum kth_status status = stand_in_of(a->caller, id, &other, err);
+    enum kth_status status = scoped_id_of(a->caller, id, &other, err);
     if (status != KTH_OK) return status;
     bool is_others = fsm_batch_queue(a->fsm, id, &queue) && queue.size > 0 &&
                      !rights_allow(&a->caller->rights, COMMAND_VERB_SOME, queue);
@@ -225,7 +226,7 @@ static enum kth_status on_new_batch(struct admission *a, const struct kth_id *id
 }
 
 /* A query for what the caller may not see finds what he made under that id, if there is something. */
-static enum kth_status on_sought(struct admission *a, uint8_t verbs, struct error *err)
+static enum kth_status on_sought(struct authorization *a, uint8_t verbs, struct error *err)
 {
     const struct rights *rights = &a->caller->rights;
     struct kth_id id;
@@ -240,13 +241,13 @@ static enum kth_status on_sought(struct admission *a, uint8_t verbs, struct erro
     bool is_there =
         is_job ? fsm_job_queue(a->fsm, &id, &queue) : fsm_batch_queue(a->fsm, &id, &queue);
     if (is_there && (queue.size == 0 || rights_allow(rights, verbs, queue))) return KTH_OK;
-    enum kth_status status = stand_in_of(a->caller, &id, &other, err);
+    enum kth_status status = scoped_id_of(a->caller, &id, &other, err);
     if (status != KTH_OK) return status;
     is_there = is_job ? fsm_job_is_known(a->fsm, &other) : has_batch(a, &other);
     return is_there ? put_id(a, COMMAND_HEADER_BYTES, &other, err) : KTH_OK;
 }
 
-static enum kth_status on_finished(struct admission *a, uint8_t verbs, struct error *err)
+static enum kth_status on_finished(struct authorization *a, uint8_t verbs, struct error *err)
 {
     struct command_complete items = a->command->complete;
     size_t end = a->bytes.size; /* of the items, which are the last in the command */
@@ -264,20 +265,20 @@ static enum kth_status on_finished(struct admission *a, uint8_t verbs, struct er
 
 /* ---- One for each word of the column `object` in command_table.h ---- */
 
-static enum kth_status ask_job(struct admission *a, uint8_t verbs, struct error *err)
+static enum kth_status ask_job(struct authorization *a, uint8_t verbs, struct error *err)
 {
     enum kth_status status = on_any(a, verbs, err);
     if (status != KTH_OK) return status;
     return on_target(a, RESOLVE_JOB, verbs, COMMAND_HEADER_BYTES, err);
 }
 
-static enum kth_status ask_jobs(struct admission *a, uint8_t verbs, struct error *err)
+static enum kth_status ask_jobs(struct authorization *a, uint8_t verbs, struct error *err)
 {
     enum kth_status status = on_any(a, verbs, err);
     return status == KTH_OK ? on_finished(a, verbs, err) : status;
 }
 
-static enum kth_status ask_queues(struct admission *a, uint8_t verbs, struct error *err)
+static enum kth_status ask_queues(struct authorization *a, uint8_t verbs, struct error *err)
 {
     const struct command_claim *claim = &a->command->claim;
     if (a->command->type == COMMAND_ENQUEUE) return on_jobs_of(a, a->command->enqueue, err);
@@ -292,14 +293,14 @@ static enum kth_status ask_queues(struct admission *a, uint8_t verbs, struct err
     return own_session(a, err);
 }
 
-static enum kth_status ask_schedule(const struct admission *a, uint8_t verbs, struct slice name,
+static enum kth_status ask_schedule(const struct authorization *a, uint8_t verbs, struct slice name,
                                     struct error *err)
 {
     if (rights_allow(&a->caller->rights, verbs, name)) return KTH_OK;
     return refuse(a, verbs, "schedule", name, err);
 }
 
-static enum kth_status ask_batch(struct admission *a, uint8_t verbs, const struct kth_id *id,
+static enum kth_status ask_batch(struct authorization *a, uint8_t verbs, const struct kth_id *id,
                                  struct error *err)
 {
     enum kth_status status = on_any(a, verbs, err);
@@ -308,7 +309,7 @@ static enum kth_status ask_batch(struct admission *a, uint8_t verbs, const struc
     return on_target(a, RESOLVE_BATCH, verbs, COMMAND_HEADER_BYTES, err);
 }
 
-static enum kth_status ask_session(struct admission *a, uint8_t verbs, struct error *err)
+static enum kth_status ask_session(struct authorization *a, uint8_t verbs, struct error *err)
 {
     if (a->command->type == COMMAND_SESSION_WISH) return on_queue(a, verbs, slice_of(NULL, 0), err);
     bool ends_others = a->command->type == COMMAND_SESSION_END &&
@@ -317,25 +318,25 @@ static enum kth_status ask_session(struct admission *a, uint8_t verbs, struct er
     return status == KTH_OK ? own_session(a, err) : status;
 }
 
-static enum kth_status ask_cluster(const struct admission *a, struct error *err)
+static enum kth_status ask_cluster(const struct authorization *a, struct error *err)
 {
     return error_set(err, KTH_ERR_REFUSED, "user '%s' may not use %s: it takes the right 'cluster'",
                      a->caller->name, command_info(a->command->type)->name);
 }
 
-static enum kth_status beside_queue(const struct admission *a, uint8_t verbs, struct slice name,
+static enum kth_status beside_queue(const struct authorization *a, uint8_t verbs, struct slice name,
                                     struct error *err)
 {
     return name.size == 0 ? KTH_OK : on_queue(a, verbs, name, err);
 }
 
-static enum kth_status beside_made(struct admission *a, struct slice job, struct error *err)
+static enum kth_status beside_made(struct authorization *a, struct slice job, struct error *err)
 {
     return job.size == 0 ? KTH_OK : on_jobs_in(a, job, err);
 }
 
 /* What the command names beside that: one for each object of BESIDE_TABLE. */
-static enum kth_status ask_beside(struct admission *a, struct error *err)
+static enum kth_status ask_beside(struct authorization *a, struct error *err)
 {
     const struct command *command = a->command;
     enum kth_status status = KTH_OK;
@@ -353,7 +354,7 @@ static enum kth_status ask_beside(struct admission *a, struct error *err)
     return status;
 }
 
-static enum kth_status ask_object(struct admission *a, uint8_t verbs, struct error *err)
+static enum kth_status ask_object(struct authorization *a, uint8_t verbs, struct error *err)
 {
     const struct command *command = a->command;
     switch (command->type) {
@@ -374,7 +375,7 @@ static enum kth_status ask_object(struct admission *a, uint8_t verbs, struct err
 }
 
 /* Whoever pauses a queue is named with it, by the node: a client could name anybody. */
-static enum kth_status sign(struct admission *a, struct error *err)
+static enum kth_status sign(struct authorization *a, struct error *err)
 {
     struct command_queue_pause pause = a->command->queue_pause;
     bool is_known = !caller_is_anonymous(a->caller);
@@ -387,7 +388,7 @@ static enum kth_status sign(struct admission *a, struct error *err)
 }
 
 /* A replaced id can make a valid command invalid: a batch and its outer batch can turn out to be the same. */
-static enum kth_status decode_rewritten(struct admission *a, struct error *err)
+static enum kth_status decode_rewritten(struct authorization *a, struct error *err)
 {
     const char *why = NULL;
     if (a->own.size == 0) return KTH_OK;
@@ -395,7 +396,7 @@ static enum kth_status decode_rewritten(struct admission *a, struct error *err)
     return status == KTH_OK ? KTH_OK : error_set(err, status, "%s", why);
 }
 
-static enum kth_status authorize(struct admission *a, struct error *err)
+static enum kth_status check_permissions(struct authorization *a, struct error *err)
 {
     uint8_t verbs = (uint8_t)command_info(a->command->type)->verb;
     if (a->command->type == COMMAND_QUEUE_PAUSE) {
@@ -417,11 +418,11 @@ static enum kth_status authorize(struct admission *a, struct error *err)
     return status == KTH_OK ? on_sought(a, verbs, err) : status;
 }
 
-enum kth_status admit(struct admission *a, struct error *err)
+enum kth_status authorize(struct authorization *a, struct error *err)
 {
-    enum kth_status status = authorize(a, err);
+    enum kth_status status = check_permissions(a, err);
     if (status == KTH_OK) status = decode_rewritten(a, err);
     if (status != KTH_OK || !spaces_are_needed(a)) return status;
-    status = spaces_tell(a, err);
+    status = namespaces_assign(a, err);
     return status == KTH_OK ? decode_rewritten(a, err) : status;
 }

@@ -9,7 +9,7 @@
 #include "node/access/caller.h"
 #include "raft_fsm/command/command.h"
 
-struct admission {
+struct authorization {
     const struct caller *caller;
     const struct fsm *fsm;
     const struct command *command;
@@ -22,21 +22,21 @@ struct admission {
 /* Decides whether the caller may send the command, and rewrites it if necessary. With KTH_OK, admission_command() is valid.
  * Returns KTH_ERR_REFUSED or KTH_ERR_NOMEM, or the decoder's status if the rewritten command is invalid.
  * For a query it decides only that the caller may ask: the caller's sight filters the answer. */
-enum kth_status admit(struct admission *admission, struct error *err);
+enum kth_status authorize(struct authorization *admission, struct error *err);
 
 /* Returns the command to carry out, which admission->bytes encodes. */
-static inline const struct command *admission_command(const struct admission *admission)
+static inline const struct command *admission_command(const struct authorization *admission)
 {
     return admission->own.size > 0 ? &admission->rewritten : admission->command;
 }
 
-/* The next two are for admit() alone. Unique keys, and batches without a completion job, belong to no queue. Each belongs to the
+/* The next two are for authorize() alone. Unique keys, and batches without a completion job, belong to no queue. Each belongs to the
  * pattern of a permission instead, so that no other team can take it. Users who may enqueue everywhere share one namespace. */
 
 /* Returns true if the command creates such a key or batch, and the cluster's feature level has namespaces. */
-bool spaces_are_needed(const struct admission *admission);
+bool spaces_are_needed(const struct authorization *admission);
 
 /* Writes the caller's patterns into the command. Returns KTH_ERR_INVALID if the command becomes too large. */
-enum kth_status spaces_tell(struct admission *admission, struct error *err);
+enum kth_status namespaces_assign(struct authorization *admission, struct error *err);
 
 #endif

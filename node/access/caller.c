@@ -9,9 +9,9 @@
 
 _Static_assert(SECRET_HASH_BYTES == KTH_TOKEN_HASH_BYTES, "one hash for all");
 
-static bool sees(const struct fsm_sight *sight, struct slice name, uint8_t verbs)
+static bool sees(const struct fsm_visibility *visible, struct slice name, uint8_t verbs)
 {
-    return rights_allow(&((const struct caller *)(const void *)sight)->rights, verbs, name);
+    return rights_allow(&((const struct caller *)(const void *)visible)->rights, verbs, name);
 }
 
 static enum kth_status caller_new(struct slice name, struct slice list, struct caller **caller_out,
@@ -24,7 +24,7 @@ static enum kth_status caller_new(struct slice name, struct slice list, struct c
     caller->name_size = (uint8_t)name.size;
     if (list.size > 0) memcpy(caller->list, list.data, list.size);
     caller->rights = rights_of(slice_of(caller->list, list.size));
-    caller->sight = (struct fsm_sight){.sees = sees, .user = caller_name(caller)};
+    caller->visible = (struct fsm_visibility){.sees = sees, .user = caller_name(caller)};
     ring_init(&caller->link);
     *caller_out = caller;
     return KTH_OK;

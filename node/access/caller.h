@@ -14,8 +14,8 @@
 #include "rpc/net/ring.h"
 
 struct caller {
-    struct fsm_sight sight; /* what his queries see */
-    struct ring link;       /* in struct access */
+    struct fsm_visibility visible; /* what his queries see */
+    struct ring link;              /* in struct access */
     struct rights rights;
     bool is_node;    /* a node's pass: no user, and may do everything */
     bool is_vouched; /* a node speaks for him, and says for whom: access_speak_for() */

@@ -14,7 +14,7 @@ static struct slice find(const struct key_spaces *base, struct slice queue)
 }
 
 /* A batch that makes no job gets an owner. */
-static void put_batch(struct buffer *to, const struct admission *a)
+static void put_batch(struct buffer *to, const struct authorization *a)
 {
     struct command_batch_open open = admission_command(a)->batch_open;
     open.owner = rights_home(&a->caller->rights);
@@ -22,7 +22,8 @@ static void put_batch(struct buffer *to, const struct admission *a)
 }
 
 /* The command as it is to be carried out, with spaces. */
-static void put_jobs(struct buffer *to, const struct admission *a, const struct key_spaces *spaces)
+static void put_jobs(struct buffer *to, const struct authorization *a,
+                     const struct key_spaces *spaces)
 {
     const struct command *command = admission_command(a);
     struct buffer job;
@@ -43,18 +44,18 @@ static void put_jobs(struct buffer *to, const struct admission *a, const struct 
     buffer_release(&job);
 }
 
-static bool is_owned(const struct admission *a)
+static bool is_owned(const struct authorization *a)
 {
     return a->command->type == COMMAND_BATCH_OPEN && a->command->batch_open.job.size == 0 &&
            rights_home(&a->caller->rights).size > 0;
 }
 
-bool spaces_are_needed(const struct admission *a)
+bool spaces_are_needed(const struct authorization *a)
 {
     return (is_owned(a) || a->asks_for_keys) && feature_at(fsm_level(a->fsm), FEATURE_SPACES);
 }
 
-enum kth_status spaces_tell(struct admission *a, struct error *err)
+enum kth_status namespaces_assign(struct authorization *a, struct error *err)
 {
     const struct own_spaces own = {{find}, &a->caller->rights};
     struct buffer told;

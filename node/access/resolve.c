@@ -5,14 +5,14 @@
 enum verdict { VERDICT_UNKNOWN, VERDICT_ALLOWED, VERDICT_DENIED };
 
 struct lookup {
-    const struct admission *admission;
+    const struct authorization *admission;
     enum resolve_kind kind;
     uint8_t verbs;
     enum verdict if_unknown; /* how an id counts that nothing has */
 };
 
 /* Returns true if the caller may work on a member of @batch. The state machine checks the lease. */
-static bool is_insider(const struct admission *a, const struct kth_id *batch)
+static bool is_insider(const struct authorization *a, const struct kth_id *batch)
 {
     const struct command *command = a->command;
     struct kth_id member = {{0}};
@@ -27,7 +27,7 @@ static bool is_insider(const struct admission *a, const struct kth_id *batch)
 
 static enum verdict verdict_on(const struct lookup *lookup, const struct kth_id *id)
 {
-    const struct admission *a = lookup->admission;
+    const struct authorization *a = lookup->admission;
     struct slice queue;
     bool exists = lookup->kind == RESOLVE_JOB ? fsm_job_queue(a->fsm, id, &queue)
                                               : fsm_batch_queue(a->fsm, id, &queue);
@@ -50,7 +50,7 @@ static enum kth_status resolve(const struct lookup *lookup, struct kth_id *id_in
     const struct caller *caller = lookup->admission->caller;
     const struct kth_id given = *id_inout;
     if (may_use(lookup, &given)) return KTH_OK;
-    enum kth_status status = stand_in_of(caller, &given, id_inout, err);
+    enum kth_status status = scoped_id_of(caller, &given, id_inout, err);
     if (status != KTH_OK || may_use(lookup, id_inout)) return status;
     status = stand_in_of_nobody(&given, id_inout, err);
     if (status != KTH_OK || verdict_on(lookup, id_inout) != VERDICT_DENIED) return status;
@@ -59,14 +59,14 @@ static enum kth_status resolve(const struct lookup *lookup, struct kth_id *id_in
                      caller->name, lookup->kind == RESOLVE_JOB ? "job" : "batch");
 }
 
-enum kth_status resolve_target(const struct admission *admission, enum resolve_kind kind,
+enum kth_status resolve_target(const struct authorization *admission, enum resolve_kind kind,
                                uint8_t verbs, struct kth_id *id_inout, struct error *err)
 {
     if ((admission->caller->rights.everywhere & verbs) != 0) return KTH_OK;
     return resolve(&(struct lookup){admission, kind, verbs, VERDICT_DENIED}, id_inout, err);
 }
 
-enum kth_status resolve_reference(const struct admission *admission, enum resolve_kind kind,
+enum kth_status resolve_reference(const struct authorization *admission, enum resolve_kind kind,
                                   uint8_t verbs, struct kth_id *id_inout, struct error *err)
 {
     return resolve(&(struct lookup){admission, kind, verbs, VERDICT_ALLOWED}, id_inout, err);

@@ -18,12 +18,12 @@ enum resolve_kind {
 
 /* Resolves the job or batch on which a command acts. An unknown id is replaced too, because another team could create it before
  * the command is applied. */
-enum kth_status resolve_target(const struct admission *admission, enum resolve_kind kind,
+enum kth_status resolve_target(const struct authorization *admission, enum resolve_kind kind,
                                uint8_t verbs, struct kth_id *id_inout, struct error *err);
 
 /* Resolves a job to wait for or a batch to join. An unknown id is kept, so that a client can send a chain of jobs, or a batch
  * and its members, without waiting for each answer. */
-enum kth_status resolve_reference(const struct admission *admission, enum resolve_kind kind,
+enum kth_status resolve_reference(const struct authorization *admission, enum resolve_kind kind,
                                   uint8_t verbs, struct kth_id *id_inout, struct error *err);
 
 #endif

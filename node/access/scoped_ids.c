@@ -30,8 +30,8 @@ static enum kth_status stand_in_under(struct slice pattern, const struct kth_id 
     return KTH_OK;
 }
 
-enum kth_status stand_in_of(const struct caller *caller, const struct kth_id *id,
-                            struct kth_id *id_out, struct error *err)
+enum kth_status scoped_id_of(const struct caller *caller, const struct kth_id *id,
+                             struct kth_id *id_out, struct error *err)
 {
     return stand_in_under(rights_home(&caller->rights), id, id_out, err);
 }
@@ -42,8 +42,8 @@ enum kth_status stand_in_of_nobody(const struct kth_id *id, struct kth_id *id_ou
     return stand_in_under(slice_of(NULL, 0), id, id_out, err);
 }
 
-enum kth_status stand_in_of_session(const struct caller *caller, const struct kth_id *id,
-                                    struct kth_id *id_out, struct error *err)
+enum kth_status scoped_id_of_session(const struct caller *caller, const struct kth_id *id,
+                                     struct kth_id *id_out, struct error *err)
 {
     uint8_t hash[SECRET_HASH_BYTES];
     enum kth_status status = hash_of(caller_name(caller), id, hash, err);
@@ -51,9 +51,9 @@ enum kth_status stand_in_of_session(const struct caller *caller, const struct kt
     return status;
 }
 
-bool stand_in_is_wanted(const struct caller *caller, const struct fsm *fsm,
-                        const struct job_spec *spec, struct slice content,
-                        const struct kth_id *stand_in)
+bool scoped_id_is_wanted(const struct caller *caller, const struct fsm *fsm,
+                         const struct job_spec *spec, struct slice content,
+                         const struct kth_id *stand_in)
 {
     struct slice queue;
     if (fsm_job_is_same(fsm, spec, content)) return false; /* it is sent again */

@@ -19,7 +19,8 @@ static uint32_t place_of(const struct metric_user *rows, uint32_t count, const c
     return low;
 }
 
-uint32_t census_take(const struct access *access, struct metric_user *rows_out, uint32_t count_max)
+uint32_t user_metrics_collect(const struct access *access, struct metric_user *rows_out,
+                              uint32_t count_max)
 {
     uint32_t count = 0;
     for (struct ring *at = access->callers.next; at != &access->callers; at = at->next) {
@@ -70,13 +71,14 @@ static bool look_at_page(const struct fsm *fsm, struct buffer *cursor, uint64_t 
     return cursor->size > 0 && !cursor->failed;
 }
 
-uint64_t census_first_end_ms(struct census_end *kept, const struct fsm *fsm, uint64_t now_ms)
+uint64_t user_metrics_first_expiry_ms(struct token_expiry_cache *kept, const struct fsm *fsm,
+                                      uint64_t now_ms)
 {
     uint64_t index = fsm_users_index(fsm);
     struct buffer cursor;
     bool is_over = kept->first_ms != 0 && kept->first_ms <= now_ms;
     if (index == kept->users_index && !is_over) return kept->first_ms;
-    *kept = (struct census_end){.users_index = index};
+    *kept = (struct token_expiry_cache){.users_index = index};
     buffer_init(&cursor, 4096);
     while (look_at_page(fsm, &cursor, now_ms, &kept->first_ms)) {
     }

@@ -225,10 +225,10 @@ static char *read_line(char *to, int size, void *stream)
 /* ", did you mean KEY?" in @text, or nothing. */
 static const char *key_nearest(struct slice name, const char *before, char text[MEANT_MAX])
 {
-    struct nearest nearest;
-    nearest_init(&nearest, name);
+    struct suggest nearest;
+    suggest_init(&nearest, name);
     for (size_t i = 0; i < CONFIG_KEYS; i++) {
-        nearest_look(&nearest, keys[i].name);
+        suggest_consider(&nearest, keys[i].name);
     }
     text[0] = '\0';
     if (nearest.name == NULL) return text;
@@ -468,7 +468,7 @@ enum kth_status config_load(int argc, char *const *argv, char *const *environmen
     struct config *config = calloc(1, sizeof(*config));
     if (config == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory for the configuration");
     const char *file = env_find(environment, ENV_PREFIX "CONFIG");
-    struct slice named = typed_plain(slice_text(file == NULL ? "" : file));
+    struct slice named = user_input_plain(slice_text(file == NULL ? "" : file));
     if (file != NULL && access(file, F_OK) == 0) named = slice_text(file);
     (void)snprintf(config->file, sizeof(config->file), "%.*s", (int)named.size,
                    (const char *)named.data);

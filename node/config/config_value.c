@@ -94,7 +94,7 @@ static enum kth_status number_set(const struct config_key *key, const char *text
     const char *rest = number_parse(text, &number);
     bool good = rest != NULL && *rest == '\0';
     if (rest != NULL && key->type == CONFIG_SIZE) good = unit_apply(rest, &number);
-    if (!good && key->type == CONFIG_MS) good = typed_span(text, &number);
+    if (!good && key->type == CONFIG_MS) good = user_input_span(text, &number);
     if (!good) return refuse(err, key);
     if (number < key->min || number > key->max) return refuse(err, key);
     memcpy(field, &number, sizeof(number));
@@ -252,7 +252,7 @@ bool config_value_hides_items(const char *line)
 /* What is meant by @given. A path that is there is taken as it stands. */
 static void tidy(const struct config_key *key, const char *given, char text_out[CONFIG_VALUE_MAX])
 {
-    struct slice plain = typed_plain(slice_text(given));
+    struct slice plain = user_input_plain(slice_text(given));
     if (key->type == CONFIG_TEXT && access(given, F_OK) == 0) plain = slice_text(given);
     memcpy(text_out, plain.data, plain.size);
     text_out[plain.size] = '\0';

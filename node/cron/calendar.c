@@ -66,7 +66,7 @@ static enum kth_status zone_of(struct cron_calendar *calendar, struct slice name
 {
     static const char utc[] = "UTC";
     if (name.size == 0) name = slice_text(utc);
-    if (!zone_name_is_sound(name)) { /* before a path is made of it */
+    if (!zone_name_is_valid(name)) { /* before a path is made of it */
         struct zone unused;
         return zone_read(calendar->folder, name, &unused, err);
     }

@@ -179,7 +179,7 @@ struct zone_span zone_span_at(const struct zone *zone, int64_t at)
 
 /* --- files --- */
 
-bool zone_name_is_sound(struct slice name)
+bool zone_name_is_valid(struct slice name)
 {
     if (name.size < 1 || name.size > ZONE_NAME_MAX) return false;
     uint8_t before = '/';
@@ -225,7 +225,7 @@ enum kth_status zone_read(const char *folder, struct slice name, struct zone *zo
 {
     char path[PATH_BYTES];
     struct error inner;
-    if (!zone_name_is_sound(name)) {
+    if (!zone_name_is_valid(name)) {
         return error_set(err, KTH_ERR_INVALID,
                          "zone must be a name as Europe/Berlin: 1 to 64 bytes of [A-Za-z0-9._+/-]");
     }

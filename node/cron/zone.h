@@ -70,7 +70,7 @@ bool zone_rule_parse(struct slice text, struct zone_rule *rule_out);
 
 /* True for a name that may be looked up: 1 to ZONE_NAME_MAX bytes of [A-Za-z0-9._+/-], no part of it
  * empty or beginning with a dot, no slash at its ends. */
-bool zone_name_is_sound(struct slice name);
+bool zone_name_is_valid(struct slice name);
 
 /* Reads zone @name from the zone files in @folder; "UTC" needs none. Blocks for a small file.
  * KTH_ERR_INVALID: no zone can have that name. KTH_ERR_NOT_FOUND: there is none. KTH_ERR_FORMAT. */

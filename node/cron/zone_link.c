@@ -18,7 +18,7 @@ static bool is_link_to(char *line, struct slice name, struct slice *target_out)
     if (rest == NULL) return false;
     rest[strcspn(rest, "\r\n")] = '\0';
     *target_out = slice_text(target);
-    return slice_equal(slice_text(rest), name) && zone_name_is_sound(*target_out);
+    return slice_equal(slice_text(rest), name) && zone_name_is_valid(*target_out);
 }
 
 /* "L TARGET NAME" or "Z NAME ...". */
@@ -29,7 +29,7 @@ static bool is_meant(char *line, struct slice name, struct slice *meant_out)
     const char *at = line + 2;
     if (is_link) at += strcspn(at, " ") + 1;
     *meant_out = slice_of(at, strcspn(at, " \r\n"));
-    return meant_out->size == name.size && zone_name_is_sound(*meant_out) &&
+    return meant_out->size == name.size && zone_name_is_valid(*meant_out) &&
            strncasecmp(at, (const char *)name.data, name.size) == 0;
 }
 

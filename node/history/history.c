@@ -174,9 +174,9 @@ void history_look_end(struct history *history, uint64_t wall_ms)
 /* ---- Answers ---- */
 
 /* Empty: all that there are. */
-static bool sees(const struct fsm_sight *sight, struct slice queue)
+static bool sees(const struct fsm_visibility *visible, struct slice queue)
 {
-    return sight == NULL || sight->sees(sight, queue, COMMAND_VERB_INSPECT);
+    return visible == NULL || visible->sees(visible, queue, COMMAND_VERB_INSPECT);
 }
 
 static void end_rows(struct buffer *to, size_t count_at, uint32_t count)
@@ -184,7 +184,7 @@ static void end_rows(struct buffer *to, size_t count_at, uint32_t count)
     if (!to->failed) put_u16(to->data + count_at, (uint16_t)count);
 }
 
-static void put_waiting(const struct history_top *top, const struct fsm_sight *sight,
+static void put_waiting(const struct history_top *top, const struct fsm_visibility *visible,
                         struct buffer *to)
 {
     uint32_t rows = 0;
@@ -195,14 +195,15 @@ static void put_waiting(const struct history_top *top, const struct fsm_sight *s
         const struct history_waiting row = {.queue = slice_of(queue->name, queue->size),
                                             .since_ms = queue->since_ms,
                                             .available = queue->available};
-        if (!sees(sight, row.queue)) continue;
+        if (!sees(visible, row.queue)) continue;
         history_waiting_encode(to, &row);
         rows++;
     }
     end_rows(to, count_at, rows);
 }
 
-static void put_recent(const struct names *names, const struct fsm_sight *sight, struct buffer *to)
+static void put_recent(const struct names *names, const struct fsm_visibility *visible,
+                       struct buffer *to)
 {
     uint32_t rows = 0;
     size_t count_at = to->size;
@@ -212,7 +213,7 @@ static void put_recent(const struct names *names, const struct fsm_sight *sight,
         struct history_recent row = {.name = named_text(named),
                                      .error_at_ms = named->error_at_ms,
                                      .error = slice_of(named->error, named->error_size)};
-        if (!sees(sight, row.name)) continue;
+        if (!sees(visible, row.name)) continue;
         series_recent(named->series, HISTORY_RECENT, row.counts);
         history_recent_encode(to, &row);
         rows++;
@@ -221,7 +222,8 @@ static void put_recent(const struct names *names, const struct fsm_sight *sight,
 }
 
 /* The figures of those queues that he sees, as one. */
-static const struct series *series_seen(struct history *history, const struct fsm_sight *sight)
+static const struct series *series_seen(struct history *history,
+                                        const struct fsm_visibility *visible)
 {
     const struct names *queues = &history->queues;
     uint64_t step =
@@ -232,7 +234,7 @@ static const struct series *series_seen(struct history *history, const struct fs
     memset(&history->seen, 0, sizeof(history->seen));
     for (uint32_t i = 0; i < queues->series_count; i++) {
         const struct named *queue = &queues->at[i];
-        if (!sees(sight, named_text(queue))) continue;
+        if (!sees(visible, named_text(queue))) continue;
         (void)series_at(queue->series, step);
         series_add(&history->seen, queue->series);
     }
@@ -250,7 +252,7 @@ static struct series *series_of(struct names *names, struct slice name, uint64_t
 
 /* NOLINTNEXTLINE(readability-function-size): what is asked, by whom, and when */
 void history_put(struct history *history, uint16_t type, const struct query_history *query,
-                 const struct fsm_sight *sight, uint64_t wall_ms, struct buffer *to)
+                 const struct fsm_visibility *visible, uint64_t wall_ms, struct buffer *to)
 {
     struct history_head head = {.recent_ms = HISTORY_RECENT * SERIES_STEP_MS};
     uint64_t step = wall_ms / SERIES_STEP_MS;
@@ -261,13 +263,13 @@ void history_put(struct history *history, uint16_t type, const struct query_hist
         buffer_put(to, "\0\0\0\0\0", 6); /* three times none */
         return;
     }
-    const bool sees_all = sees(sight, slice_of(NULL, 0));
+    const bool sees_all = sees(visible, slice_of(NULL, 0));
     (void)series_at(&history->all, step);
     move_on(&history->queues, wall_ms);
     move_on(&history->workers, wall_ms);
-    series_put(sees_all ? &history->all : series_seen(history, sight), query->span_ms, &head, to);
-    put_waiting(&history->top, sight, to);
-    put_recent(&history->queues, sight, to);
+    series_put(sees_all ? &history->all : series_seen(history, visible), query->span_ms, &head, to);
+    put_waiting(&history->top, visible, to);
+    put_recent(&history->queues, visible, to);
     if (sees_all) {
         put_recent(&history->workers, NULL, to);
     } else {

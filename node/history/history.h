@@ -53,6 +53,6 @@ void history_look_end(struct history *history, uint64_t wall_ms);
 /* Appends the body of the answer to @query, which is of @type: without samples if nothing is kept of that queue or worker.
  * Who may not see all queues by @sight (NULL: he may) gets, for all jobs, those of the busiest that he sees, and no workers. */
 void history_put(struct history *history, uint16_t type, const struct query_history *query,
-                 const struct fsm_sight *sight, uint64_t wall_ms, struct buffer *to);
+                 const struct fsm_visibility *visible, uint64_t wall_ms, struct buffer *to);
 
 #endif

@@ -56,7 +56,7 @@ static bool is_there(const struct asking *asking, uint64_t id)
 static bool hello_check(void *context, const struct peer_hello *hello, struct error *why)
 {
     struct asking *asking = context;
-    const struct member *member = members_look(asking->members, hello->from);
+    const struct member *member = members_find_const(asking->members, hello->from);
     bool is_voter = member != NULL && member->voter && member->instance == hello->instance &&
                     hello->membership == PEER_MEMBER_FULL &&
                     hello->cluster_id == asking->identity->cluster_id;
@@ -114,11 +114,11 @@ static enum kth_status refuse(const struct asking *asking, struct error *err)
         nodes);
 }
 
-enum kth_status old_voters_check(const struct config *config, const struct identity *identity,
-                                 const struct members *members, struct error *err)
+enum kth_status quorum_probe_check(const struct config *config, const struct identity *identity,
+                                   const struct members *members, struct error *err)
 {
     struct asking asking = {.identity = identity, .members = members};
-    const struct member *self = members_look(members, config->node_id);
+    const struct member *self = members_find_const(members, config->node_id);
     struct tls *tls = NULL;
     if (self != NULL && self->voter) asking.there[asking.count++] = self->id;
     enum kth_status status = certificates_open(config, &tls, err);

@@ -9,7 +9,7 @@
 /* Says hello to the other voters of @members, as the node of @identity. Takes as long as they need to answer, at most some
  * seconds. KTH_OK: most are away. KTH_ERR_REFUSED: most are there, this node being one of them if it has a vote; the words
  * say who, and what to do. Anything else: they cannot be asked with these settings. */
-enum kth_status old_voters_check(const struct config *config, const struct identity *identity,
-                                 const struct members *members, struct error *err);
+enum kth_status quorum_probe_check(const struct config *config, const struct identity *identity,
+                                   const struct members *members, struct error *err);
 
 #endif

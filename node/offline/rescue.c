@@ -133,7 +133,7 @@ static enum kth_status put_aside(struct disk *disk, const struct config *config,
             "(kathikond --restore). If others have its jobs, start it with an empty folder and "
             "join = yes");
     }
-    return aside_put(disk, config->node_id, number_draw(), files_out, err);
+    return quarantine_data_dir(disk, config->node_id, number_draw(), files_out, err);
 }
 
 enum node_exit rescue_rejoin(const struct config *config)
@@ -208,7 +208,7 @@ static enum node_exit force(struct disk *disk, const struct config *config)
         explain(config, &identity, &end);
         return NODE_EXIT_USAGE;
     }
-    if (old_voters_check(config, &identity, &end.members, &err) != KTH_OK) return fail(&err);
+    if (quorum_probe_check(config, &identity, &end.members, &err) != KTH_OK) return fail(&err);
     identity.cluster_id = cluster_id_after(identity.cluster_id, number_draw());
     identity.forced = true;
     identity.left_by = 0;

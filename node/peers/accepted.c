@@ -27,11 +27,11 @@ static void note_end(struct accepted *accepted, int level, const char *reason)
     struct sockaddr_storage from;
     char text[ADDRESS_SHOW_MAX];
     stream_peer(&accepted->stream, &from);
-    notes_say(&peers->notes, peers_now(peers),
-              accepted->member_id == 0 ? NOTE_STRANGER : NOTE_MEMBER, level,
-              "event=peer_refused peer=%llu from=%s reason=\"%s\"",
-              (unsigned long long)accepted->member_id, address_show((struct sockaddr *)&from, text),
-              reason);
+    log_throttle_write(&peers->notes, peers_now(peers),
+                       accepted->member_id == 0 ? NOTE_STRANGER : NOTE_MEMBER, level,
+                       "event=peer_refused peer=%llu from=%s reason=\"%s\"",
+                       (unsigned long long)accepted->member_id,
+                       address_show((struct sockaddr *)&from, text), reason);
 }
 
 static void on_closed(struct stream *stream, const struct error *why)
@@ -39,10 +39,10 @@ static void on_closed(struct stream *stream, const struct error *why)
     struct accepted *accepted = stream->options.context;
     struct peers *peers = accepted->peers;
     if (!peers->stopping && why->status != KTH_OK) {
-        notes_say(&peers->notes, peers_now(peers), NOTE_DEBUG, NOTE_FINE,
-                  "event=peer_left peer=%llu heard=%s reason=\"%s\"",
-                  (unsigned long long)accepted->member_id, accepted->heard ? "yes" : "no",
-                  why->text);
+        log_throttle_write(&peers->notes, peers_now(peers), NOTE_DEBUG, NOTE_FINE,
+                           "event=peer_left peer=%llu heard=%s reason=\"%s\"",
+                           (unsigned long long)accepted->member_id, accepted->heard ? "yes" : "no",
+                           why->text);
     }
     stop_being_stranger(accepted);
     deadline_cancel(&accepted->deadline);
@@ -203,8 +203,8 @@ void accepted_take(struct peers *peers, int fd)
     };
     struct accepted *accepted = calloc(1, sizeof(*accepted));
     if (accepted == NULL) {
-        notes_say(&peers->notes, peers_now(peers), NOTE_STRANGER, NOTE_WARNING,
-                  "event=peer_refused reason=\"out of memory\"");
+        log_throttle_write(&peers->notes, peers_now(peers), NOTE_STRANGER, NOTE_WARNING,
+                           "event=peer_refused reason=\"out of memory\"");
         (void)close(fd);
         return;
     }

@@ -51,11 +51,11 @@ static void note_failure(struct dialled *dialled, bool was_up, const struct erro
     uint64_t now_ms = peers_now(peers);
     bool news = dialled->channel == NET_CHANNEL_RAFT && now_ms >= dialled->note_next_ms;
     if (news) dialled->note_next_ms = now_ms + FAILURE_NOTE_EACH_MS;
-    notes_say(&peers->notes, now_ms, NOTE_MEMBER, news ? NOTE_WARNING : NOTE_FINE,
-              "%s peer=%llu channel=%s address=%s:%u reason=\"%s\"",
-              was_up ? "event=peer_down" : "event=peer_unreachable",
-              (unsigned long long)dialled->member_id, peers_channel_name(dialled->channel),
-              dialled->address.host, dialled->address.port, why->text);
+    log_throttle_write(&peers->notes, now_ms, NOTE_MEMBER, news ? NOTE_WARNING : NOTE_FINE,
+                       "%s peer=%llu channel=%s address=%s:%u reason=\"%s\"",
+                       was_up ? "event=peer_down" : "event=peer_unreachable",
+                       (unsigned long long)dialled->member_id, peers_channel_name(dialled->channel),
+                       dialled->address.host, dialled->address.port, why->text);
 }
 
 /* ---- The stream's events ---- */
@@ -123,11 +123,11 @@ static enum kth_status take_hello(struct dialled *dialled, struct slice frame, s
     dialled->up_since_ms = peers_now(peers);
     dialled->note_next_ms = 0;
     deadline_cancel(&dialled->deadline);
-    notes_say(&peers->notes, peers_now(peers), NOTE_MEMBER,
-              dialled->channel == NET_CHANNEL_RAFT ? NOTE_INFO : NOTE_FINE,
-              "event=peer_up peer=%llu channel=%s address=%s:%u",
-              (unsigned long long)dialled->member_id, peers_channel_name(dialled->channel),
-              dialled->address.host, dialled->address.port);
+    log_throttle_write(&peers->notes, peers_now(peers), NOTE_MEMBER,
+                       dialled->channel == NET_CHANNEL_RAFT ? NOTE_INFO : NOTE_FINE,
+                       "event=peer_up peer=%llu channel=%s address=%s:%u",
+                       (unsigned long long)dialled->member_id, peers_channel_name(dialled->channel),
+                       dialled->address.host, dialled->address.port);
     peers->options.on_connection(peers->options.context, dialled->member_id, dialled->channel,
                                  true);
     /* What we said when we dialled may be old by now, and nobody would tell it again. */

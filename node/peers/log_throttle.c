@@ -12,14 +12,14 @@ static const uint32_t count_max[NOTE_CLASSES] = {
     [NOTE_DEBUG] = 20,
 };
 
-void notes_init(struct notes *notes, void (*on_note)(void *context, int level, const char *text),
-                void *context)
+void log_throttle_init(struct log_throttle *notes,
+                       void (*on_note)(void *context, int level, const char *text), void *context)
 {
-    *notes = (struct notes){.on_note = on_note, .context = context};
+    *notes = (struct log_throttle){.on_note = on_note, .context = context};
 }
 
-void notes_say(struct notes *notes, uint64_t now_ms, enum note_class class, int level,
-               const char *format, ...)
+void log_throttle_write(struct log_throttle *notes, uint64_t now_ms, enum note_class class,
+                        int level, const char *format, ...)
 {
     char text[TEXT_MAX];
     va_list args;

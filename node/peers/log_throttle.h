@@ -19,7 +19,7 @@ enum note_class {
 #define NOTE_INFO    2
 #define NOTE_FINE    3
 
-struct notes {
+struct log_throttle {
     void (*on_note)(void *context, int level, const char *text); /* NULL: nobody reads them */
     void *context;
     struct note_window {
@@ -29,11 +29,11 @@ struct notes {
     } windows[NOTE_CLASSES];
 };
 
-void notes_init(struct notes *notes, void (*on_note)(void *context, int level, const char *text),
-                void *context);
+void log_throttle_init(struct log_throttle *notes,
+                       void (*on_note)(void *context, int level, const char *text), void *context);
 
 /* @now_ms on any clock that does not go back. A debug note belongs to NOTE_DEBUG whatever is said. */
-void notes_say(struct notes *notes, uint64_t now_ms, enum note_class class, int level,
-               const char *format, ...) __attribute__((format(printf, 5, 6)));
+void log_throttle_write(struct log_throttle *notes, uint64_t now_ms, enum note_class class,
+                        int level, const char *format, ...) __attribute__((format(printf, 5, 6)));
 
 #endif

@@ -183,9 +183,9 @@ static void net_dial(struct net *net, uint64_t to, const char *address)
         neighbour_leave(neighbour);
     }
     if (neighbour_add(peers, &member, &err) != KTH_OK) {
-        notes_say(&peers->notes, peers_now(peers), NOTE_MEMBER, NOTE_WARNING,
-                  "event=peer_address_refused peer=%llu reason=\"%s\"", (unsigned long long)to,
-                  err.text);
+        log_throttle_write(&peers->notes, peers_now(peers), NOTE_MEMBER, NOTE_WARNING,
+                           "event=peer_address_refused peer=%llu reason=\"%s\"",
+                           (unsigned long long)to, err.text);
         return;
     }
     neighbour = neighbour_find(peers, to);
@@ -295,7 +295,7 @@ enum kth_status peers_start(const struct peers_options *options, struct peers **
     ring_init(&peers->neighbours);
     ring_init(&peers->accepted);
     ring_init(&peers->strangers);
-    notes_init(&peers->notes, options->on_note, options->context);
+    log_throttle_init(&peers->notes, options->on_note, options->context);
     enum kth_status status = KTH_OK;
     for (uint32_t i = 0; i < options->member_count && status == KTH_OK; i++) {
         status = neighbour_add(peers, &options->members[i], err);

@@ -74,7 +74,7 @@ struct peers {
     struct deadlines deadlines;
     struct acceptor acceptor;
     uint64_t random;
-    struct notes notes;
+    struct log_throttle notes;
     uint32_t open_count; /* acceptor, streams and lookups that stopping waits for */
     bool stopping;
     void (*stopped)(void *context);

@@ -82,7 +82,7 @@ void configuration_applied(struct replica *r)
 {
     r->hello_changed = true; /* it tells the others whom this node knows */
     r->members_stale = true;
-    if (members_look(&r->committed, r->options.id) != NULL) r->removed = false;
+    if (members_find_const(&r->committed, r->options.id) != NULL) r->removed = false;
 }
 
 static void apply_change(struct replica *r, uint64_t index, struct slice payload)

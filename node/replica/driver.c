@@ -44,7 +44,7 @@ static void update_entries(struct replica *r, const struct raft_update *update)
     }
     log_chunk_drop(&r->log, chunk);
     uint64_t op = wal_append(r->wal, r->wal_entries, count);
-    writes_add(&r->writes, op, first, first + count - 1);
+    pending_writes_add(&r->writes, op, first, first + count - 1);
 }
 
 /* Frees what an update handed over, if it cannot be acted on. */
@@ -71,7 +71,7 @@ bool driver_step(struct replica *r, struct raft_event *event)
     bool submit = event->type == RAFT_SUBMIT;
     r->idling.work++;
     event->time = r->now.mono_ms;
-    event->capacity = space_capacity(r);
+    event->capacity = capacity_units(r);
     int rv = raft_step(&r->raft, event, &update);
     if (rv != 0) {
         if (submit) return false;
@@ -99,7 +99,7 @@ bool driver_step(struct replica *r, struct raft_event *event)
 
 void driver_durable(struct replica *r, uint64_t op)
 {
-    uint64_t index = writes_done(&r->writes, op);
+    uint64_t index = pending_writes_done(&r->writes, op);
     if (index == 0) return;
     log_cache_durable(&r->log, index);
     if (index <= r->raft.last_stored || r->behind.by != 0) return;
@@ -223,7 +223,7 @@ static void become_leader(struct replica *r)
         r->peers[i].late_since_ms = 0;
     }
     r->lag = (struct lag){.count = 0};
-    levels_lead(r);
+    feature_level_lead(r);
     state_max_lead(r);
 }
 
@@ -268,14 +268,15 @@ static void follow_readiness(struct replica *r)
     clocks_start(&r->clocks, fsm_wall_ms(r->fsm), fsm_lease_ms(r->fsm), r->now.mono_ms);
     uint64_t wall_ms = replica_wall_ms(r);
     if (fsm_wall_ms(r->fsm) > wall_ms + CLOCK_AHEAD_MS) {
-        replica_note(r, 1,
-                     "event=log_clock_ahead ms=%llu text=\"an earlier leader's clock was ahead: "
-                     "scheduled jobs come due by the log's clock until real time has caught up\"",
-                     (unsigned long long)(fsm_wall_ms(r->fsm) - wall_ms));
+        replica_log_event(
+            r, 1,
+            "event=log_clock_ahead ms=%llu text=\"an earlier leader's clock was ahead: "
+            "scheduled jobs come due by the log's clock until real time has caught up\"",
+            (unsigned long long)(fsm_wall_ms(r->fsm) - wall_ms));
     }
-    replica_note(r, 2, "event=leader_ready term=%llu applied=%llu",
-                 (unsigned long long)r->role_term, (unsigned long long)r->applied_index);
-    levels_found(r);
+    replica_log_event(r, 2, "event=leader_ready term=%llu applied=%llu",
+                      (unsigned long long)r->role_term, (unsigned long long)r->applied_index);
+    feature_level_bootstrap(r);
     if (r->options.on_role != NULL) r->options.on_role(r->options.context);
 }
 
@@ -285,12 +286,12 @@ bool driver_settle(struct replica *r)
     follow_role(r);
     bool more = apply_committed(r, APPLY_BYTES_PER_TURN);
     if (replica_is_up(r)) reads_answer(r);
-    if (replica_is_up(r)) found_joined(r);
+    if (replica_is_up(r)) bootstrap_driver_joined(r);
     if (!replica_is_up(r)) return false;
     follow_role(r); /* a configuration that was applied may end our lead */
     follow_readiness(r);
     claims_applied(r); /* also where nobody waits: a new leader would find all queues woken */
-    neighbours_follow_log(r);
+    peer_table_update_log(r);
     snapshot_take_consider(r);
     return more;
 }

@@ -64,7 +64,7 @@ static enum kth_status take_member(struct members *members, const struct replica
         return error_set(err, KTH_ERR_INVALID, "address of member %llu: 1 to %u bytes", id,
                          KTH_MEMBER_ADDRESS_MAX);
     }
-    if (members_look(members, id) != NULL) {
+    if (members_find_const(members, id) != NULL) {
         return error_set(err, KTH_ERR_INVALID, "member %llu is listed twice", id);
     }
     uint32_t at = members->count++;
@@ -86,7 +86,7 @@ enum kth_status options_take(struct replica *r, struct error *err)
     for (uint32_t i = 0; i < r->members.count; i++) {
         ids[i] = r->members.at[i].id;
     }
-    const struct member *self = members_look(&r->members, r->options.id);
+    const struct member *self = members_find_const(&r->members, r->options.id);
     if (self == NULL && r->members.count > 0) {
         return error_set(err, KTH_ERR_INVALID, "node %llu is not among the members",
                          (unsigned long long)r->options.id);
@@ -95,6 +95,6 @@ enum kth_status options_take(struct replica *r, struct error *err)
     if (address == NULL) address = self == NULL ? "" : self->address;
     memcpy(r->own_address, address, strlen(address) + 1);
     r->has_port = r->options.address == NULL || address[0] != '\0';
-    founding_init(&r->founding, r->options.id, ids, r->members.count);
+    bootstrap_init(&r->founding, r->options.id, ids, r->members.count);
     return KTH_OK;
 }

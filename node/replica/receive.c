@@ -98,7 +98,7 @@ static void take_what_fits(struct replica *r, struct raft_append_entries *append
     unsigned fits = 0;
     for (; fits < append->n_entries; fits++) {
         bytes += append->entries[fits].buf.len;
-        if (!space_for_entries(r, bytes, fits + 1)) break;
+        if (!capacity_for_entries(r, bytes, fits + 1)) break;
     }
     if (fits == append->n_entries) return;
     if (fits == 0) {
@@ -120,7 +120,7 @@ static void receive_append(struct replica *r, struct raft_message *message)
 {
     struct raft_append_entries *append = &message->append_entries;
     note_commit(r, append);
-    losses_hear(r, append);
+    lost_tail_on_append(r, append);
     rebase(r, append);
     take_what_fits(r, append);
     r->answer_stale_term = append->term < r->raft.current_term;
@@ -160,7 +160,7 @@ static void step_vote_request(struct replica *r, struct raft_message *message)
         return;
     }
     int role = self->role;
-    self->role = losses_may_vote(r, &message->request_vote) ? RAFT_VOTER : RAFT_STANDBY;
+    self->role = lost_tail_may_vote(r, &message->request_vote) ? RAFT_VOTER : RAFT_STANDBY;
     step_message(r, message); /* a request for a vote changes no configuration */
     self->role = role;
 }
@@ -170,7 +170,7 @@ static void note_capacity(struct replica *r, uint64_t from,
 {
     struct peer *peer = replica_peer(r, from);
     if (result->features == 0) return;
-    levels_hear(peer, result->features);
+    feature_level_receive(peer, result->features);
     peer->capacity_known = true;
     peer->capacity_bytes = (uint64_t)result->capacity * CAPACITY_UNIT;
 }
@@ -178,7 +178,7 @@ static void note_capacity(struct replica *r, uint64_t from,
 /* The core would append to a log that is full, or lead without what is committed. */
 static bool may_win(const struct replica *r)
 {
-    return space_to_lead(r) && losses_may_lead(r);
+    return capacity_to_lead(r) && lost_tail_may_lead(r);
 }
 
 void receive_raft(struct replica *r, const struct peer *from, struct peer_message *received)
@@ -192,8 +192,9 @@ void receive_raft(struct replica *r, const struct peer *from, struct peer_messag
         entries = message->append_entries.entries;
         if (replica_is_leader(r) && message->append_entries.term == r->raft.current_term) {
             /* The core would take it and lose its own state. No sound member sends it. */
-            replica_note(r, 0, "event=two_leaders term=%llu peer=%llu",
-                         (unsigned long long)r->raft.current_term, (unsigned long long)from->id);
+            replica_log_event(r, 0, "event=two_leaders term=%llu peer=%llu",
+                              (unsigned long long)r->raft.current_term,
+                              (unsigned long long)from->id);
             peer_message_release(received, true);
             return;
         }
@@ -202,7 +203,7 @@ void receive_raft(struct replica *r, const struct peer *from, struct peer_messag
         return;
     case RAFT_APPEND_ENTRIES_RESULT:
         note_capacity(r, from->id, &message->append_entries_result);
-        losses_find(r, replica_peer(r, from->id), &message->append_entries_result);
+        lost_tail_detect(r, replica_peer(r, from->id), &message->append_entries_result);
         step_message(r, message);
         snapshot_send_heard(r, replica_peer(r, from->id),
                             message->append_entries_result.last_log_index);

@@ -16,7 +16,7 @@
 
 /* ---- Small things for all files ---- */
 
-void replica_note(struct replica *r, int level, const char *format, ...)
+void replica_log_event(struct replica *r, int level, const char *format, ...)
 {
     if (r->options.on_note == NULL) return;
     char text[NOTE_SIZE];
@@ -66,7 +66,7 @@ enum kth_status replica_new(const struct replica_options *options, struct replic
     r->random = options->seed;
     r->phase = PHASE_FOUNDING;
     buffer_init(&r->results, RESULTS_MAX);
-    writes_init(&r->writes);
+    pending_writes_init(&r->writes);
     log_cache_init(&r->log, LOG_CACHE_BYTES, 1);
     /* An entry lies in one segment of the log, whatever gathers while none can be written. */
     uint64_t batch_bytes = options->segment_bytes / 2;
@@ -99,15 +99,15 @@ enum kth_status replica_start(const struct replica_options *options, struct repl
     enum kth_status status = replica_new(options, &r, err);
     if (r == NULL) return status;
     r->now = now;
-    wall_init(&r->wall, now.wall_ms, now.mono_ms);
+    majority_clock_init(&r->wall, now.wall_ms, now.mono_ms);
     r->wall_told_ms = now.mono_ms;
     r->upkeep_ms = now.mono_ms + UPKEEP_MS;
-    status = found_open(r, err);
+    status = bootstrap_driver_open(r, err);
     if (status != KTH_OK) {
         replica_free(r);
         return status;
     }
-    neighbours_follow(r);
+    peer_table_update(r);
     *replica_out = r;
     return KTH_OK;
 }
@@ -118,7 +118,7 @@ void replica_set_time(struct replica *r, struct replica_time now)
 {
     KTH_ASSERT(now.mono_ms >= r->now.mono_ms);
     r->now = now;
-    wall_show(&r->wall, now.wall_ms, now.mono_ms);
+    majority_clock_update(&r->wall, now.wall_ms, now.mono_ms);
 }
 
 static struct ticker_clocks clocks_now(const struct replica *r)
@@ -141,10 +141,10 @@ static bool has_work(const struct replica *r)
 {
     if (r->hello_changed || r->hand_over.finished || r->changes.asked.first != NULL) return true;
     if (r->phase == PHASE_FOUNDING) {
-        enum founding_action action = founding_next(&r->founding);
-        bool waits = action == FOUNDING_NOTHING || action == FOUNDING_WIPED ||
-                     (action == FOUNDING_ENTER && !space_to_enter(r));
-        bool starts = r->founding.state == FOUNDING_DONE && space_to_lead(r);
+        enum bootstrap_action action = bootstrap_next(&r->founding);
+        bool waits = action == BOOTSTRAP_NOTHING || action == BOOTSTRAP_WIPED ||
+                     (action == BOOTSTRAP_ENTER && !capacity_to_enter(r));
+        bool starts = r->founding.state == BOOTSTRAP_DONE && capacity_to_lead(r);
         return r->bootstrap_op == 0 && (!waits || starts);
     }
     return r->raft_started && r->applied_index < r->commit_max;
@@ -155,7 +155,7 @@ static bool may_tick(const struct replica *r)
     return r->ready && r->phase == PHASE_RUNNING && !hand_over_is_on(r) &&
            r->now.mono_ms >= r->duties.again_ms &&
            proposer_has_room(&r->proposer, COMMAND_HEADER_BYTES) &&
-           space_for_command(r, false, COMMAND_HEADER_BYTES) == KTH_OK;
+           capacity_for_command(r, false, COMMAND_HEADER_BYTES) == KTH_OK;
 }
 
 uint64_t replica_timeout_ms(const struct replica *r)
@@ -200,22 +200,22 @@ static void upkeep(struct replica *r)
 {
     if (r->wal == NULL || r->now.mono_ms < r->upkeep_ms) return;
     r->upkeep_ms = r->now.mono_ms + UPKEEP_MS;
-    if (r->now.mono_ms - r->wall_told_ms >= WALL_TOLD_MS) {
+    if (r->now.mono_ms - r->wall_told_ms >= CLOCK_BROADCAST_MS) {
         r->wall_told_ms = r->now.mono_ms;
         r->hello_changed = true;
     }
     wal_upkeep(r->wal, r->now.mono_ms);
     if (!r->raft_started || !replica_is_up(r)) return;
-    space_update(r);
+    capacity_update(r);
     state_max_look(r);
-    passes_tell(r);
+    node_tokens_send(r);
     if (replica_is_leader(r)) {
-        laggards_look(r);
+        log_retention_update(r);
         snapshot_send_check(r);
-        levels_look(r);
+        feature_level_look(r);
     }
     snapshot_receive_check(r);
-    disposal_check(r);
+    background_free_check(r);
     if (r->results.capacity > RESULTS_KEPT) buffer_release(&r->results);
     fsm_tidy(r->fsm);
 }
@@ -236,7 +236,7 @@ void replica_wake(struct replica *r)
     if (!r->raft_started || r->phase != PHASE_RUNNING) return;
     if (r->now.mono_ms >= r->raft_timeout_ms) {
         bool has_vote = !r->removed && r->behind.by == 0 && !replica_is_replacing(r, &r->members);
-        if (replica_is_leader(r) || (space_to_lead(r) && has_vote)) {
+        if (replica_is_leader(r) || (capacity_to_lead(r) && has_vote)) {
             struct raft_event event = {.type = RAFT_TIMEOUT};
             (void)driver_step(r, &event);
         } else { /* it could not lead, or must not: it leaves that to others */
@@ -281,7 +281,7 @@ static void submit(struct replica *r)
 {
     while (r->ready && r->phase == PHASE_RUNNING && proposer_is_ready(&r->proposer) &&
            raft_transferee(&r->raft) == 0) {
-        if (!space_for_entries(r, proposer_front_bytes(&r->proposer), 1)) return;
+        if (!capacity_for_entries(r, proposer_front_bytes(&r->proposer), 1)) return;
         submit_batch(r);
     }
 }
@@ -300,7 +300,7 @@ static void stop_if_idle(struct replica *r)
     if (r->phase != PHASE_STOPPING) return;
     apply_answer_waiting(r, KTH_ERR_SHUTDOWN);
     reads_refuse(r, KTH_ERR_SHUTDOWN);
-    changes_answer_all(r, KTH_ERR_SHUTDOWN);
+    admin_requests_answer_all(r, KTH_ERR_SHUTDOWN);
     if (r->wal != NULL && !r->failed && !wal_idle(r->wal)) return;
     if (r->taking.busy || r->receiving.storing.busy || r->fetching.busy) return;
     if (r->disposal.busy) return;
@@ -313,8 +313,8 @@ static void stop_if_idle(struct replica *r)
 
 void replica_run(struct replica *r)
 {
-    found_run(r);
-    behind_run(r);
+    bootstrap_driver_run(r);
+    node_fence_run(r);
     if (r->hello_changed) {
         r->hello_changed = false;
         if (r->options.on_hello_changed != NULL) r->options.on_hello_changed(r->options.context);
@@ -326,7 +326,7 @@ void replica_run(struct replica *r)
         if (may_tick(r)) schedules_fire(r, clocks_now(r).wall_ms);
         submit(r);
         (void)driver_settle(r);
-        changes_run(r);
+        admin_requests_run(r);
     }
     if (!r->failed) hand_over_run(r);
     /* The next turn begins. */
@@ -355,8 +355,8 @@ bool replica_receive(struct replica *r, uint64_t from, enum net_channel channel,
     struct peer_message message;
     struct error err;
     if (peer_decode(frame, size, from, &message, &err) != KTH_OK) {
-        replica_note(r, 1, "event=bad_frame peer=%llu error=\"%s\"", (unsigned long long)from,
-                     err.text);
+        replica_log_event(r, 1, "event=bad_frame peer=%llu error=\"%s\"", (unsigned long long)from,
+                          err.text);
         return false;
     }
     bool is_raft = message.type == PEER_FRAME_RAFT;
@@ -364,7 +364,7 @@ bool replica_receive(struct replica *r, uint64_t from, enum net_channel channel,
         peer_message_release(&message, true);
         return false;
     }
-    if (is_raft) founding_raft_seen(&r->founding);
+    if (is_raft) bootstrap_raft_seen(&r->founding);
     if (message.type == PEER_FRAME_PASS) { /* it will not be told again soon */
         memcpy(peer->pass.hash, message.pass.hash, sizeof(peer->pass.hash));
         peer->pass.heard = peer->pass.heard_since = true;
@@ -434,16 +434,16 @@ void replica_free(struct replica *r)
     snapshot_receive_release(r); /* after a crash its work never comes back */
     snapshot_send_stop_all(r);
     snapshot_fetch_release(r);
-    disposal_release(r);
+    background_free_release(r);
     if (r->raft_started) raft_close(&r->raft, NULL);
     recovery_release(r);
     wal_close(r->wal);
     fsm_free(r->fsm);
-    writes_release(&r->writes);
+    pending_writes_release(&r->writes);
     log_cache_release(&r->log);
     apply_forget_all(r);
     reads_forget_all(r);
-    changes_forget_all(r);
+    admin_requests_forget_all(r);
     proposer_release(&r->proposer);
     waiters_release(&r->waiters);
     watchers_release(&r->reads.watchers);

@@ -144,7 +144,7 @@ struct proposal {
     void (*done)(struct proposal *proposal, enum kth_status status, struct slice result);
     void *context;
     /* What a query may see; NULL: everything. Lasts as long as the proposal. */
-    const struct fsm_sight *sight;
+    const struct fsm_visibility *visible;
     struct { /* the replica's */
         struct proposal *next;
         struct proposal *previous;
@@ -173,8 +173,8 @@ enum kth_status replica_query(struct replica *replica, const struct command *que
 
 /* Answers at once from what this node has applied; any role. Appends one encoded result. The second says
  * false if such queries have had their share of the loop for now. */
-void replica_query_stale(struct replica *replica, struct slice query, const struct fsm_sight *sight,
-                         struct buffer *result);
+void replica_query_stale(struct replica *replica, struct slice query,
+                         const struct fsm_visibility *visible, struct buffer *result);
 bool replica_may_query_stale(const struct replica *replica);
 
 /* done() will not be called any more (the command may still be applied); a claim that waits is

@@ -95,8 +95,8 @@ struct replica {
     bool members_stale;     /* the newest configuration may be another one at the same index */
     bool hello_changed;
 
-    struct behind behind;
-    struct founding founding;
+    struct node_fence behind;
+    struct bootstrap founding;
     uint64_t seed_digest;    /* of the backup with which this new folder begins; 0: with nothing */
     uint64_t instance;       /* of the data folder */
     uint64_t forced_cluster; /* the cluster of its own that this node becomes; 0: it does not */
@@ -105,7 +105,7 @@ struct replica {
 
     struct meta meta;
     struct wal *wal;
-    struct writes writes;
+    struct pending_writes writes;
     struct log_cache log;
     struct raft raft;
     bool raft_started;
@@ -137,25 +137,25 @@ struct replica {
     struct budget apply_steps;
     struct reads reads;
     uint64_t orphans_ms; /* until then they wait for somebody who knows their fate */
-    struct duties duties;
-    struct space space;
+    struct leader_timers duties;
+    struct capacity space;
     uint64_t batches;
     uint64_t commands;
     struct idling idling;
 
     struct snapshot_meta snapshot; /* the newest on disk; index 0: none */
-    struct taking taking;
+    struct snapshot_task taking;
     struct fetching fetching;
     struct receiving receiving;
-    struct disposal disposal;
+    struct background_free disposal;
     struct hand_over hand_over;
-    struct told told;
+    struct known_commit told;
     struct membership membership;
-    struct changes changes;
-    struct levels levels;
+    struct admin_requests changes;
+    struct feature_level levels;
     struct lag lag; /* leader only */
     struct state_max state_max;
-    struct wall wall;
+    struct majority_clock wall;
     uint64_t wall_told_ms; /* when the others last heard of it */
     void (*stopped)(void *context);
     void *stopped_context;
@@ -169,7 +169,7 @@ struct replica {
 /* One that has looked at nothing yet; replica_free() ends it. */
 enum kth_status replica_new(const struct replica_options *options, struct replica **replica_out,
                             struct error *err);
-void replica_note(struct replica *r, int level, const char *format, ...)
+void replica_log_event(struct replica *r, int level, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Ends it: on_fatal is called, once. */
 void replica_fail(struct replica *r, const struct error *err);
@@ -185,7 +185,7 @@ static inline bool replica_is_up(const struct replica *r)
  * come from an old snapshot or the entries behind it, and the newest members are still to arrive. */
 static inline bool replica_is_replacing(const struct replica *r, const struct members *members)
 {
-    const struct member *self = members_look(members, r->options.id);
+    const struct member *self = members_find_const(members, r->options.id);
     return self != NULL && self->instance != r->instance;
 }
 static inline bool replica_is_leader(const struct replica *r)

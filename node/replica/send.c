@@ -82,7 +82,7 @@ static bool loses_vote(const struct replica *r, uint64_t id)
 {
     const struct raft_configuration *next =
         &r->raft.configuration; /* r->members follows in the next turn */
-    const struct member *member = members_look(&r->committed, id);
+    const struct member *member = members_find_const(&r->committed, id);
     bool votes = member != NULL && member->voter;
     if (!votes || r->raft.configuration_uncommitted_index == 0) return false;
     for (unsigned i = 0; i < next->n; i++) {
@@ -126,7 +126,7 @@ static void send_append(struct replica *r, struct raft_message *message)
 
 static void answer_complete(const struct replica *r, struct raft_append_entries_result *result)
 {
-    result->features = levels_tell(r, result->features);
+    result->features = feature_level_send(r, result->features);
     /* Guard a: the core leaves it uninitialised, and the old leader would count it. */
     if (r->answer_stale_term) result->last_log_index = 0;
 }

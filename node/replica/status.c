@@ -29,7 +29,7 @@ static void peer_fill(const struct replica *r, const struct member *member, cons
         to->lag_ms = r->now.mono_ms - peer->late_since_ms;
     }
     to->emptied = peer->heard && peer->heard_membership == PEER_MEMBER_NEW &&
-                  r->founding.state == FOUNDING_DONE && peer->heard_instance != member->instance;
+                  r->founding.state == BOOTSTRAP_DONE && peer->heard_instance != member->instance;
 }
 
 static void member_fill(const struct replica *r, const struct member *member,
@@ -53,7 +53,7 @@ void replica_status(const struct replica *r, struct replica_status *status_out)
 {
     struct replica_status status = {
         .id = r->options.id,
-        .cluster_id = r->founding.state == FOUNDING_NEW ? 0 : r->founding.cluster_id,
+        .cluster_id = r->founding.state == BOOTSTRAP_NEW ? 0 : r->founding.cluster_id,
         .role = r->raft_started ? r->role : REPLICA_NEW,
         .ready = r->ready,
         .caught_up = r->caught_up,
@@ -71,7 +71,7 @@ void replica_status(const struct replica *r, struct replica_status *status_out)
         .idle_turns = r->idling.turns,
         .waiters = r->waiters.count,
         .watchers = r->reads.watchers.count,
-        .level_possible = levels_possible(r),
+        .level_possible = feature_level_possible(r),
     };
     if (r->wal != NULL) {
         status.first_index = wal_first_index(r->wal);

@@ -36,10 +36,10 @@ enum kth_status replica_submit(struct replica *r, const struct command *command,
     uint16_t type = command->type;
     const struct command_info *info = command_info(type);
     if (!command_is_write(type) || info->kind == COMMAND_KIND_LEADERS) return KTH_ERR_INVALID;
-    if (command_since(command->bytes) > levels_ahead(r)) return KTH_ERR_VERSION;
+    if (command_since(command->bytes) > feature_level_ahead(r)) return KTH_ERR_VERSION;
     if (size > KTH_COMMAND_BYTES_MAX) return KTH_ERR_TOO_LARGE;
     bool makes_jobs = info->kind == COMMAND_KIND_MAKES_JOBS;
-    status = space_for_command(r, makes_jobs, size);
+    status = capacity_for_command(r, makes_jobs, size);
     if (status != KTH_OK) return status;
     if (!proposer_has_room(&r->proposer, size)) return KTH_ERR_OVERLOADED;
     proposal_init(proposal);
@@ -58,7 +58,7 @@ enum kth_status replica_query(struct replica *r, const struct command *query,
     if (status != KTH_OK) return status;
     if (!command_is_query(query->type)) return KTH_ERR_INVALID;
     if (bytes.size > KTH_COMMAND_BYTES_MAX) return KTH_ERR_TOO_LARGE;
-    status = space_for_command(r, false, ENTRY_HEADER_BYTES);
+    status = capacity_for_command(r, false, ENTRY_HEADER_BYTES);
     if (status != KTH_OK) return status;
     if (!proposer_has_room(&r->proposer, bytes.size)) return KTH_ERR_OVERLOADED;
     uint8_t *copy = malloc(bytes.size);
@@ -75,8 +75,8 @@ enum kth_status replica_query(struct replica *r, const struct command *query,
     return KTH_OK;
 }
 
-void replica_query_stale(struct replica *r, struct slice query, const struct fsm_sight *sight,
-                         struct buffer *result)
+void replica_query_stale(struct replica *r, struct slice query,
+                         const struct fsm_visibility *visible, struct buffer *result)
 {
     if (r->fsm == NULL) {
         result_encode_status(result, command_type_peek(query), KTH_ERR_UNAVAILABLE,
@@ -84,7 +84,7 @@ void replica_query_stale(struct replica *r, struct slice query, const struct fsm
         return;
     }
     uint64_t before = fsm_steps(r->fsm);
-    fsm_query(r->fsm, query, sight, result);
+    fsm_query(r->fsm, query, visible, result);
     reads_count(r, READ_PAGES, fsm_steps(r->fsm) - before, result->size);
 }
 

@@ -13,7 +13,7 @@ static bool is_open(const struct node_service *service, const struct caller *cal
            command->type != COMMAND_USER_SET;
 }
 
-bool acts_are_free(const struct node_service *service, const struct service_ask *ask)
+bool audit_hook_can_skip(const struct node_service *service, const struct service_ask *ask)
 {
     return is_open(service, ask->caller, ask->command) && service->audit == NULL;
 }
@@ -27,17 +27,17 @@ struct places {
 static struct places places_of(const struct node_service *service, const struct caller *caller,
                                const struct command *command)
 {
-    bool counts = deed_counts(command);
+    bool counts = audit_event_has_outcome(command);
     return (struct places){
         .log = counts && !is_open(service, caller, command),
         .audit = service->audit != NULL && (counts || command_is_write(command->type)),
     };
 }
 
-static void say(const struct node_service *service, int level, const struct deed *deed,
+static void say(const struct node_service *service, int level, const struct audit_event *deed,
                 const char *event, const char *outcome)
 {
-    char text[DEED_TEXT_SIZE + sizeof(struct error) + 64];
+    char text[AUDIT_EVENT_TEXT_SIZE + sizeof(struct error) + 64];
     if (service->on_line == NULL) return;
     (void)snprintf(text, sizeof(text), "%s %s %s", event, deed->text, outcome);
     service->on_line(service->context, level, deed->weighs, text);
@@ -48,7 +48,7 @@ static const char *outcome_of(enum kth_status status)
     return status == KTH_OK ? "ok" : kth_status_name(status);
 }
 
-static void log_done(const struct node_service *service, const struct deed *deed,
+static void log_done(const struct node_service *service, const struct audit_event *deed,
                      enum kth_status status)
 {
     char outcome[48];
@@ -81,7 +81,7 @@ struct act {
     const struct node_service *service;
     struct service_request *request;
     struct places places;
-    struct deed deed;
+    struct audit_event deed;
     struct audit_line line;
 };
 
@@ -102,8 +102,8 @@ static void on_done(struct proposal *proposal, enum kth_status status, struct sl
     request->answer(request, status, result);
 }
 
-void acts_watch(const struct node_service *service, const struct admission *admission,
-                struct proposal *proposal)
+void audit_hook_watch(const struct node_service *service, const struct authorization *admission,
+                      struct proposal *proposal)
 {
     struct places places = places_of(service, admission->caller, admission->command);
     if (!places.log && !places.audit) return;
@@ -115,7 +115,7 @@ void acts_watch(const struct node_service *service, const struct admission *admi
     act->service = service;
     act->request = proposal->context;
     act->places = places;
-    if (places.log) deed_describe(&act->deed, admission->caller, admission->command);
+    if (places.log) audit_event_describe(&act->deed, admission->caller, admission->command);
     if (places.audit) {
         audit_begin(&act->line, node_time().wall_ms, admission->caller, admission->command);
     }
@@ -123,7 +123,7 @@ void acts_watch(const struct node_service *service, const struct admission *admi
     proposal->done = on_done;
 }
 
-void acts_forget(struct proposal *proposal, enum kth_status status)
+void audit_hook_forget(struct proposal *proposal, enum kth_status status)
 {
     struct act *act = proposal->context;
     if (proposal->done != on_done) return;
@@ -133,45 +133,45 @@ void acts_forget(struct proposal *proposal, enum kth_status status)
 
 /* ---- Without delay ---- */
 
-void acts_say_done(const struct node_service *service, const struct service_ask *ask,
-                   enum kth_status status)
+void audit_hook_done(const struct node_service *service, const struct service_ask *ask,
+                     enum kth_status status)
 {
-    struct deed deed;
+    struct audit_event deed;
     struct places places = places_of(service, ask->caller, ask->command);
     if (places.log) {
-        deed_describe(&deed, ask->caller, ask->command);
+        audit_event_describe(&deed, ask->caller, ask->command);
         log_done(service, &deed, status);
     }
     if (places.audit) audit_at_once(service, ask, outcome_of(status), NULL);
 }
 
-void acts_say_refused(const struct node_service *service, const struct service_ask *ask,
-                      const struct error *err)
+void audit_hook_denied(const struct node_service *service, const struct service_ask *ask,
+                       const struct error *err)
 {
-    struct deed deed;
+    struct audit_event deed;
     char why[sizeof(err->text) + 8];
-    deed_describe(&deed, ask->caller, ask->command);
+    audit_event_describe(&deed, ask->caller, ask->command);
     deed.weighs = false;
     (void)snprintf(why, sizeof(why), "why=\"%s\"", err->text);
     say(service, 1, &deed, "event=refused", why);
     if (service->audit != NULL) audit_at_once(service, ask, "refused", err->text);
 }
 
-void acts_say_faulty(const struct node_service *service, const struct service_ask *ask,
-                     enum kth_status status, const struct error *err)
+void audit_hook_invalid(const struct node_service *service, const struct service_ask *ask,
+                        enum kth_status status, const struct error *err)
 {
     if (places_of(service, ask->caller, ask->command).audit) {
         audit_at_once(service, ask, outcome_of(status), err->text);
     }
 }
 
-void acts_say_passed_on(const struct node_service *service, const struct service_ask *ask)
+void audit_hook_forwarded(const struct node_service *service, const struct service_ask *ask)
 {
-    struct deed deed;
+    struct audit_event deed;
     if (!caller_is_anonymous(ask->caller)) return;
     struct places places = places_of(service, ask->caller, ask->command);
     if (places.log) {
-        deed_describe(&deed, ask->caller, ask->command);
+        audit_event_describe(&deed, ask->caller, ask->command);
         say(service, 2, &deed, "event=passed_on", "to=leader");
     }
     if (places.audit) audit_at_once(service, ask, "passed_on", NULL);

@@ -8,27 +8,27 @@
 
 /* Most clusters have no users, and most users may do everything that they ask for: then nobody is asked, and there is nothing
  * to tell. Who makes the first user is told of. */
-bool acts_are_free(const struct node_service *service, const struct service_ask *ask);
+bool audit_hook_can_skip(const struct node_service *service, const struct service_ask *ask);
 
 /* Has lines written when @proposal is done, if it is worth any. */
-void acts_watch(const struct node_service *service, const struct admission *admission,
-                struct proposal *proposal);
+void audit_hook_watch(const struct node_service *service, const struct authorization *admission,
+                      struct proposal *proposal);
 
 /* @proposal will not be done, or nobody will hear of it (KTH_ERR_UNKNOWN). */
-void acts_forget(struct proposal *proposal, enum kth_status status);
+void audit_hook_forget(struct proposal *proposal, enum kth_status status);
 
 /* It was done at once. */
-void acts_say_done(const struct node_service *service, const struct service_ask *ask,
-                   enum kth_status status);
+void audit_hook_done(const struct node_service *service, const struct service_ask *ask,
+                     enum kth_status status);
 
-void acts_say_refused(const struct node_service *service, const struct service_ask *ask,
-                      const struct error *err);
+void audit_hook_denied(const struct node_service *service, const struct service_ask *ask,
+                       const struct error *err);
 
 /* This node takes it from nobody: it cannot be carried out. */
-void acts_say_faulty(const struct node_service *service, const struct service_ask *ask,
-                     enum kth_status status, const struct error *err);
+void audit_hook_invalid(const struct node_service *service, const struct service_ask *ask,
+                        enum kth_status status, const struct error *err);
 
 /* The leader answers in its place. Nobody vouches for who shows no token: the leader's line has this node as his address. */
-void acts_say_passed_on(const struct node_service *service, const struct service_ask *ask);
+void audit_hook_forwarded(const struct node_service *service, const struct service_ask *ask);
 
 #endif

@@ -6,33 +6,34 @@
 #define ROUND_MS SERIES_STEP_MS
 #define PAGE_MS  1000u
 
-void figures_init(struct figures *figures)
+void history_sampler_init(struct history_sampler *figures)
 {
-    *figures = (struct figures){.history = history_new()};
+    *figures = (struct history_sampler){.history = history_new()};
     buffer_init(&figures->query, KTH_COMMAND_BYTES_MAX);
     buffer_init(&figures->answer, KTH_RESULT_BYTES_MAX);
 }
 
-void figures_release(struct figures *figures)
+void history_sampler_release(struct history_sampler *figures)
 {
     history_free(figures->history);
     buffer_release(&figures->query);
     buffer_release(&figures->answer);
 }
 
-static bool round_begin(struct figures *figures, const struct node_service *service,
+static bool round_begin(struct history_sampler *figures, const struct node_service *service,
                         uint64_t wall_ms)
 {
     struct stats_result stats;
     buffer_clear(&figures->query);
     command_encode_query_plain(&figures->query, QUERY_STATS);
-    struct slice body = node_service_look(service, &figures->query, &figures->answer);
+    struct slice body = node_service_query_local(service, &figures->query, &figures->answer);
     if (stats_result_decode(body, &stats) != KTH_OK) return false;
     history_look_begin(figures->history, wall_ms, &stats);
     return true;
 }
 
-static void look(struct figures *figures, const struct node_service *service, uint64_t wall_ms)
+static void look(struct history_sampler *figures, const struct node_service *service,
+                 uint64_t wall_ms)
 {
     struct reader reader;
     struct queue_row row;
@@ -41,7 +42,7 @@ static void look(struct figures *figures, const struct node_service *service, ui
     buffer_clear(&figures->query);
     command_encode_query_page(&figures->query, QUERY_QUEUES, &page);
     figures->cursor_size = 0;
-    struct slice body = node_service_look(service, &figures->query, &figures->answer);
+    struct slice body = node_service_query_local(service, &figures->query, &figures->answer);
     if (body.size == 0) return;
     reader_init(&reader, body);
     for (uint16_t left = read_u16(&reader); left > 0 && queue_row_next(&reader, &row); left--) {
@@ -54,8 +55,8 @@ static void look(struct figures *figures, const struct node_service *service, ui
     if (cursor.size == 0) history_look_end(figures->history, wall_ms);
 }
 
-void figures_run(struct figures *figures, const struct node_service *service,
-                 struct replica_time now)
+void history_sampler_run(struct history_sampler *figures, const struct node_service *service,
+                         struct replica_time now)
 {
     bool goes_on = figures->cursor_size > 0;
     if (figures->history == NULL) return;
@@ -73,18 +74,19 @@ void figures_run(struct figures *figures, const struct node_service *service,
 
 /* A worker has jobs in any queue; so it is for who sees all, for whom the empty name stands. Of all jobs each gets what he
  * sees. */
-static bool may_see(const struct fsm_sight *sight, const struct command *query)
+static bool may_see(const struct fsm_visibility *visible, const struct command *query)
 {
     bool is_of_queue = query->type == QUERY_QUEUE_HISTORY;
     if (!is_of_queue && query->history.name.size == 0) return true;
     struct slice queue = is_of_queue ? query->history.name : slice_of(NULL, 0);
-    return sight == NULL || sight->sees(sight, queue, COMMAND_VERB_INSPECT);
+    return visible == NULL || visible->sees(visible, queue, COMMAND_VERB_INSPECT);
 }
 
-void figures_answer(const struct figures *figures, const struct command *query,
-                    const struct fsm_sight *sight, uint64_t wall_ms, struct buffer *result)
+void history_sampler_answer(const struct history_sampler *figures, const struct command *query,
+                            const struct fsm_visibility *visible, uint64_t wall_ms,
+                            struct buffer *result)
 {
-    if (!may_see(sight, query)) {
+    if (!may_see(visible, query)) {
         result_encode_status(result, query->type, KTH_ERR_REFUSED,
                              "these figures are for who may inspect the queue, or all queues");
         return;
@@ -94,6 +96,6 @@ void figures_answer(const struct figures *figures, const struct command *query,
         return;
     }
     size_t begin = result_begin(result, query->type);
-    history_put(figures->history, query->type, &query->history, sight, wall_ms, result);
+    history_put(figures->history, query->type, &query->history, visible, wall_ms, result);
     result_end(result, begin);
 }

@@ -12,7 +12,7 @@
 
 struct node_service;
 
-struct figures {
+struct history_sampler {
     struct history *history; /* NULL: there was no memory for one */
     uint64_t round_ms;       /* when the next round begins, on the monotonic clock */
     uint64_t page_ms;        /* when the next page of this one is due */
@@ -22,16 +22,17 @@ struct figures {
     uint8_t cursor[CURSOR_BYTES_MAX];
 };
 
-void figures_init(struct figures *figures);
-void figures_release(struct figures *figures);
+void history_sampler_init(struct history_sampler *figures);
+void history_sampler_release(struct history_sampler *figures);
 
 /* At the end of a turn of the loop. Cheap when nothing is due. */
-void figures_run(struct figures *figures, const struct node_service *service,
-                 struct replica_time now);
+void history_sampler_run(struct history_sampler *figures, const struct node_service *service,
+                         struct replica_time now);
 
 /* Answers @query, one of these, with a whole result. Who may not see all queues by @sight gets the figures of those that he
  * may. */
-void figures_answer(const struct figures *figures, const struct command *query,
-                    const struct fsm_sight *sight, uint64_t wall_ms, struct buffer *result);
+void history_sampler_answer(const struct history_sampler *figures, const struct command *query,
+                            const struct fsm_visibility *visible, uint64_t wall_ms,
+                            struct buffer *result);
 
 #endif

@@ -27,7 +27,7 @@ static const char *follower_why(const struct replica_status *status)
 }
 
 /* Why a client would not be served, or the next node must not be stopped yet; NULL: nothing. */
-static const char *unready_why(const struct about *about)
+static const char *unready_why(const struct node_health *about)
 {
     struct replica_status status;
     if (about->stopping) return "the node is stopping";
@@ -90,17 +90,17 @@ static void take_server(uint64_t *numbers, const struct server *server)
     numbers[METRIC_LOGINS_REFUSED] = stats.logins_refused;
 }
 
-static void take_users(struct about *about, struct metrics *m)
+static void take_users(struct node_health *about, struct metrics *m)
 {
     const struct node_service *service = about->service;
     const struct fsm *fsm = service->replica == NULL ? NULL : replica_state(service->replica);
-    m->user_count = census_take(&service->access, m->users, METRICS_USERS_MAX);
+    m->user_count = user_metrics_collect(&service->access, m->users, METRICS_USERS_MAX);
     if (fsm == NULL) return;
-    m->numbers[METRIC_TOKEN_END] = census_first_end_ms(&about->tokens, fsm, m->now_ms);
+    m->numbers[METRIC_TOKEN_END] = user_metrics_first_expiry_ms(&about->tokens, fsm, m->now_ms);
 }
 
 /* Lists of queues do not tell which of them are paused. */
-static void take_pauses(const struct about *about, struct metrics *m)
+static void take_pauses(const struct node_health *about, struct metrics *m)
 {
     struct reader body;
     struct queue_row row;
@@ -115,9 +115,10 @@ static void take_pauses(const struct about *about, struct metrics *m)
         buffer_init(&answer, KTH_RESULT_BYTES_MAX);
         command_encode_queue_name(&query, QUERY_QUEUE,
                                   &(struct command_queue_name){.queue = row.name});
-        m->paused[i] = queue_result_decode(node_service_look(about->service, &query, &answer),
-                                           &queue) == KTH_OK &&
-                       queue.settings.paused;
+        m->paused[i] =
+            queue_result_decode(node_service_query_local(about->service, &query, &answer),
+                                &queue) == KTH_OK &&
+            queue.settings.paused;
         buffer_release(&answer);
         buffer_release(&query);
     }
@@ -148,7 +149,8 @@ static uint32_t take_moves(const struct names *names, struct metric_moves moves[
     return names->series_count;
 }
 
-static void write_with_state(const struct about *about, struct metrics *m, struct buffer *body)
+static void write_with_state(const struct node_health *about, struct metrics *m,
+                             struct buffer *body)
 {
     struct buffer query;
     struct buffer queues;
@@ -157,11 +159,11 @@ static void write_with_state(const struct about *about, struct metrics *m, struc
     buffer_init(&queues, KTH_RESULT_BYTES_MAX);
     buffer_init(&stats, KTH_RESULT_BYTES_MAX);
     command_encode_query_plain(&query, QUERY_STATS);
-    take_stats(m, node_service_look(about->service, &query, &stats));
+    take_stats(m, node_service_query_local(about->service, &query, &stats));
     buffer_clear(&query);
     command_encode_query_page(&query, QUERY_QUEUES,
                               &(struct query_page){.limit = METRICS_QUEUES_MAX});
-    m->queues = node_service_look(about->service, &query, &queues);
+    m->queues = node_service_query_local(about->service, &query, &queues);
     take_pauses(about, m);
     if (about->history != NULL) {
         m->queue_moves_count = take_moves(&about->history->queues, m->queue_moves);
@@ -173,7 +175,7 @@ static void write_with_state(const struct about *about, struct metrics *m, struc
     buffer_release(&query);
 }
 
-static void write_metrics(struct about *about, struct buffer *body)
+static void write_metrics(struct node_health *about, struct buffer *body)
 {
     struct disk_times times;
     struct error ignored;
@@ -208,7 +210,7 @@ static void write_metrics(struct about *about, struct buffer *body)
 /* ---- Schedules that are not there yet ---- */
 
 /* False: @why says what is wrong with the cron text or the zone. */
-static bool write_times(const struct about *about, const struct query_node *query,
+static bool write_times(const struct node_health *about, const struct query_node *query,
                         struct buffer *text, struct error *why)
 {
     uint64_t at_ms = node_time().wall_ms;
@@ -227,7 +229,8 @@ static bool write_times(const struct about *about, const struct query_node *quer
     return true;
 }
 
-void about_answer(struct about *about, const struct query_node *query, struct buffer *result)
+void node_health_answer(struct node_health *about, const struct query_node *query,
+                        struct buffer *result)
 {
     struct buffer text;
     struct error err;

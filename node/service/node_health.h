@@ -12,7 +12,7 @@
 #include "node/storage/disk/disk_uv.h"
 #include "rpc/server/server.h"
 
-struct about {
+struct node_health {
     const struct node_service *service;
     const struct server *server; /* NULL: clients are not served yet, or no more */
     struct disk_uv *disk;
@@ -20,10 +20,11 @@ struct about {
     const struct history *history; /* NULL: none is kept */
     uint64_t start_ms;
     bool stopping;
-    struct census_end tokens;
+    struct token_expiry_cache tokens;
 };
 
 /* Answers a QUERY_NODE with a whole result. */
-void about_answer(struct about *about, const struct query_node *query, struct buffer *result);
+void node_health_answer(struct node_health *about, const struct query_node *query,
+                        struct buffer *result);
 
 #endif

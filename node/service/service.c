@@ -72,23 +72,23 @@ static enum kth_status check(struct service *base, const struct caller *caller,
 {
     const struct service_ask ask = {.caller = caller, .command = command};
     enum kth_status status = node_check(base, caller, command, err);
-    if (status != KTH_OK) acts_say_faulty(service_of(base), &ask, status, err);
+    if (status != KTH_OK) audit_hook_invalid(service_of(base), &ask, status, err);
     return status;
 }
 
 /* The one place where it is decided if a caller may. Requires: this node answers. */
 static enum kth_status judge(const struct node_service *service, const struct service_ask *ask,
-                             struct admission *admission, struct error *err)
+                             struct authorization *admission, struct error *err)
 {
-    *admission = (struct admission){
+    *admission = (struct authorization){
         .caller = ask->caller,
         .fsm = service->replica == NULL ? NULL : replica_state(service->replica),
         .command = ask->command,
         .bytes = ask->command->bytes,
     };
     buffer_init(&admission->own, KTH_COMMAND_BYTES_MAX);
-    enum kth_status status = admit(admission, err);
-    if (status == KTH_ERR_REFUSED) acts_say_refused(service, ask, err);
+    enum kth_status status = authorize(admission, err);
+    if (status == KTH_ERR_REFUSED) audit_hook_denied(service, ask, err);
     if (status != KTH_OK) buffer_release(&admission->own);
     return status;
 }
@@ -100,18 +100,18 @@ typedef enum kth_status (*hand_over)(struct replica *replica, const struct comma
 static enum kth_status guard(struct node_service *service, const struct service_ask *ask,
                              struct service_request *request, hand_over to, struct error *err)
 {
-    struct admission admission;
+    struct authorization admission;
     enum kth_status status = replica_leads(service->replica);
-    if (status == KTH_ERR_NOT_LEADER) acts_say_passed_on(service, ask);
+    if (status == KTH_ERR_NOT_LEADER) audit_hook_forwarded(service, ask);
     if (status != KTH_OK) return status;
     status = judge(service, ask, &admission, err);
     if (status != KTH_OK) return status;
     struct proposal *proposal = proposal_init(request);
-    if (!caller_may_all(ask->caller)) proposal->sight = &ask->caller->sight;
-    acts_watch(service, &admission, proposal);
+    if (!caller_may_all(ask->caller)) proposal->visible = &ask->caller->visible;
+    audit_hook_watch(service, &admission, proposal);
     status = to(service->replica, admission_command(&admission), proposal);
     buffer_release(&admission.own);
-    if (status != KTH_OK) acts_forget(proposal, status);
+    if (status != KTH_OK) audit_hook_forget(proposal, status);
     return status;
 }
 
@@ -131,7 +131,8 @@ static enum kth_status submit(struct service *base, const struct service_ask *as
     if (status != KTH_OK) return status;
     replica_set_time(service->replica, node_time());
     service->requests++;
-    if (!acts_are_free(service, ask)) return guard(service, ask, request, replica_submit, err);
+    if (!audit_hook_can_skip(service, ask))
+        return guard(service, ask, request, replica_submit, err);
     return replica_submit(service->replica, ask->command, proposal_init(request));
 }
 
@@ -139,13 +140,13 @@ static enum kth_status submit(struct service *base, const struct service_ask *as
 static enum kth_status query_backup(struct node_service *service, const struct service_ask *ask,
                                     struct service_request *request, struct error *err)
 {
-    struct admission admission;
+    struct authorization admission;
     enum kth_status status = ask->stale ? KTH_OK : check_service(service, err);
     if (status == KTH_OK) status = judge(service, ask, &admission, err);
     if (status != KTH_OK) return status;
     status =
         backups_query(&service->backups, service->replica, &ask->command->query_backup, request);
-    acts_say_done(service, ask, status);
+    audit_hook_done(service, ask, status);
     return status;
 }
 
@@ -161,7 +162,7 @@ static enum kth_status query(struct service *base, const struct service_ask *ask
     enum kth_status status = check_service(service, err);
     if (status != KTH_OK) return status;
     service->requests++;
-    if (!acts_are_free(service, ask)) return guard(service, ask, request, replica_query, err);
+    if (!audit_hook_can_skip(service, ask)) return guard(service, ask, request, replica_query, err);
     return replica_query(service->replica, ask->command, proposal_init(request));
 }
 
@@ -177,7 +178,7 @@ static void cancel(struct service *base, struct service_request *request)
     if (backups_cancel(&service->backups, request)) return;
     KTH_ASSERT(service->replica != NULL); /* it has the request */
     replica_cancel(service->replica, proposal_of(request));
-    acts_forget(proposal_of(request), KTH_ERR_UNKNOWN);
+    audit_hook_forget(proposal_of(request), KTH_ERR_UNKNOWN);
 }
 
 /* ---- Answers of this node alone ---- */
@@ -241,15 +242,17 @@ static enum kth_status query_stale(struct service *base, const struct service_as
                                    struct buffer *result, struct error *err)
 {
     struct node_service *service = service_of(base);
-    struct admission admission;
+    struct authorization admission;
     enum kth_status status = judge(service, ask, &admission, err);
     if (status != KTH_OK) return status;
     uint16_t type = admission.command->type;
-    const struct fsm_sight *sight = caller_may_all(ask->caller) ? NULL : &ask->caller->sight;
+    const struct fsm_visibility *visible =
+        caller_may_all(ask->caller) ? NULL : &ask->caller->visible;
     if (type == QUERY_NODE) {
-        about_answer(service->about, &ask->command->query_node, result);
+        node_health_answer(service->about, &ask->command->query_node, result);
     } else if (type == QUERY_HISTORY || type == QUERY_QUEUE_HISTORY) {
-        figures_answer(service->figures, admission.command, sight, node_time().wall_ms, result);
+        history_sampler_answer(service->figures, admission.command, visible, node_time().wall_ms,
+                               result);
     } else if (type == QUERY_VITALS) {
         vitals_answer(service->vitals, result);
     } else if (service->replica == NULL) {
@@ -257,7 +260,7 @@ static enum kth_status query_stale(struct service *base, const struct service_as
     } else if (type == QUERY_CLUSTER) {
         cluster_put(service->replica, result);
     } else {
-        replica_query_stale(service->replica, admission.bytes, sight, result);
+        replica_query_stale(service->replica, admission.bytes, visible, result);
     }
     buffer_release(&admission.own);
     return KTH_OK;
@@ -406,8 +409,8 @@ void node_service_changed(struct node_service *service)
     service->leader_stale = true;
 }
 
-struct slice node_service_look(const struct node_service *service, const struct buffer *query,
-                               struct buffer *answer)
+struct slice node_service_query_local(const struct node_service *service,
+                                      const struct buffer *query, struct buffer *answer)
 {
     struct result_header header;
     buffer_clear(answer);

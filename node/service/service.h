@@ -12,8 +12,8 @@
 /* Why a node that was left behind (replica/behind.h) is not ready, and serves nobody. */
 #define NODE_LEFT_BEHIND "this node was left behind: another one was made a new cluster"
 
-struct about;
-struct figures;
+struct node_health;
+struct history_sampler;
 struct node_vitals;
 
 struct node_service {
@@ -26,8 +26,8 @@ struct node_service {
     /* A line for the log; @weighs: one that is not held back. */
     void (*on_line)(void *context, int level, bool weighs, const char *text);
     void *context;
-    struct about *about;           /* what QUERY_NODE asks */
-    const struct figures *figures; /* what QUERY_HISTORY does */
+    struct node_health *about;             /* what QUERY_NODE asks */
+    const struct history_sampler *figures; /* what QUERY_HISTORY does */
     const struct node_vitals *vitals;
     uint64_t node_id;
     uint64_t requests; /* commands and queries so far */
@@ -46,8 +46,8 @@ void node_service_changed(struct node_service *service);
 
 /* Asks this node's state, for the node itself: whoever asks it must have been let in. Returns the body of @answer, which is
  * emptied first; of size 0: there is none. */
-struct slice node_service_look(const struct node_service *service, const struct buffer *query,
-                               struct buffer *answer);
+struct slice node_service_query_local(const struct node_service *service,
+                                      const struct buffer *query, struct buffer *answer);
 
 /* What could not be carried out must not get into the log; see struct service_ops, check(). */
 enum kth_status node_check(struct service *base, const struct caller *caller,

@@ -24,8 +24,8 @@ static enum kth_status put_one(struct disk *disk, const char *name, struct error
     return error_set(err, KTH_ERR_INVALID, "the file '%s' has too long a name", name);
 }
 
-enum kth_status aside_put(struct disk *disk, uint64_t node_id, uint64_t instance,
-                          uint32_t *files_out, struct error *err)
+enum kth_status quarantine_data_dir(struct disk *disk, uint64_t node_id, uint64_t instance,
+                                    uint32_t *files_out, struct error *err)
 {
     struct identity identity = {.node_id = node_id, .instance = instance, .rejoin = true};
     uint32_t files = 0;

@@ -10,7 +10,7 @@
 /* Puts all data aside and gives the folder a new identity (@instance, not 0), with which node @node_id asks
  * to be taken in again. *@files_out: how many files there were. If it breaks off, the folder is refused
  * until it was done again. */
-enum kth_status aside_put(struct disk *disk, uint64_t node_id, uint64_t instance,
-                          uint32_t *files_out, struct error *err);
+enum kth_status quarantine_data_dir(struct disk *disk, uint64_t node_id, uint64_t instance,
+                                    uint32_t *files_out, struct error *err);
 
 #endif

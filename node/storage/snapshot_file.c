@@ -298,7 +298,7 @@ enum kth_status snapshot_reader_next(struct snapshot_reader *reader, struct slic
     }
     struct slice data = slice_of(reader->data, chunk.size);
     if (chunk.number != reader->end.piece_count ||
-        !snapshot_chunk_sound(&chunk, data, reader->seed)) {
+        !snapshot_chunk_is_valid(&chunk, data, reader->seed)) {
         return damaged(reader, "a chunk's checksum", err);
     }
     bool end = chunk.kind == SNAPSHOT_CHUNK_END;

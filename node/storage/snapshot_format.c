@@ -128,7 +128,7 @@ bool snapshot_chunk_decode(const uint8_t from[SNAPSHOT_CHUNK_BYTES],
     return true;
 }
 
-bool snapshot_chunk_sound(const struct snapshot_chunk *chunk, struct slice data, uint64_t seed)
+bool snapshot_chunk_is_valid(const struct snapshot_chunk *chunk, struct slice data, uint64_t seed)
 {
     uint8_t head[SNAPSHOT_CHUNK_BYTES];
     KTH_ASSERT(data.size == chunk->size);

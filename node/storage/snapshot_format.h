@@ -48,7 +48,7 @@ void snapshot_chunk_encode(struct snapshot_chunk *chunk, struct slice data, uint
 /* False: unknown kind, or larger than any chunk. Look at the data next. */
 bool snapshot_chunk_decode(const uint8_t from[SNAPSHOT_CHUNK_BYTES],
                            struct snapshot_chunk *chunk_out);
-bool snapshot_chunk_sound(const struct snapshot_chunk *chunk, struct slice data, uint64_t seed);
+bool snapshot_chunk_is_valid(const struct snapshot_chunk *chunk, struct slice data, uint64_t seed);
 
 /* Counts a piece. */
 void snapshot_end_add(struct snapshot_end *end, const struct snapshot_chunk *chunk);

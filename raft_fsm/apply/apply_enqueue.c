@@ -159,7 +159,7 @@ struct outcome enqueue_job(struct fsm *fsm, const struct job_spec *spec, uint64_
     if (slot != SLOT_NONE) return known_job(job_at(&fsm->jobs, slot), content_hash);
     const struct tombstone *removed = tombstone_table_find(&fsm->tombstones, &spec->id);
     if (removed != NULL) return known(removed->content_hash == content_hash, 0);
-    if (fsm_has(fsm, FEATURE_BATCH_JOB_IDS) && own_ids_is_kept(fsm, &spec->id)) {
+    if (fsm_has(fsm, FEATURE_BATCH_JOB_IDS) && generated_ids_is_kept(fsm, &spec->id)) {
         return refusal(KTH_ERR_CONFLICT, "the id is that of the completion job of a batch");
     }
     return store(fsm, spec, content_hash, inside);
@@ -244,6 +244,6 @@ void apply_batch_add(struct fsm *fsm, const struct command *command, struct buff
         return;
     }
     size_t begin = result_begin(out, COMMAND_BATCH_ADD);
-    enqueue_all(fsm, jobs, batch_of_insider(fsm, &command->batch_add.insider), out);
+    enqueue_all(fsm, jobs, batch_of_member_lease(fsm, &command->batch_add.insider), out);
     result_end(out, begin);
 }

@@ -84,7 +84,7 @@ void apply_queue_delete(struct fsm *fsm, const struct command *command, struct b
         return;
     }
     if (fsm_has(fsm, FEATURE_KEPT_NAMES)) {
-        transition_queue_lapse(fsm, slot);
+        transition_queue_expire(fsm, slot);
     } else {
         transition_queue_remove(fsm, slot);
     }

@@ -168,7 +168,7 @@ static void fire_run(struct fsm *fsm, uint32_t slot, const struct command_schedu
     struct schedule_past past = {.occurrence_ms = fire->run_ms};
     struct kth_id id = schedule_job_id(fire->name, fire->run_ms);
     /* Who has it is a stranger, for the occurrence has not been dealt with: see fire_fault(). */
-    if (fsm_has(fsm, FEATURE_OCCURRENCE_IDS)) id = own_ids_free(fsm, &id);
+    if (fsm_has(fsm, FEATURE_OCCURRENCE_IDS)) id = generated_ids_free(fsm, &id);
     struct kth_id running = {.bytes = {0}};
     if (schedule->overlap == SCHEDULE_OVERLAP_SKIP) running = running_job(fsm, schedule);
     if (!kth_id_is_zero(&running)) {

@@ -70,8 +70,8 @@ static uint32_t finished_due(const struct fsm *fsm)
     uint32_t queue;
     if (timer_heap_due(&fsm->keeps) <= fsm->core.wall_ms) {
         queue = timer_heap_first(&fsm->keeps)->slot;
-        (void)keep_due(fsm, queue, &state);
-    } else if (keep_crowded_due(fsm) <= fsm->core.wall_ms) {
+        (void)retention_due(fsm, queue, &state);
+    } else if (retention_eviction_due(fsm) <= fsm->core.wall_ms) {
         queue = timer_heap_first(&fsm->spare)->slot;
     } else {
         return SLOT_NONE;
@@ -129,13 +129,14 @@ static uint32_t retire(struct fsm *fsm, uint32_t work)
 static uint32_t drop_idle(struct fsm *fsm, uint32_t work)
 {
     uint32_t moved = 0;
-    while (moved < work && idle_due(fsm) <= fsm->core.wall_ms) {
+    while (moved < work && idle_queue_due(fsm) <= fsm->core.wall_ms) {
         uint32_t slot = timer_heap_first(&fsm->idle)->slot;
         fsm_step(fsm, 1);
         if (queue_at(&fsm->queues, slot)->lapse_ms != 0) {
-            transition_queue_lapse(fsm, slot);
+            transition_queue_expire(fsm, slot);
         } else {
-            idle_left(fsm, slot); /* at level 1, so that nobody knows when: its day begins now */
+            idle_queue_job_removed(
+                fsm, slot); /* at level 1, so that nobody knows when: its day begins now */
         }
         moved++;
     }

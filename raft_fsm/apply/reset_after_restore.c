@@ -9,7 +9,7 @@
 /* More claims than a cluster makes in years; a few thousand such steps stay exact in JSON numbers. */
 #define TOKENS_APART (1ull << 40)
 
-void fsm_refound(struct fsm *fsm)
+void fsm_reset_after_restore(struct fsm *fsm)
 {
     while (fsm->sessions.by_number.first != SLOT_NONE) {
         uint32_t session = fsm->sessions.by_number.first;

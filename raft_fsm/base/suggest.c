@@ -33,12 +33,12 @@ static unsigned slips(struct slice a, struct slice b)
     return rows[a.size % 3][b.size];
 }
 
-void nearest_init(struct nearest *nearest, struct slice wanted)
+void suggest_init(struct suggest *nearest, struct slice wanted)
 {
-    *nearest = (struct nearest){.wanted = wanted, .apart = wanted.size < SHORT ? 2 : 3};
+    *nearest = (struct suggest){.wanted = wanted, .apart = wanted.size < SHORT ? 2 : 3};
 }
 
-void nearest_look(struct nearest *nearest, const char *name)
+void suggest_consider(struct suggest *nearest, const char *name)
 {
     struct slice wanted = nearest->wanted;
     struct slice there = slice_text(name);

@@ -6,16 +6,16 @@
 
 #define NEAREST_NAME_MAX 40u /* longer ones are not compared */
 
-struct nearest {
+struct suggest {
     struct slice wanted;
     const char *name; /* the best so far; NULL: none is near */
     unsigned apart;
 };
 
-void nearest_init(struct nearest *nearest, struct slice wanted);
+void suggest_init(struct suggest *nearest, struct slice wanted);
 
 /* Looks at one that there is. It is near if two slips at most lie between both, one for a short word, or if @wanted is
  * its beginning. A slip is a letter too many, too few, another one, or two that changed places. */
-void nearest_look(struct nearest *nearest, const char *name);
+void suggest_consider(struct suggest *nearest, const char *name);
 
 #endif

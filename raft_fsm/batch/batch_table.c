@@ -248,7 +248,7 @@ static const char *later_unsound(const struct batch *batch)
     return NULL;
 }
 
-const char *batch_unsound(const struct batch *batch)
+const char *batch_invalid_reason(const struct batch *batch)
 {
     if (batch->number == 0 || kth_id_is_zero(&batch->id)) return "a batch has no number or no id";
     uint64_t left = batch->members;

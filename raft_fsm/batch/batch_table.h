@@ -156,6 +156,6 @@ uint64_t batch_cost(const struct batch *batch);
 uint64_t batch_cost_of(size_t note_size, size_t job_size, bool runs);
 
 /* What is wrong with the fields by themselves, as fixed text; NULL: nothing. */
-const char *batch_unsound(const struct batch *batch);
+const char *batch_invalid_reason(const struct batch *batch);
 
 #endif

@@ -61,13 +61,13 @@ static const char *check_holder(const struct fsm *fsm, uint32_t slot, const stru
 static const char *check_job(const struct fsm *fsm, uint32_t slot, const struct job *job,
                              struct recount *sum)
 {
-    const char *why = job_unsound(job);
+    const char *why = job_invalid_reason(job);
     if (why != NULL) return why;
-    if (!job_history_sound(job)) return "the sum of a history is wrong";
+    if (!job_history_is_valid(job)) return "the sum of a history is wrong";
     if (job->payload != NULL && job_payload_hash(blob_slice(job->payload)) != job->payload_hash) {
         return "the payload of a job has changed";
     }
-    if (!blob_is_sound(job->errors) || !blob_is_sound(job->result)) {
+    if (!blob_is_valid(job->errors) || !blob_is_valid(job->result)) {
         return "the errors or the result of a job have changed";
     }
     if (!check_member_flag(job)) return "the flag of a member of a batch is wrong";
@@ -174,25 +174,25 @@ static const char *check_gate(const struct fsm *fsm, uint32_t slot, struct recou
     const struct queue *queue = queue_at(&fsm->queues, slot);
     const struct queue_side *side = queue_side_at(&fsm->queues, slot);
     if (queue_settings_fault(&queue->settings) != NULL) return "the settings of a queue are wrong";
-    if (!rate_sound(&queue->rate, &queue->settings)) return "the bucket of a queue is wrong";
-    if (queue->pause != NULL && (queue->settings.paused == 0 || !blob_is_sound(queue->pause))) {
+    if (!rate_is_valid(&queue->rate, &queue->settings)) return "the bucket of a queue is wrong";
+    if (queue->pause != NULL && (queue->settings.paused == 0 || !blob_is_valid(queue->pause))) {
         return "the note of a pause is wrong";
     }
 
     uint8_t state;
-    struct timer timer = {.due = keep_due(fsm, slot, &state), .seq = slot, .slot = slot};
-    if (timer.due != side->keep_due) return "a queue with finished jobs has another time";
+    struct timer timer = {.due = retention_due(fsm, slot, &state), .seq = slot, .slot = slot};
+    if (timer.due != side->retention_due) return "a queue with finished jobs has another time";
     if (timer.due != UINT64_MAX) {
         sum->keeps++;
         if (!timer_heap_holds(&fsm->keeps, &timer)) return "a queue is not in the heap of keeps";
     }
-    timer.due = keep_spare_since(fsm, slot);
+    timer.due = retention_oldest_completed(fsm, slot);
     if (timer.due != side->spare_since) return "a queue with completed jobs has another time";
     if (timer.due != UINT64_MAX) {
         sum->spare++;
         if (!timer_heap_holds(&fsm->spare, &timer)) return "a queue is not in the heap of spares";
     }
-    timer.due = idle_lapse(fsm, slot);
+    timer.due = idle_queue_expiry_ms(fsm, slot);
     if (timer.due != UINT64_MAX) {
         sum->idle++;
         if (!timer_heap_holds(&fsm->idle, &timer)) return "a queue is not in the heap of idle ones";

@@ -15,7 +15,7 @@ bool check_member_flag(const struct job *job)
 static const char *check_batch(const struct fsm *fsm, uint32_t slot, uint64_t pending)
 {
     const struct batch *batch = batch_at(&fsm->batches, slot);
-    const char *why = batch_unsound(batch);
+    const char *why = batch_invalid_reason(batch);
     if (why != NULL) return why;
     if (batch_text_hash(blob_slice(batch->text)) != batch->text_hash) {
         return "the text of a batch has changed";

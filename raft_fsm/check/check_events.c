@@ -12,7 +12,7 @@ const char *check_events(const struct fsm *fsm, uint64_t *hash_sum)
     if (fsm->events.records.used != last - oldest + 1) return "the number of events is wrong";
     for (uint64_t seq = oldest; seq <= last; seq++) {
         const struct event *event = event_ring_at(&fsm->events, seq);
-        const char *why = event_unsound(event);
+        const char *why = event_invalid_reason(event);
         if (why != NULL) return why;
         if (event->seq != seq) return "an event is in the place of another";
         if (event->at_ms < at_ms) return "events are out of order";
@@ -27,7 +27,7 @@ static const char *check_number(const struct fsm *fsm, uint32_t slot, uint32_t e
 {
     const struct queue_side *side = queue_side_at(&fsm->queues, slot);
     if (side->events != events) return "a queue has another number of events";
-    if (!queue_table_has_lapsed(&fsm->queues, slot)) return NULL;
+    if (!queue_table_has_expired(&fsm->queues, slot)) return NULL;
     (*lapsed)++;
     if (events == 0) return "a lapsed queue is kept without need";
     if (queue_side_has_jobs(side)) return "a lapsed queue has jobs";
@@ -50,7 +50,7 @@ const char *check_lapsed(const struct fsm *fsm, uint64_t *hash_sum, uint64_t *st
     uint32_t lapsed = 0;
     for (uint32_t slot = 0; slot < count && why == NULL; slot++) {
         why = check_number(fsm, slot, events[slot], &lapsed);
-        if (!queue_table_has_lapsed(&fsm->queues, slot)) continue;
+        if (!queue_table_has_expired(&fsm->queues, slot)) continue;
         *hash_sum += queue_hash(queue_at(&fsm->queues, slot), slot);
         *state_bytes += QUEUE_COST;
     }

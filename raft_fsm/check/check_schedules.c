@@ -4,7 +4,7 @@ static const char *check_schedule(const struct fsm *fsm, uint32_t slot)
 {
     const struct schedule *schedule = schedule_at(&fsm->schedules, slot);
     const struct schedule_side *side = chunks_at(&fsm->schedules.side, slot);
-    const char *why = schedule_unsound(schedule);
+    const char *why = schedule_invalid_reason(schedule);
     if (why != NULL) return why;
     if (schedule_text_hash(blob_slice(schedule->text)) != schedule->text_hash) {
         return "the text of a schedule has changed";

@@ -3,7 +3,7 @@
 static const char *check_user(const struct fsm *fsm, uint32_t slot)
 {
     const struct user *user = user_at(&fsm->users, slot);
-    const char *why = user_unsound(user);
+    const char *why = user_invalid_reason(user);
     if (why != NULL) return why;
     if (user_table_find(&fsm->users, user_name(user)) != slot) {
         return "a user is not found by its name";

@@ -86,7 +86,7 @@ static const char *option_fault(uint8_t kind, struct slice value)
     case JOB_OPTION_RERUN_OF:
         return is_id(value) ? NULL : "rerun_of must be 16 bytes that are not all zero";
     case JOB_OPTION_SPACE:
-        return user_pattern_is_sound(value) ? NULL : "the space of the unique key is no pattern";
+        return user_pattern_is_valid(value) ? NULL : "the space of the unique key is no pattern";
     case JOB_OPTION_TRACE:
         return value.size >= 1 && value.size <= KTH_TRACE_MAX && text_is_printable_utf8(value)
                    ? NULL

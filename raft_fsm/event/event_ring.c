@@ -45,7 +45,7 @@ uint64_t event_ring_put(struct event_ring *ring, const struct event *event, uint
     return growth;
 }
 
-const char *event_unsound(const struct event *event)
+const char *event_invalid_reason(const struct event *event)
 {
     if (event->seq == 0 || event->at_ms > KTH_TIME_MS_MAX || event->zero != 0) {
         return "an event has impossible numbers";

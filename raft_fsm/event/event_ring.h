@@ -57,6 +57,6 @@ uint64_t event_ring_put(struct event_ring *ring, const struct event *event, uint
 uint64_t event_hash(const struct event *event);
 
 /* What cannot be in an event by itself, as fixed text; NULL: nothing. */
-const char *event_unsound(const struct event *event);
+const char *event_invalid_reason(const struct event *event);
 
 #endif

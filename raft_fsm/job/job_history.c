@@ -74,7 +74,7 @@ void job_history_set(struct job *job, struct cow *cow, const struct job_event *e
     }
 }
 
-bool job_history_sound(const struct job *job)
+bool job_history_is_valid(const struct job *job)
 {
     uint32_t count = job_history_count(job);
     if (job->history == NULL) return count == 0 || job->state == JOB_GONE;

@@ -51,7 +51,7 @@ static inline uint64_t job_history_hash(const struct job *job)
 }
 
 /* True if the stored sum is that of the events. */
-bool job_history_sound(const struct job *job);
+bool job_history_is_valid(const struct job *job);
 
 /* Fills the history of @view: with the enqueue if it was not dropped. */
 void job_history_view(const struct job *job, struct kth_job *view);

@@ -108,7 +108,7 @@ void job_set_result(struct job *job, struct cow *cow, struct slice result)
     job->result = result.size == 0 ? NULL : blob_new_sealed(cow, &result, 1);
 }
 
-bool job_progress_sound(struct slice bytes)
+bool job_progress_is_valid(struct slice bytes)
 {
     return bytes.size >= 1 && bytes.size <= 1 + KTH_NOTE_MAX && bytes.data[0] <= 100 &&
            text_is_printable_utf8(slice_of(bytes.data + 1, bytes.size - 1));
@@ -195,8 +195,8 @@ static const char *blobs_unsound(const struct job *job)
         return "the history of a job is missing";
     }
     if (job->result != NULL && job->state == KTH_JOB_EXECUTING) {
-        return job_progress_sound(blob_slice(job->result)) ? NULL
-                                                           : "the progress of a job is damaged";
+        return job_progress_is_valid(blob_slice(job->result)) ? NULL
+                                                              : "the progress of a job is damaged";
     }
     if (job->result != NULL && job->state != KTH_JOB_COMPLETED) {
         return "a job has a result without being completed";
@@ -204,7 +204,7 @@ static const char *blobs_unsound(const struct job *job)
     return NULL;
 }
 
-const char *job_unsound(const struct job *job)
+const char *job_invalid_reason(const struct job *job)
 {
     if (job->state == 0 || job->state > JOB_GONE) return "the state of a job is unknown";
     if (kth_id_is_zero(&job->id)) return "the id of a job is zero";

@@ -128,7 +128,7 @@ struct slice job_worker(const struct job *job);
 void job_set_result(struct job *job, struct cow *cow, struct slice result);
 
 /* True if @bytes can be an executing job's progress: {u8 percent, note}. */
-bool job_progress_sound(struct slice bytes);
+bool job_progress_is_valid(struct slice bytes);
 
 /* Frees all blobs. */
 void job_free_blobs(struct job *job, struct cow *cow);
@@ -138,7 +138,7 @@ uint64_t job_hash(const struct job *job);
 
 /* What is wrong with the fields of a job by themselves (state against times, flags, bounds), as fixed
  * text; NULL: nothing. Blobs are looked at for presence only. */
-const char *job_unsound(const struct job *job);
+const char *job_invalid_reason(const struct job *job);
 
 /* The record, its links, heap place and index entries. */
 #define JOB_FIXED_COST 256u

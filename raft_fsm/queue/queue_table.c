@@ -63,7 +63,7 @@ uint32_t queue_table_find(const struct queue_table *table, struct slice name)
 static void side_clear(struct queue_side *side)
 {
     *side = (struct queue_side){
-        .keep_due = UINT64_MAX,
+        .retention_due = UINT64_MAX,
         .spare_since = UINT64_MAX,
         .events = side->events,
     };
@@ -136,7 +136,7 @@ static void leave(struct queue_table *table, uint32_t slot)
     name_order_remove(&table->names, slot, name_of, table);
 }
 
-void queue_table_lapse(struct queue_table *table, uint32_t slot)
+void queue_table_expire(struct queue_table *table, uint32_t slot)
 {
     leave(table, slot);
     struct queue *queue = pages_edit(&table->records, slot);
@@ -180,7 +180,7 @@ bool queue_table_has(const struct queue_table *table, uint32_t slot)
     return queue != NULL && queue->lapsed == 0;
 }
 
-bool queue_table_has_lapsed(const struct queue_table *table, uint32_t slot)
+bool queue_table_has_expired(const struct queue_table *table, uint32_t slot)
 {
     const struct queue *queue = queue_peek(table, slot);
     return queue != NULL && queue->lapsed != 0;

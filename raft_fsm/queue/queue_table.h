@@ -47,7 +47,7 @@ struct queue_side {
     struct slot_list in_state[KTH_JOB_STATE_COUNT];
     struct claimable claimable;
     uint32_t counts[KTH_JOB_STATE_COUNT];
-    uint64_t keep_due;      /* when its next finished job is to be removed; UINT64_MAX: never */
+    uint64_t retention_due; /* when its next finished job is to be removed; UINT64_MAX: never */
     uint64_t spare_since;   /* when its oldest completed one ended; UINT64_MAX: it has none */
     struct slot_link woken; /* the list of queues to wake, see fsm_take_woken() */
     bool is_woken;
@@ -99,7 +99,7 @@ void queue_table_reach(struct queue_table *table, uint32_t slot_count);
 
 /* The queue lapses, or a lapsed one is a new queue again. Requires: it has no jobs and no note of a pause, is in no heap and
  * not woken. */
-void queue_table_lapse(struct queue_table *table, uint32_t slot);
+void queue_table_expire(struct queue_table *table, uint32_t slot);
 void queue_table_renew(struct queue_table *table, uint32_t slot);
 
 /* Requires the same. The queue may have lapsed. */
@@ -113,7 +113,7 @@ static inline uint32_t queue_table_count(const struct queue_table *table)
 
 /* True if @slot is that of a queue, and of a lapsed one. */
 bool queue_table_has(const struct queue_table *table, uint32_t slot);
-bool queue_table_has_lapsed(const struct queue_table *table, uint32_t slot);
+bool queue_table_has_expired(const struct queue_table *table, uint32_t slot);
 
 static inline const struct queue *queue_at(const struct queue_table *table, uint32_t slot)
 {

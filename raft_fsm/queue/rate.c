@@ -53,7 +53,7 @@ uint64_t rate_due_ms(const struct rate *rate, const struct kth_queue_settings *s
     return rate->at_ms + (parts + settings->rate_count - 1) / settings->rate_count;
 }
 
-bool rate_sound(const struct rate *rate, const struct kth_queue_settings *settings)
+bool rate_is_valid(const struct rate *rate, const struct kth_queue_settings *settings)
 {
     return rate->level <= full(settings) && rate->at_ms <= KTH_TIME_MS_MAX &&
            (settings->rate_count != 0 || rate->at_ms == 0);

@@ -33,6 +33,6 @@ void rate_fill(struct rate *rate, const struct kth_queue_settings *settings, uin
 uint64_t rate_due_ms(const struct rate *rate, const struct kth_queue_settings *settings);
 
 /* False: the bucket cannot be one of @settings. */
-bool rate_sound(const struct rate *rate, const struct kth_queue_settings *settings);
+bool rate_is_valid(const struct rate *rate, const struct kth_queue_settings *settings);
 
 #endif

@@ -153,7 +153,7 @@ static bool past_is_sound(const struct schedule *schedule)
     return true;
 }
 
-const char *schedule_unsound(const struct schedule *schedule)
+const char *schedule_invalid_reason(const struct schedule *schedule)
 {
     if (schedule->number == 0 || schedule->revision < schedule->number) {
         return "the numbers of a schedule are out of order";

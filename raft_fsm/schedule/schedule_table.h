@@ -99,6 +99,6 @@ uint64_t schedule_cost(const struct schedule *schedule);
 uint64_t schedule_cost_of(size_t text_size);
 
 /* What is wrong with the fields by themselves, as fixed text; NULL: nothing. */
-const char *schedule_unsound(const struct schedule *schedule);
+const char *schedule_invalid_reason(const struct schedule *schedule);
 
 #endif

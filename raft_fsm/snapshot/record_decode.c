@@ -75,7 +75,7 @@ enum kth_status queue_decode(struct slice fields, uint64_t level, struct queue *
     if (!text_is_queue_name(name) || slot >= QUEUE_SLOTS_MAX) return KTH_ERR_CORRUPT;
     if (!lapse_sound(&queue)) return KTH_ERR_CORRUPT;
     if (queue_settings_fault(&queue.settings) != NULL) return KTH_ERR_CORRUPT;
-    if (!rate_sound(&queue.rate, &queue.settings)) return KTH_ERR_CORRUPT;
+    if (!rate_is_valid(&queue.rate, &queue.settings)) return KTH_ERR_CORRUPT;
     *queue_out = queue;
     *slot_out = slot;
     *name_out = name;
@@ -229,7 +229,7 @@ enum kth_status job_decode(struct slice fields, struct cow *cow, struct job *job
         return KTH_ERR_CORRUPT;
     }
     blobs_make(&job, cow, &blobs);
-    if (job_unsound(&job) != NULL) {
+    if (job_invalid_reason(&job) != NULL) {
         job_free_blobs(&job, cow);
         return KTH_ERR_CORRUPT;
     }
@@ -271,7 +271,7 @@ enum kth_status schedule_decode(struct slice fields, struct cow *cow, struct sch
     }
     struct slice text = read_slice32(&reader);
     if (!reader_done(&reader)) return KTH_ERR_FORMAT;
-    if (schedule_unsound(&schedule) != NULL || !schedule_text_sound(&schedule, text)) {
+    if (schedule_invalid_reason(&schedule) != NULL || !schedule_text_sound(&schedule, text)) {
         return KTH_ERR_CORRUPT;
     }
     schedule.text = blob_copy(cow, text);
@@ -307,9 +307,9 @@ enum kth_status batch_decode_record(struct slice fields, uint64_t level, struct 
     if (!reader_done(&reader) || text.size < batch.note_size) return KTH_ERR_FORMAT;
     struct slice note = slice_of(text.data, batch.note_size);
     struct slice more = slice_of(text.data + batch.note_size, text.size - batch.note_size);
-    bool is_sound = batch.owned != 0 ? user_pattern_is_sound(more)
+    bool is_sound = batch.owned != 0 ? user_pattern_is_valid(more)
                                      : batch_job_check(more, &batch.outer, &why) == KTH_OK;
-    if (batch_unsound(&batch) != NULL || batch_text_hash(text) != batch.text_hash ||
+    if (batch_invalid_reason(&batch) != NULL || batch_text_hash(text) != batch.text_hash ||
         !text_is_printable_utf8(note) || !is_sound) {
         return KTH_ERR_CORRUPT;
     }

@@ -282,7 +282,7 @@ static enum kth_status take_events(struct fsm_restore *restore, struct slice byt
         if (restore->event_last == 0) restore->event_last = oldest - 1;
         if (event.seq != restore->event_last + 1 || event.seq > fsm->core.event ||
             event.at_ms > fsm->core.wall_ms || event.queue >= QUEUE_SLOTS_MAX ||
-            event_unsound(&event) != NULL) {
+            event_invalid_reason(&event) != NULL) {
             return KTH_ERR_CORRUPT;
         }
         restore->event_last = event.seq;
@@ -451,7 +451,7 @@ static bool lapsed_have_events(const struct fsm *fsm)
 {
     uint32_t count = 0;
     for (uint32_t slot = 0; slot < fsm->queues.records.slot_count; slot++) {
-        if (!queue_table_has_lapsed(&fsm->queues, slot)) continue;
+        if (!queue_table_has_expired(&fsm->queues, slot)) continue;
         if (queue_side_at(&fsm->queues, slot)->events > 0) count++;
     }
     return count == fsm->queues.lapsed_count;

@@ -57,7 +57,7 @@ enum kth_status user_record_restore(struct fsm *fsm, struct slice fields)
     }
     if (!reader_done(&reader)) return KTH_ERR_FORMAT;
     user_set_rights(&user, rights, right_count);
-    if (user_unsound(&user) != NULL || !user_fits(fsm, &user)) return KTH_ERR_CORRUPT;
+    if (user_invalid_reason(&user) != NULL || !user_fits(fsm, &user)) return KTH_ERR_CORRUPT;
     transition_user_add(fsm, &user);
     return KTH_OK;
 }

@@ -6,9 +6,9 @@
 #include "raft_fsm/state/state.h"
 
 /* *@id if no job has it, else one that nobody could foresee. */
-struct kth_id own_ids_free(const struct fsm *fsm, const struct kth_id *id);
+struct kth_id generated_ids_free(const struct fsm *fsm, const struct kth_id *id);
 
 /* True if a batch that runs keeps @id for its completion job. */
-bool own_ids_is_kept(const struct fsm *fsm, const struct kth_id *id);
+bool generated_ids_is_kept(const struct fsm *fsm, const struct kth_id *id);
 
 #endif

@@ -3,29 +3,29 @@
 #include "raft_fsm/command/types/queue_commands.h"
 #include "raft_fsm/state/queue_limits.h"
 
-uint64_t idle_lapse(const struct fsm *fsm, uint32_t slot)
+uint64_t idle_queue_expiry_ms(const struct fsm *fsm, uint32_t slot)
 {
     const struct queue *queue = queue_at(&fsm->queues, slot);
     if (queue_side_has_jobs(queue_side_at(&fsm->queues, slot))) return UINT64_MAX;
     return queue_settings_are_default(&queue->settings) ? queue->lapse_ms : UINT64_MAX;
 }
 
-void idle_changed(struct fsm *fsm, uint32_t slot)
+void idle_queue_changed(struct fsm *fsm, uint32_t slot)
 {
-    timer_heap_set(&fsm->idle, slot, idle_lapse(fsm, slot));
+    timer_heap_set(&fsm->idle, slot, idle_queue_expiry_ms(fsm, slot));
 }
 
-void idle_left(struct fsm *fsm, uint32_t slot)
+void idle_queue_job_removed(struct fsm *fsm, uint32_t slot)
 {
     if (queue_side_has_jobs(queue_side_at(&fsm->queues, slot))) return;
     if (fsm_has(fsm, FEATURE_IDLE_QUEUES)) {
         gate_change_begin(fsm, slot)->lapse_ms = fsm->core.wall_ms + fsm->options.queue_idle_ms;
         gate_change_end(fsm, slot);
     }
-    idle_changed(fsm, slot);
+    idle_queue_changed(fsm, slot);
 }
 
-uint64_t idle_due(const struct fsm *fsm)
+uint64_t idle_queue_due(const struct fsm *fsm)
 {
     bool many = queue_table_count(&fsm->queues) > fsm->options.queues_kept;
     return fsm_has(fsm, FEATURE_IDLE_QUEUES) && many ? timer_heap_due(&fsm->idle) : UINT64_MAX;

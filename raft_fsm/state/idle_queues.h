@@ -9,21 +9,21 @@
 #include "raft_fsm/state/state.h"
 
 /* When the queue may lapse; UINT64_MAX: it is in use. */
-uint64_t idle_lapse(const struct fsm *fsm, uint32_t slot);
+uint64_t idle_queue_expiry_ms(const struct fsm *fsm, uint32_t slot);
 
 /* The queue has other settings, or comes out of a snapshot. */
-void idle_changed(struct fsm *fsm, uint32_t slot);
+void idle_queue_changed(struct fsm *fsm, uint32_t slot);
 
 /* The queue is new, or a job left it for good: if it has none, its day begins now. */
-void idle_left(struct fsm *fsm, uint32_t slot);
+void idle_queue_job_removed(struct fsm *fsm, uint32_t slot);
 
 /* A job came into the queue. */
-static inline void idle_came(struct fsm *fsm, uint32_t slot)
+static inline void idle_queue_job_added(struct fsm *fsm, uint32_t slot)
 {
     if (queue_side_at(&fsm->queues, slot)->idle_place != 0) timer_heap_remove(&fsm->idle, slot);
 }
 
 /* When the first of all queues is to lapse; UINT64_MAX: none, as things are. */
-uint64_t idle_due(const struct fsm *fsm);
+uint64_t idle_queue_due(const struct fsm *fsm);
 
 #endif

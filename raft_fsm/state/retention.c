@@ -18,7 +18,7 @@ static struct keep keep_of(const struct fsm *fsm, uint32_t slot, uint8_t state)
     return keep;
 }
 
-uint64_t keep_due(const struct fsm *fsm, uint32_t slot, uint8_t *state_out)
+uint64_t retention_due(const struct fsm *fsm, uint32_t slot, uint8_t *state_out)
 {
     static const uint8_t states[] = {KTH_JOB_COMPLETED, KTH_JOB_CANCELLED, KTH_JOB_DISCARDED};
     const struct queue_side *side = queue_side_at(&fsm->queues, slot);
@@ -36,22 +36,22 @@ uint64_t keep_due(const struct fsm *fsm, uint32_t slot, uint8_t *state_out)
     return due;
 }
 
-uint64_t keep_spare_since(const struct fsm *fsm, uint32_t slot)
+uint64_t retention_oldest_completed(const struct fsm *fsm, uint32_t slot)
 {
     uint32_t first = queue_side_at(&fsm->queues, slot)->in_state[KTH_JOB_COMPLETED].first;
     if (first == SLOT_NONE) return UINT64_MAX;
     return job_at(&fsm->jobs, first)->finished_ms;
 }
 
-void keep_changed(struct fsm *fsm, uint32_t slot)
+void retention_changed(struct fsm *fsm, uint32_t slot)
 {
     uint8_t state;
     struct queue_side *side = queue_side_at(&fsm->queues, slot);
-    uint64_t due = keep_due(fsm, slot, &state);
-    uint64_t spare_since = keep_spare_since(fsm, slot);
-    if (due != side->keep_due) timer_heap_set(&fsm->keeps, slot, due);
+    uint64_t due = retention_due(fsm, slot, &state);
+    uint64_t spare_since = retention_oldest_completed(fsm, slot);
+    if (due != side->retention_due) timer_heap_set(&fsm->keeps, slot, due);
     if (spare_since != side->spare_since) timer_heap_set(&fsm->spare, slot, spare_since);
-    side->keep_due = due;
+    side->retention_due = due;
     side->spare_since = spare_since;
 }
 
@@ -71,18 +71,19 @@ static bool is_crowded(const struct fsm *fsm, bool most)
            fsm->state_bytes > share(fsm_state_max(fsm), most);
 }
 
-bool keep_room_is_short(const struct fsm *fsm)
+bool retention_memory_is_low(const struct fsm *fsm)
 {
     return is_crowded(fsm, true);
 }
 
-uint64_t keep_crowded_due(const struct fsm *fsm)
+uint64_t retention_eviction_due(const struct fsm *fsm)
 {
     uint64_t since = timer_heap_due(&fsm->spare);
     uint64_t stays = fsm->options.dedup_window_ms;
     if (since == UINT64_MAX || !is_crowded(fsm, false)) return UINT64_MAX;
     if (fsm_has(fsm, FEATURE_SHORT_RETENTION)) {
-        uint64_t least = keep_room_is_short(fsm) ? KTH_COMPLETED_MS_LEAST : KTH_COMPLETED_MS_MIN;
+        uint64_t least =
+            retention_memory_is_low(fsm) ? KTH_COMPLETED_MS_LEAST : KTH_COMPLETED_MS_MIN;
         if (stays > least) stays = least;
     }
     return since + stays;

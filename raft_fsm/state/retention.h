@@ -10,18 +10,18 @@
 #include "raft_fsm/state/state.h"
 
 /* When the queue's next finished job is to be removed; UINT64_MAX: never. *@state_out is its state. */
-uint64_t keep_due(const struct fsm *fsm, uint32_t slot, uint8_t *state_out);
+uint64_t retention_due(const struct fsm *fsm, uint32_t slot, uint8_t *state_out);
 
 /* When the queue's oldest completed job ended; UINT64_MAX: there is none. */
-uint64_t keep_spare_since(const struct fsm *fsm, uint32_t slot);
+uint64_t retention_oldest_completed(const struct fsm *fsm, uint32_t slot);
 
 /* A list of finished jobs of the queue changed. */
-void keep_changed(struct fsm *fsm, uint32_t slot);
+void retention_changed(struct fsm *fsm, uint32_t slot);
 
 /* More than three quarters are taken: every removal is needed. */
-bool keep_room_is_short(const struct fsm *fsm);
+bool retention_memory_is_low(const struct fsm *fsm);
 
 /* When the next completed job of all queues is to be removed for want of room; UINT64_MAX: there is room. */
-uint64_t keep_crowded_due(const struct fsm *fsm);
+uint64_t retention_eviction_due(const struct fsm *fsm);
 
 #endif

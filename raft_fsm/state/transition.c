@@ -45,7 +45,7 @@ static void index_add(struct fsm *fsm, uint32_t slot, const struct job *job)
     } else {
         struct queue_side *queue = queue_side_at(&fsm->queues, job->queue);
         struct slot_links links = job_state_links(&fsm->jobs);
-        idle_came(fsm, job->queue);
+        idle_queue_job_added(fsm, job->queue);
         fsm->counts[job->state]++;
         queue->counts[job->state]++;
         if (job_is_claimable(job)) {
@@ -56,7 +56,7 @@ static void index_add(struct fsm *fsm, uint32_t slot, const struct job *job)
         }
         bool first = queue->in_state[job->state].first == slot;
         if (job_is_finished(job) && (first || keeps_by_count(fsm, job->queue))) {
-            keep_changed(fsm, job->queue);
+            retention_changed(fsm, job->queue);
         }
         if (job->state == KTH_JOB_DISCARDED) {
             slot_list_append(&fsm->dead, job_session_links(&fsm->jobs), slot);
@@ -93,7 +93,7 @@ static void index_remove(struct fsm *fsm, uint32_t slot, const struct job *job)
             slot_list_remove(&queue->in_state[job->state], links, slot);
         }
         if (job_is_finished(job) && (first || keeps_by_count(fsm, job->queue))) {
-            keep_changed(fsm, job->queue);
+            retention_changed(fsm, job->queue);
         }
         if (job->state == KTH_JOB_EXECUTING) gate_left(fsm, job->queue);
         if (job->state == KTH_JOB_DISCARDED) {
@@ -465,7 +465,7 @@ void transition_change(struct fsm *fsm, uint32_t slot, const struct job_change *
     }
     note(fsm, job, KTH_EVENT_CHANGED, to, 0);
     enter(fsm, slot, job);
-    if (from != job->queue) idle_left(fsm, from);
+    if (from != job->queue) idle_queue_job_removed(fsm, from);
 }
 
 void transition_request_cancel(struct fsm *fsm, uint32_t slot)
@@ -519,7 +519,7 @@ void transition_remove(struct fsm *fsm, uint32_t slot)
 {
     uint32_t batch = SLOT_NONE;
     struct job *job = leave(fsm, slot);
-    idle_left(fsm, job->queue);
+    idle_queue_job_removed(fsm, job->queue);
     if ((job->flags & JOB_FLAG_KEY) != 0) keys_drop(fsm, slot, job);
     if ((job->flags & JOB_FLAG_MEMBER) != 0) batch = transition_batch_unlist(fsm, slot);
     job_free_blobs(job, &fsm->cow);

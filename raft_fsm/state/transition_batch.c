@@ -50,7 +50,7 @@ static void make_job(struct fsm *fsm, const struct batch *batch)
     schedule_job_decode(batch_job(batch), &spec);
     spec.id = batch_job_id(&batch->id);
     /* Nobody else gets it while the batch runs, but at level 1 somebody may have. */
-    if (fsm_has(fsm, FEATURE_BATCH_JOB_IDS)) spec.id = own_ids_free(fsm, &spec.id);
+    if (fsm_has(fsm, FEATURE_BATCH_JOB_IDS)) spec.id = generated_ids_free(fsm, &spec.id);
     if (job_table_find(&fsm->jobs, &spec.id) != SLOT_NONE) return;
     uint32_t queue = queue_table_find(&fsm->queues, spec.queue);
     if (queue == SLOT_NONE) queue = transition_queue_add(fsm, spec.queue);

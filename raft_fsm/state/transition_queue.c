@@ -26,7 +26,7 @@ uint32_t transition_queue_add(struct fsm *fsm, struct slice name)
         queue_table_renew(&fsm->queues, slot);
     }
     count_in(fsm, slot);
-    idle_left(fsm, slot);
+    idle_queue_job_removed(fsm, slot);
     return slot;
 }
 
@@ -35,7 +35,7 @@ void transition_queue_restore(struct fsm *fsm, uint32_t slot, struct slice name,
 {
     queue_table_add_at(&fsm->queues, slot, name);
     if (queue->lapsed != 0) {
-        queue_table_lapse(&fsm->queues, slot);
+        queue_table_expire(&fsm->queues, slot);
         count_in(fsm, slot);
         return;
     }
@@ -46,7 +46,7 @@ void transition_queue_restore(struct fsm *fsm, uint32_t slot, struct slice name,
     record->lapse_ms = queue->lapse_ms;
     count_in(fsm, slot);
     gate_index(fsm, slot);
-    idle_changed(fsm, slot);
+    idle_queue_changed(fsm, slot);
 }
 
 void transition_queue_set(struct fsm *fsm, uint32_t slot, const struct kth_queue_settings *settings)
@@ -57,8 +57,8 @@ void transition_queue_set(struct fsm *fsm, uint32_t slot, const struct kth_queue
     queue->settings = *settings;
     if (other_rate) rate_init(&queue->rate, settings, fsm->core.lease_ms);
     gate_change_end(fsm, slot);
-    keep_changed(fsm, slot);
-    idle_changed(fsm, slot);
+    retention_changed(fsm, slot);
+    idle_queue_changed(fsm, slot);
     if (gate_is_open(fsm, slot) && queue_side_at(&fsm->queues, slot)->claimable.count > 0) {
         gate_wake(fsm, slot);
     }
@@ -113,7 +113,7 @@ void transition_queue_remove(struct fsm *fsm, uint32_t slot)
     queue_table_remove(&fsm->queues, slot);
 }
 
-void transition_queue_lapse(struct fsm *fsm, uint32_t slot)
+void transition_queue_expire(struct fsm *fsm, uint32_t slot)
 {
     if (queue_side_at(&fsm->queues, slot)->events == 0) {
         transition_queue_remove(fsm, slot);
@@ -122,6 +122,6 @@ void transition_queue_lapse(struct fsm *fsm, uint32_t slot)
     unlink_all(fsm, slot);
     transition_queue_note(fsm, slot, NULL);
     count_out(fsm, slot);
-    queue_table_lapse(&fsm->queues, slot);
+    queue_table_expire(&fsm->queues, slot);
     count_in(fsm, slot);
 }

@@ -26,6 +26,6 @@ void transition_queue_served(struct fsm *fsm, uint32_t slot, uint64_t served);
 void transition_queue_remove(struct fsm *fsm, uint32_t slot);
 
 /* Removes the queue, which is idle. Events with its number keep its name as long as they are there. */
-void transition_queue_lapse(struct fsm *fsm, uint32_t slot);
+void transition_queue_expire(struct fsm *fsm, uint32_t slot);
 
 #endif

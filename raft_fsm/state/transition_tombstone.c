@@ -45,7 +45,7 @@ bool id_is_known(const struct fsm *fsm, const struct kth_id *id)
 
 const char *tombstone_fault(const struct fsm *fsm, const struct tombstone *tombstone)
 {
-    const char *why = tombstone_unsound(tombstone);
+    const char *why = tombstone_invalid_reason(tombstone);
     if (why != NULL) return why;
     if (!fsm_has(fsm, FEATURE_TOMBSTONES)) return "a removed job has left its place too early";
     if (tombstone->end > JOB_END_LAST || (tombstone->token == 0) != (tombstone->end == 0)) {

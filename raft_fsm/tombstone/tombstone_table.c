@@ -54,7 +54,7 @@ uint64_t tombstone_hash(const struct tombstone *tombstone)
                            sizeof(*tombstone));
 }
 
-const char *tombstone_unsound(const struct tombstone *tombstone)
+const char *tombstone_invalid_reason(const struct tombstone *tombstone)
 {
     static const uint8_t zero[sizeof(tombstone->zero)];
     bool ended = tombstone->state >= KTH_JOB_COMPLETED && tombstone->state <= KTH_JOB_DISCARDED;

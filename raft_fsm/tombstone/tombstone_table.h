@@ -54,6 +54,6 @@ void tombstone_table_drop(struct tombstone_table *table);
 uint64_t tombstone_hash(const struct tombstone *tombstone);
 
 /* What cannot be in one by itself, as fixed text; NULL: nothing. */
-const char *tombstone_unsound(const struct tombstone *tombstone);
+const char *tombstone_invalid_reason(const struct tombstone *tombstone);
 
 #endif

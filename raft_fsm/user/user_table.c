@@ -148,9 +148,9 @@ static bool is_zero(const void *bytes, size_t size)
     return true;
 }
 
-const char *user_unsound(const struct user *user)
+const char *user_invalid_reason(const struct user *user)
 {
-    if (user->name_size > KTH_USER_NAME_MAX || !user_name_is_sound(user_name(user))) {
+    if (user->name_size > KTH_USER_NAME_MAX || !user_name_is_valid(user_name(user))) {
         return "a user has no sound name";
     }
     if (user->rights_size > sizeof(user->rights) ||

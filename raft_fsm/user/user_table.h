@@ -82,6 +82,6 @@ void user_drop_token(struct user *user, uint32_t token);
 uint64_t user_hash(const struct user *user);
 
 /* What is wrong with the fields by themselves, as fixed text; NULL: nothing. */
-const char *user_unsound(const struct user *user);
+const char *user_invalid_reason(const struct user *user);
 
 #endif

@@ -12,7 +12,7 @@ static uint32_t anchor_of(const struct dead_scan *scan, struct slice cursor)
 {
     struct kth_id id;
     const struct job_table *jobs = &scan->fsm->jobs;
-    if (scan->sight != NULL) {
+    if (scan->visible != NULL) {
         uint32_t slot = get_u32(cursor.data + 9);
         bool is_there = slot < jobs->records.slot_count && pages_peek(&jobs->records, slot) != NULL;
         return is_there ? slot : SLOT_NONE;
@@ -25,7 +25,7 @@ bool dead_scan_begin(struct dead_scan *scan, struct slice cursor)
 {
     const struct fsm *fsm = scan->fsm;
     const struct dead_filter *filter = scan->filter;
-    uint8_t version = scan->sight == NULL ? CURSOR_VERSION : CURSOR_SEEN;
+    uint8_t version = scan->visible == NULL ? CURSOR_VERSION : CURSOR_SEEN;
     scan->list = &fsm->dead;
     scan->links = job_session_links(&fsm->jobs);
     scan->order_max = UINT64_MAX;
@@ -54,12 +54,12 @@ bool dead_scan_begin(struct dead_scan *scan, struct slice cursor)
 void dead_scan_cursor(const struct dead_scan *scan, uint8_t to[DEAD_CURSOR_BYTES])
 {
     struct kth_id anchor = {{0}};
-    if (scan->sight != NULL) {
+    if (scan->visible != NULL) {
         put_u32(anchor.bytes, scan->at);
     } else if (scan->at != SLOT_NONE) {
         anchor = job_at(&scan->fsm->jobs, scan->at)->id;
     }
-    to[0] = scan->sight == NULL ? CURSOR_VERSION : CURSOR_SEEN;
+    to[0] = scan->visible == NULL ? CURSOR_VERSION : CURSOR_SEEN;
     put_u64(to + 1, scan->order);
     memcpy(to + 9, anchor.bytes, KTH_ID_BYTES);
 }
@@ -73,7 +73,7 @@ static void spend(struct dead_scan *scan, uint64_t cost)
 static bool matches(struct dead_scan *scan, const struct job *job)
 {
     const struct dead_filter *filter = scan->filter;
-    if (!sight_has_queue(scan->sight, scan->fsm, job->queue)) return false;
+    if (!visibility_has_queue(scan->visible, scan->fsm, job->queue)) return false;
     if (job->finished_ms < filter->from_ms) return false;
     if (filter->to_ms != 0 && job->finished_ms >= filter->to_ms) return false;
     if (filter->worker.size > 0 && !slice_equal(job_worker(job), filter->worker)) return false;

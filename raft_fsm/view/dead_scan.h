@@ -16,7 +16,7 @@
 struct dead_scan {
     const struct fsm *fsm; /* these four are the caller's to set */
     const struct dead_filter *filter;
-    const struct fsm_sight *sight; /* NULL: all may be seen */
+    const struct fsm_visibility *visible; /* NULL: all may be seen */
     uint32_t budget;              /* jobs looked at; those whose error is searched count for more */
     const struct slot_list *list; /* NULL: the queue does not exist */
     struct slot_links links;

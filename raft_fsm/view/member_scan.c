@@ -35,7 +35,7 @@ static bool is_worth_a_look(const struct member_scan *scan)
     const struct queue_table *queues = &scan->jobs.fsm->queues;
     uint32_t queue = scan->jobs.queue;
     return queue_table_has(queues, queue) && queue_side_has_jobs(queue_side_at(queues, queue)) &&
-           sight_has_queue(scan->sight, scan->jobs.fsm, queue);
+           visibility_has_queue(scan->visible, scan->jobs.fsm, queue);
 }
 
 static void move_on(struct member_scan *scan, bool to_next_queue)

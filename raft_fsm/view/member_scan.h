@@ -10,8 +10,8 @@
 struct member_scan {
     struct job_scan jobs; /* its `full`, steps and passing are those of this scan */
     struct query_search query;
-    const struct fsm_sight *sight; /* members of other queues are left out; NULL: none is */
-    uint8_t state_max;             /* that members may be in */
+    const struct fsm_visibility *visible; /* members of other queues are left out; NULL: none is */
+    uint8_t state_max;                    /* that members may be in */
 };
 
 /* Looks at @steps jobs at most. False: @cursor is not one that such a scan gave. */

@@ -3,7 +3,7 @@
 #include "raft_fsm/view/view.h"
 #include "raft_fsm/view/visibility.h"
 
-void fsm_query(const struct fsm *fsm, struct slice query, const struct fsm_sight *sight,
+void fsm_query(const struct fsm *fsm, struct slice query, const struct fsm_visibility *visible,
                struct buffer *result)
 {
     struct command command;
@@ -13,14 +13,14 @@ void fsm_query(const struct fsm *fsm, struct slice query, const struct fsm_sight
         result_encode_status(result, command_type_peek(query), status, why);
         return;
     }
-    if (!sight_narrow(sight, fsm, &command)) {
+    if (!visibility_narrow(visible, fsm, &command)) {
         result_encode_status(result, command.type, KTH_ERR_REFUSED,
                              "totals and workers are for who may inspect all queues");
         return;
     }
     switch (command.type) {
 #define X(type, number, name, body, ...) \
-    case type: view_##name(fsm, &command.body, sight, result); break;
+    case type: view_##name(fsm, &command.body, visible, result); break;
         QUERY_TABLE(X)
 #undef X
     default:

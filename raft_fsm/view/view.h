@@ -1,6 +1,6 @@
 /* view.h - answers to queries: read the state, never change it. For each line of QUERY_TABLE there is a view_NAME(), which
  * gets the body of the query and appends exactly one result. Where rows are of several queues it leaves out what the asker
- * does not see; all else has been settled by sight_narrow() (visibility.h). Owner's thread. */
+ * does not see; all else has been settled by visibility_narrow() (visibility.h). Owner's thread. */
 #ifndef KTH_RAFT_FSM_VIEW_VIEW_H
 #define KTH_RAFT_FSM_VIEW_VIEW_H
 
@@ -26,7 +26,7 @@ void view_job_found_put(const struct fsm *fsm, uint32_t slot, struct slice args,
 
 #define X(type, number, name, body, ...)                                                          \
     void view_##name(const struct fsm *fsm, const __typeof__(((struct command *)0)->body) *query, \
-                     const struct fsm_sight *sight, struct buffer *out);
+                     const struct fsm_visibility *visible, struct buffer *out);
 QUERY_TABLE(X)
 #undef X
 

@@ -52,9 +52,9 @@ void view_batch_put(const struct fsm *fsm, uint32_t slot, struct buffer *out)
 }
 
 void view_batch(const struct fsm *fsm, const struct query_batch *query,
-                const struct fsm_sight *sight, struct buffer *out)
+                const struct fsm_visibility *visible, struct buffer *out)
 {
-    (void)sight; /* one that may not be seen was replaced by none */
+    (void)visible; /* one that may not be seen was replaced by none */
     uint32_t slot = batch_table_find(&fsm->batches, &query->id);
     if (slot == SLOT_NONE) {
         result_encode_status(out, QUERY_BATCH, KTH_ERR_NOT_FOUND, "no batch has that id");
@@ -83,7 +83,7 @@ static uint32_t batch_before(const struct fsm *fsm, uint64_t number, uint32_t hi
 }
 
 void view_batches(const struct fsm *fsm, const struct query_page *query,
-                  const struct fsm_sight *sight, struct buffer *out)
+                  const struct fsm_visibility *visible, struct buffer *out)
 {
     uint32_t slot = fsm->batches.by_number.last;
     if (query->cursor.size == CURSOR_BYTES) {
@@ -104,7 +104,7 @@ void view_batches(const struct fsm *fsm, const struct query_page *query,
     uint16_t count = 0;
     uint32_t hidden = 0;
     while (slot != SLOT_NONE) {
-        if (count == query->limit || hidden == SIGHT_ROWS_MAX ||
+        if (count == query->limit || hidden == VISIBILITY_ROWS_MAX ||
             (count > 0 && out->size - count_at > PAGE_BYTES)) {
             cursor_size = sizeof(cursor);
             break;
@@ -113,7 +113,7 @@ void view_batches(const struct fsm *fsm, const struct query_page *query,
         put_u64(cursor, batch->number);
         put_u32(cursor + 8, slot);
         slot = slot_link_at(batch_number_links(&fsm->batches), slot)->prev;
-        if (!sight_has_batch(sight, batch)) {
+        if (!visibility_has_batch(visible, batch)) {
             fsm_step(fsm, 1);
             hidden++;
             continue;

@@ -11,7 +11,7 @@
 struct before_page {
     const struct fsm *fsm;
     const struct batch_members *query;
-    const struct fsm_sight *sight;
+    const struct fsm_visibility *visible;
     struct buffer *out;
     size_t begin; /* of the rows */
     uint16_t rows;
@@ -26,7 +26,7 @@ struct before_page {
 static bool put(struct before_page *page, uint64_t place, uint32_t slot)
 {
     const struct fsm *fsm = page->fsm;
-    if (page->rows == page->query->limit || page->looked == SIGHT_ROWS_MAX ||
+    if (page->rows == page->query->limit || page->looked == VISIBILITY_ROWS_MAX ||
         page->out->size - page->begin > PAGE_BYTES) {
         page->more = true;
         return false;
@@ -34,7 +34,8 @@ static bool put(struct before_page *page, uint64_t place, uint32_t slot)
     page->looked++;
     page->place = place;
     page->slot = slot;
-    if (slot == SLOT_NONE || !sight_has_queue(page->sight, fsm, job_at(&fsm->jobs, slot)->queue)) {
+    if (slot == SLOT_NONE ||
+        !visibility_has_queue(page->visible, fsm, job_at(&fsm->jobs, slot)->queue)) {
         return true;
     }
     view_job_row_put(fsm, slot, page->query->traces, page->out);
@@ -121,11 +122,12 @@ static uint32_t batch_before(const struct fsm *fsm, const struct kth_id *id)
 
 /* Returns true if the caller may see the record of @batch, with its note and the arguments of its completion job. The job in the
  * query may be in another queue than that job was: it can be a rerun, or have moved. */
-static bool may_see_batch(const struct fsm *fsm, const struct fsm_sight *sight, uint32_t batch)
+static bool may_see_batch(const struct fsm *fsm, const struct fsm_visibility *visible,
+                          uint32_t batch)
 {
     struct slice queue;
-    return sight == NULL || (fsm_batch_queue(fsm, &batch_at(&fsm->batches, batch)->id, &queue) &&
-                             sight->sees(sight, queue, COMMAND_VERB_INSPECT_OR_CLAIM));
+    return visible == NULL || (fsm_batch_queue(fsm, &batch_at(&fsm->batches, batch)->id, &queue) &&
+                               visible->sees(visible, queue, COMMAND_VERB_INSPECT_OR_CLAIM));
 }
 
 static bool read_cursor(struct before_page *page)
@@ -149,9 +151,9 @@ static void put_cursor(const struct before_page *page)
 }
 
 void view_before(const struct fsm *fsm, const struct batch_members *query,
-                 const struct fsm_sight *sight, struct buffer *out)
+                 const struct fsm_visibility *visible, struct buffer *out)
 {
-    struct before_page page = {.fsm = fsm, .query = query, .sight = sight, .out = out};
+    struct before_page page = {.fsm = fsm, .query = query, .visible = visible, .out = out};
     struct job_after after = {.count = 0};
     struct kth_id id = query->id;
     uint32_t slot = job_table_find(&fsm->jobs, &id);
@@ -168,7 +170,7 @@ void view_before(const struct fsm *fsm, const struct batch_members *query,
     uint32_t batch = batch_before(fsm, &id);
     bool waited = options.size > 0 && job_after_find(options, &after);
     uint8_t kind = waited ? BEFORE_JOBS : BEFORE_NOTHING;
-    if (batch != SLOT_NONE) kind = may_see_batch(fsm, sight, batch) ? BEFORE_BATCH : BEFORE_JOBS;
+    if (batch != SLOT_NONE) kind = may_see_batch(fsm, visible, batch) ? BEFORE_BATCH : BEFORE_JOBS;
     size_t begin = result_begin(out, QUERY_BEFORE);
     buffer_put_u8(out, kind);
     size_t gone_at = out->size;

@@ -5,11 +5,11 @@
 #define SCAN_MAX   20000u
 #define PAGE_BYTES (4u * 1024 * 1024) /* a page ends early here, but has one row */
 
-void view_dead(const struct fsm *fsm, const struct query_dead *query, const struct fsm_sight *sight,
-               struct buffer *out)
+void view_dead(const struct fsm *fsm, const struct query_dead *query,
+               const struct fsm_visibility *visible, struct buffer *out)
 {
     struct dead_scan scan = {
-        .fsm = fsm, .filter = &query->filter, .sight = sight, .budget = SCAN_MAX};
+        .fsm = fsm, .filter = &query->filter, .visible = visible, .budget = SCAN_MAX};
     if (!dead_scan_begin(&scan, query->cursor)) {
         result_encode_status(out, QUERY_DEAD, KTH_ERR_INVALID,
                              "cursor is not one that a page of this query gave");

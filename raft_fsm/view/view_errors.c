@@ -70,9 +70,9 @@ static bool add(struct groups *groups, const struct job *job)
 }
 
 void view_errors(const struct fsm *fsm, const struct query_search *query,
-                 const struct fsm_sight *sight, struct buffer *out)
+                 const struct fsm_visibility *visible, struct buffer *out)
 {
-    (void)sight; /* all rows are of the queue that is asked for */
+    (void)visible; /* all rows are of the queue that is asked for */
     struct job_scan scan;
     enum kth_status status = job_scan_begin(&scan, fsm, query);
     if (status != KTH_OK) {

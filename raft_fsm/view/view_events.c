@@ -5,14 +5,14 @@
 #include "raft_fsm/view/view.h"
 #include "raft_fsm/view/visibility.h"
 
-#define SCAN_MAX 65536u /* SIGHT_ROWS_MAX if not all may be seen */
+#define SCAN_MAX 65536u /* VISIBILITY_ROWS_MAX if not all may be seen */
 #define STEP_EVENTS \
     16u /* they lie in a row: so many cost as much as one job, which lies anywhere */
 
 struct scan {
     const struct fsm *fsm;
     const struct query_events *query;
-    const struct fsm_sight *sight;
+    const struct fsm_visibility *visible;
     uint32_t queue; /* slot; SLOT_NONE: any */
     bool nothing;   /* the queue that is asked for is not there */
     uint64_t begin;
@@ -22,9 +22,9 @@ struct scan {
 
 /* False: events after the cursor are gone. */
 static bool scan_begin(const struct fsm *fsm, const struct query_events *query,
-                       const struct fsm_sight *sight, struct scan *scan_out)
+                       const struct fsm_visibility *visible, struct scan *scan_out)
 {
-    uint64_t scan_max = sight == NULL ? SCAN_MAX : SIGHT_ROWS_MAX;
+    uint64_t scan_max = visible == NULL ? SCAN_MAX : VISIBILITY_ROWS_MAX;
     uint64_t last = fsm->core.event;
     uint64_t oldest = event_ring_oldest(&fsm->events, last);
     uint64_t cursor = query->cursor;
@@ -33,7 +33,7 @@ static bool scan_begin(const struct fsm *fsm, const struct query_events *query,
     *scan_out = (struct scan){
         .fsm = fsm,
         .query = query,
-        .sight = sight,
+        .visible = visible,
         .queue = SLOT_NONE,
         .seq = cursor,
     };
@@ -61,7 +61,7 @@ static const struct event *scan_next(struct scan *scan)
         if (query->state != 0 && event->to != query->state) continue;
         if (scan->queue != SLOT_NONE && event->queue != scan->queue) continue;
         if (!any_job && !kth_id_equal(&event->job, &query->job)) continue;
-        if (!sight_has_queue(scan->sight, scan->fsm, event->queue)) continue;
+        if (!visibility_has_queue(scan->visible, scan->fsm, event->queue)) continue;
         if (!scan->nothing) return event;
     }
     return NULL;
@@ -71,7 +71,7 @@ static void scan_count(const struct scan *scan)
 {
     uint64_t count = scan->seq - scan->begin;
     fsm_step(scan->fsm,
-             scan->sight == NULL ? count / STEP_EVENTS : count); /* a queue lies anywhere */
+             scan->visible == NULL ? count / STEP_EVENTS : count); /* a queue lies anywhere */
 }
 
 static void put_event(const struct fsm *fsm, const struct event *event, struct buffer *out)
@@ -85,14 +85,14 @@ static void put_event(const struct fsm *fsm, const struct event *event, struct b
         .to = event->to,
     };
     if (queue_table_has(&fsm->queues, event->queue) ||
-        queue_table_has_lapsed(&fsm->queues, event->queue)) {
+        queue_table_has_expired(&fsm->queues, event->queue)) {
         row.queue = queue_name(&fsm->queues, event->queue);
     }
     event_row_encode(out, &row);
 }
 
 void view_events(const struct fsm *fsm, const struct query_events *query,
-                 const struct fsm_sight *sight, struct buffer *out)
+                 const struct fsm_visibility *visible, struct buffer *out)
 {
     struct scan scan;
     if (query->cursor > fsm->core.event && query->cursor != EVENTS_FROM_NOW) {
@@ -100,7 +100,7 @@ void view_events(const struct fsm *fsm, const struct query_events *query,
                              "cursor is ahead of all events: it is of another cluster");
         return;
     }
-    struct events_result result = {.behind = !scan_begin(fsm, query, sight, &scan)};
+    struct events_result result = {.behind = !scan_begin(fsm, query, visible, &scan)};
     size_t begin = result_begin(out, QUERY_EVENTS);
     size_t result_at = out->size;
     uint16_t count = 0;
@@ -121,11 +121,11 @@ void view_events(const struct fsm *fsm, const struct query_events *query,
     result_end(out, begin);
 }
 
-void view_wait(const struct fsm *fsm, const struct query_wait *query, const struct fsm_sight *sight,
-               struct buffer *out)
+void view_wait(const struct fsm *fsm, const struct query_wait *query,
+               const struct fsm_visibility *visible, struct buffer *out)
 {
     struct query_job job = {.id = query->id, .traces = query->traces};
-    view_job(fsm, &job, sight, out);
+    view_job(fsm, &job, visible, out);
     /* The answer is to be known as one to this query. */
     if (!out->failed) put_u16(out->data + 4, QUERY_WAIT);
 }
@@ -145,11 +145,11 @@ static bool batch_runs(const struct fsm *fsm, const struct kth_id *id)
 }
 
 static bool no_events(const struct fsm *fsm, const struct query_events *events,
-                      const struct fsm_sight *sight, uint64_t *cursor_out)
+                      const struct fsm_visibility *visible, uint64_t *cursor_out)
 {
     struct scan scan;
     if (events->cursor > fsm->core.event && events->cursor != EVENTS_FROM_NOW) return false;
-    if (!scan_begin(fsm, events, sight, &scan)) return false;
+    if (!scan_begin(fsm, events, visible, &scan)) return false;
     bool none = scan_next(&scan) == NULL;
     scan_count(&scan);
     *cursor_out = scan.seq;
@@ -157,21 +157,21 @@ static bool no_events(const struct fsm *fsm, const struct query_events *events,
 }
 
 bool fsm_query_waits(const struct fsm *fsm, const struct command *query,
-                     const struct fsm_sight *sight, uint64_t *cursor_out)
+                     const struct fsm_visibility *visible, uint64_t *cursor_out)
 {
     *cursor_out = 0;
     if (command_wait_ms(query) == 0) return false;
     fsm_step(fsm, 1);
     struct command seen;
-    if (sight != NULL) {
+    if (visible != NULL) {
         seen = *query;
-        if (!sight_narrow(sight, fsm, &seen)) return false;
+        if (!visibility_narrow(visible, fsm, &seen)) return false;
         query = &seen;
     }
     switch (query->type) {
     case QUERY_WAIT: return job_runs(fsm, &query->query_wait.id);
     case QUERY_BATCH: return batch_runs(fsm, &query->query_batch.id);
-    case QUERY_EVENTS: return no_events(fsm, &query->query_events, sight, cursor_out);
+    case QUERY_EVENTS: return no_events(fsm, &query->query_events, visible, cursor_out);
     default: return false;
     }
 }

@@ -88,16 +88,16 @@ void view_job_found_put(const struct fsm *fsm, uint32_t slot, struct slice args,
 }
 
 /* Who may only enqueue waits for the end and the result. What was put in is for who may look at jobs, or work on them. */
-static void leave_out(struct kth_job *view, const struct fsm_sight *sight)
+static void leave_out(struct kth_job *view, const struct fsm_visibility *visible)
 {
     struct slice queue = slice_of(view->queue.data, view->queue.size);
-    if (sight == NULL || sight->sees(sight, queue, COMMAND_VERB_INSPECT_OR_CLAIM)) return;
+    if (visible == NULL || visible->sees(visible, queue, COMMAND_VERB_INSPECT_OR_CLAIM)) return;
     view->args = view->options = (struct kth_bytes){.data = NULL};
     view->args_raw = 0;
 }
 
-void view_job(const struct fsm *fsm, const struct query_job *query, const struct fsm_sight *sight,
-              struct buffer *out)
+void view_job(const struct fsm *fsm, const struct query_job *query,
+              const struct fsm_visibility *visible, struct buffer *out)
 {
     uint32_t slot = job_table_find(&fsm->jobs, &query->id);
     if (slot == SLOT_NONE || job_at(&fsm->jobs, slot)->state == JOB_GONE) {
@@ -107,7 +107,7 @@ void view_job(const struct fsm *fsm, const struct query_job *query, const struct
     struct kth_job view;
     view_job_fill(fsm, slot, &view);
     if (!query->traces) cut_trace(&view);
-    leave_out(&view, sight);
+    leave_out(&view, visible);
     size_t begin = result_begin(out, QUERY_JOB);
     size_t size = kth_job_encoded_size(&view);
     uint8_t *at = buffer_grow(out, size);
@@ -119,10 +119,10 @@ void view_job(const struct fsm *fsm, const struct query_job *query, const struct
 }
 
 void view_stats(const struct fsm *fsm, const struct command_plain *query,
-                const struct fsm_sight *sight, struct buffer *out)
+                const struct fsm_visibility *visible, struct buffer *out)
 {
     (void)query;
-    (void)sight;
+    (void)visible;
     struct stats_result stats = {
         .queues = queue_table_count(&fsm->queues),
         .sessions = fsm->sessions.records.used,

@@ -33,10 +33,10 @@ static void put_page(const struct fsm *fsm, uint16_t type, const struct query_se
 }
 
 /* All rows are of the queue that is asked for, so that sight changes nothing. */
-void view_jobs(const struct fsm *fsm, const struct query_jobs *query, const struct fsm_sight *sight,
-               struct buffer *out)
+void view_jobs(const struct fsm *fsm, const struct query_jobs *query,
+               const struct fsm_visibility *visible, struct buffer *out)
 {
-    (void)sight;
+    (void)visible;
     const struct query_search search = {
         .limit = query->limit,
         .state = query->state,
@@ -50,16 +50,16 @@ void view_jobs(const struct fsm *fsm, const struct query_jobs *query, const stru
 }
 
 void view_search(const struct fsm *fsm, const struct query_search *query,
-                 const struct fsm_sight *sight, struct buffer *out)
+                 const struct fsm_visibility *visible, struct buffer *out)
 {
-    (void)sight;
+    (void)visible;
     put_page(fsm, QUERY_SEARCH, query, out);
 }
 
-void view_find(const struct fsm *fsm, const struct query_find *query, const struct fsm_sight *sight,
-               struct buffer *out)
+void view_find(const struct fsm *fsm, const struct query_find *query,
+               const struct fsm_visibility *visible, struct buffer *out)
 {
-    (void)sight;
+    (void)visible;
     struct job_scan scan;
     struct query_search search = query->search;
     uint32_t found = 0;
@@ -89,7 +89,7 @@ void view_find(const struct fsm *fsm, const struct query_find *query, const stru
 #define MEMBER_STEPS_MAX 20000u
 
 void view_members(const struct fsm *fsm, const struct batch_members *query,
-                  const struct fsm_sight *sight, struct buffer *out)
+                  const struct fsm_visibility *visible, struct buffer *out)
 {
     struct member_scan scan;
     uint32_t rows = 0;
@@ -103,7 +103,7 @@ void view_members(const struct fsm *fsm, const struct batch_members *query,
         job_scan_refuse(QUERY_MEMBERS, KTH_ERR_INVALID, out);
         return;
     }
-    scan.sight = sight;
+    scan.visible = visible;
     size_t begin = result_begin(out, QUERY_MEMBERS);
     size_t count_at = out->size;
     buffer_put_u16(out, 0);

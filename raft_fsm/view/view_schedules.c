@@ -45,7 +45,7 @@ static void put_plain_row(const struct schedule *schedule, bool is_short, struct
 }
 
 void view_schedules(const struct fsm *fsm, const struct query_page *query,
-                    const struct fsm_sight *sight, struct buffer *out)
+                    const struct fsm_visibility *visible, struct buffer *out)
 {
     const struct name_order *names = &fsm->schedules.names;
     struct name_place place = schedule_table_after(&fsm->schedules, query->cursor);
@@ -65,7 +65,7 @@ void view_schedules(const struct fsm *fsm, const struct query_page *query,
         }
         const struct schedule *schedule = schedule_at(&fsm->schedules, slot);
         slot = name_order_next(names, &place);
-        if (!sight_has_schedule(sight, schedule_name(schedule))) continue;
+        if (!visibility_has_schedule(visible, schedule_name(schedule))) continue;
         put_plain_row(schedule, true, &scratch, out);
         last = schedule_name(schedule);
         count++;
@@ -77,9 +77,9 @@ void view_schedules(const struct fsm *fsm, const struct query_page *query,
 }
 
 void view_schedule(const struct fsm *fsm, const struct command_schedule_name *query,
-                   const struct fsm_sight *sight, struct buffer *out)
+                   const struct fsm_visibility *visible, struct buffer *out)
 {
-    (void)sight;
+    (void)visible;
     uint32_t slot = schedule_table_find(&fsm->schedules, query->name);
     if (slot == SLOT_NONE) {
         result_encode_status(out, QUERY_SCHEDULE, KTH_ERR_NOT_FOUND, "no schedule has that name");

@@ -58,9 +58,9 @@ void view_queue_put(const struct fsm *fsm, uint32_t slot, struct buffer *out)
 }
 
 void view_queue(const struct fsm *fsm, const struct command_queue_name *query,
-                const struct fsm_sight *sight, struct buffer *out)
+                const struct fsm_visibility *visible, struct buffer *out)
 {
-    (void)sight; /* the queue that is asked for is seen, or was replaced by none */
+    (void)visible; /* the queue that is asked for is seen, or was replaced by none */
     uint32_t slot = queue_table_find(&fsm->queues, query->queue);
     if (slot == SLOT_NONE) {
         result_encode_status(out, QUERY_QUEUE, KTH_ERR_NOT_FOUND, "no queue has that name");
@@ -72,9 +72,9 @@ void view_queue(const struct fsm *fsm, const struct command_queue_name *query,
 }
 
 void view_pause(const struct fsm *fsm, const struct command_queue_name *query,
-                const struct fsm_sight *sight, struct buffer *out)
+                const struct fsm_visibility *visible, struct buffer *out)
 {
-    (void)sight;
+    (void)visible;
     uint32_t slot = queue_table_find(&fsm->queues, query->queue);
     if (slot == SLOT_NONE) {
         result_encode_status(out, QUERY_PAUSE, KTH_ERR_NOT_FOUND, "no queue has that name");
@@ -135,7 +135,7 @@ static void put_cursor(uint32_t slot, struct slice passed, struct slice seen, st
 }
 
 void view_queues(const struct fsm *fsm, const struct query_page *query,
-                 const struct fsm_sight *sight, struct buffer *out)
+                 const struct fsm_visibility *visible, struct buffer *out)
 {
     struct name_place place = place_after(fsm, query->cursor);
     size_t begin = result_begin(out, QUERY_QUEUES);
@@ -147,9 +147,9 @@ void view_queues(const struct fsm *fsm, const struct query_page *query,
     uint32_t hidden = 0;
     uint32_t queue = queue_table_next(&fsm->queues, &place);
     for (; queue != SLOT_NONE; queue = queue_table_next(&fsm->queues, &place)) {
-        if (count == query->limit || hidden == SIGHT_ROWS_MAX) break;
+        if (count == query->limit || hidden == VISIBILITY_ROWS_MAX) break;
         last = queue;
-        if (!sight_has_queue(sight, fsm, queue)) {
+        if (!visibility_has_queue(visible, fsm, queue)) {
             fsm_step(fsm, 1);
             hidden++;
             continue;
@@ -247,15 +247,15 @@ static void list_sessions(const struct fsm *fsm, uint16_t type, const struct que
 }
 
 void view_sessions(const struct fsm *fsm, const struct query_page *query,
-                   const struct fsm_sight *sight, struct buffer *out)
+                   const struct fsm_visibility *visible, struct buffer *out)
 {
-    (void)sight; /* workers are of no queue */
+    (void)visible; /* workers are of no queue */
     list_sessions(fsm, QUERY_SESSIONS, query, out);
 }
 
 void view_workers(const struct fsm *fsm, const struct query_page *query,
-                  const struct fsm_sight *sight, struct buffer *out)
+                  const struct fsm_visibility *visible, struct buffer *out)
 {
-    (void)sight;
+    (void)visible;
     list_sessions(fsm, QUERY_WORKERS, query, out);
 }

@@ -98,7 +98,7 @@ static struct slice next_name(const struct fsm *fsm, struct slice name)
 }
 
 void view_users(const struct fsm *fsm, const struct query_page *query,
-                const struct fsm_sight *sight, struct buffer *out)
+                const struct fsm_visibility *visible, struct buffer *out)
 {
     struct fsm_user self;
     size_t begin = result_begin(out, QUERY_USERS);
@@ -106,8 +106,8 @@ void view_users(const struct fsm *fsm, const struct query_page *query,
     uint16_t count = 0;
     struct slice cursor = slice_of(NULL, 0);
     buffer_put_u16(out, 0);
-    if (sight != NULL) {
-        if (fsm_user_find(fsm, sight->user, &self)) {
+    if (visible != NULL) {
+        if (fsm_user_find(fsm, visible->user, &self)) {
             put_user(fsm, self.name, out);
             count = 1;
         }

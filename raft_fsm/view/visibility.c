@@ -5,9 +5,9 @@
 /* A name that no queue and no schedule can have. */
 static const struct slice nobodys_name = {(const uint8_t *)"*", 1};
 
-static bool sees_all(const struct fsm_sight *sight, uint8_t verbs)
+static bool sees_all(const struct fsm_visibility *visible, uint8_t verbs)
 {
-    return sight->sees(sight, slice_of(NULL, 0), verbs);
+    return visible->sees(visible, slice_of(NULL, 0), verbs);
 }
 
 /* The queue of the job that @batch makes when it ends. If it makes none, the pattern of its owner: whoever may do something
@@ -49,14 +49,14 @@ bool fsm_batch_queue(const struct fsm *fsm, const struct kth_id *batch, struct s
 /* --- what a query asks for --- */
 
 struct narrowing {
-    const struct fsm_sight *sight;
+    const struct fsm_visibility *visible;
     const struct fsm *fsm;
     uint8_t verbs;
 };
 
 static bool narrow_name(const struct narrowing *by, struct slice *name)
 {
-    bool is_hidden = name->size > 0 && !by->sight->sees(by->sight, *name, by->verbs);
+    bool is_hidden = name->size > 0 && !by->visible->sees(by->visible, *name, by->verbs);
     if (is_hidden) *name = nobodys_name;
     return true;
 }
@@ -65,7 +65,7 @@ static bool narrow_job(const struct narrowing *by, struct kth_id *id)
 {
     struct slice queue;
     bool is_there = fsm_job_queue(by->fsm, id, &queue);
-    if (is_there && !by->sight->sees(by->sight, queue, by->verbs)) *id = (struct kth_id){{0}};
+    if (is_there && !by->visible->sees(by->visible, queue, by->verbs)) *id = (struct kth_id){{0}};
     return true;
 }
 
@@ -74,22 +74,23 @@ static bool narrow_batch(const struct narrowing *by, struct kth_id *id)
 {
     struct slice queue;
     bool has_queue = fsm_batch_queue(by->fsm, id, &queue) && queue.size > 0;
-    if (has_queue && !by->sight->sees(by->sight, queue, by->verbs)) *id = (struct kth_id){{0}};
+    if (has_queue && !by->visible->sees(by->visible, queue, by->verbs)) *id = (struct kth_id){{0}};
     return true;
 }
 
 /* One for each word of the column `object` in command_table.h. */
 #define NARROW_NOTHING(body, field)  true
-#define NARROW_TOTALS(body, field)   sees_all(sight, by.verbs)
+#define NARROW_TOTALS(body, field)   sees_all(visible, by.verbs)
 #define NARROW_JOB(body, field)      narrow_job(&by, &query->body.field)
 #define NARROW_BATCH(body, field)    narrow_batch(&by, &query->body.field)
 #define NARROW_QUEUE(body, field)    narrow_name(&by, &query->body.field)
 #define NARROW_SCHEDULE(body, field) narrow_name(&by, &query->body.field)
 
-bool sight_narrow(const struct fsm_sight *sight, const struct fsm *fsm, struct command *query)
+bool visibility_narrow(const struct fsm_visibility *visible, const struct fsm *fsm,
+                       struct command *query)
 {
-    if (sight == NULL) return true;
-    struct narrowing by = {sight, fsm, (uint8_t)command_info(query->type)->verb};
+    if (visible == NULL) return true;
+    struct narrowing by = {visible, fsm, (uint8_t)command_info(query->type)->verb};
     switch (query->type) {
 #define X(type, number, name, body, since, kind, verb, object, field) \
     case type: return NARROW_##object(body, field);
@@ -101,20 +102,21 @@ bool sight_narrow(const struct fsm_sight *sight, const struct fsm *fsm, struct c
 
 /* --- rows --- */
 
-bool sight_finds_queue(const struct fsm_sight *sight, const struct fsm *fsm, uint32_t slot)
+bool visibility_finds_queue(const struct fsm_visibility *visible, const struct fsm *fsm,
+                            uint32_t slot)
 {
     const struct queue_table *queues = &fsm->queues;
-    if (!queue_table_has(queues, slot) && !queue_table_has_lapsed(queues, slot)) return false;
-    return sight->sees(sight, queue_name(queues, slot), COMMAND_VERB_INSPECT);
+    if (!queue_table_has(queues, slot) && !queue_table_has_expired(queues, slot)) return false;
+    return visible->sees(visible, queue_name(queues, slot), COMMAND_VERB_INSPECT);
 }
 
-bool sight_has_schedule(const struct fsm_sight *sight, struct slice name)
+bool visibility_has_schedule(const struct fsm_visibility *visible, struct slice name)
 {
-    return sight == NULL || sight->sees(sight, name, COMMAND_VERB_INSPECT);
+    return visible == NULL || visible->sees(visible, name, COMMAND_VERB_INSPECT);
 }
 
 /* The name of one without job and owner is empty, which asks for all queues. */
-bool sight_has_batch(const struct fsm_sight *sight, const struct batch *batch)
+bool visibility_has_batch(const struct fsm_visibility *visible, const struct batch *batch)
 {
-    return sight == NULL || sight->sees(sight, queue_of(batch), COMMAND_VERB_INSPECT);
+    return visible == NULL || visible->sees(visible, queue_of(batch), COMMAND_VERB_INSPECT);
 }

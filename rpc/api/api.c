@@ -51,7 +51,8 @@ static void on_body(struct exchange *exchange, struct slice body)
 {
     struct api_request *request = exchange_data(exchange);
     struct error err;
-    if (body.size > 0 && json_check(typed_bare(body), JSON_DEPTH, &request->body, &err) != KTH_OK) {
+    if (body.size > 0 &&
+        json_check(user_input_bare(body), JSON_DEPTH, &request->body, &err) != KTH_OK) {
         api_refuse(request, KTH_ERR_FORMAT, NULL, err.text);
         return;
     }
@@ -111,9 +112,9 @@ static void on_over(struct exchange *exchange)
     if (request == NULL) return;
     struct api *api = request->api;
     ring_remove(&request->link);
-    uplink_withdraw(&request->asked);
+    node_conn_withdraw(&request->asked);
     if (request->free_own != NULL) request->free_own(request->own);
-    if (request->visitor != NULL) visitor_leave(request->visitor);
+    if (request->api_client != NULL) api_client_unref(request->api_client);
     call_release(&request->asked.call);
     buffer_release(&request->texts);
     buffer_release(&request->answer);
@@ -126,22 +127,22 @@ static void on_over(struct exchange *exchange)
 /* What every route takes from the query string, and that there is nothing else in it. */
 static bool arguments_fault(struct api_request *request)
 {
-    struct fault fault = {.status = KTH_OK};
+    struct field_error fault = {.status = KTH_OK};
     struct slice name;
     struct slice value;
     size_t at = 0;
     while (exchange_next_argument(request->exchange, &at, &name, &value)) {
         if (route_takes(request->route, name)) continue;
-        fault_set(&fault, KTH_ERR_INVALID, NULL,
-                  "the argument %.*s is not known here; known are: timeout_ms %s",
-                  (int)(name.size < 64 ? name.size : 64), (const char *)name.data,
-                  request->route->arguments);
+        field_error_set(&fault, KTH_ERR_INVALID, NULL,
+                        "the argument %.*s is not known here; known are: timeout_ms %s",
+                        (int)(name.size < 64 ? name.size : 64), (const char *)name.data,
+                        request->route->arguments);
     }
     uint64_t timeout_ms =
         api_number(request, "timeout_ms", REQUEST_TIMEOUT_MS_MAX, REQUEST_TIMEOUT_MS, &fault);
     request->deadline_ms = os_now_ms() + timeout_ms;
     request->stale = api_flag(request, "stale", &fault);
-    return api_fault(request, &fault);
+    return api_field_error(request, &fault);
 }
 
 static bool type_is(const char *type, const char *wanted)
@@ -272,11 +273,12 @@ enum kth_status api_start(const struct api_options *options, struct api **api_ou
     ring_init(&api->claims);
     uint32_t visitors_max = options->limits.connections / CONNECTIONS_A_VISITOR;
     if (visitors_max < VISITORS_MIN) visitors_max = VISITORS_MIN;
-    if (options->limits.connections == 0 || visitors_max > VISITORS_MAX) {
-        visitors_max = VISITORS_MAX;
+    if (options->limits.connections == 0 || visitors_max > API_CLIENTS_MAX) {
+        visitors_max = API_CLIENTS_MAX;
     }
-    visitors_init(&api->visitors, options->loop, options->open_fd, options->context, visitors_max);
-    api->visitors.names_each = options->names_each;
+    api_clients_init(&api->api_clients, options->loop, options->open_fd, options->context,
+                     visitors_max);
+    api->api_clients.names_each = options->names_each;
     *api_out = api;
     return KTH_OK;
 }
@@ -299,9 +301,9 @@ static void on_grace_closed(uv_handle_t *handle)
     end(handle->data);
 }
 
-static void on_visitors_closed(struct visitors *visitors)
+static void on_visitors_closed(struct api_clients *api_clients)
 {
-    struct api *api = RING_OWNER(visitors, struct api, visitors);
+    struct api *api = RING_OWNER(api_clients, struct api, api_clients);
     uv_close((uv_handle_t *)&api->grace, on_grace_closed);
 }
 
@@ -312,8 +314,8 @@ static void on_http_stopped(void *context)
     while (!ring_is_empty(&api->claims)) {
         claim_drop(RING_OWNER(api->claims.next, struct claim, link));
     }
-    if (api->node != NULL) visitor_leave(api->node);
-    visitors_close(&api->visitors, on_visitors_closed);
+    if (api->node != NULL) api_client_unref(api->node);
+    api_clients_close(&api->api_clients, on_visitors_closed);
 }
 
 static void on_grace(uv_timer_t *timer)

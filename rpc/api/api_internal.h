@@ -11,10 +11,10 @@ struct api_request;
 struct api {
     struct api_options options;
     struct http *http;
-    struct visitors visitors;
-    struct visitor *node; /* itself, for probes; NULL: there was none yet */
-    struct ring claims;   /* on their way, those of requests that are over too */
-    struct ring requests; /* all that are not over */
+    struct api_clients api_clients;
+    struct api_client *node; /* itself, for probes; NULL: there was none yet */
+    struct ring claims;      /* on their way, those of requests that are over too */
+    struct ring requests;    /* all that are not over */
     bool stopping;
     uv_timer_t grace; /* until open requests are cut */
     void (*stopped)(void *context);

@@ -30,7 +30,7 @@ static void set_cookie(struct api_request *request, struct slice half)
 bool sign_in_begin(struct api_request *request)
 {
     struct credentials_halves halves;
-    if (!credentials_split(&request->visitor->token, &halves)) {
+    if (!credentials_split(&request->api_client->token, &halves)) {
         api_refuse(request, KTH_ERR_IO, NULL, "the system has no random bytes for a session");
         return false;
     }
@@ -65,12 +65,12 @@ void sign_in_ask(struct api_request *request, struct slice words)
 
 bool sign_in_is_wanted(const struct api_request *request, enum kth_status status)
 {
-    const struct visitor *visitor = request->visitor;
-    if (status != KTH_ERR_REFUSED || visitor == NULL) return false;
+    const struct api_client *api_client = request->api_client;
+    if (status != KTH_ERR_REFUSED || api_client == NULL) return false;
     /* A change of the members may be refused for what it is. */
     uint16_t type = command_type_peek(buffer_slice(&request->asked.call.command));
-    return !uplink_is_open(&visitor->uplink) ||
-           (visitor_is_anonymous(visitor) && type != QUERY_CHANGE);
+    return !node_conn_is_open(&api_client->node_conn) ||
+           (api_client_is_anonymous(api_client) && type != QUERY_CHANGE);
 }
 
 /* ---- The way in ---- */
@@ -91,14 +91,15 @@ void sign_in_with(struct api_request *request, const struct token *token,
                   void (*then)(struct api_request *request))
 {
     request->let_in = then;
-    request->visitor =
-        visitors_find(&request->api->visitors, token, route_is_urgent(request->route));
-    if (request->visitor == NULL) {
+    request->api_client =
+        api_clients_acquire(&request->api->api_clients, token, route_is_urgent(request->route));
+    if (request->api_client == NULL) {
         api_refuse(request, KTH_ERR_OVERLOADED, NULL, "too many users ask this node at once");
         return;
     }
     /* What monitoring systems ask is one question: its answer tells as well. */
-    if (uplink_is_open(&request->visitor->uplink) || request->route->body == ROUTE_METRICS) {
+    if (node_conn_is_open(&request->api_client->node_conn) ||
+        request->route->body == ROUTE_METRICS) {
         go_on(request);
         return;
     }
@@ -112,13 +113,14 @@ void sign_in_with(struct api_request *request, const struct token *token,
 void sign_in_as_node(struct api_request *request, void (*then)(struct api_request *request))
 {
     struct api *api = request->api;
-    if (api->node == NULL) api->node = visitors_find(&api->visitors, &api->options.pass, true);
+    if (api->node == NULL)
+        api->node = api_clients_acquire(&api->api_clients, &api->options.pass, true);
     if (api->node == NULL) {
         api_refuse(request, KTH_ERR_NOMEM, NULL, NULL);
         return;
     }
-    visitor_hold(api->node);
-    request->visitor = api->node;
+    api_client_ref(api->node);
+    request->api_client = api->node;
     then(request);
 }
 
@@ -145,8 +147,8 @@ static void on_named(struct api_request *request)
     bool is_there = call->status == KTH_OK && exchange_client_user(request->exchange, name) &&
                     user_find(call->body, slice_text(name), &row);
     if (!knows_none && api_refused(request)) return;
-    visitor_leave(request->visitor);
-    request->visitor = NULL;
+    api_client_unref(request->api_client);
+    request->api_client = NULL;
     if (is_there) {
         sign_in_named(request, name);
     } else {
@@ -180,7 +182,7 @@ void sign_in(struct api_request *request, void (*then)(struct api_request *reque
     }
     request->by_cookie = shown == CREDENTIALS_COOKIE;
     if (shown == CREDENTIALS_NONE && exchange_client_user(exchange, name) &&
-        user_name_is_sound(slice_text(name))) {
+        user_name_is_valid(slice_text(name))) {
         request->let_in = then;
         sign_in_as_node(request, ask_name);
         return;

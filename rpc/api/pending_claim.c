@@ -12,14 +12,14 @@
 
 void claim_drop(struct claim *claim)
 {
-    uplink_withdraw(&claim->asked);
+    node_conn_withdraw(&claim->asked);
     ring_remove(&claim->link);
-    if (claim->session != NULL) leases_give_back(&claim->visitor->leases, claim->session);
+    if (claim->session != NULL) session_pool_give_back(&claim->api_client->leases, claim->session);
     call_release(&claim->asked.call);
     buffer_release(&claim->names);
     buffer_release(&claim->releases);
     if (claim->request != NULL) claim->request->own = NULL;
-    visitor_leave(claim->visitor);
+    api_client_unref(claim->api_client);
     free(claim);
 }
 
@@ -30,7 +30,7 @@ static void release_next(struct claim *claim);
 static void on_released(struct call *call)
 {
     struct claim *claim = call->owner;
-    uplink_answered(&claim->asked);
+    node_conn_answered(&claim->asked);
     release_next(claim); /* a lease that could not be released runs out */
 }
 
@@ -48,7 +48,7 @@ static void release_next(struct claim *claim)
     call->prepare = NULL;
     call->done = on_released;
     call->deadline_ms = os_now_ms() + RELEASE_MS;
-    if (!uplink_submit(&claim->visitor->uplink, &claim->asked, false)) claim_drop(claim);
+    if (!node_conn_submit(&claim->api_client->node_conn, &claim->asked, false)) claim_drop(claim);
 }
 
 static void give_back(struct claim *claim)
@@ -97,15 +97,15 @@ static bool try_other_session(struct claim *claim, enum kth_status status)
     }
     if (status != KTH_ERR_LEASES) return false;
     claim->session->full_until_ms = os_now_ms() + FULL_MS;
-    leases_give_back(&claim->visitor->leases, claim->session);
-    claim->session = leases_take(&claim->visitor->leases);
+    session_pool_give_back(&claim->api_client->leases, claim->session);
+    claim->session = session_pool_take(&claim->api_client->leases);
     return claim->session != NULL;
 }
 
 static void on_answer(struct call *call)
 {
     struct claim *claim = call->owner;
-    uplink_answered(&claim->asked);
+    node_conn_answered(&claim->asked);
     if (call->status != KTH_OK) {
         if (try_other_session(claim, call->status)) {
             claim_ask(claim);
@@ -158,7 +158,7 @@ void claim_ask(struct claim *claim)
         claim->command.claim_no = session->number + 1;
     }
     bool held = !claim->opening && claim->wait_until_ms > os_now_ms();
-    if (uplink_submit(&claim->visitor->uplink, &claim->asked, held)) return;
+    if (node_conn_submit(&claim->api_client->node_conn, &claim->asked, held)) return;
     call->status = KTH_ERR_OVERLOADED;
     refuse(claim);
 }
@@ -167,7 +167,7 @@ void claim_hurry(struct claim *claim)
 {
     claim->wait_until_ms = 0;
     if (claim->asked.line == NULL) return;
-    uplink_withdraw(&claim->asked);
+    node_conn_withdraw(&claim->asked);
     claim_ask(claim);
 }
 

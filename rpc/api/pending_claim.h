@@ -9,12 +9,12 @@
 
 struct claim {
     struct ring link; /* in api->claims */
-    struct visitor *visitor;
+    struct api_client *api_client;
     struct api_request *request; /* NULL: it hung up */
     struct command_claim command;
     struct buffer names;           /* of its queues */
     struct lease_session *session; /* NULL: the caller has one */
-    struct asked asked;
+    struct node_call asked;
     uint64_t deadline_ms;
     uint64_t wait_until_ms;
     bool opening; /* the session comes first */

@@ -82,7 +82,7 @@ void api_refuse(struct api_request *request, enum kth_status status, const char 
     api_refuse_with(request, &problem);
 }
 
-bool api_fault(struct api_request *request, const struct fault *fault)
+bool api_field_error(struct api_request *request, const struct field_error *fault)
 {
     if (fault->status == KTH_OK) return false;
     api_refuse(request, fault->status, fault->field, fault->text);
@@ -139,7 +139,7 @@ bool api_keep(struct api_request *request, const void *data, size_t size)
 
 struct buffer *api_command(struct api_request *request)
 {
-    return uplink_renew(&request->asked);
+    return node_conn_renew(&request->asked);
 }
 
 static void tell(struct api_request *request)
@@ -155,7 +155,7 @@ static void tell(struct api_request *request)
 static void on_answer(struct call *call)
 {
     struct api_request *request = call->owner;
-    uplink_answered(&request->asked);
+    node_conn_answered(&request->asked);
     tell(request);
 }
 
@@ -166,7 +166,7 @@ static void submit(struct api_request *request, bool held)
     call->done = on_answer;
     call->stale =
         request->stale && command_is_query(command_type_peek(buffer_slice(&call->command)));
-    if (uplink_submit(&request->visitor->uplink, &request->asked, held)) return;
+    if (node_conn_submit(&request->api_client->node_conn, &request->asked, held)) return;
     call->status = KTH_ERR_OVERLOADED;
     (void)snprintf(call->words, sizeof call->words, "too many requests wait at this node");
     tell(request);
@@ -180,14 +180,14 @@ void api_ask(struct api_request *request, void (*then)(struct api_request *reque
     submit(request, false);
 }
 
-bool api_ask_beside(struct api_request *request, struct asked *asked, void *owner,
+bool api_ask_beside(struct api_request *request, struct node_call *asked, void *owner,
                     void (*done)(struct call *call))
 {
     asked->call.owner = owner;
     asked->call.done = done;
     asked->call.from = request->client;
     asked->call.deadline_ms = request->deadline_ms;
-    return uplink_submit(&request->visitor->uplink, asked, false);
+    return node_conn_submit(&request->api_client->node_conn, asked, false);
 }
 
 static bool prepare(struct call *call, uint64_t now_ms)
@@ -203,7 +203,7 @@ static void stop_waiting(struct api_request *request)
 {
     request->wait_until_ms = 0;
     if (request->asked.line == NULL) return;
-    uplink_withdraw(&request->asked);
+    node_conn_withdraw(&request->asked);
     call_reset(&request->asked.call);
     submit(request, false);
 }
@@ -250,37 +250,37 @@ struct slice api_text(const struct api_request *request, const char *name)
 }
 
 uint64_t api_number(const struct api_request *request, const char *name, uint64_t most,
-                    uint64_t otherwise, struct fault *fault)
+                    uint64_t otherwise, struct field_error *fault)
 {
     struct slice value = api_text(request, name);
     uint64_t number = 0;
     if (value.size == 0) return otherwise;
     if (json_u64(value, &number) && number <= most) return number;
-    fault_set(fault, KTH_ERR_INVALID, name, "%s: a whole number up to %" PRIu64 " is wanted", name,
-              most);
+    field_error_set(fault, KTH_ERR_INVALID, name, "%s: a whole number up to %" PRIu64 " is wanted",
+                    name, most);
     return otherwise;
 }
 
-bool api_flag(const struct api_request *request, const char *name, struct fault *fault)
+bool api_flag(const struct api_request *request, const char *name, struct field_error *fault)
 {
     struct slice value = api_text(request, name);
     bool yes = slice_equal(value, slice_text("true"));
     if (value.size > 0 && !yes && !slice_equal(value, slice_text("false"))) {
-        fault_set(fault, KTH_ERR_INVALID, name, "%s: true or false is wanted", name);
+        field_error_set(fault, KTH_ERR_INVALID, name, "%s: true or false is wanted", name);
     }
     return yes;
 }
 
-struct kth_id api_id(const struct api_request *request, unsigned name, struct fault *fault)
+struct kth_id api_id(const struct api_request *request, unsigned name, struct field_error *fault)
 {
     struct kth_id id = {{0}};
     if (id_read(request->names[name], &id)) return id;
-    fault_set(fault, KTH_ERR_INVALID, "id",
-              "the path has no id of 32 hex digits, and no UUID, where one is wanted");
+    field_error_set(fault, KTH_ERR_INVALID, "id",
+                    "the path has no id of 32 hex digits, and no UUID, where one is wanted");
     return id;
 }
 
-uint8_t api_state(const struct api_request *request, struct fault *fault)
+uint8_t api_state(const struct api_request *request, struct field_error *fault)
 {
     char text[16] = "";
     struct slice value = api_text(request, "state");
@@ -288,9 +288,10 @@ uint8_t api_state(const struct api_request *request, struct fault *fault)
     if (value.size < sizeof text) memcpy(text, value.data, value.size);
     int state = kth_job_state_parse(text);
     if (state == 0) {
-        fault_set(fault, KTH_ERR_INVALID, "state",
-                  "state: scheduled, available, executing, retryable, completed, cancelled or "
-                  "discarded is wanted");
+        field_error_set(
+            fault, KTH_ERR_INVALID, "state",
+            "state: scheduled, available, executing, retryable, completed, cancelled or "
+            "discarded is wanted");
     }
     return (uint8_t)state;
 }
@@ -300,22 +301,23 @@ bool api_wants_text(const struct api_request *request)
     return slice_equal(api_text(request, "payloads"), slice_text("text"));
 }
 
-void api_payloads(const struct api_request *request, struct fault *fault)
+void api_payloads(const struct api_request *request, struct field_error *fault)
 {
     if (api_text(request, "payloads").size == 0 || api_wants_text(request)) return;
-    fault_set(fault, KTH_ERR_INVALID, "payloads", "payloads: text is wanted, or nothing");
+    field_error_set(fault, KTH_ERR_INVALID, "payloads", "payloads: text is wanted, or nothing");
 }
 
 void api_page(struct api_request *request, uint32_t *limit_out, struct slice *cursor_out,
-              struct fault *fault)
+              struct field_error *fault)
 {
     struct slice cursor = api_text(request, "cursor");
     uint64_t limit = api_number(request, "limit", KTH_PAGE_MAX, LIMIT_DEFAULT, fault);
-    if (limit == 0) fault_set(fault, KTH_ERR_INVALID, "limit", "limit: at least 1 is wanted");
+    if (limit == 0) field_error_set(fault, KTH_ERR_INVALID, "limit", "limit: at least 1 is wanted");
     *limit_out = (uint32_t)limit;
     *cursor_out = slice_of(NULL, 0);
     if (!cursor_read(cursor, request->cursor, cursor_out)) {
-        fault_set(fault, KTH_ERR_INVALID, "cursor", "cursor is not one that a list has given");
+        field_error_set(fault, KTH_ERR_INVALID, "cursor",
+                        "cursor is not one that a list has given");
     }
 }
 
@@ -331,16 +333,16 @@ void api_put_cursor(struct json_out *out, struct slice cursor)
     json_put_text(out, slice_of(text, 2 * cursor.size));
 }
 
-struct kth_id api_new_id(const struct api_request *request, uint64_t row, struct fault *fault)
+struct kth_id api_new_id(const struct api_request *request, uint64_t row, struct field_error *fault)
 {
     struct kth_id id;
     const char *header = exchange_header(request->exchange, "Idempotency-Key");
     /* Blanks at its end are no part of a header's value (RFC 9110, 5.5). */
-    struct slice key = typed_bare(slice_text(header == NULL ? "" : header));
+    struct slice key = user_input_bare(slice_text(header == NULL ? "" : header));
     if (key.size > 0 && key.size <= KEY_BYTES_MAX) return key_id(key, row);
     if (key.size > 0) {
-        fault_set(fault, KTH_ERR_INVALID, "Idempotency-Key",
-                  "Idempotency-Key: at most %u bytes are taken", KEY_BYTES_MAX);
+        field_error_set(fault, KTH_ERR_INVALID, "Idempotency-Key",
+                        "Idempotency-Key: at most %u bytes are taken", KEY_BYTES_MAX);
     }
     new_id(&id);
     return id;

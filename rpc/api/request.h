@@ -24,14 +24,14 @@
 
 struct api;
 struct route;
-struct visitor;
+struct api_client;
 
 struct api_request {
     struct api *api;
     struct ring link; /* in api->requests */
     struct exchange *exchange;
     const struct route *route;
-    struct visitor *visitor;       /* who asks (auth.h); NULL: that does not matter */
+    struct api_client *api_client; /* who asks (auth.h); NULL: that does not matter */
     char client[ADDRESS_SHOW_MAX]; /* where he is: `from` of each call that is made for him */
     void (*let_in)(struct api_request *request);
     bool by_cookie;                        /* he is a browser that has signed in */
@@ -47,7 +47,7 @@ struct api_request {
     struct json_out out;    /* into that */
     struct buffer unpacked; /* for args that it shows: see job_json() */
 
-    struct asked asked;
+    struct node_call asked;
     void (*then)(struct api_request *request);
     /* Of a query that the node may hold: encodes it anew for each sending, with what is left of the wait. */
     void (*encode)(struct api_request *request, uint32_t wait_ms, struct buffer *to);
@@ -76,7 +76,7 @@ void api_ask(struct api_request *request, void (*then)(struct api_request *reque
 uint64_t api_run_until(const struct api_request *request, uint64_t run_ms);
 
 /* Sends @asked beside request->asked, for the same client and with the same deadline. False: it was not sent. */
-bool api_ask_beside(struct api_request *request, struct asked *asked, void *owner,
+bool api_ask_beside(struct api_request *request, struct node_call *asked, void *owner,
                     void (*done)(struct call *call));
 
 /* Takes a place among the requests that wait for something to happen. False: there is none, and that was told. */
@@ -114,7 +114,7 @@ void api_answer_problem(struct api_request *request, unsigned code);
 void api_deleted(struct api_request *request);
 
 /* True if there was a fault, which was told. */
-bool api_fault(struct api_request *request, const struct fault *fault);
+bool api_field_error(struct api_request *request, const struct field_error *fault);
 
 /* True if the node refused what it was asked (sees_refusals), which was told. */
 bool api_refused(struct api_request *request);
@@ -127,28 +127,29 @@ bool api_unread(struct api_request *request, enum kth_status status);
 
 /* An argument of the query string; @otherwise if it is not given, or (number, bool) is none: then @fault says so. */
 uint64_t api_number(const struct api_request *request, const char *name, uint64_t most,
-                    uint64_t otherwise, struct fault *fault);
-bool api_flag(const struct api_request *request, const char *name, struct fault *fault);
+                    uint64_t otherwise, struct field_error *fault);
+bool api_flag(const struct api_request *request, const char *name, struct field_error *fault);
 struct slice api_text(const struct api_request *request, const char *name);
 
 /* A state of jobs; 0: none is given. */
-uint8_t api_state(const struct api_request *request, struct fault *fault);
+uint8_t api_state(const struct api_request *request, struct field_error *fault);
 
 /* payloads=text, or nothing: anything else is a fault. */
-void api_payloads(const struct api_request *request, struct fault *fault);
+void api_payloads(const struct api_request *request, struct field_error *fault);
 bool api_wants_text(const struct api_request *request);
 
 /* limit (100, at most 1000) and cursor of a list. */
 void api_page(struct api_request *request, uint32_t *limit_out, struct slice *cursor_out,
-              struct fault *fault);
+              struct field_error *fault);
 /* Writes "cursor": null after the last page. Cursors are any bytes: they travel in hex. */
 void api_put_cursor(struct json_out *out, struct slice cursor);
 
 /* The id of what is to be made, if its maker gave none: that of the Idempotency-Key, or a new one. @row: of
  * many, from 1; 0: it is the only one. */
-struct kth_id api_new_id(const struct api_request *request, uint64_t row, struct fault *fault);
+struct kth_id api_new_id(const struct api_request *request, uint64_t row,
+                         struct field_error *fault);
 
 /* The id that stands in the path, as its name number @name. */
-struct kth_id api_id(const struct api_request *request, unsigned name, struct fault *fault);
+struct kth_id api_id(const struct api_request *request, unsigned name, struct field_error *fault);
 
 #endif

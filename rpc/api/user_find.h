@@ -4,7 +4,7 @@
 
 #include "raft_fsm/command/command.h"
 
-/* Requires: user_name_is_sound(). */
+/* Requires: user_name_is_valid(). */
 void user_encode_find(struct slice name, struct buffer *to);
 
 /* Reads the answer @body. False: there is no such user, or who asks may not see him. */

@@ -50,12 +50,12 @@ struct call {
     bool maybe; /* an earlier sending may have been done */
     uint32_t attempts;
     uint8_t *answer;
-    size_t arrived_max;            /* bytes of the longest incomplete answer so far */
-    uint64_t number;               /* calls that were submitted later have higher ones */
-    uint64_t request_id;           /* SENT */
-    struct order_node by_deadline; /* while it is open */
-    struct order_node in_line;     /* QUEUED, PAUSED */
-    struct call *next;             /* in a list, once it is over */
+    size_t arrived_max;                  /* bytes of the longest incomplete answer so far */
+    uint64_t number;                     /* calls that were submitted later have higher ones */
+    uint64_t request_id;                 /* SENT */
+    struct ordered_set_node by_deadline; /* while it is open */
+    struct ordered_set_node in_line;     /* QUEUED, PAUSED */
+    struct call *next;                   /* in a list, once it is over */
     struct call *previous;
 };
 

@@ -30,7 +30,7 @@ void calls_finish(struct calls *calls, struct call *call, enum kth_status status
 static void finish_refused(struct calls *calls, struct call *call, enum kth_status status,
                            struct slice text)
 {
-    words_set(call->words, sizeof call->words, text, kth_status_text(status));
+    safe_text_set(call->words, sizeof call->words, text, kth_status_text(status));
     bool same_at_each_node = status == KTH_ERR_INVALID || status == KTH_ERR_FORMAT ||
                              status == KTH_ERR_TOO_LARGE || status == KTH_ERR_VERSION;
     if (call->maybe && call_is_write(call) && !same_at_each_node) status = KTH_ERR_UNKNOWN;
@@ -52,7 +52,7 @@ static void set_trouble(struct calls *calls, enum trouble tells, const char *ver
     int size = snprintf(calls->trouble, sizeof calls->trouble, "%s%.32s", node, verb);
     KTH_ASSERT(size > 0);
     KTH_ASSERT((size_t)size < sizeof calls->trouble);
-    words_set(calls->trouble + size, sizeof calls->trouble - (size_t)size, why, otherwise);
+    safe_text_set(calls->trouble + size, sizeof calls->trouble - (size_t)size, why, otherwise);
 }
 
 void calls_hang_up(struct calls *calls, uint64_t now_ms, bool failed)
@@ -213,7 +213,7 @@ static bool on_result(struct calls *calls, struct call *call, struct slice resul
     if (calls->pins && calls->pinned_id == 0) calls->pinned_id = calls->cluster_id;
     if (is_done_before(call, header.status)) header.status = KTH_OK;
     if (header.status != KTH_OK) {
-        words_set(call->words, sizeof call->words, header.text, kth_status_text(header.status));
+        safe_text_set(call->words, sizeof call->words, header.text, kth_status_text(header.status));
         calls_finish(calls, call, header.status);
         return true;
     }

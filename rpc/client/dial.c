@@ -40,7 +40,7 @@ static void drop_fd(struct dial *dial)
 void dial_close(struct dial *dial)
 {
     drop_fd(dial);
-    secure_free(dial->secure);
+    tls_socket_free(dial->secure);
     dial->secure = NULL;
     if (dial->addresses != NULL) freeaddrinfo(dial->addresses);
     dial->addresses = NULL;
@@ -203,7 +203,7 @@ static bool finish_connect(struct dial *dial, uint64_t now_ms, const char *name)
     dial->addresses = NULL;
     dial->address = NULL;
     if (dial->tls != NULL) {
-        dial->secure = secure_new(dial->tls);
+        dial->secure = tls_socket_new(dial->tls);
         if (dial->secure == NULL) {
             (void)snprintf(dial->why, sizeof dial->why, "no memory for TLS");
             return false;
@@ -231,18 +231,18 @@ static ssize_t send_bytes(struct dial *dial, struct slice bytes)
     if (dial->secure == NULL) {
         return send(dial->fd, bytes.data, bytes.size, MSG_NOSIGNAL);
     }
-    return secure_send(dial->secure, dial->fd, bytes.data, bytes.size);
+    return tls_socket_send(dial->secure, dial->fd, bytes.data, bytes.size);
 }
 
 static ssize_t receive_bytes(struct dial *dial, void *room, size_t size)
 {
     if (dial->secure == NULL) return recv(dial->fd, room, size, 0);
-    return secure_recv(dial->secure, dial->fd, room, size);
+    return tls_socket_recv(dial->secure, dial->fd, room, size);
 }
 
 bool dial_flush(struct dial *dial)
 {
-    if (dial->secure != NULL && !secure_flush(dial->secure, dial->fd)) {
+    if (dial->secure != NULL && !tls_socket_flush(dial->secure, dial->fd)) {
         set_broken(dial);
         return false;
     }
@@ -277,7 +277,7 @@ static bool read_some(struct dial *dial, uint64_t now_ms)
         protocol_received(&dial->protocol, (size_t)got);
         dial->heard_at_ms = now_ms;
         dial->more =
-            (size_t)got == size || (dial->secure != NULL && secure_has_plain(dial->secure));
+            (size_t)got == size || (dial->secure != NULL && tls_socket_has_plain(dial->secure));
         return true;
     }
     if (got == 0) {
@@ -333,8 +333,8 @@ short dial_events(const struct dial *dial)
     bool waits = protocol_pending(&dial->protocol).size > 0;
     if (dial->secure != NULL) {
         /* What is not encrypted yet waits for the handshake, not for the socket. */
-        waits =
-            secure_wants_to_send(dial->secure) || (waits && tls_is_ready(dial->secure->session));
+        waits = tls_socket_wants_to_send(dial->secure) ||
+                (waits && tls_is_ready(dial->secure->session));
     }
     return waits ? POLLIN | POLLOUT : POLLIN;
 }

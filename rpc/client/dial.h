@@ -41,7 +41,7 @@ struct dial {
     bool misfit;             /* lost because of our settings: TLS, or the token */
     bool is_node;            /* one of an earlier release, as it has just said in plain text */
     char why[DIAL_WHY_SIZE]; /* why it was lost */
-    struct secure *secure;
+    struct tls_socket *secure;
     struct protocol protocol;
     /* What follows is the owner's, and kept by dial_close(). */
     const char *program;   /* what asks, for the node's logs */

@@ -11,13 +11,13 @@
 
 static void on_timer(uv_timer_t *timer)
 {
-    struct pump *pump = timer->data;
+    struct loop_driver *pump = timer->data;
     pump->step(pump);
 }
 
 static void on_poll(uv_poll_t *poll, int status, int events)
 {
-    struct pump *pump = poll->data;
+    struct loop_driver *pump = poll->data;
     (void)status; /* the engine asks the socket itself */
     (void)events;
     pump->step(pump);
@@ -31,7 +31,7 @@ static void on_poll_closed(uv_handle_t *handle)
 /* The engine closes its descriptor: the loop lets go of it first. */
 static void leave_fd(void *context)
 {
-    struct pump *pump = context;
+    struct loop_driver *pump = context;
     if (pump->poll == NULL) return;
     (void)uv_poll_stop(pump->poll);
     uv_close((uv_handle_t *)pump->poll, on_poll_closed);
@@ -39,10 +39,10 @@ static void leave_fd(void *context)
     pump->poll_events = 0;
 }
 
-void pump_init(struct pump *pump, uv_loop_t *loop, struct calls *calls,
-               void (*step)(struct pump *pump))
+void loop_driver_init(struct loop_driver *pump, uv_loop_t *loop, struct calls *calls,
+                      void (*step)(struct loop_driver *pump))
 {
-    *pump = (struct pump){.calls = calls, .step = step, .loop = loop};
+    *pump = (struct loop_driver){.calls = calls, .step = step, .loop = loop};
     calls->dial.leave_fd = leave_fd;
     calls->dial.leave_context = pump;
     (void)uv_timer_init(loop, &pump->timer);
@@ -50,7 +50,7 @@ void pump_init(struct pump *pump, uv_loop_t *loop, struct calls *calls,
     uv_unref((uv_handle_t *)&pump->timer);
 }
 
-static bool poll_start(struct pump *pump, int fd, short wanted)
+static bool poll_start(struct loop_driver *pump, int fd, short wanted)
 {
     int events =
         ((wanted & POLLIN) != 0 ? UV_READABLE : 0) | ((wanted & POLLOUT) != 0 ? UV_WRITABLE : 0);
@@ -70,7 +70,7 @@ static bool poll_start(struct pump *pump, int fd, short wanted)
     return true;
 }
 
-void pump_rearm(struct pump *pump, uint64_t due_ms, bool keeps_loop)
+void loop_driver_rearm(struct loop_driver *pump, uint64_t due_ms, bool keeps_loop)
 {
     short wanted = 0;
     int fd = calls_wait_fd(pump->calls, &wanted);
@@ -94,13 +94,13 @@ void pump_rearm(struct pump *pump, uint64_t due_ms, bool keeps_loop)
     }
 }
 
-void pump_soon(struct pump *pump)
+void loop_driver_soon(struct loop_driver *pump)
 {
     uv_ref((uv_handle_t *)&pump->timer);
     (void)uv_timer_start(&pump->timer, on_timer, 0, 0);
 }
 
-void pump_rest(struct pump *pump)
+void loop_driver_rest(struct loop_driver *pump)
 {
     leave_fd(pump);
     (void)uv_timer_stop(&pump->timer);
@@ -108,11 +108,11 @@ void pump_rest(struct pump *pump)
 
 static void on_timer_closed(uv_handle_t *handle)
 {
-    struct pump *pump = handle->data;
+    struct loop_driver *pump = handle->data;
     pump->closed(pump);
 }
 
-void pump_close(struct pump *pump, void (*closed)(struct pump *pump))
+void loop_driver_close(struct loop_driver *pump, void (*closed)(struct loop_driver *pump))
 {
     KTH_ASSERT(pump->poll == NULL);
     pump->closed = closed;

@@ -6,26 +6,26 @@
 void open_calls_init(struct open_calls *open)
 {
     *open = (struct open_calls){0};
-    order_init(&open->line);
-    order_init(&open->line_slow);
-    order_init(&open->paused);
-    order_init(&open->deadlines);
-    tickets_init(&open->sent);
+    ordered_set_init(&open->line);
+    ordered_set_init(&open->line_slow);
+    ordered_set_init(&open->paused);
+    ordered_set_init(&open->deadlines);
+    request_ids_init(&open->sent);
 }
 
 void open_calls_release(struct open_calls *open)
 {
-    order_release(&open->line);
-    order_release(&open->line_slow);
-    order_release(&open->paused);
-    order_release(&open->deadlines);
-    tickets_release(&open->sent);
+    ordered_set_release(&open->line);
+    ordered_set_release(&open->line_slow);
+    ordered_set_release(&open->paused);
+    ordered_set_release(&open->deadlines);
+    request_ids_release(&open->sent);
 }
 
-static void forget(struct order *order)
+static void forget(struct ordered_set *order)
 {
     order->count = 0;
-    order_release(order);
+    ordered_set_release(order);
 }
 
 void open_calls_drop(struct open_calls *open)
@@ -35,7 +35,7 @@ void open_calls_drop(struct open_calls *open)
     forget(&open->paused);
     forget(&open->deadlines);
     open->sent.count = 0;
-    tickets_release(&open->sent);
+    request_ids_release(&open->sent);
 }
 
 static bool is_slow(const struct call *call)
@@ -43,21 +43,21 @@ static bool is_slow(const struct call *call)
     return call->prepare != NULL;
 }
 
-static struct order *line_of(struct open_calls *open, const struct call *call)
+static struct ordered_set *line_of(struct open_calls *open, const struct call *call)
 {
     return is_slow(call) ? &open->line_slow : &open->line;
 }
 
-static struct call *first_in(const struct order *order)
+static struct call *first_in(const struct ordered_set *order)
 {
-    struct order_node *node = order_first(order);
+    struct ordered_set_node *node = ordered_set_first(order);
     return node == NULL ? NULL : RING_OWNER(node, struct call, in_line);
 }
 
 static void queue(struct open_calls *open, struct call *call)
 {
     call->state = CALL_QUEUED;
-    order_add(line_of(open, call), &call->in_line, call->number, 0);
+    ordered_set_add(line_of(open, call), &call->in_line, call->number, 0);
 }
 
 bool open_calls_add(struct open_calls *open, struct call *call)
@@ -65,13 +65,14 @@ bool open_calls_add(struct open_calls *open, struct call *call)
     KTH_ASSERT(call->state == CALL_NEW || call->state == CALL_DONE);
     size_t count = open_calls_count(open) + 1;
     /* Also for its pauses: to come back must not fail. */
-    if (!order_reserve(&open->deadlines, count) || !order_reserve(&open->paused, count) ||
-        !order_reserve(line_of(open, call), count)) {
+    if (!ordered_set_reserve(&open->deadlines, count) ||
+        !ordered_set_reserve(&open->paused, count) ||
+        !ordered_set_reserve(line_of(open, call), count)) {
         return false;
     }
     call->number = ++open->number;
     if (!call->any_node) open->leader_count++;
-    order_add(&open->deadlines, &call->by_deadline, call->deadline_ms, call->number);
+    ordered_set_add(&open->deadlines, &call->by_deadline, call->deadline_ms, call->number);
     queue(open, call);
     return true;
 }
@@ -80,12 +81,12 @@ bool open_calls_add(struct open_calls *open, struct call *call)
 static void leave_place(struct open_calls *open, struct call *call)
 {
     if (call->state == CALL_QUEUED) {
-        order_remove(line_of(open, call), &call->in_line);
+        ordered_set_remove(line_of(open, call), &call->in_line);
     } else if (call->state == CALL_PAUSED) {
-        order_remove(&open->paused, &call->in_line);
+        ordered_set_remove(&open->paused, &call->in_line);
     } else {
         KTH_ASSERT(call->state == CALL_SENT);
-        tickets_take_back(&open->sent, call->request_id);
+        request_ids_remove(&open->sent, call->request_id);
         if (is_slow(call)) open->sent_slow_count--;
     }
 }
@@ -93,7 +94,7 @@ static void leave_place(struct open_calls *open, struct call *call)
 void open_calls_remove(struct open_calls *open, struct call *call)
 {
     leave_place(open, call);
-    order_remove(&open->deadlines, &call->by_deadline);
+    ordered_set_remove(&open->deadlines, &call->by_deadline);
     if (!call->any_node) open->leader_count--;
     call->state = CALL_NEW;
 }
@@ -103,7 +104,7 @@ static void end_pauses(struct open_calls *open, uint64_t now_ms)
 {
     struct call *call = first_in(&open->paused);
     while (call != NULL && open_calls_pause_ms(open) <= now_ms) {
-        order_remove(&open->paused, &call->in_line);
+        ordered_set_remove(&open->paused, &call->in_line);
         queue(open, call);
         call = first_in(&open->paused);
     }
@@ -124,7 +125,7 @@ bool open_calls_send(struct open_calls *open, struct call *call)
 {
     uint64_t request_id = 0;
     KTH_ASSERT(call->state == CALL_QUEUED);
-    if (!tickets_give(&open->sent, call, &request_id)) return false;
+    if (!request_ids_assign(&open->sent, call, &request_id)) return false;
     leave_place(open, call);
     call->state = CALL_SENT;
     call->request_id = request_id;
@@ -134,7 +135,7 @@ bool open_calls_send(struct open_calls *open, struct call *call)
 
 struct call *open_calls_find(const struct open_calls *open, uint64_t request_id)
 {
-    return tickets_find(&open->sent, request_id);
+    return request_ids_find(&open->sent, request_id);
 }
 
 void open_calls_return(struct open_calls *open, struct call *call, uint64_t not_before_ms)
@@ -146,7 +147,7 @@ void open_calls_return(struct open_calls *open, struct call *call, uint64_t not_
         return;
     }
     call->state = CALL_PAUSED;
-    order_add(&open->paused, &call->in_line, not_before_ms, call->number);
+    ordered_set_add(&open->paused, &call->in_line, not_before_ms, call->number);
 }
 
 void open_calls_return_all(struct open_calls *open)
@@ -161,31 +162,31 @@ void open_calls_return_all(struct open_calls *open)
 
 void open_calls_set_deadline(struct open_calls *open, struct call *call, uint64_t deadline_ms)
 {
-    order_remove(&open->deadlines, &call->by_deadline);
+    ordered_set_remove(&open->deadlines, &call->by_deadline);
     call->deadline_ms = deadline_ms;
-    order_add(&open->deadlines, &call->by_deadline, deadline_ms, call->number);
+    ordered_set_add(&open->deadlines, &call->by_deadline, deadline_ms, call->number);
 }
 
 struct call *open_calls_overdue(const struct open_calls *open, uint64_t now_ms)
 {
     if (open_calls_deadline_ms(open) > now_ms) return NULL;
-    struct order_node *first = order_first(&open->deadlines);
+    struct ordered_set_node *first = ordered_set_first(&open->deadlines);
     return first == NULL ? NULL : RING_OWNER(first, struct call, by_deadline);
 }
 
 uint64_t open_calls_deadline_ms(const struct open_calls *open)
 {
-    return order_first_key(&open->deadlines);
+    return ordered_set_first_key(&open->deadlines);
 }
 
 uint64_t open_calls_pause_ms(const struct open_calls *open)
 {
-    return order_first_key(&open->paused);
+    return ordered_set_first_key(&open->paused);
 }
 
 uint64_t open_calls_left_ms(const struct open_calls *open, uint64_t now_ms, uint64_t enough_ms)
 {
-    uint64_t last_ms = order_last_key(&open->deadlines, now_ms + enough_ms);
+    uint64_t last_ms = ordered_set_last_key(&open->deadlines, now_ms + enough_ms);
     uint64_t left_ms = last_ms > now_ms ? last_ms - now_ms : 0;
     return left_ms < enough_ms ? left_ms : enough_ms;
 }

@@ -12,11 +12,12 @@
 #include "rpc/client/request_ids.h"
 
 struct open_calls {
-    struct order line;      /* QUEUED, by number */
-    struct order line_slow; /* the same, those whose answer may wait for something to happen */
-    struct order paused;    /* PAUSED, by the end of the pause */
-    struct order deadlines; /* all of them */
-    struct tickets sent;    /* SENT, by their request's id */
+    struct ordered_set line; /* QUEUED, by number */
+    struct ordered_set
+        line_slow;             /* the same, those whose answer may wait for something to happen */
+    struct ordered_set paused; /* PAUSED, by the end of the pause */
+    struct ordered_set deadlines; /* all of them */
+    struct request_ids sent;      /* SENT, by their request's id */
     size_t sent_slow_count;
     size_t leader_count; /* of all, those that want the leader */
     uint64_t number;     /* of the last one */

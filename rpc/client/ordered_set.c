@@ -8,27 +8,27 @@
     4u /* of one place: half the levels of a binary heap, so half the nodes to write to */
 #define CAPACITY_MIN 16u
 
-void order_init(struct order *order)
+void ordered_set_init(struct ordered_set *order)
 {
-    *order = (struct order){0};
+    *order = (struct ordered_set){0};
     ring_init(&order->ring);
 }
 
-void order_release(struct order *order)
+void ordered_set_release(struct ordered_set *order)
 {
     KTH_ASSERT(order->count == 0);
     free(order->heap);
-    order_init(order);
+    ordered_set_init(order);
 }
 
-bool order_reserve(struct order *order, size_t count)
+bool ordered_set_reserve(struct ordered_set *order, size_t count)
 {
     size_t capacity = order->heap_capacity == 0 ? CAPACITY_MIN : order->heap_capacity;
     if (count <= order->heap_capacity) return true;
     while (capacity < count) {
         capacity *= 2;
     }
-    struct order_entry *heap = realloc(order->heap, capacity * sizeof *heap);
+    struct ordered_set_entry *heap = realloc(order->heap, capacity * sizeof *heap);
     if (heap == NULL) return false;
     order->heap = heap;
     order->heap_capacity = capacity;
@@ -37,19 +37,19 @@ bool order_reserve(struct order *order, size_t count)
 
 /* ---- The heap ---- */
 
-static bool is_before(const struct order_entry *a, const struct order_entry *b)
+static bool is_before(const struct ordered_set_entry *a, const struct ordered_set_entry *b)
 {
     return a->key != b->key ? a->key < b->key : a->number < b->number;
 }
 
-static void put(struct order *order, size_t at, struct order_entry entry)
+static void put(struct ordered_set *order, size_t at, struct ordered_set_entry entry)
 {
     order->heap[at] = entry;
     entry.node->place = at + 1;
 }
 
 /* Puts @entry where it belongs, from the free place @at upwards. */
-static void rise(struct order *order, size_t at, struct order_entry entry)
+static void rise(struct ordered_set *order, size_t at, struct ordered_set_entry entry)
 {
     while (at > 0) {
         size_t parent = (at - 1) / CHILDREN;
@@ -61,7 +61,7 @@ static void rise(struct order *order, size_t at, struct order_entry entry)
 }
 
 /* The same downwards. */
-static void sink(struct order *order, size_t at, struct order_entry entry)
+static void sink(struct ordered_set *order, size_t at, struct ordered_set_entry entry)
 {
     for (;;) {
         size_t first = at * CHILDREN + 1;
@@ -78,10 +78,10 @@ static void sink(struct order *order, size_t at, struct order_entry entry)
     put(order, at, entry);
 }
 
-static void heap_remove(struct order *order, size_t at)
+static void heap_remove(struct ordered_set *order, size_t at)
 {
     KTH_ASSERT(at < order->heap_count);
-    struct order_entry last = order->heap[--order->heap_count];
+    struct ordered_set_entry last = order->heap[--order->heap_count];
     if (at == order->heap_count) return;
     if (at > 0 && is_before(&last, &order->heap[(at - 1) / CHILDREN])) {
         rise(order, at, last);
@@ -92,21 +92,22 @@ static void heap_remove(struct order *order, size_t at)
 
 /* ---- Both ---- */
 
-static struct order_entry entry_of(struct ring *link)
+static struct ordered_set_entry entry_of(struct ring *link)
 {
-    struct order_node *node = RING_OWNER(link, struct order_node, in_ring);
-    return (struct order_entry){node->key, node->number, node};
+    struct ordered_set_node *node = RING_OWNER(link, struct ordered_set_node, in_ring);
+    return (struct ordered_set_entry){node->key, node->number, node};
 }
 
-void order_add(struct order *order, struct order_node *node, uint64_t key, uint64_t number)
+void ordered_set_add(struct ordered_set *order, struct ordered_set_node *node, uint64_t key,
+                     uint64_t number)
 {
-    const struct order_entry entry = {key, number, node};
+    const struct ordered_set_entry entry = {key, number, node};
     KTH_ASSERT(order->count < order->heap_capacity);
-    *node = (struct order_node){.key = key, .number = number};
+    *node = (struct ordered_set_node){.key = key, .number = number};
     ring_init(&node->in_ring);
     order->count++;
     if (!ring_is_empty(&order->ring)) {
-        const struct order_entry last = entry_of(order->ring.previous);
+        const struct ordered_set_entry last = entry_of(order->ring.previous);
         if (is_before(&entry, &last)) {
             rise(order, order->heap_count++, entry);
             return;
@@ -115,7 +116,7 @@ void order_add(struct order *order, struct order_node *node, uint64_t key, uint6
     ring_add(&order->ring, &node->in_ring);
 }
 
-void order_remove(struct order *order, struct order_node *node)
+void ordered_set_remove(struct ordered_set *order, struct ordered_set_node *node)
 {
     KTH_ASSERT(order->count > 0);
     KTH_ASSERT(node->place > 0 || !ring_is_empty(&node->in_ring));
@@ -128,21 +129,21 @@ void order_remove(struct order *order, struct order_node *node)
     }
 }
 
-struct order_node *order_first(const struct order *order)
+struct ordered_set_node *ordered_set_first(const struct ordered_set *order)
 {
     if (ring_is_empty(&order->ring)) return order->heap_count == 0 ? NULL : order->heap[0].node;
-    const struct order_entry first = entry_of(order->ring.next);
+    const struct ordered_set_entry first = entry_of(order->ring.next);
     bool in_heap = order->heap_count > 0 && is_before(&order->heap[0], &first);
     return in_heap ? order->heap[0].node : first.node;
 }
 
-uint64_t order_first_key(const struct order *order)
+uint64_t ordered_set_first_key(const struct ordered_set *order)
 {
-    const struct order_node *first = order_first(order);
+    const struct ordered_set_node *first = ordered_set_first(order);
     return first == NULL ? UINT64_MAX : first->key;
 }
 
-uint64_t order_last_key(const struct order *order, uint64_t enough)
+uint64_t ordered_set_last_key(const struct ordered_set *order, uint64_t enough)
 {
     uint64_t last = ring_is_empty(&order->ring) ? 0 : entry_of(order->ring.previous).key;
     for (size_t i = order->heap_count; i > 0 && last < enough; i--) {

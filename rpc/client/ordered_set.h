@@ -12,7 +12,7 @@
 
 #include "rpc/net/ring.h"
 
-struct order_node {
+struct ordered_set_node {
     uint64_t key;
     uint64_t number;
     struct ring in_ring;
@@ -20,38 +20,39 @@ struct order_node {
 };
 
 /* Has a copy of what the order needs: to look at the things themselves would wait for their memory. */
-struct order_entry {
+struct ordered_set_entry {
     uint64_t key;
     uint64_t number;
-    struct order_node *node;
+    struct ordered_set_node *node;
 };
 
-struct order {
+struct ordered_set {
     struct ring ring;
-    struct order_entry *heap; /* none is before its parent */
+    struct ordered_set_entry *heap; /* none is before its parent */
     size_t heap_count;
     size_t heap_capacity;
     size_t count; /* of both */
 };
 
-void order_init(struct order *order);
-void order_release(struct order *order); /* requires: it is empty */
+void ordered_set_init(struct ordered_set *order);
+void ordered_set_release(struct ordered_set *order); /* requires: it is empty */
 
 /* Room for @count things in all. False: no memory. */
-bool order_reserve(struct order *order, size_t count);
+bool ordered_set_reserve(struct ordered_set *order, size_t count);
 
 /* Requires: there is room. */
-void order_add(struct order *order, struct order_node *node, uint64_t key, uint64_t number);
+void ordered_set_add(struct ordered_set *order, struct ordered_set_node *node, uint64_t key,
+                     uint64_t number);
 
 /* Requires: @node is in this order. */
-void order_remove(struct order *order, struct order_node *node);
+void ordered_set_remove(struct ordered_set *order, struct ordered_set_node *node);
 
 /* The first; NULL: none. Its key; UINT64_MAX: none. */
-struct order_node *order_first(const struct order *order);
-uint64_t order_first_key(const struct order *order);
+struct ordered_set_node *ordered_set_first(const struct ordered_set *order);
+uint64_t ordered_set_first_key(const struct ordered_set *order);
 
 /* The highest key, or any that is @enough; 0: there is none. Looks at the whole heap if none is, and at
  * one or two things if those with high keys were added last. */
-uint64_t order_last_key(const struct order *order, uint64_t enough);
+uint64_t ordered_set_last_key(const struct ordered_set *order, uint64_t enough);
 
 #endif

@@ -11,28 +11,28 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct ticket {
+struct request_id_slot {
     uint64_t number;
     void *thing; /* NULL: the place is free */
 };
 
-struct tickets {
-    struct ticket *places;
+struct request_ids {
+    struct request_id_slot *places;
     size_t capacity; /* 0, or a power of two */
     size_t count;
     uint64_t last;
 };
 
-void tickets_init(struct tickets *tickets);
-void tickets_release(struct tickets *tickets); /* requires: all were given back */
+void request_ids_init(struct request_ids *tickets);
+void request_ids_release(struct request_ids *tickets); /* requires: all were given back */
 
 /* A number for @thing. False: no memory. */
-bool tickets_give(struct tickets *tickets, void *thing, uint64_t *number_out);
+bool request_ids_assign(struct request_ids *tickets, void *thing, uint64_t *number_out);
 
 /* The thing with that number; NULL: it was given back, or was never given. */
-void *tickets_find(const struct tickets *tickets, uint64_t number);
+void *request_ids_find(const struct request_ids *tickets, uint64_t number);
 
 /* Requires: @number is given. */
-void tickets_take_back(struct tickets *tickets, uint64_t number);
+void request_ids_remove(struct request_ids *tickets, uint64_t number);
 
 #endif

@@ -7,9 +7,9 @@
 
 #define SEAL_BYTES (256u * 1024) /* encrypted at once */
 
-struct secure *secure_new(const struct tls *tls)
+struct tls_socket *tls_socket_new(const struct tls *tls)
 {
-    struct secure *secure = malloc(sizeof *secure);
+    struct tls_socket *secure = malloc(sizeof *secure);
     if (secure == NULL) return NULL;
     secure->session = tls_session_new(tls, TLS_CLIENT, NULL);
     if (secure->session == NULL) {
@@ -23,7 +23,7 @@ struct secure *secure_new(const struct tls *tls)
     return secure;
 }
 
-void secure_free(struct secure *secure)
+void tls_socket_free(struct tls_socket *secure)
 {
     if (secure == NULL) return;
     tls_session_free(secure->session);
@@ -31,17 +31,17 @@ void secure_free(struct secure *secure)
     free(secure);
 }
 
-bool secure_has_plain(const struct secure *secure)
+bool tls_socket_has_plain(const struct tls_socket *secure)
 {
     return secure->plain_taken < secure->plain_size;
 }
 
-bool secure_wants_to_send(const struct secure *secure)
+bool tls_socket_wants_to_send(const struct tls_socket *secure)
 {
     return secure->out != NULL;
 }
 
-bool secure_flush(struct secure *secure, int fd)
+bool tls_socket_flush(struct tls_socket *secure, int fd)
 {
     for (;;) {
         if (secure->out == NULL) {
@@ -61,7 +61,7 @@ bool secure_flush(struct secure *secure, int fd)
 }
 
 /* Reads once from the socket. */
-static ssize_t fill(struct secure *secure, int fd)
+static ssize_t fill(struct tls_socket *secure, int fd)
 {
     uint8_t bytes[SECURE_READ_BYTES / 4]; /* it lies on the stack of whoever drives */
     ssize_t got = recv(fd, bytes, sizeof bytes, 0);
@@ -70,16 +70,16 @@ static ssize_t fill(struct secure *secure, int fd)
     enum kth_status status =
         tls_read(secure->session, data, secure->plain, &secure->plain_size, &secure->err);
     secure->plain_taken = 0;
-    (void)secure_flush(secure, fd); /* also to say what is wrong */
+    (void)tls_socket_flush(secure, fd); /* also to say what is wrong */
     if (status == KTH_OK) return 1;
     if (status == KTH_ERR_CLOSED) return secure->plain_size > 0 ? 1 : 0;
     errno = EPROTO;
     return -1;
 }
 
-ssize_t secure_recv(struct secure *secure, int fd, void *room, size_t size)
+ssize_t tls_socket_recv(struct tls_socket *secure, int fd, void *room, size_t size)
 {
-    if (!secure_has_plain(secure)) {
+    if (!tls_socket_has_plain(secure)) {
         ssize_t code = fill(secure, fd);
         if (code <= 0) return code;
     }
@@ -94,9 +94,9 @@ ssize_t secure_recv(struct secure *secure, int fd, void *room, size_t size)
     return (ssize_t)size;
 }
 
-ssize_t secure_send(struct secure *secure, int fd, const void *data, size_t size)
+ssize_t tls_socket_send(struct tls_socket *secure, int fd, const void *data, size_t size)
 {
-    if (!secure_flush(secure, fd)) return -1;
+    if (!tls_socket_flush(secure, fd)) return -1;
     if (secure->out != NULL || !tls_is_ready(secure->session)) {
         errno = EAGAIN;
         return -1;
@@ -106,5 +106,5 @@ ssize_t secure_send(struct secure *secure, int fd, const void *data, size_t size
         errno = ENOMEM;
         return -1;
     }
-    return secure_flush(secure, fd) ? (ssize_t)size : -1;
+    return tls_socket_flush(secure, fd) ? (ssize_t)size : -1;
 }

@@ -10,7 +10,7 @@
 
 #define SECURE_READ_BYTES (32u * 1024)
 
-struct secure {
+struct tls_socket {
     struct tls_session *session;
     uint8_t *out; /* encrypted, and the system has not taken it yet */
     size_t out_size;
@@ -22,19 +22,19 @@ struct secure {
 };
 
 /* NULL: no memory. The node must have a certificate of the authority that @tls believes. */
-struct secure *secure_new(const struct tls *tls);
-void secure_free(struct secure *secure); /* NULL is fine */
+struct tls_socket *tls_socket_new(const struct tls *tls);
+void tls_socket_free(struct tls_socket *secure); /* NULL is fine */
 
 /* Bytes, 0 for the end, or -1 with errno. EAGAIN: nothing for now; EPROTO: see secure->err. The
  * handshake goes on by itself with each call. */
-ssize_t secure_recv(struct secure *secure, int fd, void *room, size_t size);
-ssize_t secure_send(struct secure *secure, int fd, const void *data, size_t size);
+ssize_t tls_socket_recv(struct tls_socket *secure, int fd, void *room, size_t size);
+ssize_t tls_socket_send(struct tls_socket *secure, int fd, const void *data, size_t size);
 
 /* Sends what is encrypted already. False: errno says why. */
-bool secure_flush(struct secure *secure, int fd);
+bool tls_socket_flush(struct tls_socket *secure, int fd);
 
 /* What can be had without the socket, and what waits for it. */
-bool secure_has_plain(const struct secure *secure);
-bool secure_wants_to_send(const struct secure *secure);
+bool tls_socket_has_plain(const struct tls_socket *secure);
+bool tls_socket_wants_to_send(const struct tls_socket *secure);
 
 #endif

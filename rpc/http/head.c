@@ -91,7 +91,7 @@ static const char *find_fault(struct MHD_Connection *base, const struct head *he
                               struct reading *reading)
 {
     if (!is_token(head->method)) return "the method is no word";
-    if (!target_is_sound(&head->target)) {
+    if (!target_is_valid(&head->target)) {
         return "the path has a blank, a control character or a % without two hex digits";
     }
     if (is_read_in_place()) {

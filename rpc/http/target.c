@@ -46,7 +46,7 @@ static bool is_sound(struct slice text)
     return true;
 }
 
-bool target_is_sound(const struct target *target)
+bool target_is_valid(const struct target *target)
 {
     return is_sound(target->authority) && is_sound(slice_text(target->path)) &&
            (target->query == NULL || is_sound(slice_text(target->query)));

@@ -18,7 +18,7 @@ struct target {
 struct target target_split(char *text);
 
 /* True if each % is followed by two hex digits, and no blank or control character is in it. */
-bool target_is_sound(const struct target *target);
+bool target_is_valid(const struct target *target);
 
 /* Appends @text with each %XX as the byte that it stands for. @text: a part of a sound target, such as one segment
  * of a path, which may decode to any bytes, '/' and zero among them. */

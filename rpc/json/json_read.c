@@ -167,11 +167,11 @@ static enum kth_status key_refuse(struct slice key, const char *const *keys, siz
 {
     char known[ERROR_TEXT_SIZE];
     char words[ERROR_TEXT_SIZE];
-    struct nearest nearest;
+    struct suggest nearest;
     int size = key.size > 40 ? 40 : (int)key.size;
-    nearest_init(&nearest, key);
+    suggest_init(&nearest, key);
     for (size_t i = 0; i < count; i++) {
-        nearest_look(&nearest, keys[i]);
+        suggest_consider(&nearest, keys[i]);
     }
     bool near = nearest.name != NULL;
     int used = snprintf(words, sizeof(words), "%.*s: no such key; %s%s%s", size,

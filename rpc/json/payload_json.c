@@ -11,7 +11,7 @@
 static bool is_json(struct slice bytes, struct slice *value_out)
 {
     struct error ignored;
-    return json_check(typed_bare(bytes), JSON_DEPTH, value_out, &ignored) == KTH_OK &&
+    return json_check(user_input_bare(bytes), JSON_DEPTH, value_out, &ignored) == KTH_OK &&
            (value_out->size == bytes.size || json_type(*value_out) == JSON_OBJECT ||
             json_type(*value_out) == JSON_ARRAY);
 }

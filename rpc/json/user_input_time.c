@@ -16,7 +16,7 @@ static const char *skip_blanks(const char *text)
     return text + strspn(text, " \t\r\n");
 }
 
-bool typed_span(const char *text, uint64_t *ms_out)
+bool user_input_span(const char *text, uint64_t *ms_out)
 {
     static const struct {
         const char *name;
@@ -94,7 +94,7 @@ static bool seconds_read(const char **text, int *seconds_out, uint64_t *ms_out)
     return true;
 }
 
-bool typed_time(const char *text, uint64_t *ms_out)
+bool user_input_time(const char *text, uint64_t *ms_out)
 {
     struct tm parts = {0};
     int century = 0;

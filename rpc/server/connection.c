@@ -62,8 +62,8 @@ const char *connection_client(const struct connection *connection, char *text)
 static void note(struct connection *connection, int level, const char *event, const char *why)
 {
     char text[ADDRESS_SHOW_MAX];
-    server_note(connection->server, level, "%s client=%s why=\"%s\"", event,
-                connection_client(connection, text), why);
+    server_log_event(connection->server, level, "%s client=%s why=\"%s\"", event,
+                     connection_client(connection, text), why);
 }
 
 /* ---- Ending ---- */
@@ -105,7 +105,7 @@ static void on_closed(struct stream *stream, const struct error *why)
     struct connection *connection = connection_of(stream);
     struct server *server = connection->server;
     if (connection->state < CONNECTION_ENDING && why->status != KTH_ERR_CLOSED) {
-        server_note(server, 3, "event=client_lost why=\"%s\"", why->text);
+        server_log_event(server, 3, "event=client_lost why=\"%s\"", why->text);
     }
     connection->state = CONNECTION_CLOSING;
     drop_requests(connection);

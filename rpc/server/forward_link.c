@@ -71,8 +71,8 @@ void forward_link_close(struct forward_link *link, const char *why)
     if (link->state == LINK_CLOSING) return;
     bool has_stream = link->state != LINK_RESOLVING;
     if (!link->retired) {
-        server_note(server_of(link), 2, "event=forward_lost leader=%s why=\"%s\"", link->address,
-                    why);
+        server_log_event(server_of(link), 2, "event=forward_lost leader=%s why=\"%s\"",
+                         link->address, why);
     }
     link->state = LINK_CLOSING;
     deadline_cancel(&link->clock);

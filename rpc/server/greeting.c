@@ -102,8 +102,8 @@ static void refuse(struct connection *connection, const struct error *err)
     char client[ADDRESS_SHOW_MAX];
     bool for_good = err->status == KTH_ERR_REFUSED;
     if (for_good) server->stats.logins_refused++;
-    server_note(server, for_good ? 1 : 2, "event=login_refused client=%s why=\"%s\"",
-                connection_client(connection, client), err->text);
+    server_log_event(server, for_good ? 1 : 2, "event=login_refused client=%s why=\"%s\"",
+                     connection_client(connection, client), err->text);
     connection_turn_away(connection, err->status, err->text);
 }
 

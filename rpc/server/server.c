@@ -15,7 +15,7 @@
 #define TICK_MS           20u
 #define REFUSING_MAX      64u /* connections that are told at once that there are too many */
 
-void server_note(struct server *server, int level, const char *format, ...)
+void server_log_event(struct server *server, int level, const char *format, ...)
 {
     char text[512];
     if (server->options.on_note == NULL) return;
@@ -194,8 +194,8 @@ static void on_connection(void *context, int fd)
     if (server->stats.connections >= server->options.connections_max ||
         server_memory_short(server)) {
         refusal = KTH_ERR_OVERLOADED;
-        server_note(server, 1, "event=client_refused connections=%u buffer_bytes=%llu",
-                    server->stats.connections, (unsigned long long)server->memory);
+        server_log_event(server, 1, "event=client_refused connections=%u buffer_bytes=%llu",
+                         server->stats.connections, (unsigned long long)server->memory);
     }
     bool too_many = refusal != KTH_OK && server->refusing >= REFUSING_MAX;
     if (!too_many && connection_accept(server, fd, refusal)) return;
@@ -232,8 +232,8 @@ static void close_connections(struct server *server)
 static void on_grace(struct deadline *deadline)
 {
     struct server *server = RING_OWNER(deadline, struct server, grace);
-    server_note(server, 1, "event=drain_cut connections=%u requests=%u", server->stats.connections,
-                server->request_count);
+    server_log_event(server, 1, "event=drain_cut connections=%u requests=%u",
+                     server->stats.connections, server->request_count);
     close_connections(server);
 }
 

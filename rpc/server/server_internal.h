@@ -51,7 +51,7 @@ struct server {
 };
 
 /* Words for the operator: key=value text. */
-void server_note(struct server *server, int level, const char *format, ...)
+void server_log_event(struct server *server, int level, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
 /* Have another loop turn before the loop waits. */

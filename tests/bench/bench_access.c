@@ -4,7 +4,7 @@
  *
  * Each round has all commands admitted and applied twice, for a user who may do everything and for one with eight rights,
  * of which the last one allows it; the figure is the median of the differences, by the thread's processor time. Applied,
- * too, since that finds in the processor's cache what admit() has looked up. The state machine refuses the commands,
+ * too, since that finds in the processor's cache what authorize() has looked up. The state machine refuses the commands,
  * ids that are there and tokens that are none, after it has looked for their jobs: so each round finds the same. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -109,12 +109,12 @@ static double ask_all(const struct caller *caller)
     struct error err;
     (void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &begin);
     for (size_t i = 0; i < REQUESTS; i++) {
-        struct admission admission = {.caller = caller,
-                                      .fsm = fsm,
-                                      .command = &requests[i].command,
-                                      .bytes = buffer_slice(&requests[i].bytes)};
+        struct authorization admission = {.caller = caller,
+                                          .fsm = fsm,
+                                          .command = &requests[i].command,
+                                          .bytes = buffer_slice(&requests[i].bytes)};
         buffer_init(&admission.own, KTH_COMMAND_BYTES_MAX);
-        enum kth_status status = admit(&admission, &err);
+        enum kth_status status = authorize(&admission, &err);
         KTH_ASSERT(status == KTH_OK && admission.own.size == 0); /* allowed, as it came */
         buffer_release(&admission.own);
         apply(&requests[i].bytes);

@@ -95,14 +95,14 @@ static void raise_level(struct run *run, uint32_t level)
 
 /* ---- What an admitted command may name ---- */
 
-static void check_job(const struct admission *a, uint8_t verbs, const struct kth_id *id)
+static void check_job(const struct authorization *a, uint8_t verbs, const struct kth_id *id)
 {
     struct slice queue;
     check(!fsm_job_queue(a->fsm, id, &queue) || rights_allow(&a->caller->rights, verbs, queue),
           "an admitted command names a job for which its user has no permission");
 }
 
-static void check_batch(const struct admission *a, uint8_t verbs, const struct kth_id *id)
+static void check_batch(const struct authorization *a, uint8_t verbs, const struct kth_id *id)
 {
     struct slice queue;
     check(!fsm_batch_queue(a->fsm, id, &queue) || queue.size == 0 ||
@@ -111,7 +111,7 @@ static void check_batch(const struct admission *a, uint8_t verbs, const struct k
 }
 
 /* A worker of the job @member may add to the batch of that job. */
-static void check_join(const struct admission *a, const struct kth_id *batch,
+static void check_join(const struct authorization *a, const struct kth_id *batch,
                        const struct kth_id *member)
 {
     struct kth_id own;
@@ -123,7 +123,7 @@ static void check_join(const struct admission *a, const struct kth_id *batch,
     check_batch(a, COMMAND_VERB_ENQUEUE, batch);
 }
 
-static void check_new_jobs(const struct admission *a, struct slice bytes,
+static void check_new_jobs(const struct authorization *a, struct slice bytes,
                            const struct kth_id *member)
 {
     struct command_enqueue jobs;
@@ -146,7 +146,7 @@ static void check_new_jobs(const struct admission *a, struct slice bytes,
     }
 }
 
-static void check_completed(const struct admission *a, struct command_complete items)
+static void check_completed(const struct authorization *a, struct command_complete items)
 {
     struct finish_item item;
     enum kth_status status;
@@ -157,7 +157,7 @@ static void check_completed(const struct admission *a, struct command_complete i
 }
 
 /* Checks the job or the batch that the table of commands names as the object of @command. */
-static void check_object(const struct admission *a, const struct command *command)
+static void check_object(const struct authorization *a, const struct command *command)
 {
     uint8_t verbs = (uint8_t)command_info(command->type)->verb;
 #define CHECK_JOB(body, field)      check_job(a, verbs, &command->body.field)
@@ -174,7 +174,7 @@ static void check_object(const struct admission *a, const struct command *comman
 #undef X
 }
 
-static void check_names(const struct admission *a, const struct command *command)
+static void check_names(const struct authorization *a, const struct command *command)
 {
     const struct kth_id nobody = {{0}};
     const struct command_batch_open *open = &command->batch_open;
@@ -208,14 +208,14 @@ static void check_answer(const struct run *run, const struct caller *caller)
 
 /* ---- One request ---- */
 
-static void carry_out(struct run *run, const struct admission *a)
+static void carry_out(struct run *run, const struct authorization *a)
 {
     struct command command;
     check(command_decode(a->bytes, &command, NULL) == KTH_OK,
           "an admitted command does not decode");
     buffer_clear(&run->answer);
     if (command_is_query(command.type)) {
-        fsm_query(run->fsm, a->bytes, &a->caller->sight, &run->answer);
+        fsm_query(run->fsm, a->bytes, &a->caller->visible, &run->answer);
     } else if (command_since(a->bytes) <= fsm_level(run->fsm)) {
         check_names(a, &command);
         apply(run, a->bytes);
@@ -234,8 +234,9 @@ static void send_request(struct run *run, const struct caller *caller, struct sl
     /* The node's checks of other commands need a running node. */
     if (command.type == COMMAND_BATCH_CANCEL && node_check(NULL, caller, &command, &err) != KTH_OK)
         return;
-    struct admission a = {.caller = caller, .fsm = run->fsm, .command = &command, .bytes = bytes};
-    if (admit(&a, &err) == KTH_OK) carry_out(run, &a);
+    struct authorization a = {
+        .caller = caller, .fsm = run->fsm, .command = &command, .bytes = bytes};
+    if (authorize(&a, &err) == KTH_OK) carry_out(run, &a);
     buffer_release(&a.own);
 }
 

@@ -17,28 +17,28 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static struct result_header answer;
 
-void share_init(struct share *share)
+void shared_engine_init(struct shared_engine *share)
 {
     (void)share;
 }
 
-bool share_drop(struct share *share)
+bool shared_engine_drop(struct shared_engine *share)
 {
     (void)share;
     return true;
 }
 
-void share_release(struct share *share)
+void shared_engine_release(struct shared_engine *share)
 {
     (void)share;
 }
 
-void share_lock(struct share *share)
+void shared_engine_lock(struct shared_engine *share)
 {
     (void)share;
 }
 
-void share_unlock(struct share *share)
+void shared_engine_unlock(struct shared_engine *share)
 {
     (void)share;
 }
@@ -54,7 +54,7 @@ void waiter_release(struct waiter *waiter)
 }
 
 /* In memory of exactly its size: the sanitizer sees every read past the end. */
-void share_submit(struct share *share, struct waiter *waiter, struct call *call)
+void shared_engine_submit(struct shared_engine *share, struct waiter *waiter, struct call *call)
 {
     (void)share;
     call->state = CALL_DONE;
@@ -68,7 +68,7 @@ void share_submit(struct share *share, struct waiter *waiter, struct call *call)
     call_list_add(&waiter->over, call);
 }
 
-struct call *share_take(struct share *share, struct waiter *waiter)
+struct call *shared_engine_take(struct shared_engine *share, struct waiter *waiter)
 {
     struct call *call = waiter->over.first;
     (void)share;

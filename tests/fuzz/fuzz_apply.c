@@ -84,16 +84,16 @@ static void apply(struct run *run, struct reader *input, uint8_t control)
 }
 
 /* Some queues, and whatever the verbs are. */
-static bool sees_some(const struct fsm_sight *sight, struct slice name, uint8_t verbs)
+static bool sees_some(const struct fsm_visibility *visible, struct slice name, uint8_t verbs)
 {
-    (void)sight;
+    (void)visible;
     (void)verbs;
     return name.size % 2 == 1;
 }
 
 static void query(struct run *run, struct reader *input)
 {
-    const struct fsm_sight some = {.sees = sees_some, .user = slice_text("ci")};
+    const struct fsm_visibility some = {.sees = sees_some, .user = slice_text("ci")};
     size_t size = read_u8(input);
     if (size > reader_left(input)) size = reader_left(input);
     uint64_t cursor = 0;

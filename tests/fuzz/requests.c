@@ -34,7 +34,7 @@ static struct kth_id some_id(struct requests *r)
     if (choice / 3 % 3 == 2) {
         const struct kth_id given = id;
         const struct caller *caller = r->callers[choose(r, r->caller_count)];
-        if (stand_in_of(caller, &given, &id, &err) != KTH_OK) abort();
+        if (scoped_id_of(caller, &given, &id, &err) != KTH_OK) abort();
     }
     return choice >= 224 ? batch_job_id(&id) : id;
 }
@@ -107,9 +107,9 @@ static void some_later_job(struct requests *r, const struct request_queue *queue
 
 /* ---- Requests whose fields depend on each other ---- */
 
-static struct batch_insider some_insider(struct requests *r)
+static struct batch_member_lease some_insider(struct requests *r)
 {
-    struct batch_insider insider = {.member = some_id(r)};
+    struct batch_member_lease insider = {.member = some_id(r)};
     insider.token = some_number(r);
     return insider;
 }
@@ -125,7 +125,7 @@ static void put_enqueue(struct requests *r, uint16_t type, struct buffer *to)
     if (type == COMMAND_ENQUEUE) {
         command_encode_enqueue(to, specs, count);
     } else {
-        const struct batch_insider insider = some_insider(r);
+        const struct batch_member_lease insider = some_insider(r);
         command_encode_batch_add(to, &insider, specs, count);
     }
     for (uint16_t i = 0; i < count; i++) {

@@ -35,10 +35,10 @@ static struct kth_id some_batch(struct commands *commands, const struct model *m
 }
 
 /* Somebody who works on a job, mostly on a member of a batch, whose id goes to *@batch. */
-static struct batch_insider some_insider(struct commands *commands, const struct model *model,
-                                         struct kth_id *batch)
+static struct batch_member_lease some_insider(struct commands *commands, const struct model *model,
+                                              struct kth_id *batch)
 {
-    struct batch_insider insider = {.token = 0};
+    struct batch_member_lease insider = {.token = 0};
     for (unsigned i = 0; i < model->job_count; i++) {
         const struct model_job *job = model->jobs[i];
         if (job->gone || job->view.state != KTH_JOB_EXECUTING) continue;
@@ -123,7 +123,7 @@ void commands_put_add(struct commands *commands, const struct model *model,
 {
     struct job_spec member = *spec;
     struct kth_id batch = some_batch(commands, model);
-    struct batch_insider insider = some_insider(commands, model, &batch);
+    struct batch_member_lease insider = some_insider(commands, model, &batch);
     member.options = options_of(&batch);
     command_encode_batch_add(to, &insider, &member, 1);
 }

@@ -177,7 +177,7 @@ static void member_ended(struct model *model, struct model_batch *batch, const s
 /* --- jobs --- */
 
 const struct model_batch *model_batch_inside(const struct model *model,
-                                             const struct batch_insider *insider)
+                                             const struct batch_member_lease *insider)
 {
     const struct model_job *member = model_job_find(model, &insider->member);
     if (member == NULL || member->view.state != KTH_JOB_EXECUTING) return NULL;

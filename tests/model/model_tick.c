@@ -47,7 +47,7 @@ static struct model_job *due_job(const struct model *model)
 }
 
 /* The queue whose finished job is to be removed first, by (time, number); NULL: none is due. */
-static const struct model_queue *keep_due(const struct model *model)
+static const struct model_queue *retention_due(const struct model *model)
 {
     const struct model_queue *first = NULL;
     uint64_t first_due = UINT64_MAX;
@@ -154,7 +154,7 @@ static uint32_t tick_once(struct model *model)
         model_opened(model, queue->name);
         return 1;
     }
-    const struct model_queue *keeper = keep_due(model);
+    const struct model_queue *keeper = retention_due(model);
     if (keeper != NULL) {
         uint64_t unused;
         model_remove(model, model_keep_first(model, keeper->name, &unused));

@@ -148,7 +148,7 @@ static void put_enqueue(struct world *world, struct words *words)
     const char *trace = words_take(words, "trace");
     if (trace != NULL) job_option_put(&options, JOB_OPTION_TRACE, slice_text(trace));
     spec.traced = trace != NULL || space != NULL;
-    struct batch_insider insider = take_insider(world, words);
+    struct batch_member_lease insider = take_insider(world, words);
     spec.options = buffer_slice(&options);
     uint16_t count = 0;
     do {

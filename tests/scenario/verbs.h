@@ -8,7 +8,7 @@
 bool verb_encode(struct world *world, const char *verb, struct words *words);
 
 /* Takes by=JOB, a member of a batch that is worked on; without it: nobody. */
-struct batch_insider take_insider(struct world *world, struct words *words);
+struct batch_member_lease take_insider(struct world *world, struct words *words);
 
 /* Takes batch=BATCH and appends the option that makes a job its member; NULL: it was not given. */
 const struct named *take_member(struct world *world, struct words *words, struct buffer *options);

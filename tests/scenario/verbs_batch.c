@@ -4,12 +4,12 @@
 
 #include "verbs.h"
 
-struct batch_insider take_insider(struct world *world, struct words *words)
+struct batch_member_lease take_insider(struct world *world, struct words *words)
 {
     const char *member = words_take(words, "by");
-    if (member == NULL) return (struct batch_insider){.token = 0};
+    if (member == NULL) return (struct batch_member_lease){.token = 0};
     const struct named *job = world_name(world, member);
-    return (struct batch_insider){.member = job->id, .token = job->token[job->claims]};
+    return (struct batch_member_lease){.member = job->id, .token = job->token[job->claims]};
 }
 
 const struct named *take_member(struct world *world, struct words *words, struct buffer *options)

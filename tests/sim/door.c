@@ -31,9 +31,9 @@ static enum kth_status judge(struct sim *sim, const struct caller *caller, const
     struct error err;
     enum kth_status decoded = command_decode(call->request, &command, NULL);
     KTH_ASSERT(decoded == KTH_OK);
-    struct admission admission = {
+    struct authorization admission = {
         .caller = caller, .fsm = fsm, .command = &command, .bytes = call->request};
-    enum kth_status status = admit(&admission, &err);
+    enum kth_status status = authorize(&admission, &err);
     if (status == KTH_OK && admission.own.size > 0) {
         call->request = history_keep(&sim->history, admission.bytes);
     }

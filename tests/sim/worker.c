@@ -165,7 +165,8 @@ static void progress(struct actor *actor)
 static void add_to_batch(struct actor *actor, uint32_t batch)
 {
     struct book *book = &actor->sim->book;
-    struct batch_insider insider = {.member = actor->jobs[0].id, .token = actor->jobs[0].token};
+    struct batch_member_lease insider = {.member = actor->jobs[0].id,
+                                         .token = actor->jobs[0].token};
     struct book_job *job = book_job_new(book);
     struct job_spec spec;
     if (job == NULL) {

@@ -447,8 +447,8 @@ void cluster_rejoin(struct cluster *cluster, uint64_t id)
     uint32_t files = 0;
     KTH_ASSERT(node->replica == NULL);
     disk_mem_limit(node->disk, UINT64_MAX); /* whoever does this makes room for it */
-    enum kth_status status =
-        aside_put(disk_mem_disk(node->disk), id, prng_u64(&cluster->prng) | 1, &files, &err);
+    enum kth_status status = quarantine_data_dir(disk_mem_disk(node->disk), id,
+                                                 prng_u64(&cluster->prng) | 1, &files, &err);
     if (status != KTH_OK) cluster_fail(cluster, "cannot rejoin: %s", err.text);
     node->term = node->voted_for = 0;
     node->armed = false;

@@ -35,7 +35,7 @@ static const struct replica *leader_of(const struct keeper *keeper)
 static const struct member *member_of(const struct keeper *keeper, uint64_t id)
 {
     const struct replica *leader = leader_of(keeper);
-    return leader == NULL ? NULL : members_look(&leader->members, id);
+    return leader == NULL ? NULL : members_find_const(&leader->members, id);
 }
 
 /* ---- Asking ---- */

@@ -178,7 +178,7 @@ static int fetch(struct tool *tool, uint64_t spent_ms, struct backup_file *file,
     const char *nodes = from != NULL ? from : tool->nodes;
     if (!tool_given(tool, "stale") &&
         tool_open(nodes, tool->timeout_ms, "kathikon backup", &second, &why) != KTH_OK) {
-        tool_say("--from: %s", why);
+        tool_message("--from: %s", why);
         return TOOL_USAGE;
     }
     enum kth_status status = index_get(tool, spent_ms, &index);
@@ -188,7 +188,7 @@ static int fetch(struct tool *tool, uint64_t spent_ms, struct backup_file *file,
     }
     if (second == NULL) stale_warn(tool);
     if (second == NULL && index == 0) {
-        tool_say(
+        tool_message(
             "cluster backup: the node has applied nothing since it started, so the backup would be "
             "empty. Stop the node and copy its data directory instead");
         return TOOL_REFUSED;
@@ -197,12 +197,13 @@ static int fetch(struct tool *tool, uint64_t spent_ms, struct backup_file *file,
     pin_set(client, pin_get(tool->client));
     status = download(client, index, file, index_out);
     if (status != KTH_OK && file->error == ETIMEDOUT) {
-        tool_say("cluster backup: the output took no bytes for the time of --timeout");
+        tool_message("cluster backup: the output took no bytes for the time of --timeout");
         status = KTH_ERR_TIMEOUT;
     } else if (status != KTH_OK && file->error != 0) {
-        tool_say("%s: %s", file->path, strerror(file->error)); /* NOLINT(concurrency-mt-unsafe) */
+        tool_message("%s: %s", file->path,
+                     strerror(file->error)); /* NOLINT(concurrency-mt-unsafe) */
     } else if (status != KTH_OK) {
-        tool_say("cluster backup: %s", kth_client_error(client));
+        tool_message("cluster backup: %s", kth_client_error(client));
     }
     kth_client_close(second, 0);
     /* KTH_ERR_NOT_FOUND means here that the node was lost during the transfer. */
@@ -212,7 +213,7 @@ static int fetch(struct tool *tool, uint64_t spent_ms, struct backup_file *file,
 static int report(const struct tool *tool, const struct backup_file *file, uint64_t index)
 {
     if (file->streams) {
-        tool_say("%s: %" PRIu64 " bytes, up to entry %" PRIu64, file->path, file->bytes, index);
+        tool_message("%s: %" PRIu64 " bytes, up to entry %" PRIu64, file->path, file->bytes, index);
         return TOOL_OK;
     }
     if (tool->json) {
@@ -236,11 +237,11 @@ static bool part_open(struct backup_file *file)
     for (;;) {
         file->fd = open(file->part, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
         if (file->fd < 0) {
-            tool_say("%s: %s", file->part, strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
+            tool_message("%s: %s", file->part, strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
             return false;
         }
         if (flock(file->fd, LOCK_EX | LOCK_NB) != 0) {
-            tool_say("%s: another backup writes to it", file->part);
+            tool_message("%s: another backup writes to it", file->part);
             break;
         }
         if (fstat(file->fd, &mine) == 0 && stat(file->part, &there) == 0 &&
@@ -300,13 +301,13 @@ static bool stream_open(struct backup_file *file)
     if (file->fd >= 0 && isatty(file->fd) != 1) return true;
     file->error = file->fd < 0 ? errno : 0;
     if (file->error == ETIMEDOUT) {
-        tool_say("%s: no program opened this pipe for reading within --timeout", file->path);
+        tool_message("%s: no program opened this pipe for reading within --timeout", file->path);
         return false;
     }
-    tool_say("%s: %s", file->path,
-             file->fd < 0
-                 ? strerror(errno) /* NOLINT(concurrency-mt-unsafe): one thread */
-                 : "a backup is no text for a terminal: name a file, or a command behind |");
+    tool_message("%s: %s", file->path,
+                 file->fd < 0
+                     ? strerror(errno) /* NOLINT(concurrency-mt-unsafe): one thread */
+                     : "a backup is no text for a terminal: name a file, or a command behind |");
     if (file->fd >= 0) (void)close(file->fd);
     return false;
 }
@@ -337,8 +338,8 @@ static int backup_run(struct tool *tool)
     file.timeout_ms = tool->timeout_ms;
     bool streams = is_stream(file.path);
     if (streams && takes_messages(file.path)) {
-        tool_say("cluster backup: stderr leads into the backup and would damage it; redirect "
-                 "stderr elsewhere");
+        tool_message("cluster backup: stderr leads into the backup and would damage it; redirect "
+                     "stderr elsewhere");
         return TOOL_USAGE;
     }
     int code = streams ? TOOL_OK : names_find(tool, &file);
@@ -353,7 +354,7 @@ static int backup_run(struct tool *tool)
     if (!streams) part_guard(file.part);
     code = fetch(tool, spent_ms, &file, &index);
     if (code == TOOL_OK && !file_publish(&file)) {
-        tool_say("%s: %s", file.path, strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
+        tool_message("%s: %s", file.path, strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
         code = TOOL_REFUSED;
     }
     part_owned = NULL;

@@ -42,7 +42,7 @@ static int queues_print(const struct tool *tool, const struct kth_queue_list *li
         if (paused[i]) table_color(&table, COLOR_YELLOW);
     }
     table_print(&table);
-    if (list->cursor != NULL) tool_say("there are more: --cursor %s", list->cursor);
+    if (list->cursor != NULL) tool_message("there are more: --cursor %s", list->cursor);
     return TOOL_OK;
 }
 

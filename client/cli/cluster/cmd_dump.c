@@ -85,18 +85,18 @@ static enum kth_status schedules_put(const struct tool *tool)
 /* What somebody who loads it has to know. */
 static int result_tell(const struct dump_jobs *jobs)
 {
-    tool_say("%llu jobs", (unsigned long long)(jobs->jobs - jobs->late));
+    tool_message("%llu jobs", (unsigned long long)(jobs->jobs - jobs->late));
     if (jobs->late > 0) {
-        tool_say("%llu further lines are of jobs that came or went back during the dump: some "
-                 "stand there twice, and are stored once",
-                 (unsigned long long)jobs->late);
+        tool_message("%llu further lines are of jobs that came or went back during the dump: some "
+                     "stand there twice, and are stored once",
+                     (unsigned long long)jobs->late);
     }
     if (jobs->members > 0) {
-        tool_say("%llu of them are in batches, which a dump does not hold: cluster backup does",
-                 (unsigned long long)jobs->members);
+        tool_message("%llu of them are in batches, which a dump does not hold: cluster backup does",
+                     (unsigned long long)jobs->members);
     }
     if (jobs->moved == 0) return TOOL_OK;
-    tool_say(
+    tool_message(
         "cluster dump: jobs were started or ended during the dump, which may have them as they "
         "were before, so that `cluster load` runs them again: stop workers, and dump again");
     return TOOL_REFUSED;
@@ -114,12 +114,13 @@ static int dump_run(struct tool *tool)
     if (status == KTH_OK) status = dump_jobs_put(&jobs);
     dump_jobs_end(&jobs);
     if (ferror(stdout) != 0 || fflush(stdout) != 0) {
-        tool_say("cluster dump: the output cannot be written");
+        tool_message("cluster dump: the output cannot be written");
         return TOOL_REFUSED;
     }
     if (status == KTH_ERR_BEHIND) {
-        tool_say("cluster dump: more happened to jobs than the dump could follow, so some may be "
-                 "missing: dump again when less does, or without producers and workers");
+        tool_message(
+            "cluster dump: more happened to jobs than the dump could follow, so some may be "
+            "missing: dump again when less does, or without producers and workers");
         return TOOL_REFUSED;
     }
     return status == KTH_OK ? result_tell(&jobs) : tool_failed(tool, "cluster dump", status);

@@ -44,14 +44,14 @@ struct load {
 
 static enum kth_status wrong(const struct load *load, const char *why)
 {
-    tool_say("line %llu: %s", (unsigned long long)load->number, why);
+    tool_message("line %llu: %s", (unsigned long long)load->number, why);
     return KTH_ERR_INVALID;
 }
 
 static enum kth_status failed(const struct load *load, enum kth_status status)
 {
-    tool_say("line %llu: %s", (unsigned long long)load->number,
-             kth_client_error(load->tool->client));
+    tool_message("line %llu: %s", (unsigned long long)load->number,
+                 kth_client_error(load->tool->client));
     return status;
 }
 
@@ -100,7 +100,7 @@ static enum kth_status keep(FILE *file, struct slice object)
 {
     bool kept = fwrite(object.data, 1, object.size, file) == object.size;
     if (kept && fputc('\n', file) != EOF) return KTH_OK;
-    tool_say("no room for a temporary file");
+    tool_message("no room for a temporary file");
     return KTH_ERR_IO;
 }
 
@@ -119,9 +119,9 @@ static void say_last_run(const struct kth_id *id)
 {
     char text[KTH_ID_TEXT_SIZE];
     kth_id_format(id, text);
-    tool_say("job %s is stored as a cancelled one, since its last attempt was running: "
-             "`kathikon retry %s` runs it again",
-             text, text);
+    tool_message("job %s is stored as a cancelled one, since its last attempt was running: "
+                 "`kathikon retry %s` runs it again",
+                 text, text);
 }
 
 /* A job that failed, and for which others wait, is stored for a time that never comes. */
@@ -150,7 +150,8 @@ static enum kth_status refuse(struct load *load, const struct kth_new_job *job)
 {
     char id[KTH_ID_TEXT_SIZE];
     kth_id_format(&job->id, id);
-    tool_say("job %s: %s", id, job->error[0] != '\0' ? job->error : kth_status_text(job->status));
+    tool_message("job %s: %s", id,
+                 job->error[0] != '\0' ? job->error : kth_status_text(job->status));
     load->refused = job->status;
     return job->status == KTH_ERR_NOT_FOUND || job->status == KTH_ERR_DUPLICATE ? KTH_OK
                                                                                 : job->status;
@@ -161,7 +162,7 @@ static enum kth_status without_key(struct load *load, size_t index)
 {
     char id[KTH_ID_TEXT_SIZE];
     kth_id_format(&load->jobs[index].id, id);
-    tool_say("job %s is stored without its unique key: %s", id, load->jobs[index].error);
+    tool_message("job %s is stored without its unique key: %s", id, load->jobs[index].error);
     load->changed = true;
     load->later_count++;
     struct line *line = &load->lines[index].line;
@@ -344,7 +345,7 @@ static enum kth_status kept_take(struct load *load, FILE *file)
     if (fflush(file) == 0 && fseek(file, 0, SEEK_SET) == 0) {
         status = file_take(load, file);
     } else {
-        tool_say("no room for a temporary file");
+        tool_message("no room for a temporary file");
     }
     (void)fclose(file);
     return status;
@@ -369,7 +370,7 @@ static enum kth_status later_take(struct load *load)
         load->later_count = 0;
         load->changed = false;
         if (load->later == NULL) {
-            tool_say("no room for a temporary file");
+            tool_message("no room for a temporary file");
             (void)fclose(file);
             return KTH_ERR_IO;
         }
@@ -392,7 +393,7 @@ static int load_run(struct tool *tool)
     load.jobs_only = tool_given(tool, "jobs-only");
     FILE *file = strcmp(tool->argv[0], "-") == 0 ? stdin : fopen(tool->argv[0], "re");
     if (file == NULL) {
-        tool_say("%s: %s", tool->argv[0], strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
+        tool_message("%s: %s", tool->argv[0], strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
         return TOOL_USAGE;
     }
     load.tool = tool;
@@ -400,8 +401,8 @@ static int load_run(struct tool *tool)
     load.failed = tmpfile();
     buffer_init(&load.awaited, SIZE_MAX);
     if (load.later == NULL || load.failed == NULL) {
-        tool_say("no room for a temporary file: %s",
-                 strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
+        tool_message("no room for a temporary file: %s",
+                     strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
         return TOOL_REFUSED;
     }
     if (!tool_connect(tool)) status = KTH_ERR_INVALID;
@@ -410,19 +411,20 @@ static int load_run(struct tool *tool)
     bool bad = load.error != 0;
     if (bad) {
         /* NOLINTNEXTLINE(concurrency-mt-unsafe): the tool has one thread */
-        tool_say("%s cannot be read to its end: %s", tool->argv[0], strerror(load.error));
+        tool_message("%s cannot be read to its end: %s", tool->argv[0], strerror(load.error));
     }
     if (file != stdin) (void)fclose(file);
     if (status == KTH_OK) status = later_take(&load);
     if (load.later != NULL) (void)fclose(load.later);
     if (load.failed != NULL) (void)fclose(load.failed);
     buffer_release(&load.awaited);
-    tool_say("%llu queues and schedules, %llu jobs; %llu jobs were there already, %llu had ended "
-             "and are left out",
-             (unsigned long long)load.others, (unsigned long long)load.stored,
-             (unsigned long long)load.existing, (unsigned long long)load.ended);
+    tool_message(
+        "%llu queues and schedules, %llu jobs; %llu jobs were there already, %llu had ended "
+        "and are left out",
+        (unsigned long long)load.others, (unsigned long long)load.stored,
+        (unsigned long long)load.existing, (unsigned long long)load.ended);
     if (members > 0) {
-        tool_say("%llu jobs were in batches and are not any more", (unsigned long long)members);
+        tool_message("%llu jobs were in batches and are not any more", (unsigned long long)members);
     }
     return bad ? TOOL_REFUSED : tool_exit_of(status);
 }

@@ -53,19 +53,19 @@ static int wait_for_vote(const struct tool *tool, uint64_t id, bool given)
         missed = member == NULL ? missed + 1 : 0; /* a node that lags may not know of it yet */
         kth_member_list_free(list);
         if (stays) {
-            tool_say("node %" PRIu64 " is a standby, and stays one: kathikon cluster role %" PRIu64
-                     " voter",
-                     id, id);
+            tool_message("node %" PRIu64
+                         " is a standby, and stays one: kathikon cluster role %" PRIu64 " voter",
+                         id, id);
         }
         if (done) return TOOL_OK;
         if (!said && !tool->json) {
-            tool_say("node %" PRIu64 " is a member, and gets all data; after that it gets its vote",
-                     id);
+            tool_message(
+                "node %" PRIu64 " is a member, and gets all data; after that it gets its vote", id);
         }
         said = true;
         (void)nanosleep(&pause, NULL);
     }
-    tool_say("node %" PRIu64 " was removed meanwhile, and is no member any more", id);
+    tool_message("node %" PRIu64 " was removed meanwhile, and is no member any more", id);
     return TOOL_REFUSED;
 }
 
@@ -125,7 +125,7 @@ static bool address_find(const struct tool *tool, uint64_t id, char *address, si
     (void)snprintf(address, size, "%s", member == NULL ? "" : member->peer_address);
     kth_member_list_free(list);
     if (address[0] != '\0') return true;
-    tool_say("node %" PRIu64 " is no member: give the address where it runs now", id);
+    tool_message("node %" PRIu64 " is no member: give the address where it runs now", id);
     *code_out = TOOL_NOT_FOUND;
     return false;
 }

@@ -86,7 +86,7 @@ static bool go_on(struct moving *moving, const struct kth_member_list *list, int
     } else if (changed) {
         moving->changed = true;
         moving->until_ms = os_now_ms() + STUCK_MS;
-        if (!moving->tool->json) tool_say("node %" PRIu64 " %s", id, done[step]);
+        if (!moving->tool->json) tool_message("node %" PRIu64 " %s", id, done[step]);
     } else {
         (void)snprintf(moving->why, sizeof(moving->why), "node %" PRIu64 " has no vote yet", id);
     }
@@ -99,9 +99,10 @@ static bool is_over(const struct moving *moving, int *code_out)
     enum kth_status status = moving->status;
     bool passes = status != KTH_ERR_REFUSED && status != KTH_ERR_VERSION &&
                   status != KTH_ERR_NOT_FOUND && status != KTH_ERR_NOMEM;
-    if (passes && os_now_ms() < moving->until_ms && !patience_is_over(moving->tool)) return false;
-    tool_say("cluster move: %s", moving->why);
-    if (moving->changed) tool_say("some steps are done: the same command does the rest");
+    if (passes && os_now_ms() < moving->until_ms && !diagnose_is_hopeless(moving->tool))
+        return false;
+    tool_message("cluster move: %s", moving->why);
+    if (moving->changed) tool_message("some steps are done: the same command does the rest");
     *code_out = status == KTH_OK ? TOOL_UNREACHABLE : tool_exit_of(status);
     return true;
 }

@@ -122,13 +122,13 @@ static bool node_read(const struct tool *tool, struct wait *wait)
 static bool is_hopeless(const struct tool *tool, const struct wait *wait, int *code_out)
 {
     if (wait->missing_ms != 0 && os_now_ms() - wait->missing_ms >= GONE_MS) {
-        tool_say("cluster wait: %s", wait->why);
+        tool_message("cluster wait: %s", wait->why);
         *code_out = TOOL_NOT_FOUND;
         return true;
     }
     /* All else may pass: a node that starts or stops gives many answers. */
     bool refused = wait->status == KTH_ERR_REFUSED || wait->status == KTH_ERR_VERSION;
-    if (!refused && (wait->status == KTH_OK || !patience_is_over(tool))) return false;
+    if (!refused && (wait->status == KTH_OK || !diagnose_is_hopeless(tool))) return false;
     *code_out = tool_failed(tool, "cluster wait", wait->status);
     return true;
 }
@@ -143,11 +143,11 @@ static int wait_for(const struct tool *tool, struct wait *wait)
         uint64_t now_ms = os_now_ms();
         if (is_hopeless(tool, wait, &code)) return code;
         if (now_ms >= wait->until_ms) {
-            tool_say("cluster wait: the time is over, and %s", wait->why);
+            tool_message("cluster wait: the time is over, and %s", wait->why);
             return TOOL_UNREACHABLE;
         }
         if (now_ms >= say_ms && strcmp(said, wait->why) != 0) {
-            tool_say("waits: %s", wait->why);
+            tool_message("waits: %s", wait->why);
             (void)snprintf(said, sizeof(said), "%s", wait->why);
         }
         (void)nanosleep(&pause, NULL);

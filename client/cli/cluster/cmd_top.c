@@ -215,7 +215,7 @@ static bool frame_write(struct top *top, bool screen)
     size_t frame_size = 0;
     if (top->tool->json) {
         if (top->status == KTH_OK) return frame_json(top) && fflush(stdout) == 0;
-        tool_say("no answer: %s", top->words);
+        tool_message("no answer: %s", top->words);
         return true;
     }
     top->rows = SIZE_MAX;
@@ -283,7 +283,7 @@ static int top_show(struct top *top, bool screen)
     }
     if (screen) terminal_end();
     int code = tool_exit_of(top->status);
-    if (top->status != KTH_OK && stop_asked == 0) tool_say("top: %s", top->words);
+    if (top->status != KTH_OK && stop_asked == 0) tool_message("top: %s", top->words);
     kth_queue_list_free(top->queues);
     kth_member_list_free(top->members);
     return written ? code : TOOL_REFUSED;

@@ -36,8 +36,8 @@ static int upgrade_run(struct tool *tool)
     bool known = level_of_all(list, tool->timeout_ms, &level, why);
     kth_member_list_free(list);
     if (!known) {
-        tool_say("%s", why);
-        tool_say("cluster upgrade: all nodes must be up; nothing was changed");
+        tool_message("%s", why);
+        tool_message("cluster upgrade: all nodes must be up; nothing was changed");
         return TOOL_REFUSED;
     }
     if (level > stats.level) {

@@ -155,7 +155,7 @@ static enum kth_status events_take(struct dump_jobs *dump, const struct kth_even
         if (event->from != 0 && event->to >= KTH_JOB_EXECUTING) dump->moved++;
         if (is_late(dump, event)) ids[count++] = event->job;
     }
-    enum kth_status status = wholes_get(dump->tool->client, ids, count, job_put, dump);
+    enum kth_status status = job_details_get(dump->tool->client, ids, count, job_put, dump);
     dump->late += dump->jobs - before;
     return status;
 }
@@ -218,7 +218,7 @@ static enum kth_status awaited_find(struct dump_jobs *dump, const struct kth_job
     uint8_t *states = buffer_grow(&dump->states, count);
     if (states == NULL || dump->awaited.failed) return KTH_ERR_NOMEM;
     memset(states, 0, count);
-    return wholes_get(dump->tool->client, ids, count, state_note, dump);
+    return job_details_get(dump->tool->client, ids, count, state_note, dump);
 }
 
 /* A retryable job goes to the front of its list when its time has come, which is no event. */
@@ -239,7 +239,7 @@ static enum kth_status page_put(struct dump_jobs *dump, const struct kth_job_lis
         const struct kth_job *job = &list->jobs[i];
         if (now_ms == 0 || is_due_late(dump, job, now_ms)) ids[count++] = job->id;
     }
-    status = wholes_get(dump->tool->client, ids, count, job_put, dump);
+    status = job_details_get(dump->tool->client, ids, count, job_put, dump);
     return status == KTH_OK ? follow(dump) : status;
 }
 

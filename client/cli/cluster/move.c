@@ -25,11 +25,11 @@ bool move_read(const char *text, struct move *move_out)
         uint64_t id = 0;
         if (!value_number("NODE,NODE,...", number, 1, INT64_MAX, &id)) return false;
         if (is_wanted(&move, id)) {
-            tool_say("node %" PRIu64 " is named twice", id);
+            tool_message("node %" PRIu64 " is named twice", id);
             return false;
         }
         if (move.count == MOVE_NODES_MAX) {
-            tool_say("a cluster has %u nodes at most", MOVE_NODES_MAX);
+            tool_message("a cluster has %u nodes at most", MOVE_NODES_MAX);
             return false;
         }
         move.nodes[move.count++] = id;

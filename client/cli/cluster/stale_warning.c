@@ -8,16 +8,18 @@ void stale_warn(const struct tool *tool)
 {
     struct kth_member_list *list = NULL;
     if (tool->lists_old_cluster) {
-        tool_say("warning: this reads the cluster that --force-new-cluster created. To read a node "
-                 "of the old cluster, list only that node in --nodes");
+        tool_message(
+            "warning: this reads the cluster that --force-new-cluster created. To read a node "
+            "of the old cluster, list only that node in --nodes");
     }
     if (kth_cluster(tool->client, &list) != KTH_OK) return; /* the command itself reports that */
     const struct kth_member *node = member_answering(list);
     if (node != NULL && member_leading(list) == NULL && node->applied_index < node->last_index) {
-        tool_say("warning: node %" PRIu64
-                 " has no leader, and has applied its log only up to entry %" PRIu64 " of %" PRIu64
-                 ". Jobs in the later entries are missing here: keep its data directory",
-                 node->id, node->applied_index, node->last_index);
+        tool_message("warning: node %" PRIu64
+                     " has no leader, and has applied its log only up to entry %" PRIu64
+                     " of %" PRIu64
+                     ". Jobs in the later entries are missing here: keep its data directory",
+                     node->id, node->applied_index, node->last_index);
     }
     kth_member_list_free(list);
 }

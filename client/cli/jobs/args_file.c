@@ -17,7 +17,7 @@ static bool bytes_read(const char *path, struct buffer *bytes)
     FILE *file = is_stdin ? stdin : fopen(path, "re");
     if (file == NULL) {
         /* NOLINTNEXTLINE(concurrency-mt-unsafe): the tool has one thread */
-        tool_say("--args-file: cannot read '%s': %s", path, strerror(errno));
+        tool_message("--args-file: cannot read '%s': %s", path, strerror(errno));
         return false;
     }
     uint8_t *to = buffer_grow(bytes, ARGS_MAX + 1);
@@ -25,7 +25,7 @@ static bool bytes_read(const char *path, struct buffer *bytes)
     bool bad = to == NULL || ferror(file) != 0;
     if (!is_stdin) (void)fclose(file);
     if (!bad && bytes->size <= ARGS_MAX) return true;
-    tool_say("--args-file: '%s' %s", path, bad ? "cannot be read" : "is over 1 MiB");
+    tool_message("--args-file: '%s' %s", path, bad ? "cannot be read" : "is over 1 MiB");
     return false;
 }
 
@@ -35,7 +35,7 @@ static bool is_marked_json(struct slice file, struct slice text, struct slice *j
     struct error ignored;
     bool is_marked = text.size >= 3 && memcmp(text.data, "\xef\xbb\xbf", 3) == 0;
     return (is_marked || !slice_equal(file, text)) &&
-           json_check(typed_bare(text), JSON_DEPTH_MAX, json_out, &ignored) == KTH_OK;
+           json_check(user_input_bare(text), JSON_DEPTH_MAX, json_out, &ignored) == KTH_OK;
 }
 
 bool args_file_read(const char *path, struct buffer *args_out)

@@ -126,7 +126,7 @@ static int list_print(const struct tool *tool, const struct kth_batch_list *list
         table_cell(&table, "%s", batch->note);
     }
     table_print(&table);
-    if (list->cursor != NULL) tool_say("there are more: --cursor %s", list->cursor);
+    if (list->cursor != NULL) tool_message("there are more: --cursor %s", list->cursor);
     return TOOL_OK;
 }
 
@@ -233,7 +233,7 @@ static bool when_take(const char *text)
         asked.when = (uint8_t)when;
         return true;
     }
-    tool_say("--when is '%s'; it must be ended, succeeded or failed", text);
+    tool_message("--when is '%s'; it must be ended, succeeded or failed", text);
     return false;
 }
 
@@ -253,14 +253,14 @@ static bool if_failed_take(const char *text)
     bool waits = strcmp(text, "wait") == 0;
     open_batch = waits ? kth_batch_open_patient : kth_batch_open;
     if (waits || strcmp(text, "end") == 0) return true;
-    tool_say("--if-failed is '%s'; it must be end or wait", text);
+    tool_message("--if-failed is '%s'; it must be end or wait", text);
     return false;
 }
 
 static bool in_take(const char *text)
 {
     return value_id("--in", text, &asked.outer) &&
-           value_insider(&asked.member, &asked.member_token);
+           value_member_lease(&asked.member, &asked.member_token);
 }
 
 static const struct tool_flag open_flags[] = {
@@ -299,7 +299,7 @@ static int open_run(struct tool *tool)
     enum kth_status status = open_batch(tool->client, &asked);
     kth_id_format(&asked.id, id);
     if (status == KTH_ERR_UNKNOWN) {
-        tool_say("to be sure, run it again with --id %s: that opens no second batch", id);
+        tool_message("to be sure, run it again with --id %s: that opens no second batch", id);
     }
     if (status != KTH_OK) return tool_failed(tool, "batch open", status);
     if (tool->json) {

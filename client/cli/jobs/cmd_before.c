@@ -76,11 +76,11 @@ static int before_run(struct tool *tool)
     while (print_page(tool, &id, &page, &code)) {
     }
     if (code == TOOL_OK && page->kind == KTH_BEFORE_NOTHING) {
-        tool_say("nothing came before it, or its batch was removed");
+        tool_message("nothing came before it, or its batch was removed");
     }
     if (code == TOOL_OK && page->gone > 0) {
-        tool_say("%llu jobs are missing: they were removed, or you may not see them",
-                 (unsigned long long)page->gone);
+        tool_message("%llu jobs are missing: they were removed, or you may not see them",
+                     (unsigned long long)page->gone);
         code = TOOL_NOT_FOUND;
     }
     kth_before_free(page);

@@ -107,7 +107,7 @@ static int list_print(const struct tool *tool, const struct kth_schedule_list *l
         table_cell(&table, "%" PRIu64, schedule->jobs);
     }
     table_print(&table);
-    if (list->cursor != NULL) tool_say("there are more: --cursor %s", list->cursor);
+    if (list->cursor != NULL) tool_message("there are more: --cursor %s", list->cursor);
     return TOOL_OK;
 }
 
@@ -191,7 +191,7 @@ static int run_run(struct tool *tool)
     enum kth_status status = kth_schedule_run(tool->client, name, &id_to_run, &state);
     kth_id_format(&id_to_run, text);
     if (status == KTH_ERR_UNKNOWN) {
-        tool_say("to be sure, run it again with --id %s: that makes no second job", text);
+        tool_message("to be sure, run it again with --id %s: that makes no second job", text);
     }
     if (status != KTH_OK) return tool_failed(tool, name, status);
     if (tool->json) {
@@ -218,7 +218,7 @@ static bool missed_take(const char *text)
         asked.missed = i;
         return true;
     }
-    tool_say("--missed: '%s' is not one of skip, once, all", text);
+    tool_message("--missed: '%s' is not one of skip, once, all", text);
     return false;
 }
 
@@ -226,7 +226,7 @@ static bool overlap_take(const char *text)
 {
     asked.skip_overlap = strcmp(text, "skip") == 0;
     if (asked.skip_overlap || strcmp(text, "allow") == 0) return true;
-    tool_say("--overlap: '%s' is not one of allow, skip", text);
+    tool_message("--overlap: '%s' is not one of allow, skip", text);
     return false;
 }
 
@@ -250,7 +250,7 @@ static int set_run(struct tool *tool)
     if (asked.job.worker == NULL) return tool_usage(tool, "--worker is missing");
     if (!job_flags_agree(tool)) return TOOL_USAGE;
     asked.name = tool->argv[0];
-    struct slice plain = typed_plain(slice_text(tool->argv[1]));
+    struct slice plain = user_input_plain(slice_text(tool->argv[1]));
     char *cron = tool->argv[1] + (plain.data - (const uint8_t *)tool->argv[1]);
     cron[plain.size] = '\0';
     asked.cron = cron;

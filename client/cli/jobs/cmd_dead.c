@@ -24,7 +24,7 @@ static struct kth_bytes last_error(const struct kth_job *job)
     return job->error_count == 0 ? none : job->errors[job->error_count - 1].reason;
 }
 
-static int list_json(const struct found *found)
+static int list_json(const struct job_pages *found)
 {
     output_open();
     output_array("jobs");
@@ -45,7 +45,7 @@ static int list_json(const struct found *found)
     return output_close() ? TOOL_OK : TOOL_REFUSED;
 }
 
-static int list_print(const struct found *found)
+static int list_print(const struct job_pages *found)
 {
     struct table table;
     table_init(&table, "!ID,QUEUE,WORKER,DISCARDED,ERROR");
@@ -59,7 +59,7 @@ static int list_print(const struct found *found)
         table_bytes(&table, &error, 80);
     }
     table_print(&table);
-    if (found->cursor != NULL) tool_say("there may be more: --cursor %s", found->cursor);
+    if (found->cursor != NULL) tool_message("there may be more: --cursor %s", found->cursor);
     return TOOL_OK;
 }
 
@@ -71,12 +71,12 @@ static enum kth_status dead_page(struct kth_client *client, const void *filter, 
 
 static int list_all(struct tool *tool, const struct dead *dead)
 {
-    struct found found = {.cursor = dead->cursor};
+    struct job_pages found = {.cursor = dead->cursor};
     enum kth_status status =
-        found_all(tool, dead_page, &dead->filter, (uint32_t)dead->limit, &found);
+        job_pages_fetch(tool, dead_page, &dead->filter, (uint32_t)dead->limit, &found);
     if (status != KTH_OK) return tool_failed(tool, "dead list", status);
     int code = tool->json ? list_json(&found) : list_print(&found);
-    found_free(&found);
+    job_pages_free(&found);
     return code;
 }
 
@@ -116,7 +116,7 @@ static int run_all(struct tool *tool, const struct dead *dead)
     do {
         enum kth_status status = kth_dead_run(tool->client, &run);
         if (status != KTH_OK) {
-            tool_say("%" PRIu64 " jobs were done before that", done);
+            tool_message("%" PRIu64 " jobs were done before that", done);
             return tool_failed(tool, "dead", status);
         }
         done += run.done;

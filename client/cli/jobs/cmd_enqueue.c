@@ -24,7 +24,7 @@ static bool after_take(const char *text)
     do {
         size_t size = strcspn(text, ",");
         if (count == KTH_AFTER) {
-            tool_say("--after: a job can wait for at most %d others", KTH_AFTER);
+            tool_message("--after: a job can wait for at most %d others", KTH_AFTER);
             return false;
         }
         (void)snprintf(id, sizeof(id), "%.*s", (int)(size < sizeof(id) ? size : sizeof(id) - 1),
@@ -40,7 +40,7 @@ static bool after_take(const char *text)
 static bool if_failed_take(const char *text)
 {
     if (job_if_failed_read(text, &job_given.job.if_failed)) return true;
-    tool_say("--if-failed: '%s' is not one of cancel, run, wait", text);
+    tool_message("--if-failed: '%s' is not one of cancel, run, wait", text);
     return false;
 }
 
@@ -48,7 +48,7 @@ static bool batch_take(const char *text)
 {
     struct kth_new_job *job = &job_given.job;
     return value_id("--batch", text, &job->batch) &&
-           value_insider(&job->member, &job->member_token);
+           value_member_lease(&job->member, &job->member_token);
 }
 
 static const struct tool_flag flags[] = {
@@ -96,14 +96,15 @@ static int enqueue_one(struct tool *tool, struct kth_new_job *job)
     if (enqueue_connect(tool, asked.spool)) {
         enum kth_status status = kth_enqueue(tool->client, job);
         if (status == KTH_ERR_SPOOLED) {
-            tool_say("the cluster did not take the job; it waits in %s for a relay", asked.spool);
+            tool_message("the cluster did not take the job; it waits in %s for a relay",
+                         asked.spool);
             status = KTH_OK;
         }
         code = status == KTH_OK ? job_print(tool, job) : tool_failed(tool, "enqueue", status);
         if (status == KTH_ERR_UNKNOWN) {
             char text[KTH_ID_TEXT_SIZE];
             kth_id_format(&job->id, text);
-            tool_say("to be sure, run it again with --id %s: that makes no second job", text);
+            tool_message("to be sure, run it again with --id %s: that makes no second job", text);
         }
     }
     buffer_release(&args);

@@ -35,7 +35,7 @@ bool enqueue_connect(struct tool *tool, const char *spool)
 {
     if (!tool_connect(tool)) return false;
     if (spool == NULL || kth_client_set_spool(tool->client, spool) == KTH_OK) return true;
-    tool_say("--spool: %s", kth_client_error(tool->client));
+    tool_message("--spool: %s", kth_client_error(tool->client));
     return false;
 }
 
@@ -61,7 +61,7 @@ struct lines {
 static void line_refuse(struct lines *reader, uint64_t number, const char *why)
 {
     progress_clear(&reader->progress);
-    tool_say("line %llu: %s", (unsigned long long)number, why);
+    tool_message("line %llu: %s", (unsigned long long)number, why);
     reader->refused++;
 }
 
@@ -91,8 +91,9 @@ static void job_leave(struct lines *reader, const struct kth_new_job *job, uint6
         return;
     }
     progress_clear(&reader->progress);
-    tool_say("line %llu: it is not known if this job was stored; send it again with \"id\":\"%s\"",
-             (unsigned long long)number, text);
+    tool_message(
+        "line %llu: it is not known if this job was stored; send it again with \"id\":\"%s\"",
+        (unsigned long long)number, text);
 }
 
 static void job_report(struct lines *reader, const struct kth_new_job *job, uint64_t number)
@@ -209,25 +210,28 @@ static int lines_run(struct lines *reader)
     progress_clear(&reader->progress);
     if (error != 0) {
         /* NOLINTNEXTLINE(concurrency-mt-unsafe): the tool has one thread */
-        tool_say("--jsonl: the file could not be read to its end: %s", strerror(error));
+        tool_message("--jsonl: the file could not be read to its end: %s", strerror(error));
     }
-    tool_say("%llu new, %llu existed already, %llu refused", (unsigned long long)reader->created,
-             (unsigned long long)reader->existing, (unsigned long long)reader->refused);
+    tool_message("%llu new, %llu existed already, %llu refused",
+                 (unsigned long long)reader->created, (unsigned long long)reader->existing,
+                 (unsigned long long)reader->refused);
     if (reader->spooled > 0) {
-        tool_say("the cluster did not take %llu further ones; they wait in the spool for a relay",
-                 (unsigned long long)reader->spooled);
+        tool_message(
+            "the cluster did not take %llu further ones; they wait in the spool for a relay",
+            (unsigned long long)reader->spooled);
     }
     if (status == KTH_ERR_IO && ferror(stdout) != 0) {
-        tool_say("the ids cannot be printed; the lines behind line %llu were not sent",
-                 (unsigned long long)reader->in.number);
+        tool_message("the ids cannot be printed; the lines behind line %llu were not sent",
+                     (unsigned long long)reader->in.number);
         return TOOL_REFUSED;
     }
     if (reader->open > 0) {
-        tool_say("it is not known if %llu lines from line %llu on were stored",
-                 (unsigned long long)reader->open, (unsigned long long)reader->first_open);
+        tool_message("it is not known if %llu lines from line %llu on were stored",
+                     (unsigned long long)reader->open, (unsigned long long)reader->first_open);
     }
     if (status != KTH_OK) {
-        tool_say("the lines behind line %llu were not sent", (unsigned long long)reader->last_sent);
+        tool_message("the lines behind line %llu were not sent",
+                     (unsigned long long)reader->last_sent);
         return tool_failed(reader->tool, "enqueue", status);
     }
     return reader->refused == 0 && error == 0 ? TOOL_OK : TOOL_REFUSED;
@@ -241,7 +245,7 @@ int enqueue_lines(struct tool *tool, const char *path, const char *spool,
     int fd = strcmp(path, "-") == 0 ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
         /* NOLINTNEXTLINE(concurrency-mt-unsafe): the tool has one thread */
-        tool_say("--jsonl: cannot read '%s': %s", path, strerror(errno));
+        tool_message("--jsonl: cannot read '%s': %s", path, strerror(errno));
         return TOOL_USAGE;
     }
     reader.tool = tool;

@@ -228,7 +228,7 @@ const struct tool_command command_show = {
     "show", "ID", "show one job with its errors and its history", NULL, show_run};
 
 /* @mixed: they are in several states, which are shown. */
-static int jobs_print(const struct tool *tool, const struct found *found, bool mixed)
+static int jobs_print(const struct tool *tool, const struct job_pages *found, bool mixed)
 {
     if (tool->json) {
         output_open();
@@ -255,7 +255,7 @@ static int jobs_print(const struct tool *tool, const struct found *found, bool m
         if (mixed) table_cell(&table, "%s", kth_job_state_text(job->state));
     }
     table_print(&table);
-    if (found->cursor != NULL) tool_say("there are more: --cursor %s", found->cursor);
+    if (found->cursor != NULL) tool_message("there are more: --cursor %s", found->cursor);
     return TOOL_OK;
 }
 
@@ -297,14 +297,14 @@ static int jobs_run(struct tool *tool)
         !tool_excludes(tool, "batch", "tag") || !tool_connect(tool)) {
         return TOOL_USAGE;
     }
-    struct found found = {.cursor = asked.cursor};
+    struct job_pages found = {.cursor = asked.cursor};
     bool of_batch = tool_given(tool, "batch");
-    enum kth_status status = of_batch
-                                 ? found_all(tool, batch_page, &asked.batch, asked.limit, &found)
-                                 : found_all(tool, jobs_page, &asked.filter, asked.limit, &found);
+    enum kth_status status =
+        of_batch ? job_pages_fetch(tool, batch_page, &asked.batch, asked.limit, &found)
+                 : job_pages_fetch(tool, jobs_page, &asked.filter, asked.limit, &found);
     if (status != KTH_OK) return tool_failed(tool, "jobs", status);
     int code = jobs_print(tool, &found, of_batch);
-    found_free(&found);
+    job_pages_free(&found);
     return code;
 }
 
@@ -322,7 +322,7 @@ static int cancel_run(struct tool *tool)
     enum kth_status status = kth_cancel(tool->client, &id, tool_given(tool, "request"), &state);
     if (status == KTH_ERR_EXECUTING) {
         int code = tool_failed(tool, tool->argv[0], status);
-        tool_say("with --request its worker is asked to stop");
+        tool_message("with --request its worker is asked to stop");
         return code;
     }
     if (status != KTH_OK) return tool_failed(tool, tool->argv[0], status);

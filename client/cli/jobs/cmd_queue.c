@@ -168,7 +168,7 @@ static int set_named(struct tool *tool, const char *queue,
     bool may_be_new = is_new && settings->paused != 0;
     if (status != KTH_OK && !may_be_new) return tool_failed(tool, queue, status);
     int code = set_one(tool, queue, KTH_QUEUE_PAUSED, settings);
-    if (code == TOOL_OK && is_new) tool_say("%s: there was no such queue: it was made", queue);
+    if (code == TOOL_OK && is_new) tool_message("%s: there was no such queue: it was made", queue);
     return code;
 }
 
@@ -191,8 +191,8 @@ static int set_all(struct tool *tool, const struct kth_queue_settings *settings)
         (void)snprintf(cursor, sizeof(cursor), "%s", list->cursor == NULL ? "" : list->cursor);
         kth_queue_list_free(list);
     } while (cursor[0] != '\0');
-    tool_say("a queue that is first used from now on is not %s",
-             settings->paused != 0 ? "paused" : "changed");
+    tool_message("a queue that is first used from now on is not %s",
+                 settings->paused != 0 ? "paused" : "changed");
     return TOOL_OK;
 }
 
@@ -264,7 +264,7 @@ static bool rate_take(const char *text)
     asked.rate_period_ms = 0;
     if (strcmp(text, "none") == 0) return true;
     if (slash == NULL || (size_t)(slash - text) >= sizeof(count)) {
-        tool_say("--rate: '%s' is not like 100/1m, or none", text);
+        tool_message("--rate: '%s' is not like 100/1m, or none", text);
         return false;
     }
     (void)snprintf(count, sizeof(count), "%.*s", (int)(slash - text), text);
@@ -280,7 +280,7 @@ static bool backoff_take(const char *text)
         asked.backoff = i;
         return true;
     }
-    tool_say("--backoff: known are quadratic, exponential, fixed");
+    tool_message("--backoff: known are quadratic, exponential, fixed");
     return false;
 }
 
@@ -365,7 +365,7 @@ static int purge_all(struct tool *tool, const char *queue)
     do {
         enum kth_status status = kth_queue_purge(tool->client, queue, &purge);
         if (status != KTH_OK) {
-            tool_say("%" PRIu64 " jobs were removed before that", removed);
+            tool_message("%" PRIu64 " jobs were removed before that", removed);
             return tool_failed(tool, queue, status);
         }
         removed += purge.removed;

@@ -41,7 +41,7 @@ bool job_tag_take(const char *text)
 {
     struct kth_new_job *job = &job_given.job;
     if (job->tag_count == KTH_JOB_TAGS_MAX) {
-        tool_say("--tag: a job has at most %d of them", KTH_JOB_TAGS_MAX);
+        tool_message("--tag: a job has at most %d of them", KTH_JOB_TAGS_MAX);
         return false;
     }
     job_given.tags[job->tag_count++] = text;
@@ -58,7 +58,7 @@ bool job_until_take(const char *text)
 static const char *queue_of(const char *text)
 {
     static char name[KTH_QUEUE_NAME_MAX + 1]; /* the tool has one thread, and one such flag */
-    struct slice bare = typed_bare(slice_text(text));
+    struct slice bare = user_input_bare(slice_text(text));
     if (bare.size > KTH_QUEUE_NAME_MAX) return text; /* the cluster refuses it */
     memcpy(name, bare.data, bare.size);
     name[bare.size] = '\0';

@@ -83,7 +83,7 @@ static void queue_take(struct fields *fields, const char **queue)
     struct buffer *memory = &fields->line->memory;
     text_take(fields, QUEUE, queue);
     if (!is_given(fields, QUEUE) || *queue == NULL) return;
-    struct slice bare = typed_bare(slice_text(*queue));
+    struct slice bare = user_input_bare(slice_text(*queue));
     memory->data[(size_t)(bare.data - memory->data) + bare.size] = '\0';
     *queue = (const char *)bare.data;
 }
@@ -160,7 +160,7 @@ static void times_take(struct fields *fields, struct kth_new_job *job)
     }
     job->schedule_at_ms = number_take(fields, AT_MS, job->schedule_at_ms);
     job->schedule_in_ms = number_take(fields, IN_MS, job->schedule_in_ms);
-    if (typed_is_seconds(job->schedule_at_ms)) {
+    if (user_input_is_seconds(job->schedule_at_ms)) {
         refuse(fields, "schedule_at_ms: " TYPED_SECONDS_WORDS);
     }
     if (job->schedule_at_ms != 0 && job->schedule_in_ms != 0) {

@@ -23,7 +23,7 @@ static void clear_progress(uint64_t pages)
 }
 
 /* Only the last list may be empty: its cursor is wanted. */
-static void take_list(struct found *found, struct kth_job_list *list)
+static void take_list(struct job_pages *found, struct kth_job_list *list)
 {
     if (found->list_count > 0 && found->lists[found->list_count - 1]->count == 0) {
         kth_job_list_free(found->lists[--found->list_count]);
@@ -35,10 +35,10 @@ static void take_list(struct found *found, struct kth_job_list *list)
     found->cursor = list->cursor;
 }
 
-enum kth_status found_all(const struct tool *tool, found_page *page, const void *filter,
-                          uint32_t limit, struct found *found_inout)
+enum kth_status job_pages_fetch(const struct tool *tool, job_pages_fn *page, const void *filter,
+                                uint32_t limit, struct job_pages *found_inout)
 {
-    struct found found = {.cursor = found_inout->cursor};
+    struct job_pages found = {.cursor = found_inout->cursor};
     enum kth_status status = KTH_OK;
     uint64_t pages = 0;
     found.jobs = output_need(calloc(limit, sizeof(*found.jobs)));
@@ -55,12 +55,12 @@ enum kth_status found_all(const struct tool *tool, found_page *page, const void 
     if (status == KTH_OK) {
         *found_inout = found;
     } else {
-        found_free(&found);
+        job_pages_free(&found);
     }
     return status;
 }
 
-void found_free(struct found *found)
+void job_pages_free(struct job_pages *found)
 {
     for (size_t i = 0; i < found->list_count; i++) {
         kth_job_list_free(found->lists[i]);

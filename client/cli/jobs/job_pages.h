@@ -5,7 +5,7 @@
 
 #include "client/cli/tool.h"
 
-struct found {
+struct job_pages {
     size_t count;
     const struct kth_job **jobs;
     const char *cursor;          /* NULL: there are no more */
@@ -14,13 +14,13 @@ struct found {
 };
 
 /* Asks for a page, as kth_find() and kth_dead_list() do. */
-typedef enum kth_status found_page(struct kth_client *client, const void *filter, uint32_t limit,
-                                   const char *cursor, struct kth_job_list **list_out);
+typedef enum kth_status job_pages_fn(struct kth_client *client, const void *filter, uint32_t limit,
+                                     const char *cursor, struct kth_job_list **list_out);
 
 /* Goes on from found_inout->cursor (NULL: the beginning) until @limit jobs are found or the end is reached; on a terminal
- * it says how far it is. found_free() is needed only after KTH_OK. */
-enum kth_status found_all(const struct tool *tool, found_page *page, const void *filter,
-                          uint32_t limit, struct found *found_inout);
-void found_free(struct found *found);
+ * it says how far it is. job_pages_free() is needed only after KTH_OK. */
+enum kth_status job_pages_fetch(const struct tool *tool, job_pages_fn *page, const void *filter,
+                                uint32_t limit, struct job_pages *found_inout);
+void job_pages_free(struct job_pages *found);
 
 #endif

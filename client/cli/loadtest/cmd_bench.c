@@ -233,10 +233,10 @@ static bool run_phase(struct bench *bench, enum phase phase)
     uint64_t done = atomic_load(&bench->done);
     if (done == bench->jobs) return true;
     if (atomic_load(&bench->failed)) {
-        tool_say("%s", bench->words);
+        tool_message("%s", bench->words);
     } else {
-        tool_say("%s after %" PRIu64 " of %" PRIu64 " jobs", stop_asked ? "stopped" : "ended", done,
-                 bench->jobs);
+        tool_message("%s after %" PRIu64 " of %" PRIu64 " jobs", stop_asked ? "stopped" : "ended",
+                     done, bench->jobs);
     }
     return false;
 }
@@ -257,7 +257,7 @@ static void clean(const struct bench *bench)
     }
     enum kth_status status = kth_queue_delete(client, bench->queue);
     if (status != KTH_OK && status != KTH_ERR_NOT_FOUND) {
-        tool_say("queue '%s' is left: %s", bench->queue, kth_client_error(client));
+        tool_message("queue '%s' is left: %s", bench->queue, kth_client_error(client));
     }
 }
 

@@ -215,8 +215,8 @@ static bool strike(struct chaos *chaos, const struct node *node, enum hurt how)
     chaos->counts[how]++;
     chaos->outages[chaos->strikes++] = served_ms - begin_ms;
     if (!chaos->tool->json) {
-        tool_say("node %" PRIu64 " %s: served again after %" PRIu64 " ms", node->id,
-                 hurt_words[how], served_ms - begin_ms);
+        tool_message("node %" PRIu64 " %s: served again after %" PRIu64 " ms", node->id,
+                     hurt_words[how], served_ms - begin_ms);
     }
     return mended;
 }
@@ -312,7 +312,7 @@ static void queue_remove(const struct chaos *chaos)
     } while (purge.more);
     enum kth_status status = kth_queue_delete(client, chaos->queue);
     if (status != KTH_OK && status != KTH_ERR_NOT_FOUND) {
-        tool_say("queue '%s' stays: %s", chaos->queue, kth_client_error(client));
+        tool_message("queue '%s' stays: %s", chaos->queue, kth_client_error(client));
     }
 }
 
@@ -322,8 +322,8 @@ static int finish(struct chaos *chaos)
     bool known = chaos_load_end(chaos->load, DRAIN_MS, &verdict);
     bool broken = verdict.lost > 0 || verdict.doubled > 0;
     bool whole = known && chaos->trouble[0] == '\0' && chaos->strikes > 0;
-    if (chaos->trouble[0] != '\0') tool_say("%s", chaos->trouble);
-    if (!known) tool_say("the cluster does not say what became of the jobs");
+    if (chaos->trouble[0] != '\0') tool_message("%s", chaos->trouble);
+    if (!known) tool_message("the cluster does not say what became of the jobs");
     if (chaos->strikes > 0) qsort(chaos->outages, chaos->strikes, sizeof(uint64_t), order);
     verdict_print(chaos, &verdict, broken ? "broken" : whole ? "kept" : "unfinished");
     if (broken) return TOOL_BROKEN; /* the queue stays, to be looked into */
@@ -343,7 +343,7 @@ static bool target_take(const char *text)
         asked.target = (enum target)i;
         return true;
     }
-    tool_say("--target is leader, follower or any, not '%s'", text);
+    tool_message("--target is leader, follower or any, not '%s'", text);
     return false;
 }
 
@@ -401,8 +401,9 @@ static int permission(const struct chaos *chaos)
     }
     kth_member_list_free(list);
     if (voters < 3) {
-        tool_say("chaos: this cluster has %zu voters, and three are needed to go on without one",
-                 voters);
+        tool_message(
+            "chaos: this cluster has %zu voters, and three are needed to go on without one",
+            voters);
         return TOOL_REFUSED;
     }
     return tool_confirm(chaos->tool,

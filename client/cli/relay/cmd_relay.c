@@ -61,7 +61,7 @@ static int source_run(struct tool *tool, const struct relay_source *source)
 
 static int wrong(const struct error *err)
 {
-    tool_say("relay: %s", err->text);
+    tool_message("relay: %s", err->text);
     return err->status == KTH_ERR_INVALID ? TOOL_USAGE : TOOL_REFUSED;
 }
 
@@ -74,8 +74,9 @@ static int outbox_run(struct tool *tool)
     }
     outbox.db.stop = relay_stop();
     if (relay_db_shows_password(&outbox.db)) {
-        tool_say("relay: everybody on this machine can read the password in --from; PGPASSFILE is "
-                 "the place for it");
+        tool_message(
+            "relay: everybody on this machine can read the password in --from; PGPASSFILE is "
+            "the place for it");
     }
     const struct relay_source source = relay_outbox_source(&outbox);
     int code = source_run(tool, &source);

@@ -75,7 +75,7 @@ static void line_take(const char *words, char line[ERROR_TEXT_SIZE])
     while (size > 0 && copy[size - 1] == ' ') {
         size--;
     }
-    words_set(line, ERROR_TEXT_SIZE, slice_of(copy, size), "the connection was lost");
+    safe_text_set(line, ERROR_TEXT_SIZE, slice_of(copy, size), "the connection was lost");
 }
 
 enum kth_status relay_db_init(struct relay_db *db, const char *from, const char *table,
@@ -320,7 +320,7 @@ static void take_put(const struct relay_db *db, uint64_t from, struct buffer *to
         "(SELECT pg_try_advisory_xact_lock(%d, '%s'::regclass::oid::int)) AND seq > %llu "
         "ORDER BY seq LIMIT %u) AS next) AS sized WHERE place = 1 OR bytes <= %u ORDER BY seq",
         db->outbox, LOCK_CLASS, db->outbox, (unsigned long long)from, RELAY_ROWS_MAX,
-        MANY_REQUEST_BYTES);
+        BULK_CALL_REQUEST_BYTES);
 }
 
 static void row_read(const struct relay_db *db, int at, struct relay_row *row_out)

@@ -44,7 +44,7 @@ static bool scheme_take(char *text, char *colon)
 
 enum kth_status relay_from_read(const char *from, char text_out[RELAY_FROM_MAX], struct error *err)
 {
-    struct slice plain = typed_plain(slice_text(from));
+    struct slice plain = user_input_plain(slice_text(from));
     if (plain.size >= RELAY_FROM_MAX) {
         return error_set(err, KTH_ERR_INVALID, "--from is longer than %u bytes",
                          RELAY_FROM_MAX - 1);

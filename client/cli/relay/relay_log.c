@@ -49,7 +49,7 @@ static void line_write(enum relay_event event, const char *format, va_list args)
     char plain[LINE_MAX_BYTES];
     char at[TIME_TEXT_SIZE];
     (void)vsnprintf(text, sizeof(text), format, args);
-    words_set(plain, sizeof(plain), slice_text(text), "");
+    safe_text_set(plain, sizeof(plain), slice_text(text), "");
     (void)fprintf(stderr, "%stime=%s level=%s part=relay event=%s %s\n",
                   is_journal() ? events[event].priority : "", time_text(os_wall_ms(), at),
                   events[event].level, events[event].name, plain);

@@ -36,7 +36,7 @@ static void outcome_set(struct relay_outcome *outcome, enum relay_fate fate, con
 {
     outcome->fate = fate;
     /* It may end within a character, which the database would not store. */
-    words_set(outcome->why, sizeof(outcome->why), slice_text(why), "");
+    safe_text_set(outcome->why, sizeof(outcome->why), slice_text(why), "");
 }
 
 /* Takes what the cluster said about the jobs from @begin to @end. */

@@ -84,7 +84,7 @@ static void aside_tell(uint64_t rows, const char *words)
 }
 
 /* A row is as old as its transaction, which may have been long; it has waited at most since the source was last empty. */
-static void behind_tell(const struct relay *relay)
+static void node_fence_fill_hello(const struct relay *relay)
 {
     uint64_t oldest_s = (os_now_ms() - relay->clear_ms) / 1000;
     if (relay->turn.oldest_s < oldest_s) oldest_s = relay->turn.oldest_s;
@@ -113,7 +113,7 @@ static void turn_tell(struct relay *relay, enum kth_status status, const uint64_
     }
     bool more = status != KTH_OK || relay->turn.count == RELAY_ROWS_MAX;
     if (more) {
-        behind_tell(relay);
+        node_fence_fill_hello(relay);
     } else if (relay->turn.count > 0) { /* else another relay is at it */
         relay->clear_ms = os_now_ms();
     }
@@ -256,7 +256,7 @@ int relay_status_show(const struct tool *tool, const struct relay_source *source
     enum kth_status status = source->open(source->context, opened, &err);
     if (status == KTH_OK) status = status_take(source, &found, &err);
     if (status != KTH_OK) {
-        tool_say("relay: %s", err.text);
+        tool_message("relay: %s", err.text);
         return TOOL_UNREACHABLE;
     }
     if (tool->json) {

@@ -54,7 +54,7 @@ static bool token_take(const char *path, struct given_token *token)
         status = error_set(&err, KTH_ERR_INVALID, "%.160s holds no token of a user", path);
     }
     if (status != KTH_OK) {
-        tool_say("--token-from: %s", err.text);
+        tool_message("--token-from: %s", err.text);
         return false;
     }
     (void)snprintf(token->text, sizeof(token->text), "%.*s", (int)read.size, read.text);
@@ -65,7 +65,7 @@ static bool token_take(const char *path, struct given_token *token)
 static bool token_make(struct given_token *token)
 {
     token->made = kth_token_new(token->text) == KTH_OK;
-    if (!token->made) tool_say("the system gives no random bytes for a token");
+    if (!token->made) tool_message("the system gives no random bytes for a token");
     return token->made;
 }
 
@@ -95,9 +95,9 @@ static int report(const struct tool *tool, const char *name, const char *done,
         output_text("token", token->made ? token->text : NULL);
         return output_close() ? TOOL_OK : TOOL_REFUSED;
     }
-    tool_say("user '%s': %s%s%s", name, done, id[0] == '\0' ? "" : ", with the token ", id);
+    tool_message("user '%s': %s%s%s", name, done, id[0] == '\0' ? "" : ", with the token ", id);
     if (!token->made) return TOOL_OK;
-    tool_say("here is the token; it cannot be shown again");
+    tool_message("here is the token; it cannot be shown again");
     (void)puts(token->text);
     return TOOL_OK;
 }
@@ -117,7 +117,8 @@ static int change(struct tool *tool, const char *name, const char *rights,
     enum kth_status status = kth_user_set(tool->client, name, &wanted, &outcome);
     if (status == KTH_ERR_UNKNOWN && token->made) {
         int code = users_failed(tool, tool->command->name, status);
-        tool_say("if it was done, its token is lost: kathikon user token %s makes another", name);
+        tool_message("if it was done, its token is lost: kathikon user token %s makes another",
+                     name);
         return code;
     }
     if (status != KTH_OK) return users_failed(tool, tool->command->name, status);
@@ -180,7 +181,7 @@ static bool rights_take(const struct tool *tool, char rights[RIGHTS_SIZE])
 /* Only a new user gets a token by itself: who has one goes on with it. */
 static int set_in(struct tool *tool, const char *rights, struct given_token *token)
 {
-    static struct users_found found;
+    static struct user_pages found;
     int code = TOOL_OK;
     const char *name = tool->argv[0];
     bool anonymous = strcmp(name, USERS_ANONYMOUS) == 0;
@@ -197,8 +198,8 @@ static int set_in(struct tool *tool, const char *rights, struct given_token *tok
     if (wanted && token->text[0] == '\0' && !token_make(token)) return TOOL_REFUSED;
     code = change(tool, name, rights, token);
     if (code == TOOL_OK && open && !anonymous) {
-        tool_say("whoever shows no token may still do everything, until kathikon user set "
-                 "anonymous none");
+        tool_message("whoever shows no token may still do everything, until kathikon user set "
+                     "anonymous none");
     }
     return code;
 }

@@ -72,7 +72,7 @@ static void add_user(struct table *table, const struct kth_user *user)
 }
 
 /* Whoever shows no token comes first. */
-static int print_table(const struct users_found *found)
+static int print_table(const struct user_pages *found)
 {
     struct table table;
     const struct kth_user *anonymous = users_find(found, USERS_ANONYMOUS);
@@ -85,7 +85,7 @@ static int print_table(const struct users_found *found)
     return TOOL_OK;
 }
 
-static int print_json(const struct users_found *found)
+static int print_json(const struct user_pages *found)
 {
     output_open();
     output_array("users");
@@ -107,7 +107,7 @@ static int print_json(const struct users_found *found)
 
 static int users_run(struct tool *tool)
 {
-    static struct users_found found;
+    static struct user_pages found;
     int code = TOOL_OK;
     if (!tool_begin(tool)) return TOOL_USAGE;
     if (!users_find_all(tool, &found, &code)) return code;
@@ -134,7 +134,7 @@ struct self {
     const struct kth_user_token *token;
 };
 
-static void find_token(const struct users_found *found, uint32_t id, struct self *self)
+static void find_token(const struct user_pages *found, uint32_t id, struct self *self)
 {
     for (size_t i = 0; i < found->count; i++) {
         const struct kth_user *user = found->users[i];
@@ -151,7 +151,7 @@ static bool is_pass(struct slice token)
     return token.size == size && secret_is(SECRET_PASS_START, token);
 }
 
-static struct self find_self(const struct users_found *found, struct slice token)
+static struct self find_self(const struct user_pages *found, struct slice token)
 {
     struct self self = {.name = NULL};
     uint8_t hash[SECRET_HASH_BYTES];
@@ -189,7 +189,7 @@ static int print_self(const struct tool *tool, const struct self *self)
 
 static int whoami_run(struct tool *tool)
 {
-    static struct users_found found;
+    static struct user_pages found;
     struct token token = {0};
     struct error err;
     int code = TOOL_OK;

@@ -6,13 +6,14 @@ int users_failed(const struct tool *tool, const char *what, enum kth_status stat
 {
     int code = tool_failed(tool, what, status);
     if (status == KTH_ERR_VERSION) {
-        tool_say("once all nodes run a release that has them, kathikon cluster upgrade switches "
-                 "them on");
+        tool_message(
+            "once all nodes run a release that has them, kathikon cluster upgrade switches "
+            "them on");
     }
     return code;
 }
 
-void users_free(struct users_found *found)
+void users_free(struct user_pages *found)
 {
     for (size_t i = 0; i < found->page_count; i++) {
         kth_user_list_free(found->pages[i]);
@@ -20,7 +21,7 @@ void users_free(struct users_found *found)
     found->page_count = 0;
 }
 
-bool users_find_all(struct tool *tool, struct users_found *found_out, int *code_out)
+bool users_find_all(struct tool *tool, struct user_pages *found_out, int *code_out)
 {
     const char *cursor = NULL;
     found_out->count = found_out->page_count = 0;
@@ -41,7 +42,7 @@ bool users_find_all(struct tool *tool, struct users_found *found_out, int *code_
     return true;
 }
 
-const struct kth_user *users_find(const struct users_found *found, const char *name)
+const struct kth_user *users_find(const struct user_pages *found, const char *name)
 {
     for (size_t i = 0; i < found->count; i++) {
         if (strcmp(found->users[i]->name, name) == 0) return found->users[i];

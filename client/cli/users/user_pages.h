@@ -11,7 +11,7 @@
 #define USERS_ANONYMOUS "anonymous"
 
 /* Too large for the stack. */
-struct users_found {
+struct user_pages {
     size_t count;
     const struct kth_user *users[USERS_PAGE * USERS_PAGES_MAX];
     struct kth_user_list *pages[USERS_PAGES_MAX]; /* hold them */
@@ -20,11 +20,11 @@ struct users_found {
 
 /* Asks the cluster. Who may not everything finds himself alone. False: it said why not, and *@code_out is the exit
  * code; else users_free() is needed. */
-bool users_find_all(struct tool *tool, struct users_found *found_out, int *code_out);
-void users_free(struct users_found *found);
+bool users_find_all(struct tool *tool, struct user_pages *found_out, int *code_out);
+void users_free(struct user_pages *found);
 
 /* The user of that name; NULL: there is none. */
-const struct kth_user *users_find(const struct users_found *found, const char *name);
+const struct kth_user *users_find(const struct user_pages *found, const char *name);
 
 bool user_may_all(const struct kth_user *user);
 

@@ -86,7 +86,7 @@ static bool open_ends(int ends[8])
 }
 
 /* False: errno says why. */
-static bool start(struct child *child, const char *command, char *const *last_words)
+static bool start(struct child *child, const char *command, char *const *crash_report)
 {
     char settings[SETTINGS][SETTING_SIZE];
     char *list[SETTINGS];
@@ -100,7 +100,7 @@ static bool start(struct child *child, const char *command, char *const *last_wo
     if (good) {
         good = start_keeper(&(struct keeper_order){
             .command = command,
-            .last_words = last_words,
+            .crash_report = crash_report,
             .environment = environment,
             .standard = {ends[1], ends[3], ends[5]},
             .socket = ends[7],
@@ -120,14 +120,14 @@ static bool start(struct child *child, const char *command, char *const *last_wo
     return good && is_started(child);
 }
 
-struct child *child_start(const char *command, char *const *last_words,
+struct child *child_start(const char *command, char *const *crash_report,
                           const struct kth_claimed *job)
 {
     struct child *child = malloc(sizeof *child);
     if (child == NULL) return NULL;
     memset(child, 0, offsetof(struct child, result));
     child->job = job;
-    if (start(child, command, last_words)) return child;
+    if (start(child, command, crash_report)) return child;
     int error = errno;
     child_free(child);
     errno = error;

@@ -32,9 +32,9 @@ struct child {
     char piece[CHILD_PIECE]; /* that is read just now */
 };
 
-/* Runs @command with /bin/sh -c. @job stays the caller's, and there. @last_words: as in struct keeper_order. NULL: errno
+/* Runs @command with /bin/sh -c. @job stays the caller's, and there. @crash_report: as in struct keeper_order. NULL: errno
  * says why. */
-struct child *child_start(const char *command, char *const *last_words,
+struct child *child_start(const char *command, char *const *crash_report,
                           const struct kth_claimed *job);
 
 /* Feeds and reads, or waits for something to do for @ms at most. Requires: the lease holds, or it was signalled; who

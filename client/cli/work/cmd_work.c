@@ -37,7 +37,7 @@
 struct work {
     struct tool *tool;
     const char *command;
-    char *last_words[6]; /* see keeper.h */
+    char *crash_report[6]; /* see keeper.h */
     const char *queues[QUEUES_MAX];
     uint16_t weights[QUEUES_MAX];
     size_t queue_count;
@@ -103,7 +103,7 @@ static void say_job(const struct kth_claimed *job, const char *words)
     char id[KTH_ID_TEXT_SIZE];
     kth_id_format(&job->id, id);
     flockfile(stderr);
-    tool_say("job %s: %s", id, words);
+    tool_message("job %s: %s", id, words);
     funlockfile(stderr);
 }
 
@@ -111,7 +111,7 @@ static void say_stop(struct work *work)
 {
     if (atomic_exchange(&work->told_stop, true)) return;
     flockfile(stderr);
-    tool_say("%u jobs still run; the worker waits for them", atomic_load(&work->running));
+    tool_message("%u jobs still run; the worker waits for them", atomic_load(&work->running));
     funlockfile(stderr);
 }
 
@@ -182,7 +182,7 @@ static void fail(struct kth_task *task, const struct child *child)
 static void run_job(struct kth_task *task, void *data)
 {
     struct work *work = data;
-    struct child *child = child_start(work->command, work->last_words, kth_task_job(task));
+    struct child *child = child_start(work->command, work->crash_report, kth_task_job(task));
     if (child == NULL) {
         char words[128];
         char why[64];
@@ -214,16 +214,16 @@ static void prepare_last_words(struct work *work)
     static char name[] = "kathikon";
     static char option[] = "--nodes";
     static char command[] = "work";
-    static char flag[] = LAST_WORDS_FLAG;
+    static char flag[] = CRASH_REPORT_FLAG;
     size_t count = 0;
-    work->last_words[count++] = name;
+    work->crash_report[count++] = name;
     if (work->tool->nodes != NULL) {
-        work->last_words[count++] = option;
-        work->last_words[count++] =
+        work->crash_report[count++] = option;
+        work->crash_report[count++] =
             strdup(work->tool->nodes); /* NULL ends the list: it says nothing */
     }
-    work->last_words[count++] = command;
-    work->last_words[count] = flag;
+    work->crash_report[count++] = command;
+    work->crash_report[count] = flag;
 }
 
 /* ---- The worker ---- */
@@ -232,7 +232,7 @@ static void on_words(void *data, const char *words)
 {
     (void)data;
     flockfile(stderr);
-    tool_say("%s", words);
+    tool_message("%s", words);
     funlockfile(stderr);
 }
 
@@ -267,7 +267,7 @@ static int work_run(struct work *work)
         why = kth_worker_error(mine);
     }
     bool good = status == KTH_OK || status == KTH_ERR_BUSY;
-    if (!good) tool_say("claim: %s", why);
+    if (!good) tool_message("claim: %s", why);
     worker = NULL;
     kth_worker_close(mine);
     return good ? TOOL_OK : TOOL_REFUSED;
@@ -302,7 +302,7 @@ static bool queues_take(const char *text)
         asked.queues[asked.queue_count++] = name;
     }
     if (!fits) {
-        tool_say("--queue: one to %u names, with commas between them, are wanted", QUEUES_MAX);
+        tool_message("--queue: one to %u names, with commas between them, are wanted", QUEUES_MAX);
     }
     return fits;
 }
@@ -325,7 +325,7 @@ static const struct tool_flag flags[] = {
 static int work_command(struct tool *tool)
 {
     int code;
-    if (last_words(tool, &code)) return code;
+    if (crash_report(tool, &code)) return code;
     if (!tool_flags(tool) || !tool_arguments(tool, 0, 0)) return TOOL_USAGE;
     if (asked.command == NULL) return tool_usage(tool, "--exec COMMAND is wanted");
     if (asked.queue_count == 0) asked.queues[asked.queue_count++] = "default";

@@ -57,7 +57,7 @@ static int print_table(const struct kth_session_list *list)
         table_cell(&table, "%s", wish == NULL ? "-" : wish);
     }
     table_print(&table);
-    if (list->cursor != NULL) tool_say("there are more: --cursor %s", list->cursor);
+    if (list->cursor != NULL) tool_message("there are more: --cursor %s", list->cursor);
     return TOOL_OK;
 }
 
@@ -98,7 +98,7 @@ static int find_numbered(struct tool *tool, uint64_t number, struct kth_id *id_o
         more = list->cursor != NULL;
     }
     kth_session_list_free(list);
-    if (code != TOOL_OK) tool_say("no worker has the session %" PRIu64, number);
+    if (code != TOOL_OK) tool_message("no worker has the session %" PRIu64, number);
     return code;
 }
 
@@ -123,7 +123,7 @@ static int steer(struct tool *tool, const char *text, int wish)
     if (code != TOOL_OK) return code;
     enum kth_status status = kth_session_steer(tool->client, &id, wish, &held);
     if (status == KTH_ERR_SESSION) {
-        tool_say("no worker has the session %s", text);
+        tool_message("no worker has the session %s", text);
         return TOOL_NOT_FOUND;
     }
     if (status != KTH_OK) return tool_failed(tool, tool->command->name, status);

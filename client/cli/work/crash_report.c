@@ -23,7 +23,7 @@ static int speak_for_command(struct tool *tool)
     struct kth_fail_options options;
     struct kth_id id = {{0}};
     uint64_t token = 0;
-    if (!value_insider(&id, &token) || token == 0) return TOOL_USAGE;
+    if (!value_member_lease(&id, &token) || token == 0) return TOOL_USAGE;
     if (!tool_connect(tool)) return TOOL_USAGE;
     kth_fail_options_init(&options);
     options.reason = reason;
@@ -99,12 +99,12 @@ static int keep(struct tool *tool, pid_t host)
     return speak_for_program(tool, &sessions);
 }
 
-bool last_words(struct tool *tool, int *code_out)
+bool crash_report(struct tool *tool, int *code_out)
 {
     struct ucred host;
     socklen_t size = sizeof host;
     if (tool->argc != 1) return false;
-    if (strcmp(tool->argv[0], LAST_WORDS_FLAG) == 0) {
+    if (strcmp(tool->argv[0], CRASH_REPORT_FLAG) == 0) {
         *code_out = speak_for_command(tool);
         return true;
     }

@@ -6,9 +6,9 @@
 #include "client/cli/tool.h"
 
 /* For the job of one command, whose id and token are in the environment; see keeper.h. */
-#define LAST_WORDS_FLAG "--worker-died"
+#define CRASH_REPORT_FLAG "--worker-died"
 
 /* True: the command line has one of these flags, all was done, and *@code_out is the exit code. */
-bool last_words(struct tool *tool, int *code_out);
+bool crash_report(struct tool *tool, int *code_out);
 
 #endif

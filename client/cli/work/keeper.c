@@ -210,7 +210,7 @@ _Noreturn void keeper_run(const struct keeper_order *order)
     if (ended) {
         say(KEEPER_ENDED, how);
     } else {
-        (void)execve("/proc/self/exe", order->last_words, order->environment);
+        (void)execve("/proc/self/exe", order->crash_report, order->environment);
     }
     _exit(0);
 }

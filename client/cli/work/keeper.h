@@ -25,7 +25,7 @@ struct keeper_order {
     const char *command; /* for /bin/sh -c */
     /* This program's arguments with which it fails the job, in the command's environment: run when the worker is gone, and all
      * that the command started is dead. */
-    char *const *last_words;
+    char *const *crash_report;
     char **environment;
     int standard[3]; /* the command's stdin, stdout and stderr; all descriptors here are above 2 */
     /* Of packets: takes an int, the number of a signal, or 0: the job's lease holds. Closed, or silent for as long as a

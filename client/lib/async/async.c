@@ -26,7 +26,7 @@ void kth_async_options_init(struct kth_async_options *options)
 
 /* ---- The end ---- */
 
-static void on_pump_closed(struct pump *pump)
+static void on_pump_closed(struct loop_driver *pump)
 {
     struct kth_async *async = RING_OWNER(pump, struct kth_async, pump);
     void (*closed)(void *data) = async->closed;
@@ -68,8 +68,8 @@ static void end(struct kth_async *async)
 {
     call_release(&async->goodbye);
     calls_release(&async->calls);
-    tickets_release(&async->tickets);
-    pump_close(&async->pump, on_pump_closed);
+    request_ids_release(&async->tickets);
+    loop_driver_close(&async->pump, on_pump_closed);
 }
 
 void kth_async_close(struct kth_async *async, void (*closed)(void *data), void *data)
@@ -78,7 +78,7 @@ void kth_async_close(struct kth_async *async, void (*closed)(void *data), void *
     async->closing = true;
     async->closed = closed;
     async->closed_data = data;
-    pump_soon(&async->pump);
+    loop_driver_soon(&async->pump);
 }
 
 /* ---- The loop ---- */
@@ -109,7 +109,7 @@ static void step(struct kth_async *async)
 static void step_elsewhere(struct kth_async *async)
 {
     if (!async->closing) {
-        pump_rest(&async->pump);
+        loop_driver_rest(&async->pump);
         return;
     }
     while (!ring_is_empty(&async->open)) {
@@ -119,11 +119,11 @@ static void step_elsewhere(struct kth_async *async)
         operation_end(newest);
     }
     calls_drop(&async->calls);
-    tickets_release(&async->tickets);
-    pump_close(&async->pump, on_pump_closed);
+    request_ids_release(&async->tickets);
+    loop_driver_close(&async->pump, on_pump_closed);
 }
 
-static void on_step(struct pump *pump)
+static void on_step(struct loop_driver *pump)
 {
     struct kth_async *async = RING_OWNER(pump, struct kth_async, pump);
     if (home_is_elsewhere(&async->home)) {
@@ -137,7 +137,7 @@ static void rearm(struct kth_async *async)
 {
     uint64_t due_ms = ring_is_empty(&async->settled) ? UINT64_MAX : 0;
     /* A connection that is idle keeps no loop alive. */
-    pump_rearm(&async->pump, due_ms, async->tickets.count > 0 || async->ending);
+    loop_driver_rearm(&async->pump, due_ms, async->tickets.count > 0 || async->ending);
 }
 
 /* ---- The beginning ---- */
@@ -177,7 +177,7 @@ enum kth_status kth_async_open(uv_loop_t *loop, const struct kth_async_options *
     }
     ring_init(&async->open);
     ring_init(&async->settled);
-    tickets_init(&async->tickets);
+    request_ids_init(&async->tickets);
     async->why = "";
     async->timeout_ms = model->timeout_ms_default;
     async->session_ttl_ms = model->session_ttl_ms;
@@ -194,7 +194,7 @@ enum kth_status kth_async_open(uv_loop_t *loop, const struct kth_async_options *
     async->calls.dial.get_token = credential_get;
     async->calls.dial.token_context = &async->credential;
     kth_client_close(model, 0);
-    pump_init(&async->pump, loop, &async->calls, on_step);
+    loop_driver_init(&async->pump, loop, &async->calls, on_step);
     *async_out = async;
     return KTH_OK;
 }

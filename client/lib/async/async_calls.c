@@ -25,10 +25,11 @@ static void set_format_error(struct kth_async_result *result, enum kth_status st
 
 static void end_items(struct operation *operation, struct kth_async_result *result)
 {
-    const struct many *many = &operation->many;
+    const struct bulk_call *many = &operation->many;
     if (operation->index_count == 0) return;
     if (result->status == KTH_OK &&
-        !many_take_body(many, operation->indexes, operation->index_count, operation->call.body)) {
+        !bulk_call_take_body(many, operation->indexes, operation->index_count,
+                             operation->call.body)) {
         set_format_error(result, KTH_ERR_UNKNOWN);
     }
     if (result->status == KTH_OK) return;
@@ -62,7 +63,7 @@ static void end_heartbeat(const struct operation *operation, struct kth_held_lis
     struct kth_async *async = operation->async;
     struct client_session *session = &async->session;
     if (!kth_id_equal(&session->id, &operation->session)) return;
-    size_t known = given_find(&session->given, held, operation->asked_ms);
+    size_t known = claimed_set_find(&session->given, held, operation->asked_ms);
     if (async->claiming) return;
     for (size_t i = known; i < held->count; i++) {
         struct kth_async_call call = {.done = NULL};
@@ -119,7 +120,7 @@ void operation_end(struct operation *operation)
         .status = operation->call.status,
         .words = operation->call.words,
     };
-    tickets_take_back(&async->tickets, operation->ticket);
+    request_ids_remove(&async->tickets, operation->ticket);
     ring_remove(&operation->in_open);
     ring_remove(&operation->in_settled);
     read_answer(operation, &result);
@@ -284,10 +285,10 @@ static enum kth_status drop(struct operation *operation, enum kth_status status,
 static bool list_open(struct operation *operation, struct kth_async_call *call)
 {
     struct kth_async *async = operation->async;
-    if (!tickets_give(&async->tickets, operation, &operation->ticket)) return false;
+    if (!request_ids_assign(&async->tickets, operation, &operation->ticket)) return false;
     call->ticket = operation->ticket;
     ring_add(&async->open, &operation->in_open);
-    pump_soon(&async->pump);
+    loop_driver_soon(&async->pump);
     return true;
 }
 
@@ -303,7 +304,7 @@ static enum kth_status submit(struct operation *operation, struct kth_async_call
 /* Takes operation->many, whose items were checked. */
 static enum kth_status submit_items(struct operation *operation, struct kth_async_call *call)
 {
-    const struct many *many = &operation->many;
+    const struct bulk_call *many = &operation->many;
     size_t bytes = 0;
     if (many->count > many->request_count_max) {
         return drop(operation, KTH_ERR_TOO_LARGE, "more than 1000 items");
@@ -342,7 +343,7 @@ enum kth_status kth_async_enqueue(struct kth_async *async, struct kth_new_job *j
     struct operation *operation = begin(async, call, OPERATION_ITEMS);
     if (operation == NULL) return refusal(async);
     if (jobs == NULL && count > 0) return drop(operation, KTH_ERR_MISUSE, "jobs is NULL");
-    if (!many_jobs(jobs, count, &operation->many, &wrong)) {
+    if (!bulk_call_jobs(jobs, count, &operation->many, &wrong)) {
         return drop(operation, KTH_ERR_MISUSE, "a job's size is wrong: call kth_new_job_init()");
     }
     return submit_items(operation, call);
@@ -354,7 +355,7 @@ enum kth_status kth_async_complete(struct kth_async *async, struct kth_done *don
     struct operation *operation = begin(async, call, OPERATION_ITEMS);
     if (operation == NULL) return refusal(async);
     if (done == NULL && count > 0) return drop(operation, KTH_ERR_MISUSE, "done is NULL");
-    many_completions(done, count, &operation->many);
+    bulk_call_completions(done, count, &operation->many);
     return submit_items(operation, call);
 }
 
@@ -504,11 +505,11 @@ enum kth_status kth_async_abandon(struct kth_async *async, uint64_t ticket)
     if (async == NULL) return KTH_ERR_MISUSE;
     async->why = "";
     if (!home_enter(&async->home)) return async_refuse(async, KTH_ERR_MISUSE, HOME_WORDS);
-    struct operation *operation = tickets_find(&async->tickets, ticket);
+    struct operation *operation = request_ids_find(&async->tickets, ticket);
     if (operation == NULL) {
         return async_refuse(async, KTH_ERR_NOT_FOUND, "no open call has this ticket");
     }
     operation_settle(operation, "abandoned by its caller");
-    pump_soon(&async->pump);
+    loop_driver_soon(&async->pump);
     return KTH_OK;
 }

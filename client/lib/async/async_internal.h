@@ -29,7 +29,7 @@ struct operation {
     uint64_t ticket;
     kth_async_done *done;
     void *data;
-    struct many many; /* ITEMS */
+    struct bulk_call many; /* ITEMS */
     size_t *indexes;
     size_t index_count;
     struct command_claim *claim; /* OPEN, CLAIM */
@@ -46,7 +46,7 @@ struct kth_async {
     struct client_session session;
     struct ring open;    /* all operations, the oldest first */
     struct ring settled; /* of them, those that wait for their callback alone */
-    struct tickets tickets;
+    struct request_ids tickets;
     size_t open_max;
     uint32_t timeout_ms;
     uint32_t session_ttl_ms;
@@ -59,7 +59,7 @@ struct kth_async {
     struct call goodbye;
     void (*closed)(void *data);
     void *closed_data;
-    struct pump pump;
+    struct loop_driver pump;
     struct tls *tls; /* NULL: plain TCP */
     struct credential credential;
     struct error err; /* holds what `why` says of it */

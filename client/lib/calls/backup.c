@@ -36,9 +36,9 @@ static enum kth_status cluster_choose(struct kth_client *client, uint64_t index,
     enum kth_status status = pin_survey(client, PIN_FOR_BACKUP, &survey);
     if (status != KTH_OK) return status;
     uint64_t successor = survey_successor(&survey);
-    share_lock(&client->share);
+    shared_engine_lock(&client->share);
     uint64_t source = index != 0 && index == client->stats_index ? client->stats_cluster_id : 0;
-    share_unlock(&client->share);
+    shared_engine_unlock(&client->share);
     if (source != 0 && successor != 0 && source != successor) {
         return client_fail(client, KTH_ERR_CONFLICT,
                            "index %" PRIu64 " came from cluster %016" PRIx64
@@ -123,9 +123,9 @@ static enum kth_status progress_check(const struct download *download, struct wa
         wait->deadline_ms = client_deadline_ms(client, 0);
     } else if (wait->behind && now_ms - wait->since_ms >= client->timeout_ms / 8) {
         wait->since_ms = now_ms;
-        share_lock(&client->share);
+        shared_engine_lock(&client->share);
         if (calls_try_another(&client->share.calls, now_ms)) wait->counter = 0;
-        share_unlock(&client->share);
+        shared_engine_unlock(&client->share);
     }
     return KTH_OK;
 }

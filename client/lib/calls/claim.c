@@ -177,9 +177,9 @@ static enum kth_status run_claim(struct kth_client *client, struct client_sessio
         status = client_unread(client, list_read(call.body, &list_claimed, list_out),
                                list_claimed.what, list_claimed.lack);
     }
-    share_lock(&client->share);
+    shared_engine_lock(&client->share);
     client_session_claimed(session, status, *list_out);
-    share_unlock(&client->share);
+    shared_engine_unlock(&client->share);
     if (status == KTH_ERR_SESSION) client_session_forget(client, session);
     call_release(&call);
     return status;

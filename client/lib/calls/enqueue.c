@@ -25,7 +25,7 @@ static void refuse(struct kth_new_job *job, enum kth_status status, const char *
 {
     job->status = status;
     job->state = 0;
-    words_set(job->error, sizeof job->error, slice_text(why), "");
+    safe_text_set(job->error, sizeof job->error, slice_text(why), "");
 }
 
 /* What is wrong with tags, meta and unique key; NULL: nothing that the cluster cannot judge. */
@@ -161,7 +161,7 @@ enum kth_status enqueue_later(struct kth_client *client, struct kth_new_job job,
     return KTH_OK;
 }
 
-/* About what a job takes of a request, at most MANY_REQUEST_BYTES. */
+/* About what a job takes of a request, at most BULK_CALL_REQUEST_BYTES. */
 static size_t request_bytes(const struct kth_new_job *job)
 {
     size_t names = strlen(job->worker) + (job->queue != NULL ? strlen(job->queue) : 0);
@@ -175,18 +175,18 @@ size_t enqueue_fits(const struct kth_new_job *jobs, size_t count)
     size_t fit = 1;
     while (fit < count && fit < KTH_ENQUEUE_COUNT_MAX) {
         bytes += request_bytes(&jobs[fit]);
-        if (bytes > MANY_REQUEST_BYTES) break;
+        if (bytes > BULK_CALL_REQUEST_BYTES) break;
         fit++;
     }
     return fit;
 }
 
-static const char *trace_of(const struct many *many, size_t index)
+static const char *trace_of(const struct bulk_call *many, size_t index)
 {
     return many->traces == NULL ? NULL : many->traces[index];
 }
 
-static size_t item_bytes(const struct many *many, size_t index)
+static size_t item_bytes(const struct bulk_call *many, size_t index)
 {
     const struct kth_new_job *job = &((const struct kth_new_job *)many->items)[index];
     if (job->status != KTH_ERR_UNKNOWN) return 0;
@@ -203,7 +203,7 @@ static void trace_add(struct job_spec *spec, const char *trace, struct buffer *m
     spec->traced = true;
 }
 
-static bool encode_items(const struct many *many, const size_t *indexes, size_t count,
+static bool encode_items(const struct bulk_call *many, const size_t *indexes, size_t count,
                          struct buffer *to)
 {
     const struct kth_new_job *jobs = many->items;
@@ -225,7 +225,7 @@ static bool encode_items(const struct many *many, const size_t *indexes, size_t 
     if (good && kth_id_is_zero(&first->member)) {
         command_encode_enqueue(to, specs, (uint16_t)count);
     } else if (good) {
-        struct batch_insider insider = {first->member, first->member_token};
+        struct batch_member_lease insider = {first->member, first->member_token};
         command_encode_batch_add(to, &insider, specs, (uint16_t)count);
     }
     buffer_release(&memory);
@@ -233,7 +233,7 @@ static bool encode_items(const struct many *many, const size_t *indexes, size_t 
     return good;
 }
 
-static void take_item(const struct many *many, size_t index, const struct item_result *result)
+static void take_item(const struct bulk_call *many, size_t index, const struct item_result *result)
 {
     struct kth_new_job *job = &((struct kth_new_job *)many->items)[index];
     job->status = result->status;
@@ -241,7 +241,7 @@ static void take_item(const struct many *many, size_t index, const struct item_r
     job->holder = result->holder;
     job->error[0] = '\0';
     if (result->status != KTH_OK && result->status != KTH_ERR_EXISTS) {
-        words_set(job->error, sizeof job->error, result->text, kth_status_text(result->status));
+        safe_text_set(job->error, sizeof job->error, result->text, kth_status_text(result->status));
     }
     if (result->status == KTH_ERR_DUPLICATE) {
         char holder[KTH_ID_TEXT_SIZE];
@@ -251,7 +251,7 @@ static void take_item(const struct many *many, size_t index, const struct item_r
 }
 
 /* A cluster without room, or that takes no jobs of this user, refuses the request with all its jobs. */
-static void leave_item(const struct many *many, size_t index, enum kth_status status,
+static void leave_item(const struct bulk_call *many, size_t index, enum kth_status status,
                        const char *words)
 {
     bool refused =
@@ -259,7 +259,8 @@ static void leave_item(const struct many *many, size_t index, enum kth_status st
     refuse(&((struct kth_new_job *)many->items)[index], refused ? status : KTH_ERR_UNKNOWN, words);
 }
 
-bool many_jobs(struct kth_new_job *jobs, size_t count, struct many *many_out, size_t *wrong_out)
+bool bulk_call_jobs(struct kth_new_job *jobs, size_t count, struct bulk_call *many_out,
+                    size_t *wrong_out)
 {
     for (size_t i = 0; i < count; i++) {
         if (jobs[i].size == sizeof *jobs) continue;
@@ -274,7 +275,7 @@ bool many_jobs(struct kth_new_job *jobs, size_t count, struct many *many_out, si
             refuse(&jobs[i], KTH_ERR_MISUSE, "the jobs of one call must have the same member");
         }
     }
-    *many_out = (struct many){
+    *many_out = (struct bulk_call){
         .items = jobs,
         .count = count,
         .request_count_max = KTH_ENQUEUE_COUNT_MAX,
@@ -289,17 +290,18 @@ bool many_jobs(struct kth_new_job *jobs, size_t count, struct many *many_out, si
 
 enum kth_status kth_enqueue_many(struct kth_client *client, struct kth_new_job *jobs, size_t count)
 {
-    struct many many;
+    struct bulk_call many;
     size_t wrong = 0;
     if (!client_begin(client)) return KTH_ERR_MISUSE;
     if (jobs == NULL && count > 0) {
         return client_fail(client, KTH_ERR_MISUSE, "jobs is NULL, but count is not 0");
     }
-    if (!many_jobs(jobs, count, &many, &wrong)) {
+    if (!bulk_call_jobs(jobs, count, &many, &wrong)) {
         return client_fail(client, KTH_ERR_MISUSE,
                            "jobs[%zu].size is wrong: call kth_new_job_init() first", wrong);
     }
-    return client->spare.is_set ? spare_enqueue(client, jobs, &many) : many_run(client, &many);
+    return client->spare.is_set ? spool_fallback_enqueue(client, jobs, &many)
+                                : bulk_call_run(client, &many);
 }
 
 enum kth_status kth_enqueue(struct kth_client *client, struct kth_new_job *job)

@@ -16,13 +16,13 @@ static bool check(struct kth_done *done)
     return done->status == KTH_ERR_UNKNOWN;
 }
 
-static size_t item_bytes(const struct many *many, size_t index)
+static size_t item_bytes(const struct bulk_call *many, size_t index)
 {
     const struct kth_done *done = &((const struct kth_done *)many->items)[index];
     return done->status == KTH_ERR_UNKNOWN ? 32 + done->result_size : 0;
 }
 
-static bool encode_items(const struct many *many, const size_t *indexes, size_t count,
+static bool encode_items(const struct bulk_call *many, const size_t *indexes, size_t count,
                          struct buffer *to)
 {
     const struct kth_done *done = many->items;
@@ -42,12 +42,12 @@ static bool encode_items(const struct many *many, const size_t *indexes, size_t 
 }
 
 /* The words of the single completion; those of many have only their codes. */
-static void take_item(const struct many *many, size_t index, const struct item_result *result)
+static void take_item(const struct bulk_call *many, size_t index, const struct item_result *result)
 {
     ((struct kth_done *)many->items)[index].status = result->status;
 }
 
-static void leave_item(const struct many *many, size_t index, enum kth_status status,
+static void leave_item(const struct bulk_call *many, size_t index, enum kth_status status,
                        const char *words)
 {
     (void)status;
@@ -55,12 +55,12 @@ static void leave_item(const struct many *many, size_t index, enum kth_status st
     ((struct kth_done *)many->items)[index].status = KTH_ERR_UNKNOWN;
 }
 
-void many_completions(struct kth_done *done, size_t count, struct many *many_out)
+void bulk_call_completions(struct kth_done *done, size_t count, struct bulk_call *many_out)
 {
     for (size_t i = 0; i < count; i++) {
         (void)check(&done[i]);
     }
-    *many_out = (struct many){
+    *many_out = (struct bulk_call){
         .items = done,
         .count = count,
         .request_count_max = KTH_COMPLETE_COUNT_MAX,
@@ -74,13 +74,13 @@ void many_completions(struct kth_done *done, size_t count, struct many *many_out
 
 enum kth_status kth_complete_many(struct kth_client *client, struct kth_done *done, size_t count)
 {
-    struct many many;
+    struct bulk_call many;
     if (!client_begin(client)) return KTH_ERR_MISUSE;
     if (done == NULL && count > 0) {
         return client_fail(client, KTH_ERR_MISUSE, "done is NULL, but count is not 0");
     }
-    many_completions(done, count, &many);
-    return many_run(client, &many);
+    bulk_call_completions(done, count, &many);
+    return bulk_call_run(client, &many);
 }
 
 enum kth_status kth_complete(struct kth_client *client, const struct kth_id *id, uint64_t token,

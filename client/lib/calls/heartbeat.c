@@ -28,7 +28,7 @@ typedef void encode_beat(const struct kth_client *client, const struct kth_id *s
  * read here stays while it is open. */
 static void begin_beats(struct kth_client *client, struct beats *beats, encode_beat *encode)
 {
-    share_lock(&client->share);
+    shared_engine_lock(&client->share);
     for (size_t i = 0; i < CLIENT_LANES_MAX; i++) {
         struct client_session *session = &client->lanes[i];
         struct call *call = &beats->calls[beats->count];
@@ -43,15 +43,15 @@ static void begin_beats(struct kth_client *client, struct beats *beats, encode_b
         call_init(call, KTH_COMMAND_BYTES_MAX);
         encode(client, &session->id, &call->command);
     }
-    share_unlock(&client->share);
+    shared_engine_unlock(&client->share);
 }
 
 /* It needs no other sign of life for a while. */
 static void note_beat(struct kth_client *client, const struct beat *beat)
 {
-    share_lock(&client->share);
+    shared_engine_lock(&client->share);
     client_session_beaten(beat->session, &beat->id, beat->asked_ms);
-    share_unlock(&client->share);
+    shared_engine_unlock(&client->share);
 }
 
 static struct beats *beats_new(struct kth_client *client)
@@ -85,13 +85,13 @@ static void drop_unheard(struct kth_client *client, struct beat *beat, uint64_t 
 {
     struct client_session *session = beat->session;
     size_t known = beat->list->count;
-    share_lock(&client->share);
+    shared_engine_lock(&client->share);
     if (kth_id_equal(&session->id, &beat->id)) {
-        known = given_find(&session->given, beat->list, beat->asked_ms);
+        known = claimed_set_find(&session->given, beat->list, beat->asked_ms);
     }
     bool mine = !session->busy && known < beat->list->count;
     if (mine) session->busy = true;
-    share_unlock(&client->share);
+    shared_engine_unlock(&client->share);
     if (!mine) return;
     client_end_leases(client, beat->list->leases + known, beat->list->count - known, NULL,
                       deadline_ms);

@@ -281,10 +281,10 @@ enum kth_status kth_stats(struct kth_client *client, struct kth_stats *stats_out
     }
     call_release(&call);
     if (status != KTH_OK) return status;
-    share_lock(&client->share);
+    shared_engine_lock(&client->share);
     client->stats_index = found.applied_index;
     client->stats_cluster_id = call.answered_by;
-    share_unlock(&client->share);
+    shared_engine_unlock(&client->share);
     *stats_out = (struct kth_stats){
         .queues = found.queues,
         .sessions = found.sessions,

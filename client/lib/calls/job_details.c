@@ -21,7 +21,7 @@ static void submit(struct wholes *wholes, struct call *call)
     if (wholes->plain) (void)command_drop_traces(&call->command);
     wholes->over[call - wholes->calls] = false;
     wholes->open++;
-    share_submit(&wholes->client->share, &wholes->waiter, call);
+    shared_engine_submit(&wholes->client->share, &wholes->waiter, call);
 }
 
 static void ask(struct wholes *wholes, size_t index, const struct kth_id *id)
@@ -39,7 +39,7 @@ static void ask(struct wholes *wholes, size_t index, const struct kth_id *id)
 /* Blocks until one of those that were asked for is there. */
 static void hear(struct wholes *wholes)
 {
-    struct call *call = share_take(&wholes->client->share, &wholes->waiter);
+    struct call *call = shared_engine_take(&wholes->client->share, &wholes->waiter);
     wholes->open--;
     if (call->status == KTH_ERR_VERSION && command_drop_traces(&call->command)) {
         wholes->plain = true;
@@ -86,9 +86,9 @@ static enum kth_status run(struct wholes *wholes, const struct kth_id *ids, size
     return status;
 }
 
-enum kth_status wholes_get(struct kth_client *client, const struct kth_id *ids, size_t count,
-                           enum kth_status (*take)(void *context, const struct kth_job *job),
-                           void *context)
+enum kth_status job_details_get(struct kth_client *client, const struct kth_id *ids, size_t count,
+                                enum kth_status (*take)(void *context, const struct kth_job *job),
+                                void *context)
 {
     if (!client_begin(client)) return KTH_ERR_MISUSE;
     if (count == 0) return KTH_OK;

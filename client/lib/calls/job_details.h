@@ -7,8 +7,8 @@
 /* Asks for the jobs with these ids, several at a time, and gives each to @take in that order, which may stop it all with
  * another status than KTH_OK. The job is gone after the call. Passes over ids that no job has. Jobs come with their traces, if
  * the cluster knows any. */
-enum kth_status wholes_get(struct kth_client *client, const struct kth_id *ids, size_t count,
-                           enum kth_status (*take)(void *context, const struct kth_job *job),
-                           void *context);
+enum kth_status job_details_get(struct kth_client *client, const struct kth_id *ids, size_t count,
+                                enum kth_status (*take)(void *context, const struct kth_job *job),
+                                void *context);
 
 #endif

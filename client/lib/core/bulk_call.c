@@ -16,8 +16,8 @@ struct part {
 struct run {
     struct kth_client *client;
     struct waiter waiter;
-    const struct many *many;
-    struct part parts[MANY_REQUESTS];
+    const struct bulk_call *many;
+    struct part parts[BULK_CALL_REQUESTS];
     size_t next; /* item */
     uint64_t deadline_ms;
     enum kth_status status;
@@ -52,7 +52,8 @@ static bool is_whole(struct slice body, size_t count)
     return reader_done(&reader);
 }
 
-bool many_take_body(const struct many *many, const size_t *indexes, size_t count, struct slice body)
+bool bulk_call_take_body(const struct bulk_call *many, const size_t *indexes, size_t count,
+                         struct slice body)
 {
     struct reader reader;
     struct item_result result;
@@ -74,7 +75,7 @@ static void take_answer(struct run *run, struct part *part)
         fail_part(run, part, part->call.status, part->call.words);
         return;
     }
-    if (many_take_body(run->many, part->indexes, part->count, part->call.body)) return;
+    if (bulk_call_take_body(run->many, part->indexes, part->count, part->call.body)) return;
     (void)snprintf(words, sizeof words, "the node's answer to %s cannot be read", run->many->what);
     fail_part(run, part, KTH_ERR_UNKNOWN, words);
 }
@@ -82,13 +83,13 @@ static void take_answer(struct run *run, struct part *part)
 /* Gathers the next items and sends them, if there are any. */
 static void begin_part(struct run *run, struct part *part)
 {
-    const struct many *many = run->many;
+    const struct bulk_call *many = run->many;
     size_t bytes = 0;
     part->count = 0;
     for (; run->next < many->count && part->count < many->request_count_max; run->next++) {
         size_t item = many->bytes(many, run->next);
         if (item == 0) continue;
-        if (part->count > 0 && bytes + item > MANY_REQUEST_BYTES) break;
+        if (part->count > 0 && bytes + item > BULK_CALL_REQUEST_BYTES) break;
         bytes += item;
         part->indexes[part->count++] = run->next;
     }
@@ -102,7 +103,7 @@ static void begin_part(struct run *run, struct part *part)
     }
     part->call.deadline_ms = run->deadline_ms;
     part->busy = true;
-    share_submit(&run->client->share, &run->waiter, &part->call);
+    shared_engine_submit(&run->client->share, &run->waiter, &part->call);
 }
 
 /* Returns how many requests are on their way. */
@@ -120,7 +121,7 @@ static size_t begin_parts(struct run *run, size_t part_count)
 /* Blocks until one of the requests is over. */
 static void end_part(struct run *run, size_t part_count)
 {
-    const struct call *call = share_take(&run->client->share, &run->waiter);
+    const struct call *call = shared_engine_take(&run->client->share, &run->waiter);
     for (size_t i = 0; i < part_count; i++) {
         struct part *part = &run->parts[i];
         if (call != &part->call) continue;
@@ -138,7 +139,7 @@ static void fail_rest(struct run *run)
     }
 }
 
-enum kth_status many_run(struct kth_client *client, const struct many *many)
+enum kth_status bulk_call_run(struct kth_client *client, const struct bulk_call *many)
 {
     struct run *run = calloc(1, sizeof *run);
     size_t per_request =
@@ -150,7 +151,7 @@ enum kth_status many_run(struct kth_client *client, const struct many *many)
     waiter_init(&run->waiter);
     run->deadline_ms =
         many->timeout_ms > 0 ? os_now_ms() + many->timeout_ms : client_deadline_ms(client, 0);
-    size_t wanted = many->count == 1 ? 1 : MANY_REQUESTS;
+    size_t wanted = many->count == 1 ? 1 : BULK_CALL_REQUESTS;
     for (; part_count < wanted && per_request > 0; part_count++) {
         struct part *part = &run->parts[part_count];
         call_init(&part->call, KTH_COMMAND_BYTES_MAX);

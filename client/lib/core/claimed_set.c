@@ -18,18 +18,18 @@ static uint64_t hash_of(const struct kth_id *id, uint64_t token)
 
 static int compare(const void *a, const void *b)
 {
-    uint64_t one = ((const struct given_job *)a)->hash;
-    uint64_t other = ((const struct given_job *)b)->hash;
+    uint64_t one = ((const struct claimed_set_job *)a)->hash;
+    uint64_t other = ((const struct claimed_set_job *)b)->hash;
     return (one > other) - (one < other);
 }
 
-void given_release(struct given *given)
+void claimed_set_release(struct claimed_set *given)
 {
     free(given->jobs);
-    *given = (struct given){0};
+    *given = (struct claimed_set){0};
 }
 
-static bool reserve(struct given *given, size_t count)
+static bool reserve(struct claimed_set *given, size_t count)
 {
     size_t capacity = given->capacity == 0 ? CAPACITY_MIN : given->capacity;
     if (count <= given->capacity) return true;
@@ -37,39 +37,42 @@ static bool reserve(struct given *given, size_t count)
     while (capacity < count) {
         capacity *= 2;
     }
-    struct given_job *jobs = realloc(given->jobs, capacity * sizeof *jobs);
+    struct claimed_set_job *jobs = realloc(given->jobs, capacity * sizeof *jobs);
     if (jobs == NULL) return false;
     given->jobs = jobs;
     given->capacity = capacity;
     return true;
 }
 
-void given_add(struct given *given, const struct kth_claimed_list *list, uint64_t now_ms)
+void claimed_set_add(struct claimed_set *given, const struct kth_claimed_list *list,
+                     uint64_t now_ms)
 {
     if (list->count == 0 || given->unsure) return;
     if (!reserve(given, given->count + list->count)) {
-        given_release(given);
+        claimed_set_release(given);
         given->unsure = true;
         return;
     }
     for (size_t i = 0; i < list->count; i++) {
         const struct kth_claimed *job = &list->jobs[i];
-        given->jobs[given->count++] = (struct given_job){hash_of(&job->id, job->token), now_ms};
+        given->jobs[given->count++] =
+            (struct claimed_set_job){hash_of(&job->id, job->token), now_ms};
     }
 }
 
 /* Whoever was unsure begins anew with what is there. */
-static size_t take_all(struct given *given, const struct kth_held_list *held)
+static size_t take_all(struct claimed_set *given, const struct kth_held_list *held)
 {
     given->unsure = !reserve(given, held->count);
     for (size_t i = 0; i < held->count && !given->unsure; i++) {
         const struct kth_held *lease = &held->leases[i];
-        given->jobs[given->count++] = (struct given_job){hash_of(&lease->id, lease->token), 0};
+        given->jobs[given->count++] =
+            (struct claimed_set_job){hash_of(&lease->id, lease->token), 0};
     }
     return held->count;
 }
 
-size_t given_find(struct given *given, struct kth_held_list *held, uint64_t asked_ms)
+size_t claimed_set_find(struct claimed_set *given, struct kth_held_list *held, uint64_t asked_ms)
 {
     size_t known = 0;
     size_t kept = 0;
@@ -77,8 +80,8 @@ size_t given_find(struct given *given, struct kth_held_list *held, uint64_t aske
     if (given->count > 0) qsort(given->jobs, given->count, sizeof *given->jobs, compare);
     for (size_t i = 0; i < held->count; i++) {
         struct kth_held lease = held->leases[i];
-        const struct given_job wanted = {.hash = hash_of(&lease.id, lease.token)};
-        struct given_job *job = NULL;
+        const struct claimed_set_job wanted = {.hash = hash_of(&lease.id, lease.token)};
+        struct claimed_set_job *job = NULL;
         if (given->count > 0) {
             job = bsearch(&wanted, given->jobs, given->count, sizeof wanted, compare);
         }
@@ -88,7 +91,7 @@ size_t given_find(struct given *given, struct kth_held_list *held, uint64_t aske
         held->leases[known++] = lease;
     }
     for (size_t i = 0; i < given->count; i++) {
-        struct given_job job = given->jobs[i];
+        struct claimed_set_job job = given->jobs[i];
         if (job.at_ms < asked_ms) continue;
         if (job.at_ms == HELD) job.at_ms = 0;
         given->jobs[kept++] = job;

@@ -14,25 +14,26 @@
 /* Claimed between two heartbeats; with more of them nobody is sure, and all that is held counts as given. */
 #define GIVEN_MAX 32768u
 
-struct given_job {
+struct claimed_set_job {
     uint64_t hash; /* of id and token */
     uint64_t at_ms;
 };
 
-struct given {
-    struct given_job *jobs;
+struct claimed_set {
+    struct claimed_set_job *jobs;
     size_t count;
     size_t capacity;
     bool unsure; /* some are missing */
 };
 
-void given_release(struct given *given);
+void claimed_set_release(struct claimed_set *given);
 
 /* A claim was answered with @list just now. */
-void given_add(struct given *given, const struct kth_claimed_list *list, uint64_t now_ms);
+void claimed_set_add(struct claimed_set *given, const struct kth_claimed_list *list,
+                     uint64_t now_ms);
 
 /* @held is what a heartbeat that was asked for at @asked_ms found. Moves what was not given to its end, returns how
  * many are before it, and forgets what was given before and is held no more. */
-size_t given_find(struct given *given, struct kth_held_list *held, uint64_t asked_ms);
+size_t claimed_set_find(struct claimed_set *given, struct kth_held_list *held, uint64_t asked_ms);
 
 #endif

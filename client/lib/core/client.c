@@ -64,7 +64,7 @@ static void set_name(struct kth_client *client, const char *name)
 {
     struct slice text = slice_text(name != NULL ? name : program_invocation_short_name);
     if (text.size == 0 || !text_is_printable_utf8(text)) text = slice_text("libkathikon");
-    words_set(client->name, sizeof client->name, text, "libkathikon");
+    safe_text_set(client->name, sizeof client->name, text, "libkathikon");
 }
 
 /* As any library does that reads its environment: who changes it meanwhile has to wait. */
@@ -139,7 +139,7 @@ enum kth_status kth_client_open(const struct kth_client_options *options,
     client->share.calls.dial.get_token = credential_get;
     client->share.calls.dial.token_context = &client->credential;
     client->number = atomic_fetch_add(&client_count, 1) + 1;
-    share_init(&client->share);
+    shared_engine_init(&client->share);
     *client_out = client;
     return KTH_OK;
 }
@@ -168,10 +168,10 @@ void kth_client_close(struct kth_client *client, uint32_t timeout_ms)
     if (client == NULL) return;
     if (home_is_elsewhere(&client->home)) {
         /* What a thread of the parent was changing at the fork stays as it is. */
-        if (!share_drop(&client->share)) return;
+        if (!shared_engine_drop(&client->share)) return;
     } else {
         end_sessions(client, timeout_ms);
-        share_release(&client->share);
+        shared_engine_release(&client->share);
     }
     for (size_t i = 0; i < CLIENT_LANES_MAX; i++) {
         client_session_clear(&client->lanes[i]);
@@ -253,10 +253,10 @@ void client_run_all(struct kth_client *client, struct call *calls, size_t count,
     waiter_init(&waiter);
     for (size_t i = 0; i < count; i++) {
         calls[i].deadline_ms = deadline_ms;
-        share_submit(&client->share, &waiter, &calls[i]);
+        shared_engine_submit(&client->share, &waiter, &calls[i]);
     }
     for (size_t i = 0; i < count; i++) {
-        (void)share_take(&client->share, &waiter);
+        (void)shared_engine_take(&client->share, &waiter);
     }
     waiter_release(&waiter);
 }
@@ -348,7 +348,7 @@ struct client_session *client_lane_take(struct kth_client *client, uint64_t dead
     struct client_session *found = NULL;
     int cancel = 0;
     (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel); /* see shared_engine.c */
-    share_lock(&client->share);
+    shared_engine_lock(&client->share);
     while (found == NULL) {
         found = lane_find(client);
         if (found != NULL || os_now_ms() >= deadline_ms) break;
@@ -357,17 +357,17 @@ struct client_session *client_lane_take(struct kth_client *client, uint64_t dead
                                      CLOCK_MONOTONIC, &until);
     }
     if (found != NULL) found->busy = true;
-    share_unlock(&client->share);
+    shared_engine_unlock(&client->share);
     (void)pthread_setcancelstate(cancel, NULL);
     return found;
 }
 
 void client_lane_put(struct kth_client *client, struct client_session *session)
 {
-    share_lock(&client->share);
+    shared_engine_lock(&client->share);
     session->busy = false;
     (void)pthread_cond_signal(&client->share.lanes_changed);
-    share_unlock(&client->share);
+    shared_engine_unlock(&client->share);
 }
 
 uint32_t client_sign_ms(uint32_t ttl_ms)
@@ -389,7 +389,7 @@ void client_session_claimed(struct client_session *session, enum kth_status stat
     if (status != KTH_OK || list == NULL) return;
     session->claim_no++;
     session->in_doubt = false;
-    given_add(&session->given, list, os_now_ms());
+    claimed_set_add(&session->given, list, os_now_ms());
 }
 
 bool client_session_opened(struct client_session *session, struct slice answer, uint64_t asked_ms)
@@ -431,17 +431,17 @@ enum kth_status client_session_open(struct kth_client *client, struct client_ses
     client_session_encode(client->name, client->session_ttl_ms, session, &call.command);
     enum kth_status status = client_run(client, &call, deadline_ms);
     if (status == KTH_OK) {
-        share_lock(&client->share);
+        shared_engine_lock(&client->share);
         bool same = client_session_opened(session, call.body, now_ms);
-        share_unlock(&client->share);
+        shared_engine_unlock(&client->share);
         if (!same) {
             status = client_fail(client, KTH_ERR_SESSION, "the session had ended");
             client_session_forget(client, session);
         }
     } else {
-        share_lock(&client->share);
+        shared_engine_lock(&client->share);
         client_session_claimed(session, status, NULL);
-        share_unlock(&client->share);
+        shared_engine_unlock(&client->share);
     }
     call_release(&call);
     return status;
@@ -449,7 +449,7 @@ enum kth_status client_session_open(struct kth_client *client, struct client_ses
 
 void client_session_clear(struct client_session *session)
 {
-    given_release(&session->given);
+    claimed_set_release(&session->given);
     *session = (struct client_session){0};
 }
 
@@ -460,16 +460,16 @@ bool client_session_is_known(const struct client_session *session)
 
 void client_session_forget(struct kth_client *client, struct client_session *session)
 {
-    share_lock(&client->share);
+    shared_engine_lock(&client->share);
     client_session_clear(session);
     session->busy = true;
-    share_unlock(&client->share);
+    shared_engine_unlock(&client->share);
 }
 
 void client_session_ended(struct kth_client *client, struct client_session *session,
                           const struct kth_id *id)
 {
-    share_lock(&client->share);
+    shared_engine_lock(&client->share);
     if (!session->busy && kth_id_equal(&session->id, id)) client_session_clear(session);
-    share_unlock(&client->share);
+    shared_engine_unlock(&client->share);
 }

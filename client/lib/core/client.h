@@ -36,7 +36,7 @@ struct client_session {
         sign_ms;       /* the last sign of life: when it was opened, also again, or a heartbeat */
     uint64_t claim_no; /* of the next claim, or of one whose outcome is not known yet */
     bool in_doubt;     /* it is one, or an opening: nobody has heard what the cluster gave */
-    struct given given;
+    struct claimed_set given;
 };
 
 #define HOME_WORDS "the handle was used before fork(): a child opens its own"
@@ -60,7 +60,7 @@ bool home_is_elsewhere(const struct home *home);
 #define CLIENT_PROGRAM "libkathikon " KTH_VERSION /* for the logs of nodes */
 
 struct kth_client {
-    struct share share;
+    struct shared_engine share;
     struct home home;
     uint64_t number; /* no two handles of a process have the same */
     /* Inside share.lock, or of the thread that claims. */
@@ -73,7 +73,7 @@ struct kth_client {
     struct tls *tls; /* NULL: plain TCP */
     struct credential credential;
     _Atomic bool stale;
-    struct spare spare;
+    struct spool_fallback spare;
     char name[KTH_SESSION_NAME_MAX + 1];
 };
 

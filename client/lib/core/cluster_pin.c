@@ -8,9 +8,9 @@
 static bool token_get(void *context, struct token *token_out, struct error *err)
 {
     struct kth_client *client = context;
-    share_lock(&client->share);
+    shared_engine_lock(&client->share);
     bool found = credential_get(&client->credential, token_out, err);
-    share_unlock(&client->share);
+    shared_engine_unlock(&client->share);
     return found;
 }
 
@@ -22,9 +22,9 @@ enum kth_status pin_survey(struct kth_client *client, enum pin_purpose purpose,
                                .tls = client->tls,
                                .get_token = token_get,
                                .token_context = client};
-    share_lock(&client->share);
+    shared_engine_lock(&client->share);
     const struct endpoints endpoints = calls->endpoints;
-    share_unlock(&client->share);
+    shared_engine_unlock(&client->share);
     *survey_out = (struct survey){.count = 0};
     if (endpoints.count == 1) return KTH_OK;
 
@@ -35,26 +35,26 @@ enum kth_status pin_survey(struct kth_client *client, enum pin_purpose purpose,
     if (!survey_run(&endpoints, &model, os_now_ms() + wait_ms, survey_out)) {
         return client_fail(client, KTH_ERR_NOMEM, "no memory to connect to the listed nodes");
     }
-    share_lock(&client->share);
+    shared_engine_lock(&client->share);
     for (uint32_t i = 0; i < survey_out->count; i++) {
         if (survey_out->cluster_ids[i] == 0) endpoints_defer(&calls->endpoints, i);
     }
-    share_unlock(&client->share);
+    shared_engine_unlock(&client->share);
     return KTH_OK;
 }
 
 void pin_set(struct kth_client *client, uint64_t cluster_id)
 {
-    share_lock(&client->share);
+    shared_engine_lock(&client->share);
     client->share.calls.pins = true;
     client->share.calls.pinned_id = cluster_id;
-    share_unlock(&client->share);
+    shared_engine_unlock(&client->share);
 }
 
 uint64_t pin_get(struct kth_client *client)
 {
-    share_lock(&client->share);
+    shared_engine_lock(&client->share);
     uint64_t cluster_id = client->share.calls.pinned_id;
-    share_unlock(&client->share);
+    shared_engine_unlock(&client->share);
     return cluster_id;
 }

@@ -10,14 +10,14 @@
 
 #define AGAIN_MS 10 /* for a poll that nobody can wake, since there was no descriptor */
 
-void share_init(struct share *share)
+void shared_engine_init(struct shared_engine *share)
 {
     share->wake_fd = -1;
     (void)pthread_mutex_init(&share->lock, NULL);
     (void)pthread_cond_init(&share->lanes_changed, NULL);
 }
 
-void share_release(struct share *share)
+void shared_engine_release(struct shared_engine *share)
 {
     KTH_ASSERT(share->driver == NULL);
     KTH_ASSERT(share->asleep == NULL);
@@ -28,7 +28,7 @@ void share_release(struct share *share)
 }
 
 /* Lock and condition are left as they are: to destroy one that others wait for is to wait for them. */
-bool share_drop(struct share *share)
+bool shared_engine_drop(struct shared_engine *share)
 {
     if (pthread_mutex_trylock(&share->lock) != 0) return false;
     calls_drop(&share->calls);
@@ -36,13 +36,13 @@ bool share_drop(struct share *share)
     return true;
 }
 
-void share_lock(struct share *share)
+void shared_engine_lock(struct shared_engine *share)
 {
     int failed = pthread_mutex_lock(&share->lock);
     KTH_ASSERT(failed == 0);
 }
 
-void share_unlock(struct share *share)
+void shared_engine_unlock(struct shared_engine *share)
 {
     int failed = pthread_mutex_unlock(&share->lock);
     KTH_ASSERT(failed == 0);
@@ -68,7 +68,7 @@ static void note_over(struct call *call)
     (void)pthread_cond_signal(&waiter->changed);
 }
 
-static void wake_driver(struct share *share)
+static void wake_driver(struct shared_engine *share)
 {
     if (share->wake_fd >= 0) (void)eventfd_write(share->wake_fd, 1);
 }
@@ -82,13 +82,13 @@ static int cancel_put_off(void)
     return before;
 }
 
-void share_submit(struct share *share, struct waiter *waiter, struct call *call)
+void shared_engine_submit(struct shared_engine *share, struct waiter *waiter, struct call *call)
 {
     short events = 0;
     int cancel = cancel_put_off();
     call->owner = waiter;
     call->done = note_over;
-    share_lock(share);
+    shared_engine_lock(share);
     calls_submit(&share->calls, call);
     if (share->driver != NULL) {
         calls_push(&share->calls);
@@ -97,12 +97,12 @@ void share_submit(struct share *share, struct waiter *waiter, struct call *call)
             wake_driver(share);
         }
     }
-    share_unlock(share);
+    shared_engine_unlock(share);
     (void)pthread_setcancelstate(cancel, NULL);
 }
 
 /* Polls without the lock, until @waiter has a call that is over. */
-static void drive(struct share *share, const struct waiter *waiter)
+static void drive(struct shared_engine *share, const struct waiter *waiter)
 {
     /* Made here, since a child of fork() must not share it with its parent. */
     if (share->wake_fd < 0) share->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
@@ -121,9 +121,9 @@ static void drive(struct share *share, const struct waiter *waiter)
         polled[0].fd = calls_wait_fd(&share->calls, &polled[0].events);
         share->polled_events = polled[0].events;
         share->polled_due_ms = due_ms;
-        share_unlock(share);
+        shared_engine_unlock(share);
         (void)poll(polled, 2, timeout);
-        share_lock(share);
+        shared_engine_lock(share);
         if (polled[1].revents != 0) {
             eventfd_t count = 0;
             (void)eventfd_read(share->wake_fd, &count);
@@ -132,7 +132,7 @@ static void drive(struct share *share, const struct waiter *waiter)
     }
 }
 
-static void sleep_until_called(struct share *share, struct waiter *waiter)
+static void sleep_until_called(struct shared_engine *share, struct waiter *waiter)
 {
     waiter->previous = NULL;
     waiter->next = share->asleep;
@@ -147,10 +147,10 @@ static void sleep_until_called(struct share *share, struct waiter *waiter)
     }
 }
 
-struct call *share_take(struct share *share, struct waiter *waiter)
+struct call *shared_engine_take(struct shared_engine *share, struct waiter *waiter)
 {
     int cancel = cancel_put_off();
-    share_lock(share);
+    shared_engine_lock(share);
     while (waiter->over.first == NULL) {
         if (share->driver != NULL) {
             sleep_until_called(share, waiter);
@@ -166,7 +166,7 @@ struct call *share_take(struct share *share, struct waiter *waiter)
     }
     struct call *call = waiter->over.first;
     call_list_remove(&waiter->over, call);
-    share_unlock(share);
+    shared_engine_unlock(share);
     (void)pthread_setcancelstate(cancel, NULL);
     return call;
 }

@@ -19,7 +19,7 @@ struct waiter {
     struct waiter *previous;
 };
 
-struct share {
+struct shared_engine {
     pthread_mutex_t lock; /* of all below, and of the sessions that the handle keeps */
     pthread_cond_t lanes_changed;
     struct calls calls;
@@ -35,26 +35,26 @@ struct share {
 };
 
 /* Requires: share->calls.endpoints was read, and calls_init() called. */
-void share_init(struct share *share);
+void shared_engine_init(struct shared_engine *share);
 
 /* Requires: no call is open, no thread inside. */
-void share_release(struct share *share);
+void shared_engine_release(struct shared_engine *share);
 
 /* In a child of fork() whose parent uses @share: closes this process's descriptors and frees its memory; no node
  * hears of it. False: a thread of the parent was inside at the fork, and nothing was done. */
-bool share_drop(struct share *share) __attribute__((warn_unused_result));
+bool shared_engine_drop(struct shared_engine *share) __attribute__((warn_unused_result));
 
-void share_lock(struct share *share);
-void share_unlock(struct share *share);
+void shared_engine_lock(struct shared_engine *share);
+void shared_engine_unlock(struct shared_engine *share);
 
 void waiter_init(struct waiter *waiter);
 void waiter_release(struct waiter *waiter); /* requires: all that was submitted was taken */
 
-/* Puts @call on its way; it is this engine's until share_take() gives it back. Sets its owner and done. */
-void share_submit(struct share *share, struct waiter *waiter, struct call *call);
+/* Puts @call on its way; it is this engine's until shared_engine_take() gives it back. Sets its owner and done. */
+void shared_engine_submit(struct shared_engine *share, struct waiter *waiter, struct call *call);
 
 /* Blocks until one of the calls that were submitted with @waiter is over, and returns it. Requires: one
  * is on its way or was not taken yet. */
-struct call *share_take(struct share *share, struct waiter *waiter);
+struct call *shared_engine_take(struct shared_engine *share, struct waiter *waiter);
 
 #endif

@@ -55,11 +55,11 @@ static bool has_no_room(enum kth_status status)
     return status == KTH_ERR_MEMORY || status == KTH_ERR_NOSPACE;
 }
 
-enum kth_status spare_enqueue(struct kth_client *client, struct kth_new_job *jobs,
-                              struct many *many)
+enum kth_status spool_fallback_enqueue(struct kth_client *client, struct kth_new_job *jobs,
+                                       struct bulk_call *many)
 {
     struct error err;
-    struct spare *spare = &client->spare;
+    struct spool_fallback *spare = &client->spare;
     uint64_t now_ms = os_now_ms();
     uint64_t try_ms = atomic_load(&spare->try_ms);
     times_fix(jobs, many->count);
@@ -71,7 +71,7 @@ enum kth_status spare_enqueue(struct kth_client *client, struct kth_new_job *job
         atomic_store(&spare->try_ms, now_ms + 2 * TRY_MS); /* the other threads spool meanwhile */
         many->timeout_ms = TRY_MS;
     }
-    enum kth_status status = many_run(client, many);
+    enum kth_status status = bulk_call_run(client, many);
     atomic_store(&spare->try_ms, is_away(status) ? os_now_ms() + TRY_MS : 0);
     if (status != KTH_OK && !is_away(status) && !has_no_room(status)) return status;
     if (spool_jobs(spare->folder, jobs, many->count, &err) != KTH_OK) {

@@ -4,16 +4,16 @@
 
 #include <kathikon/kathikon.h>
 
-struct many;
+struct bulk_call;
 
-struct spare {
+struct spool_fallback {
     bool is_set;
     int folder;
     _Atomic uint64_t try_ms; /* when the cluster is asked again; 0: it has answered */
 };
 
-/* As many_run() for @jobs, which are the items of @many; jobs without an answer are spooled. */
-enum kth_status spare_enqueue(struct kth_client *client, struct kth_new_job *jobs,
-                              struct many *many);
+/* As bulk_call_run() for @jobs, which are the items of @many; jobs without an answer are spooled. */
+enum kth_status spool_fallback_enqueue(struct kth_client *client, struct kth_new_job *jobs,
+                                       struct bulk_call *many);
 
 #endif

@@ -45,13 +45,13 @@ void worker_keeper_init(struct worker_keeper *keeper, const struct kth_worker_op
 /* The worker's user, not the one of the environment or of the tool's configuration. */
 static void set_user(struct worker_keeper *keeper, struct kth_client *client)
 {
-    share_lock(&client->share);
+    shared_engine_lock(&client->share);
     const struct credential *user = &client->credential;
     set(keeper, "KATHIKON_CONFIG", slice_text("/dev/null"));
     set(keeper, "KATHIKON_TOKEN", slice_text(""));
     set(keeper, "KATHIKON_TOKEN_FILE", slice_text(user->file == NULL ? "" : user->file));
     set(keeper, "KATHIKON_USER_TOKEN", token_slice(&user->token));
-    share_unlock(&client->share);
+    shared_engine_unlock(&client->share);
 }
 
 static void forget_settings(struct worker_keeper *keeper)
@@ -102,11 +102,11 @@ void worker_keeper_tell(struct kth_worker *worker)
     struct kth_id sessions[CLIENT_LANES_MAX];
     size_t count = 0;
     if (keeper->socket < 0) return;
-    share_lock(&client->share);
+    shared_engine_lock(&client->share);
     for (size_t i = 0; i < CLIENT_LANES_MAX; i++) {
         if (client->lanes[i].open) sessions[count++] = client->lanes[i].id;
     }
-    share_unlock(&client->share);
+    shared_engine_unlock(&client->share);
     size_t size = count * sizeof *sessions;
     if (count == keeper->told_count && memcmp(sessions, keeper->told, size) == 0) return;
     memcpy(keeper->told, sessions, size);

@@ -185,14 +185,14 @@ static enum kth_status report_once(struct kth_task *task, char *reason, size_t r
 {
     struct waiter waiter;
     struct call call;
-    struct share *share = &task->worker->client->share;
+    struct shared_engine *share = &task->worker->client->share;
     waiter_init(&waiter);
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     encode_report(task, &call.command);
     call.deadline_ms = os_now_ms() + REPORT_MS;
-    share_submit(share, &waiter, &call);
+    shared_engine_submit(share, &waiter, &call);
     leave_place(task); /* the next claim follows the report without waiting for its answer */
-    (void)share_take(share, &waiter);
+    (void)shared_engine_take(share, &waiter);
     enum kth_status status = call.status;
     (void)snprintf(reason, reason_size, "its outcome was refused: %.200s", call.words);
     if (worker_is_open(status)) worker_tell_away(task->worker, "report", call.words);

@@ -66,7 +66,7 @@ static void answer(struct replica *r, struct proposal *proposal, enum kth_status
     uint64_t before = fsm_steps(r->fsm);
     buffer_clear(result);
     if (status == KTH_OK) {
-        fsm_query(r->fsm, query_of(proposal), proposal->sight, result);
+        fsm_query(r->fsm, query_of(proposal), proposal->visible, result);
         if (result->failed) status = KTH_ERR_NOMEM;
     }
     reads_count(r, line, fsm_steps(r->fsm) - before, result->size);
@@ -135,7 +135,7 @@ static bool hold(struct replica *r, struct proposal *proposal, enum kth_status *
     if (command_decode(query_of(proposal), &query, NULL) != KTH_OK) return false;
     if (due->due_ms == 0) due->due_ms = r->now.mono_ms + command_wait_ms(&query);
     if (r->now.mono_ms >= due->due_ms) return false;
-    if (!fsm_query_waits(r->fsm, &query, proposal->sight, &cursor)) return false;
+    if (!fsm_query_waits(r->fsm, &query, proposal->visible, &cursor)) return false;
     if (type == QUERY_EVENTS) query_events_move(proposal->own.copy, cursor);
     if (type == QUERY_EVENTS &&
         cursor < fsm_event_last(r->fsm)) { /* that was enough for one look */

@@ -49,7 +49,7 @@ static void finish(struct replica *r, enum kth_status status, const char *format
     r->changes.now.action = 0;
     r->changes.now.address[0] = '\0';
     r->taking.wanted = false;
-    if (met) neighbours_follow(r); /* it may be none of ours */
+    if (met) peer_table_update(r); /* it may be none of ours */
     if (asker != NULL) answer(r, asker, status, text);
 }
 
@@ -62,12 +62,12 @@ static void answer_list(struct proposal_list *list, enum kth_status status)
     }
 }
 
-void changes_answer_all(struct replica *r, enum kth_status status)
+void admin_requests_answer_all(struct replica *r, enum kth_status status)
 {
     r->changes.now.action = 0;
     if (r->changes.now.address[0] != '\0') {
         r->changes.now.address[0] = '\0';
-        neighbours_follow(r);
+        peer_table_update(r);
     }
     answer_list(&r->changes.now.asker, status);
     answer_list(&r->changes.asked, status);
@@ -81,7 +81,7 @@ static void forget(struct proposal_list *list)
     }
 }
 
-void changes_forget_all(struct replica *r)
+void admin_requests_forget_all(struct replica *r)
 {
     forget(&r->changes.now.asker);
     forget(&r->changes.asked);
@@ -110,7 +110,7 @@ static void on_transferred(void *context, enum kth_status status)
 static void transfer(struct replica *r)
 {
     uint64_t id = r->changes.now.id;
-    const struct member *member = members_look(&r->members, id);
+    const struct member *member = members_find_const(&r->members, id);
     if (r->hand_over.done == on_transferred) return; /* it will tell */
     if (r->hand_over.done != NULL) {
         finish(r, KTH_ERR_SHUTDOWN, "the node that leads is stopping: ask again");
@@ -157,8 +157,8 @@ static void on_stepped_aside(void *context, enum kth_status status)
 /* True once member change->id is out of the way of what follows. */
 static bool take_out(struct replica *r)
 {
-    struct change *change = &r->changes.now;
-    const struct member *member = members_look(&r->members, change->id);
+    struct admin_request *change = &r->changes.now;
+    const struct member *member = members_find_const(&r->members, change->id);
     if (member == NULL) return r->raft.configuration_uncommitted_index == 0;
     if (member->voter && members_voters(&r->members) == 1) {
         finish(r, KTH_ERR_STATE, "node %llu is the only voter: add another one first",
@@ -176,7 +176,7 @@ static bool take_out(struct replica *r)
 /* The node that is to be added, if it is there and nothing speaks against it. */
 static const struct peer *meet(struct replica *r)
 {
-    struct change *change = &r->changes.now;
+    struct admin_request *change = &r->changes.now;
     const struct peer *peer = replica_peer(r, change->id);
     if (!r->has_port) {
         finish(r, KTH_ERR_REFUSED,
@@ -213,7 +213,7 @@ static void standby_note(struct replica *r, uint64_t id, bool stays)
 
 static void bring_in(struct replica *r)
 {
-    struct change *change = &r->changes.now;
+    struct admin_request *change = &r->changes.now;
     const struct peer *peer = meet(r);
     if (peer == NULL) return;
     if (r->members.count == REPLICA_MEMBERS_MAX) {
@@ -232,8 +232,8 @@ static void bring_in(struct replica *r)
 
 static void add(struct replica *r)
 {
-    struct change *change = &r->changes.now;
-    const struct member *member = members_look(&r->members, change->id);
+    struct admin_request *change = &r->changes.now;
+    const struct member *member = members_find_const(&r->members, change->id);
     if (member == NULL) {
         bring_in(r);
     } else if (strcmp(member->address, change->address) != 0) {
@@ -248,8 +248,8 @@ static void add(struct replica *r)
  * out: if the lead changes just then, a standby comes in as a node that gets a vote. */
 static void replace(struct replica *r)
 {
-    struct change *change = &r->changes.now;
-    const struct member *member = members_look(&r->members, change->id);
+    struct admin_request *change = &r->changes.now;
+    const struct member *member = members_find_const(&r->members, change->id);
     if (change->address[0] == '\0') {
         finish(r, KTH_ERR_NOT_FOUND, "node %llu is no member: to add it, its address is needed",
                (unsigned long long)change->id);
@@ -276,7 +276,7 @@ static void replace(struct replica *r)
 
 static bool wants_rebuilding(const struct replica *r, const struct peer *peer)
 {
-    const struct member *member = members_look(&r->members, peer->id);
+    const struct member *member = members_find_const(&r->members, peer->id);
     if (!peer->heard || (peer->heard_flags & PEER_HELLO_REJOIN) == 0) return false;
     return member == NULL || peer->heard_instance != member->instance;
 }
@@ -300,7 +300,7 @@ static void replace_who_asks(struct replica *r)
     }
     if (next == NULL) return;
     r->changes.rebuilt_last = next->id;
-    r->changes.now = (struct change){
+    r->changes.now = (struct admin_request){
         .action = CLUSTER_REPLACE,
         .id = next->id,
         .deadline_ms = r->now.mono_ms + CHANGE_MS,
@@ -308,7 +308,7 @@ static void replace_who_asks(struct replica *r)
     memcpy(r->changes.now.address, next->address, sizeof(next->address));
 }
 
-void changes_refused(struct replica *r, uint64_t from, const struct error *why)
+void admin_requests_refused(struct replica *r, uint64_t from, const struct error *why)
 {
     if (r->changes.now.address[0] == '\0' || r->changes.now.id != from) return;
     r->changes.now.why = *why;
@@ -319,8 +319,8 @@ void changes_refused(struct replica *r, uint64_t from, const struct error *why)
 /* A vote comes by itself once the member may have it: see membership_promote(). */
 static void give_role(struct replica *r, bool voter)
 {
-    struct change *change = &r->changes.now;
-    const struct member *member = members_look(&r->members, change->id);
+    struct admin_request *change = &r->changes.now;
+    const struct member *member = members_find_const(&r->members, change->id);
     if (member == NULL) {
         finish(r, KTH_ERR_NOT_FOUND, "node %llu is no member of the cluster",
                (unsigned long long)change->id);
@@ -343,7 +343,7 @@ static void give_role(struct replica *r, bool voter)
 
 static void snapshot(struct replica *r)
 {
-    struct change *change = &r->changes.now;
+    struct admin_request *change = &r->changes.now;
     if (r->snapshot.index >= change->index) {
         r->taking.wanted = false;
         /* Whoever was told that it is being written asks again. */
@@ -396,7 +396,7 @@ static const char *action_text(uint8_t action)
 
 static void begin(struct replica *r, struct proposal *proposal)
 {
-    struct change *change = &r->changes.now;
+    struct admin_request *change = &r->changes.now;
     struct command command;
     const char *why = "";
     struct slice query = slice_of(proposal->own.copy, proposal->own.copy_size);
@@ -415,7 +415,7 @@ static void begin(struct replica *r, struct proposal *proposal)
     }
     bool is_same =
         change->action == CLUSTER_SNAPSHOT && command.query_change.action == CLUSTER_SNAPSHOT;
-    *change = (struct change){
+    *change = (struct admin_request){
         .action = command.query_change.action,
         .id = command.query_change.id,
         .index = is_same ? change->index : r->applied_index,
@@ -424,7 +424,7 @@ static void begin(struct replica *r, struct proposal *proposal)
         .deadline_ms = r->now.mono_ms + CHANGE_MS,
     };
     struct slice address = command.query_change.address;
-    const struct member *member = members_look(&r->members, change->id);
+    const struct member *member = members_find_const(&r->members, change->id);
     if (address.size > 0) {
         memcpy(change->address, address.data, address.size); /* the decoder knows the limit */
     } else if (change->action == CLUSTER_REPLACE && member != NULL) {
@@ -434,7 +434,7 @@ static void begin(struct replica *r, struct proposal *proposal)
         r->taking.again_ms = r->taking.failed_ms = 0;
     }
     proposal_list_add(&change->asker, proposal);
-    neighbours_follow(r);
+    peer_table_update(r);
 }
 
 static void go_on(struct replica *r)
@@ -456,7 +456,7 @@ static void go_on(struct replica *r)
     }
 }
 
-void changes_run(struct replica *r)
+void admin_requests_run(struct replica *r)
 {
     struct proposal *proposal;
     if (!replica_is_leader(r)) {
@@ -464,7 +464,7 @@ void changes_run(struct replica *r)
         if (r->changes.now.action == CLUSTER_TRANSFER) {
             answer_list(&r->changes.asked, KTH_ERR_NOT_LEADER);
         } else {
-            changes_answer_all(r, KTH_ERR_NOT_LEADER);
+            admin_requests_answer_all(r, KTH_ERR_NOT_LEADER);
         }
     }
     while ((proposal = proposal_list_take(&r->changes.asked)) != NULL) {

@@ -8,7 +8,7 @@
 struct replica;
 
 /* What was asked for, and is not done yet. */
-struct change {
+struct admin_request {
     uint8_t action; /* enum cluster_action; 0: nothing */
     uint64_t id;
     uint64_t index;                           /* of the last entry applied when it was asked for */
@@ -20,17 +20,17 @@ struct change {
     struct proposal_list asker; /* one, or none if it has gone */
 };
 
-struct changes {
-    struct change now;
+struct admin_requests {
+    struct admin_request now;
     struct proposal_list asked;     /* not looked at yet */
     uint64_t standbys[MEMBERS_MAX]; /* taken out to be rebuilt, and to stay so; 0: none */
     uint64_t rebuilt_last;          /* of the nodes that ask for it: whose turn was last */
 };
 
-void changes_run(struct replica *r);
-void changes_answer_all(struct replica *r, enum kth_status status);
-void changes_forget_all(struct replica *r); /* answers nobody */
+void admin_requests_run(struct replica *r);
+void admin_requests_answer_all(struct replica *r, enum kth_status status);
+void admin_requests_forget_all(struct replica *r); /* answers nobody */
 /* A node said hello that cannot be taken, which may be the one that is being added. */
-void changes_refused(struct replica *r, uint64_t from, const struct error *why);
+void admin_requests_refused(struct replica *r, uint64_t from, const struct error *why);
 
 #endif

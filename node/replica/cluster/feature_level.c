@@ -8,20 +8,20 @@
 #define LEVEL_SHIFT 8u
 #define LEVEL_FIRST 1u
 
-uint16_t levels_tell(const struct replica *r, uint16_t features)
+uint16_t feature_level_send(const struct replica *r, uint16_t features)
 {
     uint64_t level = fsm_level_known(r->fsm);
     KTH_ASSERT(level < 1u << LEVEL_SHIFT);
     return (uint16_t)(features | level << LEVEL_SHIFT);
 }
 
-void levels_hear(struct peer *peer, uint16_t features)
+void feature_level_receive(struct peer *peer, uint16_t features)
 {
     uint32_t level = features >> LEVEL_SHIFT;
     peer->level_known = (uint8_t)(level == 0 ? LEVEL_FIRST : level);
 }
 
-void levels_lead(struct replica *r)
+void feature_level_lead(struct replica *r)
 {
     r->levels.noted = r->levels.begun = 0;
     for (uint32_t i = 0; i < r->peer_count; i++) {
@@ -29,7 +29,7 @@ void levels_lead(struct replica *r)
     }
 }
 
-void levels_found(struct replica *r)
+void feature_level_bootstrap(struct replica *r)
 {
     uint32_t level = (uint32_t)fsm_level_known(r->fsm);
     if (!r->levels.founds || fsm_applied_index(r->fsm) > 0 || level <= fsm_level(r->fsm)) return;
@@ -44,13 +44,13 @@ void levels_found(struct replica *r)
     buffer_release(&command);
 }
 
-uint64_t levels_ahead(const struct replica *r)
+uint64_t feature_level_ahead(const struct replica *r)
 {
     uint64_t level = fsm_level(r->fsm);
     return level > r->levels.begun ? level : r->levels.begun;
 }
 
-uint32_t levels_possible(const struct replica *r)
+uint32_t feature_level_possible(const struct replica *r)
 {
     uint64_t lowest = r->ready ? fsm_level_known(r->fsm) : 0;
     for (uint32_t i = 0; i < r->members.count && lowest > 0; i++) {
@@ -64,14 +64,15 @@ uint32_t levels_possible(const struct replica *r)
     return (uint32_t)lowest;
 }
 
-void levels_look(struct replica *r)
+void feature_level_look(struct replica *r)
 {
     if (fsm_level(r->fsm) >= r->levels.begun) r->levels.begun = 0;
-    uint32_t level = levels_possible(r);
+    uint32_t level = feature_level_possible(r);
     if (level <= r->levels.noted || level <= fsm_level(r->fsm)) return;
     r->levels.noted = level;
-    replica_note(r, 2,
-                 "event=upgrade_possible level=%u text=\"all nodes know feature level %u, and the "
-                 "cluster works at %llu: kathikon cluster upgrade switches on what is new\"",
-                 level, level, (unsigned long long)fsm_level(r->fsm));
+    replica_log_event(
+        r, 2,
+        "event=upgrade_possible level=%u text=\"all nodes know feature level %u, and the "
+        "cluster works at %llu: kathikon cluster upgrade switches on what is new\"",
+        level, level, (unsigned long long)fsm_level(r->fsm));
 }

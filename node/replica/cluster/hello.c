@@ -8,8 +8,8 @@
 
 void replica_hello_fill(struct replica *r, struct peer_hello *hello)
 {
-    uint8_t membership = founding_membership(&r->founding);
-    const struct member *to = members_look(&r->committed, hello->to);
+    uint8_t membership = bootstrap_membership(&r->founding);
+    const struct member *to = members_find_const(&r->committed, hello->to);
     hello->from = r->options.id;
     hello->membership = membership;
     hello->cluster_id = membership == PEER_MEMBER_NEW ? 0 : r->founding.cluster_id;
@@ -25,34 +25,35 @@ void replica_hello_fill(struct replica *r, struct peer_hello *hello)
         hello->flags |= PEER_HELLO_KNOWN;
         hello->to_instance = to->instance;
     }
-    behind_tell(r, hello);
+    node_fence_fill_hello(r, hello);
 }
 
 static void clock_compare(struct replica *r, struct peer *peer, uint64_t wall_ms)
 {
     uint64_t own = r->now.wall_ms;
     uint64_t apart = own > wall_ms ? own - wall_ms : wall_ms - own;
-    bool far = apart > WALL_APART_MS;
+    bool far = apart > CLOCK_SKEW_MS_MAX;
     peer->wall_ahead_ms = (int64_t)(wall_ms - r->now.mono_ms);
     peer->wall_heard_ms = r->now.mono_ms;
     if (far == peer->clock_far) return;
     peer->clock_far = far;
-    replica_note(r, far ? 1 : 2, "%s peer=%llu apart_ms=%llu",
-                 far ? "event=clocks_far_apart" : "event=clocks_agree",
-                 (unsigned long long)peer->id, (unsigned long long)apart);
+    replica_log_event(r, far ? 1 : 2, "%s peer=%llu apart_ms=%llu",
+                      far ? "event=clocks_far_apart" : "event=clocks_agree",
+                      (unsigned long long)peer->id, (unsigned long long)apart);
 }
 
 uint64_t replica_wall_ms(const struct replica *r)
 {
-    int64_t ahead_ms[WALL_MAX];
+    int64_t ahead_ms[CLOCK_SAMPLES_MAX];
     uint32_t count = 0;
-    for (uint32_t i = 0; i < r->peer_count && count < WALL_MAX - 1; i++) {
+    for (uint32_t i = 0; i < r->peer_count && count < CLOCK_SAMPLES_MAX - 1; i++) {
         const struct peer *peer = &r->peers[i];
         bool told =
-            peer->wall_heard_ms != 0 && r->now.mono_ms - peer->wall_heard_ms <= WALL_KEPT_MS;
+            peer->wall_heard_ms != 0 && r->now.mono_ms - peer->wall_heard_ms <= CLOCK_SAMPLE_TTL_MS;
         if (peer->voter && told) ahead_ms[count++] = peer->wall_ahead_ms;
     }
-    return wall_now_ms(&r->wall, ahead_ms, count, members_voters(&r->members), r->now.mono_ms);
+    return majority_clock_now_ms(&r->wall, ahead_ms, count, members_voters(&r->members),
+                                 r->now.mono_ms);
 }
 
 /* ---- What a hello says of us ---- */
@@ -62,12 +63,13 @@ static void hear_of_removal(struct replica *r, const struct peer_hello *hello)
 {
     bool known = (hello->flags & PEER_HELLO_KNOWN) != 0 && hello->to_instance == r->instance;
     if (known || r->removed || hello->committed <= r->members_index) return;
-    if (members_look(&r->members, r->options.id) == NULL) return; /* it is being added */
+    if (members_find_const(&r->members, r->options.id) == NULL) return; /* it is being added */
     r->removed = true;
     r->members_stale = true; /* it stops to bother the others */
-    replica_note(r, 1,
-                 "event=removed text=\"this node is no member of its cluster any more: stop it; "
-                 "to bring it back, run kathikon cluster add\"");
+    replica_log_event(
+        r, 1,
+        "event=removed text=\"this node is no member of its cluster any more: stop it; "
+        "to bring it back, run kathikon cluster add\"");
     if (r->options.on_role != NULL) r->options.on_role(r->options.context);
 }
 
@@ -76,9 +78,9 @@ static void hear_of_invitation(struct replica *r, const struct peer_hello *hello
 {
     if (hello->membership != PEER_MEMBER_FULL || (hello->flags & PEER_HELLO_KNOWN) == 0) return;
     if (r->instance != 0 && hello->to_instance == r->instance) {
-        founding_invited(&r->founding, hello->cluster_id);
+        bootstrap_invited(&r->founding, hello->cluster_id);
     } else {
-        founding_emptied(&r->founding);
+        bootstrap_emptied(&r->founding);
     }
 }
 
@@ -91,7 +93,7 @@ static enum kth_status check_cluster(const struct replica *r, const struct peer_
         return error_set(why, KTH_ERR_REFUSED, "it wants node %llu, and this is node %llu",
                          (unsigned long long)hello->to, (unsigned long long)r->options.id);
     }
-    if (hello->cluster_id == 0 || r->founding.state == FOUNDING_NEW) return KTH_OK;
+    if (hello->cluster_id == 0 || r->founding.state == BOOTSTRAP_NEW) return KTH_OK;
     if (hello->cluster_id == r->founding.cluster_id) return KTH_OK;
     return error_set(why, KTH_ERR_REFUSED,
                      "node %llu belongs to cluster %016llx, and this is cluster %016llx",
@@ -132,10 +134,10 @@ static void remember(struct replica *r, struct peer *peer, const struct peer_hel
 bool replica_hello_check(struct replica *r, const struct peer_hello *hello, struct error *why)
 {
     struct peer *peer = replica_peer(r, hello->from);
-    bool is_new = r->founding.state == FOUNDING_NEW;
-    if (behind_hear(r, hello, why)) return false;
+    bool is_new = r->founding.state == BOOTSTRAP_NEW;
+    if (node_fence_on_hello(r, hello, why)) return false;
     if (check_cluster(r, hello, why) != KTH_OK) {
-        changes_refused(r, hello->from, why);
+        admin_requests_refused(r, hello->from, why);
         return false;
     }
     if (is_new) {
@@ -150,9 +152,9 @@ bool replica_hello_check(struct replica *r, const struct peer_hello *hello, stru
                         (unsigned long long)hello->from);
         return false;
     }
-    if (peer == NULL) peer = neighbours_invite(r, hello);
+    if (peer == NULL) peer = peer_table_add_guest(r, hello);
     if (peer == NULL) return true; /* it may talk, and is not answered */
     remember(r, peer, hello);
-    founding_hello(&r->founding, peer->id, hello->membership, hello->cluster_id);
+    bootstrap_hello(&r->founding, peer->id, hello->membership, hello->cluster_id);
     return true;
 }

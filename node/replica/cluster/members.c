@@ -14,7 +14,7 @@
 _Static_assert(MEMBERS_MAX <= PEER_SERVERS_MAX, "nodes tell each other of all members");
 _Static_assert(KTH_MEMBER_ADDRESS_MAX + 1 + INSTANCE_DIGITS <= PEER_ADDRESS_MAX, "both fit");
 
-const struct member *members_look(const struct members *members, uint64_t id)
+const struct member *members_find_const(const struct members *members, uint64_t id)
 {
     for (uint32_t i = 0; i < members->count; i++) {
         if (members->at[i].id == id) return &members->at[i];
@@ -24,7 +24,7 @@ const struct member *members_look(const struct members *members, uint64_t id)
 
 struct member *members_find(struct members *members, uint64_t id)
 {
-    const struct member *found = members_look(members, id);
+    const struct member *found = members_find_const(members, id);
     return found == NULL ? NULL : &members->at[found - members->at];
 }
 
@@ -40,13 +40,13 @@ uint32_t members_voters(const struct members *members)
 void members_add(struct members *members, const struct member *member)
 {
     KTH_ASSERT(members->count < MEMBERS_MAX);
-    KTH_ASSERT(members_look(members, member->id) == NULL);
+    KTH_ASSERT(members_find_const(members, member->id) == NULL);
     members->at[members->count++] = *member;
 }
 
 void members_remove(struct members *members, uint64_t id)
 {
-    const struct member *member = members_look(members, id);
+    const struct member *member = members_find_const(members, id);
     KTH_ASSERT(member != NULL);
     size_t at = (size_t)(member - members->at);
     members->count--;

@@ -33,7 +33,7 @@ struct members {
 
 /* NULL: it is none. */
 struct member *members_find(struct members *members, uint64_t id);
-const struct member *members_look(const struct members *members, uint64_t id);
+const struct member *members_find_const(const struct members *members, uint64_t id);
 uint32_t members_voters(const struct members *members);
 
 /* Requires: there is room, and no member has its id. */

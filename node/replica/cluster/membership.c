@@ -22,7 +22,7 @@ static bool entry_submit(struct replica *r, enum raft_entry_type type, void *byt
     uint64_t index = raft_last_index(&r->raft) + 1;
     event.submit.entries = &entry;
     event.submit.n = 1;
-    if (!space_for_entries(r, size, 1)) {
+    if (!capacity_for_entries(r, size, 1)) {
         raft_free(bytes);
         return false;
     }
@@ -113,7 +113,7 @@ enum kth_status membership_submit(struct replica *r, struct members *next)
     enum kth_status status = members_encode(next, &bytes);
     if (status != KTH_OK) return status;
     if (!entry_submit(r, RAFT_CHANGE, bytes.base, bytes.len)) return KTH_ERR_NOSPACE;
-    neighbours_follow_log(r); /* so that the new one is heard of at once */
+    peer_table_update_log(r); /* so that the new one is heard of at once */
     return KTH_OK;
 }
 
@@ -146,7 +146,8 @@ void membership_promote(struct replica *r)
         struct members next = r->members;
         next.at[i].voter = true;
         if (membership_submit(r, &next) == KTH_OK) {
-            replica_note(r, 2, "event=member_promoted peer=%llu", (unsigned long long)peer->id);
+            replica_log_event(r, 2, "event=member_promoted peer=%llu",
+                              (unsigned long long)peer->id);
         }
         return;
     }

@@ -9,9 +9,9 @@ bool replica_is_left_behind(const struct replica *r)
     return r->behind.by != 0;
 }
 
-void behind_recall(struct replica *r, uint64_t by)
+void node_fence_load(struct replica *r, uint64_t by)
 {
-    r->behind = (struct behind){.by = by, .kept = true};
+    r->behind = (struct node_fence){.by = by, .kept = true};
 }
 
 /* ---- Whom to believe ---- */
@@ -19,7 +19,7 @@ void behind_recall(struct replica *r, uint64_t by)
 /* True if who answers is the member that this node has called, with the folder that it knows. */
 static bool is_member(struct replica *r, const struct peer_hello *hello)
 {
-    const struct member *member = members_look(&r->members, hello->from);
+    const struct member *member = members_find_const(&r->members, hello->from);
     const struct peer *peer = replica_peer(r, hello->from);
     if (!hello->answers || member == NULL || peer == NULL) return false;
     /* One that is being replaced is called elsewhere. */
@@ -28,7 +28,7 @@ static bool is_member(struct replica *r, const struct peer_hello *hello)
 
 static bool is_over(struct replica *r, const struct peer_hello *hello)
 {
-    if (r->founding.state != FOUNDING_DONE || hello->membership != PEER_MEMBER_FULL) return false;
+    if (r->founding.state != BOOTSTRAP_DONE || hello->membership != PEER_MEMBER_FULL) return false;
     if (!cluster_id_is_after(hello->cluster_id, r->founding.cluster_id)) return false;
     if (!is_member(r, hello)) return false;
     /* The cluster that was forced has no folder of ours. Who knows ours was left behind, too. */
@@ -36,13 +36,14 @@ static bool is_over(struct replica *r, const struct peer_hello *hello)
     return !hearsay || hello->configuration >= r->members_index;
 }
 
-bool behind_hear(struct replica *r, const struct peer_hello *hello, struct error *why)
+bool node_fence_on_hello(struct replica *r, const struct peer_hello *hello, struct error *why)
 {
-    struct behind *behind = &r->behind;
-    if (behind->by == 0 && is_over(r, hello)) *behind = (struct behind){.by = hello->cluster_id};
+    struct node_fence *behind = &r->behind;
+    if (behind->by == 0 && is_over(r, hello))
+        *behind = (struct node_fence){.by = hello->cluster_id};
     if (behind->by == 0) return false;
     bool is_old_peer = hello->cluster_id == r->founding.cluster_id &&
-                       members_look(&r->committed, hello->from) != NULL;
+                       members_find_const(&r->committed, hello->from) != NULL;
     behind->asker = is_old_peer ? hello->from : 0;
     (void)error_set(why, KTH_ERR_REFUSED,
                     "this node was left behind: cluster %016llx was forced out of its own",
@@ -50,7 +51,7 @@ bool behind_hear(struct replica *r, const struct peer_hello *hello, struct error
     return true;
 }
 
-void behind_tell(const struct replica *r, struct peer_hello *hello)
+void node_fence_fill_hello(const struct replica *r, struct peer_hello *hello)
 {
     if (r->behind.by != 0 && hello->to == r->behind.asker) hello->cluster_id = r->behind.by;
 }
@@ -61,7 +62,7 @@ static void keep(struct replica *r)
 {
     struct error err;
     if (r->now.mono_ms < r->behind.again_ms) return;
-    enum kth_status status = found_store(r, false, &err);
+    enum kth_status status = bootstrap_driver_store(r, false, &err);
     if (status == KTH_ERR_NOSPACE) {
         /* It is left behind all the same, and hears so again after a restart. */
         r->behind.again_ms = r->now.mono_ms + AGAIN_MS;
@@ -75,7 +76,7 @@ static void keep(struct replica *r)
 static void enter(struct replica *r)
 {
     r->behind.entered = true;
-    replica_note(
+    replica_log_event(
         r, 1,
         "event=left_behind cluster=%016llx by=%016llx text=\"another node was made a new "
         "cluster, and this one is over: this node neither votes nor serves. Bring its "
@@ -86,11 +87,11 @@ static void enter(struct replica *r)
     apply_answer_unknown(r, UINT64_MAX);
     uint64_t last = wal_last_index(r->wal);
     if (r->commit_max < last) r->commit_max = last;
-    neighbours_follow(r);
+    peer_table_update(r);
     if (r->options.on_role != NULL) r->options.on_role(r->options.context);
 }
 
-void behind_run(struct replica *r)
+void node_fence_run(struct replica *r)
 {
     if (r->behind.by == 0 || r->failed) return;
     if (!r->behind.kept) keep(r);

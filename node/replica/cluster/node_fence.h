@@ -15,7 +15,7 @@
 
 struct replica;
 
-struct behind {
+struct node_fence {
     uint64_t by;       /* the cluster that was forced; 0: none, and the rest is of no meaning */
     uint64_t asker;    /* an old peer whose hello is answered next; 0: it is none */
     uint64_t again_ms; /* the folder is not told before; see kept */
@@ -24,15 +24,15 @@ struct behind {
 };
 
 /* What the folder says: @by as in the identity. */
-void behind_recall(struct replica *r, uint64_t by);
+void node_fence_load(struct replica *r, uint64_t by);
 
 /* True: the hello is refused, since this node is left behind, or hears so just now. */
-bool behind_hear(struct replica *r, const struct peer_hello *hello, struct error *why);
+bool node_fence_on_hello(struct replica *r, const struct peer_hello *hello, struct error *why);
 
 /* Old peers learn of it by our answer to their hello. */
-void behind_tell(const struct replica *r, struct peer_hello *hello);
+void node_fence_fill_hello(const struct replica *r, struct peer_hello *hello);
 
 /* In each turn: does what follows from it. */
-void behind_run(struct replica *r);
+void node_fence_run(struct replica *r);
 
 #endif

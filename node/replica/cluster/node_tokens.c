@@ -29,7 +29,7 @@ static bool is_due(const struct replica *r, const struct peer *peer)
     return peer_is_connected(r, peer->id) && knows_frame(r, peer);
 }
 
-void passes_tell(struct replica *r)
+void node_tokens_send(struct replica *r)
 {
     if (!r->options.has_pass || r->fsm == NULL) return;
     if (!feature_at(fsm_level(r->fsm), FEATURE_USERS)) return;

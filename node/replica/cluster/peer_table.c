@@ -85,7 +85,7 @@ static void want_members(struct replica *r)
     const struct members *former = recalls ? &r->before : &r->committed;
     for (uint32_t i = 0; i < former->count; i++) {
         const struct member *member = &former->at[i];
-        if (members_look(&r->members, member->id) != NULL) continue;
+        if (members_find_const(&r->members, member->id) != NULL) continue;
         struct peer *peer = want(r, member->id, address_of(r, member));
         if (peer == NULL) continue;
         peer->voter = false;
@@ -96,22 +96,22 @@ static void want_members(struct replica *r)
 /* A node that is being added, or is to come back at another address. */
 static void want_candidate(struct replica *r)
 {
-    const struct change *change = &r->changes.now;
+    const struct admin_request *change = &r->changes.now;
     if (change->address[0] == '\0') return;
     struct peer *peer = want(r, change->id, change->address);
-    if (peer != NULL && members_look(&r->members, change->id) == NULL) {
+    if (peer != NULL && members_find_const(&r->members, change->id) == NULL) {
         peer->voter = false;
         peer->guest = true;
     }
 }
 
-void neighbours_follow(struct replica *r)
+void peer_table_update(struct replica *r)
 {
     for (uint32_t i = 0; i < r->peer_count; i++) {
         struct peer *peer = &r->peers[i];
         peer->wanted = peer->guest && peer->guest_until > r->members_index;
     }
-    const struct member *self = members_look(&r->members, r->options.id);
+    const struct member *self = members_find_const(&r->members, r->options.id);
     if (self != NULL && r->own_address[0] == '\0' && r->has_port) {
         memcpy(r->own_address, self->address, sizeof(r->own_address));
     }
@@ -126,7 +126,7 @@ void neighbours_follow(struct replica *r)
     }
 }
 
-void neighbours_follow_log(struct replica *r)
+void peer_table_update_log(struct replica *r)
 {
     uint64_t newest = r->raft.configuration_uncommitted_index;
     if (newest == 0) newest = r->raft.configuration_committed_index;
@@ -134,14 +134,14 @@ void neighbours_follow_log(struct replica *r)
     r->members_index = newest;
     r->members_stale = false;
     if (r->raft.configuration.n > 0) members_from_raft(&r->members, &r->raft.configuration);
-    neighbours_follow(r);
+    peer_table_update(r);
 }
 
-struct peer *neighbours_invite(struct replica *r, const struct peer_hello *hello)
+struct peer *peer_table_add_guest(struct replica *r, const struct peer_hello *hello)
 {
     char address[KTH_MEMBER_ADDRESS_MAX + 1];
     size_t size = hello->peer_address.size;
-    bool is_new = r->founding.state == FOUNDING_NEW;
+    bool is_new = r->founding.state == BOOTSTRAP_NEW;
     if (is_new && r->founding.invited == 0 && !r->rejoin) return NULL;
     if (size == 0 || size > KTH_MEMBER_ADDRESS_MAX) return NULL;
     memcpy(address, hello->peer_address.data, size);

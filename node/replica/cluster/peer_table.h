@@ -5,8 +5,9 @@
 #include "node/replica/replica.h"
 #include "node/replica/snapshot/snapshot_send.h"
 
-#define PEERS_MAX       (2 * REPLICA_MEMBERS_MAX) /* members, and guests */
-#define LAGGARD_LOG_MAX 4u /* sizes of a snapshot that the log kept for a follower may have */
+#define PEERS_MAX (2 * REPLICA_MEMBERS_MAX) /* members, and guests */
+#define LOG_RETENTION_SNAPSHOTS_MAX \
+    4u /* sizes of a snapshot that the log kept for a follower may have */
 
 struct peer {
     uint64_t id;
@@ -50,20 +51,21 @@ struct peer *replica_peer(struct replica *r, uint64_t id); /* NULL: we do not ta
 bool peer_is_connected(const struct replica *r, uint64_t id);
 bool peer_send(const struct replica *r, uint64_t id, enum net_channel channel, uint8_t *frame,
                size_t size);
-void neighbours_follow(struct replica *r);     /* after r->members, r->committed or r->changes */
-void neighbours_follow_log(struct replica *r); /* after a step of the core */
+void peer_table_update(struct replica *r);     /* after r->members, r->committed or r->changes */
+void peer_table_update_log(struct replica *r); /* after a step of the core */
 /* Lets in a node that knows more than we do. NULL: not now. */
-struct peer *neighbours_invite(struct replica *r, const struct peer_hello *hello);
+struct peer *peer_table_add_guest(struct replica *r, const struct peer_hello *hello);
 
 /* log_retention.c; all but the last for leaders alone */
-void laggard_moves(struct replica *r, struct peer *peer); /* it comes nearer just now */
-void laggards_look(struct replica *r);                    /* at how far they are */
-bool laggard_is_given_up(const struct replica *r, const struct peer *peer);
+void log_retention_note_progress(struct replica *r,
+                                 struct peer *peer); /* it comes nearer just now */
+void log_retention_update(struct replica *r);        /* at how far they are */
+bool log_retention_is_abandoned(const struct replica *r, const struct peer *peer);
 /* The lowest index that followers need: of the entry before those that they lack, whose term goes with them.
  * UINT64_MAX: there is none. */
-uint64_t laggards_need(const struct replica *r);
+uint64_t log_retention_min_index(const struct replica *r);
 
 /* node_tokens.c */
-void passes_tell(struct replica *r); /* whom it was not told yet, or long ago */
+void node_tokens_send(struct replica *r); /* whom it was not told yet, or long ago */
 
 #endif

@@ -48,7 +48,7 @@ static bool majority_has(const struct replica *r, uint64_t bytes)
     return with_room > voters / 2;
 }
 
-void space_update(struct replica *r)
+void capacity_update(struct replica *r)
 {
     r->space.log_can_grow = !disk_is_full(r);
     if (!replica_is_leader(r)) return; /* the leader takes jobs, and hears how the others are */
@@ -58,14 +58,14 @@ void space_update(struct replica *r)
     if (is_short == r->space.is_short) return;
     r->space.is_short = is_short;
     if (is_short) {
-        replica_note(r, 1, "event=space_short room=%llu text=\"new jobs are refused for now\"",
-                     (unsigned long long)room_left(r));
+        replica_log_event(r, 1, "event=space_short room=%llu text=\"new jobs are refused for now\"",
+                          (unsigned long long)room_left(r));
     } else {
-        replica_note(r, 2, "event=space_back room=%llu", (unsigned long long)room_left(r));
+        replica_log_event(r, 2, "event=space_back room=%llu", (unsigned long long)room_left(r));
     }
 }
 
-enum kth_status space_for_command(const struct replica *r, bool jobs, size_t size)
+enum kth_status capacity_for_command(const struct replica *r, bool jobs, size_t size)
 {
     uint64_t need = size + WAL_RECORD_OVERHEAD + ROOM_FLOOR_BYTES;
     if (jobs) {
@@ -78,31 +78,31 @@ enum kth_status space_for_command(const struct replica *r, bool jobs, size_t siz
     return disk_is_full(r) ? KTH_ERR_NOSPACE : KTH_OK;
 }
 
-bool space_for_entries(const struct replica *r, uint64_t payload_bytes, uint64_t count)
+bool capacity_for_entries(const struct replica *r, uint64_t payload_bytes, uint64_t count)
 {
     return wal_room_bytes(r->wal) >= payload_bytes + count * WAL_RECORD_OVERHEAD + ROOM_FLOOR_BYTES;
 }
 
-bool space_to_lead(const struct replica *r)
+bool capacity_to_lead(const struct replica *r)
 {
     return wal_room_bytes(r->wal) >= BARRIER_BYTES + WAL_RECORD_OVERHEAD;
 }
 
-uint64_t space_to_begin_bytes(const struct replica *r)
+uint64_t capacity_to_begin_bytes(const struct replica *r)
 {
     return 2 * r->options.segment_bytes; /* the first and the next segment */
 }
 
-bool space_to_enter(const struct replica *r)
+bool capacity_to_enter(const struct replica *r)
 {
     uint64_t free_bytes = 0;
     struct error err;
     struct disk *disk = r->options.disk;
     if (disk->ops->free_bytes(disk, &free_bytes, &err) != KTH_OK) return false;
-    return free_bytes >= space_to_begin_bytes(r);
+    return free_bytes >= capacity_to_begin_bytes(r);
 }
 
-uint16_t space_capacity(const struct replica *r)
+uint16_t capacity_units(const struct replica *r)
 {
     if (wal_is_stalled(r->wal)) return 0;
     /* A log that merely waits for its next segment is not short of space. */

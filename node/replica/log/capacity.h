@@ -12,19 +12,19 @@
 
 struct replica;
 
-struct space {
+struct capacity {
     bool log_can_grow; /* the disk had room for another segment when it was last looked at */
     bool is_short;     /* as leader: refuses new jobs */
     bool is_awaited;   /* the log has said that the node does not begin for want of it */
 };
 
-void space_update(struct replica *r);
+void capacity_update(struct replica *r);
 /* @jobs: it makes some, now or later. KTH_ERR_MEMORY, KTH_ERR_NOSPACE. */
-enum kth_status space_for_command(const struct replica *r, bool jobs, size_t size);
-bool space_for_entries(const struct replica *r, uint64_t payload_bytes, uint64_t count);
-bool space_to_lead(const struct replica *r); /* for the first entry of a new leader */
-uint64_t space_to_begin_bytes(const struct replica *r);
-bool space_to_enter(const struct replica *r); /* a cluster, with a log that is yet to be made */
-uint16_t space_capacity(const struct replica *r);
+enum kth_status capacity_for_command(const struct replica *r, bool jobs, size_t size);
+bool capacity_for_entries(const struct replica *r, uint64_t payload_bytes, uint64_t count);
+bool capacity_to_lead(const struct replica *r); /* for the first entry of a new leader */
+uint64_t capacity_to_begin_bytes(const struct replica *r);
+bool capacity_to_enter(const struct replica *r); /* a cluster, with a log that is yet to be made */
+uint16_t capacity_units(const struct replica *r);
 
 #endif

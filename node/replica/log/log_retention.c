@@ -7,12 +7,12 @@
 
 #define STALL_MS 30000u
 
-void laggard_moves(struct replica *r, struct peer *peer)
+void log_retention_note_progress(struct replica *r, struct peer *peer)
 {
     peer->moved_ms = r->now.mono_ms;
 }
 
-void laggards_look(struct replica *r)
+void log_retention_update(struct replica *r)
 {
     lag_look(&r->lag, r->now.mono_ms, raft_last_index(&r->raft));
     for (uint32_t i = 0; i < r->peer_count; i++) {
@@ -22,7 +22,7 @@ void laggards_look(struct replica *r)
         peer->late_since_ms = lag_since_ms(&r->lag, match, peer->late_since_ms);
         if (!known || peer->sending.transfer != 0 || match <= peer->reached_index) continue;
         peer->reached_index = match;
-        laggard_moves(r, peer);
+        log_retention_note_progress(r, peer);
     }
 }
 
@@ -40,12 +40,12 @@ static bool costs_too_much(const struct replica *r, const struct peer *peer)
     struct disk *disk = r->options.disk;
     uint64_t size = r->snapshot.file_bytes;
     if (size < r->options.snapshot_bytes_min) size = r->options.snapshot_bytes_min;
-    return wal_bytes_since(r->wal, peer->reached_index + 1) > LAGGARD_LOG_MAX * size ||
+    return wal_bytes_since(r->wal, peer->reached_index + 1) > LOG_RETENTION_SNAPSHOTS_MAX * size ||
            disk->ops->free_bytes(disk, &free_bytes, &err) != KTH_OK ||
            free_bytes < 2 * size + r->options.segment_bytes;
 }
 
-bool laggard_is_given_up(const struct replica *r, const struct peer *peer)
+bool log_retention_is_abandoned(const struct replica *r, const struct peer *peer)
 {
     bool is_there_another = r->snapshot.index > peer->reached_index;
     return hangs(r, peer) || (is_there_another && costs_too_much(r, peer));
@@ -57,7 +57,7 @@ static bool is_here(const struct replica *r, const struct peer *peer)
     return peer->sending.transfer != 0 || peer_is_connected(r, peer->id);
 }
 
-uint64_t laggards_need(const struct replica *r)
+uint64_t log_retention_min_index(const struct replica *r)
 {
     uint64_t need = UINT64_MAX;
     if (!replica_is_leader(r)) return need;

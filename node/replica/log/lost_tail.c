@@ -33,8 +33,8 @@ static bool progress_forget(struct raft *raft, struct raft_server *server)
     return rv == 0;
 }
 
-void losses_find(struct replica *r, struct peer *peer,
-                 const struct raft_append_entries_result *result)
+void lost_tail_detect(struct replica *r, struct peer *peer,
+                      const struct raft_append_entries_result *result)
 {
     struct raft *raft = &r->raft;
     raft_index match = 0;
@@ -48,8 +48,8 @@ void losses_find(struct replica *r, struct peer *peer,
         if (!progress_forget(raft, server)) return; /* it will refuse again */
     }
     peer->reached_index = result->last_log_index;
-    laggard_moves(r, peer);
-    replica_note(
+    log_retention_note_progress(r, peer);
+    replica_log_event(
         r, 1,
         "event=log_end_lost peer=%llu acknowledged=%llu has=%llu text=\"that node's disk lost "
         "what it had synced: it gets it again from here; have a look at the disk\"",
@@ -59,15 +59,15 @@ void losses_find(struct replica *r, struct peer *peer,
 
 /* ---- What is committed ---- */
 
-void losses_start(struct replica *r)
+void lost_tail_start(struct replica *r)
 {
     if (!wal_was_cut(r->wal)) return;
     r->told.wait_ms = r->now.mono_ms + (uint64_t)WAIT_TIMEOUTS * r->options.election_timeout_ms;
 }
 
-void losses_hear(struct replica *r, const struct raft_append_entries *append)
+void lost_tail_on_append(struct replica *r, const struct raft_append_entries *append)
 {
-    struct told *told = &r->told;
+    struct known_commit *told = &r->told;
     if (append->term < r->raft.current_term) return;
     told->wait_ms = 0;
     if (append->leader_commit > told->index) told->index = append->leader_commit;
@@ -76,15 +76,15 @@ void losses_hear(struct replica *r, const struct raft_append_entries *append)
     if (committed && append->prev_log_term > told->term) told->term = append->prev_log_term;
 }
 
-bool losses_may_vote(struct replica *r, const struct raft_request_vote *request)
+bool lost_tail_may_vote(struct replica *r, const struct raft_request_vote *request)
 {
-    struct told *told = &r->told;
+    struct known_commit *told = &r->told;
     if (r->now.mono_ms < told->wait_ms) return false;
     if (request->last_log_index >= told->index && request->last_log_term >= told->term) return true;
     bool noted = told->note_ms != 0 && r->now.mono_ms - told->note_ms < NOTE_AGAIN_MS;
     if (raft_last_index(&r->raft) < told->index && replica_leader_id(r) == 0 && !noted) {
         told->note_ms = r->now.mono_ms;
-        replica_note(
+        replica_log_event(
             r, 1,
             "event=vote_withheld peer=%llu committed=%llu text=\"neither that node nor this "
             "one has all that was acknowledged: start the one that has it\"",
@@ -93,7 +93,7 @@ bool losses_may_vote(struct replica *r, const struct raft_request_vote *request)
     return false;
 }
 
-bool losses_may_lead(const struct replica *r)
+bool lost_tail_may_lead(const struct replica *r)
 {
     return r->now.mono_ms >= r->told.wait_ms && r->raft.last_stored >= r->told.index;
 }

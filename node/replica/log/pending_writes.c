@@ -6,26 +6,26 @@
 
 #define CAPACITY_MIN 64u
 
-static struct write *write_at(const struct writes *writes, uint64_t number)
+static struct pending_write *write_at(const struct pending_writes *writes, uint64_t number)
 {
     return &writes->ring[number & (writes->capacity - 1)];
 }
 
-void writes_init(struct writes *writes)
+void pending_writes_init(struct pending_writes *writes)
 {
-    *writes = (struct writes){0};
+    *writes = (struct pending_writes){0};
 }
 
-void writes_release(struct writes *writes)
+void pending_writes_release(struct pending_writes *writes)
 {
     free(writes->ring);
-    writes_init(writes);
+    pending_writes_init(writes);
 }
 
-static void ring_grow(struct writes *writes)
+static void ring_grow(struct pending_writes *writes)
 {
     uint64_t capacity = writes->capacity == 0 ? CAPACITY_MIN : writes->capacity * 2;
-    struct write *ring = calloc((size_t)capacity, sizeof(*ring));
+    struct pending_write *ring = calloc((size_t)capacity, sizeof(*ring));
     KTH_ASSERT(ring != NULL); /* a replica without memory cannot go on */
     for (uint64_t i = writes->first; i < writes->next; i++) {
         ring[i & (capacity - 1)] = *write_at(writes, i);
@@ -35,23 +35,24 @@ static void ring_grow(struct writes *writes)
     writes->capacity = capacity;
 }
 
-void writes_add(struct writes *writes, uint64_t op, uint64_t first, uint64_t last)
+void pending_writes_add(struct pending_writes *writes, uint64_t op, uint64_t first, uint64_t last)
 {
     KTH_ASSERT(first > 0);
     KTH_ASSERT(last >= first);
     if (first <= writes->report_max) {
         for (uint64_t i = writes->first; i < writes->next; i++) {
-            struct write *older = write_at(writes, i);
+            struct pending_write *older = write_at(writes, i);
             if (older->report >= first) older->report = first - 1;
         }
     }
     if (writes->next - writes->first == writes->capacity) ring_grow(writes);
-    *write_at(writes, writes->next) = (struct write){.op = op, .first = first, .report = last};
+    *write_at(writes, writes->next) =
+        (struct pending_write){.op = op, .first = first, .report = last};
     writes->next++;
     writes->report_max = last;
 }
 
-void writes_cancel(struct writes *writes)
+void pending_writes_cancel(struct pending_writes *writes)
 {
     for (uint64_t i = writes->first; i < writes->next; i++) {
         write_at(writes, i)->report = 0;
@@ -59,11 +60,11 @@ void writes_cancel(struct writes *writes)
     writes->report_max = 0;
 }
 
-uint64_t writes_done(struct writes *writes, uint64_t op)
+uint64_t pending_writes_done(struct pending_writes *writes, uint64_t op)
 {
     uint64_t report = 0;
     while (writes->first < writes->next && write_at(writes, writes->first)->op <= op) {
-        const struct write *done = write_at(writes, writes->first);
+        const struct pending_write *done = write_at(writes, writes->first);
         if (done->report >= done->first && done->report > report) report = done->report;
         writes->first++;
     }

@@ -8,30 +8,30 @@
 
 #include <stdint.h>
 
-struct write {
+struct pending_write {
     uint64_t op;     /* the log's number for it */
     uint64_t first;  /* index of its first entry */
     uint64_t report; /* highest index that it may report; below first: nothing */
 };
 
-struct writes {
-    struct write *ring;
+struct pending_writes {
+    struct pending_write *ring;
     uint64_t capacity; /* a power of two, or 0 */
     uint64_t first;
     uint64_t next;
     uint64_t report_max; /* no write in flight reports more */
 };
 
-void writes_init(struct writes *writes);
-void writes_release(struct writes *writes);
+void pending_writes_init(struct pending_writes *writes);
+void pending_writes_release(struct pending_writes *writes);
 
 /* Entries @first to @last are written by operation @op, which is above all earlier ones. */
-void writes_add(struct writes *writes, uint64_t op, uint64_t first, uint64_t last);
+void pending_writes_add(struct pending_writes *writes, uint64_t op, uint64_t first, uint64_t last);
 
 /* A snapshot replaces the log: what is in flight reports nothing. */
-void writes_cancel(struct writes *writes);
+void pending_writes_cancel(struct pending_writes *writes);
 
 /* All operations up to @op are durable. Returns the highest index to report, 0: nothing. */
-uint64_t writes_done(struct writes *writes, uint64_t op);
+uint64_t pending_writes_done(struct pending_writes *writes, uint64_t op);
 
 #endif

@@ -74,12 +74,12 @@ static void propose(struct replica *r)
     struct buffer command;
     buffer_init(&command, 64);
     command_encode_state_max(&command, &(struct command_state_max){.bytes = least});
-    if (!command.failed && space_for_command(r, false, command.size) == KTH_OK &&
+    if (!command.failed && capacity_for_command(r, false, command.size) == KTH_OK &&
         proposer_has_room(&r->proposer, command.size)) {
         proposer_append(&r->proposer, buffer_slice(&command), NULL);
         r->state_max.again_ms = r->now.mono_ms + AGAIN_MS;
-        replica_note(r, 2, "event=state_max bytes=%llu node=%llu", (unsigned long long)least,
-                     (unsigned long long)id);
+        replica_log_event(r, 2, "event=state_max bytes=%llu node=%llu", (unsigned long long)least,
+                          (unsigned long long)id);
     }
     buffer_release(&command);
 }
@@ -92,14 +92,14 @@ static void note_short(struct replica *r)
     if (is_short == r->state_max.is_short) return;
     r->state_max.is_short = is_short;
     if (is_short) {
-        replica_note(
+        replica_log_event(
             r, 1,
             "event=room_short bytes=%llu most=%llu text=\"jobs have nearly filled the memory "
             "that they may take (state_max): new ones are refused once they have\"",
             (unsigned long long)fsm_state_bytes(r->fsm), (unsigned long long)most);
     } else {
-        replica_note(r, 2, "event=room_back bytes=%llu most=%llu",
-                     (unsigned long long)fsm_state_bytes(r->fsm), (unsigned long long)most);
+        replica_log_event(r, 2, "event=room_back bytes=%llu most=%llu",
+                          (unsigned long long)fsm_state_bytes(r->fsm), (unsigned long long)most);
     }
 }
 

@@ -6,7 +6,7 @@
 #define AGAIN_MS \
     10000u /* after snapshots could not be removed: a full disk may take no removal either */
 
-static void waste_free(struct waste *waste)
+static void waste_free(struct free_batch *waste)
 {
     for (uint32_t i = 0; i < waste->count; i++) {
         fsm_free(waste->items[i].fsm);
@@ -18,7 +18,7 @@ static void waste_free(struct waste *waste)
 static void dispose_run(struct disk_work *work)
 {
     struct replica *r = work->context;
-    struct waste *waste = &r->disposal.now;
+    struct free_batch *waste = &r->disposal.now;
     waste_free(waste);
     r->disposal.status = KTH_OK;
     if (waste->keep_index == 0) return;
@@ -30,13 +30,13 @@ static void dispose_done(struct disk_work *work);
 
 static void start(struct replica *r)
 {
-    struct disposal *disposal = &r->disposal;
+    struct background_free *disposal = &r->disposal;
     bool removes = disposal->next.keep_index > 0 && r->now.mono_ms >= disposal->again_ms;
     bool wanted = disposal->next.count > 0 || removes;
     if (disposal->busy || !wanted || !replica_is_up(r)) return;
     disposal->busy = true;
     disposal->now = disposal->next;
-    disposal->next = (struct waste){.count = 0};
+    disposal->next = (struct free_batch){.count = 0};
     disposal->work = (struct disk_work){.run = dispose_run, .done = dispose_done, .context = r};
     r->options.disk->ops->run(r->options.disk, DISK_LANE_POOL, &disposal->work);
 }
@@ -44,26 +44,26 @@ static void start(struct replica *r)
 static void dispose_done(struct disk_work *work)
 {
     struct replica *r = work->context;
-    struct disposal *disposal = &r->disposal;
+    struct background_free *disposal = &r->disposal;
     disposal->busy = false;
     if (disposal->status != KTH_OK) {
-        replica_note(r, 1, "event=snapshot_remove error=\"%s\"", disposal->err.text);
+        replica_log_event(r, 1, "event=snapshot_remove error=\"%s\"", disposal->err.text);
         disposal->next.keep_index = r->snapshot.index;
         disposal->again_ms = r->now.mono_ms + AGAIN_MS;
     }
     start(r);
 }
 
-void disposal_check(struct replica *r)
+void background_free_check(struct replica *r)
 {
     start(r);
 }
 
-void dispose(struct replica *r, struct fsm *fsm, struct snapshot_reader *reader)
+void background_free_add(struct replica *r, struct fsm *fsm, struct snapshot_reader *reader)
 {
-    struct waste *waste = &r->disposal.next;
+    struct free_batch *waste = &r->disposal.next;
     if (fsm == NULL && reader == NULL) return;
-    if (waste->count == WASTE_MAX) { /* the pool does not keep up */
+    if (waste->count == FREE_BATCH_MAX) { /* the pool does not keep up */
         fsm_free(fsm);
         snapshot_reader_close(reader);
         return;
@@ -73,14 +73,14 @@ void dispose(struct replica *r, struct fsm *fsm, struct snapshot_reader *reader)
     start(r);
 }
 
-void dispose_old_snapshots(struct replica *r)
+void background_free_old_snapshots(struct replica *r)
 {
     r->disposal.next.keep_index = r->snapshot.index;
     r->disposal.again_ms = 0; /* there is one more: a disk that refused may take it by now */
     start(r);
 }
 
-void disposal_release(struct replica *r)
+void background_free_release(struct replica *r)
 {
     waste_free(&r->disposal.now);
     waste_free(&r->disposal.next);

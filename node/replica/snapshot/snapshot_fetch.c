@@ -48,7 +48,7 @@ static void fetch_done(struct disk_work *work)
     if (peer != NULL && peer->sending.transfer == fetching->transfer) {
         snapshot_send_fetched(r, peer);
     } else { /* nobody wants it any more */
-        dispose(r, NULL, fetching->reader);
+        background_free_add(r, NULL, fetching->reader);
     }
     fetching->reader = NULL;
     free(fetching->frame);

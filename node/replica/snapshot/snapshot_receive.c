@@ -64,7 +64,7 @@ static void forget(struct replica *r)
     receiving->transfer = 0;
     chunk_list_free(&receiving->waiting);
     if (storing->busy) return;
-    dispose(r, storing->fsm, NULL);
+    background_free_add(r, storing->fsm, NULL);
     storing->fsm = NULL;
 }
 
@@ -92,7 +92,7 @@ static void refuse(struct replica *r, enum kth_status status)
 /* What cannot be written ends the transfer; only a full disk is not the end of the node. */
 static void receive_failed(struct replica *r, enum kth_status status, const struct error *err)
 {
-    replica_note(r, 1, "event=snapshot_receive_failed error=\"%s\"", err->text);
+    replica_log_event(r, 1, "event=snapshot_receive_failed error=\"%s\"", err->text);
     if (status == KTH_ERR_IO) replica_fail(r, err);
     refuse(r, status);
 }
@@ -173,7 +173,7 @@ static void step_install(struct replica *r, const struct peer *leader)
     install->conf_index = meta->configuration_index;
     struct slice configuration = slice_of(meta->configuration, meta->configuration_size);
     if (peer_configuration_decode(configuration, &install->conf) != KTH_OK) {
-        replica_note(r, 1, "event=snapshot_receive_failed error=\"bad configuration\"");
+        replica_log_event(r, 1, "event=snapshot_receive_failed error=\"bad configuration\"");
         return;
     }
     install->data.base = raft_malloc(1); /* the core passes it on; the data is in the file */
@@ -222,7 +222,7 @@ static void store_done(struct disk_work *work)
     /* When the replica stops, replica_free() does the rest. */
     if (!replica_is_up(r) || storing->status == KTH_ERR_CLOSED) return;
     if (storing->transfer != receiving->transfer) {
-        dispose(r, storing->fsm, NULL);
+        background_free_add(r, storing->fsm, NULL);
         storing->fsm = NULL;
     } else if (storing->status != KTH_OK) {
         receive_failed(r, storing->status, &storing->err);
@@ -242,10 +242,10 @@ static void adopt(struct replica *r)
     struct receiving *receiving = &r->receiving;
     struct storing *storing = &receiving->storing;
     const struct snapshot_meta *meta = &storing->meta;
-    writes_cancel(&r->writes);
+    pending_writes_cancel(&r->writes);
     log_cache_reset(&r->log, meta->index + 1);
     (void)wal_reset(r->wal, meta->index + 1);
-    dispose(r, r->fsm, NULL);
+    background_free_add(r, r->fsm, NULL);
     r->fsm = storing->fsm;
     storing->fsm = NULL;
     receiving->transfer = 0;
@@ -268,12 +268,12 @@ void snapshot_receive_installed(struct replica *r, struct raft_update *update)
     KTH_ASSERT(update->snapshot.metadata.index == receiving->storing.meta.index);
     raft_free(update->snapshot.chunk.base);
     adopt(r);
-    replica_note(r, 2, "event=snapshot_installed index=%llu from=%llu",
-                 (unsigned long long)r->snapshot.index, (unsigned long long)receiving->from);
+    replica_log_event(r, 2, "event=snapshot_installed index=%llu from=%llu",
+                      (unsigned long long)r->snapshot.index, (unsigned long long)receiving->from);
     struct raft_event event = {.type = RAFT_PERSISTED_SNAPSHOT};
     event.persisted_snapshot.metadata = update->snapshot.metadata;
     event.persisted_snapshot.offset = 0;
     event.persisted_snapshot.last = true;
     if (!driver_step(r, &event)) return;
-    dispose_old_snapshots(r);
+    background_free_old_snapshots(r);
 }

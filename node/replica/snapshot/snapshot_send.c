@@ -18,7 +18,8 @@ void snapshot_send_stop(struct replica *r, struct peer *peer)
     const struct fetching *fetching = &r->fetching;
     if (peer->sending.transfer == 0) return;
     bool is_read = fetching->busy && fetching->transfer == peer->sending.transfer;
-    if (!is_read) dispose(r, NULL, peer->sending.reader); /* else once the pool is done with it */
+    if (!is_read)
+        background_free_add(r, NULL, peer->sending.reader); /* else once the pool is done with it */
     peer->sending = (struct sending){.transfer = 0};
 }
 
@@ -41,9 +42,9 @@ static void refused(struct replica *r, struct peer *peer, enum kth_status status
     peer->snapshot_again_ms = r->now.mono_ms + (PAUSE_MS << doubled);
     bool damaged = status == KTH_ERR_CORRUPT || status == KTH_ERR_FORMAT;
     if (damaged) r->taking.damaged = true;
-    replica_note(r, 1, "event=snapshot_refused peer=%llu index=%llu why=\"%s\"%s",
-                 (unsigned long long)peer->id, (unsigned long long)r->snapshot.index,
-                 kth_status_text(status), damaged ? " next=\"a new one is taken\"" : "");
+    replica_log_event(r, 1, "event=snapshot_refused peer=%llu index=%llu why=\"%s\"%s",
+                      (unsigned long long)peer->id, (unsigned long long)r->snapshot.index,
+                      kth_status_text(status), damaged ? " next=\"a new one is taken\"" : "");
 }
 
 static bool send_begin(struct replica *r, struct peer *peer)
@@ -78,7 +79,7 @@ void snapshot_send_start(struct replica *r, struct peer *peer)
         .patience_ms = ASK_MS,
     };
     peer->reached_index = sending->index;
-    laggard_moves(r, peer);
+    log_retention_note_progress(r, peer);
     snapshot_fetch_next(r);
 }
 
@@ -107,9 +108,9 @@ static void opened(struct replica *r, struct peer *peer, struct fetching *fetchi
         snapshot_send_stop(r, peer);
         return;
     }
-    replica_note(r, 2, "event=snapshot_send peer=%llu index=%llu bytes=%llu",
-                 (unsigned long long)peer->id, (unsigned long long)sending->index,
-                 (unsigned long long)sending->file_bytes);
+    replica_log_event(r, 2, "event=snapshot_send peer=%llu index=%llu bytes=%llu",
+                      (unsigned long long)peer->id, (unsigned long long)sending->index,
+                      (unsigned long long)sending->file_bytes);
 }
 
 void snapshot_send_fetched(struct replica *r, struct peer *peer)
@@ -156,7 +157,7 @@ void snapshot_send_ack(struct replica *r, struct peer *peer, const struct peer_s
     sending->asked = false;
     sending->ask_ms = r->now.mono_ms + sending->patience_ms;
     bool installs = ack->offset == sending->file_bytes; /* which takes as long as it takes */
-    if (goes_on || installs) laggard_moves(r, peer);
+    if (goes_on || installs) log_retention_note_progress(r, peer);
     sending->flows = true;
     snapshot_fetch_next(r);
 }
@@ -183,7 +184,7 @@ static bool is_over(struct replica *r, const struct peer *peer)
     if (!replica_is_leader(r) || raft_current_term(&r->raft) != sending->term) return true;
     raft_index match = 0;
     if (raft_match_index(&r->raft, peer->id, &match) == 0 && match >= sending->index) return true;
-    return laggard_is_given_up(r, peer);
+    return log_retention_is_abandoned(r, peer);
 }
 
 void snapshot_send_check(struct replica *r)

@@ -47,7 +47,7 @@ enum kth_status snapshot_write(struct disk *disk, const struct snapshot_meta *me
 static void take_run(struct disk_work *work)
 {
     struct replica *r = replica_of(work);
-    struct taking *taking = &r->taking;
+    struct snapshot_task *taking = &r->taking;
     taking->err.text[0] = '\0';
     const struct sink sink = {.err = &taking->err, .pieces = &taking->pieces};
     taking->status =
@@ -68,7 +68,7 @@ static uint64_t keep_from(const struct replica *r, uint64_t index)
     uint64_t low = wal_first_index(r->wal);
     uint64_t entries = TRAILING_ENTRIES_MIN;
     uint64_t high = index > entries ? index - entries : 0;
-    uint64_t wanted = laggards_need(r);
+    uint64_t wanted = log_retention_min_index(r);
     if (wanted < high) high = wanted;
     if (high <= low) return low;
     uint64_t behind = wal_bytes_since(r->wal, index + 1);
@@ -86,7 +86,7 @@ static uint64_t keep_from(const struct replica *r, uint64_t index)
 /* Tells the core, and lets the log go that the snapshot makes unnecessary. */
 static void take_finish(struct replica *r)
 {
-    const struct taking *taking = &r->taking;
+    const struct snapshot_task *taking = &r->taking;
     uint64_t index = taking->meta.index;
     if (index < r->snapshot.index) return; /* a newer one was installed meanwhile */
     if (index == r->snapshot.index) {      /* it took the place of a damaged one */
@@ -113,10 +113,10 @@ static void take_finish(struct replica *r)
     r->snapshot.file_bytes = taking->file_bytes;
     if (!driver_step(r, &event)) return;
     wal_compact(r->wal, keep);
-    dispose_old_snapshots(r);
-    replica_note(r, 2, "event=snapshot index=%llu bytes=%llu log_from=%llu",
-                 (unsigned long long)index, (unsigned long long)taking->file_bytes,
-                 (unsigned long long)keep);
+    background_free_old_snapshots(r);
+    replica_log_event(r, 2, "event=snapshot index=%llu bytes=%llu log_from=%llu",
+                      (unsigned long long)index, (unsigned long long)taking->file_bytes,
+                      (unsigned long long)keep);
 }
 
 /* Whoever asked for one has to ask again: it would fill the disk over and over for nobody. */
@@ -131,7 +131,7 @@ static void no_room(struct replica *r)
 static void take_done(struct disk_work *work)
 {
     struct replica *r = replica_of(work);
-    struct taking *taking = &r->taking;
+    struct snapshot_task *taking = &r->taking;
     taking->busy = false;
     fsm_snapshot_end(taking->fsm, taking->snapshot);
     taking->snapshot = NULL;
@@ -139,7 +139,7 @@ static void take_done(struct disk_work *work)
     if (!replica_is_up(r) || taking->status == KTH_ERR_CLOSED) return;
     if (taking->status == KTH_ERR_NOSPACE || taking->status == KTH_ERR_NOMEM) {
         no_room(r);
-        replica_note(r, 1, "event=snapshot_failed error=\"%s\"", taking->err.text);
+        replica_log_event(r, 1, "event=snapshot_failed error=\"%s\"", taking->err.text);
     } else if (taking->status != KTH_OK) {
         replica_fail(r, &taking->err);
         return;
@@ -165,7 +165,7 @@ static bool changes_nothing(const struct replica *r, uint64_t index)
 /* Looks at what was applied since the last time: from its end, so that one look is enough while there is work. */
 static void follow_changes(struct replica *r)
 {
-    struct taking *taking = &r->taking;
+    struct snapshot_task *taking = &r->taking;
     uint64_t index = r->applied_index;
     while (index > taking->looked_index && changes_nothing(r, index)) {
         index--;
@@ -196,7 +196,7 @@ static bool is_worth_it(const struct replica *r)
 
 void snapshot_take_consider(struct replica *r)
 {
-    struct taking *taking = &r->taking;
+    struct snapshot_task *taking = &r->taking;
     const struct storing *storing = &r->receiving.storing;
     follow_changes(r);
     bool restores = storing->busy && storing->checks;
@@ -245,7 +245,7 @@ uint64_t replica_snapshot_progress(const struct replica *r, uint64_t index)
 
 bool replica_snapshot_failed(const struct replica *r, struct error *why_out)
 {
-    const struct taking *taking = &r->taking;
+    const struct snapshot_task *taking = &r->taking;
     /* While one is taken the words are the pool thread's. */
     if (taking->busy || taking->failed_ms == 0) return false;
     if (r->now.mono_ms - taking->failed_ms >= FAILED_MS) return false;

@@ -10,7 +10,7 @@ struct fsm_snapshot;
 struct replica;
 
 /* One that is being written. */
-struct taking {
+struct snapshot_task {
     bool busy;
     struct fsm_snapshot *snapshot;
     struct fsm *fsm; /* the state machine that it is of */

@@ -2,10 +2,10 @@
 
 #include "raft_fsm/base/assert.h"
 
-void founding_init(struct founding *founding, uint64_t self, const uint64_t *ids, uint32_t count)
+void bootstrap_init(struct bootstrap *founding, uint64_t self, const uint64_t *ids, uint32_t count)
 {
     KTH_ASSERT(count <= REPLICA_MEMBERS_MAX);
-    *founding = (struct founding){.self = self, .state = FOUNDING_NEW, .count = count};
+    *founding = (struct bootstrap){.self = self, .state = BOOTSTRAP_NEW, .count = count};
     bool self_found = false;
     for (uint32_t i = 0; i < count; i++) {
         KTH_ASSERT(i == 0 || ids[i] > ids[i - 1]);
@@ -15,53 +15,54 @@ void founding_init(struct founding *founding, uint64_t self, const uint64_t *ids
     KTH_ASSERT(self_found || count == 0);
 }
 
-static const struct founding_member *founder_of(const struct founding *founding)
+static const struct bootstrap_member *founder_of(const struct bootstrap *founding)
 {
     return &founding->members[0]; /* the lowest id */
 }
 
-static bool is_founder(const struct founding *founding)
+static bool is_founder(const struct bootstrap *founding)
 {
     return founder_of(founding)->id == founding->self;
 }
 
-void founding_stored(struct founding *founding, uint64_t cluster_id)
+void bootstrap_stored(struct bootstrap *founding, uint64_t cluster_id)
 {
-    KTH_ASSERT(founding->state == FOUNDING_NEW);
+    KTH_ASSERT(founding->state == BOOTSTRAP_NEW);
     KTH_ASSERT(cluster_id != 0);
     founding->cluster_id = cluster_id;
-    founding->state = FOUNDING_WAITING;
+    founding->state = BOOTSTRAP_WAITING;
 }
 
-void founding_completed(struct founding *founding)
+void bootstrap_completed(struct bootstrap *founding)
 {
-    KTH_ASSERT(founding->state == FOUNDING_WAITING);
-    founding->state = FOUNDING_DONE;
+    KTH_ASSERT(founding->state == BOOTSTRAP_WAITING);
+    founding->state = BOOTSTRAP_DONE;
 }
 
-void founding_invited(struct founding *founding, uint64_t cluster_id)
+void bootstrap_invited(struct bootstrap *founding, uint64_t cluster_id)
 {
     KTH_ASSERT(cluster_id != 0);
-    if (founding->state == FOUNDING_NEW) founding->invited = cluster_id;
+    if (founding->state == BOOTSTRAP_NEW) founding->invited = cluster_id;
 }
 
-void founding_emptied(struct founding *founding)
+void bootstrap_emptied(struct bootstrap *founding)
 {
-    if (founding->state == FOUNDING_NEW) founding->emptied = true;
+    if (founding->state == BOOTSTRAP_NEW) founding->emptied = true;
 }
 
-void founding_entered(struct founding *founding, uint64_t cluster_id)
+void bootstrap_entered(struct bootstrap *founding, uint64_t cluster_id)
 {
-    KTH_ASSERT(founding->state == FOUNDING_NEW);
+    KTH_ASSERT(founding->state == BOOTSTRAP_NEW);
     KTH_ASSERT(cluster_id != 0);
     founding->cluster_id = cluster_id;
-    founding->state = FOUNDING_DONE;
+    founding->state = BOOTSTRAP_DONE;
 }
 
-void founding_hello(struct founding *founding, uint64_t id, uint8_t membership, uint64_t cluster_id)
+void bootstrap_hello(struct bootstrap *founding, uint64_t id, uint8_t membership,
+                     uint64_t cluster_id)
 {
     for (uint32_t i = 0; i < founding->count; i++) {
-        struct founding_member *member = &founding->members[i];
+        struct bootstrap_member *member = &founding->members[i];
         if (member->id != id || id == founding->self) continue;
         /* A member never becomes less. Two connections carry its hellos, so an old one may come late. */
         if (member->heard && membership < member->membership) continue;
@@ -71,18 +72,19 @@ void founding_hello(struct founding *founding, uint64_t id, uint8_t membership, 
     }
 }
 
-void founding_raft_seen(struct founding *founding)
+void bootstrap_raft_seen(struct bootstrap *founding)
 {
     /* As if the founder had told us itself: it, or someone who heard it, runs raft already. */
-    if (founding->state != FOUNDING_WAITING || is_founder(founding)) return;
-    founding_hello(founding, founder_of(founding)->id, PEER_MEMBER_FULL, founding->cluster_id);
+    if (founding->state != BOOTSTRAP_WAITING || is_founder(founding)) return;
+    bootstrap_hello(founding, founder_of(founding)->id, PEER_MEMBER_FULL, founding->cluster_id);
 }
 
 /* True if each other member's last hello said @membership, and of cluster @cluster_id. */
-static bool all_others_are(const struct founding *founding, uint8_t membership, uint64_t cluster_id)
+static bool all_others_are(const struct bootstrap *founding, uint8_t membership,
+                           uint64_t cluster_id)
 {
     for (uint32_t i = 0; i < founding->count; i++) {
-        const struct founding_member *member = &founding->members[i];
+        const struct bootstrap_member *member = &founding->members[i];
         if (member->id == founding->self) continue;
         if (!member->heard || member->membership != membership) return false;
         if (member->cluster_id != cluster_id) return false;
@@ -90,53 +92,53 @@ static bool all_others_are(const struct founding *founding, uint8_t membership, 
     return true;
 }
 
-static enum founding_action next_when_new(const struct founding *founding)
+static enum bootstrap_action next_when_new(const struct bootstrap *founding)
 {
-    const struct founding_member *founder = founder_of(founding);
-    if (founding->invited != 0) return FOUNDING_ENTER;
+    const struct bootstrap_member *founder = founder_of(founding);
+    if (founding->invited != 0) return BOOTSTRAP_ENTER;
     if (is_founder(founding)) {
-        if (all_others_are(founding, PEER_MEMBER_NEW, 0)) return FOUNDING_FOUND;
+        if (all_others_are(founding, PEER_MEMBER_NEW, 0)) return BOOTSTRAP_CREATE;
     } else if (founder->heard && founder->membership == PEER_MEMBER_FOUNDING) {
-        return FOUNDING_JOIN;
+        return BOOTSTRAP_JOIN;
     }
     for (uint32_t i = 0; i < founding->count; i++) {
-        const struct founding_member *member = &founding->members[i];
-        if (member->heard && member->membership == PEER_MEMBER_FULL) return FOUNDING_WIPED;
+        const struct bootstrap_member *member = &founding->members[i];
+        if (member->heard && member->membership == PEER_MEMBER_FULL) return BOOTSTRAP_WIPED;
     }
-    return founding->emptied ? FOUNDING_WIPED : FOUNDING_NOTHING;
+    return founding->emptied ? BOOTSTRAP_WIPED : BOOTSTRAP_NOTHING;
 }
 
-enum founding_action founding_next(const struct founding *founding)
+enum bootstrap_action bootstrap_next(const struct bootstrap *founding)
 {
-    const struct founding_member *founder = founder_of(founding);
+    const struct bootstrap_member *founder = founder_of(founding);
     switch (founding->state) {
-    case FOUNDING_NEW: return next_when_new(founding);
-    case FOUNDING_WAITING:
+    case BOOTSTRAP_NEW: return next_when_new(founding);
+    case BOOTSTRAP_WAITING:
         if (is_founder(founding)) {
             bool joined = all_others_are(founding, PEER_MEMBER_FULL, founding->cluster_id);
-            return joined ? FOUNDING_COMPLETE : FOUNDING_NOTHING;
+            return joined ? BOOTSTRAP_COMPLETE : BOOTSTRAP_NOTHING;
         }
         if (founder->heard && founder->membership == PEER_MEMBER_FULL &&
             founder->cluster_id == founding->cluster_id) {
-            return FOUNDING_COMPLETE;
+            return BOOTSTRAP_COMPLETE;
         }
-        return FOUNDING_NOTHING;
-    case FOUNDING_DONE: return FOUNDING_NOTHING;
+        return BOOTSTRAP_NOTHING;
+    case BOOTSTRAP_DONE: return BOOTSTRAP_NOTHING;
     }
-    return FOUNDING_NOTHING;
+    return BOOTSTRAP_NOTHING;
 }
 
-uint64_t founding_cluster_id(const struct founding *founding)
+uint64_t bootstrap_cluster_id(const struct bootstrap *founding)
 {
     return founder_of(founding)->cluster_id;
 }
 
-uint8_t founding_membership(const struct founding *founding)
+uint8_t bootstrap_membership(const struct bootstrap *founding)
 {
     switch (founding->state) {
-    case FOUNDING_NEW: return PEER_MEMBER_NEW;
-    case FOUNDING_WAITING: return is_founder(founding) ? PEER_MEMBER_FOUNDING : PEER_MEMBER_FULL;
-    case FOUNDING_DONE: return PEER_MEMBER_FULL;
+    case BOOTSTRAP_NEW: return PEER_MEMBER_NEW;
+    case BOOTSTRAP_WAITING: return is_founder(founding) ? PEER_MEMBER_FOUNDING : PEER_MEMBER_FULL;
+    case BOOTSTRAP_DONE: return PEER_MEMBER_FULL;
     }
     return PEER_MEMBER_NEW;
 }

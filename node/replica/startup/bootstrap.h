@@ -23,68 +23,68 @@
 #include "node/peers/peer_codec.h"
 #include "node/replica/replica.h"
 
-enum founding_state {
-    FOUNDING_NEW,     /* no identity */
-    FOUNDING_WAITING, /* identity and first entry are durable; not all members may have theirs */
-    FOUNDING_DONE,    /* raft may run */
+enum bootstrap_state {
+    BOOTSTRAP_NEW,     /* no identity */
+    BOOTSTRAP_WAITING, /* identity and first entry are durable; not all members may have theirs */
+    BOOTSTRAP_DONE,    /* raft may run */
 };
 
-enum founding_action {
-    FOUNDING_NOTHING,
-    FOUNDING_FOUND,    /* make a cluster id, store it, then founding_stored() */
-    FOUNDING_JOIN,     /* store founding_cluster_id(), then founding_stored() */
-    FOUNDING_COMPLETE, /* store that founding is over, then founding_completed() */
-    FOUNDING_ENTER,    /* store founding->invited, then founding_entered() */
-    FOUNDING_WIPED,    /* say that this folder is empty while the cluster has data */
+enum bootstrap_action {
+    BOOTSTRAP_NOTHING,
+    BOOTSTRAP_CREATE,   /* make a cluster id, store it, then bootstrap_stored() */
+    BOOTSTRAP_JOIN,     /* store bootstrap_cluster_id(), then bootstrap_stored() */
+    BOOTSTRAP_COMPLETE, /* store that founding is over, then bootstrap_completed() */
+    BOOTSTRAP_ENTER,    /* store founding->invited, then bootstrap_entered() */
+    BOOTSTRAP_WIPED,    /* say that this folder is empty while the cluster has data */
 };
 
-struct founding_member {
+struct bootstrap_member {
     uint64_t id;
     bool heard; /* the rest is what its last hello said */
     uint8_t membership;
     uint64_t cluster_id;
 };
 
-struct founding {
+struct bootstrap {
     uint64_t self;
     uint64_t cluster_id; /* 0 in state NEW */
     bool emptied;        /* a running cluster knows this node by another folder */
     uint64_t invited;    /* the running cluster that has taken this new node in; 0: none */
-    enum founding_state state;
+    enum bootstrap_state state;
     uint32_t count;
-    struct founding_member members[REPLICA_MEMBERS_MAX]; /* by id, self included */
+    struct bootstrap_member members[REPLICA_MEMBERS_MAX]; /* by id, self included */
 };
 
 /* @ids are all members, rising; self is among them. None: it waits to be added to a cluster. */
-void founding_init(struct founding *founding, uint64_t self, const uint64_t *ids, uint32_t count);
+void bootstrap_init(struct bootstrap *founding, uint64_t self, const uint64_t *ids, uint32_t count);
 
 /* What the folder says: it has the identity @cluster_id. */
-void founding_stored(struct founding *founding, uint64_t cluster_id);
-void founding_completed(struct founding *founding);
+void bootstrap_stored(struct bootstrap *founding, uint64_t cluster_id);
+void bootstrap_completed(struct bootstrap *founding);
 
 /* A member of cluster @cluster_id says that this node is one, too. */
-void founding_invited(struct founding *founding, uint64_t cluster_id);
+void bootstrap_invited(struct bootstrap *founding, uint64_t cluster_id);
 
 /* A member says that this node is one, but with another folder. */
-void founding_emptied(struct founding *founding);
+void bootstrap_emptied(struct bootstrap *founding);
 
 /* The folder belongs to cluster @cluster_id, which was founded by others. */
-void founding_entered(struct founding *founding, uint64_t cluster_id);
+void bootstrap_entered(struct bootstrap *founding, uint64_t cluster_id);
 
 /* Member @id said hello. */
-void founding_hello(struct founding *founding, uint64_t id, uint8_t membership,
-                    uint64_t cluster_id);
+void bootstrap_hello(struct bootstrap *founding, uint64_t id, uint8_t membership,
+                     uint64_t cluster_id);
 
 /* A raft frame of our cluster came from a member: so founding is over. */
-void founding_raft_seen(struct founding *founding);
+void bootstrap_raft_seen(struct bootstrap *founding);
 
 /* What to do now, given all that is known. The same answer until something changes. */
-enum founding_action founding_next(const struct founding *founding);
+enum bootstrap_action bootstrap_next(const struct bootstrap *founding);
 
-/* For FOUNDING_JOIN: the founder's cluster. */
-uint64_t founding_cluster_id(const struct founding *founding);
+/* For BOOTSTRAP_JOIN: the founder's cluster. */
+uint64_t bootstrap_cluster_id(const struct bootstrap *founding);
 
 /* What this node says of itself: enum peer_membership. */
-uint8_t founding_membership(const struct founding *founding);
+uint8_t bootstrap_membership(const struct bootstrap *founding);
 
 #endif

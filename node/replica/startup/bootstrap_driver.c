@@ -24,7 +24,7 @@ static uint64_t cluster_id_new(struct replica *r)
     return id < 0x10000 ? id | 0x10000 : id; /* never 0 */
 }
 
-enum kth_status found_store(struct replica *r, bool founding, struct error *err)
+enum kth_status bootstrap_driver_store(struct replica *r, bool founding, struct error *err)
 {
     struct identity identity = {
         .cluster_id = r->founding.cluster_id,
@@ -43,25 +43,25 @@ static enum kth_status join(struct replica *r, uint64_t cluster_id, struct error
 {
     r->founding.cluster_id = cluster_id;
     r->instance = 0;
-    enum kth_status status = found_store(r, true, err);
+    enum kth_status status = bootstrap_driver_store(r, true, err);
     if (status == KTH_OK) status = recovery_open(r, err);
     if (status == KTH_OK) status = recovery_bootstrap(r, err);
     if (status == KTH_OK && r->bootstrap_op == 0) { /* a snapshot stands for the first entry */
-        founding_stored(&r->founding, cluster_id);
+        bootstrap_stored(&r->founding, cluster_id);
         r->hello_changed = true;
     }
-    return status; /* else founding_stored() comes once the first entry is durable */
+    return status; /* else bootstrap_stored() comes once the first entry is durable */
 }
 
 static enum kth_status complete(struct replica *r, struct error *err)
 {
-    enum kth_status status = found_store(r, false, err);
+    enum kth_status status = bootstrap_driver_store(r, false, err);
     if (status != KTH_OK) return status;
-    founding_completed(&r->founding);
+    bootstrap_completed(&r->founding);
     r->hello_changed = true;
     r->levels.founds = r->seed_digest == 0 && r->forced_cluster == 0;
-    replica_note(r, 2, "event=cluster_joined cluster=%016llx members=%u",
-                 (unsigned long long)r->founding.cluster_id, r->founding.count);
+    replica_log_event(r, 2, "event=cluster_joined cluster=%016llx members=%u",
+                      (unsigned long long)r->founding.cluster_id, r->founding.count);
     return KTH_OK;
 }
 
@@ -79,26 +79,27 @@ static enum kth_status enter(struct replica *r, struct error *err)
     r->joining = true;
     r->rejoin = false;
     r->members.count = 0; /* those of the settings may be long gone */
-    enum kth_status status = found_store(r, false, err);
+    enum kth_status status = bootstrap_driver_store(r, false, err);
     if (status == KTH_OK) status = recovery_open(r, err);
     /* While there is room: a term is written over this one, also when the disk is full by then. */
     if (status == KTH_OK && r->meta.counter == 0) status = meta_write(&r->meta, 0, 0, err);
     if (status != KTH_OK) return status;
-    founding_entered(&r->founding, cluster_id);
+    bootstrap_entered(&r->founding, cluster_id);
     r->hello_changed = true;
-    replica_note(r, 2, "event=cluster_entered cluster=%016llx", (unsigned long long)cluster_id);
+    replica_log_event(r, 2, "event=cluster_entered cluster=%016llx",
+                      (unsigned long long)cluster_id);
     return KTH_OK;
 }
 
-void found_joined(struct replica *r)
+void bootstrap_driver_joined(struct replica *r)
 {
     struct error err;
-    if (!r->joining || members_look(&r->committed, r->options.id) == NULL) return;
+    if (!r->joining || members_find_const(&r->committed, r->options.id) == NULL) return;
     if (replica_is_replacing(r, &r->committed)) return;
     /* What is committed is applied before it is on this disk, and a member without a log has lost it. */
     if (r->raft.last_stored == 0) return;
     r->joining = false;
-    enum kth_status status = found_store(r, false, &err);
+    enum kth_status status = bootstrap_driver_store(r, false, &err);
     if (status == KTH_ERR_NOSPACE) {
         r->joining = true; /* it is tried again in each turn */
     } else if (status != KTH_OK) {
@@ -114,36 +115,37 @@ static void note_wiped(struct replica *r)
     if (r->now.mono_ms < r->wiped_note_ms || r->rejoin) return;
     r->wiped_note_ms = r->now.mono_ms + NOTE_AGAIN_MS;
     if (!r->founding.emptied) {
-        replica_note(
+        replica_log_event(
             r, 1,
             "event=cluster_without_us text=\"another of the members has a cluster already, "
             "which does not have this node: it ran alone before. Run kathikon cluster add "
             "there, or empty that one's data folder to found a cluster of all\"");
         return;
     }
-    replica_note(r, 1,
-                 "event=folder_empty text=\"this node's data folder is empty while the cluster has "
-                 "data; it will not vote and takes no part: bring its own folder back, or have it "
-                 "rebuilt from the others: kathikon cluster replace %llu\"",
-                 (unsigned long long)r->options.id);
+    replica_log_event(
+        r, 1,
+        "event=folder_empty text=\"this node's data folder is empty while the cluster has "
+        "data; it will not vote and takes no part: bring its own folder back, or have it "
+        "rebuilt from the others: kathikon cluster replace %llu\"",
+        (unsigned long long)r->options.id);
 }
 
-static enum kth_status founding_step(struct replica *r, enum founding_action action,
+static enum kth_status founding_step(struct replica *r, enum bootstrap_action action,
                                      struct error *err)
 {
-    uint64_t cluster_id = founding_cluster_id(&r->founding);
+    uint64_t cluster_id = bootstrap_cluster_id(&r->founding);
     switch (action) {
-    case FOUNDING_FOUND: return join(r, cluster_id_new(r), err);
-    case FOUNDING_JOIN:
+    case BOOTSTRAP_CREATE: return join(r, cluster_id_new(r), err);
+    case BOOTSTRAP_JOIN:
         if ((cluster_id & 0xffff) == members_hash(r)) return join(r, cluster_id, err);
         return error_set(err, KTH_ERR_REFUSED,
                          "node %llu founds the cluster with another list of members than this "
                          "node's configuration has, or did not restore the same backup",
                          (unsigned long long)r->founding.members[0].id);
-    case FOUNDING_COMPLETE: return complete(r, err);
-    case FOUNDING_ENTER: return enter(r, err);
-    case FOUNDING_WIPED: note_wiped(r); return KTH_OK;
-    case FOUNDING_NOTHING: return KTH_OK;
+    case BOOTSTRAP_COMPLETE: return complete(r, err);
+    case BOOTSTRAP_ENTER: return enter(r, err);
+    case BOOTSTRAP_WIPED: note_wiped(r); return KTH_OK;
+    case BOOTSTRAP_NOTHING: return KTH_OK;
     }
     return KTH_OK;
 }
@@ -152,28 +154,29 @@ static enum kth_status founding_step(struct replica *r, enum founding_action act
  * its time, too. */
 static void wait_for_room(struct replica *r)
 {
-    if (r->space.is_awaited || space_to_enter(r)) return;
+    if (r->space.is_awaited || capacity_to_enter(r)) return;
     r->space.is_awaited = true;
-    replica_note(r, 1,
-                 "event=space_awaited needs=%llu text=\"the disk has no room for this node's log; "
-                 "the node begins as soon as it has\"",
-                 (unsigned long long)space_to_begin_bytes(r));
+    replica_log_event(
+        r, 1,
+        "event=space_awaited needs=%llu text=\"the disk has no room for this node's log; "
+        "the node begins as soon as it has\"",
+        (unsigned long long)capacity_to_begin_bytes(r));
 }
 
-void found_run(struct replica *r)
+void bootstrap_driver_run(struct replica *r)
 {
     while (r->phase == PHASE_FOUNDING && r->bootstrap_op == 0) {
-        if (r->founding.state == FOUNDING_DONE) {
-            if (!space_to_lead(r)) { /* a cluster of one leads at once */
+        if (r->founding.state == BOOTSTRAP_DONE) {
+            if (!capacity_to_lead(r)) { /* a cluster of one leads at once */
                 wait_for_room(r);
                 return;
             }
             (void)driver_start(r); /* a failure is reported by itself */
             return;
         }
-        enum founding_action action = founding_next(&r->founding);
+        enum bootstrap_action action = bootstrap_next(&r->founding);
         struct error err;
-        if (action == FOUNDING_ENTER && !space_to_enter(r)) {
+        if (action == BOOTSTRAP_ENTER && !capacity_to_enter(r)) {
             wait_for_room(r);
             return;
         }
@@ -181,14 +184,14 @@ void found_run(struct replica *r)
             replica_fail(r, &err);
             return;
         }
-        if (action == FOUNDING_NOTHING || action == FOUNDING_WIPED) return;
+        if (action == BOOTSTRAP_NOTHING || action == BOOTSTRAP_WIPED) return;
     }
 }
 
 /* The settings name others, as they do when a node that was tried alone is to become one of three. */
 static void note_alone(struct replica *r)
 {
-    replica_note(
+    replica_log_event(
         r, 1,
         "event=members_ignored text=\"this data folder holds a cluster of this node alone, "
         "and members are read only when a cluster is founded. Run kathikon cluster add for "
@@ -224,13 +227,13 @@ static enum kth_status open_new(struct replica *r, const struct identity *identi
     r->rejoin = identity->rejoin;
     if (r->rejoin) { /* others that were emptied must not make it found a new cluster */
         r->members.count = 0;
-        founding_init(&r->founding, r->options.id, NULL, 0);
+        bootstrap_init(&r->founding, r->options.id, NULL, 0);
     }
     if (r->instance != 0 && identity->node_id == r->options.id) return KTH_OK;
     while (r->instance == 0) {
         r->instance = replica_random(r);
     }
-    return found_store(r, false, err);
+    return bootstrap_driver_store(r, false, err);
 }
 
 /* Most members are gone for good: this node goes on alone with the log that it has. Its entry says so and
@@ -238,7 +241,7 @@ static enum kth_status open_new(struct replica *r, const struct identity *identi
 static enum kth_status open_forced(struct replica *r, struct error *err)
 {
     struct member self = {.id = r->options.id, .voter = true, .instance = r->instance};
-    const struct member *known = members_look(&r->members, self.id);
+    const struct member *known = members_find_const(&r->members, self.id);
     const char *address = r->own_address[0] != '\0' ? r->own_address : "127.0.0.1:7700";
     memcpy(self.address, address, strlen(address) + 1);
     if (known != NULL && r->own_address[0] == '\0') {
@@ -246,15 +249,15 @@ static enum kth_status open_forced(struct replica *r, struct error *err)
     }
     r->members.count = 0;
     members_add(&r->members, &self);
-    founding_init(&r->founding, self.id, &self.id, 1);
+    bootstrap_init(&r->founding, self.id, &self.id, 1);
     r->founding.cluster_id = r->forced_cluster;
     r->joining = false;
-    replica_note(r, 1, "event=cluster_forced cluster=%016llx text=\"this node goes on alone\"",
-                 (unsigned long long)r->forced_cluster);
+    replica_log_event(r, 1, "event=cluster_forced cluster=%016llx text=\"this node goes on alone\"",
+                      (unsigned long long)r->forced_cluster);
     return recovery_append_members(r, err);
 }
 
-enum kth_status found_open(struct replica *r, struct error *err)
+enum kth_status bootstrap_driver_open(struct replica *r, struct error *err)
 {
     struct identity identity = {.cluster_id = 0};
     enum kth_status status = identity_read(r->options.disk, &identity, err);
@@ -269,7 +272,7 @@ enum kth_status found_open(struct replica *r, struct error *err)
     if (restored) return seed_open(r, err);
     r->instance = identity.instance;
     r->joining = identity.joining;
-    behind_recall(r, identity.left_by);
+    node_fence_load(r, identity.left_by);
     uint32_t wanted = r->members.count;
     if (!identity.founding) r->members.count = 0; /* those of the settings have had their time */
     r->founding.cluster_id = identity.cluster_id;
@@ -282,14 +285,14 @@ enum kth_status found_open(struct replica *r, struct error *err)
         return open_forced(r, err);
     }
     if (identity.joining) {
-        founding_entered(&r->founding, identity.cluster_id);
+        bootstrap_entered(&r->founding, identity.cluster_id);
         return KTH_OK;
     }
     if (!has_log && !identity.founding) {
         return error_set(err, KTH_ERR_CORRUPT, "the log is missing: " STORAGE_ADVICE);
     }
     if (!has_log) return recovery_bootstrap(r, err);
-    founding_stored(&r->founding, identity.cluster_id);
-    if (!identity.founding) founding_completed(&r->founding);
+    bootstrap_stored(&r->founding, identity.cluster_id);
+    if (!identity.founding) bootstrap_completed(&r->founding);
     return KTH_OK;
 }

@@ -60,7 +60,7 @@ static void wal_is_durable(void *context, uint64_t op)
     struct replica *r = context;
     if (r->bootstrap_op != 0 && op >= r->bootstrap_op) {
         r->bootstrap_op = 0;
-        founding_stored(&r->founding, r->founding.cluster_id);
+        bootstrap_stored(&r->founding, r->founding.cluster_id);
         r->hello_changed = true;
     }
     if (!r->raft_started || !replica_is_up(r)) return;
@@ -75,7 +75,7 @@ static void wal_has_failed(void *context, const struct error *err)
 
 static void wal_has_note(void *context, const char *text)
 {
-    replica_note(context, 1, "event=log text=\"%s\"", text);
+    replica_log_event(context, 1, "event=log text=\"%s\"", text);
 }
 
 static enum kth_status restore_pieces(struct snapshot_reader *reader, struct fsm_restore *restore,
@@ -189,8 +189,8 @@ static enum kth_status log_check(struct replica *r, struct error *err)
     bool reaches = last >= index && first <= index &&
                    r->recovered.entries[index - first].term == r->snapshot.term;
     if (continues || reaches) return KTH_OK;
-    replica_note(r, 2, "event=log_dropped last=%llu snapshot=%llu", (unsigned long long)last,
-                 (unsigned long long)index);
+    replica_log_event(r, 2, "event=log_dropped last=%llu snapshot=%llu", (unsigned long long)last,
+                      (unsigned long long)index);
     log_drop(r);
     return KTH_OK;
 }
@@ -245,7 +245,7 @@ enum kth_status recovery_open(struct replica *r, struct error *err)
     };
     status = wal_open(&options, entry_found, &r->wal, err);
     if (status == KTH_OK) {
-        losses_start(r);
+        lost_tail_start(r);
         status = log_check(r, err);
     }
     if (status == KTH_OK) members_recover(r);
@@ -277,7 +277,7 @@ static enum kth_status members_append(struct replica *r, uint64_t index, uint64_
                               .term = term,
                               .type = RAFT_CHANGE,
                               .payload = slice_of(bytes.base, bytes.len)};
-    if (space_for_entries(r, bytes.len, 1)) {
+    if (capacity_for_entries(r, bytes.len, 1)) {
         r->bootstrap_op = wal_append(r->wal, &entry, 1);
         entry_found(r, &entry);
     } else {

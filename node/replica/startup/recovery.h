@@ -37,10 +37,11 @@ enum kth_status recovery_restore(const struct fsm_options *options, struct resto
                                  struct fsm **fsm_out, struct error *err);
 
 /* bootstrap_driver.c: carries out what bootstrap.h asks for. */
-enum kth_status found_open(struct replica *r, struct error *err);
-void found_run(struct replica *r);
+enum kth_status bootstrap_driver_open(struct replica *r, struct error *err);
+void bootstrap_driver_run(struct replica *r);
 /* Writes the identity of the folder, as things are. */
-enum kth_status found_store(struct replica *r, bool founding, struct error *err);
-void found_joined(struct replica *r); /* stores that it has joined, once its log is on disk */
+enum kth_status bootstrap_driver_store(struct replica *r, bool founding, struct error *err);
+void bootstrap_driver_joined(
+    struct replica *r); /* stores that it has joined, once its log is on disk */
 
 #endif

@@ -92,7 +92,7 @@ enum kth_status restore_folder(const struct replica_options *options, struct dis
     if (status == KTH_OK) status = replica_new(options, &r, err);
     if (status == KTH_OK) status = backup_read(options, from, name, &meta, &fsm, err);
     if (status == KTH_OK) {
-        fsm_refound(fsm);
+        fsm_reset_after_restore(fsm);
         status = folder_write(r, &meta, fsm, err);
     }
     if (status == KTH_OK) {

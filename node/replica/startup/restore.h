@@ -3,7 +3,7 @@
  * Each founding member restores the same backup into its new, empty folder before it starts for the first
  * time; then they found the cluster as always, and refuse each other if one of them began with something
  * else. The new cluster has an id of its own; sessions and leases of the old one do not count
- * (fsm_refound()). Blocks; no node runs on the folder. */
+ * (fsm_reset_after_restore()). Blocks; no node runs on the folder. */
 #ifndef KTH_NODE_REPLICA_STARTUP_RESTORE_H
 #define KTH_NODE_REPLICA_STARTUP_RESTORE_H
 

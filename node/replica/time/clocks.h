@@ -21,8 +21,9 @@ struct clocks {
  * @lease_ms; its own monotonic clock says @mono_ms. */
 void clocks_start(struct clocks *clocks, uint64_t wall_ms, uint64_t lease_ms, uint64_t mono_ms);
 
-/* What an entry gets now. @wall_now_ms: this node's wall clock. */
-uint64_t clocks_wall_ms(const struct clocks *clocks, uint64_t wall_now_ms, uint64_t mono_ms);
+/* What an entry gets now. @majority_clock_now_ms: this node's wall clock. */
+uint64_t clocks_wall_ms(const struct clocks *clocks, uint64_t majority_clock_now_ms,
+                        uint64_t mono_ms);
 uint64_t clocks_lease_ms(const struct clocks *clocks, uint64_t mono_ms);
 
 /* An entry was stamped with @wall_ms: later ones get no less. */

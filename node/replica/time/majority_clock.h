@@ -9,27 +9,27 @@
 
 #include <stdint.h>
 
-#define WALL_APART_MS 5000u   /* clocks that are closer agree */
-#define WALL_JUMP_MS  60000u  /* after so long a jump was none */
-#define WALL_TOLD_MS  30000u  /* nodes tell each other their clocks so often */
-#define WALL_KEPT_MS  600000u /* how long that is believed */
-#define WALL_MAX      16u     /* clocks, as REPLICA_MEMBERS_MAX */
+#define CLOCK_SKEW_MS_MAX    5000u   /* clocks that are closer agree */
+#define CLOCK_JUMP_ACCEPT_MS 60000u  /* after so long a jump was none */
+#define CLOCK_BROADCAST_MS   30000u  /* nodes tell each other their clocks so often */
+#define CLOCK_SAMPLE_TTL_MS  600000u /* how long that is believed */
+#define CLOCK_SAMPLES_MAX    16u     /* clocks, as REPLICA_MEMBERS_MAX */
 
-struct wall {
+struct majority_clock {
     int64_t shown_ms;       /* what this node's clock is ahead of its monotonic one */
     int64_t steady_ms;      /* the same, without its jumps */
     int64_t jump_ms;        /* where it has jumped to */
     uint64_t jump_since_ms; /* 0: it has not */
 };
 
-void wall_init(struct wall *wall, uint64_t wall_ms, uint64_t mono_ms);
+void majority_clock_init(struct majority_clock *wall, uint64_t wall_ms, uint64_t mono_ms);
 
 /* What both clocks show now. */
-void wall_show(struct wall *wall, uint64_t wall_ms, uint64_t mono_ms);
+void majority_clock_update(struct majority_clock *wall, uint64_t wall_ms, uint64_t mono_ms);
 
-/* @ahead_ms: the clocks of @count < WALL_MAX other members, against our monotonic one; @members: all there are,
+/* @ahead_ms: the clocks of @count < CLOCK_SAMPLES_MAX other members, against our monotonic one; @members: all there are,
  * with this node. */
-uint64_t wall_now_ms(const struct wall *wall, const int64_t *ahead_ms, uint32_t count,
-                     uint32_t members, uint64_t mono_ms);
+uint64_t majority_clock_now_ms(const struct majority_clock *wall, const int64_t *ahead_ms,
+                               uint32_t count, uint32_t members, uint64_t mono_ms);
 
 #endif

@@ -20,7 +20,7 @@ static uint64_t due_in_ms(const struct replica *r, uint64_t wall_ms)
 uint64_t schedules_wait_ms(const struct replica *r, uint64_t wall_ms)
 {
     uint64_t wait_ms = due_in_ms(r, wall_ms);
-    if (wait_ms > 0 || space_for_command(r, true, 0) == KTH_OK) return wait_ms;
+    if (wait_ms > 0 || capacity_for_command(r, true, 0) == KTH_OK) return wait_ms;
     return UINT64_MAX; /* upkeep looks again */
 }
 
@@ -28,11 +28,11 @@ uint64_t schedules_wait_ms(const struct replica *r, uint64_t wall_ms)
  * would be over. */
 static bool has_room(struct replica *r, uint64_t growth)
 {
-    enum kth_status status = space_for_command(r, true, 0);
+    enum kth_status status = capacity_for_command(r, true, 0);
     if (status == KTH_OK && !state_max_fits(r, growth)) status = KTH_ERR_MEMORY;
     if (status != KTH_OK && r->now.mono_ms >= r->duties.note_ms) {
         r->duties.note_ms = r->now.mono_ms + NOTE_AGAIN_MS;
-        replica_note(r, 1, "event=schedules_wait error=\"%s\"", kth_status_text(status));
+        replica_log_event(r, 1, "event=schedules_wait error=\"%s\"", kth_status_text(status));
     }
     return status == KTH_OK;
 }
@@ -47,8 +47,8 @@ static void deferred(struct replica *r, const struct fsm_schedule *schedule, uin
     if (r->now.mono_ms < r->duties.deferred_note_ms) return;
     r->duties.deferred_note_ms = r->now.mono_ms + NOTE_AGAIN_MS;
     (void)calendar->next(calendar->context, schedule->cron, schedule->zone, wall_ms, &unused, &why);
-    replica_note(r, 1, "event=schedule_deferred schedule=\"%.*s\" why=\"%s\"",
-                 (int)schedule->name.size, (const char *)schedule->name.data, why.text);
+    replica_log_event(r, 1, "event=schedule_deferred schedule=\"%.*s\" why=\"%s\"",
+                      (int)schedule->name.size, (const char *)schedule->name.data, why.text);
 }
 
 void schedules_fire(struct replica *r, uint64_t wall_ms)

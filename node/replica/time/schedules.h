@@ -7,7 +7,7 @@
 struct replica;
 
 /* What a leader proposes by itself: ticks, and the jobs of schedules. */
-struct duties {
+struct leader_timers {
     uint64_t again_ms; /* not before: the core has refused an entry */
     uint64_t note_ms;  /* not before it is said again that schedules wait for room */
     uint64_t fires_ms; /* no schedule fires before: the next one had no room */

@@ -70,7 +70,7 @@ void wal_flush(struct wal *wal)
  * quota may refuse what changes nothing. All is written again then, so that also a sync may be repeated. */
 static void stall(struct wal *wal)
 {
-    if (!wal->stalled) wal_note(wal, wal->write.err.text);
+    if (!wal->stalled) wal_log_event(wal, wal->write.err.text);
     wal->stalled = true;
 }
 
@@ -98,7 +98,7 @@ static void write_done(struct disk_work *work)
         wal_fatal_tell(wal);
         return;
     }
-    if (wal->stalled) wal_note(wal, "log: there is disk space to write it again");
+    if (wal->stalled) wal_log_event(wal, "log: there is disk space to write it again");
     wal->stalled = false;
     wal->durable = group->end;
     if (group->anchor != 0) wal->anchor = group->anchor;

@@ -86,7 +86,7 @@ static inline bool wal_fits(const struct wal *wal, uint64_t bytes, uint32_t rese
 }
 
 /* A line for the operator. */
-void wal_note(struct wal *wal, const char *text);
+void wal_log_event(struct wal *wal, const char *text);
 
 /* Writes again what found no room. */
 void wal_stall_end(struct wal *wal);

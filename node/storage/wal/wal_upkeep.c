@@ -11,7 +11,7 @@
 
 /* ---- Segments ---- */
 
-void wal_note(struct wal *wal, const char *text)
+void wal_log_event(struct wal *wal, const char *text)
 {
     if (wal->options.on_note != NULL) wal->options.on_note(wal->options.context, text);
 }
@@ -93,7 +93,7 @@ static void chores_done(struct disk_work *work)
     }
     struct error err = chores->err;
     if (chores->status == KTH_ERR_NOSPACE || chores->status == KTH_ERR_NOMEM) { /* both pass */
-        if (!wal->space_short) wal_note(wal, err.text);
+        if (!wal->space_short) wal_log_event(wal, err.text);
         wal->space_short = true;
         wal->space_retry_ms = wal->now_ms + SPACE_RETRY_MS;
     } else if (chores->status != KTH_OK) {
@@ -104,7 +104,8 @@ static void chores_done(struct disk_work *work)
             (void)error_set(&err, KTH_ERR_NOMEM, "no memory for the list of segments");
             wal_fail(wal, &err);
         }
-        if (wal->space_short) wal_note(wal, "log: there is disk space for the next segment again");
+        if (wal->space_short)
+            wal_log_event(wal, "log: there is disk space for the next segment again");
         wal->space_short = false;
     }
     wal_chores_consider(wal);

@@ -31,7 +31,7 @@ struct blob *blob_new_sealed(const struct cow *cow, const struct slice *parts, u
     return blob;
 }
 
-bool blob_is_sound(const struct blob *blob)
+bool blob_is_valid(const struct blob *blob)
 {
     return blob == NULL || blob_hash(blob) == XXH3_64bits(blob->data, blob->size);
 }

@@ -31,7 +31,7 @@ static inline uint64_t blob_hash(const struct blob *blob)
 }
 
 /* False: the bytes of a sealed blob have changed. NULL is fine. */
-bool blob_is_sound(const struct blob *blob);
+bool blob_is_valid(const struct blob *blob);
 
 /* NULL is fine. */
 void blob_free(struct cow *cow, struct blob *blob);

@@ -70,7 +70,7 @@ enum kth_status decode_batch_open_owned(struct slice body, struct command *out, 
     enum kth_status status =
         decode_batch_open(read_slice(&reader, reader_left(&reader)), &plain, why);
     if (status != KTH_OK) return status;
-    if (!user_pattern_is_sound(owner)) return refuse("the owner of the batch is no pattern", why);
+    if (!user_pattern_is_valid(owner)) return refuse("the owner of the batch is no pattern", why);
     if (plain.batch_open.job.size > 0) {
         return refuse("a batch that makes a job is owned by the queue of that", why);
     }
@@ -124,7 +124,7 @@ enum kth_status validate_query_batch(const struct query_batch *query, const char
 
 /* --- encode --- */
 
-void command_encode_batch_add(struct buffer *to, const struct batch_insider *insider,
+void command_encode_batch_add(struct buffer *to, const struct batch_member_lease *insider,
                               const struct job_spec *specs, uint16_t count)
 {
     size_t at = command_begin(to, COMMAND_BATCH_ADD);

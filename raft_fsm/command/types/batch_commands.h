@@ -16,7 +16,7 @@ struct job_spec;
 
 /* Somebody who works on a member of a batch, and so may add to it when it is closed. Encoded: {id of the
  * member, u64 token}; all zero: nobody. */
-struct batch_insider {
+struct batch_member_lease {
     struct kth_id member;
     uint64_t token; /* of its current lease */
 };
@@ -41,7 +41,7 @@ enum batch_when {
 struct command_batch_open {
     struct kth_id id;
     struct kth_id outer; /* a batch that it is a member of; zero: none */
-    struct batch_insider insider;
+    struct batch_member_lease insider;
     uint32_t need;     /* members that must be completed for it to succeed; 0: all */
     uint8_t when;      /* enum batch_when: whether an end of that kind makes the job */
     struct slice note; /* at most KTH_BATCH_NOTE_MAX bytes of printable UTF-8, for people */
@@ -67,7 +67,7 @@ struct command_batch_id {
 /* COMMAND_BATCH_ADD: an enqueue by an insider; answered like one. Body: {insider, ENQUEUE command}. What
  * tells the same job from another is what stands in the enqueue: a later attempt may send it again. */
 struct command_batch_add {
-    struct batch_insider insider;
+    struct batch_member_lease insider;
     struct slice jobs; /* command_decode_enqueue() can read it */
 };
 
@@ -116,7 +116,7 @@ struct kth_id batch_job_id(const struct kth_id *batch);
  * nothing, or there is no job. */
 enum kth_status batch_job_check(struct slice job, const struct kth_id *outer, const char **why);
 
-void command_encode_batch_add(struct buffer *to, const struct batch_insider *insider,
+void command_encode_batch_add(struct buffer *to, const struct batch_member_lease *insider,
                               const struct job_spec *specs, uint16_t count);
 /* The same with open->patient, whatever that says. */
 void command_encode_batch_open_patient(struct buffer *to, const struct command_batch_open *open);

@@ -34,7 +34,7 @@ void user_right_put(struct buffer *rights, const struct user_right *right)
     buffer_put(rights, right->pattern.data, right->pattern.size);
 }
 
-bool user_pattern_is_sound(struct slice pattern)
+bool user_pattern_is_valid(struct slice pattern)
 {
     if (pattern.size == 0 || pattern.size > KTH_PATTERN_MAX) return false;
     if (pattern.data[pattern.size - 1] != '*') return text_is_queue_name(pattern);
@@ -53,7 +53,7 @@ const char *user_rights_fault(struct slice rights, uint8_t count)
                    "cluster "
                    "alone and without a pattern";
         }
-        if (!user_pattern_is_sound(right.pattern)) {
+        if (!user_pattern_is_valid(right.pattern)) {
             return "pattern must be the name of a queue, or the beginning of one with a * behind "
                    "it, "
                    "of at most 128 bytes";
@@ -64,7 +64,7 @@ const char *user_rights_fault(struct slice rights, uint8_t count)
 
 /* --- names and tokens --- */
 
-bool user_name_is_sound(struct slice name)
+bool user_name_is_valid(struct slice name)
 {
     static const char reserved[] = "node-";
     if (!text_is_queue_name(name) || name.size > KTH_USER_NAME_MAX) return false;
@@ -92,7 +92,7 @@ static const char *set_fault(const struct command_user_set *set)
     if (set->what == 0 || set->what > (USER_SET_RIGHTS | USER_ADD_TOKEN)) {
         return "what is unknown; it must be 1 rights, 2 a token, or 3 both";
     }
-    if (!user_name_is_sound(set->name)) return WHY_NAME;
+    if (!user_name_is_valid(set->name)) return WHY_NAME;
     if ((set->what & USER_SET_RIGHTS) == 0 && set->right_count > 0) {
         return "rights are there, but what does not say so";
     }
@@ -132,7 +132,7 @@ enum kth_status validate_user_delete(const struct command_user_delete *delete, c
     if (delete->what > USER_DELETE_TOKEN) {
         return refuse("what is unknown; it must be 0 the user or 1 a token", why);
     }
-    if (!user_name_is_sound(delete->name)) return refuse(WHY_NAME, why);
+    if (!user_name_is_valid(delete->name)) return refuse(WHY_NAME, why);
     if (is_anonymous(delete->name)) {
         return refuse("anonymous cannot be deleted, and has no tokens: set its rights", why);
     }

@@ -28,13 +28,13 @@ struct user_right {
 bool user_right_next(struct slice *rights, struct user_right *right_out);
 void user_right_put(struct buffer *rights, const struct user_right *right);
 
-bool user_pattern_is_sound(struct slice pattern);
+bool user_pattern_is_valid(struct slice pattern);
 
 /* Why @rights are not @count sound ones; NULL: they are. */
 const char *user_rights_fault(struct slice rights, uint8_t count);
 
 /* 1 to KTH_USER_NAME_MAX bytes of [A-Za-z0-9._-] that do not begin with "node-". */
-bool user_name_is_sound(struct slice name);
+bool user_name_is_valid(struct slice name);
 
 /* What a token is called in lists and logs, as %08x: the first four bytes of its hash. Never 0. */
 uint32_t user_token_id(const uint8_t hash[KTH_TOKEN_HASH_BYTES]);

@@ -14,14 +14,14 @@
 static void list_free(void *own)
 {
     struct list *list = own;
-    whole_free(list->whole);
+    list_export_free(list->whole);
     buffer_release(&list->body);
     free(list);
 }
 
 struct list *list_new(struct api_request *request)
 {
-    struct fault fault = {.status = KTH_OK};
+    struct field_error fault = {.status = KTH_OK};
     const char *accept = exchange_header(request->exchange, "Accept");
     struct slice cursor;
     struct list *list = api_own(request, sizeof *list, list_free);
@@ -33,11 +33,11 @@ struct list *list_new(struct api_request *request)
     api_page(request, &list->limit, &cursor, &fault);
     if (list->lines && api_text(request, "limit").size == 0) list->limit = KTH_PAGE_MAX;
     bool whole = api_flag(request, "whole", &fault);
-    if (api_fault(request, &fault)) return NULL;
+    if (api_field_error(request, &fault)) return NULL;
     list_set_cursor(list, cursor);
     list->ended = false;
-    if (whole && list->limit > WHOLE_MAX) list->limit = WHOLE_MAX;
-    if (whole) list->whole = whole_new(list);
+    if (whole && list->limit > LIST_EXPORT_ROWS_MAX) list->limit = LIST_EXPORT_ROWS_MAX;
+    if (whole) list->whole = list_export_new(list);
     if (!whole || list->whole != NULL) return list;
     api_refuse(request, KTH_ERR_NOMEM, NULL, NULL);
     return NULL;
@@ -83,9 +83,9 @@ static enum exchange_more on_more(struct exchange *exchange, struct buffer *to)
         list->row_begin = 0;
         return EXCHANGE_MORE;
     }
-    if (whole_is_left(list->whole)) {
+    if (list_export_has_more(list->whole)) {
         request->deadline_ms = os_now_ms() + REQUEST_TIMEOUT_MS; /* for each piece */
-        whole_run(list->whole, give);
+        list_export_run(list->whole, give);
         return EXCHANGE_WAIT;
     }
     if (list->ended) return EXCHANGE_END;
@@ -117,7 +117,7 @@ static void end_page(struct list *list)
 /* Large rows come in pieces, as the client takes them. */
 static void give_page(struct list *list)
 {
-    bool is_whole = !whole_is_left(list->whole);
+    bool is_whole = !list_export_has_more(list->whole);
     if (is_whole) end_page(list);
     if (list->started || !is_whole) {
         if (is_whole) buffer_put_u8(&list->body, '\n');
@@ -156,7 +156,7 @@ static void fail(struct list *list, const struct call *call)
 static void give(struct list *list, bool good)
 {
     if (!good) {
-        const struct call *trouble = whole_trouble(list->whole);
+        const struct call *trouble = list_export_error(list->whole);
         fail(list, trouble == NULL ? &list->request->asked.call : trouble);
     } else if (list->lines) {
         give_piece(list, LINES);
@@ -203,7 +203,7 @@ static void on_answer(struct api_request *request)
     } else if (list->on_page != NULL) {
         list->on_page(list, step == LIST_PAGE && !list->failed);
     } else if (step == LIST_PAGE && list->whole != NULL) {
-        whole_run(list->whole, give);
+        list_export_run(list->whole, give);
     } else {
         give(list, step == LIST_PAGE);
     }

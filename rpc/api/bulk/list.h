@@ -10,7 +10,7 @@
 #include "rpc/api/request.h"
 
 struct list;
-struct whole;
+struct list_export;
 
 enum list_step {
     LIST_PAGE,   /* the rows were put, and list_set_cursor() says where they end */
@@ -47,7 +47,7 @@ struct list {
     bool ended;          /* there is nothing behind it */
     bool older;          /* the leader does not know the query */
     uint8_t cursor_bytes[CURSOR_BYTES_MAX];
-    struct whole *whole; /* NULL: rows are as the list has them */
+    struct list_export *whole; /* NULL: rows are as the list has them */
     bool lines;
     bool started; /* lines: the answer has begun */
     bool failed;

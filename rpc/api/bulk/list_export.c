@@ -17,14 +17,14 @@ struct key {
 };
 
 struct lane {
-    struct asked asked;
-    struct whole *whole;
+    struct node_call asked;
+    struct list_export *whole;
 };
 
-struct whole {
+struct list_export {
     struct list *list;
     void (*done)(struct list *list, bool good);
-    struct key keys[WHOLE_MAX]; /* of the page at hand */
+    struct key keys[LIST_EXPORT_ROWS_MAX]; /* of the page at hand */
     size_t count;
     size_t next;                /* to be asked for */
     size_t width;               /* as many are asked for at a time: a row may have a megabyte */
@@ -34,9 +34,9 @@ struct whole {
     struct lane lanes[LANES];
 };
 
-struct whole *whole_new(struct list *list)
+struct list_export *list_export_new(struct list *list)
 {
-    struct whole *whole = calloc(1, sizeof *whole);
+    struct list_export *whole = calloc(1, sizeof *whole);
     if (whole == NULL) return NULL;
     whole->list = list;
     whole->width = 1;
@@ -47,20 +47,20 @@ struct whole *whole_new(struct list *list)
     return whole;
 }
 
-void whole_free(struct whole *whole)
+void list_export_free(struct list_export *whole)
 {
     if (whole == NULL) return;
     for (size_t i = 0; i < LANES; i++) {
-        uplink_withdraw(&whole->lanes[i].asked);
+        node_conn_withdraw(&whole->lanes[i].asked);
         call_release(&whole->lanes[i].asked.call);
     }
     free(whole);
 }
 
-void whole_want(struct whole *whole, struct slice key)
+void list_export_add(struct list_export *whole, struct slice key)
 {
     if (whole->next == whole->count) whole->next = whole->count = 0;
-    if (whole->count == WHOLE_MAX || key.size > KEY_MAX) {
+    if (whole->count == LIST_EXPORT_ROWS_MAX || key.size > KEY_MAX) {
         whole->list->failed = true; /* more than was asked for */
         return;
     }
@@ -69,18 +69,18 @@ void whole_want(struct whole *whole, struct slice key)
     row->size = key.size;
 }
 
-bool whole_is_left(const struct whole *whole)
+bool list_export_has_more(const struct list_export *whole)
 {
     return whole != NULL && whole->next < whole->count;
 }
 
-const struct call *whole_trouble(const struct whole *whole)
+const struct call *list_export_error(const struct list_export *whole)
 {
     return whole == NULL ? NULL : whole->trouble;
 }
 
 /* Puts the rows that were asked for, and gives their memory back. */
-static bool put_rows(struct whole *whole)
+static bool put_rows(struct list_export *whole)
 {
     struct list *list = whole->list;
     size_t before = list->body.size;
@@ -101,12 +101,12 @@ static bool put_rows(struct whole *whole)
     return good && !list->body.failed;
 }
 
-static void ask(struct whole *whole);
+static void ask(struct list_export *whole);
 
-static void go_on(struct whole *whole)
+static void go_on(struct list_export *whole)
 {
     bool good = put_rows(whole);
-    if (good && whole_is_left(whole) && whole->list->body.size < PIECE_BYTES) {
+    if (good && list_export_has_more(whole) && whole->list->body.size < PIECE_BYTES) {
         ask(whole);
     } else {
         whole->done(whole->list, good);
@@ -116,14 +116,15 @@ static void go_on(struct whole *whole)
 static void on_row(struct call *call)
 {
     struct lane *lane = call->owner;
-    uplink_answered(&lane->asked);
+    node_conn_answered(&lane->asked);
     if (--lane->whole->open == 0) go_on(lane->whole);
 }
 
-static void ask(struct whole *whole)
+static void ask(struct list_export *whole)
 {
     struct api_request *request = whole->list->request;
-    for (whole->asked = 0; whole->asked < whole->width && whole_is_left(whole); whole->asked++) {
+    for (whole->asked = 0; whole->asked < whole->width && list_export_has_more(whole);
+         whole->asked++) {
         struct lane *lane = &whole->lanes[whole->asked];
         const struct key *key = &whole->keys[whole->next++];
         struct call *call = &lane->asked.call;
@@ -134,7 +135,7 @@ static void ask(struct whole *whole)
         call->done = on_row;
         call->stale = request->stale;
         call->deadline_ms = request->deadline_ms;
-        if (uplink_submit(&request->visitor->uplink, &lane->asked, false)) {
+        if (node_conn_submit(&request->api_client->node_conn, &lane->asked, false)) {
             whole->open++;
         } else {
             call->status = KTH_ERR_NOMEM;
@@ -144,7 +145,7 @@ static void ask(struct whole *whole)
     if (whole->open == 0) whole->done(whole->list, put_rows(whole));
 }
 
-void whole_run(struct whole *whole, void (*done)(struct list *list, bool good))
+void list_export_run(struct list_export *whole, void (*done)(struct list *list, bool good))
 {
     if (whole->open > 0) return;
     whole->done = done;

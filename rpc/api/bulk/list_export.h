@@ -5,25 +5,25 @@
 
 #include "rpc/api/bulk/list.h"
 
-#define WHOLE_MAX 32u /* rows on one page */
+#define LIST_EXPORT_ROWS_MAX 32u /* rows on one page */
 
-struct whole;
+struct list_export;
 
 /* NULL: no memory. */
-struct whole *whole_new(struct list *list);
-void whole_free(struct whole *whole); /* NULL is fine */
+struct list_export *list_export_new(struct list *list);
+void list_export_free(struct list_export *whole); /* NULL is fine */
 
 /* A row of the page that was just decoded: an id or a name. */
-void whole_want(struct whole *whole, struct slice key);
+void list_export_add(struct list_export *whole, struct slice key);
 
 /* True if some of them were not put into the list yet. NULL is fine. */
-bool whole_is_left(const struct whole *whole);
+bool list_export_has_more(const struct list_export *whole);
 
 /* What a row was refused with, if that ended it; else NULL. */
-const struct call *whole_trouble(const struct whole *whole);
+const struct call *list_export_error(const struct list_export *whole);
 
 /* Asks for what is wanted and puts it into the list, in its order; rows that have gone meanwhile are left out. Once some
  * hundred KiB are there, or all rows, @done is called: at once if none is wanted. Does nothing while that goes on. */
-void whole_run(struct whole *whole, void (*done)(struct list *list, bool good));
+void list_export_run(struct list_export *whole, void (*done)(struct list *list, bool good));
 
 #endif

@@ -44,7 +44,7 @@ static void lines_free(void *own)
 {
     struct lines *lines = own;
     for (size_t i = 0; i < GROUPS; i++) {
-        uplink_withdraw(&lines->groups[i].asked);
+        node_conn_withdraw(&lines->groups[i].asked);
         call_release(&lines->groups[i].asked.call);
     }
     buffer_release(&lines->kept);
@@ -128,7 +128,7 @@ static struct lines_group *free_group(struct lines *lines)
     for (size_t i = 0; i < GROUPS; i++) {
         if (lines->groups[i].asked.line != NULL) continue;
         struct lines_group *group = &lines->groups[i];
-        (void)uplink_renew(&group->asked);
+        (void)node_conn_renew(&group->asked);
         group->count = 0;
         group->goes_on = false;
         return group;
@@ -174,7 +174,7 @@ static void submit(struct lines_group *group)
     call->from = lines->line.request->client;
     call->deadline_ms = os_now_ms() + lines->timeout_ms;
     lines->sent++;
-    if (uplink_submit(&lines->line.request->visitor->uplink, &group->asked, false)) return;
+    if (node_conn_submit(&lines->line.request->api_client->node_conn, &group->asked, false)) return;
     lines->sent--;
     give_up(lines, KTH_ERR_OVERLOADED, "too many requests wait at this node");
 }
@@ -183,7 +183,7 @@ static void on_group(struct call *call)
 {
     struct lines_group *group = call->owner;
     struct lines *lines = group->lines;
-    uplink_answered(&group->asked);
+    node_conn_answered(&group->asked);
     lines->sent--;
     if (lines->over) return;
     if (call->status != KTH_OK && !is_refusal(call->status)) {
@@ -215,7 +215,7 @@ static void send_group(struct lines *lines)
 
 static void take_line(struct lines *lines, struct slice line)
 {
-    struct fault fault = {.status = KTH_OK};
+    struct field_error fault = {.status = KTH_OK};
     struct error err;
     struct slice value;
     struct lines_group *group = lines->group;
@@ -226,9 +226,9 @@ static void take_line(struct lines *lines, struct slice line)
     bool good = buffer_reserve(&lines->line.texts, line.size + 1) &&
                 buffer_reserve(&lines->line.memory, line.size + NEW_JOB_MEMORY);
     if (!good) {
-        fault_set(&fault, KTH_ERR_NOMEM, NULL, "no memory for the line");
-    } else if (json_check(typed_bare(line), JSON_DEPTH, &value, &err) != KTH_OK) {
-        fault_set(&fault, KTH_ERR_FORMAT, NULL, "%s", err.text);
+        field_error_set(&fault, KTH_ERR_NOMEM, NULL, "no memory for the line");
+    } else if (json_check(user_input_bare(line), JSON_DEPTH, &value, &err) != KTH_OK) {
+        field_error_set(&fault, KTH_ERR_FORMAT, NULL, "%s", err.text);
     } else if (lines->kind->add(&lines->line, value, command, &fault)) {
         group->numbers[group->count++] = lines->line.number;
         bool is_full = group->count == lines->kind->group_max || command->size >= GROUP_BYTES;

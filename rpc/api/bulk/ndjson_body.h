@@ -22,7 +22,7 @@ struct line {
 };
 
 struct lines_group {
-    struct asked asked;
+    struct node_call asked;
     struct lines *lines;
     bool goes_on; /* its last line does */
     uint32_t count;
@@ -33,7 +33,8 @@ struct lines_kind {
     uint32_t group_max; /* lines of one command */
     /* Adds what @value says, a sound JSON value, to the command, which is empty if it is the first of its group. False:
      * nothing was added; @fault is KTH_OK if there is nothing to do. Its texts and memory have room for the line. */
-    bool (*add)(struct line *line, struct slice value, struct buffer *command, struct fault *fault);
+    bool (*add)(struct line *line, struct slice value, struct buffer *command,
+                struct field_error *fault);
     /* Tells what came of each line of a command that was answered KTH_OK; NULL: each is new. True: a further command is in
      * the place of that one, for the first `count` lines of the group. */
     bool (*take)(struct lines *lines, struct lines_group *group);

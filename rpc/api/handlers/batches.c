@@ -93,10 +93,10 @@ static void encode_wait(struct api_request *request, uint32_t wait_ms, struct bu
 
 void batch_show(struct api_request *request)
 {
-    struct fault fault = {.status = KTH_OK};
+    struct field_error fault = {.status = KTH_OK};
     const struct kth_id id = api_id(request, 0, &fault);
     uint32_t wait_ms = (uint32_t)api_number(request, "wait_ms", KTH_WAIT_MS_MAX, 0, &fault);
-    if (api_fault(request, &fault) || !api_keep(request, &id, sizeof id)) return;
+    if (api_field_error(request, &fault) || !api_keep(request, &id, sizeof id)) return;
     api_ask_held(request, wait_ms, encode_wait, on_batch);
 }
 
@@ -134,15 +134,15 @@ void batch_open(struct api_request *request)
         command_encode_batch_open(api_command(request), &open);
     }
     buffer_release(&job);
-    if (!api_fault(request, &fields.fault)) api_ask(request, on_batch);
+    if (!api_field_error(request, &fields.fault)) api_ask(request, on_batch);
 }
 
 static void ask_about(struct api_request *request, uint16_t type,
                       void (*then)(struct api_request *request))
 {
-    struct fault fault = {.status = KTH_OK};
+    struct field_error fault = {.status = KTH_OK};
     const struct kth_id id = api_id(request, 0, &fault);
-    if (api_fault(request, &fault)) return;
+    if (api_field_error(request, &fault)) return;
     command_encode_batch_id(api_command(request), type, &id);
     api_ask(request, then);
 }
@@ -174,9 +174,9 @@ static void on_cancelled(struct api_request *request)
 
 void batch_cancel(struct api_request *request)
 {
-    struct fault fault = {.status = KTH_OK};
+    struct field_error fault = {.status = KTH_OK};
     const struct batch_members cancel = {.id = api_id(request, 0, &fault), .limit = KTH_PAGE_MAX};
-    if (api_fault(request, &fault)) return;
+    if (api_field_error(request, &fault)) return;
     command_encode_batch_members(api_command(request), COMMAND_BATCH_CANCEL, &cancel);
     api_ask(request, on_cancelled);
 }
@@ -224,11 +224,11 @@ static void on_before(struct api_request *request)
 
 void job_before(struct api_request *request)
 {
-    struct fault fault = {.status = KTH_OK};
+    struct field_error fault = {.status = KTH_OK};
     struct batch_members query = {.id = api_id(request, 0, &fault)};
     api_payloads(request, &fault);
     api_page(request, &query.limit, &query.cursor, &fault);
-    if (api_fault(request, &fault)) return;
+    if (api_field_error(request, &fault)) return;
     command_encode_batch_members(api_command(request), QUERY_BEFORE, &query);
     api_ask(request, on_before);
 }

@@ -25,12 +25,13 @@ static void read_queue(struct fields *fields, struct slice text, struct claim *c
     size_t size = equals == NULL ? text.size : (size_t)(equals - text.data);
     if (equals != NULL && (!json_u64(slice_of(equals + 1, text.size - size - 1), &weight) ||
                            weight > KTH_WEIGHT_MAX)) {
-        fault_set(&fields->fault, KTH_ERR_INVALID, "queues",
-                  "queues: a weight is a whole number up to %u, as in \"mail=5\"", KTH_WEIGHT_MAX);
+        field_error_set(&fields->fault, KTH_ERR_INVALID, "queues",
+                        "queues: a weight is a whole number up to %u, as in \"mail=5\"",
+                        KTH_WEIGHT_MAX);
     }
     if (command->queue_count == KTH_CLAIM_QUEUES_MAX) {
-        fault_set(&fields->fault, KTH_ERR_INVALID, "queues", "queues: at most %u are taken",
-                  KTH_CLAIM_QUEUES_MAX);
+        field_error_set(&fields->fault, KTH_ERR_INVALID, "queues", "queues: at most %u are taken",
+                        KTH_CLAIM_QUEUES_MAX);
         return;
     }
     size_t begin = claim->names.size;
@@ -71,7 +72,7 @@ static bool read_body(struct api_request *request, struct claim *claim)
     if (field_is_given(&fields, NUMBER)) field_need(&fields, SESSION);
     claim->wait_until_ms = os_now_ms() + wait_ms;
     claim->deadline_ms = request->deadline_ms + wait_ms;
-    return !api_fault(request, &fields.fault);
+    return !api_field_error(request, &fields.fault);
 }
 
 static void on_over(void *own)
@@ -91,8 +92,8 @@ void jobs_claim(struct api_request *request)
         api_refuse(request, KTH_ERR_NOMEM, NULL, NULL);
         return;
     }
-    claim->visitor = request->visitor;
-    visitor_hold(claim->visitor);
+    claim->api_client = request->api_client;
+    api_client_ref(claim->api_client);
     ring_add(&request->api->claims, &claim->link);
     call_init(&claim->asked.call, KTH_COMMAND_BYTES_MAX);
     buffer_init(&claim->releases, KTH_COMMAND_BYTES_MAX);
@@ -108,7 +109,7 @@ void jobs_claim(struct api_request *request)
         return;
     }
     if (kth_id_is_zero(&claim->command.session)) {
-        claim->session = leases_take(&request->visitor->leases);
+        claim->session = session_pool_take(&request->api_client->leases);
         if (claim->session == NULL) {
             api_refuse(request, KTH_ERR_OVERLOADED, NULL, "too many claims wait at this node");
             claim_drop(claim);

@@ -275,9 +275,9 @@ static void ask_change(struct api_request *request)
 /* @votes: it is to have a vote, for which the request may wait. */
 static void change(struct api_request *request, const struct query_change *change, bool votes)
 {
-    struct fault fault = {.status = KTH_OK};
+    struct field_error fault = {.status = KTH_OK};
     uint64_t wait_ms = api_number(request, "wait_ms", KTH_WAIT_MS_MAX, 0, &fault);
-    if (api_fault(request, &fault)) return;
+    if (api_field_error(request, &fault)) return;
     struct changing *changing = api_own(request, sizeof *changing, changing_free);
     if (changing == NULL) return;
     changing->change = *change;
@@ -308,7 +308,7 @@ static void change_at(struct api_request *request, enum cluster_action action, b
     const struct query_change wanted = {.action = (uint8_t)action,
                                         .id = id,
                                         .address = field_text(&fields, 0, KTH_MEMBER_ADDRESS_MAX)};
-    if (!api_fault(request, &fields.fault)) change(request, &wanted, true);
+    if (!api_field_error(request, &fields.fault)) change(request, &wanted, true);
 }
 
 void node_add(struct api_request *request)
@@ -339,7 +339,7 @@ void node_change(struct api_request *request)
     bool voter = field_word(&fields, 0, roles, 0) == 0;
     const struct query_change wanted = {.action = voter ? CLUSTER_VOTER : CLUSTER_STANDBY,
                                         .id = id};
-    if (!api_fault(request, &fields.fault)) change(request, &wanted, voter);
+    if (!api_field_error(request, &fields.fault)) change(request, &wanted, voter);
 }
 
 void cluster_transfer(struct api_request *request)
@@ -349,7 +349,7 @@ void cluster_transfer(struct api_request *request)
     fields_init(&fields, request->body, keys, 1, &request->texts);
     const struct query_change wanted = {.action = CLUSTER_TRANSFER,
                                         .id = field_number(&fields, 0, 1, INT64_MAX, 0)};
-    if (!api_fault(request, &fields.fault)) change(request, &wanted, false);
+    if (!api_field_error(request, &fields.fault)) change(request, &wanted, false);
 }
 
 void cluster_snapshot(struct api_request *request)

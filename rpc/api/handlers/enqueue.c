@@ -42,7 +42,7 @@ void job_make(struct api_request *request)
 {
     struct buffer memory;
     struct new_job job;
-    struct fault fault = {.status = KTH_OK};
+    struct field_error fault = {.status = KTH_OK};
     buffer_init(&memory, request->body.size + NEW_JOB_MEMORY);
     if (!buffer_reserve(&memory, request->body.size + NEW_JOB_MEMORY - 1)) {
         api_refuse(request, KTH_ERR_NOMEM, NULL, NULL);
@@ -57,7 +57,7 @@ void job_make(struct api_request *request)
         command_encode_batch_add(command, &job.insider, &job.spec, 1);
     }
     buffer_release(&memory);
-    if (api_fault(request, &fault)) return;
+    if (api_field_error(request, &fault)) return;
     if (!api_keep(request, &job.spec.id, sizeof job.spec.id)) return;
     api_ask(request, on_answer);
 }

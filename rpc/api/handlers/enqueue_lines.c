@@ -15,12 +15,12 @@ static void add_spec(struct buffer *command, const struct job_spec *spec)
 }
 
 static bool add_new(struct line *line, struct slice value, struct buffer *command,
-                    struct fault *fault)
+                    struct field_error *fault)
 {
     struct new_job job;
     if (!new_job_read(value, &line->texts, &line->memory, &job, fault)) return false;
     if (!kth_id_is_zero(&job.insider.member)) {
-        fault_set(fault, KTH_ERR_INVALID, "member", "member is for single jobs");
+        field_error_set(fault, KTH_ERR_INVALID, "member", "member is for single jobs");
         return false;
     }
     if (kth_id_is_zero(&job.spec.id)) {
@@ -32,7 +32,7 @@ static bool add_new(struct line *line, struct slice value, struct buffer *comman
 }
 
 static bool add_imported(struct line *line, struct slice value, struct buffer *command,
-                         struct fault *fault)
+                         struct field_error *fault)
 {
     struct old_job job;
     if (!old_job_read(value, &line->texts, &line->memory, &job, fault)) return false;
@@ -111,7 +111,7 @@ void jobs_make(struct api_request *request)
 {
     static const struct lines_kind new_jobs = {KTH_ENQUEUE_COUNT_MAX, add_new, take};
     static const struct lines_kind imported = {KTH_ENQUEUE_COUNT_MAX, add_imported, take_imported};
-    struct fault fault = {.status = KTH_OK};
+    struct field_error fault = {.status = KTH_OK};
     bool imports = api_flag(request, "import", &fault);
-    if (!api_fault(request, &fault)) lines_begin(request, imports ? &imported : &new_jobs);
+    if (!api_field_error(request, &fault)) lines_begin(request, imports ? &imported : &new_jobs);
 }

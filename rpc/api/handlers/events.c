@@ -229,31 +229,32 @@ static bool read_query(struct api_request *request, struct following *following,
                        uint32_t *wait_ms_out)
 {
     struct query_events *query = &following->query;
-    struct fault fault = {.status = KTH_OK};
+    struct field_error fault = {.status = KTH_OK};
     const char *last = exchange_header(request->exchange, "Last-Event-ID");
     struct slice cursor = last != NULL ? slice_text(last) : api_text(request, "cursor");
     struct slice queue = api_text(request, "queue");
     struct slice job = api_text(request, "job");
     query->limit = (uint32_t)api_number(request, "limit", KTH_PAGE_MAX, PAGE, &fault);
     if (query->limit == 0) {
-        fault_set(&fault, KTH_ERR_INVALID, "limit", "limit: at least 1 is wanted");
+        field_error_set(&fault, KTH_ERR_INVALID, "limit", "limit: at least 1 is wanted");
     }
     *wait_ms_out = (uint32_t)api_number(request, "wait_ms", KTH_WAIT_MS_MAX, 0, &fault);
     query->state = api_state(request, &fault);
     if (!read_cursor(cursor, &query->cursor)) {
-        fault_set(&fault, KTH_ERR_INVALID, "cursor", "cursor: now, or what a page gave, is wanted");
+        field_error_set(&fault, KTH_ERR_INVALID, "cursor",
+                        "cursor: now, or what a page gave, is wanted");
     }
     if (job.size > 0 && !id_read(job, &query->job)) {
-        fault_set(&fault, KTH_ERR_INVALID, "job", "job: an id of 32 hex digits is wanted");
+        field_error_set(&fault, KTH_ERR_INVALID, "job", "job: an id of 32 hex digits is wanted");
     }
     buffer_init(&following->queue, KTH_QUEUE_NAME_MAX);
     buffer_put(&following->queue, queue.data, queue.size);
     if (following->queue.failed) {
-        fault_set(&fault, KTH_ERR_INVALID, "queue", "queue: at most %u bytes are taken",
-                  KTH_QUEUE_NAME_MAX);
+        field_error_set(&fault, KTH_ERR_INVALID, "queue", "queue: at most %u bytes are taken",
+                        KTH_QUEUE_NAME_MAX);
     }
     query->queue = buffer_slice(&following->queue);
-    return !api_fault(request, &fault);
+    return !api_field_error(request, &fault);
 }
 
 static bool wants_stream(const struct api_request *request)

@@ -156,7 +156,7 @@ static void on_history(struct api_request *request)
 
 void history_show(struct api_request *request)
 {
-    struct fault fault = {.status = KTH_OK};
+    struct field_error fault = {.status = KTH_OK};
     struct slice queue = api_text(request, "queue");
     struct slice worker = api_text(request, "worker");
     const struct query_history query = {
@@ -164,10 +164,10 @@ void history_show(struct api_request *request)
         .name = queue.size > 0 ? queue : worker,
     };
     if (queue.size > 0 && worker.size > 0) {
-        fault_set(&fault, KTH_ERR_INVALID, "worker",
-                  "worker: only one of it and queue may be given");
+        field_error_set(&fault, KTH_ERR_INVALID, "worker",
+                        "worker: only one of it and queue may be given");
     }
-    if (api_fault(request, &fault)) return;
+    if (api_field_error(request, &fault)) return;
     uint16_t type = queue.size > 0 ? QUERY_QUEUE_HISTORY : QUERY_HISTORY;
     command_encode_history(api_command(request), type, &query);
     api_ask(request, on_history);

@@ -9,16 +9,16 @@
 
 static void begin(struct api_request *request, const struct lines_kind *kind)
 {
-    struct fault fault = {.status = KTH_OK};
+    struct field_error fault = {.status = KTH_OK};
     if (!api_flag(request, "import", &fault)) {
-        fault_set(&fault, KTH_ERR_INVALID, "import",
-                  "import: true is wanted, for lines of another cluster");
+        field_error_set(&fault, KTH_ERR_INVALID, "import",
+                        "import: true is wanted, for lines of another cluster");
     }
-    if (!api_fault(request, &fault)) lines_begin(request, kind);
+    if (!api_field_error(request, &fault)) lines_begin(request, kind);
 }
 
 static bool add_queue(struct line *line, struct slice value, struct buffer *command,
-                      struct fault *fault)
+                      struct field_error *fault)
 {
     struct command_queue_set set;
     if (!queue_read_shown(value, &line->texts, &set, fault)) return false;
@@ -27,7 +27,7 @@ static bool add_queue(struct line *line, struct slice value, struct buffer *comm
 }
 
 static bool add_schedule(struct line *line, struct slice value, struct buffer *command,
-                         struct fault *fault)
+                         struct field_error *fault)
 {
     bool paused = false;
     if (!schedule_read_shown(value, &line->texts, command, &paused, fault)) return false;

@@ -22,7 +22,7 @@
 struct run;
 
 struct lane {
-    struct asked asked;
+    struct node_call asked;
     struct run *run;
     struct kth_id job;
     bool cancels; /* what is to be deleted and has not ended is cancelled first */
@@ -30,13 +30,13 @@ struct lane {
 
 struct run {
     struct api_request *request;
-    struct visitor *asker; /* while the node itself asks in his place, else NULL */
-    const struct verb *verb;
+    struct api_client *asker; /* while the node itself asks in his place, else NULL */
+    const struct job_action *verb;
     bool dry;
     bool purges;         /* deletes jobs that have not ended */
     struct buffer own;   /* {"where": {...}} with what else the verb wants: as it was first sent */
     struct buffer texts; /* of that, decoded; never moves */
-    struct buffer wants; /* what the verb wants alone: verb_ask() reads it */
+    struct buffer wants; /* what the verb wants alone: job_action_ask() reads it */
     uint64_t mark_ms;    /* of the cluster's clock: jobs that came later are left alone */
     uint64_t until_ms;
     uint64_t done;
@@ -56,9 +56,9 @@ struct run {
 static void run_free(void *own)
 {
     struct run *run = own;
-    if (run->asker != NULL) visitor_leave(run->asker);
+    if (run->asker != NULL) api_client_unref(run->asker);
     for (size_t i = 0; i < LANES; i++) {
-        uplink_withdraw(&run->lanes[i].asked);
+        node_conn_withdraw(&run->lanes[i].asked);
         call_release(&run->lanes[i].asked.call);
     }
     buffer_release(&run->own);
@@ -196,14 +196,14 @@ static void on_done(struct call *call)
     struct run *run = lane->run;
     struct buffer ignored;
     const struct kth_id nobody = {{0}};
-    uplink_answered(&lane->asked);
+    node_conn_answered(&lane->asked);
     run->open--;
     buffer_init(&ignored, REQUEST_ANSWER_MAX);
-    unsigned code = verb_answer(call, &nobody, &ignored);
+    unsigned code = job_action_answer(call, &nobody, &ignored);
     buffer_release(&ignored);
     if (code == 200 && lane->cancels) {
         lane->cancels = false;
-        command_encode_delete(uplink_renew(&lane->asked),
+        command_encode_delete(node_conn_renew(&lane->asked),
                               &(struct command_delete){.id = lane->job});
         lane_send(lane);
     } else {
@@ -217,24 +217,24 @@ static void lane_go(struct lane *lane)
 {
     struct run *run = lane->run;
     struct api_request *request = run->request;
-    struct fault ignored = {.status = KTH_OK}; /* the first look found none */
+    struct field_error ignored = {.status = KTH_OK}; /* the first look found none */
     if (run->next == run->count) return;
     lane->job = run->jobs[run->next++];
     lane->cancels = run->purges;
-    struct buffer *command = uplink_renew(&lane->asked);
-    struct verb_row row = {.request = request, .job = lane->job};
+    struct buffer *command = node_conn_renew(&lane->asked);
+    struct job_action_row row = {.request = request, .job = lane->job};
     buffer_clear(&request->texts);
     if (lane->cancels) {
         command_encode_cancel(command, &(struct command_cancel){.id = lane->job});
     } else {
-        verb_ask(run->verb, buffer_slice(&run->wants), &row, command, &ignored);
+        job_action_ask(run->verb, buffer_slice(&run->wants), &row, command, &ignored);
     }
     lane_send(lane);
 }
 
 /* The states that it can be done in, a bit each; 0: it is not for all that match, since it wants a token, or would be done
  * twice if the request is sent again. */
-static unsigned states_of(const struct verb *verb)
+static unsigned states_of(const struct job_action *verb)
 {
     static const struct {
         const char *name;
@@ -284,7 +284,7 @@ static void on_page(struct list *list, bool good)
 
 /* ---- The beginning ---- */
 
-static void read_where(struct run *run, struct slice where, struct fault *fault)
+static void read_where(struct run *run, struct slice where, struct field_error *fault)
 {
     enum { STATE, QUEUE, WORKER, TAG, BATCH, TEXT, ERROR, SINCE, UNTIL, SESSION, CASE, KEYS };
     static const char *const keys[KEYS] = {"state",    "queue",   "worker",  "tag",
@@ -313,7 +313,7 @@ static void read_where(struct run *run, struct slice where, struct fault *fault)
     run->purges =
         strcmp(run->verb->name, "delete") == 0 && !any && filter.by.state <= KTH_JOB_RETRYABLE;
     if (fields.fault.status == KTH_OK && !job_list_set(&run->list, &filter)) {
-        fault_set(&fields.fault, KTH_ERR_INVALID, "next", "next is not what an answer gave");
+        field_error_set(&fields.fault, KTH_ERR_INVALID, "next", "next is not what an answer gave");
     }
     *fault = fields.fault;
 }
@@ -337,7 +337,7 @@ static void put_wants(const struct fields *fields, struct buffer *to)
 }
 
 /* What was first sent, which stands in run->own. */
-static void read_own(struct run *run, struct fault *fault)
+static void read_own(struct run *run, struct field_error *fault)
 {
     const char *keys[RUN_KEYS + VERB_KEYS_MAX] = {"where", "dry", "next", "jobs"};
     size_t key_count = RUN_KEYS;
@@ -345,9 +345,9 @@ static void read_own(struct run *run, struct fault *fault)
     struct fields fields;
     struct error err;
     struct buffer command;
-    struct verb_row row = {.request = run->request, .job = {{1}}};
+    struct job_action_row row = {.request = run->request, .job = {{1}}};
     if (json_check(buffer_slice(&run->own), JSON_DEPTH, &body, &err) != KTH_OK) {
-        fault_set(fault, KTH_ERR_INVALID, "next", "next is not what an answer gave");
+        field_error_set(fault, KTH_ERR_INVALID, "next", "next is not what an answer gave");
         return;
     }
     for (size_t i = 1; run->verb->keys[i] != NULL; i++) {
@@ -356,20 +356,20 @@ static void read_own(struct run *run, struct fault *fault)
     fields_init(&fields, body, keys, key_count, &run->texts);
     field_need(&fields, WHERE);
     if (field_is_given(&fields, JOBS)) {
-        fault_set(&fields.fault, KTH_ERR_INVALID, "where",
-                  "where: only one of jobs and where may be given");
+        field_error_set(&fields.fault, KTH_ERR_INVALID, "where",
+                        "where: only one of jobs and where may be given");
     }
     run->dry = field_bool(&fields, DRY, false);
     put_wants(&fields, &run->wants);
     *fault = fields.fault;
     if (fault->status != KTH_OK) return;
     buffer_init(&command, KTH_COMMAND_BYTES_MAX);
-    verb_ask(run->verb, buffer_slice(&run->wants), &row, &command, fault);
+    job_action_ask(run->verb, buffer_slice(&run->wants), &row, &command, fault);
     buffer_release(&command);
     if (fault->status == KTH_OK) read_where(run, fields.values[WHERE], fault);
 }
 
-static void read_next(struct run *run, struct slice text, struct fault *fault)
+static void read_next(struct run *run, struct slice text, struct field_error *fault)
 {
     struct reader reader;
     struct buffer bytes;
@@ -382,10 +382,10 @@ static void read_next(struct run *run, struct slice text, struct fault *fault)
     struct slice own = good ? read_slice32(&reader) : slice_of(NULL, 0);
     struct slice cursor = good ? read_slice(&reader, reader_left(&reader)) : own;
     if (own.size == 0 || cursor.size > CURSOR_BYTES_MAX) {
-        fault_set(fault, KTH_ERR_INVALID, "next", "next is not what an answer gave");
+        field_error_set(fault, KTH_ERR_INVALID, "next", "next is not what an answer gave");
     } else if (!slice_equal(verb, slice_text(run->verb->name))) {
-        fault_set(fault, KTH_ERR_INVALID, "next", "next was given by /v1/jobs/%.*s, not here",
-                  (int)(verb.size < 16 ? verb.size : 16), (const char *)verb.data);
+        field_error_set(fault, KTH_ERR_INVALID, "next", "next was given by /v1/jobs/%.*s, not here",
+                        (int)(verb.size < 16 ? verb.size : 16), (const char *)verb.data);
     } else {
         buffer_put(&run->own, own.data, own.size);
         list_set_cursor(&run->list, cursor);
@@ -398,8 +398,8 @@ static void on_clock(struct api_request *request)
 {
     struct run *run = request->own;
     struct stats_result stats;
-    visitor_leave(request->visitor);
-    request->visitor = run->asker;
+    api_client_unref(request->api_client);
+    request->api_client = run->asker;
     run->asker = NULL;
     if (api_unread(request, stats_result_decode(request->asked.call.body, &stats))) return;
     run->mark_ms = stats.wall_ms;
@@ -419,8 +419,8 @@ static void on_stop(struct api_request *request)
     run->until_ms = 0;
 }
 
-static struct run *run_new(struct api_request *request, const struct verb *verb,
-                           struct fault *fault)
+static struct run *run_new(struct api_request *request, const struct job_action *verb,
+                           struct field_error *fault)
 {
     struct run *run = api_own(request, sizeof *run, run_free);
     if (run == NULL) return NULL;
@@ -444,7 +444,7 @@ static struct run *run_new(struct api_request *request, const struct verb *verb,
 }
 
 /* What the request sent, or what the first one did. */
-static void read_body(struct run *run, bool goes_on, struct fault *fault)
+static void read_body(struct run *run, bool goes_on, struct field_error *fault)
 {
     static const char *const keys[] = {"next"};
     struct api_request *request = run->request;
@@ -457,18 +457,19 @@ static void read_body(struct run *run, bool goes_on, struct fault *fault)
         buffer_clear(&request->texts);
     } else {
         buffer_put(&run->own, request->body.data, request->body.size);
-        if (run->own.failed) fault_set(fault, KTH_ERR_TOO_LARGE, NULL, "the request is too long");
+        if (run->own.failed)
+            field_error_set(fault, KTH_ERR_TOO_LARGE, NULL, "the request is too long");
     }
     if (fault->status == KTH_OK && !buffer_reserve(&run->texts, run->own.size)) {
-        fault_set(fault, KTH_ERR_NOMEM, NULL, "no memory for the request");
+        field_error_set(fault, KTH_ERR_NOMEM, NULL, "no memory for the request");
     }
     if (fault->status == KTH_OK) read_own(run, fault);
 }
 
-void run_begin(struct api_request *request, const struct verb *verb)
+void run_begin(struct api_request *request, const struct job_action *verb)
 {
     static const char *const keys[] = {"next"};
-    struct fault fault = {.status = KTH_OK};
+    struct field_error fault = {.status = KTH_OK};
     struct slice next = {NULL, 0};
     struct error err;
     if (states_of(verb) == 0) {
@@ -478,17 +479,17 @@ void run_begin(struct api_request *request, const struct verb *verb)
         return;
     }
     struct run *run = run_new(request, verb, &fault);
-    if (run == NULL || api_fault(request, &fault)) return;
+    if (run == NULL || api_field_error(request, &fault)) return;
     (void)json_pick(request->body, keys, 1, &next, &err); /* twice is found by who reads it */
     bool goes_on = next.size > 0 && json_type(next) != JSON_NULL;
     read_body(run, goes_on, &fault);
-    if (api_fault(request, &fault)) return;
+    if (api_field_error(request, &fault)) return;
     if (goes_on) {
         page_ask(run);
         return;
     }
     /* The clock stands among totals, which are not for everybody who may manage a queue. */
-    run->asker = request->visitor;
-    request->visitor = NULL;
+    run->asker = request->api_client;
+    request->api_client = NULL;
     sign_in_as_node(request, ask_clock);
 }

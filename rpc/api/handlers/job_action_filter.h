@@ -11,6 +11,6 @@
 /* True if @body asks for all that match, or to go on with that. */
 bool run_is_meant(struct slice body);
 
-void run_begin(struct api_request *request, const struct verb *verb);
+void run_begin(struct api_request *request, const struct job_action *verb);
 
 #endif

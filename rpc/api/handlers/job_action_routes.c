@@ -20,7 +20,7 @@
 static void on_one(struct api_request *request)
 {
     const struct call *call = &request->asked.call;
-    unsigned code = verb_answer(call, request->own, api_out(request)->to);
+    unsigned code = job_action_answer(call, request->own, api_out(request)->to);
     if (sign_in_is_wanted(request, call->status)) {
         sign_in_ask(request, slice_text(call->words));
     } else if (code == 200) {
@@ -31,27 +31,28 @@ static void on_one(struct api_request *request)
 }
 
 /* The last segment of the route says which, or its method. */
-static const struct verb *verb_of(const struct api_request *request)
+static const struct job_action *verb_of(const struct api_request *request)
 {
     const struct route *route = request->route;
     const char *name = strrchr(route->path, '/') + 1;
     if (strcmp(route->method, "PATCH") == 0) name = "change";
     if (strcmp(route->method, "DELETE") == 0) name = "delete";
-    const struct verb *verb = verb_find(name);
+    const struct job_action *verb = job_action_find(name);
     KTH_ASSERT(verb != NULL);
     return verb;
 }
 
 void job_do(struct api_request *request)
 {
-    const struct verb *verb = verb_of(request);
-    struct fault fault = {.status = KTH_OK};
-    struct verb_row row = {.request = request, .job = api_id(request, 0, &fault)};
+    const struct job_action *verb = verb_of(request);
+    struct field_error fault = {.status = KTH_OK};
+    struct job_action_row row = {.request = request, .job = api_id(request, 0, &fault)};
     struct buffer *command = api_command(request);
     if (fault.status == KTH_OK) {
-        verb_ask(verb, request->body, &row, command, &fault);
+        job_action_ask(verb, request->body, &row, command, &fault);
     }
-    if (api_fault(request, &fault) || !api_keep(request, &row.shown, sizeof row.shown)) return;
+    if (api_field_error(request, &fault) || !api_keep(request, &row.shown, sizeof row.shown))
+        return;
     request->sees_refusals = true;
     api_ask(request, on_one);
 }
@@ -59,15 +60,15 @@ void job_do(struct api_request *request)
 /* ---- Many ---- */
 
 struct lane {
-    struct asked asked;
-    struct many *many;
+    struct node_call asked;
+    struct bulk_call *many;
     size_t row;
     struct kth_id shown;
 };
 
-struct many {
+struct bulk_call {
     struct api_request *request;
-    const struct verb *verb;
+    const struct job_action *verb;
     struct json_cursor rows;
     size_t next; /* row to be asked */
     size_t count;
@@ -79,9 +80,9 @@ struct many {
 
 static void many_free(void *own)
 {
-    struct many *many = own;
+    struct bulk_call *many = own;
     for (size_t i = 0; i < LANES; i++) {
-        uplink_withdraw(&many->lanes[i].asked);
+        node_conn_withdraw(&many->lanes[i].asked);
         call_release(&many->lanes[i].asked.call);
     }
     for (size_t i = 0; i < many->count; i++) {
@@ -90,7 +91,7 @@ static void many_free(void *own)
     free(many);
 }
 
-static void answer_many(struct many *many)
+static void answer_many(struct bulk_call *many)
 {
     struct json_out *out = api_object(many->request);
     json_add_array(out, "jobs");
@@ -107,9 +108,9 @@ static void lane_go(struct lane *lane);
 static void on_lane(struct call *call)
 {
     struct lane *lane = call->owner;
-    struct many *many = lane->many;
-    uplink_answered(&lane->asked);
-    many->refused |= verb_answer(call, &lane->shown, &many->answers[lane->row]) != 200;
+    struct bulk_call *many = lane->many;
+    node_conn_answered(&lane->asked);
+    many->refused |= job_action_answer(call, &lane->shown, &many->answers[lane->row]) != 200;
     many->answered++;
     lane_go(lane);
     if (many->answered == many->count) answer_many(many);
@@ -118,21 +119,21 @@ static void on_lane(struct call *call)
 /* Asks for the next row that can be asked. */
 static void lane_go(struct lane *lane)
 {
-    struct many *many = lane->many;
+    struct bulk_call *many = lane->many;
     struct api_request *request = many->request;
     struct slice item;
     while (many->next < many->count && json_next_item(&many->rows, &item)) {
-        struct fault fault = {.status = KTH_OK};
-        struct verb_row row = {.request = request, .number = ++many->next};
-        struct buffer *command = uplink_renew(&lane->asked);
+        struct field_error fault = {.status = KTH_OK};
+        struct job_action_row row = {.request = request, .number = ++many->next};
+        struct buffer *command = node_conn_renew(&lane->asked);
         lane->row = many->next - 1;
         buffer_clear(&request->texts);
-        verb_ask(many->verb, item, &row, command, &fault);
+        job_action_ask(many->verb, item, &row, command, &fault);
         lane->shown = row.shown;
         if (fault.status == KTH_OK && api_ask_beside(request, &lane->asked, lane, on_lane)) {
             return;
         }
-        if (fault.status == KTH_OK) fault_set(&fault, KTH_ERR_NOMEM, NULL, "no memory");
+        if (fault.status == KTH_OK) field_error_set(&fault, KTH_ERR_NOMEM, NULL, "no memory");
         const struct problem problem = {.status = fault.status,
                                         .field = fault.field,
                                         .detail = slice_text(fault.text),
@@ -144,7 +145,7 @@ static void lane_go(struct lane *lane)
 }
 
 /* The items of {"jobs": [...]}. */
-static bool read_rows(struct api_request *request, struct many *many)
+static bool read_rows(struct api_request *request, struct bulk_call *many)
 {
     static const char *const keys[] = {"jobs"};
     struct slice item;
@@ -160,10 +161,10 @@ static bool read_rows(struct api_request *request, struct many *many)
     }
     if (many->count > ROWS_MAX) {
         many->count = 0;
-        fault_set(&fields.fault, KTH_ERR_TOO_LARGE, "jobs", "jobs: at most %u are taken at once",
-                  ROWS_MAX);
+        field_error_set(&fields.fault, KTH_ERR_TOO_LARGE, "jobs",
+                        "jobs: at most %u are taken at once", ROWS_MAX);
     }
-    return !api_fault(request, &fields.fault);
+    return !api_field_error(request, &fields.fault);
 }
 
 void jobs_do(struct api_request *request)
@@ -172,7 +173,7 @@ void jobs_do(struct api_request *request)
         run_begin(request, verb_of(request));
         return;
     }
-    struct many *many = api_own(request, sizeof *many, many_free);
+    struct bulk_call *many = api_own(request, sizeof *many, many_free);
     if (many == NULL) return;
     many->request = request;
     for (size_t i = 0; i < LANES; i++) {

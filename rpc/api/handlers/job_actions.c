@@ -9,14 +9,14 @@
 
 /* ---- Those of a worker, with the token of its lease ---- */
 
-static void complete(struct fields *fields, struct verb_row *row, struct buffer *to)
+static void complete(struct fields *fields, struct job_action_row *row, struct buffer *to)
 {
     struct finish_item item = {.id = row->job, .token = field_token(fields, 1)};
     (void)field_payload(fields, 2, KTH_RESULT_MAX, &item.result);
     command_encode_complete(to, &item, 1);
 }
 
-static void fail(struct fields *fields, struct verb_row *row, struct buffer *to)
+static void fail(struct fields *fields, struct job_action_row *row, struct buffer *to)
 {
     struct command_fail command = {
         .id = row->job,
@@ -30,7 +30,7 @@ static void fail(struct fields *fields, struct verb_row *row, struct buffer *to)
     command_encode_fail(to, &command);
 }
 
-static void snooze(struct fields *fields, struct verb_row *row, struct buffer *to)
+static void snooze(struct fields *fields, struct job_action_row *row, struct buffer *to)
 {
     field_need(fields, 2);
     command_encode_snooze(
@@ -39,13 +39,13 @@ static void snooze(struct fields *fields, struct verb_row *row, struct buffer *t
                                      .delay_ms = field_number(fields, 2, 1, KTH_DELAY_MS_MAX, 0)});
 }
 
-static void release(struct fields *fields, struct verb_row *row, struct buffer *to)
+static void release(struct fields *fields, struct job_action_row *row, struct buffer *to)
 {
     command_encode_release(
         to, &(struct command_release){.id = row->job, .token = field_token(fields, 1)});
 }
 
-static void extend(struct fields *fields, struct verb_row *row, struct buffer *to)
+static void extend(struct fields *fields, struct job_action_row *row, struct buffer *to)
 {
     const struct command_extend command = {
         .id = row->job,
@@ -55,7 +55,7 @@ static void extend(struct fields *fields, struct verb_row *row, struct buffer *t
     command_encode_extend(to, &command);
 }
 
-static void progress(struct fields *fields, struct verb_row *row, struct buffer *to)
+static void progress(struct fields *fields, struct job_action_row *row, struct buffer *to)
 {
     const struct command_progress command = {
         .id = row->job,
@@ -68,19 +68,19 @@ static void progress(struct fields *fields, struct verb_row *row, struct buffer 
 
 /* ---- Those of an operator ---- */
 
-static void cancel(struct fields *fields, struct verb_row *row, struct buffer *to)
+static void cancel(struct fields *fields, struct job_action_row *row, struct buffer *to)
 {
     uint8_t flags = field_bool(fields, 1, false) ? CANCEL_REQUEST : 0;
     command_encode_cancel(to, &(struct command_cancel){.id = row->job, .flags = flags});
 }
 
-static void retry(struct fields *fields, struct verb_row *row, struct buffer *to)
+static void retry(struct fields *fields, struct job_action_row *row, struct buffer *to)
 {
     uint8_t flags = field_bool(fields, 1, false) ? RETRY_KEEP_ATTEMPTS : 0;
     command_encode_retry(to, &(struct command_retry){.id = row->job, .flags = flags});
 }
 
-static void rerun(struct fields *fields, struct verb_row *row, struct buffer *to)
+static void rerun(struct fields *fields, struct job_action_row *row, struct buffer *to)
 {
     row->shown = field_id(fields, 1);
     if (kth_id_is_zero(&row->shown)) {
@@ -89,7 +89,7 @@ static void rerun(struct fields *fields, struct verb_row *row, struct buffer *to
     command_encode_rerun(to, &(struct command_rerun){.of = row->job, .id = row->shown});
 }
 
-static void change(struct fields *fields, struct verb_row *row, struct buffer *to)
+static void change(struct fields *fields, struct job_action_row *row, struct buffer *to)
 {
     struct command_change command = {
         .id = row->job,
@@ -104,20 +104,20 @@ static void change(struct fields *fields, struct verb_row *row, struct buffer *t
     if (field_is_given(fields, 2)) command.mask |= CHANGE_QUEUE;
     if (field_is_given(fields, 3) || field_is_given(fields, 4)) command.mask |= CHANGE_SCHEDULE;
     if (command.mask == 0) {
-        fault_set(
+        field_error_set(
             &fields->fault, KTH_ERR_INVALID, NULL,
             "nothing is to change: priority, queue, schedule_at_ms or schedule_in_ms is wanted");
     }
     command_encode_change(to, &command);
 }
 
-static void delete (struct fields *fields, struct verb_row *row, struct buffer *to)
+static void delete (struct fields *fields, struct job_action_row *row, struct buffer *to)
 {
     (void)fields;
     command_encode_delete(to, &(struct command_delete){.id = row->job});
 }
 
-static const struct verb verbs[] = {
+static const struct job_action verbs[] = {
     {"complete", {"id", "token", "result", "result_text", "result_base64"}, complete},
     {"fail", {"id", "token", "reason", "permanent", "retry_in_ms", "confirm_cancel"}, fail},
     {"snooze", {"id", "token", "delay_ms"}, snooze},
@@ -131,7 +131,7 @@ static const struct verb verbs[] = {
     {"delete", {"id"}, delete},
 };
 
-const struct verb *verb_find(const char *name)
+const struct job_action *job_action_find(const char *name)
 {
     for (size_t i = 0; i < sizeof verbs / sizeof verbs[0]; i++) {
         if (strcmp(name, verbs[i].name) == 0) return &verbs[i];
@@ -139,8 +139,8 @@ const struct verb *verb_find(const char *name)
     return NULL;
 }
 
-void verb_ask(const struct verb *verb, struct slice object, struct verb_row *row, struct buffer *to,
-              struct fault *fault_out)
+void job_action_ask(const struct job_action *verb, struct slice object, struct job_action_row *row,
+                    struct buffer *to, struct field_error *fault_out)
 {
     struct fields fields;
     size_t count = 0;
@@ -152,8 +152,8 @@ void verb_ask(const struct verb *verb, struct slice object, struct verb_row *row
         field_need(&fields, 0);
         row->job = field_id(&fields, 0);
     } else if (fields.values[0].size > 0) {
-        fault_set(&fields.fault, KTH_ERR_INVALID, verb->keys[0],
-                  "%s: the path names the job already", verb->keys[0]);
+        field_error_set(&fields.fault, KTH_ERR_INVALID, verb->keys[0],
+                        "%s: the path names the job already", verb->keys[0]);
     }
     row->shown = row->job;
     if (fields.fault.status == KTH_OK) verb->encode(&fields, row, to);
@@ -177,7 +177,7 @@ static void put_state(const struct kth_id *shown, const struct moved_result *mov
     json_close_object(&out);
 }
 
-unsigned verb_answer(const struct call *call, const struct kth_id *shown, struct buffer *to)
+unsigned job_action_answer(const struct call *call, const struct kth_id *shown, struct buffer *to)
 {
     struct problem problem = {.status = call->status, .detail = slice_text(call->words)};
     struct moved_result moved = {.state = 0};

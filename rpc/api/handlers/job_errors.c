@@ -130,13 +130,13 @@ static void on_page(struct list *list, bool good)
 
 void errors_list(struct api_request *request)
 {
-    struct fault fault = {.status = KTH_OK};
+    struct field_error fault = {.status = KTH_OK};
     struct job_filter filter;
     struct slice cursor;
     uint32_t limit;
     if (!job_list_filter(request, &filter)) return;
     api_page(request, &limit, &cursor, &fault);
-    if (api_fault(request, &fault)) return;
+    if (api_field_error(request, &fault)) return;
     struct errors *errors = api_own(request, sizeof *errors, errors_free);
     if (errors == NULL) return;
     struct list *list = &errors->list;

@@ -62,7 +62,7 @@ static bool put_rows(struct list *list, struct slice body, struct slice *cursor_
             continue;
         }
         if (list->whole != NULL) {
-            whole_want(list->whole, slice_of(job.id.bytes, KTH_ID_BYTES));
+            list_export_add(list->whole, slice_of(job.id.bytes, KTH_ID_BYTES));
             continue;
         }
         (void)job_json(&list->out, &job, (struct job_json_form){.row = true}, NULL);
@@ -273,19 +273,19 @@ bool job_list_set(struct list *list, const struct job_filter *filter)
     return is_one || place_read(list->cursor, &place);
 }
 
-void job_filter_check(const struct job_filter *filter, struct fault *fault)
+void job_filter_check(const struct job_filter *filter, struct field_error *fault)
 {
     bool searches = filter->by.text.size + filter->by.error.size > 0 || filter->any_case ||
                     !kth_id_is_zero(&filter->by.session);
     if (kth_id_is_zero(&filter->batch)) return;
     if (searches || filter->by.since_ms > 0 || filter->by.until_ms > 0) {
-        fault_set(fault, KTH_ERR_INVALID, "batch",
-                  "batch goes with state, queue, worker and tag, not with a text or a time");
+        field_error_set(fault, KTH_ERR_INVALID, "batch",
+                        "batch goes with state, queue, worker and tag, not with a text or a time");
     }
 }
 
 void job_filter_read(const struct api_request *request, struct job_filter *filter_out,
-                     struct fault *fault)
+                     struct field_error *fault)
 {
     *filter_out = (struct job_filter){
         .by = {.state = api_state(request, fault),
@@ -300,22 +300,24 @@ void job_filter_read(const struct api_request *request, struct job_filter *filte
     };
     struct slice session = api_text(request, "session");
     if (session.size > 0 && !id_read(session, &filter_out->by.session)) {
-        fault_set(fault, KTH_ERR_INVALID, "session", "session: an id of 32 hex digits is wanted");
+        field_error_set(fault, KTH_ERR_INVALID, "session",
+                        "session: an id of 32 hex digits is wanted");
     }
 }
 
 bool job_list_filter(struct api_request *request, struct job_filter *filter_out)
 {
-    struct fault fault = {.status = KTH_OK};
+    struct field_error fault = {.status = KTH_OK};
     job_filter_read(request, filter_out, &fault);
     struct slice batch = api_text(request, "batch");
     if (batch.size > 0 && !id_read(batch, &filter_out->batch)) {
-        fault_set(&fault, KTH_ERR_INVALID, "batch", "batch: an id of 32 hex digits is wanted");
+        field_error_set(&fault, KTH_ERR_INVALID, "batch",
+                        "batch: an id of 32 hex digits is wanted");
     } else if (batch.size == 0 && filter_out->by.state == 0) {
-        fault_set(&fault, KTH_ERR_INVALID, "state", "state: a list wants one, or a batch");
+        field_error_set(&fault, KTH_ERR_INVALID, "state", "state: a list wants one, or a batch");
     }
     job_filter_check(filter_out, &fault);
-    return !api_fault(request, &fault);
+    return !api_field_error(request, &fault);
 }
 
 void jobs_list(struct api_request *request)

@@ -25,11 +25,11 @@ static void encode_wait(struct api_request *request, uint32_t wait_ms, struct bu
 
 void job_show(struct api_request *request)
 {
-    struct fault fault = {.status = KTH_OK};
+    struct field_error fault = {.status = KTH_OK};
     const struct kth_id id = api_id(request, 0, &fault);
     uint32_t wait_ms = (uint32_t)api_number(request, "wait_ms", KTH_WAIT_MS_MAX, 0, &fault);
     api_payloads(request, &fault);
-    if (api_fault(request, &fault) || !api_keep(request, &id, sizeof id)) return;
+    if (api_field_error(request, &fault) || !api_keep(request, &id, sizeof id)) return;
     if (wait_ms > 0) {
         api_ask_held(request, wait_ms, encode_wait, on_job);
         return;

@@ -36,10 +36,10 @@ static void tell_all(struct api_request *request, const char *name)
     tell(request, slice_text(name), slice_of(all, sizeof all), NULL);
 }
 
-static struct self self_of(const struct visitor *visitor)
+static struct self self_of(const struct api_client *api_client)
 {
     uint8_t hash[SECRET_HASH_BYTES];
-    struct slice token = token_slice(&visitor->token);
+    struct slice token = token_slice(&api_client->token);
     if (token.size == 0) return (struct self){.name = slice_text(USER_ANONYMOUS)};
     if (secret_hash(token, hash)) return (struct self){.token = user_token_id(hash)};
     /* A node's pass, and the name for whom it speaks. */
@@ -63,7 +63,7 @@ static void ask(struct api_request *request, struct slice cursor);
 static void on_users(struct api_request *request)
 {
     const struct call *call = &request->asked.call;
-    struct self self = self_of(request->visitor);
+    struct self self = self_of(request->api_client);
     struct reader reader;
     struct user_row row;
     request->sees_refusals = false;
@@ -127,9 +127,10 @@ void login_begin(struct api_request *request)
     struct slice text = field_text(&fields, 0, WIRE_TOKEN_MAX);
     field_need(&fields, 0);
     if (fields.fault.status == KTH_OK && token_parse(text, "token", &token, &err) != KTH_OK) {
-        fault_set(&fields.fault, KTH_ERR_INVALID, "token", "token: kth_ and 64 digits are wanted");
+        field_error_set(&fields.fault, KTH_ERR_INVALID, "token",
+                        "token: kth_ and 64 digits are wanted");
     }
-    if (api_fault(request, &fields.fault)) return;
+    if (api_field_error(request, &fields.fault)) return;
     request->stale = true; /* also when there is no leader */
     sign_in_with(request, &token, on_let_in);
     token_wipe(&token);

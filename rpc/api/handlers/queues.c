@@ -17,7 +17,7 @@ static bool put_row(struct list *list, struct reader *reader)
     struct queue_row row;
     if (!queue_row_next(reader, &row)) return false;
     if (list->whole != NULL) {
-        whole_want(list->whole, row.name);
+        list_export_add(list->whole, row.name);
     } else {
         queue_json_row(&list->out, &row);
     }
@@ -118,7 +118,7 @@ void queue_delete(struct api_request *request)
 static void on_before(struct api_request *request)
 {
     const struct call *call = &request->asked.call;
-    struct fault fault = {.status = KTH_OK};
+    struct field_error fault = {.status = KTH_OK};
     struct queue_result before = {.rate_left = 0};
     struct command_queue_set set = {.queue = request->names[0]};
     if (call->status != KTH_ERR_NOT_FOUND && api_refused(request)) return;
@@ -128,7 +128,7 @@ static void on_before(struct api_request *request)
     }
     set.settings = before.settings;
     set.mask = queue_settings_read(request->body, &request->texts, &set.settings, &fault);
-    if (api_fault(request, &fault)) return;
+    if (api_field_error(request, &fault)) return;
     request->sees_refusals = false;
     command_encode_queue_set(api_command(request), &set);
     api_ask(request, on_queue);
@@ -172,7 +172,7 @@ void queue_pause(struct api_request *request)
     fields_init_shown(&fields, request->body, keys, 1, &request->texts);
     const struct command_queue_pause pause = {
         .queue = request->names[0], .reason = field_text(&fields, 0, KTH_PAUSE_REASON_MAX)};
-    if (api_fault(request, &fields.fault)) return;
+    if (api_field_error(request, &fields.fault)) return;
     request->sees_refusals = true;
     command_encode_queue_pause(api_command(request), &pause);
     api_ask(request, on_noted);

@@ -15,7 +15,7 @@
 #define LANES 32u
 
 struct lane {
-    struct asked asked;
+    struct node_call asked;
     struct pausing *pausing;
     size_t name_size;
     uint8_t name[KTH_QUEUE_NAME_MAX];
@@ -42,7 +42,7 @@ static void pausing_free(void *own)
 {
     struct pausing *pausing = own;
     for (size_t i = 0; i < LANES; i++) {
-        uplink_withdraw(&pausing->lanes[i].asked);
+        node_conn_withdraw(&pausing->lanes[i].asked);
         call_release(&pausing->lanes[i].asked.call);
     }
     buffer_release(&pausing->page);
@@ -100,7 +100,7 @@ static void on_lane(struct call *call);
 static void lane_send(struct lane *lane)
 {
     struct pausing *pausing = lane->pausing;
-    struct buffer *command = uplink_renew(&lane->asked);
+    struct buffer *command = node_conn_renew(&lane->asked);
     const struct slice queue = slice_of(lane->name, lane->name_size);
     const struct command_queue_pause pause = {.queue = queue, .reason = pausing->reason};
     const struct command_queue_set set = {
@@ -132,7 +132,7 @@ static void on_lane(struct call *call)
     struct lane *lane = call->owner;
     struct pausing *pausing = lane->pausing;
     bool is_older = call->status == KTH_ERR_VERSION || call->status == KTH_ERR_FORMAT;
-    uplink_answered(&lane->asked);
+    node_conn_answered(&lane->asked);
     pausing->open--;
     if (call->status == KTH_OK) {
         pausing->done++;
@@ -208,13 +208,13 @@ static bool names_are_good(struct api_request *request, struct json_cursor left)
     while (json_next_item(&left, &item)) {
         struct slice name = field_item_text(&fields, 0, item);
         if (!text_is_queue_name(name)) {
-            fault_set(&fields.fault, KTH_ERR_INVALID, "queues",
-                      "queues: '%.*s' is no name of a queue",
-                      name.size > 128 ? 128 : (int)name.size, (const char *)name.data);
+            field_error_set(&fields.fault, KTH_ERR_INVALID, "queues",
+                            "queues: '%.*s' is no name of a queue",
+                            name.size > 128 ? 128 : (int)name.size, (const char *)name.data);
         }
         buffer_clear(&request->texts);
     }
-    return !api_fault(request, &fields.fault);
+    return !api_field_error(request, &fields.fault);
 }
 
 static struct pausing *pausing_new(struct api_request *request, bool paused)
@@ -249,13 +249,13 @@ static void pause_many(struct api_request *request, bool paused)
                 &request->texts);
     if (!pausing->all) field_need(&fields, QUEUES);
     if (pausing->all && field_is_given(&fields, QUEUES)) {
-        fault_set(&fields.fault, KTH_ERR_INVALID, "where",
-                  "where: only one of queues and where may be given");
+        field_error_set(&fields.fault, KTH_ERR_INVALID, "where",
+                        "where: only one of queues and where may be given");
     }
     if (!pausing->all) {
         (void)field_items(&fields, QUEUES, "an array of names is wanted", &pausing->left);
     }
-    if (api_fault(request, &fields.fault) || api_fault(request, &nothing.fault)) return;
+    if (api_field_error(request, &fields.fault) || api_field_error(request, &nothing.fault)) return;
     if (pausing->all) {
         ask_page(request, slice_of(NULL, 0));
     } else if (names_are_good(request, pausing->left)) {

@@ -53,7 +53,7 @@ static bool put_row(struct list *list, struct reader *reader)
     struct schedule_row row;
     if (!schedule_row_next(reader, &row)) return false;
     if (list->whole != NULL) {
-        whole_want(list->whole, row.name);
+        list_export_add(list->whole, row.name);
         return true;
     }
     return put_schedule(&list->out, &row, (struct job_json_form){.row = true}, NULL);
@@ -98,9 +98,9 @@ static void on_schedule(struct api_request *request)
 
 void schedule_show(struct api_request *request)
 {
-    struct fault fault = {.status = KTH_OK};
+    struct field_error fault = {.status = KTH_OK};
     api_payloads(request, &fault);
-    if (api_fault(request, &fault)) return;
+    if (api_field_error(request, &fault)) return;
     command_encode_schedule_name(api_command(request), QUERY_SCHEDULE, request->names[0]);
     api_ask(request, on_schedule);
 }
@@ -143,10 +143,10 @@ static void on_times(struct api_request *request)
 
 void schedule_set(struct api_request *request)
 {
-    struct fault fault = {.status = KTH_OK};
+    struct field_error fault = {.status = KTH_OK};
     struct buffer *command = api_command(request);
     bool dry = schedule_read(request->body, request->names[0], &request->texts, command, &fault);
-    if (!api_fault(request, &fault)) api_ask(request, dry ? on_times : on_set);
+    if (!api_field_error(request, &fault)) api_ask(request, dry ? on_times : on_set);
 }
 
 void schedule_pause(struct api_request *request)
@@ -187,7 +187,7 @@ void schedule_run(struct api_request *request)
     fields_init(&fields, request->body, keys, 1, &request->texts);
     struct kth_id id = field_id(&fields, 0);
     if (kth_id_is_zero(&id)) id = api_new_id(request, 0, &fields.fault);
-    if (api_fault(request, &fields.fault) || !api_keep(request, &id, sizeof id)) return;
+    if (api_field_error(request, &fields.fault) || !api_keep(request, &id, sizeof id)) return;
     command_encode_schedule_run(
         api_command(request), &(struct command_schedule_run){.id = id, .name = request->names[0]});
     api_ask(request, on_run);

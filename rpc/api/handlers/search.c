@@ -13,7 +13,7 @@
 #define ROWS_MAX   100u
 #define MARK_BYTES 17u
 
-struct found {
+struct job_pages {
     uint64_t at_ms;
     uint64_t seq;
     struct buffer record;
@@ -25,7 +25,7 @@ struct search {
     bool newest;
     bool counts;
     bool has_mark;
-    struct found mark; /* the last row of the page before */
+    struct job_pages mark; /* the last row of the page before */
     uint64_t until_ms;
 
     /* The place: a page of queues, one of them, one of its states. */
@@ -41,7 +41,7 @@ struct search {
     uint64_t matches[KTH_JOB_STATE_COUNT];
     uint32_t limit;
     uint32_t count;
-    struct found best[ROWS_MAX]; /* in their order */
+    struct job_pages best[ROWS_MAX]; /* in their order */
 };
 
 static void search_free(void *own)
@@ -57,7 +57,8 @@ static void search_free(void *own)
 /* ---- The rows that are kept ---- */
 
 /* Whether @a comes before @b. Of the same time, the order in which they were enqueued tells. */
-static bool is_before(const struct search *search, const struct found *a, const struct found *b)
+static bool is_before(const struct search *search, const struct job_pages *a,
+                      const struct job_pages *b)
 {
     if (a->at_ms != b->at_ms) return search->newest == (a->at_ms > b->at_ms);
     return a->seq != b->seq && search->newest == (a->seq > b->seq);
@@ -65,7 +66,7 @@ static bool is_before(const struct search *search, const struct found *a, const 
 
 static void keep(struct search *search, const struct kth_job *job, struct slice record)
 {
-    struct found one = {.at_ms = job_since_ms(job), .seq = job->seq};
+    struct job_pages one = {.at_ms = job_since_ms(job), .seq = job->seq};
     uint32_t at = search->count;
     if (search->has_mark && !is_before(search, &search->mark, &one)) return;
     if (at == search->limit) {
@@ -106,7 +107,7 @@ static void put_mark(const struct search *search, struct json_out *out)
     uint8_t mark[MARK_BYTES] = {search->newest ? 1 : 0};
     bool is_full = search->count == search->limit;
     if (is_full) {
-        const struct found *last = &search->best[search->count - 1];
+        const struct job_pages *last = &search->best[search->count - 1];
         put_u64(mark + 1, last->at_ms);
         put_u64(mark + 9, last->seq);
     }
@@ -310,16 +311,17 @@ static void go_on(struct search *search)
 
 /* ---- What is asked ---- */
 
-static void read_order(struct search *search, struct slice cursor, struct fault *fault)
+static void read_order(struct search *search, struct slice cursor, struct field_error *fault)
 {
     struct slice order = api_text(search->request, "order");
     search->newest = !slice_equal(order, slice_text("oldest"));
     if (order.size > 0 && search->newest && !slice_equal(order, slice_text("newest"))) {
-        fault_set(fault, KTH_ERR_INVALID, "order", "order: newest or oldest is wanted");
+        field_error_set(fault, KTH_ERR_INVALID, "order", "order: newest or oldest is wanted");
     }
     if (cursor.size == 0) return;
     if (cursor.size != MARK_BYTES || cursor.data[0] != (search->newest ? 1 : 0)) {
-        fault_set(fault, KTH_ERR_INVALID, "cursor", "cursor is not one that this search has given");
+        field_error_set(fault, KTH_ERR_INVALID, "cursor",
+                        "cursor is not one that this search has given");
         return;
     }
     search->has_mark = true;
@@ -329,7 +331,7 @@ static void read_order(struct search *search, struct slice cursor, struct fault 
 
 void jobs_search(struct api_request *request)
 {
-    struct fault fault = {.status = KTH_OK};
+    struct field_error fault = {.status = KTH_OK};
     struct slice cursor;
     struct search *search = api_own(request, sizeof *search, search_free);
     if (search == NULL) return;
@@ -343,7 +345,7 @@ void jobs_search(struct api_request *request)
     if (search->limit > ROWS_MAX) search->limit = ROWS_MAX;
     search->counts = api_flag(request, "counts", &fault);
     read_order(search, cursor, &fault);
-    if (api_fault(request, &fault)) return;
+    if (api_field_error(request, &fault)) return;
     search->until_ms = api_run_until(request, API_RUN_MS);
     ask_queues(search, slice_of(NULL, 0));
 }

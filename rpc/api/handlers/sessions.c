@@ -89,7 +89,7 @@ static void ask_open(struct api_request *request, uint8_t version)
             (uint32_t)field_number(&fields, TTL, KTH_SESSION_TTL_MS_MIN, KTH_SESSION_TTL_MS_MAX, 0),
         .version = version,
     };
-    if (api_fault(request, &fields.fault)) return;
+    if (api_field_error(request, &fields.fault)) return;
     command_encode_session_open(api_command(request), &open);
     request->sees_refusals = version == SESSION_OPEN_VERSION;
     api_ask(request, on_open);
@@ -121,9 +121,9 @@ static void on_heartbeat(struct api_request *request)
 
 void session_heartbeat(struct api_request *request)
 {
-    struct fault fault = {.status = KTH_OK};
+    struct field_error fault = {.status = KTH_OK};
     const struct command_heartbeat heartbeat = {.session = api_id(request, 0, &fault)};
-    if (api_fault(request, &fault)) return;
+    if (api_field_error(request, &fault)) return;
     command_encode_heartbeat(api_command(request), &heartbeat);
     api_ask(request, on_heartbeat);
 }
@@ -137,9 +137,9 @@ static void on_end(struct api_request *request)
 
 void session_end(struct api_request *request)
 {
-    struct fault fault = {.status = KTH_OK};
+    struct field_error fault = {.status = KTH_OK};
     const struct command_session_end end = {.session = api_id(request, 0, &fault)};
-    if (api_fault(request, &fault)) return;
+    if (api_field_error(request, &fault)) return;
     command_encode_session_end(api_command(request), &end);
     api_ask(request, on_end);
 }
@@ -163,12 +163,12 @@ static void on_wish(struct api_request *request)
 
 static void steer(struct api_request *request, uint8_t wish)
 {
-    struct fault fault = {.status = KTH_OK};
+    struct field_error fault = {.status = KTH_OK};
     const struct command_session_wish command = {
         .session = api_id(request, 0, &fault),
         .wish = wish,
     };
-    if (api_fault(request, &fault)) return;
+    if (api_field_error(request, &fault)) return;
     command_encode_session_wish(api_command(request), &command);
     request->sees_refusals = true;
     api_ask(request, on_wish);

@@ -43,7 +43,7 @@ static void on_user(struct api_request *request)
 
 void user_show(struct api_request *request)
 {
-    if (!user_name_is_sound(request->names[0])) {
+    if (!user_name_is_valid(request->names[0])) {
         api_refuse(request, KTH_ERR_NOT_FOUND, NULL, "this is no name of a user");
         return;
     }
@@ -77,10 +77,10 @@ static uint8_t read_rights(struct fields *fields, size_t key, struct buffer *rig
         struct slice text = field_item_text(fields, key, item);
         if (fields->fault.status != KTH_OK) break;
         if (count++ == KTH_RIGHTS_MAX) {
-            fault_set(&fields->fault, KTH_ERR_INVALID, "rights", "rights: at most %u are taken",
-                      KTH_RIGHTS_MAX);
+            field_error_set(&fields->fault, KTH_ERR_INVALID, "rights",
+                            "rights: at most %u are taken", KTH_RIGHTS_MAX);
         } else if (user_right_read(text, rights, &err) != KTH_OK) {
-            fault_set(&fields->fault, KTH_ERR_INVALID, "rights", "rights: %.240s", err.text);
+            field_error_set(&fields->fault, KTH_ERR_INVALID, "rights", "rights: %.240s", err.text);
         }
     }
     return count;
@@ -100,7 +100,7 @@ void user_set(struct api_request *request)
         .name = request->names[0],
         .rights = buffer_slice(&rights),
     };
-    if (!api_fault(request, &fields.fault)) {
+    if (!api_field_error(request, &fields.fault)) {
         command_encode_user_set(api_command(request), &set);
         api_ask(request, on_set);
     }
@@ -134,9 +134,9 @@ static void read_hash(struct fields *fields, size_t key, uint8_t hash[KTH_TOKEN_
     field_need(fields, key);
     if (fields->fault.status != KTH_OK) return;
     if (text.size == HASH_DIGITS && cursor_read_into(text, hash)) return;
-    fault_set(&fields->fault, KTH_ERR_INVALID, "hash",
-              "hash: %u hex digits are wanted, which the token's owner makes of it",
-              (unsigned)HASH_DIGITS);
+    field_error_set(&fields->fault, KTH_ERR_INVALID, "hash",
+                    "hash: %u hex digits are wanted, which the token's owner makes of it",
+                    (unsigned)HASH_DIGITS);
 }
 
 /* The token itself stays with who made it: only its hash comes here. */
@@ -151,12 +151,12 @@ void token_add(struct api_request *request)
     set.expires_ms = field_number(&fields, EXPIRES_AT, 1, KTH_TIME_MS_MAX, 0);
     uint64_t in_ms = field_number(&fields, EXPIRES_IN, 1, KTH_DELAY_MS_MAX, 0);
     if (in_ms > 0 && set.expires_ms > 0) {
-        fault_set(&fields.fault, KTH_ERR_INVALID, "expires_in_ms",
-                  "expires_in_ms: expires_at_ms is there already");
+        field_error_set(&fields.fault, KTH_ERR_INVALID, "expires_in_ms",
+                        "expires_in_ms: expires_at_ms is there already");
     }
     if (in_ms > 0) set.expires_ms = os_wall_ms() + in_ms;
     uint32_t id = user_token_id(set.hash);
-    if (api_fault(request, &fields.fault) || !api_keep(request, &id, sizeof id)) return;
+    if (api_field_error(request, &fields.fault) || !api_keep(request, &id, sizeof id)) return;
     command_encode_user_set(api_command(request), &set);
     api_ask(request, on_token);
 }

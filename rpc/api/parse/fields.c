@@ -7,8 +7,8 @@
 
 #include "raft_fsm/base/assert.h"
 
-void fault_set(struct fault *fault, enum kth_status status, const char *field, const char *format,
-               ...)
+void field_error_set(struct field_error *fault, enum kth_status status, const char *field,
+                     const char *format, ...)
 {
     va_list args;
     if (fault->status != KTH_OK) return;
@@ -22,7 +22,7 @@ void fault_set(struct fault *fault, enum kth_status status, const char *field, c
 static void wrong(struct fields *fields, size_t key, const char *wanted)
 {
     const char *name = fields->keys[key];
-    fault_set(&fields->fault, KTH_ERR_INVALID, name, "%s: %s is wanted", name, wanted);
+    field_error_set(&fields->fault, KTH_ERR_INVALID, name, "%s: %s is wanted", name, wanted);
 }
 
 static void init(struct fields *fields, struct slice object, const char *const *keys, size_t count,
@@ -31,7 +31,7 @@ static void init(struct fields *fields, struct slice object, const char *const *
     KTH_ASSERT(count <= FIELDS_MAX);
     *fields = (struct fields){.keys = keys, .count = count, .texts = texts};
     if (object.size > 0 && json_type(object) != JSON_OBJECT) {
-        fault_set(&fields->fault, KTH_ERR_INVALID, NULL, "a JSON object is wanted");
+        field_error_set(&fields->fault, KTH_ERR_INVALID, NULL, "a JSON object is wanted");
     }
 }
 
@@ -42,7 +42,7 @@ void fields_init(struct fields *fields, struct slice object, const char *const *
     init(fields, object, keys, count, texts);
     if (object.size == 0 || fields->fault.status != KTH_OK) return;
     if (json_fields(object, keys, count, fields->values, &err) != KTH_OK) {
-        fault_set(&fields->fault, KTH_ERR_INVALID, NULL, "%s", err.text);
+        field_error_set(&fields->fault, KTH_ERR_INVALID, NULL, "%s", err.text);
     }
 }
 
@@ -53,7 +53,7 @@ void fields_init_shown(struct fields *fields, struct slice object, const char *c
     init(fields, object, keys, count, texts);
     if (object.size == 0 || fields->fault.status != KTH_OK) return;
     if (json_pick(object, keys, count, fields->values, &err) != KTH_OK) {
-        fault_set(&fields->fault, KTH_ERR_INVALID, NULL, "%s", err.text);
+        field_error_set(&fields->fault, KTH_ERR_INVALID, NULL, "%s", err.text);
     }
 }
 
@@ -68,7 +68,7 @@ void field_need(struct fields *fields, size_t key)
 {
     const char *name = fields->keys[key];
     if (!field_is_given(fields, key)) {
-        fault_set(&fields->fault, KTH_ERR_INVALID, name, "%s is missing", name);
+        field_error_set(&fields->fault, KTH_ERR_INVALID, name, "%s is missing", name);
     }
 }
 
@@ -80,9 +80,9 @@ uint64_t field_number(struct fields *fields, size_t key, uint64_t least, uint64_
     if (json_whole(fields->values[key], &number) && number >= least && number <= most) {
         return number;
     }
-    fault_set(&fields->fault, KTH_ERR_INVALID, fields->keys[key],
-              "%s: a whole number from %" PRIu64 " to %" PRIu64 " is wanted", fields->keys[key],
-              least, most);
+    field_error_set(&fields->fault, KTH_ERR_INVALID, fields->keys[key],
+                    "%s: a whole number from %" PRIu64 " to %" PRIu64 " is wanted",
+                    fields->keys[key], least, most);
     return otherwise;
 }
 
@@ -97,7 +97,7 @@ static bool text_of(struct fields *fields, struct slice value, struct slice *tex
     }
     size_t begin = fields->texts->size;
     if (!json_text(value, fields->texts)) {
-        fault_set(&fields->fault, KTH_ERR_NOMEM, NULL, "no memory for the request");
+        field_error_set(&fields->fault, KTH_ERR_NOMEM, NULL, "no memory for the request");
         return false;
     }
     *text_out = slice_of(fields->texts->data + begin, fields->texts->size - begin);
@@ -133,8 +133,8 @@ struct slice field_text(struct fields *fields, size_t key, size_t bytes_max)
     if (!text_of(fields, fields->values[key], &text)) {
         wrong(fields, key, "a string");
     } else if (text.size > bytes_max) {
-        fault_set(&fields->fault, KTH_ERR_INVALID, fields->keys[key],
-                  "%s: at most %zu bytes are taken", fields->keys[key], bytes_max);
+        field_error_set(&fields->fault, KTH_ERR_INVALID, fields->keys[key],
+                        "%s: at most %zu bytes are taken", fields->keys[key], bytes_max);
         text.size = 0;
     }
     return text;
@@ -178,8 +178,8 @@ bool field_items(struct fields *fields, size_t key, const char *wanted,
         json_items(fields->values[key], items_out);
         return true;
     }
-    fault_set(&fields->fault, KTH_ERR_INVALID, fields->keys[key], "%s: %s", fields->keys[key],
-              wanted);
+    field_error_set(&fields->fault, KTH_ERR_INVALID, fields->keys[key], "%s: %s", fields->keys[key],
+                    wanted);
     return false;
 }
 
@@ -194,8 +194,8 @@ size_t field_word(struct fields *fields, size_t key, const char *const *words, s
         size_t used = strlen(list);
         (void)snprintf(list + used, sizeof list - used, "%s\"%s\"", i > 0 ? ", " : "", words[i]);
     }
-    fault_set(&fields->fault, KTH_ERR_INVALID, fields->keys[key], "%s: one of %s is wanted",
-              fields->keys[key], list);
+    field_error_set(&fields->fault, KTH_ERR_INVALID, fields->keys[key], "%s: one of %s is wanted",
+                    fields->keys[key], list);
     return otherwise;
 }
 
@@ -211,9 +211,9 @@ bool field_payload(struct fields *fields, size_t json, size_t bytes_max, struct 
     }
     if (given == 0) return false;
     if (given > 1) {
-        fault_set(&fields->fault, KTH_ERR_INVALID, fields->keys[json],
-                  "only one of %s, %s and %s may be given", fields->keys[json], fields->keys[text],
-                  fields->keys[base64]);
+        field_error_set(&fields->fault, KTH_ERR_INVALID, fields->keys[json],
+                        "only one of %s, %s and %s may be given", fields->keys[json],
+                        fields->keys[text], fields->keys[base64]);
     } else if (fields->values[json].size > 0) {
         bytes = fields->values[json];
     } else if (fields->values[text].size > 0) {
@@ -225,8 +225,8 @@ bool field_payload(struct fields *fields, size_t json, size_t bytes_max, struct 
         wrong(fields, base64, "a string in base64 (A-Z, a-z, 0-9, + and /, padded with =)");
     }
     if (bytes.size > bytes_max) {
-        fault_set(&fields->fault, KTH_ERR_TOO_LARGE, fields->keys[json],
-                  "%s: at most %zu bytes are taken", fields->keys[json], bytes_max);
+        field_error_set(&fields->fault, KTH_ERR_TOO_LARGE, fields->keys[json],
+                        "%s: at most %zu bytes are taken", fields->keys[json], bytes_max);
         bytes.size = 0;
     }
     *bytes_out = bytes;

@@ -22,15 +22,15 @@
 #define FAULT_TEXT_SIZE 256u
 
 /* What is wrong with a request, for a problem. */
-struct fault {
+struct field_error {
     enum kth_status status; /* KTH_OK: nothing */
     const char *field;      /* NULL: none */
     char text[FAULT_TEXT_SIZE];
 };
 
 /* Sets it, unless there is one already. */
-void fault_set(struct fault *fault, enum kth_status status, const char *field, const char *format,
-               ...) __attribute__((format(printf, 4, 5)));
+void field_error_set(struct field_error *fault, enum kth_status status, const char *field,
+                     const char *format, ...) __attribute__((format(printf, 4, 5)));
 
 /* Reads 32 hex digits or a UUID. False: it is neither, or zero. */
 bool id_read(struct slice text, struct kth_id *id_out);
@@ -40,7 +40,7 @@ struct fields {
     size_t count;
     struct slice values[FIELDS_MAX]; /* as they stand in the object; of size 0: not given */
     struct buffer *texts;            /* what has to be decoded; it never moves */
-    struct fault fault;
+    struct field_error fault;
 };
 
 /* @object: a sound JSON value, or nothing, which is taken for {}. Each of its keys must be one of @keys. @texts

@@ -90,8 +90,9 @@ static void put_tags(struct fields *fields, struct buffer *to)
     while (fields->fault.status == KTH_OK && json_next_item(&cursor, &item)) {
         struct slice tag = field_item_text(fields, TAGS, item);
         if (tag.size == 0 || tag.size > KTH_TAG_MAX || ++count > KTH_TAGS_MAX) {
-            fault_set(&fields->fault, KTH_ERR_INVALID, "tags",
-                      "tags: at most %u of 1 to %u bytes are taken", KTH_TAGS_MAX, KTH_TAG_MAX);
+            field_error_set(&fields->fault, KTH_ERR_INVALID, "tags",
+                            "tags: at most %u of 1 to %u bytes are taken", KTH_TAGS_MAX,
+                            KTH_TAG_MAX);
             return;
         }
         bytes[size++] = (uint8_t)tag.size;
@@ -141,8 +142,8 @@ static void put_after(struct fields *fields, struct buffer *to)
     if (!field_items(fields, AFTER, "an array of ids is wanted", &cursor)) return;
     while (fields->fault.status == KTH_OK && json_next_item(&cursor, &item)) {
         if (count == KTH_AFTER_MAX) {
-            fault_set(&fields->fault, KTH_ERR_INVALID, "after", "after: at most %u ids are taken",
-                      KTH_AFTER_MAX);
+            field_error_set(&fields->fault, KTH_ERR_INVALID, "after",
+                            "after: at most %u ids are taken", KTH_AFTER_MAX);
             return;
         }
         ids[count++] = field_item_id(fields, AFTER, item);
@@ -187,7 +188,7 @@ static void read_spec(struct fields *fields, struct job_spec *spec)
 {
     field_need(fields, WORKER);
     spec->id = field_id(fields, ID);
-    spec->queue = typed_bare(field_text(fields, QUEUE, KTH_QUEUE_NAME_MAX));
+    spec->queue = user_input_bare(field_text(fields, QUEUE, KTH_QUEUE_NAME_MAX));
     spec->worker = field_text(fields, WORKER, KTH_WORKER_NAME_MAX);
     (void)field_payload(fields, ARGS, KTH_ARGS_MAX, &spec->args);
     spec->priority = (uint16_t)field_number(fields, PRIORITY, 0, KTH_PRIORITY_MAX, 0);
@@ -202,7 +203,7 @@ static bool finish(struct fields *fields, struct job_spec *spec, struct buffer *
     if (fields->fault.status == KTH_OK) spec->options = put_options(fields, memory);
     spec->traced = job_options_untraced(spec->options).size < spec->options.size;
     if (fields->fault.status == KTH_OK && (memory->failed || fields->texts->failed)) {
-        fault_set(&fields->fault, KTH_ERR_NOMEM, NULL, "no memory for the job");
+        field_error_set(&fields->fault, KTH_ERR_NOMEM, NULL, "no memory for the job");
     }
     if (fields->fault.status != KTH_OK) return false;
     pack_args(spec, memory);
@@ -210,16 +211,16 @@ static bool finish(struct fields *fields, struct job_spec *spec, struct buffer *
 }
 
 bool new_job_read(struct slice object, struct buffer *texts, struct buffer *memory,
-                  struct new_job *job_out, struct fault *fault_out)
+                  struct new_job *job_out, struct field_error *fault_out)
 {
     struct fields fields;
     struct new_job job = {.spec = {.args_raw = 0}};
     fields_init(&fields, object, keys, KEYS, texts);
     read_spec(&fields, &job.spec);
     job.spec.schedule_at_ms = field_number(&fields, AT_MS, 0, KTH_TIME_MS_MAX, 0);
-    if (typed_is_seconds(job.spec.schedule_at_ms)) {
-        fault_set(&fields.fault, KTH_ERR_INVALID, keys[AT_MS], "%s: %s", keys[AT_MS],
-                  TYPED_SECONDS_WORDS);
+    if (user_input_is_seconds(job.spec.schedule_at_ms)) {
+        field_error_set(&fields.fault, KTH_ERR_INVALID, keys[AT_MS], "%s: %s", keys[AT_MS],
+                        TYPED_SECONDS_WORDS);
     }
     job.spec.schedule_in_ms = field_number(&fields, IN_MS, 0, KTH_DELAY_MS_MAX, 0);
     job.insider.member = field_id(&fields, MEMBER);
@@ -287,7 +288,7 @@ static bool take_attempts(struct fields *fields, bool runs, struct job_spec *spe
 }
 
 bool old_job_read(struct slice object, struct buffer *texts, struct buffer *memory,
-                  struct old_job *job_out, struct fault *fault_out)
+                  struct old_job *job_out, struct field_error *fault_out)
 {
     static const char *const states[] = {"scheduled", "retryable", "available", "executing",
                                          "completed", "cancelled", "discarded", NULL};
@@ -315,7 +316,7 @@ bool old_job_read(struct slice object, struct buffer *texts, struct buffer *memo
 }
 
 struct slice later_job_read(struct slice object, struct buffer *texts, struct buffer *to,
-                            struct fault *fault)
+                            struct field_error *fault)
 {
     struct buffer memory;
     struct new_job job;
@@ -324,18 +325,18 @@ struct slice later_job_read(struct slice object, struct buffer *texts, struct bu
     }
     buffer_init(&memory, object.size + NEW_JOB_MEMORY);
     if (!buffer_reserve(&memory, object.size + NEW_JOB_MEMORY - 1)) {
-        fault_set(fault, KTH_ERR_NOMEM, NULL, "no memory for the job");
+        field_error_set(fault, KTH_ERR_NOMEM, NULL, "no memory for the job");
     } else if (!new_job_read(object, texts, &memory, &job, fault)) {
         /* that was told */
     } else if (!kth_id_is_zero(&job.spec.id) || !kth_id_is_zero(&job.insider.member)) {
-        fault_set(fault, KTH_ERR_INVALID, "job",
-                  "job: one that is made later gets its id then, and is no member's");
+        field_error_set(fault, KTH_ERR_INVALID, "job",
+                        "job: one that is made later gets its id then, and is no member's");
     } else if (job.spec.traced) {
-        fault_set(fault, KTH_ERR_INVALID, "trace",
-                  "trace: a job that is made later has none, for nobody waits for it yet");
+        field_error_set(fault, KTH_ERR_INVALID, "trace",
+                        "trace: a job that is made later has none, for nobody waits for it yet");
     } else {
         schedule_job_encode(to, &job.spec);
-        if (to->failed) fault_set(fault, KTH_ERR_NOMEM, NULL, "no memory for the job");
+        if (to->failed) field_error_set(fault, KTH_ERR_NOMEM, NULL, "no memory for the job");
     }
     buffer_release(&memory);
     return buffer_slice(to);

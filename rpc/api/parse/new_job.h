@@ -11,14 +11,14 @@
 
 struct new_job {
     struct job_spec spec;
-    struct batch_insider insider; /* zero: it is nobody who works on a member of its batch */
+    struct batch_member_lease insider; /* zero: it is nobody who works on a member of its batch */
 };
 
 /* Reads @object. What the job is made of lies in @object, in @texts, and, packed args and options, in @memory: both
  * buffers must have room for the object's size and NEW_JOB_MEMORY, since they may not move. A job without an id has a
  * zero one. */
 bool new_job_read(struct slice object, struct buffer *texts, struct buffer *memory,
-                  struct new_job *job_out, struct fault *fault_out);
+                  struct new_job *job_out, struct field_error *fault_out);
 
 struct old_job {
     struct job_spec spec;
@@ -29,10 +29,10 @@ struct old_job {
 /* Reads a job as another cluster shows it, to go on with it here: with the attempts and the time that it has left. False
  * and no fault: it has ended, and has nothing to do here. Otherwise as above. */
 bool old_job_read(struct slice object, struct buffer *texts, struct buffer *memory,
-                  struct old_job *job_out, struct fault *fault_out);
+                  struct old_job *job_out, struct field_error *fault_out);
 
 /* The job that a schedule or a batch is to make, as their commands want it, encoded into @to; empty if @object is. */
 struct slice later_job_read(struct slice object, struct buffer *texts, struct buffer *to,
-                            struct fault *fault);
+                            struct field_error *fault);
 
 #endif

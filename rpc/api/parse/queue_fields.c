@@ -47,21 +47,21 @@ static uint32_t take_settings(struct fields *fields, struct kth_queue_settings *
 }
 
 uint32_t queue_settings_read(struct slice object, struct buffer *texts,
-                             struct kth_queue_settings *settings, struct fault *fault)
+                             struct kth_queue_settings *settings, struct field_error *fault)
 {
     struct fields fields;
     fields_init(&fields, object, keys, KEYS, texts);
     uint32_t mask = take_settings(&fields, settings);
     if (mask == 0) {
-        fault_set(&fields.fault, KTH_ERR_INVALID, NULL,
-                  "nothing is to change: any setting that GET shows is taken");
+        field_error_set(&fields.fault, KTH_ERR_INVALID, NULL,
+                        "nothing is to change: any setting that GET shows is taken");
     }
     *fault = fields.fault;
     return mask;
 }
 
 bool queue_read_shown(struct slice object, struct buffer *texts, struct command_queue_set *set_out,
-                      struct fault *fault)
+                      struct field_error *fault)
 {
     struct fields fields;
     struct command_queue_set set = {.mask = KTH_QUEUE_ALL};

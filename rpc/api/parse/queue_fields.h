@@ -8,10 +8,10 @@
 /* Reads those that @object has over @settings, null being the default. Returns the groups that they belong to, since a
  * command sets whole groups (rate_count with rate_period_ms, say): so @settings begins with what the queue has. */
 uint32_t queue_settings_read(struct slice object, struct buffer *texts,
-                             struct kth_queue_settings *settings, struct fault *fault);
+                             struct kth_queue_settings *settings, struct field_error *fault);
 
 /* A whole queue, as another cluster shows it. False: @fault. */
 bool queue_read_shown(struct slice object, struct buffer *texts, struct command_queue_set *set_out,
-                      struct fault *fault);
+                      struct field_error *fault);
 
 #endif

@@ -17,8 +17,8 @@ static struct command_schedule_set read_set(struct fields *fields, struct slice 
     field_need(fields, CRON);
     return (struct command_schedule_set){
         .name = name,
-        .cron = typed_plain(field_text(fields, CRON, KTH_CRON_MAX)),
-        .zone = typed_plain(field_text(fields, ZONE, KTH_ZONE_MAX)),
+        .cron = user_input_plain(field_text(fields, CRON, KTH_CRON_MAX)),
+        .zone = user_input_plain(field_text(fields, ZONE, KTH_ZONE_MAX)),
         .missed = (uint8_t)field_word(fields, MISSED, schedule_missed_words, SCHEDULE_MISSED_ONCE),
         .overlap = field_bool(fields, SKIP_OVERLAP, false) ? SCHEDULE_OVERLAP_SKIP
                                                            : SCHEDULE_OVERLAP_ALLOW,
@@ -36,7 +36,7 @@ static void encode(struct fields *fields, struct command_schedule_set *set, stru
 }
 
 bool schedule_read(struct slice object, struct slice name, struct buffer *texts,
-                   struct buffer *command, struct fault *fault)
+                   struct buffer *command, struct field_error *fault)
 {
     struct fields fields;
     fields_init(&fields, object, keys, NAME, texts);
@@ -54,7 +54,7 @@ bool schedule_read(struct slice object, struct slice name, struct buffer *texts,
 }
 
 bool schedule_read_shown(struct slice object, struct buffer *texts, struct buffer *command,
-                         bool *paused_out, struct fault *fault)
+                         bool *paused_out, struct field_error *fault)
 {
     struct fields fields;
     fields_init_shown(&fields, object, keys, KEYS, texts);

@@ -8,152 +8,155 @@
 
 #define LOOK_MS 1000u
 
-static void end_if_closed(struct visitors *visitors)
+static void end_if_closed(struct api_clients *api_clients)
 {
-    bool timer_ended = visitors->timer.data == NULL;
-    if (timer_ended && visitors->closing == 0) visitors->closed(visitors);
+    bool timer_ended = api_clients->timer.data == NULL;
+    if (timer_ended && api_clients->closing == 0) api_clients->closed(api_clients);
 }
 
-static void on_uplink_closed(struct uplink *uplink)
+static void on_uplink_closed(struct node_conn *node_conn)
 {
-    struct visitor *visitor = RING_OWNER(uplink, struct visitor, uplink);
-    struct visitors *visitors = visitor->visitors;
-    token_wipe(&visitor->token);
-    free(visitor);
-    visitors->closing--;
-    end_if_closed(visitors);
+    struct api_client *api_client = RING_OWNER(node_conn, struct api_client, node_conn);
+    struct api_clients *api_clients = api_client->api_clients;
+    token_wipe(&api_client->token);
+    free(api_client);
+    api_clients->closing--;
+    end_if_closed(api_clients);
 }
 
-static void visitor_close(struct visitor *visitor)
+static void visitor_close(struct api_client *api_client)
 {
-    KTH_ASSERT(visitor->holders == 0);
-    ring_remove(&visitor->link);
-    visitor->visitors->count--;
-    visitor->visitors->closing++;
-    leases_release(&visitor->leases);
-    uplink_close(&visitor->uplink, on_uplink_closed);
+    KTH_ASSERT(api_client->holders == 0);
+    ring_remove(&api_client->link);
+    api_client->api_clients->count--;
+    api_client->api_clients->closing++;
+    session_pool_release(&api_client->leases);
+    node_conn_close(&api_client->node_conn, on_uplink_closed);
 }
 
 /* True if nothing would be lost with him. */
-static bool is_gone(const struct visitor *visitor)
+static bool is_gone(const struct api_client *api_client)
 {
-    return visitor->holders == 0 && !uplink_is_open(&visitor->uplink) && visitor->leases.count == 0;
+    return api_client->holders == 0 && !node_conn_is_open(&api_client->node_conn) &&
+           api_client->leases.count == 0;
 }
 
 static void on_timer(uv_timer_t *timer)
 {
-    struct visitors *visitors = timer->data;
+    struct api_clients *api_clients = timer->data;
     struct ring *next;
-    for (struct ring *at = visitors->all.next; at != &visitors->all; at = next) {
-        struct visitor *visitor = RING_OWNER(at, struct visitor, link);
+    for (struct ring *at = api_clients->all.next; at != &api_clients->all; at = next) {
+        struct api_client *api_client = RING_OWNER(at, struct api_client, link);
         next = at->next;
-        leases_look(&visitor->leases);
-        if (is_gone(visitor)) visitor_close(visitor);
+        session_pool_look(&api_client->leases);
+        if (is_gone(api_client)) visitor_close(api_client);
     }
 }
 
-void visitors_init(struct visitors *visitors, uv_loop_t *loop, int (*open_fd)(void *context),
-                   void *context, uint32_t count_max)
+void api_clients_init(struct api_clients *api_clients, uv_loop_t *loop,
+                      int (*open_fd)(void *context), void *context, uint32_t count_max)
 {
-    *visitors = (struct visitors){
+    *api_clients = (struct api_clients){
         .loop = loop, .open_fd = open_fd, .context = context, .count_max = count_max};
-    ring_init(&visitors->all);
-    os_random_fill(&visitors->seed, sizeof visitors->seed);
-    (void)uv_timer_init(loop, &visitors->timer);
-    visitors->timer.data = visitors;
-    (void)uv_timer_start(&visitors->timer, on_timer, LOOK_MS, LOOK_MS);
+    ring_init(&api_clients->all);
+    os_random_fill(&api_clients->seed, sizeof api_clients->seed);
+    (void)uv_timer_init(loop, &api_clients->timer);
+    api_clients->timer.data = api_clients;
+    (void)uv_timer_start(&api_clients->timer, on_timer, LOOK_MS, LOOK_MS);
 }
 
 static void on_timer_closed(uv_handle_t *handle)
 {
-    struct visitors *visitors = handle->data;
+    struct api_clients *api_clients = handle->data;
     handle->data = NULL;
-    end_if_closed(visitors);
+    end_if_closed(api_clients);
 }
 
-void visitors_close(struct visitors *visitors, void (*closed)(struct visitors *visitors))
+void api_clients_close(struct api_clients *api_clients,
+                       void (*closed)(struct api_clients *api_clients))
 {
-    visitors->closed = closed;
-    while (!ring_is_empty(&visitors->all)) {
-        visitor_close(RING_OWNER(visitors->all.next, struct visitor, link));
+    api_clients->closed = closed;
+    while (!ring_is_empty(&api_clients->all)) {
+        visitor_close(RING_OWNER(api_clients->all.next, struct api_client, link));
     }
-    uv_close((uv_handle_t *)&visitors->timer, on_timer_closed);
+    uv_close((uv_handle_t *)&api_clients->timer, on_timer_closed);
 }
 
-static uint32_t count_new(const struct visitors *visitors)
+static uint32_t count_new(const struct api_clients *api_clients)
 {
     uint32_t count = 0;
-    for (struct ring *at = visitors->all.next; at != &visitors->all; at = at->next) {
-        const struct visitor *visitor = RING_OWNER(at, struct visitor, link);
-        count += !uplink_is_open(&visitor->uplink) && visitor->leases.count == 0;
+    for (struct ring *at = api_clients->all.next; at != &api_clients->all; at = at->next) {
+        const struct api_client *api_client = RING_OWNER(at, struct api_client, link);
+        count += !node_conn_is_open(&api_client->node_conn) && api_client->leases.count == 0;
     }
     return count;
 }
 
 /* False: all that are there are at something. Who was away for the longest time goes first. */
-static bool make_room(struct visitors *visitors, bool urgent)
+static bool make_room(struct api_clients *api_clients, bool urgent)
 {
-    uint32_t kept = urgent ? visitors->count_max / VISITORS_KEPT_PART : 0;
-    uint32_t new_max = visitors->count_max / VISITORS_NEW_PART + kept;
-    if (visitors->count >= new_max && count_new(visitors) >= new_max) return false;
-    if (visitors->count < visitors->count_max + kept) return true;
-    for (struct ring *at = visitors->all.next; at != &visitors->all; at = at->next) {
-        struct visitor *visitor = RING_OWNER(at, struct visitor, link);
-        if (visitor->holders > 0) continue;
-        visitor_close(visitor);
+    uint32_t kept = urgent ? api_clients->count_max / API_CLIENTS_KEPT_PART : 0;
+    uint32_t new_max = api_clients->count_max / API_CLIENTS_NEW_PART + kept;
+    if (api_clients->count >= new_max && count_new(api_clients) >= new_max) return false;
+    if (api_clients->count < api_clients->count_max + kept) return true;
+    for (struct ring *at = api_clients->all.next; at != &api_clients->all; at = at->next) {
+        struct api_client *api_client = RING_OWNER(at, struct api_client, link);
+        if (api_client->holders > 0) continue;
+        visitor_close(api_client);
         return true;
     }
     return false;
 }
 
-static struct visitor *visitor_new(struct visitors *visitors, const struct token *token,
-                                   bool urgent)
+static struct api_client *visitor_new(struct api_clients *api_clients, const struct token *token,
+                                      bool urgent)
 {
-    if (!make_room(visitors, urgent)) return NULL;
-    struct visitor *visitor = calloc(1, sizeof *visitor);
-    if (visitor == NULL) return NULL;
-    visitor->visitors = visitors;
-    visitor->token = *token;
-    uplink_init(&visitor->uplink, visitors->loop, visitors->open_fd, visitors->context,
-                &visitor->token);
-    visitor->uplink.names_each = visitors->names_each;
-    leases_init(&visitor->leases, &visitor->uplink);
-    ring_init(&visitor->link);
-    visitors->count++;
-    return visitor;
+    if (!make_room(api_clients, urgent)) return NULL;
+    struct api_client *api_client = calloc(1, sizeof *api_client);
+    if (api_client == NULL) return NULL;
+    api_client->api_clients = api_clients;
+    api_client->token = *token;
+    node_conn_init(&api_client->node_conn, api_clients->loop, api_clients->open_fd,
+                   api_clients->context, &api_client->token);
+    api_client->node_conn.names_each = api_clients->names_each;
+    session_pool_init(&api_client->leases, &api_client->node_conn);
+    ring_init(&api_client->link);
+    api_clients->count++;
+    return api_client;
 }
 
 /* By a hash that nobody outside knows: how long it takes tells nothing of the tokens of others. */
-struct visitor *visitors_find(struct visitors *visitors, const struct token *token, bool urgent)
+struct api_client *api_clients_acquire(struct api_clients *api_clients, const struct token *token,
+                                       bool urgent)
 {
-    uint64_t hash = XXH3_64bits_withSeed(token->text, token->size, visitors->seed);
-    struct visitor *visitor = NULL;
-    for (struct ring *at = visitors->all.previous; at != &visitors->all; at = at->previous) {
-        visitor = RING_OWNER(at, struct visitor, link);
-        if (visitor->hash == hash &&
-            slice_equal(token_slice(&visitor->token), token_slice(token))) {
+    uint64_t hash = XXH3_64bits_withSeed(token->text, token->size, api_clients->seed);
+    struct api_client *api_client = NULL;
+    for (struct ring *at = api_clients->all.previous; at != &api_clients->all; at = at->previous) {
+        api_client = RING_OWNER(at, struct api_client, link);
+        if (api_client->hash == hash &&
+            slice_equal(token_slice(&api_client->token), token_slice(token))) {
             break;
         }
-        visitor = NULL;
+        api_client = NULL;
     }
-    if (visitor == NULL) visitor = visitor_new(visitors, token, urgent);
-    if (visitor == NULL) return NULL;
-    visitor->hash = hash;
-    ring_remove(&visitor->link);
-    ring_add(&visitors->all, &visitor->link);
-    visitor_hold(visitor);
-    return visitor;
+    if (api_client == NULL) api_client = visitor_new(api_clients, token, urgent);
+    if (api_client == NULL) return NULL;
+    api_client->hash = hash;
+    ring_remove(&api_client->link);
+    ring_add(&api_clients->all, &api_client->link);
+    api_client_ref(api_client);
+    return api_client;
 }
 
-void visitor_hold(struct visitor *visitor)
+void api_client_ref(struct api_client *api_client)
 {
-    visitor->holders++;
+    api_client->holders++;
 }
 
 /* One who was not let in is forgotten at once, so that wrong tokens take nobody's place. */
-void visitor_leave(struct visitor *visitor)
+void api_client_unref(struct api_client *api_client)
 {
-    KTH_ASSERT(visitor->holders > 0);
-    visitor->holders--;
-    if (is_gone(visitor)) visitor_close(visitor);
+    KTH_ASSERT(api_client->holders > 0);
+    api_client->holders--;
+    if (is_gone(api_client)) visitor_close(api_client);
 }

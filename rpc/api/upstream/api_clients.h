@@ -12,15 +12,15 @@
 #include "rpc/net/ring.h"
 
 /* With one connection each, and another for what waits, they leave the client port three quarters of its own. */
-#define VISITORS_MAX 500u
+#define API_CLIENTS_MAX 500u
 
 /* A tenth more is for requests that are never refused for the sake of others (route_is_urgent()). */
-#define VISITORS_KEPT_PART 10u
+#define API_CLIENTS_KEPT_PART 10u
 
 /* Half of them may wait for the node to let them in: a crowd with wrong tokens takes the places of no others. */
-#define VISITORS_NEW_PART 2u
+#define API_CLIENTS_NEW_PART 2u
 
-struct visitors {
+struct api_clients {
     uv_loop_t *loop;
     int (*open_fd)(void *context); /* see node_conn.h */
     bool names_each;
@@ -31,35 +31,37 @@ struct visitors {
     uint32_t closing; /* further ones */
     uint64_t seed;
     uv_timer_t timer;
-    void (*closed)(struct visitors *visitors); /* NULL: they are open */
+    void (*closed)(struct api_clients *api_clients); /* NULL: they are open */
 };
 
-struct visitor {
-    struct visitors *visitors;
+struct api_client {
+    struct api_clients *api_clients;
     struct ring link;
-    struct uplink uplink;
-    struct leases leases;
+    struct node_conn node_conn;
+    struct session_pool leases;
     uint32_t holders;
     uint64_t hash;      /* of the token */
     struct token token; /* empty: nobody in particular */
 };
 
-/* @count_max: VISITORS_MAX, or fewer where descriptors are short: each has up to two connections, of two each. */
-void visitors_init(struct visitors *visitors, uv_loop_t *loop, int (*open_fd)(void *context),
-                   void *context, uint32_t count_max);
+/* @count_max: API_CLIENTS_MAX, or fewer where descriptors are short: each has up to two connections, of two each. */
+void api_clients_init(struct api_clients *api_clients, uv_loop_t *loop,
+                      int (*open_fd)(void *context), void *context, uint32_t count_max);
 
 /* Requires: nobody is held. @closed comes from the loop. */
-void visitors_close(struct visitors *visitors, void (*closed)(struct visitors *visitors));
+void api_clients_close(struct api_clients *api_clients,
+                       void (*closed)(struct api_clients *api_clients));
 
-/* Whoever shows @token, held until visitor_leave(). NULL: there are too many, or no memory. */
-struct visitor *visitors_find(struct visitors *visitors, const struct token *token, bool urgent);
-void visitor_hold(struct visitor *visitor);
-void visitor_leave(struct visitor *visitor);
+/* Whoever shows @token, held until api_client_unref(). NULL: there are too many, or no memory. */
+struct api_client *api_clients_acquire(struct api_clients *api_clients, const struct token *token,
+                                       bool urgent);
+void api_client_ref(struct api_client *api_client);
+void api_client_unref(struct api_client *api_client);
 
 /* True if he shows no token. */
-static inline bool visitor_is_anonymous(const struct visitor *visitor)
+static inline bool api_client_is_anonymous(const struct api_client *api_client)
 {
-    return visitor->token.size == 0;
+    return api_client->token.size == 0;
 }
 
 #endif

@@ -12,24 +12,25 @@
 #define CONNECT_MS 2000u
 #define PLAIN_MS   10000u /* an operator may raise the feature level meanwhile */
 
-struct uplink_line {
-    struct uplink *uplink;
+struct node_conn_channel {
+    struct node_conn *node_conn;
     struct calls calls;
-    struct pump pump;
+    struct loop_driver pump;
     uint32_t held_count;
     bool holds; /* for calls that are held */
 };
 
-void uplink_init(struct uplink *uplink, uv_loop_t *loop, int (*open_fd)(void *context),
-                 void *context, const struct token *token)
+void node_conn_init(struct node_conn *node_conn, uv_loop_t *loop, int (*open_fd)(void *context),
+                    void *context, const struct token *token)
 {
-    *uplink = (struct uplink){.loop = loop, .open_fd = open_fd, .context = context, .token = token};
+    *node_conn =
+        (struct node_conn){.loop = loop, .open_fd = open_fd, .context = context, .token = token};
 }
 
-bool uplink_is_open(const struct uplink *uplink)
+bool node_conn_is_open(const struct node_conn *node_conn)
 {
-    for (uint32_t i = 0; i < UPLINK_LINES_MAX; i++) {
-        const struct uplink_line *line = uplink->lines[i];
+    for (uint32_t i = 0; i < NODE_CONN_CHANNELS_MAX; i++) {
+        const struct node_conn_channel *line = node_conn->lines[i];
         if (line != NULL && line->calls.dial.state == DIAL_OPEN) return true;
     }
     return false;
@@ -37,58 +38,58 @@ bool uplink_is_open(const struct uplink *uplink)
 
 static bool get_token(void *context, struct token *token_out, struct error *err)
 {
-    const struct uplink *uplink = context;
+    const struct node_conn *node_conn = context;
     (void)err;
-    *token_out = *uplink->token;
+    *token_out = *node_conn->token;
     return true;
 }
 
-static void on_step(struct pump *pump)
+static void on_step(struct loop_driver *pump)
 {
-    struct uplink_line *line = RING_OWNER(pump, struct uplink_line, pump);
+    struct node_conn_channel *line = RING_OWNER(pump, struct node_conn_channel, pump);
     calls_step(&line->calls);
-    pump_rearm(pump, UINT64_MAX, false);
+    loop_driver_rearm(pump, UINT64_MAX, false);
 }
 
-static struct uplink_line *line_open(struct uplink *uplink, bool holds)
+static struct node_conn_channel *line_open(struct node_conn *node_conn, bool holds)
 {
-    struct uplink_line *line = calloc(1, sizeof *line);
+    struct node_conn_channel *line = calloc(1, sizeof *line);
     if (line == NULL) return NULL;
-    line->uplink = uplink;
+    line->node_conn = node_conn;
     line->holds = holds;
     line->calls.endpoints = (struct endpoints){.count = 1, .alone = true, .hinted = ENDPOINTS_NONE};
     (void)snprintf(line->calls.endpoints.nodes[0].host, sizeof line->calls.endpoints.nodes[0].host,
                    "this node");
     calls_init(&line->calls, "", CONNECT_MS);
-    line->calls.names_each = uplink->names_each;
-    line->calls.sent_limit = 2 * UPLINK_HELD_MAX;
+    line->calls.names_each = node_conn->names_each;
+    line->calls.sent_limit = 2 * NODE_CONN_HELD_MAX;
     line->calls.dial.program = "http";
-    line->calls.dial.open_fd = uplink->open_fd;
-    line->calls.dial.open_context = uplink->context;
+    line->calls.dial.open_fd = node_conn->open_fd;
+    line->calls.dial.open_context = node_conn->context;
     line->calls.dial.get_token = get_token;
-    line->calls.dial.token_context = uplink;
-    pump_init(&line->pump, uplink->loop, &line->calls, on_step);
+    line->calls.dial.token_context = node_conn;
+    loop_driver_init(&line->pump, node_conn->loop, &line->calls, on_step);
     return line;
 }
 
 /* The first line is for what is answered at once, the others for what is held. */
-static struct uplink_line *line_for(struct uplink *uplink, bool held)
+static struct node_conn_channel *line_for(struct node_conn *node_conn, bool held)
 {
     uint32_t first = held ? 1 : 0;
-    uint32_t end = held ? UPLINK_LINES_MAX : 1;
+    uint32_t end = held ? NODE_CONN_CHANNELS_MAX : 1;
     for (uint32_t i = first; i < end; i++) {
-        if (uplink->lines[i] == NULL) uplink->lines[i] = line_open(uplink, held);
-        if (uplink->lines[i] == NULL) return NULL;
-        if (uplink->lines[i]->held_count < UPLINK_HELD_MAX) return uplink->lines[i];
+        if (node_conn->lines[i] == NULL) node_conn->lines[i] = line_open(node_conn, held);
+        if (node_conn->lines[i] == NULL) return NULL;
+        if (node_conn->lines[i]->held_count < NODE_CONN_HELD_MAX) return node_conn->lines[i];
     }
     return NULL;
 }
 
 /* ---- Traces ---- */
 
-static void dress(const struct uplink *uplink, struct buffer *command)
+static void dress(const struct node_conn *node_conn, struct buffer *command)
 {
-    if (os_now_ms() < uplink->plain_until_ms) {
+    if (os_now_ms() < node_conn->plain_until_ms) {
         (void)command_drop_traces(command);
     } else {
         command_ask_traces(command);
@@ -97,21 +98,21 @@ static void dress(const struct uplink *uplink, struct buffer *command)
 
 static bool prepare(struct call *call, uint64_t now_ms)
 {
-    struct asked *asked = RING_OWNER(call, struct asked, call);
+    struct node_call *asked = RING_OWNER(call, struct node_call, call);
     if (!asked->prepare(call, now_ms)) return false;
-    dress(asked->line->uplink, &call->command);
+    dress(asked->line->node_conn, &call->command);
     return true;
 }
 
 static void on_done(struct call *call)
 {
-    struct asked *asked = RING_OWNER(call, struct asked, call);
-    struct uplink_line *line = asked->line;
+    struct node_call *asked = RING_OWNER(call, struct node_call, call);
+    struct node_conn_channel *line = asked->line;
     if (call->status == KTH_ERR_VERSION && command_drop_traces(&call->command)) {
-        line->uplink->plain_until_ms = os_now_ms() + PLAIN_MS;
+        line->node_conn->plain_until_ms = os_now_ms() + PLAIN_MS;
         call_reset(call);
         calls_submit(&line->calls, call);
-        pump_soon(&line->pump);
+        loop_driver_soon(&line->pump);
         return;
     }
     call->prepare = asked->prepare;
@@ -121,24 +122,24 @@ static void on_done(struct call *call)
 
 /* ---- Calls ---- */
 
-bool uplink_submit(struct uplink *uplink, struct asked *asked, bool held)
+bool node_conn_submit(struct node_conn *node_conn, struct node_call *asked, bool held)
 {
     KTH_ASSERT(asked->line == NULL);
-    struct uplink_line *line = line_for(uplink, held);
+    struct node_conn_channel *line = line_for(node_conn, held);
     if (line == NULL) return false;
     asked->line = line;
     asked->prepare = asked->call.prepare;
     asked->done = asked->call.done;
     if (asked->prepare != NULL) asked->call.prepare = prepare;
     asked->call.done = on_done;
-    dress(uplink, &asked->call.command);
+    dress(node_conn, &asked->call.command);
     if (line->holds) line->held_count++;
     calls_submit(&line->calls, &asked->call);
-    pump_soon(&line->pump);
+    loop_driver_soon(&line->pump);
     return true;
 }
 
-struct buffer *uplink_renew(struct asked *asked)
+struct buffer *node_conn_renew(struct node_call *asked)
 {
     KTH_ASSERT(asked->line == NULL);
     call_reset(&asked->call);
@@ -146,50 +147,50 @@ struct buffer *uplink_renew(struct asked *asked)
     return &asked->call.command;
 }
 
-void uplink_answered(struct asked *asked)
+void node_conn_answered(struct node_call *asked)
 {
     KTH_ASSERT(asked->line != NULL);
     if (asked->line->holds) asked->line->held_count--;
     asked->line = NULL;
 }
 
-void uplink_withdraw(struct asked *asked)
+void node_conn_withdraw(struct node_call *asked)
 {
     if (asked->line == NULL) return;
-    struct uplink_line *line = asked->line;
-    uplink_answered(asked);
+    struct node_conn_channel *line = asked->line;
+    node_conn_answered(asked);
     calls_withdraw(&line->calls, &asked->call);
     asked->call.prepare = asked->prepare;
     asked->call.done = asked->done;
-    pump_soon(&line->pump);
+    loop_driver_soon(&line->pump);
 }
 
-static void on_line_closed(struct pump *pump)
+static void on_line_closed(struct loop_driver *pump)
 {
-    struct uplink_line *line = RING_OWNER(pump, struct uplink_line, pump);
-    struct uplink *uplink = line->uplink;
+    struct node_conn_channel *line = RING_OWNER(pump, struct node_conn_channel, pump);
+    struct node_conn *node_conn = line->node_conn;
     free(line);
-    if (--uplink->closing == 0) uplink->closed(uplink);
+    if (--node_conn->closing == 0) node_conn->closed(node_conn);
 }
 
 static void on_last_closed(uv_handle_t *handle)
 {
-    struct uplink *uplink = handle->data;
-    if (--uplink->closing == 0) uplink->closed(uplink);
+    struct node_conn *node_conn = handle->data;
+    if (--node_conn->closing == 0) node_conn->closed(node_conn);
 }
 
-void uplink_close(struct uplink *uplink, void (*closed)(struct uplink *uplink))
+void node_conn_close(struct node_conn *node_conn, void (*closed)(struct node_conn *node_conn))
 {
-    uplink->closed = closed;
-    (void)uv_timer_init(uplink->loop, &uplink->last);
-    uplink->last.data = uplink;
-    uplink->closing = 1;
-    for (uint32_t i = 0; i < UPLINK_LINES_MAX; i++) {
-        if (uplink->lines[i] == NULL) continue;
-        uplink->closing++;
-        calls_release(&uplink->lines[i]->calls);
-        pump_close(&uplink->lines[i]->pump, on_line_closed);
-        uplink->lines[i] = NULL;
+    node_conn->closed = closed;
+    (void)uv_timer_init(node_conn->loop, &node_conn->last);
+    node_conn->last.data = node_conn;
+    node_conn->closing = 1;
+    for (uint32_t i = 0; i < NODE_CONN_CHANNELS_MAX; i++) {
+        if (node_conn->lines[i] == NULL) continue;
+        node_conn->closing++;
+        calls_release(&node_conn->lines[i]->calls);
+        loop_driver_close(&node_conn->lines[i]->pump, on_line_closed);
+        node_conn->lines[i] = NULL;
     }
-    uv_close((uv_handle_t *)&uplink->last, on_last_closed);
+    uv_close((uv_handle_t *)&node_conn->last, on_last_closed);
 }

@@ -25,7 +25,7 @@ void lease_session_encode_open(const struct lease_session *session, struct buffe
     command_encode_session_open(to, &open);
 }
 
-static void forget(struct leases *leases, struct lease_session *session)
+static void forget(struct session_pool *leases, struct lease_session *session)
 {
     ring_remove(&session->link);
     free(session);
@@ -34,9 +34,9 @@ static void forget(struct leases *leases, struct lease_session *session)
 
 static void on_renewed(struct call *call)
 {
-    struct leases *leases = call->owner;
+    struct session_pool *leases = call->owner;
     struct lease_session *session = leases->renewed;
-    uplink_answered(&leases->renewal);
+    node_conn_answered(&leases->renewal);
     leases->renewed = NULL;
     /* What could not be reached is tried again with the next look; who may not claim any more has no use for it. */
     if (call->status == KTH_OK) session->opened_ms = os_now_ms();
@@ -45,7 +45,7 @@ static void on_renewed(struct call *call)
 }
 
 /* The first one that the cluster has not heard of for an hour. */
-static struct lease_session *find_due(struct leases *leases, uint64_t now_ms)
+static struct lease_session *find_due(struct session_pool *leases, uint64_t now_ms)
 {
     struct ring *next = NULL;
     for (struct ring *at = leases->free.next; at != &leases->free; at = next) {
@@ -60,7 +60,7 @@ static struct lease_session *find_due(struct leases *leases, uint64_t now_ms)
     return NULL;
 }
 
-void leases_look(struct leases *leases)
+void session_pool_look(struct session_pool *leases)
 {
     struct call *call = &leases->renewal.call;
     if (leases->renewed != NULL) return;
@@ -72,21 +72,21 @@ void leases_look(struct leases *leases)
     call->owner = leases;
     call->done = on_renewed;
     call->deadline_ms = os_now_ms() + TIMEOUT_MS;
-    if (!uplink_submit(leases->uplink, &leases->renewal, false)) return;
+    if (!node_conn_submit(leases->node_conn, &leases->renewal, false)) return;
     ring_remove(&session->link);
     leases->renewed = session;
 }
 
-void leases_init(struct leases *leases, struct uplink *uplink)
+void session_pool_init(struct session_pool *leases, struct node_conn *node_conn)
 {
-    *leases = (struct leases){.uplink = uplink};
+    *leases = (struct session_pool){.node_conn = node_conn};
     ring_init(&leases->free);
     call_init(&leases->renewal.call, KTH_COMMAND_BYTES_MAX);
 }
 
-void leases_release(struct leases *leases)
+void session_pool_release(struct session_pool *leases)
 {
-    uplink_withdraw(&leases->renewal);
+    node_conn_withdraw(&leases->renewal);
     call_release(&leases->renewal.call);
     free(leases->renewed);
     if (leases->renewed != NULL) leases->count--;
@@ -98,7 +98,7 @@ void leases_release(struct leases *leases)
     KTH_ASSERT(leases->count == 0);
 }
 
-struct lease_session *leases_take(struct leases *leases)
+struct lease_session *session_pool_take(struct session_pool *leases)
 {
     uint64_t now_ms = os_now_ms();
     for (struct ring *at = leases->free.previous; at != &leases->free; at = at->previous) {
@@ -116,7 +116,7 @@ struct lease_session *leases_take(struct leases *leases)
     return session;
 }
 
-void leases_give_back(struct leases *leases, struct lease_session *session)
+void session_pool_give_back(struct session_pool *leases, struct lease_session *session)
 {
     session->used_ms = os_now_ms();
     ring_add(&leases->free, &session->link);

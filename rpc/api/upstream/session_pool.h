@@ -21,25 +21,25 @@ struct lease_session {
     uint64_t full_until_ms; /* it holds as many jobs as it may */
 };
 
-struct leases {
-    struct uplink *uplink;
+struct session_pool {
+    struct node_conn *node_conn;
     struct ring free; /* that serve no claim, the one that did last first */
     uint32_t count;
-    struct asked renewal;
+    struct node_call renewal;
     struct lease_session *renewed; /* by that */
 };
 
-void leases_init(struct leases *leases, struct uplink *uplink);
+void session_pool_init(struct session_pool *leases, struct node_conn *node_conn);
 
 /* Requires: all were given back. */
-void leases_release(struct leases *leases);
+void session_pool_release(struct session_pool *leases);
 
 /* Each second: renews one that has to be. */
-void leases_look(struct leases *leases);
+void session_pool_look(struct session_pool *leases);
 
 /* A session for one claim. NULL: there are too many, or no memory. */
-struct lease_session *leases_take(struct leases *leases);
-void leases_give_back(struct leases *leases, struct lease_session *session);
+struct lease_session *session_pool_take(struct session_pool *leases);
+void session_pool_give_back(struct session_pool *leases, struct lease_session *session);
 
 /* The command that opens it, or says that it is still wanted. */
 void lease_session_encode_open(const struct lease_session *session, struct buffer *to);

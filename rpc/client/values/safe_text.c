@@ -3,7 +3,7 @@
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/text.h"
 
-void words_set(char *to, size_t size, struct slice text, const char *otherwise)
+void safe_text_set(char *to, size_t size, struct slice text, const char *otherwise)
 {
     KTH_ASSERT(size > 0);
     if (text.size == 0) text = slice_text(otherwise);

@@ -8,6 +8,6 @@
 
 /* Copies @text, cut to @size - 1 bytes at a character's end; each byte that is no printable UTF-8
  * becomes '?'. An empty @text: @otherwise is taken. */
-void words_set(char *to, size_t size, struct slice text, const char *otherwise);
+void safe_text_set(char *to, size_t size, struct slice text, const char *otherwise);
 
 #endif

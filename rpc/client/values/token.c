@@ -41,11 +41,11 @@ enum kth_status token_parse(struct slice text, const char *where, struct token *
                             struct error *err)
 {
     uint8_t narrowed[FILE_BYTES_MAX];
-    text = typed_plain(narrow(text, narrowed));
+    text = user_input_plain(narrow(text, narrowed));
     const uint8_t *equals = text.size == 0 ? NULL : memchr(text.data, '=', text.size);
     if (!is_token(text) && equals != NULL) { /* a line for systemd or a shell */
         text = slice_of(equals + 1, text.size - (size_t)(equals + 1 - text.data));
-        text = typed_plain(text);
+        text = user_input_plain(text);
     }
     bool good = is_token(text); /* else, perhaps by mistake, it is no node's business */
     if (good) {

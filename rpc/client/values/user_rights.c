@@ -34,16 +34,16 @@ static struct slice take_until(struct slice *text, char mark)
 static enum kth_status refuse_verb(struct slice name, struct error *err)
 {
     char shown[SHOWN];
-    struct nearest nearest;
+    struct suggest nearest;
     if (slice_equal(name, slice_text(USER_RIGHTS_CLUSTER))) {
         return error_set(err, KTH_ERR_INVALID, "cluster is for everything, and stands alone");
     }
-    nearest_init(&nearest, name);
+    suggest_init(&nearest, name);
     for (size_t i = 0; i < VERBS; i++) {
-        nearest_look(&nearest, verbs[i].name);
+        suggest_consider(&nearest, verbs[i].name);
     }
-    nearest_look(&nearest, USER_RIGHTS_CLUSTER);
-    words_set(shown, sizeof(shown), name, "");
+    suggest_consider(&nearest, USER_RIGHTS_CLUSTER);
+    safe_text_set(shown, sizeof(shown), name, "");
     return error_set(err, KTH_ERR_INVALID,
                      "'%s' is none of the verbs inspect, enqueue, claim, manage and cluster%s%s%s",
                      shown, nearest.name == NULL ? "" : "; did you mean ",
@@ -73,7 +73,7 @@ enum kth_status user_right_read(struct slice text, struct buffer *rights, struct
     char shown[SHOWN];
     struct user_right right = {.verbs = COMMAND_VERB_CLUSTER, .pattern = slice_of(NULL, 0)};
     size_t begin = rights->size;
-    words_set(shown, sizeof(shown), text, "");
+    safe_text_set(shown, sizeof(shown), text, "");
     if (!slice_equal(text, slice_text(USER_RIGHTS_CLUSTER))) {
         struct slice rest = text;
         struct slice names = take_until(&rest, ':');

@@ -38,7 +38,8 @@ static void end(struct sim *sim, void *self)
         if (r->snapshot.index > from + ENTRIES_KEPT) from = r->snapshot.index - ENTRIES_KEPT;
         uint64_t worth = r->snapshot.file_bytes;
         if (worth < options->snapshot_bytes_min) worth = options->snapshot_bytes_min;
-        uint64_t kept = LAGGARD_LOG_MAX * worth; /* for one that was behind at the snapshot */
+        uint64_t kept =
+            LOG_RETENTION_SNAPSHOTS_MAX * worth; /* for one that was behind at the snapshot */
         if (kept < options->log_keep_bytes) kept = options->log_keep_bytes;
         uint64_t bound =
             wal_bytes_since(r->wal, from) + kept + (uint64_t)SEGMENTS * options->segment_bytes;

@@ -2,28 +2,28 @@
 #include "tests/support/test.h"
 
 static uv_loop_t loop;
-static struct gather gather;
+static struct coalesce gather;
 
 static int set_up(void **state)
 {
     (void)state;
     int code = uv_loop_init(&loop);
-    gather_init(&gather, &loop);
+    coalesce_init(&gather, &loop);
     return code;
 }
 
 static int tear_down(void **state)
 {
     (void)state;
-    gather_close(&gather, NULL);
+    coalesce_close(&gather, NULL);
     return uv_run(&loop, UV_RUN_DEFAULT) + uv_loop_close(&loop);
 }
 
 /* A turn after which so much has happened, and nothing is ready. */
 static bool more_after(uint64_t news)
 {
-    const struct gather_turn turn = {.news = news};
-    return gather_more(&gather, &turn);
+    const struct coalesce_turn turn = {.news = news};
+    return coalesce_more(&gather, &turn);
 }
 
 TEST(a_turn_without_news_waits_for_nothing_more)
@@ -43,19 +43,19 @@ TEST(after_news_the_loop_looks_for_more_without_waiting)
 
 TEST(news_without_end_are_submitted_all_the_same)
 {
-    for (uint64_t news = 1; news <= GATHER_TURNS; news++) {
+    for (uint64_t news = 1; news <= COALESCE_TURNS; news++) {
         assert_true(more_after(news));
     }
-    assert_false(more_after(GATHER_TURNS + 1));
-    assert_true(more_after(GATHER_TURNS + 2));
+    assert_false(more_after(COALESCE_TURNS + 1));
+    assert_true(more_after(COALESCE_TURNS + 2));
 }
 
 /* The first entry leaves at @now_ns; then commands wait, and @on_its_way is what became of it. */
 static bool waits_behind(uint64_t now_ns, bool on_its_way)
 {
-    const struct gather_turn turn = {
-        .commands = GATHER_MANY, .is_ready = true, .on_its_way = on_its_way, .now_ns = now_ns};
-    return gather_more(&gather, &turn);
+    const struct coalesce_turn turn = {
+        .commands = COALESCE_MANY, .is_ready = true, .on_its_way = on_its_way, .now_ns = now_ns};
+    return coalesce_more(&gather, &turn);
 }
 
 TEST(the_next_entry_leaves_when_the_last_is_applied)
@@ -63,8 +63,8 @@ TEST(the_next_entry_leaves_when_the_last_is_applied)
     uint64_t now_ns = uv_hrtime();
     assert_false(waits_behind(now_ns, false)); /* nobody waits for a pace alone */
     assert_true(waits_behind(now_ns + 1, true));
-    assert_true(waits_behind(now_ns + GATHER_PACE_NS - 1, true));
-    assert_false(waits_behind(now_ns + GATHER_PACE_NS - 1, false));
+    assert_true(waits_behind(now_ns + COALESCE_PACE_NS - 1, true));
+    assert_false(waits_behind(now_ns + COALESCE_PACE_NS - 1, false));
     assert_false(uv_is_active((uv_handle_t *)&gather.pace));
 }
 
@@ -72,28 +72,28 @@ TEST(it_does_not_wait_longer_than_the_pace)
 {
     uint64_t now_ns = uv_hrtime();
     assert_false(waits_behind(now_ns, false));
-    assert_false(waits_behind(now_ns + GATHER_PACE_NS, true)); /* two are on their way now */
-    assert_true(waits_behind(now_ns + GATHER_PACE_NS + 1, true));
+    assert_false(waits_behind(now_ns + COALESCE_PACE_NS, true)); /* two are on their way now */
+    assert_true(waits_behind(now_ns + COALESCE_PACE_NS + 1, true));
     assert_int_equal(uv_run(&loop, UV_RUN_ONCE), 0); /* the loop turns again by itself */
-    assert_false(waits_behind(now_ns + GATHER_PACE_NS + 1, true));
+    assert_false(waits_behind(now_ns + COALESCE_PACE_NS + 1, true));
 }
 
 TEST(few_commands_do_not_wait_for_each_other)
 {
     uint64_t now_ns = uv_hrtime();
-    const struct gather_turn turn = {
-        .commands = GATHER_MANY - 1, .is_ready = true, .on_its_way = true, .now_ns = now_ns + 1};
+    const struct coalesce_turn turn = {
+        .commands = COALESCE_MANY - 1, .is_ready = true, .on_its_way = true, .now_ns = now_ns + 1};
     assert_false(waits_behind(now_ns, false));
-    assert_false(gather_more(&gather, &turn));
+    assert_false(coalesce_more(&gather, &turn));
 }
 
 TEST(nothing_keeps_the_loop_awake_when_nothing_is_ready)
 {
     uint64_t now_ns = uv_hrtime();
-    const struct gather_turn turn = {
-        .commands = GATHER_MANY, .on_its_way = true, .now_ns = now_ns + 1};
+    const struct coalesce_turn turn = {
+        .commands = COALESCE_MANY, .on_its_way = true, .now_ns = now_ns + 1};
     assert_false(waits_behind(now_ns, false));
-    assert_false(gather_more(&gather, &turn));
+    assert_false(coalesce_more(&gather, &turn));
     assert_false(uv_is_active((uv_handle_t *)&gather.pace));
 }
 

@@ -9,14 +9,15 @@ static struct node_service service;
 
 static uint64_t first_look(void)
 {
-    struct figures figures;
+    struct history_sampler figures;
     const uint64_t now_ms = cluster_now_ms(cluster);
     service.replica = cluster_replica(cluster, 1);
-    figures_init(&figures);
-    figures_run(&figures, &service,
-                (struct replica_time){.mono_ms = now_ms, .wall_ms = 1797740000000 + now_ms});
+    history_sampler_init(&figures);
+    history_sampler_run(
+        &figures, &service,
+        (struct replica_time){.mono_ms = now_ms, .wall_ms = 1797740000000 + now_ms});
     uint64_t first = figures.history->all.first;
-    figures_release(&figures);
+    history_sampler_release(&figures);
     return first;
 }
 

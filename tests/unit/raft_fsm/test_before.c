@@ -37,7 +37,7 @@ static struct kth_id end_batch(struct fixture *fx)
     return batch_job_id(&batch);
 }
 
-static void ask(struct fixture *fx, const struct kth_id *job, const struct fsm_sight *sight,
+static void ask(struct fixture *fx, const struct kth_id *job, const struct fsm_visibility *visible,
                 struct before_result *before, uint16_t *rows)
 {
     struct result_header header;
@@ -45,7 +45,7 @@ static void ask(struct fixture *fx, const struct kth_id *job, const struct fsm_s
     command_encode_batch_members(fx_query(fx), QUERY_BEFORE,
                                  &(struct batch_members){.id = *job, .limit = KTH_PAGE_MAX});
     buffer_clear(&fx->answer);
-    fsm_query(fx->fsm, buffer_slice(&fx->query), sight, &fx->answer);
+    fsm_query(fx->fsm, buffer_slice(&fx->query), visible, &fx->answer);
     assert_int_equal(result_decode(buffer_slice(&fx->answer), &header), KTH_OK);
     assert_int_equal(header.status, KTH_OK);
     assert_int_equal(before_result_decode(header.body, before), KTH_OK);
@@ -73,9 +73,9 @@ TEST(ten_members_take_one_page_however_many_other_jobs_there_are)
     assert_in_range(fsm_steps(fx->fsm) - steps, 1, 2 * MEMBERS);
 }
 
-static bool sees_a(const struct fsm_sight *sight, struct slice name, uint8_t verbs)
+static bool sees_a(const struct fsm_visibility *visible, struct slice name, uint8_t verbs)
 {
-    (void)sight;
+    (void)visible;
     (void)verbs;
     return slice_equal(name, slice_text("a"));
 }
@@ -84,18 +84,18 @@ static bool sees_a(const struct fsm_sight *sight, struct slice name, uint8_t ver
 TEST(rows_of_queues_that_may_not_be_seen_are_missing)
 {
     struct fixture *fx = *state;
-    const struct fsm_sight sight = {.sees = sees_a, .user = slice_text("ci")};
+    const struct fsm_visibility visible = {.sees = sees_a, .user = slice_text("ci")};
     struct before_result before;
     uint16_t rows;
     const struct kth_id job = end_batch(fx);
-    ask(fx, &job, &sight, &before, &rows);
+    ask(fx, &job, &visible, &before, &rows);
     assert_int_equal(rows, MEMBERS / 2);
     assert_true(before.gone == MEMBERS / 2);
 }
 
-static bool sees_b(const struct fsm_sight *sight, struct slice name, uint8_t verbs)
+static bool sees_b(const struct fsm_visibility *visible, struct slice name, uint8_t verbs)
 {
-    (void)sight;
+    (void)visible;
     (void)verbs;
     return slice_equal(name, slice_text("b"));
 }
@@ -117,14 +117,14 @@ static struct kth_id enqueue_rerun(struct fixture *fx, uint64_t n, const struct 
 TEST(a_rerun_does_not_show_the_batch_of_a_queue_that_may_not_be_seen)
 {
     struct fixture *fx = *state;
-    const struct fsm_sight sight = {.sees = sees_b, .user = slice_text("ci")};
+    const struct fsm_visibility visible = {.sees = sees_b, .user = slice_text("ci")};
     struct before_result before;
     uint16_t rows;
     const struct kth_id completion_job = end_batch(fx);
     const struct kth_id job = enqueue_rerun(fx, 200, &completion_job);
     ask(fx, &job, NULL, &before, &rows);
     assert_int_equal(before.kind, BEFORE_BATCH);
-    ask(fx, &job, &sight, &before, &rows);
+    ask(fx, &job, &visible, &before, &rows);
     assert_int_equal(before.kind, BEFORE_JOBS);
     assert_int_equal(before.row.size, 0);
 }
@@ -133,7 +133,7 @@ TEST(a_rerun_does_not_show_the_batch_of_a_queue_that_may_not_be_seen)
 TEST(a_completion_job_that_moved_to_another_queue_still_gets_the_visible_members)
 {
     struct fixture *fx = *state;
-    const struct fsm_sight sight = {.sees = sees_b, .user = slice_text("ci")};
+    const struct fsm_visibility visible = {.sees = sees_b, .user = slice_text("ci")};
     struct before_result before;
     uint16_t rows;
     const struct kth_id job = end_batch(fx);
@@ -141,25 +141,25 @@ TEST(a_completion_job_that_moved_to_another_queue_still_gets_the_visible_members
         fx_next(fx),
         &(struct command_change){.id = job, .mask = CHANGE_QUEUE, .queue = slice_text("b")});
     assert_int_equal(fx_apply(fx), KTH_OK);
-    ask(fx, &job, &sight, &before, &rows);
+    ask(fx, &job, &visible, &before, &rows);
     assert_int_equal(before.kind, BEFORE_JOBS);
     assert_int_equal(rows, MEMBERS / 2);
     assert_true(before.gone == MEMBERS / 2);
 }
 
-static bool works_on_a(const struct fsm_sight *sight, struct slice name, uint8_t verbs)
+static bool works_on_a(const struct fsm_visibility *visible, struct slice name, uint8_t verbs)
 {
-    return sees_a(sight, name, verbs) && (verbs & COMMAND_VERB_CLAIM) != 0;
+    return sees_a(visible, name, verbs) && (verbs & COMMAND_VERB_CLAIM) != 0;
 }
 
 TEST(the_worker_of_a_completion_job_sees_its_batch_without_permission_to_inspect)
 {
     struct fixture *fx = *state;
-    const struct fsm_sight sight = {.sees = works_on_a, .user = slice_text("ci")};
+    const struct fsm_visibility visible = {.sees = works_on_a, .user = slice_text("ci")};
     struct before_result before;
     uint16_t rows;
     const struct kth_id job = end_batch(fx);
-    ask(fx, &job, &sight, &before, &rows);
+    ask(fx, &job, &visible, &before, &rows);
     assert_int_equal(before.kind, BEFORE_BATCH);
 }
 

@@ -213,7 +213,7 @@ TEST(faults_in_queues_are_found)
     FAULT(queue->served, 1, "the digest is wrong");
     FAULT(queue->rate.level, 1, "the bucket of a queue is wrong");
     struct queue_side *side = queue_side_at(&fx->fsm->queues, 0);
-    FAULT(side->keep_due, 5, "a queue with finished jobs has another time");
+    FAULT(side->retention_due, 5, "a queue with finished jobs has another time");
     FAULT(side->keep_place, 0, "a queue is not in the heap of keeps");
     FAULT(fx->fsm->keeps.count, 2, "the heap of keeps has strangers");
     FAULT(fx->fsm->rates.count, 1, "the heap of rates has strangers");

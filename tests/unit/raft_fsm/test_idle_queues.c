@@ -228,7 +228,7 @@ TEST(a_snapshot_of_what_cannot_have_lapsed_is_refused)
     come_and_go(fx, 1, KEPT + 1);
     fx_pass(fx, DAY);
     (void)fx_tick(fx);
-    assert_true(queue_table_has_lapsed(&fsm->queues, 0));
+    assert_true(queue_table_has_expired(&fsm->queues, 0));
     assert_true(queue_table_has(&fsm->queues, 1));
     struct queue lie = *queue_at(&fsm->queues, 0);
     assert_int_equal(judge(fx, 0, &lie), KTH_OK);

@@ -11,7 +11,7 @@ TEST(jobs_that_ran_are_claimable_and_have_lost_no_attempt)
     assert_int_equal(fx_enqueue(fx, 2), KTH_OK);
     (void)fx_claim_one(fx, 8, 1);
     (void)fx_claim_one(fx, 9, 2);
-    fsm_refound(fx->fsm);
+    fsm_reset_after_restore(fx->fsm);
     fx_check(fx);
     assert_int_equal(fx_stats(fx).sessions, 0);
     assert_int_equal(fx_stats(fx).counts[KTH_JOB_AVAILABLE], 2);
@@ -25,7 +25,7 @@ TEST(no_token_of_the_old_cluster_fits_later_ones_included)
     (void)fx_open(fx, 9);
     assert_int_equal(fx_enqueue(fx, 1), KTH_OK);
     uint64_t before = fx_claim_one(fx, 9, 1);
-    fsm_refound(fx->fsm);
+    fsm_reset_after_restore(fx->fsm);
     assert_int_equal(fx_complete(fx, 1, before), KTH_ERR_FENCED);
     (void)fx_open(fx, 9);
     uint64_t here = fx_claim_one(fx, 9, 1);

@@ -240,21 +240,21 @@ TEST(who_sees_not_everything_sees_only_himself)
     struct reader body;
     struct user_row row;
     make_some(fx);
-    struct fsm_sight sight = {.user = slice_text("ci")};
+    struct fsm_visibility visible = {.user = slice_text("ci")};
     const struct query_page page = {.limit = 1, .cursor = slice_text("zzz")};
     command_encode_query_page(fx_query(fx), QUERY_USERS, &page);
     for (unsigned i = 0; i < 2; i++) {
         buffer_clear(&fx->answer);
-        fsm_query(fx->fsm, buffer_slice(&fx->query), &sight, &fx->answer);
+        fsm_query(fx->fsm, buffer_slice(&fx->query), &visible, &fx->answer);
         assert_int_equal(result_decode(buffer_slice(&fx->answer), &header), KTH_OK);
         reader_init(&body, header.body);
         assert_int_equal(read_u16(&body), i == 0 ? 1 : 0);
         if (i == 0) {
             assert_true(users_result_next(&body, &row));
-            assert_true(slice_equal(row.name, sight.user));
+            assert_true(slice_equal(row.name, visible.user));
         }
         assert_int_equal(read_slice16(&body).size, 0);
-        sight.user = slice_text("gone");
+        visible.user = slice_text("gone");
     }
 }
 
@@ -269,7 +269,7 @@ TEST(a_restored_state_has_the_same_users_also_in_a_new_cluster)
     assert_int_equal(fx_enqueue(fx, 1), KTH_OK);
     fx_reload(fx);
     assert_int_equal(fsm_users_index(fx->fsm), fx->index);
-    fsm_refound(fx->fsm);
+    fsm_reset_after_restore(fx->fsm);
     fx_check(fx);
     assert_true(token_is(fx, 1, "ops"));
     assert_true(token_is(fx, 2, "ci"));

@@ -11,28 +11,28 @@
 
 /* Sees what begins with "mail.", by some verbs; or everything. */
 struct limited {
-    struct fsm_sight sight;
+    struct fsm_visibility visible;
     uint8_t verbs;
     bool all;
 };
 
-static bool sees(const struct fsm_sight *sight, struct slice name, uint8_t verbs)
+static bool sees(const struct fsm_visibility *visible, struct slice name, uint8_t verbs)
 {
-    const struct limited *limited = (const struct limited *)sight;
+    const struct limited *limited = (const struct limited *)visible;
     if ((limited->verbs & verbs) == 0) return false;
     return limited->all || (name.size > 5 && memcmp(name.data, "mail.", 5) == 0);
 }
 
 static struct limited seer(uint8_t verbs)
 {
-    return (struct limited){.sight = {.sees = sees, .user = slice_text("ci")}, .verbs = verbs};
+    return (struct limited){.visible = {.sees = sees, .user = slice_text("ci")}, .verbs = verbs};
 }
 
 /* The answer to what fx_query() was given. */
 static struct slice ask(struct fixture *fx, const struct limited *as)
 {
     buffer_clear(&fx->answer);
-    fsm_query(fx->fsm, buffer_slice(&fx->query), as == NULL ? NULL : &as->sight, &fx->answer);
+    fsm_query(fx->fsm, buffer_slice(&fx->query), as == NULL ? NULL : &as->visible, &fx->answer);
     assert_false(fx->answer.failed);
     return buffer_slice(&fx->answer);
 }
@@ -152,7 +152,7 @@ static bool waits(struct fixture *fx, const struct limited *as)
     struct command query;
     uint64_t cursor;
     assert_int_equal(command_decode(buffer_slice(&fx->query), &query, NULL), KTH_OK);
-    return fsm_query_waits(fx->fsm, &query, &as->sight, &cursor);
+    return fsm_query_waits(fx->fsm, &query, &as->visible, &cursor);
 }
 
 TEST(what_may_not_be_seen_is_answered_as_what_is_not_there)
@@ -311,7 +311,7 @@ TEST(a_batch_that_makes_no_job_is_found_by_its_id_and_listed_for_who_sees_all)
 
 /* --- pages that end among what may not be seen --- */
 
-#define HIDDEN (SIGHT_ROWS_MAX + 500u)
+#define HIDDEN (VISIBILITY_ROWS_MAX + 500u)
 
 /* One job in each of the queues "hidden00000" and so on. */
 static void make_hidden_queues(struct fixture *fx)
@@ -340,7 +340,7 @@ static uint32_t next_queues(struct fixture *fx, const struct limited *as, struct
     uint32_t count = read_u16(&body);
     for (uint32_t i = 0; i < count; i++) {
         assert_true(queue_row_next(&body, &row));
-        assert_true(sees(&as->sight, row.name, COMMAND_VERB_INSPECT));
+        assert_true(sees(&as->visible, row.name, COMMAND_VERB_INSPECT));
     }
     fx_keep_cursor(&body, cursor);
     return count;
@@ -354,7 +354,7 @@ TEST(a_page_of_queues_ends_early_and_goes_on_without_naming_where)
     make_hidden_queues(fx);
     uint64_t before = fsm_steps(fx->fsm);
     assert_int_equal(next_queues(fx, &as, &first), 0);
-    assert_true(fsm_steps(fx->fsm) - before <= SIGHT_ROWS_MAX);
+    assert_true(fsm_steps(fx->fsm) - before <= VISIBILITY_ROWS_MAX);
     assert_true(first.size > 0);
     assert_false(has(slice_of(first.bytes, first.size), "hidden", 6));
     struct fx_cursor cursor = first;
@@ -365,9 +365,9 @@ TEST(a_page_of_queues_ends_early_and_goes_on_without_naming_where)
 
     /* The queue at which the page ended goes, and another one gets its number. */
     char name[16];
-    (void)snprintf(name, sizeof(name), "hidden%05u", SIGHT_ROWS_MAX - 1);
-    assert_int_equal(fx_cancel(fx, 1000 + SIGHT_ROWS_MAX - 1, 0), KTH_OK);
-    const struct kth_id job = fx_id(1000 + SIGHT_ROWS_MAX - 1);
+    (void)snprintf(name, sizeof(name), "hidden%05u", VISIBILITY_ROWS_MAX - 1);
+    assert_int_equal(fx_cancel(fx, 1000 + VISIBILITY_ROWS_MAX - 1, 0), KTH_OK);
+    const struct kth_id job = fx_id(1000 + VISIBILITY_ROWS_MAX - 1);
     command_encode_delete(fx_next(fx), &(struct command_delete){.id = job});
     assert_int_equal(fx_apply(fx), KTH_OK);
     const struct command_queue_name gone = {.queue = slice_text(name)};
@@ -423,7 +423,7 @@ TEST(a_page_of_discarded_jobs_ends_early_and_goes_on_without_naming_where)
     struct fx_cursor cursor = {.size = 0};
     struct result_header header;
     struct reader body;
-    make_hidden_dead(fx, SIGHT_ROWS_MAX + 500);
+    make_hidden_dead(fx, VISIBILITY_ROWS_MAX + 500);
     fill(fx, 3, "mail.out");
     uint32_t pages = 0;
     uint32_t rows = 0;
@@ -434,13 +434,13 @@ TEST(a_page_of_discarded_jobs_ends_early_and_goes_on_without_naming_where)
         uint64_t before = fsm_steps(fx->fsm);
         assert_int_equal(result_decode(ask(fx, &as), &header), KTH_OK);
         assert_int_equal(header.status, KTH_OK);
-        assert_true(fsm_steps(fx->fsm) - before < (pages == 0 ? SIGHT_ROWS_MAX + 100 : 1000));
+        assert_true(fsm_steps(fx->fsm) - before < (pages == 0 ? VISIBILITY_ROWS_MAX + 100 : 1000));
         reader_init(&body, header.body);
         for (uint32_t left = read_u16(&body); left > 0; left--, rows++) {
             (void)read_slice32(&body);
         }
         fx_keep_cursor(&body, &cursor);
-        for (uint64_t n = 1000; n < 1000 + SIGHT_ROWS_MAX + 500 && cursor.size > 0; n++) {
+        for (uint64_t n = 1000; n < 1000 + VISIBILITY_ROWS_MAX + 500 && cursor.size > 0; n++) {
             const struct kth_id id = fx_id(n);
             assert_false(has(slice_of(cursor.bytes, cursor.size), id.bytes, KTH_ID_BYTES));
         }

@@ -167,10 +167,10 @@ TEST(the_token_of_a_user_is_none_of_a_job)
     uint64_t token = 0;
     (void)setenv("KATHIKON_JOB_ID", ID, 1);
     (void)setenv("KATHIKON_TOKEN", "kth_1", 1);
-    assert_true(value_insider(&member, &token));
+    assert_true(value_member_lease(&member, &token));
     assert_true(kth_id_is_zero(&member));
     (void)setenv("KATHIKON_TOKEN", "4711", 1);
-    assert_true(value_insider(&member, &token));
+    assert_true(value_member_lease(&member, &token));
     assert_false(kth_id_is_zero(&member));
     assert_int_equal(token, 4711);
     (void)unsetenv("KATHIKON_JOB_ID");

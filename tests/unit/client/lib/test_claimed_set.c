@@ -14,16 +14,16 @@ static struct kth_id id_of(uint64_t number)
 }
 
 /* A claim gives the job @number under @token. */
-static void add(struct given *given, uint64_t number, uint64_t token, uint64_t at_ms)
+static void add(struct claimed_set *given, uint64_t number, uint64_t token, uint64_t at_ms)
 {
     struct kth_claimed job = {.id = id_of(number), .token = token};
     struct kth_claimed_list list = {.count = 1, .jobs = &job};
-    given_add(given, &list, at_ms);
+    claimed_set_add(given, &list, at_ms);
 }
 
 /* A heartbeat that was asked for at @asked_ms finds the jobs @numbers, which end with 0, each under its number as
  * token: so many of them were given. */
-static size_t find(struct given *given, uint64_t asked_ms, const uint64_t *numbers)
+static size_t find(struct claimed_set *given, uint64_t asked_ms, const uint64_t *numbers)
 {
     struct kth_held leases[HELD_MAX];
     struct kth_held_list held = {.leases = leases};
@@ -31,34 +31,34 @@ static size_t find(struct given *given, uint64_t asked_ms, const uint64_t *numbe
         uint64_t number = numbers[held.count];
         leases[held.count] = (struct kth_held){.id = id_of(number), .token = number};
     }
-    return given_find(given, &held, asked_ms);
+    return claimed_set_find(given, &held, asked_ms);
 }
 
 TEST(a_job_is_known_by_its_id_and_token)
 {
-    struct given given = {0};
+    struct claimed_set given = {0};
     add(&given, 1, 1, 10);
     add(&given, 2, 7, 10); /* claimed again by somebody under 2, say */
     assert_int_equal(find(&given, 20, (const uint64_t[]){3, 2, 1, 0}), 1);
-    given_release(&given);
+    claimed_set_release(&given);
 }
 
 TEST(what_is_held_no_more_is_forgotten)
 {
-    struct given given = {0};
+    struct claimed_set given = {0};
     add(&given, 1, 1, 10);
     add(&given, 2, 2, 10);
     add(&given, 3, 3, 30); /* after the heartbeat was asked for */
     assert_int_equal(find(&given, 20, (const uint64_t[]){1, 0}), 1);
     assert_int_equal(given.count, 2);
     assert_int_equal(find(&given, 40, (const uint64_t[]){1, 2, 3, 0}), 2);
-    given_release(&given);
+    claimed_set_release(&given);
 }
 
 /* Better to renew a lease that nobody needs than to give away a job at work. */
 TEST(too_many_jobs_make_all_known)
 {
-    struct given given = {0};
+    struct claimed_set given = {0};
     for (uint64_t i = 1; i <= GIVEN_MAX + 1; i++) {
         add(&given, i, i, 10);
     }
@@ -66,5 +66,5 @@ TEST(too_many_jobs_make_all_known)
     assert_int_equal(given.capacity, 0);
     assert_int_equal(find(&given, 20, (const uint64_t[]){1, GIVEN_MAX + 2, 0}), 2);
     assert_int_equal(find(&given, 30, (const uint64_t[]){1, 5, 0}), 1); /* sure again */
-    given_release(&given);
+    claimed_set_release(&given);
 }

@@ -97,7 +97,7 @@ TEST(each_job_of_a_list_is_named_and_each_queue_once)
     buffer_init(&json, 4096);
     command_encode_enqueue(&bytes, specs, 3);
     json_out_init(&out, &json);
-    deed_put_json(&out, ada, decoded(buffer_slice(&bytes)));
+    audit_event_put_json(&out, ada, decoded(buffer_slice(&bytes)));
     buffer_put_u8(&json, 0);
     assert_false(json.failed);
     for (unsigned i = 0; i < 3; i++) {

@@ -53,18 +53,18 @@ static void look_at(const struct caller *caller, const char *name)
     char path[64];
     struct buffer bytes;
     struct command command;
-    struct deed deed;
+    struct audit_event deed;
     buffer_init(&bytes, KTH_COMMAND_BYTES_MAX);
     (void)snprintf(path, sizeof(path), "command/%s.hex", name);
     assert_true(golden_load(path, &bytes));
     assert_int_equal(command_decode(buffer_slice(&bytes), &command, NULL), KTH_OK);
-    bool counts = deed_counts(&command);
+    bool counts = audit_event_has_outcome(&command);
     if (counts == is_work((uint8_t)command_info(command.type)->verb)) {
         fail_msg("%s %s", name, counts ? "has a line" : "has no line");
     }
     if (counts) {
         const char *words = words_of(command.type);
-        deed_describe(&deed, caller, &command);
+        audit_event_describe(&deed, caller, &command);
         if (words == NULL || strstr(deed.text, words) == NULL) fail_msg("%s", deed.text);
         assert_non_null(strstr(deed.text, "user=ada token=0000abcd client=10.0.0.9:51514 "));
     }

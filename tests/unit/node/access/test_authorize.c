@@ -88,7 +88,7 @@ static const struct expected {
 
 /* ---- A command of each type, for what is in queue a ---- */
 
-static const struct batch_insider insider = {.member = {{1}}, .token = 1};
+static const struct batch_member_lease insider = {.member = {{1}}, .token = 1};
 
 struct sample {
     struct buffer bytes;
@@ -216,9 +216,9 @@ static char ask(const char *rights, const struct sample *sample, struct buffer *
     world_user("u", rights, 0);
     struct caller *caller = world_caller("u");
     struct slice bytes = buffer_slice(&sample->bytes);
-    struct admission admission = {
+    struct authorization admission = {
         .caller = caller, .fsm = world, .command = &sample->command, .bytes = bytes};
-    enum kth_status status = admit(&admission, &err);
+    enum kth_status status = authorize(&admission, &err);
     char answer = '.';
     if (status == KTH_OK) {
         bool is_signed = sample->command.type == COMMAND_QUEUE_PAUSE; /* see a test of its own */
@@ -367,7 +367,7 @@ TEST(a_filter_without_a_queue_is_for_all)
 
 /* Says if a command that makes a job in queue a is carried out as it came. */
 static char ask_job(const char *rights, uint8_t option, struct slice value,
-                    const struct batch_insider *by)
+                    const struct batch_member_lease *by)
 {
     struct sample sample = {.command = {.type = COMMAND_ENQUEUE}};
     struct job_spec spec = job_in("a");
@@ -389,7 +389,7 @@ static char ask_job(const char *rights, uint8_t option, struct slice value,
 }
 
 /* A member of batch b, in queue a. */
-static struct batch_insider put_member(void)
+static struct batch_member_lease put_member(void)
 {
     struct kth_id batch = world_batch('b');
     struct job_spec spec = job_in("a");
@@ -402,7 +402,7 @@ static struct batch_insider put_member(void)
     command_encode_enqueue(&command, &spec, 1);
     (void)world_apply(&command);
     buffer_release(&options);
-    return (struct batch_insider){.member = spec.id, .token = 1};
+    return (struct batch_member_lease){.member = spec.id, .token = 1};
 }
 
 TEST(a_batch_is_joined_by_who_may_enqueue_where_it_makes_its_job)
@@ -417,7 +417,7 @@ TEST(a_batch_is_joined_by_who_may_enqueue_where_it_makes_its_job)
     assert_int_equal(ask_job("enqueue:a enqueue:b", JOB_OPTION_BATCH, ids[1], NULL), 'y');
     assert_int_equal(ask_job("enqueue:a", JOB_OPTION_BATCH, ids[2], NULL), 'y'); /* may come yet */
     /* Who works on a member need not. */
-    struct batch_insider member = put_member();
+    struct batch_member_lease member = put_member();
     assert_int_equal(ask_job("enqueue,claim:a", JOB_OPTION_BATCH, ids[1], &member), 'y');
     assert_int_equal(ask_job("enqueue:a", JOB_OPTION_BATCH, ids[1], &member), 'h');
     member.member = world_job('a');
@@ -629,7 +629,7 @@ static const char *space_of(uint16_t type, const char *rights, const char *named
 {
     struct sample sample = {.command = {.type = type}};
     struct job_spec specs[] = {job_in("a"), job_in("a")};
-    struct admission admission = {.command = &sample.command};
+    struct authorization admission = {.command = &sample.command};
     struct buffer options;
     struct command done;
     struct error err;
@@ -653,7 +653,7 @@ static const char *space_of(uint16_t type, const char *rights, const char *named
     admission.caller = caller;
     admission.fsm = world;
     admission.bytes = buffer_slice(&sample.bytes);
-    if (admit(&admission, &err) != KTH_OK) fail_msg("%s", err.text);
+    if (authorize(&admission, &err) != KTH_OK) fail_msg("%s", err.text);
     assert_int_equal(command_decode(admission.bytes, &done, NULL), KTH_OK);
     struct slice jobs = admission.bytes;
     if (type == COMMAND_BATCH_ADD) jobs = done.batch_add.jobs;
@@ -726,7 +726,7 @@ TEST(who_takes_an_id_first_keeps_nobody_out)
     world_user("u", "enqueue:pay*", 0);
     free(caller);
     caller = world_caller("u");
-    assert_int_equal(stand_in_of(caller, &invoice, &own, &err), KTH_OK);
+    assert_int_equal(scoped_id_of(caller, &invoice, &own, &err), KTH_OK);
     free(caller);
     assert_true(fsm_job_queue(world, &own, &queue));
     assert_true(slice_equal(queue, slice_text("pay")));

@@ -26,9 +26,9 @@ static enum kth_status send_as(const char *rights)
     world_user("u", rights, 0);
     struct caller *caller = world_caller("u");
     assert_int_equal(command_decode(buffer_slice(&request), &command, NULL), KTH_OK);
-    struct admission admission = {
+    struct authorization admission = {
         .caller = caller, .fsm = world, .command = &command, .bytes = command.bytes};
-    enum kth_status status = admit(&admission, &why);
+    enum kth_status status = authorize(&admission, &why);
     if (status == KTH_OK) {
         assert_true(slice_equal(admission_command(&admission)->bytes, admission.bytes));
         struct buffer *admitted = admission.own.size > 0 ? &admission.own : &request;
@@ -47,7 +47,7 @@ static struct kth_id stand_in(struct kth_id id)
     struct kth_id scoped;
     world_user("u", PRODUCER, 0);
     struct caller *caller = world_caller("u");
-    assert_int_equal(stand_in_of(caller, &id, &scoped, &why), KTH_OK);
+    assert_int_equal(scoped_id_of(caller, &id, &scoped, &why), KTH_OK);
     free(caller);
     return scoped;
 }
@@ -132,9 +132,9 @@ TEST(a_command_cannot_reach_a_job_that_is_stored_after_its_admission)
     struct caller *caller = world_caller("outsider");
     command_encode_cancel(new_request(), &(struct command_cancel){.id = world_job('a')});
     assert_int_equal(command_decode(buffer_slice(&request), &command, NULL), KTH_OK);
-    struct admission admission = {
+    struct authorization admission = {
         .caller = caller, .fsm = world, .command = &command, .bytes = command.bytes};
-    assert_int_equal(admit(&admission, &why), KTH_OK);
+    assert_int_equal(authorize(&admission, &why), KTH_OK);
     buffer_release(&request);
     store_job(PRODUCER, world_job('a'), "mail.q");
     assert_int_equal(result_decode(world_apply(&admission.own), &header), KTH_OK);

@@ -20,7 +20,7 @@ TEST(the_first_names_are_counted_in_whatever_order_they_came)
     struct metric_user rows[SHOWN];
     uint32_t expected[NAMES] = {0};
     access_init(&access, 1);
-    assert_int_equal(census_take(&access, rows, SHOWN), 0);
+    assert_int_equal(user_metrics_collect(&access, rows, SHOWN), 0);
     prng_init(&prng, 3);
     for (int i = 0; i < CONNECTIONS; i++) {
         char name[16];
@@ -29,7 +29,7 @@ TEST(the_first_names_are_counted_in_whatever_order_they_came)
         come(&access, name);
         expected[number]++;
     }
-    assert_int_equal(census_take(&access, rows, SHOWN), SHOWN);
+    assert_int_equal(user_metrics_collect(&access, rows, SHOWN), SHOWN);
     for (unsigned i = 0; i < SHOWN; i++) {
         char name[16];
         (void)snprintf(name, sizeof(name), "user%02u", i);
@@ -54,16 +54,16 @@ static void add_token(const char *name, uint8_t digit, uint64_t expires_ms)
 
 TEST(the_first_token_that_is_to_end_is_known)
 {
-    struct census_end kept = {0};
-    assert_int_equal(census_first_end_ms(&kept, world, WORLD_MS), 0);
+    struct token_expiry_cache kept = {0};
+    assert_int_equal(user_metrics_first_expiry_ms(&kept, world, WORLD_MS), 0);
     world_user("ada", "claim:a", 1); /* it has a token that never ends */
     world_user("bob", "claim:a", 2);
-    assert_int_equal(census_first_end_ms(&kept, world, WORLD_MS), 0);
+    assert_int_equal(user_metrics_first_expiry_ms(&kept, world, WORLD_MS), 0);
     add_token("bob", 3, WORLD_MS + 2000);
     add_token("ada", 4, WORLD_MS + 1000);
-    assert_int_equal(census_first_end_ms(&kept, world, WORLD_MS), WORLD_MS + 1000);
-    assert_int_equal(census_first_end_ms(&kept, world, WORLD_MS + 1000), WORLD_MS + 2000);
-    assert_int_equal(census_first_end_ms(&kept, world, WORLD_MS + 2000), 0);
+    assert_int_equal(user_metrics_first_expiry_ms(&kept, world, WORLD_MS), WORLD_MS + 1000);
+    assert_int_equal(user_metrics_first_expiry_ms(&kept, world, WORLD_MS + 1000), WORLD_MS + 2000);
+    assert_int_equal(user_metrics_first_expiry_ms(&kept, world, WORLD_MS + 2000), 0);
 }
 
 EACH_TEST_WITH(world_setup, world_teardown)

@@ -109,8 +109,8 @@ TEST(names_that_lead_out_of_the_folder_are_refused)
         assert_int_equal(zone_read("/usr/share/zoneinfo", slice_text(bad[i]), &zone, &err),
                          KTH_ERR_INVALID);
     }
-    assert_true(zone_name_is_sound(slice_text("America/Argentina/Buenos_Aires")));
-    assert_true(zone_name_is_sound(slice_text("Etc/GMT+12")));
+    assert_true(zone_name_is_valid(slice_text("America/Argentina/Buenos_Aires")));
+    assert_true(zone_name_is_valid(slice_text("Etc/GMT+12")));
 }
 
 TEST(utc_needs_no_file_and_a_missing_one_is_named)

@@ -51,14 +51,14 @@ struct answer {
 };
 
 /* Who sees one queue, or a worker of that name. */
-static bool sees_mail(const struct fsm_sight *sight, struct slice name, uint8_t verbs)
+static bool sees_mail(const struct fsm_visibility *visible, struct slice name, uint8_t verbs)
 {
-    (void)sight;
+    (void)visible;
     return slice_equal(name, slice_text("mail")) && (verbs & COMMAND_VERB_INSPECT) != 0;
 }
 
 /* Of a queue, or of all that @sight has. Texts are valid until the next call. */
-static struct answer *ask_as(const struct fsm_sight *sight, struct history *history,
+static struct answer *ask_as(const struct fsm_visibility *visible, struct history *history,
                              const char *queue, uint32_t span_ms, uint64_t wall_ms)
 {
     static struct answer answer;
@@ -71,7 +71,7 @@ static struct answer *ask_as(const struct fsm_sight *sight, struct history *hist
     answer = (struct answer){.count = 0};
     buffer_release(&bytes);
     buffer_init(&bytes, KTH_RESULT_BYTES_MAX);
-    history_put(history, type, &query, sight, wall_ms, &bytes);
+    history_put(history, type, &query, visible, wall_ms, &bytes);
     assert_false(bytes.failed);
     reader_init(&body, buffer_slice(&bytes));
     assert_true(history_head_next(&body, &answer.head));
@@ -179,14 +179,14 @@ TEST(an_hour_is_kept_in_short_steps_and_two_days_in_long_ones)
 TEST(who_sees_one_queue_has_its_figures_for_all)
 {
     struct history *history = *state;
-    const struct fsm_sight sight = {.sees = sees_mail};
+    const struct fsm_visibility visible = {.sees = sees_mail};
     struct fsm_move one = move("mail", KTH_EVENT_FAILED, KTH_JOB_RETRYABLE, START_MS);
     one.error = slice_text("451");
     enqueue(history, "bill", START_MS, 5);
     enqueue(history, "mail", START_MS, 2);
     history_see(history, &one);
     enqueue(history, "mail", START_MS + 20000, 1); /* the node's own clock is behind */
-    struct answer *mine = ask_as(&sight, history, "", HOUR_MS, START_MS + 10000);
+    struct answer *mine = ask_as(&visible, history, "", HOUR_MS, START_MS + 10000);
     assert_int_equal(mine->count, 3);
     assert_int_equal(mine->samples[0].counts[HISTORY_ENQUEUED], 2);
     assert_int_equal(mine->samples[0].counts[HISTORY_FAILED], 1);

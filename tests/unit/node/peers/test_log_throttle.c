@@ -5,7 +5,7 @@
 #include "node/peers/log_throttle.h"
 #include "tests/support/test.h"
 
-static struct notes notes;
+static struct log_throttle notes;
 static struct {
     uint32_t count;
     int level;
@@ -24,33 +24,33 @@ static int set_up(void **state)
 {
     (void)state;
     said.count = 0;
-    notes_init(&notes, on_note, &said);
+    log_throttle_init(&notes, on_note, &said);
     return 0;
 }
 
 TEST(a_flood_is_cut_and_counted)
 {
     for (unsigned i = 0; i < 1000; i++) {
-        notes_say(&notes, 50000 + i, NOTE_STRANGER, NOTE_WARNING, "event=x n=%u", i);
+        log_throttle_write(&notes, 50000 + i, NOTE_STRANGER, NOTE_WARNING, "event=x n=%u", i);
     }
     assert_int_equal(said.count, 5);
     assert_string_equal(said.text, "event=x n=4");
-    notes_say(&notes, 50000, NOTE_MEMBER, NOTE_INFO, "event=y"); /* has its own count */
+    log_throttle_write(&notes, 50000, NOTE_MEMBER, NOTE_INFO, "event=y"); /* has its own count */
     assert_int_equal(said.count, 6);
     assert_int_equal(said.level, NOTE_INFO);
-    notes_say(&notes, 60000, NOTE_STRANGER, NOTE_WARNING, "event=z");
+    log_throttle_write(&notes, 60000, NOTE_STRANGER, NOTE_WARNING, "event=z");
     assert_string_equal(said.text, "event=z left_out=995");
-    notes_say(&notes, 60000, NOTE_STRANGER, NOTE_WARNING, "event=z");
+    log_throttle_write(&notes, 60000, NOTE_STRANGER, NOTE_WARNING, "event=z");
     assert_string_equal(said.text, "event=z");
 }
 
 TEST(debug_lines_never_take_the_place_of_others)
 {
     for (unsigned i = 0; i < 1000; i++) {
-        notes_say(&notes, 50000, NOTE_STRANGER, NOTE_FINE, "event=x");
+        log_throttle_write(&notes, 50000, NOTE_STRANGER, NOTE_FINE, "event=x");
     }
     assert_true(said.count <= 20);
-    notes_say(&notes, 50000, NOTE_STRANGER, NOTE_WARNING, "event=y");
+    log_throttle_write(&notes, 50000, NOTE_STRANGER, NOTE_WARNING, "event=y");
     assert_string_equal(said.text, "event=y");
 }
 
@@ -59,10 +59,10 @@ TEST(long_lines_are_cut_and_nobody_need_listen)
     char text[2000];
     memset(text, 'a', sizeof(text));
     text[sizeof(text) - 1] = '\0';
-    notes_say(&notes, 50000, NOTE_MEMBER, NOTE_INFO, "%s", text);
+    log_throttle_write(&notes, 50000, NOTE_MEMBER, NOTE_INFO, "%s", text);
     assert_int_equal(strlen(said.text), 511);
-    notes_init(&notes, NULL, NULL);
-    notes_say(&notes, 50000, NOTE_MEMBER, NOTE_INFO, "%s", text);
+    log_throttle_init(&notes, NULL, NULL);
+    log_throttle_write(&notes, 50000, NOTE_MEMBER, NOTE_INFO, "%s", text);
 }
 
 EACH_TEST_WITH(set_up, NULL)

@@ -10,86 +10,86 @@ static const uint64_t ids[3] = {2, 5, 9};
 
 TEST(the_lowest_founds_once_all_others_have_said_that_they_are_new)
 {
-    struct founding founding;
-    founding_init(&founding, 2, ids, 3);
-    assert_int_equal(founding_next(&founding), FOUNDING_NOTHING);
-    founding_hello(&founding, 9, PEER_MEMBER_NEW, 0);
-    assert_int_equal(founding_next(&founding), FOUNDING_NOTHING);
-    founding_hello(&founding, 5, PEER_MEMBER_NEW, 0);
-    assert_int_equal(founding_next(&founding), FOUNDING_FOUND);
-    founding_stored(&founding, 77);
-    assert_int_equal(founding_membership(&founding), PEER_MEMBER_FOUNDING);
-    assert_int_equal(founding_next(&founding), FOUNDING_NOTHING);
-    founding_hello(&founding, 5, PEER_MEMBER_FULL, 77);
-    assert_int_equal(founding_next(&founding), FOUNDING_NOTHING);
-    founding_hello(&founding, 9, PEER_MEMBER_FULL, 77);
-    assert_int_equal(founding_next(&founding), FOUNDING_COMPLETE);
-    founding_completed(&founding);
-    assert_int_equal(founding_membership(&founding), PEER_MEMBER_FULL);
+    struct bootstrap founding;
+    bootstrap_init(&founding, 2, ids, 3);
+    assert_int_equal(bootstrap_next(&founding), BOOTSTRAP_NOTHING);
+    bootstrap_hello(&founding, 9, PEER_MEMBER_NEW, 0);
+    assert_int_equal(bootstrap_next(&founding), BOOTSTRAP_NOTHING);
+    bootstrap_hello(&founding, 5, PEER_MEMBER_NEW, 0);
+    assert_int_equal(bootstrap_next(&founding), BOOTSTRAP_CREATE);
+    bootstrap_stored(&founding, 77);
+    assert_int_equal(bootstrap_membership(&founding), PEER_MEMBER_FOUNDING);
+    assert_int_equal(bootstrap_next(&founding), BOOTSTRAP_NOTHING);
+    bootstrap_hello(&founding, 5, PEER_MEMBER_FULL, 77);
+    assert_int_equal(bootstrap_next(&founding), BOOTSTRAP_NOTHING);
+    bootstrap_hello(&founding, 9, PEER_MEMBER_FULL, 77);
+    assert_int_equal(bootstrap_next(&founding), BOOTSTRAP_COMPLETE);
+    bootstrap_completed(&founding);
+    assert_int_equal(bootstrap_membership(&founding), PEER_MEMBER_FULL);
 }
 
 TEST(the_others_join_the_founder_and_wait_until_it_says_that_all_have)
 {
-    struct founding founding;
-    founding_init(&founding, 5, ids, 3);
-    founding_hello(&founding, 9, PEER_MEMBER_NEW, 0);
-    founding_hello(&founding, 2, PEER_MEMBER_NEW, 0);
-    assert_int_equal(founding_next(&founding), FOUNDING_NOTHING);
-    founding_hello(&founding, 2, PEER_MEMBER_FOUNDING, 77);
-    assert_int_equal(founding_next(&founding), FOUNDING_JOIN);
-    assert_int_equal(founding_cluster_id(&founding), 77);
-    founding_stored(&founding, 77);
-    assert_int_equal(founding_membership(&founding), PEER_MEMBER_FULL);
-    founding_hello(&founding, 9, PEER_MEMBER_FULL, 77);
-    assert_int_equal(founding_next(&founding), FOUNDING_NOTHING);
-    founding_hello(&founding, 2, PEER_MEMBER_FULL, 77);
-    assert_int_equal(founding_next(&founding), FOUNDING_COMPLETE);
+    struct bootstrap founding;
+    bootstrap_init(&founding, 5, ids, 3);
+    bootstrap_hello(&founding, 9, PEER_MEMBER_NEW, 0);
+    bootstrap_hello(&founding, 2, PEER_MEMBER_NEW, 0);
+    assert_int_equal(bootstrap_next(&founding), BOOTSTRAP_NOTHING);
+    bootstrap_hello(&founding, 2, PEER_MEMBER_FOUNDING, 77);
+    assert_int_equal(bootstrap_next(&founding), BOOTSTRAP_JOIN);
+    assert_int_equal(bootstrap_cluster_id(&founding), 77);
+    bootstrap_stored(&founding, 77);
+    assert_int_equal(bootstrap_membership(&founding), PEER_MEMBER_FULL);
+    bootstrap_hello(&founding, 9, PEER_MEMBER_FULL, 77);
+    assert_int_equal(bootstrap_next(&founding), BOOTSTRAP_NOTHING);
+    bootstrap_hello(&founding, 2, PEER_MEMBER_FULL, 77);
+    assert_int_equal(bootstrap_next(&founding), BOOTSTRAP_COMPLETE);
 }
 
 /* Hellos of one member come on two connections, and an old one may come last. */
 TEST(a_late_word_of_an_earlier_state_is_not_believed)
 {
-    struct founding founding;
+    struct bootstrap founding;
     (void)state;
-    founding_init(&founding, 5, ids, 3);
-    founding_hello(&founding, 2, PEER_MEMBER_FOUNDING, 77);
-    founding_hello(&founding, 2, PEER_MEMBER_NEW, 0);
-    founding_hello(&founding, 9, PEER_MEMBER_FULL, 77);
-    assert_int_equal(founding_next(&founding), FOUNDING_JOIN);
-    assert_int_equal(founding_cluster_id(&founding), 77);
+    bootstrap_init(&founding, 5, ids, 3);
+    bootstrap_hello(&founding, 2, PEER_MEMBER_FOUNDING, 77);
+    bootstrap_hello(&founding, 2, PEER_MEMBER_NEW, 0);
+    bootstrap_hello(&founding, 9, PEER_MEMBER_FULL, 77);
+    assert_int_equal(bootstrap_next(&founding), BOOTSTRAP_JOIN);
+    assert_int_equal(bootstrap_cluster_id(&founding), 77);
 }
 
 TEST(a_raft_frame_says_as_much_as_the_founder)
 {
-    struct founding founding;
-    founding_init(&founding, 9, ids, 3);
-    founding_raft_seen(&founding); /* new: it means nothing */
-    assert_int_equal(founding_next(&founding), FOUNDING_NOTHING);
-    founding_stored(&founding, 77);
-    founding_raft_seen(&founding);
-    assert_int_equal(founding_next(&founding), FOUNDING_COMPLETE);
+    struct bootstrap founding;
+    bootstrap_init(&founding, 9, ids, 3);
+    bootstrap_raft_seen(&founding); /* new: it means nothing */
+    assert_int_equal(bootstrap_next(&founding), BOOTSTRAP_NOTHING);
+    bootstrap_stored(&founding, 77);
+    bootstrap_raft_seen(&founding);
+    assert_int_equal(bootstrap_next(&founding), BOOTSTRAP_COMPLETE);
 }
 
 TEST(an_emptied_member_never_founds_or_joins)
 {
     for (size_t i = 0; i < 3; i++) {
-        struct founding founding;
-        founding_init(&founding, ids[i], ids, 3);
+        struct bootstrap founding;
+        bootstrap_init(&founding, ids[i], ids, 3);
         for (size_t j = 0; j < 3; j++) {
-            founding_hello(&founding, ids[j], PEER_MEMBER_FULL, 77);
+            bootstrap_hello(&founding, ids[j], PEER_MEMBER_FULL, 77);
         }
-        assert_int_equal(founding_next(&founding), FOUNDING_WIPED);
-        assert_int_equal(founding_membership(&founding), PEER_MEMBER_NEW);
+        assert_int_equal(bootstrap_next(&founding), BOOTSTRAP_WIPED);
+        assert_int_equal(bootstrap_membership(&founding), PEER_MEMBER_NEW);
     }
 }
 
 TEST(two_emptied_members_of_three_do_not_found_a_second_cluster)
 {
-    struct founding founding;
-    founding_init(&founding, 2, ids, 3);
-    founding_hello(&founding, 5, PEER_MEMBER_NEW, 0);
-    founding_hello(&founding, 9, PEER_MEMBER_FULL, 77);
-    assert_int_equal(founding_next(&founding), FOUNDING_WIPED);
+    struct bootstrap founding;
+    bootstrap_init(&founding, 2, ids, 3);
+    bootstrap_hello(&founding, 5, PEER_MEMBER_NEW, 0);
+    bootstrap_hello(&founding, 9, PEER_MEMBER_FULL, 77);
+    assert_int_equal(bootstrap_next(&founding), BOOTSTRAP_WIPED);
 }
 
 /* ---- The whole ---- */

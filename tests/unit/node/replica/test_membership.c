@@ -146,14 +146,14 @@ TEST(a_new_leader_commits_an_entry_of_its_own_before_the_first_change)
 static bool is_member_with_new_folder(uint64_t id)
 {
     if (cluster_leader(cluster) == 0) return false;
-    const struct member *member = members_look(members(), id);
+    const struct member *member = members_find_const(members(), id);
     return member != NULL && member->instance != 0 &&
            member->instance == cluster_replica(cluster, id)->instance;
 }
 
 static bool has_vote_with_new_folder(uint64_t id)
 {
-    return is_member_with_new_folder(id) && members_look(members(), id)->voter;
+    return is_member_with_new_folder(id) && members_find_const(members(), id)->voter;
 }
 
 TEST(c65_an_emptied_node_votes_again_only_after_it_was_replaced)
@@ -202,7 +202,7 @@ TEST(a_node_whose_data_was_put_aside_is_rebuilt_by_itself)
 static bool has_no_vote(uint64_t id)
 {
     if (cluster_leader(cluster) == 0) return false;
-    const struct member *member = members_look(members(), id);
+    const struct member *member = members_find_const(members(), id);
     return member != NULL && !member->voter && member->stays;
 }
 
@@ -258,7 +258,7 @@ TEST(a_standby_that_is_rebuilt_while_a_voter_is_down_stays_one)
     cluster_rejoin(cluster, chosen);
     cluster_start(cluster, chosen);
     cluster_run(cluster, 40000);
-    assert_null(members_look(members(), chosen));
+    assert_null(members_find_const(members(), chosen));
     cluster_start(cluster, down);
     assert_within(30000, is_member_with_new_folder(chosen));
     cluster_run(cluster, 5000);
@@ -582,7 +582,7 @@ TEST(a_leader_whose_removal_came_to_nothing_is_listened_to)
     cluster_filter(cluster, lose_changes, &first);
     ask_change(&ask, cluster, first, CLUSTER_REMOVE, other, NULL);
     cluster_run(cluster, 100);
-    assert_null(members_look(&cluster_replica(cluster, first)->members, other));
+    assert_null(members_find_const(&cluster_replica(cluster, first)->members, other));
     cluster_crash(cluster, first, DISK_MEM_KEEP_ALL);
     cluster_filter(cluster, NULL, NULL);
     assert_int_equal(done_change(CLUSTER_TRANSFER, other).result, KTH_OK);

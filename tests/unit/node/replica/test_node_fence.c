@@ -126,7 +126,7 @@ TEST(a_leader_that_hears_of_it_acknowledges_nothing_any_more)
     struct error why;
     struct replica *replica = cluster_replica(cluster, leader);
     hello.to = leader;
-    hello.instance = members_look(&replica->members, FORCED)->instance;
+    hello.instance = members_find_const(&replica->members, FORCED)->instance;
     ask_enqueue(&way, cluster, leader, 50, "mail");
     assert_int_equal(way.refused, KTH_OK);
     ask_job(&before, cluster, leader, 1);
@@ -209,7 +209,7 @@ TEST(only_the_member_itself_is_believed_that_its_cluster_was_forced)
         .from = FORCED,
         .to = 1,
         .cluster_id = new_id,
-        .instance = members_look(&replica->members, FORCED)->instance,
+        .instance = members_find_const(&replica->members, FORCED)->instance,
         .membership = PEER_MEMBER_FULL,
         .configuration = 1000,
         .committed = 1000,
@@ -235,7 +235,7 @@ TEST(a_copy_that_is_called_at_another_address_is_not_believed)
     struct peer_hello hello = {.from = FORCED,
                                .to = leader,
                                .cluster_id = new_id,
-                               .instance = members_look(&replica->members, FORCED)->instance,
+                               .instance = members_find_const(&replica->members, FORCED)->instance,
                                .membership = PEER_MEMBER_FULL,
                                .answers = true};
     ask_change(&ask, cluster, leader, CLUSTER_REPLACE, FORCED, cluster_address(5));

@@ -7,53 +7,53 @@
 
 TEST(a_group_reports_its_highest_index)
 {
-    struct writes writes;
-    writes_init(&writes);
-    writes_add(&writes, 1, 1, 1);
-    writes_add(&writes, 2, 2, 5);
-    writes_add(&writes, 3, 6, 6);
-    assert_int_equal(writes_done(&writes, 2), 5);
-    assert_int_equal(writes_done(&writes, 3), 6);
-    assert_int_equal(writes_done(&writes, 9), 0);
-    writes_release(&writes);
+    struct pending_writes writes;
+    pending_writes_init(&writes);
+    pending_writes_add(&writes, 1, 1, 1);
+    pending_writes_add(&writes, 2, 2, 5);
+    pending_writes_add(&writes, 3, 6, 6);
+    assert_int_equal(pending_writes_done(&writes, 2), 5);
+    assert_int_equal(pending_writes_done(&writes, 3), 6);
+    assert_int_equal(pending_writes_done(&writes, 9), 0);
+    pending_writes_release(&writes);
 }
 
 TEST(a_replaced_write_reports_nothing)
 {
-    struct writes writes;
-    writes_init(&writes);
-    writes_add(&writes, 1, 2, 4);
-    writes_add(&writes, 2, 2, 2); /* of a later term */
-    assert_int_equal(writes_done(&writes, 1), 0);
-    assert_int_equal(writes_done(&writes, 2), 2);
-    writes_release(&writes);
+    struct pending_writes writes;
+    pending_writes_init(&writes);
+    pending_writes_add(&writes, 1, 2, 4);
+    pending_writes_add(&writes, 2, 2, 2); /* of a later term */
+    assert_int_equal(pending_writes_done(&writes, 1), 0);
+    assert_int_equal(pending_writes_done(&writes, 2), 2);
+    pending_writes_release(&writes);
 }
 
 TEST(a_write_that_is_replaced_in_part_reports_the_rest)
 {
-    struct writes writes;
-    writes_init(&writes);
-    writes_add(&writes, 1, 2, 10);
-    writes_add(&writes, 2, 11, 12);
-    writes_add(&writes, 3, 6, 6);
-    assert_int_equal(writes_done(&writes, 1), 5);
-    assert_int_equal(writes_done(&writes, 2), 0);
-    assert_int_equal(writes_done(&writes, 3), 6);
-    writes_release(&writes);
+    struct pending_writes writes;
+    pending_writes_init(&writes);
+    pending_writes_add(&writes, 1, 2, 10);
+    pending_writes_add(&writes, 2, 11, 12);
+    pending_writes_add(&writes, 3, 6, 6);
+    assert_int_equal(pending_writes_done(&writes, 1), 5);
+    assert_int_equal(pending_writes_done(&writes, 2), 0);
+    assert_int_equal(pending_writes_done(&writes, 3), 6);
+    pending_writes_release(&writes);
 }
 
 TEST(a_snapshot_silences_all_writes_in_flight)
 {
-    struct writes writes;
-    writes_init(&writes);
+    struct pending_writes writes;
+    pending_writes_init(&writes);
     for (uint64_t i = 1; i <= 200; i++) {
-        writes_add(&writes, i, i, i);
+        pending_writes_add(&writes, i, i, i);
     }
-    writes_cancel(&writes);
-    writes_add(&writes, 201, 501, 501);
-    assert_int_equal(writes_done(&writes, 200), 0);
-    assert_int_equal(writes_done(&writes, 201), 501);
-    writes_release(&writes);
+    pending_writes_cancel(&writes);
+    pending_writes_add(&writes, 201, 501, 501);
+    assert_int_equal(pending_writes_done(&writes, 200), 0);
+    assert_int_equal(pending_writes_done(&writes, 201), 501);
+    pending_writes_release(&writes);
 }
 
 TEST(the_wall_clock_never_goes_back)

@@ -477,7 +477,7 @@ TEST(an_old_snapshot_goes_though_a_crash_or_a_full_disk_has_left_it)
 
     old_snapshot_put(node);
     disk_mem_fail_at(cluster_disk(cluster, node), 1, KTH_ERR_NOSPACE);
-    dispose_old_snapshots(cluster_replica(cluster, node));
+    background_free_old_snapshots(cluster_replica(cluster, node));
     cluster_run(cluster, 1000);
     assert_non_null(cluster_note(cluster, node, "snapshot_remove"));
     assert_true(disk_mem_exists(cluster_disk(cluster, node), old_name));
@@ -486,10 +486,10 @@ TEST(an_old_snapshot_goes_though_a_crash_or_a_full_disk_has_left_it)
 
     old_snapshot_put(node);
     disk_mem_fail_at(cluster_disk(cluster, node), 1, KTH_ERR_NOSPACE);
-    dispose_old_snapshots(cluster_replica(cluster, node));
+    background_free_old_snapshots(cluster_replica(cluster, node));
     cluster_run(cluster, 1000);
     assert_true(disk_mem_exists(cluster_disk(cluster, node), old_name));
-    dispose_old_snapshots(cluster_replica(cluster, node)); /* there is a new one */
+    background_free_old_snapshots(cluster_replica(cluster, node)); /* there is a new one */
     cluster_run(cluster, 1000);
     assert_false(disk_mem_exists(cluster_disk(cluster, node), old_name));
 }

@@ -6,10 +6,10 @@
 static const char *meant(const char *wanted)
 {
     static const char *const names[] = {"enqueue", "work", "jobs", "queues", "queues pause", "tag"};
-    struct nearest nearest;
-    nearest_init(&nearest, slice_text(wanted));
+    struct suggest nearest;
+    suggest_init(&nearest, slice_text(wanted));
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        nearest_look(&nearest, names[i]);
+        suggest_consider(&nearest, names[i]);
     }
     return nearest.name;
 }

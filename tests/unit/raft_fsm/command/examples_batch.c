@@ -71,7 +71,7 @@ void example_batch_delete(struct buffer *to)
 
 void example_batch_add(struct buffer *to)
 {
-    struct batch_insider insider = {example_id(0x30), 77};
+    struct batch_member_lease insider = {example_id(0x30), 77};
     command_encode_batch_add(to, &insider, example_specs(), EXAMPLE_SPEC_COUNT);
 }
 

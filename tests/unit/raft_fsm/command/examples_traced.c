@@ -44,7 +44,7 @@ void example_enqueue_spaces(struct buffer *to)
 
 void example_batch_add_2(struct buffer *to)
 {
-    const struct batch_insider insider = {.member = example_id(0x70), .token = 12};
+    const struct batch_member_lease insider = {.member = example_id(0x70), .token = 12};
     command_encode_batch_add(to, &insider, traced_specs(), EXAMPLE_SPEC_COUNT);
 }
 

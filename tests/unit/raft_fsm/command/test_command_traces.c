@@ -5,7 +5,7 @@
 
 static void put_batch_add_1(struct buffer *to)
 {
-    const struct batch_insider insider = {.member = example_id(0x70), .token = 12};
+    const struct batch_member_lease insider = {.member = example_id(0x70), .token = 12};
     command_encode_batch_add(to, &insider, example_specs(), EXAMPLE_SPEC_COUNT);
 }
 

@@ -55,7 +55,7 @@ TEST(the_largest_and_the_least_rate_do_not_wrap)
     rate_init(&rate, &settings, KTH_TIME_MS_MAX);
     rate_take(&rate, &settings, KTH_TIME_MS_MAX);
     assert_true(rate_due_ms(&rate, &settings) == KTH_TIME_MS_MAX + KTH_RATE_PERIOD_MS_MAX);
-    assert_true(rate_sound(&rate, &settings));
+    assert_true(rate_is_valid(&rate, &settings));
 }
 
 TEST(without_a_limit_there_is_always_one)
@@ -65,5 +65,5 @@ TEST(without_a_limit_there_is_always_one)
     rate_init(&rate, &settings, 77);
     assert_true(rate_left(&rate, &settings, 77) == UINT32_MAX);
     assert_true(rate_due_ms(&rate, &settings) == UINT64_MAX);
-    assert_true(rate.at_ms == 0 && rate_sound(&rate, &settings));
+    assert_true(rate.at_ms == 0 && rate_is_valid(&rate, &settings));
 }

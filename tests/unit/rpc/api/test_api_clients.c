@@ -4,10 +4,10 @@
 #include "rpc/api/upstream/api_clients.h"
 #include "tests/support/test.h"
 
-#define NEW_MAX (VISITORS_MAX / VISITORS_NEW_PART)
+#define NEW_MAX (API_CLIENTS_MAX / API_CLIENTS_NEW_PART)
 
 static uv_loop_t loop;
-static struct visitors visitors;
+static struct api_clients api_clients;
 static bool is_closed;
 static bool is_urgent; /* who comes */
 
@@ -17,9 +17,9 @@ static int no_fd(void *context)
     return -1;
 }
 
-static void on_closed(struct visitors *closed)
+static void on_closed(struct api_clients *closed)
 {
-    assert_ptr_equal(closed, &visitors);
+    assert_ptr_equal(closed, &api_clients);
     assert_false(is_closed);
     is_closed = true;
 }
@@ -29,115 +29,116 @@ static int start(void **state)
     (void)state;
     is_closed = false;
     assert_int_equal(uv_loop_init(&loop), 0);
-    visitors_init(&visitors, &loop, no_fd, NULL, VISITORS_MAX);
+    api_clients_init(&api_clients, &loop, no_fd, NULL, API_CLIENTS_MAX);
     return 0;
 }
 
 static int stop(void **state)
 {
     (void)state;
-    visitors_close(&visitors, on_closed);
+    api_clients_close(&api_clients, on_closed);
     assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
     assert_true(is_closed);
     assert_int_equal(uv_loop_close(&loop), 0);
     return 0;
 }
 
-static struct visitor *come(unsigned number)
+static struct api_client *come(unsigned number)
 {
     struct token token = {.size = 0};
     int size = snprintf(token.text, sizeof token.text, "kth_%u", number);
     token.size = (size_t)size;
-    return visitors_find(&visitors, &token, is_urgent);
+    return api_clients_acquire(&api_clients, &token, is_urgent);
 }
 
 TEST(who_shows_the_same_token_is_the_same)
 {
-    struct visitor *first = come(1);
-    struct visitor *other = come(2);
-    struct visitor *nobody = visitors_find(&visitors, &(struct token){.size = 0}, false);
+    struct api_client *first = come(1);
+    struct api_client *other = come(2);
+    struct api_client *nobody =
+        api_clients_acquire(&api_clients, &(struct token){.size = 0}, false);
     assert_ptr_equal(come(1), first);
     assert_ptr_not_equal(first, other);
-    assert_true(visitor_is_anonymous(nobody));
-    assert_false(visitor_is_anonymous(first));
-    assert_int_equal(visitors.count, 3);
-    visitor_leave(first);
-    assert_int_equal(visitors.count, 3); /* he came twice */
-    visitor_leave(first);
-    visitor_leave(other);
-    visitor_leave(nobody);
-    assert_int_equal(visitors.count, 0); /* without a connection nothing is kept */
+    assert_true(api_client_is_anonymous(nobody));
+    assert_false(api_client_is_anonymous(first));
+    assert_int_equal(api_clients.count, 3);
+    api_client_unref(first);
+    assert_int_equal(api_clients.count, 3); /* he came twice */
+    api_client_unref(first);
+    api_client_unref(other);
+    api_client_unref(nobody);
+    assert_int_equal(api_clients.count, 0); /* without a connection nothing is kept */
 }
 
 TEST(there_is_an_end_to_how_many_are_new)
 {
-    static struct visitor *all[NEW_MAX];
+    static struct api_client *all[NEW_MAX];
     for (unsigned i = 0; i < NEW_MAX; i++) {
         all[i] = come(i);
         assert_non_null(all[i]);
     }
     assert_null(come(NEW_MAX));
     assert_ptr_equal(come(7), all[7]); /* who is there already goes on */
-    visitor_leave(all[7]);
-    visitor_leave(all[0]);
+    api_client_unref(all[7]);
+    api_client_unref(all[0]);
     all[0] = come(NEW_MAX);
     assert_non_null(all[0]);
     for (unsigned i = 0; i < NEW_MAX; i++) {
-        visitor_leave(all[i]);
+        api_client_unref(all[i]);
     }
 }
 
 /* Descriptors are short: a crowd with wrong tokens leaves half of the places all the same. */
 TEST(few_places_are_not_all_for_new_ones)
 {
-    struct visitor *all[8];
-    visitors.count_max = 16;
+    struct api_client *all[8];
+    api_clients.count_max = 16;
     for (unsigned i = 0; i < 8; i++) {
         all[i] = come(i);
         assert_non_null(all[i]);
     }
     assert_null(come(8));
     for (unsigned i = 0; i < 8; i++) {
-        visitor_leave(all[i]);
+        api_client_unref(all[i]);
     }
 }
 
 TEST(who_ends_work_is_let_in_beside_a_crowd)
 {
-    static struct visitor *all[NEW_MAX];
+    static struct api_client *all[NEW_MAX];
     for (unsigned i = 0; i < NEW_MAX; i++) {
         all[i] = come(i);
     }
     assert_null(come(NEW_MAX));
     is_urgent = true;
-    struct visitor *late = come(NEW_MAX);
+    struct api_client *late = come(NEW_MAX);
     is_urgent = false;
     assert_non_null(late);
-    visitor_leave(late);
+    api_client_unref(late);
     for (unsigned i = 0; i < NEW_MAX; i++) {
-        visitor_leave(all[i]);
+        api_client_unref(all[i]);
     }
 }
 
 /* One whose jobs lie in a session is kept for as long as nobody else wants his place. */
 TEST(who_was_away_for_the_longest_time_makes_room)
 {
-    static struct visitor *all[VISITORS_MAX];
-    for (unsigned i = 0; i < VISITORS_MAX; i++) {
+    static struct api_client *all[API_CLIENTS_MAX];
+    for (unsigned i = 0; i < API_CLIENTS_MAX; i++) {
         all[i] = come(i);
-        struct lease_session *session = leases_take(&all[i]->leases);
+        struct lease_session *session = session_pool_take(&all[i]->leases);
         session->opened_ms = session->used_ms = 1;
         ring_add(&all[i]->leases.free, &session->link);
     }
-    visitor_leave(all[5]);
-    visitor_leave(all[3]);
-    assert_int_equal(visitors.count, VISITORS_MAX);
-    struct visitor *late = come(VISITORS_MAX);
+    api_client_unref(all[5]);
+    api_client_unref(all[3]);
+    assert_int_equal(api_clients.count, API_CLIENTS_MAX);
+    struct api_client *late = come(API_CLIENTS_MAX);
     assert_non_null(late);
     assert_ptr_equal(come(5), all[5]);
-    visitor_leave(late);
-    for (unsigned i = 0; i < VISITORS_MAX; i++) {
-        if (i != 3) visitor_leave(all[i]);
+    api_client_unref(late);
+    for (unsigned i = 0; i < API_CLIENTS_MAX; i++) {
+        if (i != 3) api_client_unref(all[i]);
     }
 }
 

@@ -15,7 +15,7 @@ static const char *read_job(const char *text)
     struct slice object;
     struct error err;
     struct new_job job;
-    struct fault fault = {.status = KTH_OK};
+    struct field_error fault = {.status = KTH_OK};
     buffer_init(&texts, 4096);
     buffer_init(&memory, 4096 + NEW_JOB_MEMORY);
     assert_int_equal(json_check(slice_text(text), JSON_DEPTH, &object, &err), KTH_OK);

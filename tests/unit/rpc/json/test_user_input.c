@@ -21,8 +21,8 @@ TEST(what_nobody_sees_around_a_text_and_quotes_are_no_part_of_it)
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct slice text = slice_text(cases[i][0]);
-        assert_true(slice_equal(typed_bare(text), slice_text(cases[i][1])));
-        assert_true(slice_equal(typed_plain(text), slice_text(cases[i][2])));
+        assert_true(slice_equal(user_input_bare(text), slice_text(cases[i][1])));
+        assert_true(slice_equal(user_input_plain(text), slice_text(cases[i][2])));
     }
 }
 
@@ -48,7 +48,7 @@ TEST(a_time_is_read_as_people_write_it_and_never_without_its_zone)
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         uint64_t ms = 0;
-        if (typed_time(cases[i].text, &ms) != (cases[i].ms > 0) || ms != cases[i].ms) {
+        if (user_input_time(cases[i].text, &ms) != (cases[i].ms > 0) || ms != cases[i].ms) {
             fail_msg("%s: %llu", cases[i].text, (unsigned long long)ms);
         }
     }
@@ -74,7 +74,7 @@ TEST(a_span_of_time_has_its_unit)
                  {"18446744073709551615s", 0}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         uint64_t ms = 0;
-        if (typed_span(cases[i].text, &ms) != (cases[i].ms > 0) || ms != cases[i].ms) {
+        if (user_input_span(cases[i].text, &ms) != (cases[i].ms > 0) || ms != cases[i].ms) {
             fail_msg("%s: %llu", cases[i].text, (unsigned long long)ms);
         }
     }
