@@ -102,7 +102,7 @@ struct fsm_schedule {
 
 /* True if @query asks to be held (QUERY_WAIT, QUERY_BATCH, QUERY_EVENTS with a wait_ms) and there is nothing to tell
  * it yet. For events *@cursor_out is how far was looked, which may be before the newest one: move the query
- * there with query_events_move() before the next look. */
+ * there with query_events_set_cursor() before the next look. */
 bool fsm_query_waits(const struct fsm *fsm, const struct command *query,
                      const struct fsm_visibility *visible, uint64_t *cursor_out);
 

@@ -151,7 +151,8 @@ static void say_nearest(const struct tool *tool, const char *text)
     suggest_init(&nearest, slice_of(text + 2, strcspn(text + 2, "=")));
     look_at(&nearest, flags_of(tool));
     look_at(&nearest, global_flags);
-    if (nearest.name != NULL && nearest.apart > 0) tool_message("did you mean --%s?", nearest.name);
+    if (nearest.name != NULL && nearest.distance > 0)
+        tool_message("did you mean --%s?", nearest.name);
 }
 
 bool tool_flags(struct tool *tool)

@@ -72,7 +72,7 @@ enum output_color output_state_color(int job_state)
 /* The length of the UTF-8 character at @in, and what it is; 0: these bytes are none. */
 static size_t character_read(const uint8_t *in, size_t size, uint32_t *point_out)
 {
-    size_t length = text_sequence(slice_of(in, size));
+    size_t length = text_utf8_char_size(slice_of(in, size));
     *point_out = length < 2 ? in[0] : in[0] & (0xffu >> (length + 1));
     for (size_t i = 1; i < length; i++) {
         *point_out = *point_out << 6 | (in[i] & 0x3fu);

@@ -207,5 +207,5 @@ void audit_event_put_json(struct json_out *json, const struct caller *caller,
 bool audit_event_has_outcome(const struct command *command)
 {
     bool first = command->type != QUERY_BACKUP || command->query_backup.offset == 0;
-    return command_is_told(command->type) && first;
+    return command_is_audited(command->type) && first;
 }

@@ -143,7 +143,7 @@ static enum kth_status on_options(struct authorization *a, struct slice options,
 static bool has_stand_ins(const struct authorization *a)
 {
     return (a->caller->rights.everywhere & COMMAND_VERB_ENQUEUE) == 0 &&
-           feature_at(fsm_level(a->fsm), FEATURE_SPACES);
+           feature_at(fsm_level(a->fsm), FEATURE_NAMESPACES);
 }
 
 /* The id of a job that is made stands before @content. */
@@ -335,7 +335,7 @@ static enum kth_status beside_made(struct authorization *a, struct slice job, st
     return job.size == 0 ? KTH_OK : on_jobs_in(a, job, err);
 }
 
-/* What the command names beside that: one for each object of BESIDE_TABLE. */
+/* What the command names beside that: one for each object of EXTRA_OBJECT_TABLE. */
 static enum kth_status ask_beside(struct authorization *a, struct error *err)
 {
     const struct command *command = a->command;
@@ -349,7 +349,7 @@ static enum kth_status ask_beside(struct authorization *a, struct error *err)
 #define X(of, body, field, object, verb)         \
     if (status == KTH_OK && command->type == of) \
         status = BESIDE_##object(command->body.field, COMMAND_VERB_##verb);
-    BESIDE_TABLE(X)
+    EXTRA_OBJECT_TABLE(X)
 #undef X
     return status;
 }

@@ -3,11 +3,11 @@
 #include "raft_fsm/base/features.h"
 
 struct own_spaces {
-    struct key_spaces base; /* must be first */
+    struct key_namespaces base; /* must be first */
     const struct rights *rights;
 };
 
-static struct slice find(const struct key_spaces *base, struct slice queue)
+static struct slice find(const struct key_namespaces *base, struct slice queue)
 {
     const struct own_spaces *own = (const struct own_spaces *)(const void *)base;
     return rights_space(own->rights, queue);
@@ -23,7 +23,7 @@ static void put_batch(struct buffer *to, const struct authorization *a)
 
 /* The command as it is to be carried out, with spaces. */
 static void put_jobs(struct buffer *to, const struct authorization *a,
-                     const struct key_spaces *spaces)
+                     const struct key_namespaces *spaces)
 {
     const struct command *command = admission_command(a);
     struct buffer job;
@@ -31,13 +31,13 @@ static void put_jobs(struct buffer *to, const struct authorization *a,
         bool is_inside = command->type == COMMAND_BATCH_ADD; /* a whole enqueue stands at its end */
         size_t head = is_inside ? a->bytes.size - command->batch_add.jobs.size : 0;
         buffer_put(to, a->bytes.data, head);
-        command_put_spaces(to, slice_of(a->bytes.data + head, a->bytes.size - head), spaces);
+        command_put_namespaces(to, slice_of(a->bytes.data + head, a->bytes.size - head), spaces);
         if (!to->failed) put_u32(to->data, (uint32_t)(to->size - COMMAND_HEADER_BYTES));
         return;
     }
     struct command_schedule_set set = command->schedule_set;
     buffer_init(&job, KTH_COMMAND_BYTES_MAX);
-    command_put_spaces(&job, set.job, spaces);
+    command_put_namespaces(&job, set.job, spaces);
     set.job = buffer_slice(&job);
     command_encode_schedule_set(to, &set);
     if (job.failed) to->failed = true;
@@ -52,7 +52,7 @@ static bool is_owned(const struct authorization *a)
 
 bool spaces_are_needed(const struct authorization *a)
 {
-    return (is_owned(a) || a->asks_for_keys) && feature_at(fsm_level(a->fsm), FEATURE_SPACES);
+    return (is_owned(a) || a->asks_for_keys) && feature_at(fsm_level(a->fsm), FEATURE_NAMESPACES);
 }
 
 enum kth_status namespaces_assign(struct authorization *a, struct error *err)

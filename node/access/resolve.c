@@ -18,8 +18,8 @@ static bool is_insider(const struct authorization *a, const struct kth_id *batch
     struct kth_id member = {{0}};
     struct kth_id own;
     struct slice queue;
-    if (command->type == COMMAND_BATCH_ADD) member = command->batch_add.insider.member;
-    if (command->type == COMMAND_BATCH_OPEN) member = command->batch_open.insider.member;
+    if (command->type == COMMAND_BATCH_ADD) member = command->batch_add.member_lease.member;
+    if (command->type == COMMAND_BATCH_OPEN) member = command->batch_open.member_lease.member;
     return fsm_job_batch(a->fsm, &member, &own) && kth_id_equal(&own, batch) &&
            fsm_job_queue(a->fsm, &member, &queue) &&
            rights_allow(&a->caller->rights, COMMAND_VERB_CLAIM, queue);

@@ -44,7 +44,8 @@ bool rights_allow(const struct rights *rights, uint8_t verbs, struct slice queue
     if ((rights->everywhere & verbs) != 0) return true;
     if ((rights->somewhere & verbs) == 0) return false;
     while (user_right_next(&list, &right)) {
-        if ((whole(right.verbs) & verbs) != 0 && text_fits(right.pattern, queue)) return true;
+        if ((whole(right.verbs) & verbs) != 0 && text_matches_pattern(right.pattern, queue))
+            return true;
     }
     return false;
 }
@@ -63,7 +64,9 @@ struct slice rights_space(const struct rights *rights, struct slice queue)
     struct user_right right;
     if ((rights->everywhere & COMMAND_VERB_ENQUEUE) != 0) return widest;
     while (user_right_next(&list, &right)) {
-        if ((right.verbs & COMMAND_VERB_ENQUEUE) == 0 || !text_fits(right.pattern, queue)) continue;
+        if ((right.verbs & COMMAND_VERB_ENQUEUE) == 0 ||
+            !text_matches_pattern(right.pattern, queue))
+            continue;
         bool is_wider = widest.size == 0 || narrowness(right.pattern) < narrowness(widest);
         if (is_wider) widest = right.pattern;
     }

@@ -57,7 +57,7 @@ static bool look_at_page(const struct fsm *fsm, struct buffer *cursor, uint64_t 
                 header.status == KTH_OK;
     reader_init(&body, good ? header.body : slice_of(NULL, 0));
     uint16_t count = read_u16(&body);
-    for (uint16_t i = 0; i < count && users_result_next(&body, &row); i++) {
+    for (uint16_t i = 0; i < count && user_row_next(&body, &row); i++) {
         for (uint8_t k = 0; k < row.token_count; k++) {
             uint64_t end_ms = row.tokens[k].expires_ms;
             if (end_ms > now_ms && (*first_ms == 0 || end_ms < *first_ms)) *first_ms = end_ms;

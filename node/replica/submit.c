@@ -36,7 +36,7 @@ enum kth_status replica_submit(struct replica *r, const struct command *command,
     uint16_t type = command->type;
     const struct command_info *info = command_info(type);
     if (!command_is_write(type) || info->kind == COMMAND_KIND_LEADERS) return KTH_ERR_INVALID;
-    if (command_since(command->bytes) > feature_level_ahead(r)) return KTH_ERR_VERSION;
+    if (command_min_level(command->bytes) > feature_level_ahead(r)) return KTH_ERR_VERSION;
     if (size > KTH_COMMAND_BYTES_MAX) return KTH_ERR_TOO_LARGE;
     bool makes_jobs = info->kind == COMMAND_KIND_MAKES_JOBS;
     status = capacity_for_command(r, makes_jobs, size);

@@ -313,7 +313,7 @@ static void vouch(const struct service *base, struct slice user, char token_out[
 /* An audit log has each command, and the connection to the leader is one for all clients of a user. */
 static const char *client_of(const struct service *base, const struct caller *caller, uint16_t type)
 {
-    return asked(base)->audit != NULL || command_is_told(type) ? caller->client : NULL;
+    return asked(base)->audit != NULL || command_is_audited(type) ? caller->client : NULL;
 }
 
 static bool is_current(const struct service *base)

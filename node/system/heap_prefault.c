@@ -115,5 +115,5 @@ void heap_grow_in_steps(void)
     if (!steps_set() || sem_init(&heap.changed, 0, 0) != 0) return;
     heap.ready = end;
     atomic_store(&heap.end, end);
-    if (thread_start()) memory_taken = taken;
+    if (thread_start()) memory_alloc_hook = taken;
 }

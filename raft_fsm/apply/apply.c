@@ -33,7 +33,8 @@ static void apply_one(struct fsm *fsm, struct slice bytes, struct buffer *out)
         return;
     }
     /* Whether the type itself is of a later level is looked at by its own function. */
-    if (bytes.data[HEADER_VERSION] > COMMAND_VERSION && command_since(bytes) > fsm->core.level) {
+    if (bytes.data[HEADER_VERSION] > COMMAND_VERSION &&
+        command_min_level(bytes) > fsm->core.level) {
         result_encode_status(out, command.type, KTH_ERR_VERSION, WHY_LEVEL);
         return;
     }

@@ -16,10 +16,11 @@ static bool was_cancelled(const struct fsm *fsm, const struct batch *batch)
     return fsm_has(fsm, FEATURE_BATCH_CANCEL) && batch_was_cancelled(batch->need, batch->when);
 }
 
-uint32_t batch_of_member_lease(const struct fsm *fsm, const struct batch_member_lease *insider)
+uint32_t batch_of_member_lease(const struct fsm *fsm, const struct batch_member_lease *member_lease)
 {
     uint32_t member = SLOT_NONE;
-    if (lease_find(fsm, &insider->member, insider->token, JOB_END_NONE, &member) != KTH_OK) {
+    if (lease_find(fsm, &member_lease->member, member_lease->token, JOB_END_NONE, &member) !=
+        KTH_OK) {
         return SLOT_NONE;
     }
     const struct job *job = job_at(&fsm->jobs, member);
@@ -107,7 +108,8 @@ void apply_batch_open(struct fsm *fsm, const struct command *command, struct buf
     }
     enum kth_status status = room_check(fsm, open, &why);
     if (status == KTH_OK && !kth_id_is_zero(&open->outer)) {
-        status = batch_admits(fsm, &open->outer, batch_of_member_lease(fsm, &open->insider), &why);
+        status =
+            batch_admits(fsm, &open->outer, batch_of_member_lease(fsm, &open->member_lease), &why);
         outer = batch_table_find(&fsm->batches, &open->outer);
     }
     if (status == KTH_OK && outer != SLOT_NONE &&

@@ -26,7 +26,7 @@ const char *room_fault(const struct fsm *fsm, uint64_t cost)
 
 void apply_room(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
-    if (!fsm_has(fsm, FEATURE_ROOM)) { /* nodes of the release before do not know it */
+    if (!fsm_has(fsm, FEATURE_STATE_MAX)) { /* nodes of the release before do not know it */
         result_encode_status(out, command->type, KTH_ERR_VERSION, "the feature level is below 2");
         return;
     }

@@ -244,6 +244,6 @@ void apply_batch_add(struct fsm *fsm, const struct command *command, struct buff
         return;
     }
     size_t begin = result_begin(out, COMMAND_BATCH_ADD);
-    enqueue_all(fsm, jobs, batch_of_member_lease(fsm, &command->batch_add.insider), out);
+    enqueue_all(fsm, jobs, batch_of_member_lease(fsm, &command->batch_add.member_lease), out);
     result_end(out, begin);
 }

@@ -38,7 +38,7 @@ static bool is_same(const struct schedule *schedule, const struct command_schedu
 void apply_schedule_set(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     const struct command_schedule_set *set = &command->schedule_set;
-    if (command_since(set->job) > fsm->core.level) {
+    if (command_min_level(set->job) > fsm->core.level) {
         result_encode_status(out, command->type, KTH_ERR_VERSION, WHY_LEVEL);
         return;
     }

@@ -17,8 +17,8 @@ void apply_session_open(struct fsm *fsm, const struct command *command, struct b
     uint32_t slot = session_table_find(&fsm->sessions, &open->session);
     if (slot != SLOT_NONE) { /* asked again: as it was first opened, but for its end */
         const struct session *session = session_at(&fsm->sessions, slot);
-        bool renewed = open->end == SESSION_END_AS_IT_IS ? session->renewed != 0
-                                                         : open->end == SESSION_END_RENEWED;
+        bool renewed = open->end == SESSION_END_UNCHANGED ? session->renewed != 0
+                                                          : open->end == SESSION_END_RENEWED;
         transition_session_touch(fsm, slot);
         transition_session_steer(fsm, slot, renewed, session_at(&fsm->sessions, slot)->wish);
         put_opened(session_at(&fsm->sessions, slot), open->version, out);
@@ -49,7 +49,7 @@ void apply_session_open(struct fsm *fsm, const struct command *command, struct b
 void apply_session_wish(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     const struct command_session_wish *wish = &command->session_wish;
-    if (!fsm_has(fsm, FEATURE_STEERED_SESSIONS)) {
+    if (!fsm_has(fsm, FEATURE_SESSION_CONTROL)) {
         result_encode_status(out, COMMAND_SESSION_WISH, KTH_ERR_VERSION, WHY_LEVEL);
         return;
     }

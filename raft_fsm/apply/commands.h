@@ -39,7 +39,8 @@ const char *room_fault(const struct fsm *fsm, uint64_t cost);
 const char *job_room_fault(const struct fsm *fsm);
 
 /* The batch on one of whose members @insider works; SLOT_NONE: on none. */
-uint32_t batch_of_member_lease(const struct fsm *fsm, const struct batch_member_lease *insider);
+uint32_t batch_of_member_lease(const struct fsm *fsm,
+                               const struct batch_member_lease *member_lease);
 
 /* KTH_OK: something may join the batch @id, in the name of somebody who works on a member of the batch
  * @inside (slot; SLOT_NONE: of none). Else why not: KTH_ERR_NOT_FOUND, KTH_ERR_STATE. */

@@ -49,7 +49,7 @@ bool buffer_reserve(struct buffer *buffer, size_t size)
     return true;
 }
 
-uint8_t *buffer_grow_slowly(struct buffer *buffer, size_t size)
+uint8_t *buffer_grow_slow_path(struct buffer *buffer, size_t size)
 {
     if (!buffer_reserve(buffer, size)) return NULL;
     if (buffer->data == NULL && !buffer_reserve(buffer, 1)) return NULL;

@@ -28,14 +28,14 @@ void buffer_release(struct buffer *buffer);
 void buffer_clear(struct buffer *buffer);
 
 /* The part of buffer_grow() that may take memory. */
-uint8_t *buffer_grow_slowly(struct buffer *buffer, size_t size);
+uint8_t *buffer_grow_slow_path(struct buffer *buffer, size_t size);
 
 /* Makes room for @size more bytes, appends them uninitialised and returns where they begin (valid
  * until the next write). NULL: failed. */
 static inline uint8_t *buffer_grow(struct buffer *buffer, size_t size)
 {
     if (buffer->failed || size >= buffer->capacity - buffer->size) {
-        return buffer_grow_slowly(buffer, size);
+        return buffer_grow_slow_path(buffer, size);
     }
     uint8_t *at = buffer->data + buffer->size;
     buffer->size += size;

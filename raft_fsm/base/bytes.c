@@ -11,7 +11,7 @@ int slice_compare(struct slice a, struct slice b)
     return a.size < b.size ? -1 : 1;
 }
 
-bool slice_holds(struct slice bytes, struct slice part)
+bool slice_contains(struct slice bytes, struct slice part)
 {
     if (part.size == 0) return true;
     return bytes.size > 0 && memmem(bytes.data, bytes.size, part.data, part.size) != NULL;

@@ -42,7 +42,7 @@ static inline bool slice_equal(struct slice a, struct slice b)
 int slice_compare(struct slice a, struct slice b);
 
 /* True if @part is in @bytes; an empty one always is. */
-bool slice_holds(struct slice bytes, struct slice part);
+bool slice_contains(struct slice bytes, struct slice part);
 
 static inline void put_u16(uint8_t *at, uint16_t v)
 {

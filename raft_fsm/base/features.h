@@ -19,15 +19,15 @@
     X(LATE_REPORTS, 2, "a report on a removed job")                                    \
     X(AFTER_REMOVED, 2, "a job to come after one that was removed")                    \
     X(SHORT_RETENTION, 2, "completed jobs, when room is short")                        \
-    X(ROOM, 2, "the room of the state")                                                \
-    X(STEERED_SESSIONS, 2, "wishes for workers; sessions that outlive their time")     \
+    X(STATE_MAX, 2, "the room of the state")                                           \
+    X(SESSION_CONTROL, 2, "wishes for workers; sessions that outlive their time")      \
     X(USERS, 2, "users")                                                               \
     X(BATCH_CANCEL, 2, "`cancel` of a batch")                                          \
     X(VITALS, 2, "what nodes tell each other of themselves")                           \
     X(TRACES, 3, "the trace of a job")                                                 \
     X(KEPT_NAMES, 3, "events of a queue that was deleted")                             \
     X(PATIENT_BATCHES, 3, "batches that wait for a retry")                             \
-    X(SPACES, 3, "unique keys of users who may not enqueue everywhere")                \
+    X(NAMESPACES, 3, "unique keys of users who may not enqueue everywhere")            \
     X(OWNED_BATCHES, 3, "batches of such users that make no job")                      \
     X(PAUSE_NOTES, 3, "who paused a queue, and why")
 

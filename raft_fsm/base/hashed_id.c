@@ -14,7 +14,7 @@ struct kth_id hashed_id(struct slice of, uint64_t seed)
     return id;
 }
 
-bool hashed_id_is(const struct kth_id *id)
+bool hashed_id_is_v8(const struct kth_id *id)
 {
     return (id->bytes[6] & 0xf0) == 0x80 && (id->bytes[8] & 0xc0) == 0x80;
 }

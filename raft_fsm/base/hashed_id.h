@@ -10,6 +10,6 @@
 struct kth_id hashed_id(struct slice of, uint64_t seed);
 
 /* True if it has the marks of one. Clients may use such ids as well. */
-bool hashed_id_is(const struct kth_id *id);
+bool hashed_id_is_v8(const struct kth_id *id);
 
 #endif

@@ -99,9 +99,9 @@
 #define KTH_RETENTION_MS    (7ull * 24 * 60 * 60 * 1000) /* finished jobs are kept so long */
 #define KTH_DEDUP_WINDOW_MS (10ull * 60 * 1000)          /* and their ids so much longer */
 /* Completed ones are kept so long at least while more than half of the room is taken, and more than three quarters. */
-#define KTH_COMPLETED_MS_MIN   (60ull * 1000)
-#define KTH_COMPLETED_MS_LEAST 1000ull
-#define KTH_TICK_WORK_MAX      1000u /* jobs that one tick moves or removes */
+#define KTH_COMPLETED_MS_MIN        (60ull * 1000)
+#define KTH_COMPLETED_MS_LOW_MEMORY 1000ull
+#define KTH_TICK_WORK_MAX           1000u /* jobs that one tick moves or removes */
 
 _Static_assert(KTH_ARGS_MAX + 64u * 1024 < KTH_COMMAND_BYTES_MAX, "the largest job fits a command");
 _Static_assert(KTH_CLAIM_BYTES_MAX + KTH_ARGS_MAX + 64u * 1024 * 4 < KTH_RESULT_BYTES_MAX,

@@ -4,28 +4,28 @@
 
 #include "raft_fsm/base/assert.h"
 
-void (*memory_taken)(void *memory, size_t size);
+void (*memory_alloc_hook)(void *memory, size_t size);
 
-static void *need(void *memory, size_t size)
+static void *check_allocation(void *memory, size_t size)
 {
     if (memory == NULL) {
         kth_assert_fail("out of memory: a replica that cannot apply must stop", __FILE__, __LINE__);
     }
-    if (memory_taken != NULL) memory_taken(memory, size);
+    if (memory_alloc_hook != NULL) memory_alloc_hook(memory, size);
     return memory;
 }
 
-void *memory_take(size_t size)
+void *memory_alloc(size_t size)
 {
-    return need(malloc(size), size);
+    return check_allocation(malloc(size), size);
 }
 
-void *memory_take_zeroed(size_t count, size_t size)
+void *memory_alloc_zeroed(size_t count, size_t size)
 {
-    return need(calloc(count, size), count * size);
+    return check_allocation(calloc(count, size), count * size);
 }
 
 void *memory_resize(void *old, size_t size)
 {
-    return need(realloc(old, size), size);
+    return check_allocation(realloc(old, size), size);
 }

@@ -9,10 +9,10 @@
 
 /* Called with each piece that was taken, by whichever thread did; NULL: nobody wants to know. To be set before
  * there are threads. */
-extern void (*memory_taken)(void *memory, size_t size);
+extern void (*memory_alloc_hook)(void *memory, size_t size);
 
-void *memory_take(size_t size);
-void *memory_take_zeroed(size_t count, size_t size);
+void *memory_alloc(size_t size);
+void *memory_alloc_zeroed(size_t count, size_t size);
 
 /* As realloc(); @old may be NULL. */
 void *memory_resize(void *old, size_t size);

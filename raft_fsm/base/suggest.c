@@ -10,9 +10,9 @@ static unsigned least(unsigned a, unsigned b)
 }
 
 /* Slips between both, as the optimal string alignment counts them. */
-static unsigned slips(struct slice a, struct slice b)
+static unsigned edit_distance(struct slice a, struct slice b)
 {
-    unsigned rows[3][NEAREST_NAME_MAX + 1]; /* the one before the last, the last, this one */
+    unsigned rows[3][SUGGEST_NAME_MAX + 1]; /* the one before the last, the last, this one */
     for (size_t i = 0; i <= a.size; i++) {
         unsigned *row = rows[i % 3];
         const unsigned *last = rows[(i + 2) % 3];
@@ -33,20 +33,21 @@ static unsigned slips(struct slice a, struct slice b)
     return rows[a.size % 3][b.size];
 }
 
-void suggest_init(struct suggest *nearest, struct slice wanted)
+void suggest_init(struct suggest *suggest, struct slice wanted)
 {
-    *nearest = (struct suggest){.wanted = wanted, .apart = wanted.size < SHORT ? 2 : 3};
+    *suggest = (struct suggest){.wanted = wanted, .distance = wanted.size < SHORT ? 2 : 3};
 }
 
-void suggest_consider(struct suggest *nearest, const char *name)
+void suggest_consider(struct suggest *suggest, const char *name)
 {
-    struct slice wanted = nearest->wanted;
-    struct slice there = slice_text(name);
-    if (wanted.size == 0 || wanted.size > NEAREST_NAME_MAX || there.size > NEAREST_NAME_MAX) return;
-    bool begins = wanted.size >= 3 && there.size > wanted.size &&
-                  memcmp(wanted.data, there.data, wanted.size) == 0;
-    unsigned apart = begins ? 1 : slips(wanted, there);
-    if (apart >= nearest->apart) return;
-    nearest->name = name;
-    nearest->apart = apart;
+    struct slice wanted = suggest->wanted;
+    struct slice candidate = slice_text(name);
+    if (wanted.size == 0 || wanted.size > SUGGEST_NAME_MAX || candidate.size > SUGGEST_NAME_MAX)
+        return;
+    bool begins = wanted.size >= 3 && candidate.size > wanted.size &&
+                  memcmp(wanted.data, candidate.data, wanted.size) == 0;
+    unsigned distance = begins ? 1 : edit_distance(wanted, candidate);
+    if (distance >= suggest->distance) return;
+    suggest->name = name;
+    suggest->distance = distance;
 }

@@ -4,18 +4,18 @@
 
 #include "raft_fsm/base/bytes.h"
 
-#define NEAREST_NAME_MAX 40u /* longer ones are not compared */
+#define SUGGEST_NAME_MAX 40u /* longer ones are not compared */
 
 struct suggest {
     struct slice wanted;
     const char *name; /* the best so far; NULL: none is near */
-    unsigned apart;
+    unsigned distance;
 };
 
-void suggest_init(struct suggest *nearest, struct slice wanted);
+void suggest_init(struct suggest *suggest, struct slice wanted);
 
 /* Looks at one that there is. It is near if two slips at most lie between both, one for a short word, or if @wanted is
  * its beginning. A slip is a letter too many, too few, another one, or two that changed places. */
-void suggest_consider(struct suggest *nearest, const char *name);
+void suggest_consider(struct suggest *suggest, const char *name);
 
 #endif

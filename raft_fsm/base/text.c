@@ -21,7 +21,7 @@ bool text_is_queue_name(struct slice name)
     return true;
 }
 
-bool text_fits(struct slice pattern, struct slice name)
+bool text_matches_pattern(struct slice pattern, struct slice name)
 {
     bool is_start = pattern.size > 0 && pattern.data[pattern.size - 1] == '*';
     if (!is_start) return slice_equal(pattern, name);
@@ -58,7 +58,7 @@ static bool second_fits(uint8_t lead, uint8_t second)
     }
 }
 
-size_t text_sequence(struct slice text)
+size_t text_utf8_char_size(struct slice text)
 {
     size_t size = text.size == 0 ? 0 : sequence_size(text.data[0]);
     if (size > text.size) return 0;
@@ -72,8 +72,9 @@ bool text_is_utf8(struct slice text)
 {
     size_t at = 0;
     while (at < text.size) {
-        size_t size =
-            text.data[at] < 0x80u ? 1 : text_sequence(slice_of(text.data + at, text.size - at));
+        size_t size = text.data[at] < 0x80u
+                          ? 1
+                          : text_utf8_char_size(slice_of(text.data + at, text.size - at));
         if (size == 0) return false;
         at += size;
     }
@@ -90,7 +91,7 @@ bool text_is_printable_utf8(struct slice text)
             at++;
             continue;
         }
-        size_t size = text_sequence(slice_of(text.data + at, text.size - at));
+        size_t size = text_utf8_char_size(slice_of(text.data + at, text.size - at));
         if (size == 0) return false;
         at += size;
     }
@@ -132,7 +133,7 @@ static void fold(struct slice from, uint8_t before, size_t size, uint8_t *to)
     }
 }
 
-bool text_holds(struct slice bytes, struct slice part)
+bool text_contains_nocase(struct slice bytes, struct slice part)
 {
     uint8_t wanted[255];
     uint8_t folded[FOLD_MAX];
@@ -143,7 +144,7 @@ bool text_holds(struct slice bytes, struct slice part)
     while (bytes.size >= part.size) {
         size_t size = bytes.size < sizeof(folded) ? bytes.size : sizeof(folded);
         fold(bytes, before, size, folded);
-        if (slice_holds(slice_of(folded, size), slice_of(wanted, part.size))) return true;
+        if (slice_contains(slice_of(folded, size), slice_of(wanted, part.size))) return true;
         size_t passed = size - part.size + 1; /* what begins in here may end behind it */
         before = bytes.data[passed - 1];
         bytes = slice_of(bytes.data + passed, bytes.size - passed);

@@ -11,11 +11,11 @@
 bool text_is_queue_name(struct slice name);
 
 /* If @name is one that @pattern means: a name, or the beginning of names with a * behind it. */
-bool text_fits(struct slice pattern, struct slice name);
+bool text_matches_pattern(struct slice pattern, struct slice name);
 
 /* How many bytes the UTF-8 sequence has with which @text begins. 0: it begins with none that is well-formed (no
  * overlong form, no surrogate, at most U+10FFFF), or is empty. */
-size_t text_sequence(struct slice text);
+size_t text_utf8_char_size(struct slice text);
 
 bool text_is_utf8(struct slice text);
 
@@ -28,7 +28,7 @@ size_t text_cut(struct slice text, size_t size_max);
 
 /* True if @part is in @bytes, whatever the case of letters: those of ASCII, and of Latin-1 in UTF-8. @part has at most 255
  * bytes. */
-bool text_holds(struct slice bytes, struct slice part);
+bool text_contains_nocase(struct slice bytes, struct slice part);
 
 /* Copies @text and a zero to *@at, which moves behind them. Returns the copy. */
 char *text_put(char **at, struct slice text);

@@ -56,11 +56,11 @@ static inline uint64_t word_hash(const void *data, uint32_t count)
 }
 
 /* Where the field behind @member begins, in a struct without padding. */
-#define BEHIND(type, member) (offsetof(type, member) + sizeof(((type *)0)->member))
+#define OFFSET_AFTER(type, member) (offsetof(type, member) + sizeof(((type *)0)->member))
 
 /* @hash with the fields that later releases put into @record, from byte @from to its end at @size. Those that
  * are zero leave no mark: a state that none of them was used in has the digest that it always had. */
-static inline uint64_t word_hash_later(uint64_t hash, const void *record, size_t from, size_t size)
+static inline uint64_t word_hash_added(uint64_t hash, const void *record, size_t from, size_t size)
 {
     const uint8_t *at = record;
     for (size_t place = from; place < size; place += 8) {

@@ -71,7 +71,7 @@ uint32_t batch_table_add(struct batch_table *table, const struct batch *batch)
     uint32_t slot = pages_take_slot(&table->records);
     struct batch *record = pages_edit(&table->records, slot);
     *record = *batch;
-    chunks_reach(&table->side, slot);
+    chunks_ensure(&table->side, slot);
     *batch_side_at(table, slot) = (struct batch_side){.jobs = {SLOT_NONE, SLOT_NONE}};
     hash_index_insert(&table->by_id, key_hash_id(&batch->id), slot);
     if (batch_job(batch).size > 0) hash_index_insert(&table->by_job, job_key(batch), slot);
@@ -97,7 +97,7 @@ void batch_table_remove(struct batch_table *table, struct cow *cow, uint32_t slo
 void batch_table_list(struct batch_table *table, uint32_t slot, uint32_t job)
 {
     struct batch_side *side = batch_side_at(table, slot);
-    chunks_reach(&table->job_links, job);
+    chunks_ensure(&table->job_links, job);
     slot_list_append(&side->jobs, batch_job_links(table), job);
     side->job_count++;
 }
@@ -201,8 +201,8 @@ bool batch_is_decided(const struct batch *batch)
 
 uint64_t batch_hash(const struct batch *batch)
 {
-    return word_hash_later(XXH3_64bits(batch, BATCH_WORDS * 8), batch, BEHIND(struct batch, text),
-                           sizeof(*batch));
+    return word_hash_added(XXH3_64bits(batch, BATCH_WORDS * 8), batch,
+                           OFFSET_AFTER(struct batch, text), sizeof(*batch));
 }
 
 uint64_t batch_text_hash(struct slice text)

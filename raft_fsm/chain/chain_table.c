@@ -59,7 +59,7 @@ static uint32_t group_make(struct chain_table *table, uint32_t first)
     group->first = first;
     slot_list_init(&group->list[0]);
     slot_list_init(&group->list[1]);
-    chunks_reach(&table->group_side, slot);
+    chunks_ensure(&table->group_side, slot);
     hash_index_insert(&table->by_first, slot_hash(first - 1), slot);
     return slot;
 }
@@ -72,7 +72,7 @@ void chain_table_add(struct chain_table *table, const struct chain_edge *edge)
     struct chain_edge *record = pages_edit(&table->edges, slot);
     *record = *edge;
     record->group = at;
-    chunks_reach(&table->edge_links, slot);
+    chunks_ensure(&table->edge_links, slot);
     struct chain_group *group = pages_edit(&table->groups, at);
     slot_list_append(&group->list[edge->patient], chain_edge_links(table), slot);
     group->count[edge->patient]++;

@@ -44,7 +44,7 @@ static const char *check_timer(const struct fsm *fsm, uint32_t slot, const struc
         members = &sum->due;
     }
     struct timer timer = {.due = fsm_job_due(fsm, job), .seq = job->seq, .slot = slot};
-    if (!timer_heap_holds(heap, &timer)) return "a job is not in its heap";
+    if (!timer_heap_contains(heap, &timer)) return "a job is not in its heap";
     (*members)++;
     return NULL;
 }
@@ -173,7 +173,7 @@ static const char *check_gate(const struct fsm *fsm, uint32_t slot, struct recou
 {
     const struct queue *queue = queue_at(&fsm->queues, slot);
     const struct queue_side *side = queue_side_at(&fsm->queues, slot);
-    if (queue_settings_fault(&queue->settings) != NULL) return "the settings of a queue are wrong";
+    if (queue_settings_error(&queue->settings) != NULL) return "the settings of a queue are wrong";
     if (!rate_is_valid(&queue->rate, &queue->settings)) return "the bucket of a queue is wrong";
     if (queue->pause != NULL && (queue->settings.paused == 0 || !blob_is_valid(queue->pause))) {
         return "the note of a pause is wrong";
@@ -184,23 +184,25 @@ static const char *check_gate(const struct fsm *fsm, uint32_t slot, struct recou
     if (timer.due != side->retention_due) return "a queue with finished jobs has another time";
     if (timer.due != UINT64_MAX) {
         sum->keeps++;
-        if (!timer_heap_holds(&fsm->keeps, &timer)) return "a queue is not in the heap of keeps";
+        if (!timer_heap_contains(&fsm->keeps, &timer)) return "a queue is not in the heap of keeps";
     }
     timer.due = retention_oldest_completed(fsm, slot);
     if (timer.due != side->spare_since) return "a queue with completed jobs has another time";
     if (timer.due != UINT64_MAX) {
         sum->spare++;
-        if (!timer_heap_holds(&fsm->spare, &timer)) return "a queue is not in the heap of spares";
+        if (!timer_heap_contains(&fsm->spare, &timer))
+            return "a queue is not in the heap of spares";
     }
     timer.due = idle_queue_expiry_ms(fsm, slot);
     if (timer.due != UINT64_MAX) {
         sum->idle++;
-        if (!timer_heap_holds(&fsm->idle, &timer)) return "a queue is not in the heap of idle ones";
+        if (!timer_heap_contains(&fsm->idle, &timer))
+            return "a queue is not in the heap of idle ones";
     }
     timer.due = rate_due_ms(&queue->rate, &queue->settings);
     if (timer.due != UINT64_MAX) {
         sum->rates++;
-        if (!timer_heap_holds(&fsm->rates, &timer)) return "a queue is not in the heap of rates";
+        if (!timer_heap_contains(&fsm->rates, &timer)) return "a queue is not in the heap of rates";
     }
     return NULL;
 }
@@ -258,7 +260,7 @@ static const char *check_session(const struct fsm *fsm, uint32_t slot, struct re
     const struct session *session = session_at(&fsm->sessions, slot);
     const struct session_side *side = session_side_at(&fsm->sessions, slot);
     struct timer timer = {.due = session->deadline_ms, .seq = session->number, .slot = slot};
-    if (!timer_heap_holds(&fsm->lifetimes, &timer)) return "a session is not in its heap";
+    if (!timer_heap_contains(&fsm->lifetimes, &timer)) return "a session is not in its heap";
     if (session_table_find(&fsm->sessions, &session->id) != slot) {
         return "a session is not found by its id";
     }

@@ -42,7 +42,7 @@ static const char *check_batch(const struct fsm *fsm, uint32_t slot, uint64_t pe
         .seq = batch->number,
         .slot = slot,
     };
-    return timer_heap_holds(&fsm->ended, &timer) ? NULL : "an ended batch is not in its heap";
+    return timer_heap_contains(&fsm->ended, &timer) ? NULL : "an ended batch is not in its heap";
 }
 
 /* The list of its members has those alone, and @listed grows by their number. */
@@ -91,7 +91,7 @@ const char *check_batches(const struct fsm *fsm, uint64_t *hash_sum, uint64_t *s
 {
     const struct batch_table *table = &fsm->batches;
     size_t bytes = ((size_t)table->records.slot_count + 1) * sizeof(uint64_t);
-    uint64_t *pending = memory_take(bytes);
+    uint64_t *pending = memory_alloc(bytes);
     memset(pending, 0, bytes);
     uint32_t members = 0;
     uint32_t listed = 0;

@@ -40,7 +40,7 @@ static const char *check_number(const struct fsm *fsm, uint32_t slot, uint32_t e
 const char *check_lapsed(const struct fsm *fsm, uint64_t *hash_sum, uint64_t *state_bytes)
 {
     uint32_t count = fsm->queues.records.slot_count;
-    uint32_t *events = memory_take_zeroed((size_t)count + 1, sizeof(*events));
+    uint32_t *events = memory_alloc_zeroed((size_t)count + 1, sizeof(*events));
     uint64_t last = fsm->core.event;
     for (uint64_t seq = event_ring_oldest(&fsm->events, last); seq <= last; seq++) {
         uint32_t queue = event_ring_at(&fsm->events, seq)->queue;

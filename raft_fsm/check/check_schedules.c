@@ -20,7 +20,7 @@ static const char *check_schedule(const struct fsm *fsm, uint32_t slot)
         return side->timer_place == 0 ? NULL : "a schedule that rests has a timer";
     }
     struct timer timer = {.due = schedule->look_ms, .seq = schedule->number, .slot = slot};
-    return timer_heap_holds(&fsm->calendar, &timer) ? NULL : "a schedule is not in the calendar";
+    return timer_heap_contains(&fsm->calendar, &timer) ? NULL : "a schedule is not in the calendar";
 }
 
 const char *check_schedules(const struct fsm *fsm, uint64_t *hash_sum, uint64_t *state_bytes)

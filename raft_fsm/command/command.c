@@ -34,12 +34,12 @@ const struct command_info *command_info(uint16_t type)
     return is_known ? &infos[type] : &unknown;
 }
 
-uint8_t command_since(struct slice command)
+uint8_t command_min_level(struct slice command)
 {
     uint16_t type = command_type_peek(command);
     uint8_t since = command_info(type)->since;
     if (since == 0 || command.data[HEADER_VERSION] <= COMMAND_VERSION) return since;
-    return type == COMMAND_SESSION_OPEN ? FEATURE_STEERED_SESSIONS : FEATURE_TRACES;
+    return type == COMMAND_SESSION_OPEN ? FEATURE_SESSION_CONTROL : FEATURE_TRACES;
 }
 
 bool command_is_write(uint16_t type)
@@ -47,7 +47,7 @@ bool command_is_write(uint16_t type)
     return type < QUERY_JOB && command_info(type)->since > 0;
 }
 
-bool command_is_told(uint16_t type)
+bool command_is_audited(uint16_t type)
 {
     return (command_info(type)->verb & (COMMAND_VERB_MANAGE | COMMAND_VERB_CLUSTER)) != 0;
 }
@@ -87,25 +87,25 @@ void entry_encode_header(uint8_t to[ENTRY_HEADER_BYTES], const struct entry_head
     put_u64(to + 16, header->lease_ms);
 }
 
-enum kth_status entry_decode(struct slice batch, struct entry_header *header_out,
+enum kth_status entry_decode(struct slice entry, struct entry_header *header_out,
                              struct reader *stream_out)
 {
-    if (batch.size < ENTRY_HEADER_BYTES) return KTH_ERR_FORMAT;
-    if (batch.data[0] > ENTRY_VERSION) return KTH_ERR_VERSION;
-    if (get_u32(batch.data) != ENTRY_VERSION) return KTH_ERR_FORMAT;
-    if (batch.size > KTH_ENTRY_BYTES_MAX) return KTH_ERR_FORMAT;
+    if (entry.size < ENTRY_HEADER_BYTES) return KTH_ERR_FORMAT;
+    if (entry.data[0] > ENTRY_VERSION) return KTH_ERR_VERSION;
+    if (get_u32(entry.data) != ENTRY_VERSION) return KTH_ERR_FORMAT;
+    if (entry.size > KTH_ENTRY_BYTES_MAX) return KTH_ERR_FORMAT;
 
     struct entry_header header = {
-        .count = get_u32(batch.data + 4),
-        .wall_ms = get_u64(batch.data + 8),
-        .lease_ms = get_u64(batch.data + 16),
+        .count = get_u32(entry.data + 4),
+        .wall_ms = get_u64(entry.data + 8),
+        .lease_ms = get_u64(entry.data + 16),
     };
     if (header.count > KTH_ENTRY_COUNT_MAX) return KTH_ERR_FORMAT;
     if (header.wall_ms > KTH_TIME_MS_MAX || header.lease_ms > KTH_TIME_MS_MAX) {
         return KTH_ERR_FORMAT;
     }
     *header_out = header;
-    reader_init(stream_out, batch);
+    reader_init(stream_out, entry);
     stream_out->offset = ENTRY_HEADER_BYTES;
     return KTH_OK;
 }

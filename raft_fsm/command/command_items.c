@@ -36,7 +36,7 @@ enum kth_status decode_enqueue(struct slice body, struct command *out, const cha
     if (body.size < ITEMS_AT) return malformed(why);
     uint16_t count = get_u16(body.data);
     if (count < 1 || count > KTH_ENQUEUE_COUNT_MAX) {
-        return refuse("count of jobs is out of range; it must be 1 to 1000", why);
+        return reject("count of jobs is out of range; it must be 1 to 1000", why);
     }
     size_t offset = ITEMS_AT;
     for (uint16_t i = 0; i < count; i++) {
@@ -57,7 +57,7 @@ enum kth_status decode_complete(struct slice body, struct command *out, const ch
     if (body.size < ITEMS_AT) return malformed(why);
     uint16_t count = get_u16(body.data);
     if (count < 1 || count > KTH_COMPLETE_COUNT_MAX) {
-        return refuse("count of jobs is out of range; it must be 1 to 1000", why);
+        return reject("count of jobs is out of range; it must be 1 to 1000", why);
     }
     size_t offset = ITEMS_AT;
     for (uint16_t i = 0; i < count; i++) {
@@ -73,16 +73,16 @@ enum kth_status decode_complete(struct slice body, struct command *out, const ch
 }
 
 /* Notes on the way whether there is a trace among them. */
-static const char *options_fault(struct job_spec *spec, bool traces)
+static const char *options_error(struct job_spec *spec, bool traces)
 {
-    if (!traces) return job_options_untraced_fault(spec->options);
-    const char *fault = job_options_fault(spec->options);
+    if (!traces) return job_options_untraced_error(spec->options);
+    const char *fault = job_options_error(spec->options);
     if (fault == NULL) spec->traced = job_options_untraced(spec->options).size < spec->options.size;
     return fault;
 }
 
 /* The first of the fields of @spec that is out of range, in words; NULL: none. */
-static const char *spec_fault(struct job_spec *spec, bool traces)
+static const char *spec_error(struct job_spec *spec, bool traces)
 {
     if (kth_id_is_zero(&spec->id)) return WHY_ID;
     if (!text_is_queue_name(spec->queue)) return WHY_QUEUE;
@@ -96,14 +96,14 @@ static const char *spec_fault(struct job_spec *spec, bool traces)
     if (spec->args_raw != 0 && spec->args.size >= spec->args_raw) {
         return "args are compressed, but not smaller than before";
     }
-    if (!lease_fits(spec->lease_ms)) return WHY_LEASE;
+    if (!lease_is_valid(spec->lease_ms)) return WHY_LEASE;
     if (spec->schedule_at_ms > KTH_TIME_MS_MAX) {
         return "schedule_at_ms is out of range; it must be at most 253402300799999 (year 9999)";
     }
     if (spec->schedule_in_ms > KTH_DELAY_MS_MAX) {
         return "schedule_in_ms is out of range; it must be at most 315360000000 (10 years)";
     }
-    return spec->options.size == 0 ? NULL : options_fault(spec, traces);
+    return spec->options.size == 0 ? NULL : options_error(spec, traces);
 }
 
 bool enqueue_next(struct command_enqueue *jobs, struct job_spec *spec_out,
@@ -133,7 +133,7 @@ bool enqueue_next(struct command_enqueue *jobs, struct job_spec *spec_out,
         .schedule_at_ms = get_u64(at + SPEC_SCHEDULE_AT),
         .schedule_in_ms = get_u64(at + SPEC_SCHEDULE_IN),
     };
-    const char *fault = spec_fault(spec_out, jobs->traces);
+    const char *fault = spec_error(spec_out, jobs->traces);
     jobs->count--;
     jobs->items = slice_of(at + size, jobs->items.size - size);
     KTH_ASSERT(jobs->count > 0 || jobs->items.size == 0);

@@ -15,7 +15,7 @@ static bool put_item(struct buffer *to, const struct job_spec *spec, struct slic
     size_t options_at = to->size;
     struct slice options = job_options_untraced(spec->options);
     buffer_put(to, options.data, options.size);
-    if (space.size > 0) job_option_put(to, JOB_OPTION_SPACE, space);
+    if (space.size > 0) job_option_put(to, JOB_OPTION_NAMESPACE, space);
     bool has_trace = job_option_find(spec->options, JOB_OPTION_TRACE, &trace);
     if (has_trace) job_option_put(to, JOB_OPTION_TRACE, trace);
     if (to->failed) return true;
@@ -24,7 +24,8 @@ static bool put_item(struct buffer *to, const struct job_spec *spec, struct slic
     return has_trace || space.size > 0;
 }
 
-void command_put_spaces(struct buffer *to, struct slice enqueue, const struct key_spaces *spaces)
+void command_put_namespaces(struct buffer *to, struct slice enqueue,
+                            const struct key_namespaces *spaces)
 {
     struct command_enqueue jobs;
     struct job_spec spec;

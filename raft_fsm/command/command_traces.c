@@ -5,7 +5,7 @@
 #include "raft_fsm/command/layout.h"
 
 /* The latest version of commands of @type. */
-static uint8_t version_last(uint16_t type)
+static uint8_t latest_version(uint16_t type)
 {
     switch (type) {
     case COMMAND_SESSION_OPEN: return SESSION_OPEN_VERSION;
@@ -18,9 +18,9 @@ static uint8_t version_last(uint16_t type)
     }
 }
 
-enum kth_status command_check_later(const uint8_t *header, const char **why)
+enum kth_status command_check_version(const uint8_t *header, const char **why)
 {
-    if (header[HEADER_VERSION] > version_last(get_u16(header + HEADER_TYPE))) {
+    if (header[HEADER_VERSION] > latest_version(get_u16(header + HEADER_TYPE))) {
         *why = "version of the command is later than this node knows";
         return KTH_ERR_VERSION;
     }
@@ -31,7 +31,7 @@ enum kth_status command_check_later(const uint8_t *header, const char **why)
     return KTH_OK;
 }
 
-void command_note_later(struct command *command, uint16_t type)
+void command_set_version_flags(struct command *command, uint16_t type)
 {
     switch (type) {
     case COMMAND_BATCH_OPEN: /* one that has an owner says it itself */
@@ -45,12 +45,12 @@ void command_note_later(struct command *command, uint16_t type)
     }
 }
 
-void command_ask_traces(struct buffer *command)
+void command_request_traces(struct buffer *command)
 {
     uint16_t type = command_type_peek(buffer_slice(command));
     if (type == 0 || type == COMMAND_SESSION_OPEN) return;
     if (command_info(type)->kind == COMMAND_KIND_MAKES_JOBS) return;
-    command->data[HEADER_VERSION] = version_last(type);
+    command->data[HEADER_VERSION] = latest_version(type);
 }
 
 /* Writes the enqueue that begins at @at in @command, which is all behind it, without traces. */
@@ -90,7 +90,7 @@ bool command_drop_traces(struct buffer *command)
 {
     uint16_t type = command_type_peek(buffer_slice(command));
     if (type == COMMAND_BATCH_ADD) {
-        size_t jobs = COMMAND_HEADER_BYTES + INSIDER_BYTES;
+        size_t jobs = COMMAND_HEADER_BYTES + MEMBER_LEASE_BYTES;
         if (command->size < jobs + COMMAND_HEADER_BYTES) return false;
         if (command->data[jobs + HEADER_VERSION] != COMMAND_VERSION_TRACED) return false;
         if (!drop_from_jobs(command, jobs)) return false;

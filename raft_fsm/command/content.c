@@ -18,14 +18,14 @@
 static bool hash_unpacked(struct slice content, size_t packed, uint32_t raw, uint64_t *hash_out)
 {
     size_t before = content.size - packed;
-    uint8_t *bytes = memory_take(before + raw);
+    uint8_t *bytes = memory_alloc(before + raw);
     memcpy(bytes, content.data, before);
     put_u32(bytes + SPEC_ARGS_SIZE - KTH_ID_BYTES, raw);
     put_u32(bytes + SPEC_ARGS_RAW - KTH_ID_BYTES, 0);
-    bool is_sound = unpack(slice_of(content.data + before, packed), bytes + before, raw);
-    if (is_sound) *hash_out = XXH3_64bits(bytes, before + raw);
+    bool is_valid = unpack(slice_of(content.data + before, packed), bytes + before, raw);
+    if (is_valid) *hash_out = XXH3_64bits(bytes, before + raw);
     free(bytes);
-    return is_sound;
+    return is_valid;
 }
 
 uint64_t content_hash_at(struct slice content, uint64_t level)

@@ -17,7 +17,7 @@
 
 /* NAME_encode() and NAME_next() of a row that is its fields. @sound: what must hold of `it`, or the row is refused and
  * the reader failed. What is no field is zero, here and below. */
-#define ROW_CODEC(name, sound)                                   \
+#define ROW_CODEC(name, valid)                                   \
     void name##_encode(struct buffer *to, const struct name *it) \
     {                                                            \
         FIELDS_##name(PUT_FIELD);                                \
@@ -27,13 +27,13 @@
         struct name row, *it = &row;                             \
         memset(it, 0, sizeof(row));                              \
         FIELDS_##name(GET_FIELD);                                \
-        if (!(sound)) from->failed = true;                       \
+        if (!(valid)) from->failed = true;                       \
         if (!from->failed) *row_out = row;                       \
         return !from->failed;                                    \
     }
 
 /* NAME_encode() and NAME_decode() of a whole result that is its fields. */
-#define RESULT_CODEC(name, sound)                                             \
+#define RESULT_CODEC(name, valid)                                             \
     void name##_encode(struct buffer *to, const struct name *it)              \
     {                                                                         \
         FIELDS_##name(PUT_FIELD);                                             \
@@ -45,7 +45,7 @@
         memset(it, 0, sizeof(result));                                        \
         reader_init(from, body);                                              \
         FIELDS_##name(GET_FIELD);                                             \
-        if (!reader_done(from) || !(sound)) return KTH_ERR_FORMAT;            \
+        if (!reader_done(from) || !(valid)) return KTH_ERR_FORMAT;            \
         *result_out = result;                                                 \
         return KTH_OK;                                                        \
     }

@@ -106,7 +106,7 @@ static struct kth_bytes bytes_from(struct slice slice)
 }
 
 /* Counts are in range; then each error and event is. */
-static bool past_is_sound(const struct kth_job *job)
+static bool history_is_valid(const struct kth_job *job)
 {
     if (job->error_count > KTH_ERRORS_MAX || job->history_count > KTH_HISTORY_MAX) return false;
     for (uint32_t i = 0; i < job->error_count; i++) {
@@ -121,7 +121,7 @@ static bool past_is_sound(const struct kth_job *job)
 }
 
 /* What holds for each sound job, whoever made the struct. Sizes are in range after it. */
-static bool job_is_sound(const struct kth_job *job)
+static bool job_is_valid(const struct kth_job *job)
 {
     if (job->state < KTH_JOB_SCHEDULED || job->state > KTH_JOB_DISCARDED) return false;
     if (kth_id_is_zero(&job->id)) return false;
@@ -130,9 +130,9 @@ static bool job_is_sound(const struct kth_job *job)
     if (!text_is_printable_utf8(slice_from(job->worker))) return false;
     if (job->args.size > KTH_ARGS_MAX || job->args_raw > KTH_ARGS_MAX) return false;
     if (job->result.size > KTH_RESULT_MAX) return false;
-    if (job_options_fault(slice_from(job->options)) != NULL) return false;
+    if (job_options_error(slice_from(job->options)) != NULL) return false;
     if (job->percent > 100 || job->note.size > KTH_NOTE_MAX) return false;
-    return past_is_sound(job);
+    return history_is_valid(job);
 }
 
 size_t kth_job_encoded_size(const struct kth_job *job)
@@ -190,7 +190,7 @@ static void put_fixed(uint8_t *at, const struct kth_job *job)
 
 enum kth_status kth_job_encode(const struct kth_job *job, void *to, size_t size, size_t *size_out)
 {
-    if (!job_is_sound(job)) return KTH_ERR_INVALID;
+    if (!job_is_valid(job)) return KTH_ERR_INVALID;
     size_t size_needed = kth_job_encoded_size(job);
     if (size < size_needed) return KTH_ERR_TOO_LARGE;
 
@@ -295,7 +295,7 @@ enum kth_status kth_job_decode(const void *data, size_t size, struct kth_job *jo
     reader_init(&reader, slice_of(at, checked));
     (void)read_slice(&reader, RECORD_BYTES);
     get_fixed(at, &job);
-    if (!read_variable(&reader, at, &job) || !job_is_sound(&job)) return KTH_ERR_FORMAT;
+    if (!read_variable(&reader, at, &job) || !job_is_valid(&job)) return KTH_ERR_FORMAT;
     *job_out = job;
     return KTH_OK;
 }

@@ -16,7 +16,7 @@ _Static_assert(KTH_KEY_MAX == 255 && KTH_DELAY_MS_MAX == 315360000000, "texts");
 _Static_assert(KTH_TAGS_MAX == 16 && KTH_TAG_MAX == 64 && KTH_META_MAX == 4096, "texts");
 _Static_assert(KTH_TRACE_MAX == 640, "texts");
 
-static const char *tags_fault(struct slice tags)
+static const char *tags_error(struct slice tags)
 {
     struct reader reader;
     uint32_t count = 0;
@@ -32,7 +32,7 @@ static const char *tags_fault(struct slice tags)
     return count < 1 || count > KTH_TAGS_MAX ? "there must be 1 to 16 tags" : NULL;
 }
 
-static const char *unique_fault(struct slice value)
+static const char *unique_error(struct slice value)
 {
     if (value.size < UNIQUE_FIXED_BYTES) return "the unique key is cut";
     struct slice key = slice_of(value.data + UNIQUE_FIXED_BYTES, value.size - UNIQUE_FIXED_BYTES);
@@ -59,7 +59,7 @@ static bool is_id(struct slice value)
     return !kth_id_is_zero(&id);
 }
 
-static const char *after_fault(struct slice value)
+static const char *after_error(struct slice value)
 {
     if (value.size < 1 + KTH_ID_BYTES || (value.size - 1) % KTH_ID_BYTES != 0 ||
         (value.size - 1) / KTH_ID_BYTES > KTH_AFTER_MAX) {
@@ -73,19 +73,19 @@ static const char *after_fault(struct slice value)
     return value.data[0] > JOB_AFTER_WAIT ? "if one fails must be 0 cancel, 1 run or 2 wait" : NULL;
 }
 
-static const char *option_fault(uint8_t kind, struct slice value)
+static const char *option_error(uint8_t kind, struct slice value)
 {
     switch (kind) {
-    case JOB_OPTION_TAGS: return tags_fault(value);
+    case JOB_OPTION_TAGS: return tags_error(value);
     case JOB_OPTION_META:
         return value.size < 1 || value.size > KTH_META_MAX ? "meta must be 1 to 4096 bytes" : NULL;
-    case JOB_OPTION_UNIQUE: return unique_fault(value);
+    case JOB_OPTION_UNIQUE: return unique_error(value);
     case JOB_OPTION_BATCH:
         return is_id(value) ? NULL : "batch must be 16 bytes that are not all zero";
-    case JOB_OPTION_AFTER: return after_fault(value);
+    case JOB_OPTION_AFTER: return after_error(value);
     case JOB_OPTION_RERUN_OF:
         return is_id(value) ? NULL : "rerun_of must be 16 bytes that are not all zero";
-    case JOB_OPTION_SPACE:
+    case JOB_OPTION_NAMESPACE:
         return user_pattern_is_valid(value) ? NULL : "the space of the unique key is no pattern";
     case JOB_OPTION_TRACE:
         return value.size >= 1 && value.size <= KTH_TRACE_MAX && text_is_printable_utf8(value)
@@ -106,7 +106,7 @@ static bool option_next(struct reader *reader, uint8_t *kind_out, struct slice *
 }
 
 /* @kind_end: kinds from it on are not known here. */
-static const char *block_fault(struct slice options, unsigned kind_end)
+static const char *block_error(struct slice options, unsigned kind_end)
 {
     if (options.size > KTH_OPTIONS_MAX) return "the options of the job are larger than 8192 bytes";
     struct reader reader;
@@ -117,21 +117,21 @@ static const char *block_fault(struct slice options, unsigned kind_end)
     while (option_next(&reader, &kind, &value)) {
         if (kind <= before) return "the options of the job are not in the order of their kinds";
         if (kind >= kind_end) return WHY_UNKNOWN;
-        const char *fault = option_fault(kind, value);
+        const char *fault = option_error(kind, value);
         if (fault != NULL) return fault;
         before = kind;
     }
     return reader.failed ? "the options of the job are cut" : NULL;
 }
 
-const char *job_options_fault(struct slice options)
+const char *job_options_error(struct slice options)
 {
-    return block_fault(options, JOB_OPTION_TRACE + 1);
+    return block_error(options, JOB_OPTION_TRACE + 1);
 }
 
-const char *job_options_untraced_fault(struct slice options)
+const char *job_options_untraced_error(struct slice options)
 {
-    return block_fault(options, JOB_OPTION_SPACE);
+    return block_error(options, JOB_OPTION_NAMESPACE);
 }
 
 bool job_option_find(struct slice options, enum job_option kind, struct slice *value_out)
@@ -155,7 +155,7 @@ struct slice job_options_untraced(struct slice options)
     uint8_t kind = 0;
     size_t end = 0;
     reader_init(&reader, options);
-    while (option_next(&reader, &kind, &value) && kind < JOB_OPTION_SPACE) {
+    while (option_next(&reader, &kind, &value) && kind < JOB_OPTION_NAMESPACE) {
         end = reader.offset;
     }
     return slice_of(options.data, end);
@@ -178,7 +178,7 @@ bool job_unique_read(struct slice options, struct job_unique *unique_out)
     struct slice value;
     struct slice space = slice_of(NULL, 0);
     if (!job_option_find(options, JOB_OPTION_UNIQUE, &value)) return false;
-    (void)job_option_find(options, JOB_OPTION_SPACE, &space);
+    (void)job_option_find(options, JOB_OPTION_NAMESPACE, &space);
     *unique_out = (struct job_unique){
         .space = space,
         .key = slice_of(value.data + UNIQUE_FIXED_BYTES, value.size - UNIQUE_FIXED_BYTES),

@@ -26,35 +26,35 @@ enum job_option {
      * always the last, for programs of earlier releases get the block without them.
      * The space of its unique key: the pattern of the right by which it was enqueued. Set by the cluster; without it the
      * space is the common one. */
-    JOB_OPTION_SPACE = 254,
+    JOB_OPTION_NAMESPACE = 254,
     /* 1 to 640 bytes of printable UTF-8 that lead from the work to that one, never interpreted: a W3C traceparent. */
     JOB_OPTION_TRACE = 255,
 };
 
 struct job_unique {
     struct slice key;   /* 1 to 255 bytes of printable UTF-8; each space has each but once */
-    struct slice space; /* JOB_OPTION_SPACE, which job_unique_put() does not write */
+    struct slice space; /* JOB_OPTION_NAMESPACE, which job_unique_put() does not write */
     uint64_t span_ms;   /* 1 to KTH_DELAY_MS_MAX with KTH_UNIQUE_SPAN, else 0 */
     uint8_t until;      /* enum kth_unique_until */
     uint8_t replace;    /* 1: take the key from a holder that was never claimed; it is cancelled */
 };
 
 /* What is wrong with the block, in words that name option and limit; NULL: nothing. */
-const char *job_options_fault(struct slice options);
+const char *job_options_error(struct slice options);
 
 /* The same for what must have neither space nor trace. */
-const char *job_options_untraced_fault(struct slice options);
+const char *job_options_untraced_error(struct slice options);
 
-/* @options up to space and trace, if there are any. Requires: job_options_fault() said NULL. */
+/* @options up to space and trace, if there are any. Requires: job_options_error() said NULL. */
 struct slice job_options_untraced(struct slice options);
 
-/* The bytes of the option @kind. False: the job has none. Requires: job_options_fault() said NULL. */
+/* The bytes of the option @kind. False: the job has none. Requires: job_options_error() said NULL. */
 bool job_option_find(struct slice options, enum job_option kind, struct slice *value_out);
 
 /* True if the job has @tag. Requires as above. */
 bool job_option_has_tag(struct slice options, struct slice tag);
 
-/* The unique key that the job asks for. False: none. Requires: job_options_fault() said NULL. */
+/* The unique key that the job asks for. False: none. Requires: job_options_error() said NULL. */
 bool job_unique_read(struct slice options, struct job_unique *unique_out);
 static inline bool job_unique_find(struct slice options, struct job_unique *unique_out)
 {

@@ -7,7 +7,7 @@ _Static_assert(KTH_RATE_COUNT_MAX == 1000000 && KTH_RATE_PERIOD_MS_MAX == 864000
 _Static_assert(KTH_LEASE_MS_MIN == 1000 && KTH_LEASE_MS_MAX == 86400000, "texts");
 _Static_assert(KTH_DELAY_MS_MAX == 315360000000, "texts");
 
-static const char *rate_fault(const struct kth_queue_settings *settings)
+static const char *rate_error(const struct kth_queue_settings *settings)
 {
     if (settings->rate_count == 0 && settings->rate_period_ms == 0) return NULL;
     if (settings->rate_count < 1 || settings->rate_count > KTH_RATE_COUNT_MAX) {
@@ -39,10 +39,10 @@ bool queue_settings_are_default(const struct kth_queue_settings *settings)
     return true;
 }
 
-const char *queue_settings_fault(const struct kth_queue_settings *settings)
+const char *queue_settings_error(const struct kth_queue_settings *settings)
 {
     if (settings->paused > 1) return "paused must be 0 or 1";
-    const char *why = rate_fault(settings);
+    const char *why = rate_error(settings);
     if (why != NULL) return why;
     if (settings->lease_ms != 0 &&
         (settings->lease_ms < KTH_LEASE_MS_MIN || settings->lease_ms > KTH_LEASE_MS_MAX)) {

@@ -19,7 +19,7 @@ void event_ring_release(struct event_ring *ring)
 
 uint64_t event_hash(const struct event *event)
 {
-    return word_hash_later(word_hash(event, EVENT_WORDS), event, EVENT_WORDS * 8, sizeof(*event));
+    return word_hash_added(word_hash(event, EVENT_WORDS), event, EVENT_WORDS * 8, sizeof(*event));
 }
 
 uint64_t event_ring_put(struct event_ring *ring, const struct event *event, uint32_t *queue_out)

@@ -16,7 +16,7 @@ static uint32_t room_bytes(uint32_t room)
 
 static uint64_t event_hash(const struct job_event *event)
 {
-    return word_hash_later(word_hash(event, JOB_EVENT_WORDS), event, JOB_EVENT_WORDS * 8,
+    return word_hash_added(word_hash(event, JOB_EVENT_WORDS), event, JOB_EVENT_WORDS * 8,
                            sizeof(*event));
 }
 

@@ -22,7 +22,7 @@ struct job_event {
     uint8_t zero[5];
 };
 
-_Static_assert(BEHIND(struct job_event, zero) == JOB_EVENT_WORDS * 8,
+_Static_assert(OFFSET_AFTER(struct job_event, zero) == JOB_EVENT_WORDS * 8,
                "a new field goes to the end");
 
 struct job_history {          /* what job->history holds */

@@ -129,7 +129,7 @@ uint64_t job_hash(const struct job *job)
     if (job->history != NULL) hash = word_hash_mix(hash + job_history_hash(job));
     if (job->errors != NULL) hash = word_hash_mix(hash ^ blob_hash(job->errors));
     if (job->result != NULL) hash = word_hash_mix(hash - blob_hash(job->result));
-    return word_hash_later(hash, job, BEHIND(struct job, result), sizeof(*job));
+    return word_hash_added(hash, job, OFFSET_AFTER(struct job, result), sizeof(*job));
 }
 
 static bool lease_sound(const struct job *job)

@@ -39,7 +39,7 @@ uint32_t job_table_add(struct job_table *table, const struct kth_id *id)
     uint32_t slot = pages_take_slot(&table->records);
     struct job *job = pages_edit(&table->records, slot);
     job->id = *id;
-    chunks_reach(&table->side, slot);
+    chunks_ensure(&table->side, slot);
     *job_side_at(table, slot) = (struct job_side){.session_slot = SLOT_NONE};
     hash_index_insert(&table->by_id, key_hash_id(id), slot);
     return slot;

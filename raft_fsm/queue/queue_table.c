@@ -100,7 +100,7 @@ uint32_t queue_table_add(struct queue_table *table, struct slice name)
         slot = lowest->slot;
         timer_heap_remove(&table->free_slots, slot);
     } else {
-        chunks_reach(&table->side, slot);
+        chunks_ensure(&table->side, slot);
     }
     fill(table, slot, name);
     return slot;
@@ -110,7 +110,7 @@ void queue_table_add_at(struct queue_table *table, uint32_t slot, struct slice n
 {
     KTH_ASSERT(slot >= table->records.slot_count);
     queue_table_reach(table, slot);
-    chunks_reach(&table->side, slot);
+    chunks_ensure(&table->side, slot);
     fill(table, slot, name);
 }
 
@@ -118,7 +118,7 @@ void queue_table_reach(struct queue_table *table, uint32_t slot_count)
 {
     while (table->records.slot_count < slot_count) {
         uint32_t gap = table->records.slot_count;
-        chunks_reach(&table->side, gap);
+        chunks_ensure(&table->side, gap);
         side_clear(queue_side_at(table, gap));
         pages_skip_slot(&table->records);
         free_add(table, gap);
@@ -199,7 +199,7 @@ uint32_t queue_table_next(const struct queue_table *table, struct name_place *pl
 uint64_t queue_hash(const struct queue *queue, uint32_t slot)
 {
     uint64_t hash = word_hash_mix(word_hash(queue, QUEUE_WORDS) + slot);
-    hash = word_hash_later(hash, queue, QUEUE_WORDS * 8, offsetof(struct queue, pause));
+    hash = word_hash_added(hash, queue, QUEUE_WORDS * 8, offsetof(struct queue, pause));
     if (queue->pause != NULL) hash = word_hash_mix(hash ^ blob_hash(queue->pause));
-    return word_hash_later(hash, queue, BEHIND(struct queue, pause), sizeof(*queue));
+    return word_hash_added(hash, queue, OFFSET_AFTER(struct queue, pause), sizeof(*queue));
 }

@@ -73,7 +73,7 @@ struct queue_table {
 
 _Static_assert(sizeof(struct kth_queue_settings) == 80,
                "programs of users and the words of a queue have it in them: it stays as it is");
-_Static_assert(BEHIND(struct queue, name) == QUEUE_WORDS * 8, "a new field goes to the end");
+_Static_assert(OFFSET_AFTER(struct queue, name) == QUEUE_WORDS * 8, "a new field goes to the end");
 
 /* What a queue counts for in the size of the state. */
 #define QUEUE_COST 768u

@@ -55,7 +55,7 @@ uint32_t schedule_table_add(struct schedule_table *table, const struct schedule 
     uint32_t slot = pages_take_slot(&table->records);
     struct schedule *record = pages_edit(&table->records, slot);
     *record = *schedule;
-    chunks_reach(&table->side, slot);
+    chunks_ensure(&table->side, slot);
     name_order_insert(&table->names, slot, name_of, table);
     return slot;
 }
@@ -113,8 +113,8 @@ void schedule_note(struct schedule *schedule, const struct schedule_past *past)
 
 uint64_t schedule_hash(const struct schedule *schedule)
 {
-    return word_hash_later(XXH3_64bits(schedule, SCHEDULE_WORDS * 8), schedule,
-                           BEHIND(struct schedule, text), sizeof(*schedule));
+    return word_hash_added(XXH3_64bits(schedule, SCHEDULE_WORDS * 8), schedule,
+                           OFFSET_AFTER(struct schedule, text), sizeof(*schedule));
 }
 
 uint64_t schedule_text_hash(struct slice text)

@@ -37,7 +37,7 @@ uint32_t session_table_add(struct session_table *table, const struct session *se
     struct session *record = pages_edit(&table->records, slot);
     *record = *session;
 
-    chunks_reach(&table->side, slot);
+    chunks_ensure(&table->side, slot);
     struct session_side *side = session_side_at(table, slot);
     *side = (struct session_side){.job_count = 0};
     slot_list_init(&side->jobs);
@@ -58,7 +58,7 @@ void session_table_remove(struct session_table *table, uint32_t slot)
 
 uint64_t session_hash(const struct session *session)
 {
-    return word_hash_later(word_hash(session, SESSION_WORDS), session, SESSION_WORDS * 8,
+    return word_hash_added(word_hash(session, SESSION_WORDS), session, SESSION_WORDS * 8,
                            sizeof(*session));
 }
 

@@ -37,7 +37,8 @@ struct session {
     uint8_t later[6];
 };
 
-_Static_assert(BEHIND(struct session, host) == SESSION_WORDS * 8, "a new field goes to the end");
+_Static_assert(OFFSET_AFTER(struct session, host) == SESSION_WORDS * 8,
+               "a new field goes to the end");
 
 struct session_side {
     struct slot_list jobs; /* that it holds, by token */

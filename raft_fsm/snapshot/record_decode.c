@@ -74,7 +74,7 @@ enum kth_status queue_decode(struct slice fields, uint64_t level, struct queue *
     struct slice name = read_slice(&reader, reader_left(&reader));
     if (!text_is_queue_name(name) || slot >= QUEUE_SLOTS_MAX) return KTH_ERR_CORRUPT;
     if (!lapse_sound(&queue)) return KTH_ERR_CORRUPT;
-    if (queue_settings_fault(&queue.settings) != NULL) return KTH_ERR_CORRUPT;
+    if (queue_settings_error(&queue.settings) != NULL) return KTH_ERR_CORRUPT;
     if (!rate_is_valid(&queue.rate, &queue.settings)) return KTH_ERR_CORRUPT;
     *queue_out = queue;
     *slot_out = slot;
@@ -135,7 +135,7 @@ static bool payload_sound(const struct job *job, struct slice payload)
     if (!job_payload_read(payload, &parts)) return false;
     if (parts.args.size > KTH_ARGS_MAX || parts.args_raw > KTH_ARGS_MAX) return false;
     if (job_payload_hash(payload) != job->payload_hash) return false;
-    if (job_options_fault(parts.options) != NULL) return false;
+    if (job_options_error(parts.options) != NULL) return false;
     struct job_after after;
     if ((job->flags & JOB_FLAG_WAITS) != 0 &&
         (!job_after_find(parts.options, &after) ||

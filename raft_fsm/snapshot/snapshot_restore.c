@@ -87,7 +87,7 @@ static enum kth_status take_room(struct fsm *fsm, struct slice fields)
     if (fields.size != RECORD_ROOM_BYTES || fsm->queues.records.used > 0) return KTH_ERR_FORMAT;
     if (fsm->core.room_bytes != 0) return KTH_ERR_CORRUPT;
     uint64_t room_bytes = get_u64(fields.data);
-    if (room_bytes < KTH_STATE_MAX_MIN || !fsm_has(fsm, FEATURE_ROOM)) return KTH_ERR_CORRUPT;
+    if (room_bytes < KTH_STATE_MAX_MIN || !fsm_has(fsm, FEATURE_STATE_MAX)) return KTH_ERR_CORRUPT;
     fsm->core.room_bytes = room_bytes;
     return KTH_OK;
 }
@@ -147,7 +147,7 @@ static enum kth_status take_steered(struct fsm_restore *restore, struct slice fi
     session->wish = fields.data[1];
     bool sound = session->renewed <= 1 && session->wish <= SESSION_WISH_STOP &&
                  session->renewed + session->wish > 0 &&
-                 fsm_has(restore->fsm, FEATURE_STEERED_SESSIONS);
+                 fsm_has(restore->fsm, FEATURE_SESSION_CONTROL);
     return sound ? KTH_OK : KTH_ERR_CORRUPT;
 }
 
@@ -160,8 +160,8 @@ static enum kth_status add_sessions(struct fsm_restore *restore)
     if (count != restore->head.sums.sessions) return KTH_ERR_CORRUPT;
     restore->sessions_added = true;
 
-    struct ordered *items = memory_take(((size_t)count + 1) * sizeof(*items));
-    struct ordered *spare = memory_take(((size_t)count + 1) * sizeof(*spare));
+    struct ordered *items = memory_alloc(((size_t)count + 1) * sizeof(*items));
+    struct ordered *spare = memory_alloc(((size_t)count + 1) * sizeof(*spare));
     for (uint32_t i = 0; i < count; i++) {
         items[i] = (struct ordered){.key = restore->sessions[i].number, .slot = i};
     }
@@ -412,8 +412,8 @@ static enum kth_status index_jobs(struct fsm *fsm, const struct ordered *sorted)
 static enum kth_status index_batches(struct fsm *fsm)
 {
     uint32_t count = fsm->batches.records.used;
-    struct ordered *items = memory_take(((size_t)count + 1) * sizeof(*items));
-    struct ordered *spare = memory_take(((size_t)count + 1) * sizeof(*spare));
+    struct ordered *items = memory_alloc(((size_t)count + 1) * sizeof(*items));
+    struct ordered *spare = memory_alloc(((size_t)count + 1) * sizeof(*spare));
     for (uint32_t slot = 0; slot < count; slot++) {
         items[slot] = (struct ordered){.key = batch_at(&fsm->batches, slot)->number, .slot = slot};
     }
@@ -476,8 +476,8 @@ static enum kth_status finish(struct fsm_restore *restore)
     status = index_batches(fsm);
     if (status != KTH_OK) return status;
 
-    struct ordered *items = memory_take(((size_t)count + 1) * sizeof(*items));
-    struct ordered *spare = memory_take(((size_t)count + 1) * sizeof(*spare));
+    struct ordered *items = memory_alloc(((size_t)count + 1) * sizeof(*items));
+    struct ordered *spare = memory_alloc(((size_t)count + 1) * sizeof(*spare));
     const struct ordered *sorted = NULL;
     status = sort_jobs(fsm, key_seq, items, spare, &sorted);
     if (status == KTH_OK) status = index_relations(fsm, sorted);

@@ -18,7 +18,7 @@ struct kth_id generated_ids_free(const struct fsm *fsm, const struct kth_id *id)
 
 bool generated_ids_is_kept(const struct fsm *fsm, const struct kth_id *id)
 {
-    if (!hashed_id_is(id)) return false;
+    if (!hashed_id_is_v8(id)) return false;
     uint32_t slot = batch_table_find_job(&fsm->batches, id);
     return slot != SLOT_NONE && batch_reserves(batch_at(&fsm->batches, slot));
 }

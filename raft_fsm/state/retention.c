@@ -83,7 +83,7 @@ uint64_t retention_eviction_due(const struct fsm *fsm)
     if (since == UINT64_MAX || !is_crowded(fsm, false)) return UINT64_MAX;
     if (fsm_has(fsm, FEATURE_SHORT_RETENTION)) {
         uint64_t least =
-            retention_memory_is_low(fsm) ? KTH_COMPLETED_MS_LEAST : KTH_COMPLETED_MS_MIN;
+            retention_memory_is_low(fsm) ? KTH_COMPLETED_MS_LOW_MEMORY : KTH_COMPLETED_MS_MIN;
         if (stays > least) stays = least;
     }
     return since + stays;

@@ -115,7 +115,7 @@ uint64_t fsm_state_digest(const struct fsm *fsm)
         fsm->events.records.used,
     };
     uint64_t core = XXH3_64bits(&fsm->core, CORE_WORDS * 8);
-    return word_hash_later(XXH3_64bits_withSeed(sums, sizeof(sums), core), &fsm->core,
+    return word_hash_added(XXH3_64bits_withSeed(sums, sizeof(sums), core), &fsm->core,
                            CORE_WORDS * 8, sizeof(fsm->core));
 }
 

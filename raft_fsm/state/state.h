@@ -42,7 +42,8 @@ struct fsm_core {
     uint64_t room_bytes; /* see fsm_state_max(); 0: none was agreed on, as at level 1 */
 };
 
-_Static_assert(BEHIND(struct fsm_core, level) == CORE_WORDS * 8, "a new field goes to the end");
+_Static_assert(OFFSET_AFTER(struct fsm_core, level) == CORE_WORDS * 8,
+               "a new field goes to the end");
 
 struct fsm {
     struct fsm_options options;

@@ -32,7 +32,7 @@ static uint32_t find_common(const struct fsm *fsm, const struct job_unique *want
     uint32_t slot = find(fsm, wanted->key, slice_of(NULL, 0), unique_out);
     if (slot == SLOT_NONE) return slot;
     struct slice queue = queue_name(&fsm->queues, job_at(&fsm->jobs, slot)->queue);
-    return text_fits(wanted->space, queue) ? slot : SLOT_NONE;
+    return text_matches_pattern(wanted->space, queue) ? slot : SLOT_NONE;
 }
 
 /* SLOT_NONE in place of a job whose time span is over. */

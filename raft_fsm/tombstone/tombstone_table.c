@@ -50,7 +50,7 @@ void tombstone_table_drop(struct tombstone_table *table)
 
 uint64_t tombstone_hash(const struct tombstone *tombstone)
 {
-    return word_hash_later(word_hash(tombstone, TOMBSTONE_WORDS), tombstone, TOMBSTONE_WORDS * 8,
+    return word_hash_added(word_hash(tombstone, TOMBSTONE_WORDS), tombstone, TOMBSTONE_WORDS * 8,
                            sizeof(*tombstone));
 }
 

@@ -22,7 +22,7 @@ struct tombstone {
     uint8_t zero[6];
 };
 
-_Static_assert(BEHIND(struct tombstone, zero) == TOMBSTONE_WORDS * 8,
+_Static_assert(OFFSET_AFTER(struct tombstone, zero) == TOMBSTONE_WORDS * 8,
                "a new field goes to the end");
 
 /* What each counts for in the size of the state: the record, and its part of the index. */

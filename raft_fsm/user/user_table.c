@@ -136,7 +136,7 @@ void user_drop_token(struct user *user, uint32_t token)
 
 uint64_t user_hash(const struct user *user)
 {
-    return word_hash_later(XXH3_64bits(user, USER_WORDS * 8), user, USER_WORDS * 8, sizeof(*user));
+    return word_hash_added(XXH3_64bits(user, USER_WORDS * 8), user, USER_WORDS * 8, sizeof(*user));
 }
 
 static bool is_zero(const void *bytes, size_t size)
@@ -154,7 +154,7 @@ const char *user_invalid_reason(const struct user *user)
         return "a user has no sound name";
     }
     if (user->rights_size > sizeof(user->rights) ||
-        user_rights_fault(user_rights(user), user->right_count) != NULL) {
+        user_rights_error(user_rights(user), user->right_count) != NULL) {
         return "the rights of a user are unsound";
     }
     if (user->token_count > KTH_TOKENS_MAX) return "a user has too many tokens";

@@ -35,7 +35,7 @@ struct user {
     uint8_t rights[KTH_RIGHTS_MAX * USER_RIGHT_SIZE]; /* see user_right_next() */
 };
 
-_Static_assert(BEHIND(struct user, rights) == USER_WORDS * 8, "a new field goes to the end");
+_Static_assert(OFFSET_AFTER(struct user, rights) == USER_WORDS * 8, "a new field goes to the end");
 
 struct user_table {
     struct pages records; /* struct user */

@@ -80,7 +80,7 @@ static bool matches(struct dead_scan *scan, const struct job *job)
     if (filter->error.size == 0) return true;
     struct slice text = job_errors_last(job).reason;
     spend(scan, (uint64_t)text.size * filter->error.size / SEARCH_UNIT);
-    return slice_holds(text, filter->error);
+    return slice_contains(text, filter->error);
 }
 
 uint32_t dead_scan_next(struct dead_scan *scan)

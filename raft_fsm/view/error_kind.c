@@ -43,7 +43,7 @@ static struct slice behind_calls(struct slice reason)
     bool is_call = false;
     struct slice found = reason;
     while (next_line(&rest, &line)) {
-        bool begins = slice_holds(line, slice_text(calls));
+        bool begins = slice_contains(line, slice_text(calls));
         bool is_error = is_call && !begins && line.size > 0 && !is_blank(line.data[0]);
         if (is_error) found = slice_of(line.data, reason.size - (size_t)(line.data - reason.data));
         is_call = begins || (is_call && !is_error);
@@ -104,7 +104,7 @@ size_t error_kind(struct slice reason, uint8_t to[KTH_ERROR_KIND_MAX])
         bool begins = at >= looked && (at == 0 || !is_word(line.data[at - 1]));
         size_t folded = begins ? hex_string(line, at, &looked) : 0;
         if (folded == 0) folded = digits(line, at);
-        size_t whole = text_sequence(slice_of(line.data + at, line.size - at));
+        size_t whole = text_utf8_char_size(slice_of(line.data + at, line.size - at));
         size_t used = folded > 0 || whole == 0 ? 1 : whole;
         if (size + used > KTH_ERROR_KIND_MAX) break;
         memcpy(to + size, folded > 0 ? (const uint8_t *)"#" : line.data + at, used);

@@ -124,12 +124,13 @@ static bool holds(struct job_scan *scan, struct slice bytes, struct slice part)
     uint32_t cost = (uint32_t)bytes.size; /* at most KTH_ARGS_MAX */
     scan->bytes_left = cost < scan->bytes_left ? scan->bytes_left - cost : 0;
     fsm_step(scan->fsm, cost / BYTES_A_STEP);
-    return scan->query->folds ? text_holds(bytes, part) : slice_holds(bytes, part);
+    return scan->query->broad_match ? text_contains_nocase(bytes, part)
+                                    : slice_contains(bytes, part);
 }
 
 static uint8_t *room(struct job_scan *scan)
 {
-    if (scan->unpacked == NULL) scan->unpacked = memory_take(KTH_ARGS_MAX);
+    if (scan->unpacked == NULL) scan->unpacked = memory_alloc(KTH_ARGS_MAX);
     return scan->unpacked;
 }
 
@@ -156,7 +157,7 @@ static bool id_holds(const struct kth_id *id, struct slice part)
     for (size_t i = 0; i < sizeof(text); i++) {
         text[i] = (uint8_t) "0123456789abcdef"[id->bytes[i / 2] >> (i % 2 == 0 ? 4 : 0) & 15];
     }
-    return part.size >= KTH_FIND_ID_MIN && text_holds(slice_of(text, sizeof(text)), part);
+    return part.size >= KTH_FIND_ID_MIN && text_contains_nocase(slice_of(text, sizeof(text)), part);
 }
 
 static bool is_named(struct job_scan *scan, const struct job *job, struct slice part)
@@ -170,7 +171,7 @@ static bool text_is_there(struct job_scan *scan, const struct job *job, struct s
 {
     struct job_payload payload = job_payload(job);
     struct slice meta = {NULL, 0};
-    if (scan->query->folds && is_named(scan, job, part)) return true;
+    if (scan->query->broad_match && is_named(scan, job, part)) return true;
     if (holds(scan, job_errors_last(job).reason, part)) return true;
     if (job_option_find(payload.options, JOB_OPTION_META, &meta) && json_holds(scan, meta, part)) {
         return true;

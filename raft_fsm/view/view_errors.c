@@ -79,7 +79,7 @@ void view_errors(const struct fsm *fsm, const struct query_search *query,
         job_scan_refuse(QUERY_ERRORS, status, out);
         return;
     }
-    struct groups *groups = memory_take_zeroed(1, sizeof(*groups));
+    struct groups *groups = memory_alloc_zeroed(1, sizeof(*groups));
     for (uint32_t slot; (slot = job_scan_next(&scan)) != SLOT_NONE;) {
         const struct job *job = job_at(&fsm->jobs, slot);
         if (job->error_count > 0 && !add(groups, job)) break;

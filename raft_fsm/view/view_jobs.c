@@ -63,7 +63,7 @@ void view_find(const struct fsm *fsm, const struct query_find *query,
     struct job_scan scan;
     struct query_search search = query->search;
     uint32_t found = 0;
-    search.folds = true;
+    search.broad_match = true;
     enum kth_status status = job_scan_begin(&scan, fsm, &search);
     if (status != KTH_OK) {
         job_scan_refuse(QUERY_FIND, status, out);

@@ -19,7 +19,7 @@ bool user_find(struct slice body, struct slice name, struct user_row *row_out)
     struct reader reader;
     struct user_row row;
     reader_init(&reader, body);
-    if (read_u16(&reader) == 0 || !users_result_next(&reader, &row)) return false;
+    if (read_u16(&reader) == 0 || !user_row_next(&reader, &row)) return false;
     if (!slice_equal(row.name, name)) return false;
     *row_out = row;
     return true;

@@ -85,7 +85,7 @@ static bool send_call(struct calls *calls, struct call *call, uint64_t now_ms)
         .deadline_ms = left < UINT32_MAX ? (uint32_t)left : UINT32_MAX,
         .payload = buffer_slice(&call->command),
     };
-    if (call->from != NULL && (calls->names_each || command_is_told(call->type))) {
+    if (call->from != NULL && (calls->names_each || command_is_audited(call->type))) {
         protocol_speak_for(&calls->dial.protocol, call->from);
     }
     if (!protocol_request(&calls->dial.protocol, &frame)) {

@@ -6,7 +6,7 @@
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/text.h"
 
-#define IN_MAX (FRAME_HEADER_BYTES + FRAME_ANSWER_BYTES_MAX + PROTOCOL_READ_BYTES)
+#define IN_MAX (FRAME_HEADER_BYTES + FRAME_RESULT_BYTES_MAX + PROTOCOL_READ_BYTES)
 
 /* " /\r\n\r\n\r\n" as bytes. Nodes do not look at a hello's request id; to a port for HTTP the hello is a wrong request that
  * ends here, so that it answers at once, and not when it gives up waiting for the rest. */
@@ -267,7 +267,7 @@ bool protocol_next(struct protocol *protocol, struct protocol_event *event_out)
             rest = slice_of(protocol->in.data + protocol->in_used,
                             protocol->in.size - protocol->in_used);
         }
-        size_t payload_max = protocol->welcomed ? FRAME_ANSWER_BYTES_MAX : FRAME_HELLO_BYTES_MAX;
+        size_t payload_max = protocol->welcomed ? FRAME_RESULT_BYTES_MAX : FRAME_HELLO_BYTES_MAX;
         size_t size = frame_peek_size(rest, payload_max);
         if (size == SIZE_MAX) {
             return set_broken(protocol, event_out,

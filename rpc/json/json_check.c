@@ -44,7 +44,7 @@ static bool string_take(struct check *check)
         } else if (c < 0x80u) {
             check->at++;
         } else {
-            size_t size = text_sequence(slice_of(check->at, (size_t)(end - check->at)));
+            size_t size = text_utf8_char_size(slice_of(check->at, (size_t)(end - check->at)));
             if (size == 0) return wrong(check, "bytes that are no UTF-8");
             check->at += size;
         }

@@ -74,7 +74,7 @@ static const char *escape_of(struct slice text, bool plain, char room[8], size_t
 {
     static const char letters[] = "btn?fr";
     uint8_t c = text.data[0];
-    *size_out = text_sequence(text);
+    *size_out = text_utf8_char_size(text);
     if (*size_out == 0) {
         *size_out = 1;
         return "\xEF\xBF\xBD"; /* U+FFFD */

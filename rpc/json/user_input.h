@@ -57,7 +57,7 @@ static inline struct slice user_input_plain(struct slice text)
         }
         struct slice inside = slice_of(text.data + open, text.size - open - close);
         /* 'a', 'b' is a list. */
-        return slice_holds(inside, slice_text(quotes[i][1])) ? text : user_input_bare(inside);
+        return slice_contains(inside, slice_text(quotes[i][1])) ? text : user_input_bare(inside);
     }
     return text;
 }

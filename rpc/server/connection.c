@@ -480,7 +480,7 @@ static const struct stream_events events = {
 
 static size_t queue_bytes_max(const struct server_options *options)
 {
-    return (size_t)options->write_queue_max * OVERRUN_FACTOR + FRAME_ANSWER_BYTES_MAX;
+    return (size_t)options->write_queue_max * OVERRUN_FACTOR + FRAME_RESULT_BYTES_MAX;
 }
 
 /* Everything but its stream. */

@@ -303,7 +303,7 @@ static size_t take_frames(struct forward_link *link, struct slice bytes)
     while (link->state != LINK_CLOSING && used < bytes.size) {
         struct slice rest = slice_of(bytes.data + used, bytes.size - used);
         struct frame frame;
-        size_t size = frame_peek_size(rest, FRAME_ANSWER_BYTES_MAX);
+        size_t size = frame_peek_size(rest, FRAME_RESULT_BYTES_MAX);
         if (size == 0 || (size != SIZE_MAX && rest.size < size)) break;
         if (size == SIZE_MAX || frame_decode(slice_of(rest.data, size), &frame) != KTH_OK) {
             forward_link_close(link, "a frame is damaged or too large");
@@ -481,7 +481,7 @@ struct forward_link *forward_link_open(struct forward *forward, uint64_t leader_
     link->state = LINK_RESOLVING;
     size_t out_max =
         (size_t)server_of(link)->options.write_queue_max + 2u * FRAME_REQUEST_BYTES_MAX;
-    buffer_init(&link->in, FRAME_HEADER_BYTES + FRAME_ANSWER_BYTES_MAX + STREAM_READ_BYTES);
+    buffer_init(&link->in, FRAME_HEADER_BYTES + FRAME_RESULT_BYTES_MAX + STREAM_READ_BYTES);
     buffer_init(&link->out, out_max);
     id_table_init(&link->sent);
     ring_init(&link->link);

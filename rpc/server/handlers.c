@@ -31,7 +31,7 @@ static void answer_stale(struct connection *connection, const struct frame *fram
     struct service_ask ask = {connection->caller, query, true};
     struct buffer result;
     struct error err;
-    buffer_init(&result, FRAME_ANSWER_BYTES_MAX);
+    buffer_init(&result, FRAME_RESULT_BYTES_MAX);
     enum kth_status status = service->ops->query_stale(service, &ask, &result, &err);
     if (status != KTH_OK) {
         connection_send_error(connection, FRAME_ERROR, frame->request_id, status, err.text);
@@ -144,7 +144,7 @@ static void refuse_as_new(struct request *request, struct slice command)
         text, sizeof(text),
         "%s needs feature level %u of the cluster: once all nodes run a release that has "
         "it, switch it on with kathikon cluster upgrade",
-        command_info(request->type)->name, command_since(command));
+        command_info(request->type)->name, command_min_level(command));
     request_fail(request, KTH_ERR_VERSION, text);
 }
 

@@ -33,7 +33,7 @@ size_t frame_payload_max(uint16_t type)
     case FRAME_HELLO: return FRAME_HELLO_BYTES_MAX;
     case FRAME_WELCOME: return FRAME_HELLO_BYTES_MAX;
     case FRAME_REQUEST: return FRAME_REQUEST_BYTES_MAX;
-    case FRAME_RESULT: return FRAME_ANSWER_BYTES_MAX;
+    case FRAME_RESULT: return FRAME_RESULT_BYTES_MAX;
     case FRAME_ERROR: return FRAME_ERROR_BYTES_MAX;
     case FRAME_GOODBYE: return FRAME_ERROR_BYTES_MAX;
     case FRAME_PING: return FRAME_PING_BYTES_MAX;

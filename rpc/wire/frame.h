@@ -22,7 +22,7 @@
 #define FRAME_HEADER_BYTES      24u
 #define FRAME_HELLO_BYTES_MAX   1024u /* payload of a hello: all that a stranger may send */
 #define FRAME_REQUEST_BYTES_MAX KTH_COMMAND_BYTES_MAX
-#define FRAME_ANSWER_BYTES_MAX  KTH_RESULT_BYTES_MAX
+#define FRAME_RESULT_BYTES_MAX  KTH_RESULT_BYTES_MAX
 #define FRAME_ERROR_BYTES_MAX   1024u /* of an error or a goodbye */
 #define FRAME_PING_BYTES_MAX    64u
 

@@ -182,11 +182,11 @@ static void check_names(const struct authorization *a, const struct command *com
     case COMMAND_ENQUEUE: check_new_jobs(a, command->bytes, &nobody); break;
     case COMMAND_SCHEDULE_SET: check_new_jobs(a, command->schedule_set.job, &nobody); break;
     case COMMAND_BATCH_ADD:
-        check_new_jobs(a, command->batch_add.jobs, &command->batch_add.insider.member);
+        check_new_jobs(a, command->batch_add.jobs, &command->batch_add.member_lease.member);
         break;
     case COMMAND_BATCH_OPEN: /* an existing batch with its id is at most a conflict */
-        check_join(a, &open->outer, &open->insider.member);
-        if (open->job.size > 0) check_new_jobs(a, open->job, &open->insider.member);
+        check_join(a, &open->outer, &open->member_lease.member);
+        if (open->job.size > 0) check_new_jobs(a, open->job, &open->member_lease.member);
         break;
     default: check_object(a, command); break;
     }
@@ -216,7 +216,7 @@ static void carry_out(struct run *run, const struct authorization *a)
     buffer_clear(&run->answer);
     if (command_is_query(command.type)) {
         fsm_query(run->fsm, a->bytes, &a->caller->visible, &run->answer);
-    } else if (command_since(a->bytes) <= fsm_level(run->fsm)) {
+    } else if (command_min_level(a->bytes) <= fsm_level(run->fsm)) {
         check_names(a, &command);
         apply(run, a->bytes);
         if (command.type == COMMAND_CHANGE && (command.change.mask & CHANGE_QUEUE) != 0) {

@@ -73,7 +73,7 @@ static void put_options(struct requests *r, const struct kth_id *batch, struct b
     id = some_id(r);
     switch (choose(r, 3)) {
     case 0: job_option_put(to, JOB_OPTION_RERUN_OF, slice_of(id.bytes, KTH_ID_BYTES)); break;
-    case 1: job_option_put(to, JOB_OPTION_SPACE, slice_text("shop.*")); break;
+    case 1: job_option_put(to, JOB_OPTION_NAMESPACE, slice_text("shop.*")); break;
     default: job_option_put(to, JOB_OPTION_TRACE, slice_text("00-trace")); break;
     }
 }
@@ -109,9 +109,9 @@ static void some_later_job(struct requests *r, const struct request_queue *queue
 
 static struct batch_member_lease some_insider(struct requests *r)
 {
-    struct batch_member_lease insider = {.member = some_id(r)};
-    insider.token = some_number(r);
-    return insider;
+    struct batch_member_lease member_lease = {.member = some_id(r)};
+    member_lease.token = some_number(r);
+    return member_lease;
 }
 
 static void put_enqueue(struct requests *r, uint16_t type, struct buffer *to)
@@ -125,8 +125,8 @@ static void put_enqueue(struct requests *r, uint16_t type, struct buffer *to)
     if (type == COMMAND_ENQUEUE) {
         command_encode_enqueue(to, specs, count);
     } else {
-        const struct batch_member_lease insider = some_insider(r);
-        command_encode_batch_add(to, &insider, specs, count);
+        const struct batch_member_lease member_lease = some_insider(r);
+        command_encode_batch_add(to, &member_lease, specs, count);
     }
     for (uint16_t i = 0; i < count; i++) {
         buffer_release(&options[i]);
@@ -140,7 +140,7 @@ static void put_batch_open(struct requests *r, struct buffer *to)
     size_t shape = choose(r, 256);
     buffer_init(&job, KTH_COMMAND_BYTES_MAX);
     if ((shape & 0x01) != 0) open.outer = some_id(r);
-    if ((shape & 0x06) == 0x06) open.insider = some_insider(r);
+    if ((shape & 0x06) == 0x06) open.member_lease = some_insider(r);
     if ((shape & 0x08) != 0) {
         const struct request_queue *queue = some_queue(r);
         some_later_job(r, queue, &open.outer, &job);
@@ -235,7 +235,7 @@ LISTED_BODY_TABLE(X)
         (void)r;                                                         \
         (void)to;                                                        \
     }
-OWN_BODY_TABLE(X)
+CUSTOM_BODY_TABLE(X)
 #undef X
 
 static const struct kind {

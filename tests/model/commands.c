@@ -205,7 +205,7 @@ static void add_asker(struct commands *commands, struct job_spec *spec)
     const char *trace = percent(commands, 50) ? "00-a" : "00-b";
     buffer_init(&option, KTH_OPTIONS_MAX);
     if (both != 1) {
-        job_option_put(&option, JOB_OPTION_SPACE, slice_text(spaces[below(commands, 3)]));
+        job_option_put(&option, JOB_OPTION_NAMESPACE, slice_text(spaces[below(commands, 3)]));
     }
     if (both != 0) job_option_put(&option, JOB_OPTION_TRACE, slice_text(trace));
     spec->options = joined(spec->options, buffer_slice(&option));
@@ -282,7 +282,7 @@ static void put_claim(struct commands *commands, const struct model *model, stru
     struct buffer command;
     buffer_init(&command, KTH_COMMAND_BYTES_MAX);
     command_encode_claim(&command, &claim);
-    if (percent(commands, 30)) command_ask_traces(&command);
+    if (percent(commands, 30)) command_request_traces(&command);
     buffer_put(to, command.data, command.size);
     buffer_release(&command);
 }

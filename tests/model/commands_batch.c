@@ -38,17 +38,17 @@ static struct kth_id some_batch(struct commands *commands, const struct model *m
 static struct batch_member_lease some_insider(struct commands *commands, const struct model *model,
                                               struct kth_id *batch)
 {
-    struct batch_member_lease insider = {.token = 0};
+    struct batch_member_lease member_lease = {.token = 0};
     for (unsigned i = 0; i < model->job_count; i++) {
         const struct model_job *job = model->jobs[i];
         if (job->gone || job->view.state != KTH_JOB_EXECUTING) continue;
         if (job->batch == NULL && !percent(commands, 5)) continue;
         if (job->batch != NULL && !percent(commands, 5)) *batch = job->batch->row.id;
-        insider.member = job->view.id;
-        insider.token = job->view.token - (percent(commands, 5) ? 1 : 0);
+        member_lease.member = job->view.id;
+        member_lease.token = job->view.token - (percent(commands, 5) ? 1 : 0);
         if (percent(commands, 30)) break;
     }
-    return insider;
+    return member_lease;
 }
 
 /* Valid until it was called eight more times, which is as many as one enqueue has. */
@@ -101,7 +101,7 @@ static void put_open(struct commands *commands, const struct model *model, struc
     };
     if (percent(commands, 35)) {
         open.outer = some_batch(commands, model);
-        if (percent(commands, 50)) open.insider = some_insider(commands, model, &open.outer);
+        if (percent(commands, 50)) open.member_lease = some_insider(commands, model, &open.outer);
         if (!percent(commands, 2)) spec.options = options_of(&open.outer);
     }
     if (percent(commands, 75)) schedule_job_encode(&job, &spec);
@@ -123,9 +123,9 @@ void commands_put_add(struct commands *commands, const struct model *model,
 {
     struct job_spec member = *spec;
     struct kth_id batch = some_batch(commands, model);
-    struct batch_member_lease insider = some_insider(commands, model, &batch);
+    struct batch_member_lease member_lease = some_insider(commands, model, &batch);
     member.options = options_of(&batch);
-    command_encode_batch_add(to, &insider, &member, 1);
+    command_encode_batch_add(to, &member_lease, &member, 1);
 }
 
 void commands_put_batch(struct commands *commands, const struct model *model, struct buffer *to)

@@ -125,7 +125,7 @@ bool compare_before(const struct fsm *fsm, const struct model *model)
     /* Each seventh, another one each time; and whatever a batch has made. */
     for (unsigned i = 0; i < model->job_count && same; i++) {
         const struct model_job *job = model->jobs[i];
-        bool wanted = (i + model->event_count) % 7 == 0 || hashed_id_is(&job->view.id);
+        bool wanted = (i + model->event_count) % 7 == 0 || hashed_id_is_v8(&job->view.id);
         if (job->gone || !wanted) continue;
         expected.kind = BEFORE_NOTHING;
         expected.gone = expected.count = 0;

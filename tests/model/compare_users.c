@@ -50,7 +50,7 @@ bool compare_users(const struct fsm *fsm, const struct model *model)
     reader_init(&body, header.body);
     const struct model_user *user = next_user(model, slice_of(NULL, 0));
     for (uint16_t left = read_u16(&body); left > 0 && same; left--) {
-        same = users_result_next(&body, &row);
+        same = user_row_next(&body, &row);
         bool is_next = user != NULL && slice_equal(user->name, row.name);
         if (!is_next && slice_equal(row.name, slice_text(USER_ANONYMOUS))) continue; /* not set */
         same = same && is_next && same_user(fsm, model, user, &row);

@@ -102,7 +102,7 @@ enum kth_status model_enqueue(struct model *model, const struct job_spec *spec,
 /* What a job has without its space and its trace, which are the last of its options. */
 static struct slice untraced(struct slice options)
 {
-    static const enum job_option kinds[] = {JOB_OPTION_SPACE, JOB_OPTION_TRACE};
+    static const enum job_option kinds[] = {JOB_OPTION_NAMESPACE, JOB_OPTION_TRACE};
     size_t size = options.size;
     for (size_t i = 0; i < 2; i++) {
         struct slice value;
@@ -164,7 +164,7 @@ static void apply_batch_add(struct model *model, const struct command_batch_add 
         result_encode_status(results, COMMAND_BATCH_ADD, KTH_ERR_VERSION, NULL);
         return;
     }
-    apply_enqueue(model, COMMAND_BATCH_ADD, jobs, model_batch_inside(model, &add->insider),
+    apply_enqueue(model, COMMAND_BATCH_ADD, jobs, model_batch_inside(model, &add->member_lease),
                   results);
 }
 

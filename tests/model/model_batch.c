@@ -177,11 +177,11 @@ static void member_ended(struct model *model, struct model_batch *batch, const s
 /* --- jobs --- */
 
 const struct model_batch *model_batch_inside(const struct model *model,
-                                             const struct batch_member_lease *insider)
+                                             const struct batch_member_lease *member_lease)
 {
-    const struct model_job *member = model_job_find(model, &insider->member);
+    const struct model_job *member = model_job_find(model, &member_lease->member);
     if (member == NULL || member->view.state != KTH_JOB_EXECUTING) return NULL;
-    if (member->view.token != insider->token || insider->token == 0) return NULL;
+    if (member->view.token != member_lease->token || member_lease->token == 0) return NULL;
     return member->batch;
 }
 
@@ -290,7 +290,7 @@ static void apply_open(struct model *model, const struct command_batch_open *ope
     } else if (open->job.size > 0 && !model_has_room(model)) {
         status = KTH_ERR_LIMIT;
     } else if (!kth_id_is_zero(&open->outer)) {
-        status = admits(model, &open->outer, model_batch_inside(model, &open->insider));
+        status = admits(model, &open->outer, model_batch_inside(model, &open->member_lease));
         if (outer != NULL && status == KTH_OK && outer->depth == KTH_BATCH_DEPTH_MAX) {
             status = KTH_ERR_LIMIT;
         }

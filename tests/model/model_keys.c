@@ -25,7 +25,7 @@ static struct model_job *holder_in(const struct model *model, struct slice key, 
         struct model_job *job = model->jobs[i];
         if (!job_unique_find(model_slice(job->view.options), &unique)) continue;
         if (!slice_equal(unique.key, key) || !slice_equal(unique.space, space)) continue;
-        if (near != NULL && !text_fits(*near, model_slice(job->view.queue))) continue;
+        if (near != NULL && !text_matches_pattern(*near, model_slice(job->view.queue))) continue;
         if (holds_key(model, job, &unique)) return job;
     }
     return NULL;

@@ -170,7 +170,7 @@ enum kth_status model_batch_admits(const struct model *model, struct slice optio
 
 /* The batch of the member that @insider works on; NULL: none. */
 const struct model_batch *model_batch_inside(const struct model *model,
-                                             const struct batch_member_lease *insider);
+                                             const struct batch_member_lease *member_lease);
 
 /* A new job joins its batch; a job moved, which may be its end there, or its return. */
 void model_batch_join(struct model *model, struct model_job *job);

@@ -133,7 +133,7 @@ static bool ask_user(struct world *world, const char *name, struct buffer *answe
     struct reader body;
     reader_init(&body, header.body);
     for (uint16_t left = read_u16(&body); left > 0; left--) {
-        if (!users_result_next(&body, row_out)) blame("the row of a user is damaged");
+        if (!user_row_next(&body, row_out)) blame("the row of a user is damaged");
         if (slice_equal(row_out->name, slice_text(name))) return true;
     }
     return false;

@@ -144,21 +144,21 @@ static void put_enqueue(struct world *world, struct words *words)
     (void)take_member(world, words, &options);
     take_after(world, words, &options);
     const char *space = words_take(words, "space");
-    if (space != NULL) job_option_put(&options, JOB_OPTION_SPACE, slice_text(space));
+    if (space != NULL) job_option_put(&options, JOB_OPTION_NAMESPACE, slice_text(space));
     const char *trace = words_take(words, "trace");
     if (trace != NULL) job_option_put(&options, JOB_OPTION_TRACE, slice_text(trace));
     spec.traced = trace != NULL || space != NULL;
-    struct batch_member_lease insider = take_insider(world, words);
+    struct batch_member_lease member_lease = take_insider(world, words);
     spec.options = buffer_slice(&options);
     uint16_t count = 0;
     do {
         specs[count] = spec;
         specs[count++].id = world_name(world, words_next(words, "the job"))->id;
     } while (words->count > 0);
-    if (kth_id_is_zero(&insider.member)) {
+    if (kth_id_is_zero(&member_lease.member)) {
         command_encode_enqueue(&world->commands, specs, count);
     } else {
-        command_encode_batch_add(&world->commands, &insider, specs, count);
+        command_encode_batch_add(&world->commands, &member_lease, specs, count);
     }
     buffer_release(&options);
 }

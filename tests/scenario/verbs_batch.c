@@ -45,7 +45,7 @@ void put_batch(struct world *world, struct words *words)
     const char *queue = words_take(words, "queue");
     const char *if_failed = words_take(words, "if_failed");
     const char *owner = words_take(words, "owner");
-    struct command_batch_open open = {.insider = take_insider(world, words)};
+    struct command_batch_open open = {.member_lease = take_insider(world, words)};
     buffer_init(&options, KTH_OPTIONS_MAX);
     const struct named *outer = take_member(world, words, &options);
     if (outer != NULL) open.outer = outer->id;

@@ -165,8 +165,8 @@ static void progress(struct actor *actor)
 static void add_to_batch(struct actor *actor, uint32_t batch)
 {
     struct book *book = &actor->sim->book;
-    struct batch_member_lease insider = {.member = actor->jobs[0].id,
-                                         .token = actor->jobs[0].token};
+    struct batch_member_lease member_lease = {.member = actor->jobs[0].id,
+                                              .token = actor->jobs[0].token};
     struct book_job *job = book_job_new(book);
     struct job_spec spec;
     if (job == NULL) {
@@ -177,7 +177,7 @@ static void add_to_batch(struct actor *actor, uint32_t batch)
     job->batch = batch;
     book_job_options(book, job);
     book_spec(job, &spec);
-    command_encode_batch_add(actor_command(actor), &insider, &spec, 1);
+    command_encode_batch_add(actor_command(actor), &member_lease, &spec, 1);
     actor_ask(actor, COMMAND_BATCH_ADD, 0);
 }
 

@@ -62,7 +62,7 @@ static void send_all(int fd, struct slice bytes)
 static void send_frame(int fd, const struct frame *frame)
 {
     struct buffer out;
-    buffer_init(&out, FRAME_HEADER_BYTES + FRAME_ANSWER_BYTES_MAX);
+    buffer_init(&out, FRAME_HEADER_BYTES + FRAME_RESULT_BYTES_MAX);
     frame_encode(&out, frame);
     if (!out.failed) send_all(fd, buffer_slice(&out));
     buffer_release(&out);
@@ -176,7 +176,7 @@ static void on_request(struct fake_server *server, struct fake_connection *conne
                        const struct frame *frame)
 {
     struct fake_reply reply = {.action = FAKE_SILENCE};
-    buffer_init(&reply.result, FRAME_ANSWER_BYTES_MAX);
+    buffer_init(&reply.result, FRAME_RESULT_BYTES_MAX);
     (void)pthread_mutex_lock(&server->lock);
     uint32_t number = server->request_count;
     const struct fake_request *request = keep(server, connection->number, frame);

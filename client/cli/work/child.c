@@ -302,7 +302,7 @@ const char *child_reason(const struct child *child, char reason[CHILD_REASON_MAX
     }
     while (words.size > 0) {
         uint8_t first = words.data[0];
-        size_t size = text_sequence(words);
+        size_t size = text_utf8_char_size(words);
         bool control = (first < ' ' && first != '\n' && first != '\t') || first == 0x7f;
         if (size == 0 || control) {
             *at++ = '?';

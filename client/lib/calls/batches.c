@@ -67,7 +67,7 @@ static enum kth_status open_batch(struct kth_client *client, struct kth_new_batc
             .need = batch->need,
             .when = batch->when,
             .outer = batch->outer,
-            .insider = {batch->member, batch->member_token},
+            .member_lease = {batch->member, batch->member_token},
             .note = slice_text(batch->note == NULL ? "" : batch->note),
             .job = buffer_slice(&job),
         };

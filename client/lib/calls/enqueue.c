@@ -225,8 +225,8 @@ static bool encode_items(const struct bulk_call *many, const size_t *indexes, si
     if (good && kth_id_is_zero(&first->member)) {
         command_encode_enqueue(to, specs, (uint16_t)count);
     } else if (good) {
-        struct batch_member_lease insider = {first->member, first->member_token};
-        command_encode_batch_add(to, &insider, specs, (uint16_t)count);
+        struct batch_member_lease member_lease = {first->member, first->member_token};
+        command_encode_batch_add(to, &member_lease, specs, (uint16_t)count);
     }
     buffer_release(&memory);
     free(specs);

@@ -72,7 +72,7 @@ void kth_job_free(struct kth_job *job)
 static struct slice options_of(const struct kth_job *job)
 {
     struct slice options = slice_of(job->options.data, job->options.size);
-    return job_options_fault(options) == NULL ? options : slice_of(NULL, 0);
+    return job_options_error(options) == NULL ? options : slice_of(NULL, 0);
 }
 
 bool kth_job_batch(const struct kth_job *job, struct kth_id *batch_out)

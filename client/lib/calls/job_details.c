@@ -30,7 +30,7 @@ static void ask(struct wholes *wholes, size_t index, const struct kth_id *id)
     call_reset(call);
     buffer_clear(&call->command);
     command_encode_query_job(&call->command, &(struct query_job){.id = *id});
-    command_ask_traces(&call->command);
+    command_request_traces(&call->command);
     call->stale = wholes->client->stale;
     call->deadline_ms = client_deadline_ms(wholes->client, 0);
     submit(wholes, call);

@@ -15,7 +15,7 @@ void lags_find(struct kth_client *client, const struct kth_member_list *list, ui
         reader_init(&reader, call.body);
         uint16_t left = read_u16(&reader);
         for (; left > 0 && vitals_row_next(&reader, &row); left--) {
-            vitals_lead(&leader, &row);
+            vitals_pick_leader(&leader, &row);
         }
     }
     for (size_t i = 0; i < list->count; i++) {

@@ -49,7 +49,7 @@ static size_t show_rights(const struct user_row *row, char *to)
 static size_t more_for_rights(struct reader *reader)
 {
     struct user_row row;
-    if (!users_result_next(reader, &row)) return 0;
+    if (!user_row_next(reader, &row)) return 0;
     return sizeof USER_RIGHTS_NONE + row.right_count * (size_t)USER_VERBS_TEXT_SIZE;
 }
 
@@ -57,8 +57,8 @@ static bool take_user(struct reader *reader, void *to, char **texts)
 {
     struct kth_user *user = to;
     struct user_row row;
-    if (!users_result_next(reader, &row) || !text_is_printable_utf8(row.name) ||
-        user_rights_fault(row.rights, row.right_count) != NULL) {
+    if (!user_row_next(reader, &row) || !text_is_printable_utf8(row.name) ||
+        user_rights_error(row.rights, row.right_count) != NULL) {
         return false;
     }
     *user = (struct kth_user){.token_count = row.token_count};

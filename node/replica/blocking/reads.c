@@ -136,7 +136,7 @@ static bool hold(struct replica *r, struct proposal *proposal, enum kth_status *
     if (due->due_ms == 0) due->due_ms = r->now.mono_ms + command_wait_ms(&query);
     if (r->now.mono_ms >= due->due_ms) return false;
     if (!fsm_query_waits(r->fsm, &query, proposal->visible, &cursor)) return false;
-    if (type == QUERY_EVENTS) query_events_move(proposal->own.copy, cursor);
+    if (type == QUERY_EVENTS) query_events_set_cursor(proposal->own.copy, cursor);
     if (type == QUERY_EVENTS &&
         cursor < fsm_event_last(r->fsm)) { /* that was enough for one look */
         stand_in_line(r, proposal);
@@ -156,7 +156,7 @@ static bool let_go(struct replica *r, struct proposal *proposal, uint64_t seq)
     if (proposal == NULL) return false;
     proposal->own.state = 0;
     if (type_of(proposal) == QUERY_EVENTS) {
-        query_events_move(proposal->own.copy, seq > 0 ? seq - 1 : fsm_event_last(r->fsm));
+        query_events_set_cursor(proposal->own.copy, seq > 0 ? seq - 1 : fsm_event_last(r->fsm));
     }
     stand_in_line(r, proposal);
     return true;

@@ -81,7 +81,7 @@ static struct watched *get(struct watchers *watchers, const struct watch *watch)
     uint32_t slot = watchers->free_first;
     if (slot == SLOT_NONE) {
         slot = watchers->watched_count++;
-        chunks_reach(&watchers->watched, slot);
+        chunks_ensure(&watchers->watched, slot);
         watched = watched_at(watchers, slot);
     } else {
         watched = watched_at(watchers, slot);

@@ -107,7 +107,7 @@ void state_max_look(struct replica *r)
 {
     bool is_leader = replica_is_leader(r);
     if (is_leader) note_short(r);
-    if (!feature_at(fsm_level(r->fsm), FEATURE_ROOM)) return;
+    if (!feature_at(fsm_level(r->fsm), FEATURE_STATE_MAX)) return;
     if (is_leader) {
         propose(r);
     } else {

@@ -7,7 +7,7 @@
 
 struct blob *blob_new(const struct cow *cow, uint32_t size)
 {
-    struct blob *blob = memory_take(sizeof(*blob) + size);
+    struct blob *blob = memory_alloc(sizeof(*blob) + size);
     blob->epoch = cow->epoch;
     blob->size = size;
     return blob;

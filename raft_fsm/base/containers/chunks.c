@@ -27,7 +27,7 @@ void chunks_grow(struct chunks *chunks, uint32_t index)
         chunks->chunk_capacity = capacity;
     }
     while (chunks->chunk_count < wanted) {
-        chunks->chunk[chunks->chunk_count] = memory_take_zeroed(CHUNK_ITEMS, chunks->item_bytes);
+        chunks->chunk[chunks->chunk_count] = memory_alloc_zeroed(CHUNK_ITEMS, chunks->item_bytes);
         chunks->chunk_count++;
     }
 }

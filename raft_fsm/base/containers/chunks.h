@@ -26,7 +26,7 @@ void chunks_release(struct chunks *chunks);
 /* Makes sure that the item @index is there. */
 void chunks_grow(struct chunks *chunks, uint32_t index);
 
-static inline void chunks_reach(struct chunks *chunks, uint32_t index)
+static inline void chunks_ensure(struct chunks *chunks, uint32_t index)
 {
     if ((index >> CHUNK_SHIFT) >= chunks->chunk_count) chunks_grow(chunks, index);
 }

@@ -57,19 +57,19 @@ void cow_free(struct cow *cow, uint32_t epoch, void *memory)
     }
     struct cow_garbage *piece = cow->held;
     if (piece == NULL || piece->count == GARBAGE_ITEMS) {
-        piece = memory_take(sizeof(*piece));
+        piece = memory_alloc(sizeof(*piece));
         piece->next = cow->held;
         piece->count = 0;
         cow->held = piece;
     }
     piece->item[piece->count++] = memory;
-    cow->handed++;
+    cow->deferred_count++;
 }
 
 void cow_drain(struct cow *cow, uint32_t count)
 {
-    uint64_t left = count + 2 * cow->handed;
-    cow->handed = 0;
+    uint64_t left = count + 2 * cow->deferred_count;
+    cow->deferred_count = 0;
     while (cow->waiting != NULL && left > 0) {
         struct cow_garbage *piece = cow->waiting;
         while (piece->count > 0 && left > 0) {

@@ -17,7 +17,7 @@ struct cow {
     bool frozen;                 /* a snapshot is open */
     struct cow_garbage *held;    /* read by the open snapshot */
     struct cow_garbage *waiting; /* read by nobody any more; freed a few at a time */
-    uint64_t handed;             /* pieces that came since the last of these times */
+    uint64_t deferred_count;     /* pieces that came since the last of these times */
 };
 
 void cow_init(struct cow *cow);

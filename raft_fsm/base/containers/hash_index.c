@@ -50,14 +50,14 @@ static void now_set(struct hash_index *index, struct hash_table table)
 {
     uint64_t size = (uint64_t)table.mask + 1;
     index->now = table;
-    index->least = size > SIZE_MIN ? (uint32_t)(size / 8) : 0;
-    index->most = (uint32_t)(size * 7 / 10);
+    index->shrink_below = size > SIZE_MIN ? (uint32_t)(size / 8) : 0;
+    index->nearly_full = (uint32_t)(size * 7 / 10);
 }
 
 static struct hash_table table_new(uint32_t size)
 {
     return (struct hash_table){
-        .entry = memory_take_zeroed(size, sizeof(uint64_t)),
+        .entry = memory_alloc_zeroed(size, sizeof(uint64_t)),
         .mask = size - 1,
     };
 }
@@ -112,7 +112,7 @@ static void replace_now(struct hash_index *index, struct hash_table table)
 
 static void grow_if_needed(struct hash_index *index)
 {
-    if (index->count < index->most) return;
+    if (index->count < index->nearly_full) return;
     if (index->now.entry == NULL) {
         now_set(index, table_new(SIZE_MIN));
         return;
@@ -129,7 +129,7 @@ static void grow_if_needed(struct hash_index *index)
 
 static void shrink_if_needed(struct hash_index *index)
 {
-    if (index->count >= index->least || index->old.entry != NULL) return;
+    if (index->count >= index->shrink_below || index->old.entry != NULL) return;
     free(index->next.entry);
     replace_now(index, table_new((index->now.mask + 1) / 2));
 }

@@ -21,8 +21,8 @@ struct hash_index {
     struct hash_table next; /* entry is NULL until `now` is nearly full: twice as large */
     uint32_t old_next;      /* the first of them that was not looked at */
     uint32_t count;
-    uint32_t least; /* `now` shrinks with fewer entries, and is nearly full with `most` */
-    uint32_t most;
+    uint32_t shrink_below; /* `now` shrinks with fewer entries, and is nearly full with `most` */
+    uint32_t nearly_full;
 };
 
 struct hash_probe {

@@ -42,7 +42,7 @@ static struct name_block *block_insert(struct name_order *order, uint32_t at)
     }
     memmove(&order->block[at + 1], &order->block[at],
             (order->block_count - at) * sizeof(order->block[0]));
-    order->block[at] = memory_take(sizeof(struct name_block));
+    order->block[at] = memory_alloc(sizeof(struct name_block));
     order->block[at]->count = 0;
     order->block_count++;
     return order->block[at];

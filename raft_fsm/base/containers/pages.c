@@ -39,7 +39,7 @@ static size_t page_bytes(const struct pages *pages)
 static void page_fill(struct pages *pages, uint32_t at)
 {
     struct page *page = &pages->page[at];
-    page->data = memory_take_zeroed(1, page_bytes(pages));
+    page->data = memory_alloc_zeroed(1, page_bytes(pages));
     page->epoch = pages->cow->epoch;
     page->used = 0;
 }
@@ -113,7 +113,7 @@ void pages_drop_slot(struct pages *pages, uint32_t slot)
 void pages_free_slot(struct pages *pages, uint32_t slot)
 {
     pages_drop_slot(pages, slot);
-    chunks_reach(&pages->free_slots, pages->free_count);
+    chunks_ensure(&pages->free_slots, pages->free_count);
     memcpy(chunks_at(&pages->free_slots, pages->free_count), &slot, sizeof(slot));
     pages->free_count++;
 }
@@ -128,7 +128,7 @@ const void *pages_peek(const struct pages *pages, uint32_t slot)
 void pages_unshare(struct pages *pages, uint32_t at)
 {
     struct page *page = &pages->page[at];
-    uint8_t *copy = memory_take(page_bytes(pages));
+    uint8_t *copy = memory_alloc(page_bytes(pages));
     memcpy(copy, page->data, page_bytes(pages));
     page->data = copy; /* the old one is the snapshot's alone now */
     page->epoch = pages->cow->epoch;

@@ -49,7 +49,7 @@ static void ring_grow(struct record_queue *queue)
     struct record_queue wider = *queue;
     wider.page_capacity = queue->page_capacity == 0 ? 16 : queue->page_capacity * 2;
     KTH_ASSERT(wider.page_capacity <= (PLACE_MASK >> PAGE_SHIFT));
-    wider.page = memory_take(wider.page_capacity * sizeof(wider.page[0]));
+    wider.page = memory_alloc(wider.page_capacity * sizeof(wider.page[0]));
     for (uint32_t i = 0; i < page_count(queue); i++) {
         uint32_t place = queue->first + i * PAGE_RECORDS;
         *page_of(&wider, place) = *page_of(queue, place);
@@ -66,7 +66,7 @@ uint32_t record_queue_add(struct record_queue *queue, const void *record)
     if (at == 0) {
         if (page_count(queue) == queue->page_capacity) ring_grow(queue);
         size_t bytes = sizeof(struct record_page) + (size_t)queue->record_bytes * PAGE_RECORDS;
-        struct record_page *page = memory_take(bytes);
+        struct record_page *page = memory_alloc(bytes);
         page->epoch = queue->cow->epoch;
         *page_of(queue, place) = page;
     }

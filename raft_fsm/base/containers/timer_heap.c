@@ -77,7 +77,7 @@ static void settle(struct timer_heap *heap, uint32_t place, const struct timer *
 void timer_heap_add(struct timer_heap *heap, const struct timer *timer)
 {
     KTH_ASSERT(*place_of(heap, timer->slot) == 0);
-    chunks_reach(&heap->timers, heap->count);
+    chunks_ensure(&heap->timers, heap->count);
     heap->count++;
     sift_up(heap, heap->count - 1, timer);
 }
@@ -137,7 +137,7 @@ uint64_t timer_heap_due(const struct timer_heap *heap)
     return heap->count == 0 ? UINT64_MAX : timer_at(heap, 0)->due;
 }
 
-bool timer_heap_holds(const struct timer_heap *heap, const struct timer *timer)
+bool timer_heap_contains(const struct timer_heap *heap, const struct timer *timer)
 {
     uint32_t place = *place_of(heap, timer->slot);
     if (place == 0 || place > heap->count) return false;

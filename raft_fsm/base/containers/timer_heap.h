@@ -49,6 +49,6 @@ uint32_t timer_heap_collect(const struct timer_heap *heap, uint64_t due, uint32_
                             uint32_t count_max);
 
 /* True if the heap holds @timer at the place that the array says, and its parent is not later. */
-bool timer_heap_holds(const struct timer_heap *heap, const struct timer *timer);
+bool timer_heap_contains(const struct timer_heap *heap, const struct timer *timer);
 
 #endif

@@ -28,17 +28,17 @@ static enum kth_status job_check(struct slice job, const struct kth_id *outer, c
 {
     struct job_spec spec;
     struct kth_id batch = {{0}};
-    enum kth_status status = later_job_check(job, why);
+    enum kth_status status = job_template_check(job, why);
     if (status != KTH_OK) return status;
     schedule_job_decode(job, &spec);
     (void)job_batch_find(spec.options, &batch);
     struct job_unique unique;
     if (job_unique_find(spec.options, &unique)) {
-        return refuse("the completion job cannot have a unique key: nothing may be in its way",
+        return reject("the completion job cannot have a unique key: nothing may be in its way",
                       why);
     }
     if (kth_id_equal(&batch, outer)) return KTH_OK;
-    return refuse("the completion job must be a member of the outer batch, and of no other", why);
+    return reject("the completion job must be a member of the outer batch, and of no other", why);
 }
 
 enum kth_status batch_job_check(struct slice job, const struct kth_id *outer, const char **why)
@@ -48,13 +48,13 @@ enum kth_status batch_job_check(struct slice job, const struct kth_id *outer, co
 
 enum kth_status validate_batch_open(const struct command_batch_open *open, const char **why)
 {
-    if (kth_id_is_zero(&open->id)) return refuse(WHY_ID, why);
-    if (kth_id_equal(&open->id, &open->outer)) return refuse("a batch cannot be in itself", why);
+    if (kth_id_is_zero(&open->id)) return reject(WHY_ID, why);
+    if (kth_id_equal(&open->id, &open->outer)) return reject("a batch cannot be in itself", why);
     if (open->note.size > KTH_BATCH_NOTE_MAX || !text_is_printable_utf8(open->note)) {
-        return refuse("description must be at most 255 bytes of printable UTF-8", why);
+        return reject("description must be at most 255 bytes of printable UTF-8", why);
     }
     if (open->when > BATCH_WHEN_FAILED) {
-        return refuse("when is unknown; it must be ended, succeeded or failed", why);
+        return reject("when is unknown; it must be ended, succeeded or failed", why);
     }
     return batch_job_check(open->job, &open->outer, why);
 }
@@ -70,9 +70,9 @@ enum kth_status decode_batch_open_owned(struct slice body, struct command *out, 
     enum kth_status status =
         decode_batch_open(read_slice(&reader, reader_left(&reader)), &plain, why);
     if (status != KTH_OK) return status;
-    if (!user_pattern_is_valid(owner)) return refuse("the owner of the batch is no pattern", why);
+    if (!user_pattern_is_valid(owner)) return reject("the owner of the batch is no pattern", why);
     if (plain.batch_open.job.size > 0) {
-        return refuse("a batch that makes a job is owned by the queue of that", why);
+        return reject("a batch that makes a job is owned by the queue of that", why);
     }
     out->batch_open = plain.batch_open;
     out->batch_open.owner = owner;
@@ -86,12 +86,12 @@ enum kth_status decode_batch_add(struct slice bytes, struct command *out, const 
     reader_init(&body, bytes);
     struct command_batch_add add;
     struct command_enqueue jobs;
-    get_field_id(&body, &add.insider.member);
-    add.insider.token = read_u64(&body);
+    get_field_id(&body, &add.member_lease.member);
+    add.member_lease.token = read_u64(&body);
     add.jobs = read_slice(&body, reader_left(&body));
     if (!reader_done(&body)) return malformed(why);
-    if (kth_id_is_zero(&add.insider.member)) {
-        return refuse("member is zero; it must be the id of a job that is worked on", why);
+    if (kth_id_is_zero(&add.member_lease.member)) {
+        return reject("member is zero; it must be the id of a job that is worked on", why);
     }
     enum kth_status status = command_decode_enqueue(add.jobs, &jobs, why);
     if (status != KTH_OK) return status;
@@ -101,35 +101,35 @@ enum kth_status decode_batch_add(struct slice bytes, struct command *out, const 
 
 enum kth_status validate_batch_id(const struct command_batch_id *batch, const char **why)
 {
-    return kth_id_is_zero(&batch->id) ? refuse(WHY_ID, why) : KTH_OK;
+    return kth_id_is_zero(&batch->id) ? reject(WHY_ID, why) : KTH_OK;
 }
 
 enum kth_status validate_batch_members(const struct batch_members *members, const char **why)
 {
-    if (kth_id_is_zero(&members->id)) return refuse(WHY_ID, why);
+    if (kth_id_is_zero(&members->id)) return reject(WHY_ID, why);
     if (members->limit < 1 || members->limit > KTH_PAGE_MAX) {
-        return refuse("limit is out of range; it must be 1 to 1000", why);
+        return reject("limit is out of range; it must be 1 to 1000", why);
     }
     return KTH_OK;
 }
 
 enum kth_status validate_query_batch(const struct query_batch *query, const char **why)
 {
-    if (kth_id_is_zero(&query->id)) return refuse(WHY_ID, why);
+    if (kth_id_is_zero(&query->id)) return reject(WHY_ID, why);
     if (query->wait_ms > KTH_WAIT_MS_MAX) {
-        return refuse("wait_ms is out of range; it must be at most 600000", why);
+        return reject("wait_ms is out of range; it must be at most 600000", why);
     }
     return KTH_OK;
 }
 
 /* --- encode --- */
 
-void command_encode_batch_add(struct buffer *to, const struct batch_member_lease *insider,
+void command_encode_batch_add(struct buffer *to, const struct batch_member_lease *member_lease,
                               const struct job_spec *specs, uint16_t count)
 {
     size_t at = command_begin(to, COMMAND_BATCH_ADD);
-    put_field_id(to, &insider->member);
-    buffer_put_u64(to, insider->token);
+    put_field_id(to, &member_lease->member);
+    buffer_put_u64(to, member_lease->token);
     command_encode_enqueue(to, specs, count);
     command_end(to, at);
 }

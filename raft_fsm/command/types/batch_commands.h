@@ -41,7 +41,7 @@ enum batch_when {
 struct command_batch_open {
     struct kth_id id;
     struct kth_id outer; /* a batch that it is a member of; zero: none */
-    struct batch_member_lease insider;
+    struct batch_member_lease member_lease;
     uint32_t need;     /* members that must be completed for it to succeed; 0: all */
     uint8_t when;      /* enum batch_when: whether an end of that kind makes the job */
     struct slice note; /* at most KTH_BATCH_NOTE_MAX bytes of printable UTF-8, for people */
@@ -54,8 +54,8 @@ struct command_batch_open {
      * enqueue to queues of this pattern. Empty: to whoever knows its id. Set by the cluster. */
     struct slice owner;
 };
-#define FIELDS_command_batch_open(F)                                                     \
-    F(id, id), F(id, outer), F(id, insider.member), F(u64, insider.token), F(u32, need), \
+#define FIELDS_command_batch_open(F)                                                               \
+    F(id, id), F(id, outer), F(id, member_lease.member), F(u64, member_lease.token), F(u32, need), \
         F(u8, when), F(slice16, note), F(slice32, job)
 
 /* COMMAND_BATCH_CLOSE: no more members from outside. COMMAND_BATCH_DELETE: only one that has ended. */
@@ -67,7 +67,7 @@ struct command_batch_id {
 /* COMMAND_BATCH_ADD: an enqueue by an insider; answered like one. Body: {insider, ENQUEUE command}. What
  * tells the same job from another is what stands in the enqueue: a later attempt may send it again. */
 struct command_batch_add {
-    struct batch_member_lease insider;
+    struct batch_member_lease member_lease;
     struct slice jobs; /* command_decode_enqueue() can read it */
 };
 
@@ -116,7 +116,7 @@ struct kth_id batch_job_id(const struct kth_id *batch);
  * nothing, or there is no job. */
 enum kth_status batch_job_check(struct slice job, const struct kth_id *outer, const char **why);
 
-void command_encode_batch_add(struct buffer *to, const struct batch_member_lease *insider,
+void command_encode_batch_add(struct buffer *to, const struct batch_member_lease *member_lease,
                               const struct job_spec *specs, uint16_t count);
 /* The same with open->patient, whatever that says. */
 void command_encode_batch_open_patient(struct buffer *to, const struct command_batch_open *open);

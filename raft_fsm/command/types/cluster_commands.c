@@ -13,7 +13,7 @@ static bool is_printable(struct slice text)
     return true;
 }
 
-static const char *fault_of(const struct query_change *query)
+static const char *change_error(const struct query_change *query)
 {
     bool of_node = (query->action >= CLUSTER_ADD && query->action <= CLUSTER_REPLACE) ||
                    query->action >= CLUSTER_STANDBY;
@@ -33,8 +33,8 @@ static const char *fault_of(const struct query_change *query)
 
 enum kth_status validate_query_change(const struct query_change *query, const char **why)
 {
-    const char *fault = fault_of(query);
-    if (fault != NULL) return refuse(fault, why);
+    const char *fault = change_error(query);
+    if (fault != NULL) return reject(fault, why);
     return KTH_OK;
 }
 

@@ -4,7 +4,7 @@ _Static_assert(KTH_PAGE_MAX == 1000 && KTH_DEAD_MAX == 1000, "texts");
 _Static_assert(KTH_DEAD_TEXT_MAX == 255, "texts");
 
 /* What is wrong with a filter, in words; NULL: nothing. Names that cannot be match nothing. */
-static const char *filter_fault(const struct dead_filter *filter)
+static const char *filter_error(const struct dead_filter *filter)
 {
     if (filter->error.size > KTH_DEAD_TEXT_MAX) return "error to look for is over 255 bytes";
     if (filter->queue.size > KTH_QUEUE_NAME_MAX) return "queue to look for is over 128 bytes";
@@ -15,23 +15,23 @@ static const char *filter_fault(const struct dead_filter *filter)
 enum kth_status validate_query_dead(const struct query_dead *query, const char **why)
 {
     if (query->limit < 1 || query->limit > KTH_PAGE_MAX) {
-        return refuse("limit is out of range; it must be 1 to 1000", why);
+        return reject("limit is out of range; it must be 1 to 1000", why);
     }
-    const char *fault = filter_fault(&query->filter);
-    if (fault != NULL) return refuse(fault, why);
+    const char *fault = filter_error(&query->filter);
+    if (fault != NULL) return reject(fault, why);
     return KTH_OK;
 }
 
 enum kth_status validate_dead(const struct command_dead *dead, const char **why)
 {
     if (dead->action != DEAD_RETRY && dead->action != DEAD_DELETE) {
-        return refuse("action is unknown; it must be 1 retry or 2 delete", why);
+        return reject("action is unknown; it must be 1 retry or 2 delete", why);
     }
-    if (dead->keep_attempts > 1) return refuse("keep_attempts must be 0 or 1", why);
+    if (dead->keep_attempts > 1) return reject("keep_attempts must be 0 or 1", why);
     if (dead->limit < 1 || dead->limit > KTH_DEAD_MAX) {
-        return refuse("limit is out of range; it must be 1 to 1000", why);
+        return reject("limit is out of range; it must be 1 to 1000", why);
     }
-    const char *fault = filter_fault(&dead->filter);
-    if (fault != NULL) return refuse(fault, why);
+    const char *fault = filter_error(&dead->filter);
+    if (fault != NULL) return reject(fault, why);
     return KTH_OK;
 }

@@ -40,7 +40,7 @@ struct query_events {
         F(bytes, queue)
 
 /* Moves the cursor of an encoded QUERY_EVENTS: what lies before it was looked at. */
-void query_events_move(uint8_t *query, uint64_t cursor);
+void query_events_set_cursor(uint8_t *query, uint64_t cursor);
 
 /* The result of QUERY_EVENTS: this, then u16 count and that many events. QUERY_WAIT: as QUERY_JOB. */
 struct events_result {

@@ -5,8 +5,8 @@ _Static_assert(KTH_WORKER_NAME_MAX == 255, "texts");
 
 enum kth_status validate_history(const struct query_history *query, const char **why)
 {
-    if (query->span_ms == 0) return refuse("span_ms is 0; it must be at least 1", why);
-    if (query->name.size > KTH_WORKER_NAME_MAX) return refuse("name is over 255 bytes", why);
+    if (query->span_ms == 0) return reject("span_ms is 0; it must be at least 1", why);
+    if (query->name.size > KTH_WORKER_NAME_MAX) return reject("name is over 255 bytes", why);
     return KTH_OK;
 }
 
@@ -109,7 +109,7 @@ bool vitals_row_next(struct reader *body, struct vitals_row *row_out)
     return true;
 }
 
-void vitals_lead(struct vitals_row *leader, const struct vitals_row *row)
+void vitals_pick_leader(struct vitals_row *leader, const struct vitals_row *row)
 {
     bool is_older = leader->id != 0 && leader->age_ms <= row->age_ms;
     if (row->vitals.lag_count > 0 && !is_older) *leader = *row;

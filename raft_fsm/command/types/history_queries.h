@@ -114,7 +114,7 @@ void vitals_row_encode(struct buffer *to, uint64_t id, uint64_t age_ms, struct s
 bool vitals_row_next(struct reader *body, struct vitals_row *row_out);
 
 /* How far the members are behind is what the leader said last: of all rows, put into an empty @leader one by one, that one stays. */
-void vitals_lead(struct vitals_row *leader, const struct vitals_row *row);
+void vitals_pick_leader(struct vitals_row *leader, const struct vitals_row *row);
 /* False: it is not known, or the leader itself. */
 bool vitals_lag_find(const struct vitals_row *leader, uint64_t id, uint64_t *ms_out);
 

@@ -31,10 +31,10 @@ bool backup_result_decode(struct slice body, struct backup_result *result_out)
 enum kth_status validate_query_node(const struct query_node *query, const char **why)
 {
     if (query->about < NODE_ABOUT_HEALTH || query->about > NODE_ABOUT_TIMES) {
-        return refuse("about must be 1 (health), 2 (readiness), 3 (metrics) or 4 (times)", why);
+        return reject("about must be 1 (health), 2 (readiness), 3 (metrics) or 4 (times)", why);
     }
     if (query->cron.size > KTH_CRON_MAX || query->zone.size > KTH_ZONE_MAX) {
-        return refuse("cron has at most 256 bytes, and zone 64", why);
+        return reject("cron has at most 256 bytes, and zone 64", why);
     }
     return KTH_OK;
 }

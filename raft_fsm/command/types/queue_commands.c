@@ -21,56 +21,56 @@ void queue_settings_decode(struct reader *from, struct kth_queue_settings *setti
 
 enum kth_status validate_queue_set(const struct command_queue_set *set, const char **why)
 {
-    if (!text_is_queue_name(set->queue)) return refuse(WHY_QUEUE, why);
+    if (!text_is_queue_name(set->queue)) return reject(WHY_QUEUE, why);
     if (set->mask == 0 || (set->mask & ~KTH_QUEUE_ALL) != 0) {
-        return refuse("mask of the settings is empty or unknown; it must be 1 to 1023", why);
+        return reject("mask of the settings is empty or unknown; it must be 1 to 1023", why);
     }
     struct kth_queue_settings meant = {.paused = 0};
     queue_settings_copy(&meant, &set->settings, set->mask);
-    const char *fault = queue_settings_fault(&meant);
-    return fault == NULL ? KTH_OK : refuse(fault, why);
+    const char *fault = queue_settings_error(&meant);
+    return fault == NULL ? KTH_OK : reject(fault, why);
 }
 
 enum kth_status validate_queue_name(const struct command_queue_name *name, const char **why)
 {
-    return text_is_queue_name(name->queue) ? KTH_OK : refuse(WHY_QUEUE, why);
+    return text_is_queue_name(name->queue) ? KTH_OK : reject(WHY_QUEUE, why);
 }
 
 _Static_assert(KTH_PAUSE_REASON_MAX == 200 && KTH_USER_NAME_MAX == 64, "texts");
 
 enum kth_status validate_queue_pause(const struct command_queue_pause *pause, const char **why)
 {
-    if (!text_is_queue_name(pause->queue)) return refuse(WHY_QUEUE, why);
+    if (!text_is_queue_name(pause->queue)) return reject(WHY_QUEUE, why);
     const struct slice reason = pause->reason;
-    if (reason.size > KTH_PAUSE_REASON_MAX) return refuse("reason is longer than 200 bytes", why);
+    if (reason.size > KTH_PAUSE_REASON_MAX) return reject("reason is longer than 200 bytes", why);
     if (!text_is_printable_utf8(reason)) {
-        return refuse("reason has control characters, or is not UTF-8", why);
+        return reject("reason has control characters, or is not UTF-8", why);
     }
     if (pause->by.size > KTH_USER_NAME_MAX || !text_is_printable_utf8(pause->by)) {
-        return refuse("by is no name of a user", why);
+        return reject("by is no name of a user", why);
     }
     return KTH_OK;
 }
 
-static bool is_sound(const struct pause_result *pause)
+static bool is_valid(const struct pause_result *pause)
 {
     return pause->reason.size <= KTH_PAUSE_REASON_MAX && pause->by.size <= KTH_USER_NAME_MAX &&
            text_is_printable_utf8(pause->reason) && text_is_printable_utf8(pause->by);
 }
 
-RESULT_CODEC(pause_result, is_sound(it))
+RESULT_CODEC(pause_result, is_valid(it))
 
 enum kth_status validate_queue_purge(const struct command_queue_purge *purge, const char **why)
 {
-    if (!text_is_queue_name(purge->queue)) return refuse(WHY_QUEUE, why);
+    if (!text_is_queue_name(purge->queue)) return reject(WHY_QUEUE, why);
     if (purge->state < KTH_JOB_SCHEDULED || purge->state > KTH_JOB_DISCARDED) {
-        return refuse("state is unknown; it must be 1 to 7", why);
+        return reject("state is unknown; it must be 1 to 7", why);
     }
     if (purge->limit < 1 || purge->limit > KTH_PURGE_MAX) {
-        return refuse("limit is out of range; it must be 1 to 1000", why);
+        return reject("limit is out of range; it must be 1 to 1000", why);
     }
     if (purge->before_ms != 0 && purge->state < KTH_JOB_COMPLETED) {
-        return refuse("before_ms is for finished jobs; it must be 0 for other states", why);
+        return reject("before_ms is for finished jobs; it must be 0 for other states", why);
     }
     return KTH_OK;
 }

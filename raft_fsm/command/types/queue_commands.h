@@ -54,7 +54,7 @@ struct command_queue_purge {
     F(u8, state), F(u32, limit), F(u64, before_ms), F(u64, order_max), F(slice16, queue)
 
 /* The first of the fields that is out of range, in words that name it and the limit; NULL: none. */
-const char *queue_settings_fault(const struct kth_queue_settings *settings);
+const char *queue_settings_error(const struct kth_queue_settings *settings);
 
 /* True if nothing is set. */
 bool queue_settings_are_default(const struct kth_queue_settings *settings);

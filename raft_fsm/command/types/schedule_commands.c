@@ -25,32 +25,32 @@ struct kth_id schedule_job_id(struct slice name, uint64_t occurrence_ms)
 
 /* --- decode --- */
 
-enum kth_status later_job_check(struct slice job, const char **why)
+enum kth_status job_template_check(struct slice job, const char **why)
 {
     struct command_enqueue jobs;
     struct job_spec spec;
     struct kth_id no_id = schedule_no_id();
     enum kth_status status = command_decode_enqueue(job, &jobs, why);
     if (status != KTH_OK) return status;
-    if (jobs.count != 1) return refuse("it makes one job, not several", why);
+    if (jobs.count != 1) return reject("it makes one job, not several", why);
     (void)enqueue_next(&jobs, &spec, NULL, &status, why);
     if (status != KTH_OK) return status;
     if (!kth_id_equal(&spec.id, &no_id)) {
-        return refuse("a job that is made later has no id of its own: all its bits must be set",
+        return reject("a job that is made later has no id of its own: all its bits must be set",
                       why);
     }
     if (spec.schedule_at_ms != 0 || spec.schedule_in_ms != 0) {
-        return refuse("a job that is made later must not be scheduled itself", why);
+        return reject("a job that is made later must not be scheduled itself", why);
     }
     struct job_unique unique;
     struct slice trace;
     bool has_space = job_unique_find(spec.options, &unique) && unique.space.size > 0;
     if (jobs.traces && (!has_space || job_option_find(spec.options, JOB_OPTION_TRACE, &trace))) {
-        return refuse("a job that is made later has no trace", why);
+        return reject("a job that is made later has no trace", why);
     }
     struct job_after after;
     if (job_after_find(spec.options, &after)) {
-        return refuse("a job that is made later cannot wait for others", why);
+        return reject("a job that is made later cannot wait for others", why);
     }
     return KTH_OK;
 }
@@ -60,46 +60,46 @@ static enum kth_status job_check(struct slice bytes, const char **why)
 {
     struct job_spec spec;
     struct kth_id batch;
-    enum kth_status status = later_job_check(bytes, why);
+    enum kth_status status = job_template_check(bytes, why);
     if (status != KTH_OK) return status;
     schedule_job_decode(bytes, &spec);
     if (job_batch_find(spec.options, &batch)) {
-        return refuse("the job of a schedule cannot be a member of a batch", why);
+        return reject("the job of a schedule cannot be a member of a batch", why);
     }
     return KTH_OK;
 }
 
 enum kth_status validate_schedule_set(const struct command_schedule_set *set, const char **why)
 {
-    if (!text_is_queue_name(set->name)) return refuse(WHY_NAME, why);
+    if (!text_is_queue_name(set->name)) return reject(WHY_NAME, why);
     if (set->cron.size < 1 || set->cron.size > KTH_CRON_MAX || !text_is_printable_utf8(set->cron)) {
-        return refuse("cron must be 1 to 256 bytes of printable text", why);
+        return reject("cron must be 1 to 256 bytes of printable text", why);
     }
     if (set->zone.size > KTH_ZONE_MAX || !text_is_printable_utf8(set->zone)) {
-        return refuse("zone must be at most 64 bytes of printable text", why);
+        return reject("zone must be at most 64 bytes of printable text", why);
     }
     if (set->missed > SCHEDULE_MISSED_ALL) {
-        return refuse("missed is unknown; it must be 0 skip, 1 once or 2 all", why);
+        return reject("missed is unknown; it must be 0 skip, 1 once or 2 all", why);
     }
     if (set->overlap > SCHEDULE_OVERLAP_SKIP) {
-        return refuse("overlap is unknown; it must be 0 allow or 1 skip", why);
+        return reject("overlap is unknown; it must be 0 allow or 1 skip", why);
     }
     return job_check(set->job, why);
 }
 
 enum kth_status validate_schedule_name(const struct command_schedule_name *name, const char **why)
 {
-    return text_is_queue_name(name->name) ? KTH_OK : refuse(WHY_NAME, why);
+    return text_is_queue_name(name->name) ? KTH_OK : reject(WHY_NAME, why);
 }
 
 enum kth_status validate_schedule_run(const struct command_schedule_run *run, const char **why)
 {
-    if (kth_id_is_zero(&run->id)) return refuse(WHY_ID, why);
-    if (!text_is_queue_name(run->name)) return refuse(WHY_NAME, why);
+    if (kth_id_is_zero(&run->id)) return reject(WHY_ID, why);
+    if (!text_is_queue_name(run->name)) return reject(WHY_NAME, why);
     return KTH_OK;
 }
 
-static bool fire_is_sound(const struct command_schedule_fire *fire)
+static bool fire_is_valid(const struct command_schedule_fire *fire)
 {
     if (fire->due_ms > KTH_TIME_MS_MAX || fire->next_ms > KTH_TIME_MS_MAX) return false;
     switch (fire->what) {
@@ -117,8 +117,8 @@ static bool fire_is_sound(const struct command_schedule_fire *fire)
 
 enum kth_status validate_schedule_fire(const struct command_schedule_fire *fire, const char **why)
 {
-    if (!text_is_queue_name(fire->name)) return refuse(WHY_NAME, why);
-    if (!fire_is_sound(fire)) return refuse("the times of the fire contradict each other", why);
+    if (!text_is_queue_name(fire->name)) return reject(WHY_NAME, why);
+    if (!fire_is_valid(fire)) return reject("the times of the fire contradict each other", why);
     return KTH_OK;
 }
 

@@ -85,7 +85,7 @@ struct command_schedule_fire {
         F(size16, name), F(u8, what), F(bytes, name)
 
 /* What is wrong with the bytes of a job that is made later, by a schedule or a batch; KTH_OK: nothing. */
-enum kth_status later_job_check(struct slice job, const char **why);
+enum kth_status job_template_check(struct slice job, const char **why);
 
 /* The same for a schedule's, which can be in no batch. */
 enum kth_status schedule_job_check(struct slice job, const char **why);

@@ -6,7 +6,7 @@ _Static_assert(KTH_SEARCH_TEXT_MAX == 255 && KTH_ERROR_KIND_MAX == 200, "texts")
 _Static_assert(KTH_PAGE_MAX == 1000 && KTH_WORKER_NAME_MAX == 255 && KTH_TAG_MAX == 64, "texts");
 
 /* What is wrong with the query, in words; NULL: nothing. */
-static const char *fault(const struct query_search *query)
+static const char *search_error(const struct query_search *query)
 {
     if (!text_is_queue_name(query->queue)) return WHY_QUEUE;
     if (query->state < KTH_JOB_SCHEDULED || query->state > KTH_JOB_DISCARDED) {
@@ -21,20 +21,20 @@ static const char *fault(const struct query_search *query)
 
 enum kth_status validate_search(const struct query_search *query, const char **why)
 {
-    const char *wrong = fault(query);
-    if (wrong == NULL && (query->limit < 1 || query->limit > KTH_PAGE_MAX)) {
-        wrong = "limit is out of range; it must be 1 to 1000";
+    const char *reason = search_error(query);
+    if (reason == NULL && (query->limit < 1 || query->limit > KTH_PAGE_MAX)) {
+        reason = "limit is out of range; it must be 1 to 1000";
     }
-    return wrong == NULL ? KTH_OK : refuse(wrong, why);
+    return reason == NULL ? KTH_OK : reject(reason, why);
 }
 
 enum kth_status validate_query_find(const struct query_find *query, const char **why)
 {
-    const char *wrong = fault(&query->search);
-    if (wrong == NULL && query->search.limit > KTH_PAGE_MAX) {
-        wrong = "limit is out of range; it must be 0 to 1000";
+    const char *reason = search_error(&query->search);
+    if (reason == NULL && query->search.limit > KTH_PAGE_MAX) {
+        reason = "limit is out of range; it must be 0 to 1000";
     }
-    return wrong == NULL ? KTH_OK : refuse(wrong, why);
+    return reason == NULL ? KTH_OK : reject(reason, why);
 }
 
 ROW_CODEC(error_row, true)

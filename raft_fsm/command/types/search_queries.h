@@ -26,8 +26,8 @@ struct query_search {
     struct slice error; /* the kind of the last error */
     bool traces;        /* see TRACED_TABLE */
     /* Of QUERY_FIND alone: */
-    bool newest; /* the latest first */
-    bool folds;  /* upper and lower case are alike, and the text may stand elsewhere, too */
+    bool newest;      /* the latest first */
+    bool broad_match; /* upper and lower case are alike, and the text may stand elsewhere, too */
     struct kth_id session; /* that holds the job; zero: any, or none */
 };
 #define FIELDS_query_search(F)                                                          \

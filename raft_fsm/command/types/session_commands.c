@@ -8,9 +8,9 @@ const char *session_wish_text(uint8_t wish)
 
 enum kth_status validate_session_wish(const struct command_session_wish *wish, const char **why)
 {
-    if (kth_id_is_zero(&wish->session)) return refuse(WHY_SESSION, why);
+    if (kth_id_is_zero(&wish->session)) return reject(WHY_SESSION, why);
     if (wish->wish > SESSION_WISH_STOP) {
-        return refuse("wish is unknown; it must be 0, 1 (quiet) or 2 (stop)", why);
+        return reject("wish is unknown; it must be 0, 1 (quiet) or 2 (stop)", why);
     }
     return KTH_OK;
 }

@@ -26,9 +26,9 @@ enum session_wish {
 
 /* What becomes of a session that gave no sign of life for its time. */
 enum session_end_rule {
-    SESSION_END_AS_IT_IS = 0, /* a new one is LOST */
-    SESSION_END_RENEWED = 1,  /* while it holds jobs, its time begins anew: their leases decide */
-    SESSION_END_LOST = 2,     /* its jobs fail with it */
+    SESSION_END_UNCHANGED = 0, /* a new one is LOST */
+    SESSION_END_RENEWED = 1,   /* while it holds jobs, its time begins anew: their leases decide */
+    SESSION_END_LOST = 2,      /* its jobs fail with it */
 };
 
 /* COMMAND_SESSION_WISH. The result's body: {u8 wish}, as it is then. */

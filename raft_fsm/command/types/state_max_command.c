@@ -3,7 +3,7 @@
 enum kth_status validate_state_max(const struct command_state_max *room, const char **why)
 {
     if (room->bytes < KTH_STATE_MAX_MIN) {
-        return refuse("bytes is out of range; it must be at least 16777216", why);
+        return reject("bytes is out of range; it must be at least 16777216", why);
     }
     return KTH_OK;
 }

@@ -41,7 +41,7 @@ bool user_pattern_is_valid(struct slice pattern)
     return pattern.size == 1 || text_is_queue_name(slice_of(pattern.data, pattern.size - 1));
 }
 
-const char *user_rights_fault(struct slice rights, uint8_t count)
+const char *user_rights_error(struct slice rights, uint8_t count)
 {
     struct user_right right;
     if (count > KTH_RIGHTS_MAX) return "a user has at most 32 rights";
@@ -86,7 +86,7 @@ static bool is_anonymous(struct slice name)
 
 /* --- commands --- */
 
-static const char *set_fault(const struct command_user_set *set)
+static const char *set_error(const struct command_user_set *set)
 {
     static const uint8_t no_hash[KTH_TOKEN_HASH_BYTES] = {0};
     if (set->what == 0 || set->what > (USER_SET_RIGHTS | USER_ADD_TOKEN)) {
@@ -119,10 +119,10 @@ enum kth_status decode_user_set(struct slice body, struct command *out, const ch
     set.name = read_slice(&reader, name_size);
     if (reader.failed) return malformed(why);
     set.rights = read_slice(&reader, reader_left(&reader));
-    const char *fault = user_rights_fault(set.rights, set.right_count);
+    const char *fault = user_rights_error(set.rights, set.right_count);
     if (fault != NULL && strcmp(fault, WHY_CUT) == 0) return malformed(why);
-    if (fault == NULL) fault = set_fault(&set);
-    if (fault != NULL) return refuse(fault, why);
+    if (fault == NULL) fault = set_error(&set);
+    if (fault != NULL) return reject(fault, why);
     out->user_set = set;
     return KTH_OK;
 }
@@ -130,14 +130,14 @@ enum kth_status decode_user_set(struct slice body, struct command *out, const ch
 enum kth_status validate_user_delete(const struct command_user_delete *delete, const char **why)
 {
     if (delete->what > USER_DELETE_TOKEN) {
-        return refuse("what is unknown; it must be 0 the user or 1 a token", why);
+        return reject("what is unknown; it must be 0 the user or 1 a token", why);
     }
-    if (!user_name_is_valid(delete->name)) return refuse(WHY_NAME, why);
+    if (!user_name_is_valid(delete->name)) return reject(WHY_NAME, why);
     if (is_anonymous(delete->name)) {
-        return refuse("anonymous cannot be deleted, and has no tokens: set its rights", why);
+        return reject("anonymous cannot be deleted, and has no tokens: set its rights", why);
     }
     if ((delete->what == USER_DELETE_TOKEN) != (delete->token != 0)) {
-        return refuse("token must be the id of one, or 0 for the whole user", why);
+        return reject("token must be the id of one, or 0 for the whole user", why);
     }
     return KTH_OK;
 }
@@ -178,7 +178,7 @@ void user_row_encode(struct buffer *to, const struct user_row *row)
     }
 }
 
-bool users_result_next(struct reader *body, struct user_row *row_out)
+bool user_row_next(struct reader *body, struct user_row *row_out)
 {
     struct user_row row = {.name = read_slice16(body)};
     row.right_count = read_u8(body);

@@ -31,7 +31,7 @@ void user_right_put(struct buffer *rights, const struct user_right *right);
 bool user_pattern_is_valid(struct slice pattern);
 
 /* Why @rights are not @count sound ones; NULL: they are. */
-const char *user_rights_fault(struct slice rights, uint8_t count);
+const char *user_rights_error(struct slice rights, uint8_t count);
 
 /* 1 to KTH_USER_NAME_MAX bytes of [A-Za-z0-9._-] that do not begin with "node-". */
 bool user_name_is_valid(struct slice name);
@@ -88,6 +88,6 @@ struct user_row {
 void user_row_encode(struct buffer *to, const struct user_row *row);
 
 /* Takes the next row off @body, of which the count was read. False: it is not sound. */
-bool users_result_next(struct reader *body, struct user_row *row_out);
+bool user_row_next(struct reader *body, struct user_row *row_out);
 
 #endif

@@ -114,14 +114,14 @@ void batch_open(struct api_request *request)
     struct command_batch_open open = {
         .id = field_id(&fields, ID),
         .outer = field_id(&fields, OUTER),
-        .insider.member = field_id(&fields, MEMBER),
+        .member_lease.member = field_id(&fields, MEMBER),
         .need = (uint32_t)field_number(&fields, NEED, 0, UINT32_MAX, 0),
         .when = (uint8_t)field_word(&fields, WHEN, when_words, BATCH_WHEN_ENDED),
         .note = field_text(&fields, NOTE, KTH_BATCH_NOTE_MAX),
         .patient = field_word(&fields, IF_FAILED, rules, 0) == 1,
     };
     if (field_is_given(&fields, MEMBER)) {
-        open.insider.token = field_token(&fields, MEMBER_TOKEN);
+        open.member_lease.token = field_token(&fields, MEMBER_TOKEN);
     } else if (field_is_given(&fields, MEMBER_TOKEN)) {
         field_need(&fields, MEMBER);
     }

@@ -137,7 +137,7 @@ static void on_vitals(struct api_request *request)
     struct vitals_row row;
     reader_init(&reader, request->asked.call.body);
     for (uint16_t left = read_u16(&reader); left > 0 && vitals_row_next(&reader, &row); left--) {
-        vitals_lead(&known->leader, &row);
+        vitals_pick_leader(&known->leader, &row);
         if (known->count == NODES_MAX) continue;
         struct known_vitals *node = &known->nodes[known->count++];
         *node = (struct known_vitals){.id = row.id, .age_ms = row.age_ms, .vitals = row.vitals};

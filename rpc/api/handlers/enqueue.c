@@ -51,10 +51,10 @@ void job_make(struct api_request *request)
     bool good = new_job_read(request->body, &request->texts, &memory, &job, &fault);
     if (good && kth_id_is_zero(&job.spec.id)) job.spec.id = api_new_id(request, 0, &fault);
     struct buffer *command = api_command(request);
-    if (good && kth_id_is_zero(&job.insider.member)) {
+    if (good && kth_id_is_zero(&job.member_lease.member)) {
         command_encode_enqueue(command, &job.spec, 1);
     } else if (good) {
-        command_encode_batch_add(command, &job.insider, &job.spec, 1);
+        command_encode_batch_add(command, &job.member_lease, &job.spec, 1);
     }
     buffer_release(&memory);
     if (api_field_error(request, &fault)) return;

@@ -19,7 +19,7 @@ static bool add_new(struct line *line, struct slice value, struct buffer *comman
 {
     struct new_job job;
     if (!new_job_read(value, &line->texts, &line->memory, &job, fault)) return false;
-    if (!kth_id_is_zero(&job.insider.member)) {
+    if (!kth_id_is_zero(&job.member_lease.member)) {
         field_error_set(fault, KTH_ERR_INVALID, "member", "member is for single jobs");
         return false;
     }

@@ -73,7 +73,7 @@ static void on_users(struct api_request *request)
     }
     if (api_refused(request)) return;
     reader_init(&reader, call->body);
-    for (uint16_t left = read_u16(&reader); left > 0 && users_result_next(&reader, &row); left--) {
+    for (uint16_t left = read_u16(&reader); left > 0 && user_row_next(&reader, &row); left--) {
         const struct user_token_row *token = find_token(&row, self.token);
         if (token == NULL && !slice_equal(row.name, self.name)) continue;
         tell(request, row.name, row.rights, token);

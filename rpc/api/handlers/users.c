@@ -17,7 +17,7 @@
 static bool put_row(struct list *list, struct reader *reader)
 {
     struct user_row row;
-    if (!users_result_next(reader, &row)) return false;
+    if (!user_row_next(reader, &row)) return false;
     user_json(&list->out, &row);
     return true;
 }

@@ -223,9 +223,9 @@ bool new_job_read(struct slice object, struct buffer *texts, struct buffer *memo
                         TYPED_SECONDS_WORDS);
     }
     job.spec.schedule_in_ms = field_number(&fields, IN_MS, 0, KTH_DELAY_MS_MAX, 0);
-    job.insider.member = field_id(&fields, MEMBER);
+    job.member_lease.member = field_id(&fields, MEMBER);
     if (field_is_given(&fields, MEMBER)) {
-        job.insider.token = field_token(&fields, MEMBER_TOKEN);
+        job.member_lease.token = field_token(&fields, MEMBER_TOKEN);
     } else if (field_is_given(&fields, MEMBER_TOKEN)) {
         field_need(&fields, MEMBER);
     }
@@ -328,7 +328,7 @@ struct slice later_job_read(struct slice object, struct buffer *texts, struct bu
         field_error_set(fault, KTH_ERR_NOMEM, NULL, "no memory for the job");
     } else if (!new_job_read(object, texts, &memory, &job, fault)) {
         /* that was told */
-    } else if (!kth_id_is_zero(&job.spec.id) || !kth_id_is_zero(&job.insider.member)) {
+    } else if (!kth_id_is_zero(&job.spec.id) || !kth_id_is_zero(&job.member_lease.member)) {
         field_error_set(fault, KTH_ERR_INVALID, "job",
                         "job: one that is made later gets its id then, and is no member's");
     } else if (job.spec.traced) {

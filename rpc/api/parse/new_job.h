@@ -11,7 +11,8 @@
 
 struct new_job {
     struct job_spec spec;
-    struct batch_member_lease insider; /* zero: it is nobody who works on a member of its batch */
+    struct batch_member_lease
+        member_lease; /* zero: it is nobody who works on a member of its batch */
 };
 
 /* Reads @object. What the job is made of lies in @object, in @texts, and, packed args and options, in @memory: both

@@ -92,7 +92,7 @@ static void dress(const struct node_conn *node_conn, struct buffer *command)
     if (os_now_ms() < node_conn->plain_until_ms) {
         (void)command_drop_traces(command);
     } else {
-        command_ask_traces(command);
+        command_request_traces(command);
     }
 }
 

@@ -89,7 +89,7 @@ enum kth_status user_right_read(struct slice text, struct buffer *rights, struct
     user_right_put(rights, &right);
     const char *fault = "there is no memory for it";
     if (!rights->failed) {
-        fault = user_rights_fault(slice_of(rights->data + begin, rights->size - begin), 1);
+        fault = user_rights_error(slice_of(rights->data + begin, rights->size - begin), 1);
     }
     if (fault == NULL) return KTH_OK;
     rights->size = begin;

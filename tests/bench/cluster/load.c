@@ -312,7 +312,7 @@ static bool receive(struct load *load, struct connection *connection)
     size_t at = 0;
     for (;;) {
         struct slice rest = slice_of(in->data + at, in->size - at);
-        size_t size = frame_peek_size(rest, FRAME_ANSWER_BYTES_MAX);
+        size_t size = frame_peek_size(rest, FRAME_RESULT_BYTES_MAX);
         if (size == 0 || size > rest.size) break;
         take_frame(load, connection, slice_of(rest.data, size));
         at += size;

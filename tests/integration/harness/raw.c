@@ -17,7 +17,7 @@ bool raw_open_host(struct raw *raw, const char *host, uint16_t port)
     const struct timeval to_connect = {.tv_sec = 20}; /* a full backlog takes a few tries */
     const struct timeval to_send = {.tv_sec = 2};     /* nobody may be reading */
     address.sin_addr.s_addr = inet_addr(host);
-    buffer_init(&raw->in, FRAME_ANSWER_BYTES_MAX + FRAME_HEADER_BYTES + READ_BYTES);
+    buffer_init(&raw->in, FRAME_RESULT_BYTES_MAX + FRAME_HEADER_BYTES + READ_BYTES);
     raw->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     PROCESS_CHECK(raw->fd >= 0);
     /* connect(2) keeps to it as well. */
@@ -54,7 +54,7 @@ bool raw_send(struct raw *raw, struct slice bytes)
 bool raw_send_frame(struct raw *raw, const struct frame *frame)
 {
     struct buffer out;
-    buffer_init(&out, FRAME_ANSWER_BYTES_MAX + FRAME_HEADER_BYTES);
+    buffer_init(&out, FRAME_RESULT_BYTES_MAX + FRAME_HEADER_BYTES);
     frame_encode(&out, frame);
     bool ok = !out.failed && raw_send(raw, buffer_slice(&out));
     buffer_release(&out);
@@ -111,11 +111,11 @@ static void drop_given(struct raw *raw, size_t size)
 
 bool raw_receive(struct raw *raw, struct frame *frame_out, uint64_t ms)
 {
-    static uint8_t copy[FRAME_ANSWER_BYTES_MAX + FRAME_HEADER_BYTES];
+    static uint8_t copy[FRAME_RESULT_BYTES_MAX + FRAME_HEADER_BYTES];
     uint64_t end = now_ms() + scaled_ms(ms);
     bool closed = false;
     for (;;) {
-        size_t size = frame_peek_size(buffer_slice(&raw->in), FRAME_ANSWER_BYTES_MAX);
+        size_t size = frame_peek_size(buffer_slice(&raw->in), FRAME_RESULT_BYTES_MAX);
         if (size == SIZE_MAX) return false;
         if (size > 0 && size <= raw->in.size) {
             memcpy(copy, raw->in.data, size);

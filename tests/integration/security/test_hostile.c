@@ -189,8 +189,8 @@ TEST(fields_beyond_their_limits_are_named_and_the_connection_lives)
     struct job_spec spec = {.id = {{1}}, .queue = slice_text(queue), .worker = slice_text("w")};
     command_encode_enqueue(&command, &spec, 1);
     assert_int_equal(status_of(&raw, buffer_slice(&command), &words), KTH_OK);
-    assert_true(slice_holds(words, slice_text("queue")));
-    assert_true(slice_holds(words, slice_text("128")));
+    assert_true(slice_contains(words, slice_text("queue")));
+    assert_true(slice_contains(words, slice_text("128")));
 
     buffer_clear(&command);
     struct command_claim claim = {.session = {{9}}, .claim_no = 1, .count_max = 1001};
@@ -198,7 +198,7 @@ TEST(fields_beyond_their_limits_are_named_and_the_connection_lives)
     claim.queues[0] = slice_text("default");
     command_encode_claim(&command, &claim);
     assert_int_equal(status_of(&raw, buffer_slice(&command), &words), KTH_ERR_INVALID);
-    assert_true(slice_holds(words, slice_text("1000")));
+    assert_true(slice_contains(words, slice_text("1000")));
 
     buffer_clear(&command);
     command_encode_tick(&command); /* only a leader proposes it */

@@ -26,7 +26,7 @@ static bool is_there(uint8_t *byte)
 /* A sanitizer's allocator has no steps, and nothing to follow. */
 static void wait_until_there(uint8_t *byte)
 {
-    for (unsigned i = 0; memory_taken != NULL && !is_there(byte); i++) {
+    for (unsigned i = 0; memory_alloc_hook != NULL && !is_there(byte); i++) {
         assert_true(i < hang_ms());
         (void)poll(NULL, 0, 1);
     }
@@ -44,7 +44,7 @@ TEST(the_end_of_the_heap_is_there_before_it_is_used)
     void *pieces[PIECES];
     begin();
     for (unsigned i = 0; i < PIECES; i++) {
-        pieces[i] = memory_take(TAKEN);
+        pieces[i] = memory_alloc(TAKEN);
         memset(pieces[i], 1, TAKEN);
     }
     wait_until_there((uint8_t *)sbrk(0) - 1);
@@ -56,7 +56,7 @@ TEST(the_end_of_the_heap_is_there_before_it_is_used)
 TEST(a_large_piece_is_there_before_it_is_used)
 {
     begin();
-    uint8_t *piece = memory_take_zeroed(LARGE, 1);
+    uint8_t *piece = memory_alloc_zeroed(LARGE, 1);
     wait_until_there(piece + LARGE - PAGE);
     free(piece);
 }

@@ -169,7 +169,7 @@ TEST(faults_in_heaps_are_found)
     FAULT(lease->due, 1, "a job is not in its heap");
     FAULT(lease->seq, 1000, "a job is not in its heap");
     FAULT(lifetime->due, 1, "a session is not in its heap");
-    chunks_reach(&fsm->leases.timers, fsm->leases.count);
+    chunks_ensure(&fsm->leases.timers, fsm->leases.count);
     FAULT(fsm->leases.count, fsm->leases.count + 1, "the heap of leases has strangers");
     FAULT(fsm->due.count, fsm->due.count + 1, "the heap of due jobs has strangers");
     FAULT(fsm->retire.count, fsm->retire.count + 1, "the heap of removed jobs has strangers");

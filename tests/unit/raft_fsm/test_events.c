@@ -165,10 +165,10 @@ TEST(a_query_waits_for_what_it_asks_for_and_nothing_else)
     command_encode_query_events(fx_query(fx), &events);
     assert_true(waits(fx, &cursor));
     assert_true(cursor == 2);
-    query_events_move(fx->query.data, cursor);
+    query_events_set_cursor(fx->query.data, cursor);
     assert_int_equal(fx_enqueue(fx, 2), KTH_OK);
     assert_false(waits(fx, &cursor));
-    query_events_move(fx->query.data, 3);
+    query_events_set_cursor(fx->query.data, 3);
     assert_true(waits(fx, &cursor));
     assert_int_equal(fx_cancel(fx, 2, 0), KTH_OK);
     assert_true(waits(fx, &cursor)); /* that was into another state */

@@ -61,7 +61,7 @@ static void assert_shown(struct fixture *fx, bool traces, bool is_list)
     struct slice body;
     struct reader reader;
     struct kth_job job;
-    if (traces) command_ask_traces(&fx->query);
+    if (traces) command_request_traces(&fx->query);
     assert_int_equal(fx_ask(fx, &body), KTH_OK);
     if (is_list) {
         reader_init(&reader, body);

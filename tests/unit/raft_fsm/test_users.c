@@ -220,7 +220,7 @@ TEST(a_page_has_them_by_name_and_anonymous_without_a_record)
         assert_int_equal(fx_ask(fx, &bytes), KTH_OK);
         reader_init(&body, bytes);
         assert_int_equal(read_u16(&body), 1);
-        assert_true(users_result_next(&body, &row));
+        assert_true(user_row_next(&body, &row));
         assert_true(slice_equal(row.name, slice_text(names[i])));
         assert_int_equal(row.right_count, 1);
         assert_int_equal(row.token_count, i == 0 ? 0 : 3 - i);
@@ -250,7 +250,7 @@ TEST(who_sees_not_everything_sees_only_himself)
         reader_init(&body, header.body);
         assert_int_equal(read_u16(&body), i == 0 ? 1 : 0);
         if (i == 0) {
-            assert_true(users_result_next(&body, &row));
+            assert_true(user_row_next(&body, &row));
             assert_true(slice_equal(row.name, visible.user));
         }
         assert_int_equal(read_slice16(&body).size, 0);

@@ -695,7 +695,7 @@ static void hostile(struct fake_server *server, const struct fake_request *reque
     struct buffer *result = &reply->result;
     if (prng_percent(prng, 50)) {
         struct buffer frame;
-        buffer_init(&frame, FRAME_HEADER_BYTES + FRAME_ANSWER_BYTES_MAX);
+        buffer_init(&frame, FRAME_HEADER_BYTES + FRAME_RESULT_BYTES_MAX);
         frame_encode(&frame, &(struct frame){.request_id = request->request_id,
                                              .type = FRAME_RESULT,
                                              .payload = buffer_slice(result)});

@@ -88,7 +88,7 @@ static const struct expected {
 
 /* ---- A command of each type, for what is in queue a ---- */
 
-static const struct batch_member_lease insider = {.member = {{1}}, .token = 1};
+static const struct batch_member_lease member_lease = {.member = {{1}}, .token = 1};
 
 struct sample {
     struct buffer bytes;
@@ -182,7 +182,7 @@ static void sample_make(struct sample *sample, uint16_t type)
         return;
     }
     if (type == COMMAND_BATCH_ADD) {
-        ENCODE(sample, batch_add, &insider, &spec, 1);
+        ENCODE(sample, batch_add, &member_lease, &spec, 1);
         return;
     }
     if (type == COMMAND_BATCH_OPEN) {
@@ -337,7 +337,7 @@ TEST(one_queue_of_many_is_enough_to_refuse_all)
     ENCODE(&sample, enqueue, specs, 3);
     assert_int_equal(ask("enqueue:a", &sample, NULL), '.');
     assert_int_equal(ask("enqueue:a enqueue:b", &sample, NULL), 'y');
-    ENCODE(&sample, batch_add, &insider, specs, 3);
+    ENCODE(&sample, batch_add, &member_lease, specs, 3);
     assert_int_equal(ask("enqueue:a", &sample, NULL), '.');
     specs[0].queue = slice_of(NULL, 0); /* "default" */
     ENCODE(&sample, enqueue, specs, 1);
@@ -490,7 +490,7 @@ static const struct {
     ALL_TABLES(X)
 #undef X
 #define X(type, body, field, object, verb) {#body, #field},
-        BESIDE_TABLE(X)
+        EXTRA_OBJECT_TABLE(X)
 #undef X
 };
 
@@ -525,8 +525,8 @@ static void look_at(const char *body, const struct field *fields, size_t count)
         bool names =
             strcmp(kind, "id") == 0 || strcmp(kind, "bytes") == 0 || strncmp(kind, "slice", 5) == 0;
         if (!names || has_a_right(body, fields[i].name)) continue;
-        fail_msg("%s of %s names something, and takes no right: see BESIDE_TABLE", fields[i].name,
-                 body);
+        fail_msg("%s of %s names something, and takes no right: see EXTRA_OBJECT_TABLE",
+                 fields[i].name, body);
     }
 }
 
@@ -603,7 +603,7 @@ static void put_key(struct buffer *options, const char *space)
     const struct job_unique unique = {.key = slice_text("k"), .until = KTH_UNIQUE_DONE};
     buffer_init(options, 256);
     job_unique_put(options, &unique);
-    if (space != NULL) job_option_put(options, JOB_OPTION_SPACE, slice_text(space));
+    if (space != NULL) job_option_put(options, JOB_OPTION_NAMESPACE, slice_text(space));
 }
 
 /* The space in which the last job of @bytes asks for its key, NULL: there is no such option. */
@@ -619,7 +619,7 @@ static const char *space_in(struct slice bytes)
     while (enqueue_next(&jobs, &spec, NULL, &sound, &why)) {
         assert_int_equal(sound, KTH_OK);
     }
-    if (!job_option_find(spec.options, JOB_OPTION_SPACE, &space)) return NULL;
+    if (!job_option_find(spec.options, JOB_OPTION_NAMESPACE, &space)) return NULL;
     (void)snprintf(text, sizeof text, "%.*s", (int)space.size, (const char *)space.data);
     return text;
 }
@@ -639,7 +639,7 @@ static const char *space_of(uint16_t type, const char *rights, const char *named
     buffer_init(&sample.bytes, 4096);
     buffer_init(&sample.job, 4096);
     if (type == COMMAND_ENQUEUE) command_encode_enqueue(&sample.bytes, specs, 2);
-    if (type == COMMAND_BATCH_ADD) command_encode_batch_add(&sample.bytes, &insider, specs, 2);
+    if (type == COMMAND_BATCH_ADD) command_encode_batch_add(&sample.bytes, &member_lease, specs, 2);
     if (type == COMMAND_SCHEDULE_SET) {
         schedule_job_encode(&sample.job, &specs[1]);
         command_encode_schedule_set(

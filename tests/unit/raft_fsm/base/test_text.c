@@ -78,7 +78,7 @@ TEST(malformed_text_and_control_characters_are_refused)
 
 static bool holds(const char *bytes, const char *part)
 {
-    return text_holds(slice_text(bytes), slice_text(part));
+    return text_contains_nocase(slice_text(bytes), slice_text(part));
 }
 
 TEST(text_is_found_whatever_the_case_of_its_letters)
@@ -93,9 +93,9 @@ TEST(text_is_found_whatever_the_case_of_its_letters)
     for (size_t at = 4000; at < 4200; at++) { /* around the end of what is folded at a time */
         memset(large, 'x', sizeof large);
         memcpy(large + at, "\u00dcBER", 5);
-        assert_true(text_holds(slice_of(large, sizeof large), slice_text("\u00fcber")));
+        assert_true(text_contains_nocase(slice_of(large, sizeof large), slice_text("\u00fcber")));
     }
-    assert_false(text_holds(slice_of(large, 4199), slice_text("\u00fcber")));
+    assert_false(text_contains_nocase(slice_of(large, 4199), slice_text("\u00fcber")));
 }
 
 TEST(a_cut_ends_before_the_sequence_that_does_not_fit)
@@ -162,7 +162,7 @@ TEST(patterns_fit_what_a_naive_matcher_says)
         random_text(&prng, name, 6);
         if (prng_below(&prng, 2) == 0) memcpy(pattern + strlen(pattern), "*", 2);
         bool expected = fits_naively(pattern, name);
-        if (text_fits(slice_text(pattern), slice_text(name)) != expected) {
+        if (text_matches_pattern(slice_text(pattern), slice_text(name)) != expected) {
             fail_msg("'%s' and '%s'", pattern, name);
         }
         if (expected) fits++;

@@ -15,7 +15,7 @@ static int setup(void **state)
 {
     static struct heaps heaps;
     chunks_init(&heaps.side, sizeof(uint32_t));
-    chunks_reach(&heaps.side, SLOTS);
+    chunks_ensure(&heaps.side, SLOTS);
     timer_heap_init(&heaps.heap, &heaps.side, 0);
     *state = &heaps;
     return 0;
@@ -33,7 +33,7 @@ static void add(struct heaps *heaps, uint32_t slot, uint64_t due)
 {
     struct timer timer = {.due = due, .seq = SLOTS - slot, .slot = slot};
     timer_heap_add(&heaps->heap, &timer);
-    assert_true(timer_heap_holds(&heaps->heap, &timer));
+    assert_true(timer_heap_contains(&heaps->heap, &timer));
 }
 
 /* Takes all out; they must come by (due, seq). */
@@ -46,7 +46,7 @@ static uint32_t drain(struct heaps *heaps)
         assert_int_equal(timer_heap_due(&heaps->heap), first.due);
         assert_true(first.due > before.due || (first.due == before.due && first.seq > before.seq));
         timer_heap_remove(&heaps->heap, first.slot);
-        assert_false(timer_heap_holds(&heaps->heap, &first));
+        assert_false(timer_heap_contains(&heaps->heap, &first));
         before = first;
         count++;
     }

@@ -55,14 +55,14 @@ TEST(later_words_count_by_place_and_value_unless_they_are_zero)
 {
     uint64_t record[6] = {1, 2};
     uint64_t hash = word_hash(record, 2);
-    assert_true(word_hash_later(hash, record, 16, 16) == hash);
-    assert_true(word_hash_later(hash, record, 16, sizeof(record)) == hash);
+    assert_true(word_hash_added(hash, record, 16, 16) == hash);
+    assert_true(word_hash_added(hash, record, 16, sizeof(record)) == hash);
     uint64_t seen[8];
     for (uint32_t i = 0; i < 8; i++) {
         record[2 + i / 2] = 1 + i % 2;
-        seen[i] = word_hash_later(hash, record, 16, sizeof(record));
+        seen[i] = word_hash_added(hash, record, 16, sizeof(record));
         assert_true(seen[i] ==
-                    word_hash_later(hash, record, 16, 8 * (3 + i / 2))); /* zeros behind it */
+                    word_hash_added(hash, record, 16, 8 * (3 + i / 2))); /* zeros behind it */
         record[2 + i / 2] = 0;
         assert_true(seen[i] != hash);
         for (uint32_t j = 0; j < i; j++) {

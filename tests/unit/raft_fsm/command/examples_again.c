@@ -69,7 +69,7 @@ static void again_batch_add(struct buffer *to, const struct command *command)
     while (status == KTH_OK && enqueue_next(&jobs, &specs[count], NULL, &status, NULL)) {
         count++;
     }
-    command_encode_batch_add(to, &add->insider, specs, count);
+    command_encode_batch_add(to, &add->member_lease, specs, count);
 }
 
 static void again_plain(struct buffer *to, const struct command *command)

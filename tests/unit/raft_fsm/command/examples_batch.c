@@ -28,7 +28,7 @@ void example_batch_open(struct buffer *to)
     struct command_batch_open open = {
         .id = example_id(0x10),
         .outer = example_id(0x20),
-        .insider = {example_id(0x30), 77},
+        .member_lease = {example_id(0x30), 77},
         .need = 5,
         .when = BATCH_WHEN_SUCCEEDED,
         .note = slice_text("nightly"),
@@ -71,8 +71,8 @@ void example_batch_delete(struct buffer *to)
 
 void example_batch_add(struct buffer *to)
 {
-    struct batch_member_lease insider = {example_id(0x30), 77};
-    command_encode_batch_add(to, &insider, example_specs(), EXAMPLE_SPEC_COUNT);
+    struct batch_member_lease member_lease = {example_id(0x30), 77};
+    command_encode_batch_add(to, &member_lease, example_specs(), EXAMPLE_SPEC_COUNT);
 }
 
 void example_query_batch(struct buffer *to)

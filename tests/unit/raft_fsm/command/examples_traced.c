@@ -34,7 +34,7 @@ void example_enqueue_spaces(struct buffer *to)
     struct buffer options;
     buffer_init(&options, KTH_OPTIONS_MAX);
     job_unique_put(&options, &unique);
-    job_option_put(&options, JOB_OPTION_SPACE, slice_text("mail.*"));
+    job_option_put(&options, JOB_OPTION_NAMESPACE, slice_text("mail.*"));
     job_option_put(&options, JOB_OPTION_TRACE, slice_text(TRACE));
     spec.options = buffer_slice(&options);
     spec.traced = true;
@@ -44,8 +44,8 @@ void example_enqueue_spaces(struct buffer *to)
 
 void example_batch_add_2(struct buffer *to)
 {
-    const struct batch_member_lease insider = {.member = example_id(0x70), .token = 12};
-    command_encode_batch_add(to, &insider, traced_specs(), EXAMPLE_SPEC_COUNT);
+    const struct batch_member_lease member_lease = {.member = example_id(0x70), .token = 12};
+    command_encode_batch_add(to, &member_lease, traced_specs(), EXAMPLE_SPEC_COUNT);
 }
 
 void example_claim_2(struct buffer *to)
@@ -58,5 +58,5 @@ void example_claim_2(struct buffer *to)
         .queues = {slice_text("default")},
     };
     command_encode_claim(to, &claim);
-    command_ask_traces(to);
+    command_request_traces(to);
 }

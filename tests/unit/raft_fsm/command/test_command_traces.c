@@ -5,8 +5,8 @@
 
 static void put_batch_add_1(struct buffer *to)
 {
-    const struct batch_member_lease insider = {.member = example_id(0x70), .token = 12};
-    command_encode_batch_add(to, &insider, example_specs(), EXAMPLE_SPEC_COUNT);
+    const struct batch_member_lease member_lease = {.member = example_id(0x70), .token = 12};
+    command_encode_batch_add(to, &member_lease, example_specs(), EXAMPLE_SPEC_COUNT);
 }
 
 static void put_enqueue_1(struct buffer *to)
@@ -48,7 +48,7 @@ TEST(who_does_not_ask_for_traces_is_understood_by_each_release)
         command_examples[i].encode(&bytes);
         if (command_drop_traces(&bytes)) continue; /* it is about them */
         buffer_put(&again, bytes.data, bytes.size);
-        command_ask_traces(&bytes);
+        command_request_traces(&bytes);
         assert_int_equal(command_decode(buffer_slice(&bytes), &command, NULL), KTH_OK);
         (void)command_drop_traces(&bytes);
         assert_true(slice_equal(buffer_slice(&bytes), buffer_slice(&again)));

@@ -14,7 +14,7 @@ TEST(options_are_found_by_their_kind)
     job_option_put(&block, JOB_OPTION_TAGS, slice_text("\2eu\1x"));
     job_option_put(&block, JOB_OPTION_META, slice_of("a\0b", 3));
     struct slice options = buffer_slice(&block);
-    assert_null(job_options_fault(options));
+    assert_null(job_options_error(options));
     assert_true(job_option_find(options, JOB_OPTION_META, &value));
     assert_true(slice_equal(value, slice_of("a\0b", 3)));
     assert_true(job_option_find(options, JOB_OPTION_TAGS, &value));
@@ -60,7 +60,7 @@ TEST(each_fault_is_named)
         {"\377\0\0\0", 4, "trace must be"},
     };
     for (size_t i = 0; i < sizeof faults / sizeof faults[0]; i++) {
-        const char *fault = job_options_fault(slice_of(faults[i].bytes, faults[i].size));
+        const char *fault = job_options_error(slice_of(faults[i].bytes, faults[i].size));
         assert_non_null(fault);
         assert_non_null(strstr(fault, faults[i].words));
     }
@@ -71,10 +71,10 @@ TEST(a_trace_is_the_last_and_can_be_cut)
 {
     struct slice options = slice_of("\1\0\2\0\1x\377\0\2\0t1", 12);
     struct slice untraced = job_options_untraced(options);
-    assert_null(job_options_fault(options));
+    assert_null(job_options_error(options));
     assert_int_equal(untraced.size, 6);
-    assert_null(job_options_untraced_fault(untraced));
-    assert_non_null(strstr(job_options_untraced_fault(options), "unknown"));
+    assert_null(job_options_untraced_error(untraced));
+    assert_non_null(strstr(job_options_untraced_error(options), "unknown"));
     assert_int_equal(job_options_untraced(untraced).size, 6);
 }
 
@@ -82,7 +82,7 @@ TEST(so_is_the_space_of_a_unique_key)
 {
     struct slice options = slice_of("\3\0\13\0\2\0\0\0\0\0\0\0\0\0k\376\0\2\0a*\377\0\1\0t", 26);
     struct job_unique unique;
-    assert_null(job_options_fault(options));
+    assert_null(job_options_error(options));
     assert_int_equal(job_options_untraced(options).size, 15);
     assert_true(job_unique_find(options, &unique));
     assert_true(slice_equal(unique.space, slice_text("a*")));
@@ -96,10 +96,10 @@ TEST(sizes_are_refused_above_their_limits)
     uint8_t meta[KTH_META_MAX + 1] = {0};
     buffer_init(&block, KTH_OPTIONS_MAX * 2);
     job_option_put(&block, JOB_OPTION_META, slice_of(meta, KTH_META_MAX));
-    assert_null(job_options_fault(buffer_slice(&block)));
+    assert_null(job_options_error(buffer_slice(&block)));
     buffer_clear(&block);
     job_option_put(&block, JOB_OPTION_META, slice_of(meta, KTH_META_MAX + 1));
-    assert_non_null(job_options_fault(buffer_slice(&block)));
+    assert_non_null(job_options_error(buffer_slice(&block)));
     buffer_clear(&block);
 
     uint8_t tags[2 * (KTH_TAGS_MAX + 1)];
@@ -107,10 +107,10 @@ TEST(sizes_are_refused_above_their_limits)
         tags[i] = i % 2 == 0 ? 1 : 't';
     }
     job_option_put(&block, JOB_OPTION_TAGS, slice_of(tags, 2 * KTH_TAGS_MAX));
-    assert_null(job_options_fault(buffer_slice(&block)));
+    assert_null(job_options_error(buffer_slice(&block)));
     buffer_clear(&block);
     job_option_put(&block, JOB_OPTION_TAGS, slice_of(tags, sizeof tags));
-    assert_non_null(job_options_fault(buffer_slice(&block)));
+    assert_non_null(job_options_error(buffer_slice(&block)));
     buffer_release(&block);
 }
 
@@ -128,7 +128,7 @@ TEST(a_unique_key_has_up_to_255_bytes)
     struct job_unique found;
     buffer_init(&block, KTH_OPTIONS_MAX);
     job_unique_put(&block, &unique);
-    assert_null(job_options_fault(buffer_slice(&block)));
+    assert_null(job_options_error(buffer_slice(&block)));
     assert_true(job_unique_find(buffer_slice(&block), &found));
     assert_true(slice_equal(found.key, unique.key));
     assert_int_equal(found.until, KTH_UNIQUE_SPAN);
@@ -137,7 +137,7 @@ TEST(a_unique_key_has_up_to_255_bytes)
     buffer_clear(&block);
     unique.key.size++;
     job_unique_put(&block, &unique);
-    assert_non_null(job_options_fault(buffer_slice(&block)));
+    assert_non_null(job_options_error(buffer_slice(&block)));
     buffer_release(&block);
 }
 

@@ -85,7 +85,7 @@ static bool decode_whole(struct slice result)
     case COMMAND_USER_SET: return user_set_result_decode(header.body, &set) == KTH_OK;
     case QUERY_USERS:
         for (uint16_t left = read_u16(&body); left > 0; left--) {
-            if (!users_result_next(&body, &user)) return false;
+            if (!user_row_next(&body, &user)) return false;
         }
         (void)read_slice16(&body);
         break;

@@ -236,7 +236,7 @@ bool client_next(struct client *client, struct frame *frame_out)
     }
     for (;;) {
         struct slice bytes = buffer_slice(&client->in);
-        size_t size = frame_peek_size(bytes, FRAME_ANSWER_BYTES_MAX);
+        size_t size = frame_peek_size(bytes, FRAME_RESULT_BYTES_MAX);
         assert_true(size != SIZE_MAX);
         if (size > 0 && bytes.size >= size) {
             assert_int_equal(frame_decode(slice_of(bytes.data, size), frame_out), KTH_OK);

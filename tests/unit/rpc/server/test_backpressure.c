@@ -248,7 +248,7 @@ TEST(answers_of_one_loop_turn_leave_in_one_write)
     assert_true(size > 0);
     struct slice rest = slice_of(bytes, (size_t)size);
     for (uint64_t id = 1; id <= 200; id++) {
-        size_t frame_size = frame_peek_size(rest, FRAME_ANSWER_BYTES_MAX);
+        size_t frame_size = frame_peek_size(rest, FRAME_RESULT_BYTES_MAX);
         assert_in_range(frame_size, FRAME_HEADER_BYTES, rest.size);
         rest = slice_of(rest.data + frame_size, rest.size - frame_size);
     }
