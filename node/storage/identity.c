@@ -14,7 +14,7 @@
 #define OFFSET_REJOIN     (SMALL_FILE_FIELDS + 18u)
 #define OFFSET_FORCED     (SMALL_FILE_FIELDS + 19u)
 #define OFFSET_INSTANCE   (SMALL_FILE_FIELDS + 24u)
-#define OFFSET_LEFT_BY    (SMALL_FILE_FIELDS + 32u) /* earlier releases do not look there */
+#define OFFSET_LEFT_BY    (SMALL_FILE_FIELDS + 32u) /* Older releases ignore this field. */
 
 static const struct small_format format = {.magic = "KTHNODE1", .version = DATA_FORMAT_VERSION};
 

@@ -1,10 +1,13 @@
-/* identity.h - whose data folder this is: cluster, node, format version, and how far its founding
- * is, so that a folder of another cluster or node is refused. One small checksummed file, written
- * to a temporary name, synced and renamed. Loop thread; synchronous.
+/* identity.h - The identity file, which ties a data directory to one node of one cluster.
  *
- * A folder also has an instance, drawn when it is made. The cluster's configuration names the one that
- * it took in, so that an emptied folder is never taken for the one that it replaces: it has forgotten
- * how it voted. Founders have instance 0 from the founding on. */
+ * The file holds the cluster id, the node id, the format version and the progress of the bootstrap.
+ * A node uses it to reject a directory that belongs to another cluster or node. The file is
+ * checksummed and replaced atomically. All functions block and run on the loop thread.
+ *
+ * Each directory also gets a random instance id when it is created, and the cluster configuration
+ * records the instance id of each member. An emptied directory has forgotten its votes, and the new
+ * instance id keeps the cluster from mistaking it for the old directory. Bootstrap members use
+ * instance id 0 once the bootstrap begins. */
 #ifndef KTH_NODE_STORAGE_IDENTITY_H
 #define KTH_NODE_STORAGE_IDENTITY_H
 
@@ -16,24 +19,28 @@
 #define DATA_FORMAT_VERSION 1u
 
 struct identity {
-    uint64_t cluster_id; /* 0: this folder belongs to no cluster yet */
+    uint64_t cluster_id; /* 0 if the directory does not belong to a cluster yet. */
     uint64_t node_id;
     uint64_t instance;
-    bool founding; /* the founder has not heard yet that all members have joined */
-    bool joining;  /* added to a running cluster, whose log it may have nothing of yet */
-    bool forced; /* the next start makes this node a cluster of its own, with what its log holds */
-    bool rejoin; /* of no cluster yet: it asks to take the place of the folder that was here */
-    uint64_t left_by; /* the cluster that was forced out of this folder's, which is over; 0: none */
+    bool founding; /* The bootstrap node is still waiting for all members to join. */
+    bool joining;  /* The node was added to a running cluster and may have no log yet. */
+    /* Forced recovery: the next start creates a one-node cluster from the local log. */
+    bool forced;
+    /* The directory has no cluster yet and asks to replace this node's previous directory. */
+    bool rejoin;
+    uint64_t left_by; /* Id of the cluster whose forced recovery fenced off this node, or 0. */
 };
 
-/* True for the names of files that hold a node's log, term, vote and snapshots. */
+/* Returns true if @name is a log segment, a term and vote file, or a snapshot. */
 bool identity_is_data(const char *name);
 
-/* KTH_ERR_NOT_FOUND: no identity and no other data file either: a new folder. KTH_ERR_CORRUPT: it is
- * damaged, or missing beside other data. KTH_ERR_VERSION: a later format. */
+/* Reads the identity file. Returns KTH_ERR_NOT_FOUND for a new directory, which has neither an
+ * identity nor data files. Returns KTH_ERR_CORRUPT if the identity is damaged, or is missing
+ * although data files exist. Returns KTH_ERR_VERSION for a newer format. */
 enum kth_status identity_read(struct disk *disk, struct identity *identity_out, struct error *err);
 
-/* Writes a copy of the identity under another name, if there is a sound one and it is of a cluster. */
+/* Copies the identity file to @name. Does nothing and returns KTH_OK if the identity is unreadable
+ * or has no cluster id. */
 enum kth_status identity_keep(struct disk *disk, const char *name, struct error *err);
 
 enum kth_status identity_write(struct disk *disk, const struct identity *identity,

@@ -52,7 +52,7 @@ static bool same(const struct meta *a, const struct meta *b)
     return a->counter == b->counter && a->term == b->term && a->voted_for == b->voted_for;
 }
 
-/* The values that hold, from two files that are both sound. */
+/* Picks the newer of two valid copies. Returns KTH_ERR_CORRUPT if they contradict each other. */
 static enum kth_status newer_find(const struct meta *a, const struct meta *b, struct meta *meta_out,
                                   struct error *err)
 {
@@ -68,7 +68,8 @@ static enum kth_status newer_find(const struct meta *a, const struct meta *b, st
     return KTH_OK;
 }
 
-/* The values that hold, from what was read of the two files. Counter 0: there are none. */
+/* Determines the current term and vote from the two copies. Sets the counter to 0 if neither file
+ * exists. */
 static enum kth_status values_find(const struct side *sides, struct meta *meta_out,
                                    struct error *err)
 {
@@ -82,14 +83,15 @@ static enum kth_status values_find(const struct side *sides, struct meta *meta_o
         *meta_out = (struct meta){.counter = 0};
         return KTH_OK;
     }
-    /* A file gets its name only when it is complete, so this is no torn first write. */
+    /* A file is renamed into place only when it is complete, so this cannot be a torn first
+     * write. */
     return error_set(
         err, KTH_ERR_CORRUPT,
         "term and vote are lost: neither 'meta-a' nor 'meta-b' is sound; " STORAGE_ADVICE);
 }
 
-/* Writes the values that hold to both files, first to one that does not have them. The other one may have them
- * in the page cache alone, if a sync failed before. */
+/* Writes the current values to both files, starting with the outdated copy. The up-to-date copy is
+ * rewritten too, because after a failed sync its contents may exist only in the page cache. */
 static enum kth_status mend(const struct meta *found, const struct side *sides, struct error *err)
 {
     int first = sides[0].status == KTH_OK && same(&sides[0].meta, found) ? 1 : 0;
@@ -106,7 +108,7 @@ enum kth_status meta_open(struct meta *meta, struct disk *disk, struct error *er
 {
     struct side sides[2];
     struct meta found = {.counter = 0};
-    /* A process that was killed may have left a name that is not durable yet. */
+    /* A killed process may have left a directory entry that is not durable yet. */
     enum kth_status status = disk->ops->sync_dir(disk, err);
     if (status != KTH_OK) return status;
     for (int i = 0; i < 2; i++) {

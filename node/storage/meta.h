@@ -1,9 +1,10 @@
-/* meta.h - term and vote: durable before any message that depends on them.
+/* meta.h - Durable storage for Raft's current term and vote.
  *
- * Two files, meta-a and meta-b, are written and synced one after the other, so that both hold the
- * last values that anything depends on: one of them may be torn by a crash or damaged by the disk
- * and the other one holds. Whatever cannot come from that is refused: a node that forgets its vote
- * may vote twice. Loop thread; synchronous. */
+ * Both values must be durable before the node sends a message that depends on them. They are
+ * written and synced to two files in turn, meta-a and meta-b. If a crash tears one file or the disk
+ * damages it, the other file still has the last values that the node acted on. Any other
+ * inconsistency is an error, because a node that forgets its vote could vote twice. All functions
+ * block and run on the loop thread. */
 #ifndef KTH_NODE_STORAGE_META_H
 #define KTH_NODE_STORAGE_META_H
 
@@ -11,18 +12,18 @@
 
 struct meta {
     struct disk *disk;
-    uint64_t counter; /* of writes; 0: there are no files yet */
+    uint64_t counter; /* Number of writes so far; 0 if the files do not exist yet. */
     uint64_t term;
-    uint64_t voted_for; /* node id; 0: nobody in this term */
+    uint64_t voted_for; /* Node id, or 0 if this node has not voted in this term. */
 };
 
-/* Reads both files and mends the one that is damaged, missing or behind; a folder without any gives
- * term 0. KTH_ERR_CORRUPT: none is sound, or they contradict each other. KTH_ERR_VERSION: they are
- * of a later format. @meta is filled only on success. */
+/* Reads both files and repairs a damaged, missing or outdated copy. A directory with neither file
+ * yields term 0. Returns KTH_ERR_CORRUPT if neither file is valid or the files contradict each
+ * other, and KTH_ERR_VERSION for a newer format. Fills @meta only on success. */
 enum kth_status meta_open(struct meta *meta, struct disk *disk, struct error *err);
 
-/* Writes and syncs; on success meta holds the new values. Any error is fatal for the node.
- * Requires: @term is not below meta->term. */
+/* Writes and syncs the term and vote, and updates @meta on success. @term must be at least
+ * meta->term. Any error is fatal for the node. */
 enum kth_status meta_write(struct meta *meta, uint64_t term, uint64_t voted_for, struct error *err);
 
 #endif

@@ -6,7 +6,7 @@
 #include "node/storage/identity.h"
 
 struct search {
-    char name[DISK_NAME_MAX]; /* the first file of data; empty: there is none */
+    char name[DISK_NAME_MAX]; /* The first data file, or empty if there is none. */
 };
 
 static void look(void *context, const char *name)

@@ -1,5 +1,7 @@
-/* quarantine.h - a data folder that must not be used any more is emptied, so that the node can be rebuilt from
- * the others. Its old files stay beside, under names that nothing reads. Blocks; no node runs on it. */
+/* quarantine.h - Empties an unusable data directory so that the node can be rebuilt from its peers.
+ *
+ * The old files stay in the directory under names that the node ignores. This code blocks, and no
+ * node may be running in the directory. */
 #ifndef KTH_NODE_STORAGE_QUARANTINE_H
 #define KTH_NODE_STORAGE_QUARANTINE_H
 
@@ -7,9 +9,10 @@
 
 #define ASIDE_PREFIX "aside-"
 
-/* Puts all data aside and gives the folder a new identity (@instance, not 0), with which node @node_id asks
- * to be taken in again. *@files_out: how many files there were. If it breaks off, the folder is refused
- * until it was done again. */
+/* Renames all data files with ASIDE_PREFIX and writes a new identity, which makes node @node_id ask
+ * to rejoin its cluster. @instance must not be 0. Stores the number of renamed files in
+ * *@files_out. If this function is interrupted, the node rejects the directory until the function
+ * has been run again. */
 enum kth_status quarantine_data_dir(struct disk *disk, uint64_t node_id, uint64_t instance,
                                     uint32_t *files_out, struct error *err);
 

@@ -1,9 +1,9 @@
-/* repair_hints.h - what an operator can do with a folder that must not be used: the same words wherever it is
- * refused. */
+/* repair_hints.h - The recovery advice that ends every error about a corrupt data directory. */
 #ifndef KTH_NODE_STORAGE_REPAIR_HINTS_H
 #define KTH_NODE_STORAGE_REPAIR_HINTS_H
 
-/* Another copy of the folder is no way out: an old one has forgotten votes and acknowledgements. */
+/* An older copy of the directory is unsafe, because it lacks later votes and acknowledged
+ * entries. */
 #define STORAGE_ADVICE                                                              \
     "put no older copy in its place; kathikond --rejoin has the node rebuilt from " \
     "the others, which go on meanwhile; if there are none, restore a backup"

@@ -7,12 +7,12 @@
 #include "node/storage/snapshot_format.h"
 #include "raft_fsm/base/assert.h"
 
-/* Written with a sync after each so many bytes: one sync of the whole file at the end would make
- * the log's small ones wait behind it. */
+/* The file is synced each time this many bytes have been written. One large sync at the end would
+ * delay the log's small syncs. */
 #define SYNC_BYTES (8u * 1024 * 1024)
-#define REMOVE_MAX 64u /* old files removed in one call */
+#define REMOVE_MAX 64u /* Maximum number of old snapshots removed per call. */
 
-/* A file under a temporary name, until it is whole. */
+/* An incomplete file under its temporary name. */
 struct draft {
     struct disk *disk;
     struct disk_file *file;
@@ -34,7 +34,7 @@ struct snapshot_reader {
     struct disk *disk;
     struct disk_file *file;
     char name[SNAPSHOT_NAME_SIZE];
-    const char *advice; /* what to do if it is damaged */
+    const char *advice; /* Recovery advice for error messages. */
     struct snapshot_meta meta;
     uint64_t seed;
     uint64_t offset;
@@ -46,12 +46,12 @@ struct snapshot_reader {
 struct snapshot_receiver {
     struct draft draft;
     bool verified;
-    uint64_t index; /* once verified */
+    uint64_t index; /* Valid once the file is verified. */
 };
 
-/* ---- Drafts ---- */
+/* ---- Temporary files ---- */
 
-/* Whatever a crash has left of it. */
+/* Creates the temporary file, after removing any file that a crash left under that name. */
 static enum kth_status draft_open(struct draft *draft, struct disk *disk, const char *name,
                                   struct error *err)
 {
@@ -75,7 +75,7 @@ static enum kth_status draft_write(struct draft *draft, const struct slice *piec
     return ops->sync(draft->file, err);
 }
 
-/* Gives the file, which is synced, its name, durably. */
+/* Durably renames the file to its final name. The file must already be synced. */
 static enum kth_status draft_publish(const struct draft *draft, uint64_t index, struct error *err)
 {
     char name[SNAPSHOT_NAME_SIZE];
@@ -87,7 +87,7 @@ static enum kth_status draft_publish(const struct draft *draft, uint64_t index, 
 
 static void draft_remove(const struct draft *draft)
 {
-    struct error ignored; /* the next opening tries again */
+    struct error ignored; /* The next draft_open() retries the removal. */
     (void)draft->disk->ops->remove(draft->disk, draft->name, &ignored);
 }
 
@@ -97,7 +97,8 @@ static void draft_close(const struct draft *draft, bool is_published)
     if (!is_published) draft_remove(draft);
 }
 
-/* A state of gigabytes takes longer than a service manager waits for a node to stop. */
+/* Returns KTH_ERR_CLOSED if the node is shutting down. Writing or reading gigabytes of state takes
+ * longer than a service manager waits for a node to stop. */
 static enum kth_status go_on(const struct disk *disk, struct error *err)
 {
     if (!atomic_load(&disk->stops)) return KTH_OK;
@@ -207,7 +208,7 @@ static enum kth_status header_read(struct snapshot_reader *reader, struct error 
     return KTH_OK;
 }
 
-/* @advice: what to do if it is damaged. */
+/* Opens @name and reads its header. @advice is appended to errors about a damaged file. */
 static enum kth_status reader_open(struct disk *disk, const char *name, const char *advice,
                                    struct snapshot_reader **reader_out, struct error *err)
 {
@@ -322,7 +323,7 @@ void snapshot_reader_close(struct snapshot_reader *reader)
     free(reader);
 }
 
-/* NOLINTNEXTLINE(readability-function-size): one parameter more, of no other kind */
+/* NOLINTNEXTLINE(readability-function-size): a positional read needs all six parameters */
 enum kth_status snapshot_raw_read(struct snapshot_reader *reader, uint64_t offset, void *to,
                                   size_t size, size_t *size_out, struct error *err)
 {
@@ -360,7 +361,7 @@ enum kth_status snapshot_receiver_put(struct snapshot_receiver *receiver, struct
     return draft_write(&receiver->draft, &bytes, 1, err);
 }
 
-/* Reads everything back. */
+/* Reads the whole file back and verifies it. */
 static enum kth_status receiver_check(struct snapshot_receiver *receiver,
                                       struct snapshot_meta *meta, struct error *err)
 {
@@ -420,11 +421,11 @@ enum kth_status snapshot_receiver_read(struct snapshot_receiver *receiver,
     return reader_open(receiver->draft.disk, SNAPSHOT_NAME_RECEIVE, SENT_ADVICE, reader_out, err);
 }
 
-/* ---- The folder ---- */
+/* ---- Listing and removing ---- */
 
 struct listing {
-    uint64_t keep_index; /* older ones are listed */
-    uint64_t newest;     /* 0: there is none */
+    uint64_t keep_index; /* Snapshots below this index are collected in @older. */
+    uint64_t newest;     /* 0 if there is no snapshot. */
     uint64_t older[REMOVE_MAX];
     size_t older_count;
 };
@@ -449,7 +450,7 @@ enum kth_status snapshot_newest(struct disk *disk, struct snapshot_meta *meta_ou
         enum kth_status status = disk->ops->remove(disk, leftovers[i], err);
         if (status != KTH_OK && status != KTH_ERR_NOT_FOUND) return status;
     }
-    /* A process that was killed may have left a name that is not durable yet. */
+    /* A killed process may have left a directory entry that is not durable yet. */
     enum kth_status status = disk->ops->sync_dir(disk, err);
     if (status == KTH_OK) status = disk->ops->list(disk, name_take, &listing, err);
     if (status != KTH_OK) return status;

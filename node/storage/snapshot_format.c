@@ -9,7 +9,7 @@
 
 static const uint8_t magic[8] = {'K', 'T', 'H', 'S', 'N', 'A', 'P', '1'};
 
-/* Offsets in the header; all from the configuration's end to HEADER_HASH is zero. */
+/* Offsets in the header. The bytes between the configuration and HEADER_HASH are zero. */
 #define HEADER_VERSION             8u
 #define HEADER_CONFIGURATION_SIZE  12u
 #define HEADER_INDEX               16u
@@ -22,7 +22,7 @@ static const uint8_t magic[8] = {'K', 'T', 'H', 'S', 'N', 'A', 'P', '1'};
 _Static_assert(HEADER_CONFIGURATION + SNAPSHOT_CONFIGURATION_MAX <= HEADER_HASH,
                "the largest configuration fits the header");
 
-/* Offsets in a chunk. */
+/* Offsets in a chunk header. */
 #define CHUNK_KIND   0u
 #define CHUNK_SIZE   4u
 #define CHUNK_NUMBER 8u
@@ -88,7 +88,7 @@ uint64_t snapshot_seed(const struct snapshot_meta *meta)
     return XXH3_64bits(bytes, sizeof(bytes));
 }
 
-/* The seed of the data's hash is the hash of what stands before it, so that one covers both. */
+/* Hashes the data, seeded with the hash of the chunk header, so that one checksum covers both. */
 static uint64_t chunk_hash(const uint8_t *head, struct slice data, uint64_t seed)
 {
     static const uint8_t nothing[1] = {0};

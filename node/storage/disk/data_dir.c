@@ -18,7 +18,7 @@
 
 #define LOCK_NAME "LOCK"
 
-/* Syncs the folder that holds @path, so that a new data folder is still there after a crash. */
+/* Syncs the parent of @path, so that a new data directory survives a crash. */
 static enum kth_status parent_sync(const char *path, struct error *err)
 {
     char *copy = strdup(path);
@@ -32,9 +32,10 @@ static enum kth_status parent_sync(const char *path, struct error *err)
     return error_sys(err, failure, "cannot sync the folder that holds '%s'", path);
 }
 
-/* Nobody else may write to the folder. A group's right is taken back rather than refused: Kubernetes gives it to the
- * volume's group (fsGroup) whenever it mounts one. Where the folder is another user's, such as the volume's own root,
- * that right is what the node itself writes by. */
+/* Ensures that other users cannot write to the directory. Group write permission is removed instead
+ * of rejected, because Kubernetes grants it (fsGroup) each time it mounts a volume. If another user
+ * owns the directory, as with a volume's root, the permission stays because the node itself depends
+ * on it. */
 static enum kth_status rights_keep(int fd, const char *path, struct error *err)
 {
     struct stat about;
@@ -52,7 +53,7 @@ static enum kth_status rights_keep(int fd, const char *path, struct error *err)
     return error_sys(err, errno, "cannot keep the group from writing to '%s'", path);
 }
 
-/* Opens the folder, makes it if it is missing, and looks at its rights. */
+/* Opens the directory, creating it if necessary, and checks its permissions. */
 static enum kth_status folder_open(const char *path, int *fd_out, struct error *err)
 {
     if (mkdir(path, 0700) == 0) {
@@ -72,9 +73,11 @@ static enum kth_status folder_open(const char *path, int *fd_out, struct error *
     return KTH_OK;
 }
 
-/* @how: LOCK_EX, or LOCK_SH to keep a node away while the folder is only looked at. On NFS, Linux makes it a lock of
- * fcntl(), which others see on other machines; so LOCK_EX wants a file that is open for writing, and LOCK_SH one that
- * is open for reading: flock(2). */
+/* Takes the directory lock without waiting. @how is LOCK_EX, or LOCK_SH to keep nodes out during
+ * read-only access.
+ *
+ * On NFS, Linux emulates flock(2) with fcntl() locks, which other machines can see. LOCK_EX
+ * therefore needs a file that is open for writing, and LOCK_SH a file that is open for reading. */
 static enum kth_status lock_take(int lock_fd, int how, const char *path, struct error *err)
 {
     if (flock(lock_fd, how | LOCK_NB) == 0) return KTH_OK;
@@ -88,14 +91,17 @@ static enum kth_status lock_take(int lock_fd, int how, const char *path, struct 
                      has_none ? ", for its file system, or the server of that, has no locks" : "");
 }
 
-/* btrfs copies on write: to write a log over would take new space each time, so that a full disk took no end of a job
- * either. With this flag files are written in place. They have it from the folder as
- * they are made, and cannot be given it later (ioctl_iflags(2), btrfs(5)): so it is set before there are any.
- * Elsewhere it is unknown, or means nothing. */
+/* Disables copy-on-write on btrfs. Otherwise every overwrite of the log would need new space,
+ * and a node with a full disk could not even record that a job finished.
+ *
+ * Files inherit the flag from the directory at creation and cannot get it later
+ * (ioctl_iflags(2), btrfs(5)), so the flag is set while the directory is new. Other file systems
+ * reject or ignore it. */
 static void write_in_place(int dir_fd)
 {
     int flags = 0;
-    if (faccessat(dir_fd, LOCK_NAME, F_OK, AT_SYMLINK_NOFOLLOW) == 0) return; /* a node ran here */
+    /* Not a new directory. */
+    if (faccessat(dir_fd, LOCK_NAME, F_OK, AT_SYMLINK_NOFOLLOW) == 0) return;
     if (ioctl(dir_fd, FS_IOC_GETFLAGS, &flags) != 0 || (flags & FS_NOCOW_FL) != 0) return;
     flags |= FS_NOCOW_FL;
     (void)ioctl(dir_fd, FS_IOC_SETFLAGS, &flags);
@@ -119,13 +125,14 @@ static enum kth_status files_each(int dir_fd, void (*each)(int dir_fd, const cha
     return KTH_OK;
 }
 
-/* Takes as long as the disk: see direct_file_open(). Locks on other files are none of ours. */
+/* Waits, without a timeout, until a killed process has no more writes in flight to the log segment
+ * @name. See direct_file_open(). Locks on other files are ignored. */
 static void writes_wait(int dir_fd, const char *name)
 {
     uint64_t seq;
     if (!wal_name_parse(name, &seq) && strcmp(name, WAL_NAME_TMP) != 0) return;
     int fd = openat(dir_fd, name, O_RDWR | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
-    if (fd < 0) return; /* the log will say why */
+    if (fd < 0) return; /* Opening the log will report the error. */
     (void)TEMP_FAILURE_RETRY(flock(fd, LOCK_EX));
     (void)close(fd);
 }
@@ -149,7 +156,7 @@ enum kth_status data_dir_open(const char *path, struct data_dir *dir_out, struct
     if (status == KTH_OK) status = files_each(dir_fd, writes_wait, err);
     if (status != KTH_OK) goto done;
     *dir_out = (struct data_dir){.dir_fd = dir_fd, .lock_fd = lock_fd};
-    dir_fd = lock_fd = -1; /* handed over */
+    dir_fd = lock_fd = -1; /* The caller owns both descriptors now. */
 
 done:
     if (lock_fd >= 0) (void)close(lock_fd);
@@ -169,7 +176,7 @@ enum kth_status data_dir_look(const char *path, struct data_dir *dir_out, struct
     } else if (errno != ENOENT) {
         status =
             error_sys(err, errno, "cannot open '%s/" LOCK_NAME "' to see if a node runs", path);
-    } else { /* no node ever ran on it, or this is a copy */
+    } else { /* No node has run here, or the directory is a copy. */
         dir.lock_fd = dup(dir.dir_fd);
         if (dir.lock_fd < 0) status = error_sys(err, errno, "cannot open '%s'", path);
     }
@@ -201,6 +208,6 @@ static void read_ahead(int dir_fd, const char *name)
 
 void data_dir_read_ahead(const struct data_dir *dir)
 {
-    struct error ignored; /* it is no more than an advice */
+    struct error ignored; /* Prefetching is only an optimization. */
     (void)files_each(dir->dir_fd, read_ahead, &ignored);
 }

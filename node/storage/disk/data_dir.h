@@ -1,5 +1,6 @@
-/* data_dir.h - the folder on a real file system: made 0700 if it is missing, locked so that two
- * servers never share one, on real files only (the simulator has no such thing). */
+/* data_dir.h - Creates and locks the data directory, so that two nodes can never share one.
+ *
+ * This module works on a real file system only. The simulator does not use it. */
 #ifndef KTH_NODE_STORAGE_DISK_DATA_DIR_H
 #define KTH_NODE_STORAGE_DISK_DATA_DIR_H
 
@@ -11,15 +12,19 @@ struct data_dir {
     int lock_fd;
 };
 
-/* Makes @path (one level) if it is missing, and takes the right to write from its group; one that all others may
- * write to is refused. Waits until the last write of a process that was killed has landed. KTH_ERR_BUSY: another process
- * holds it. The caller ends it with data_dir_close(). */
+/* Opens and locks the directory @path. A missing directory is created with mode 0700, but its
+ * parents are not. Removes the group's write permission and rejects a world-writable directory.
+ * Waits for any write that a killed process left in flight.
+ *
+ * Returns KTH_ERR_BUSY if another process holds the lock. Release the directory with
+ * data_dir_close(). */
 enum kth_status data_dir_open(const char *path, struct data_dir *dir_out, struct error *err);
-/* Opens a folder that is there to look at it, and changes nothing. KTH_ERR_BUSY: a node runs on it. */
+/* Opens an existing directory without changing it. Returns KTH_ERR_BUSY if a node is using it. */
 enum kth_status data_dir_look(const char *path, struct data_dir *dir_out, struct error *err);
 void data_dir_close(struct data_dir *dir);
 
-/* A start reads all files from end to end: the system may fetch the log while the snapshot is restored. */
+/* Asks the kernel to prefetch all files. Startup reads every file in full, so the log can be
+ * fetched while the snapshot is being restored. */
 void data_dir_read_ahead(const struct data_dir *dir);
 
 #endif

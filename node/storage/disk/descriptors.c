@@ -11,7 +11,7 @@ void descriptors_init(struct descriptors *descriptors, int dir_fd)
     (void)pthread_mutex_init(&descriptors->mutex, NULL);
     while (descriptors->count < DESCRIPTORS_KEPT) {
         int fd = fcntl(dir_fd, F_DUPFD_CLOEXEC, 0);
-        if (fd < 0) return; /* what is closed later is kept */
+        if (fd < 0) return; /* descriptors_close() fills the reserve later. */
         descriptors->kept[descriptors->count++] = fd;
     }
 }
@@ -40,14 +40,15 @@ int descriptors_open(struct descriptors *descriptors, const char *name, int flag
         int number = errno;
         if (fd >= 0) return fd;
         if (number == EINTR) continue;
-        /* Another thread may be quicker to take the one that is given. */
+        /* This loops because another thread may take the released descriptor first. */
         if ((number == EMFILE || number == ENFILE) && give_one(descriptors)) continue;
         errno = number;
         return -1;
     }
 }
 
-/* True if the one that is closed next is to be kept. */
+/* Claims a slot in the reserve for a descriptor that is about to be closed. Returns false if the
+ * reserve is full. */
 static bool wants_one(struct descriptors *descriptors)
 {
     (void)pthread_mutex_lock(&descriptors->mutex);
@@ -63,7 +64,8 @@ void descriptors_close(struct descriptors *descriptors, int fd)
         (void)close(fd);
         return;
     }
-    /* In one go, so that nobody else takes it; and outside the mutex, for to close a removed file takes its time. */
+    /* dup3() closes and reuses the descriptor atomically, so no other thread can take it. The call
+     * is outside the mutex because closing a deleted file can be slow. */
     bool is_kept = dup3(descriptors->dir_fd, fd, O_CLOEXEC) == fd;
     (void)pthread_mutex_lock(&descriptors->mutex);
     descriptors->coming--;

@@ -9,19 +9,20 @@
 
 #include "raft_fsm/base/assert.h"
 
-#define PAGE_BYTES 4096u /* more than any disk asks for */
+#define PAGE_BYTES 4096u /* Satisfies the alignment requirement of any disk. */
 #define ROOM_BYTES (256u * 1024)
 #define NOWHERE    UINT64_MAX
 
 struct direct_file {
     int fd;
-    uint8_t *room;    /* ROOM_BYTES, and one page more: the last that was written... */
-    uint64_t page_at; /* ...here; NOWHERE: it may have changed since */
+    uint8_t *room;    /* The staging buffer, followed by a copy of the last page written. */
+    uint64_t page_at; /* File offset of that page, or NOWHERE if the copy may be stale. */
 };
 
-/* When a process is killed, the kernel does not wait for what its io_uring still writes (io_uring/cancel.c: only rings
- * within rings count): such a write may land after the next process has read the file. But it holds the open file, and
- * with that the lock, until it has ended; data_dir_open() waits for that. */
+/* The shared lock protects against late writes. When a process is killed, the kernel does not wait
+ * for its io_uring writes (io_uring/cancel.c waits only for nested rings), so a write can complete
+ * after the next process has read the file. The write does keep the file open, and therefore
+ * locked, until it completes. data_dir_open() waits for that lock. */
 struct direct_file *direct_file_open(int dir_fd, const char *name)
 {
     struct direct_file *file = malloc(sizeof(*file));
@@ -44,7 +45,7 @@ void direct_file_close(struct direct_file *file)
     free(file);
 }
 
-/* Puts the page at @at into the room. */
+/* Loads the page at offset @at into the staging buffer. Returns false if the read fails. */
 static bool page_load(struct direct_file *file, uint64_t at)
 {
     if (file->page_at == at) {
@@ -54,21 +55,21 @@ static bool page_load(struct direct_file *file, uint64_t at)
     return TEMP_FAILURE_RETRY(pread(file->fd, file->room, PAGE_BYTES, (off_t)at)) == PAGE_BYTES;
 }
 
-/* The room's first @size bytes are at @at: their last page will be needed again. */
+/* Caches the last page of the @size staged bytes that were written at offset @at. */
 static void page_keep(struct direct_file *file, uint64_t at, size_t size)
 {
     memcpy(file->room + ROOM_BYTES, file->room + size - PAGE_BYTES, PAGE_BYTES);
     file->page_at = at + size - PAGE_BYTES;
 }
 
-/* Writes the first @size bytes of the room. */
+/* Writes the first @size bytes of the staging buffer at offset @at. */
 static enum direct_result room_write(struct direct_file *file, uint64_t at, size_t size)
 {
     KTH_ASSERT(size > 0 && size % PAGE_BYTES == 0);
     file->page_at = NOWHERE;
     ssize_t n = TEMP_FAILURE_RETRY(pwrite(file->fd, file->room, size, (off_t)at));
     if (n < 0 && errno != EINVAL) return DIRECT_FAILED;
-    if (n != (ssize_t)size) return DIRECT_NOT; /* a usual write will say what is wrong */
+    if (n != (ssize_t)size) return DIRECT_NOT; /* A buffered write will report the error. */
     page_keep(file, at, size);
     return DIRECT_WRITTEN;
 }
@@ -83,7 +84,7 @@ enum direct_result direct_file_write(struct direct_file *file, uint64_t offset,
         end += pieces[i].size;
     }
     if (end % PAGE_BYTES != 0 || (filled > 0 && !page_load(file, at))) {
-        file->page_at = NOWHERE; /* somebody else is going to write it */
+        file->page_at = NOWHERE; /* The caller's buffered write will change the page. */
         return DIRECT_NOT;
     }
     for (size_t i = 0; i < piece_count; i++) {

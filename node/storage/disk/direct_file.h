@@ -1,11 +1,12 @@
-/* direct_file.h - writes that go around the page cache: for the log, which is written once and hardly
- * ever read. Its bytes are copied once instead of twice, and push nothing else out of memory.
+/* direct_file.h - Direct I/O (O_DIRECT) for the log, which is written once and rarely read.
  *
- * Such writes must be whole pages, at memory that is aligned. So all of it goes through a small buffer, and
- * the last page is kept: the next write mostly begins in its middle. What is written so is durable after
- * an fdatasync() of any descriptor of the file, like everything else. One thread at a time.
+ * Bypassing the page cache saves one copy and does not evict other data from memory. Direct writes
+ * must be whole pages from aligned memory, so all data passes through a small staging buffer. The
+ * last page is cached, because the next write usually starts in the middle of that page. As with
+ * ordinary writes, the data is durable after fdatasync() on any descriptor of the file.
  *
- * The same can be had without waiting: direct_file_begin() says what somebody else is to write. */
+ * For asynchronous I/O, direct_file_begin() prepares a write that the caller submits. Only one
+ * thread may use a file at a time. */
 #ifndef KTH_NODE_STORAGE_DISK_DIRECT_FILE_H
 #define KTH_NODE_STORAGE_DISK_DIRECT_FILE_H
 
@@ -19,26 +20,28 @@ struct direct_file;
 
 enum direct_result {
     DIRECT_WRITTEN,
-    DIRECT_NOT,    /* it cannot be written so; a usual write of all of it can */
-    DIRECT_FAILED, /* errno says why */
+    DIRECT_NOT,    /* Direct I/O is not possible. Repeat the whole write through the page cache. */
+    DIRECT_FAILED, /* errno holds the reason. */
 };
 
-/* Opens the file @name of the folder once more. NULL: the file system has no such writes, or no memory. */
+/* Opens a second descriptor for @name, for direct I/O. Returns NULL if the file system does not
+ * support direct I/O or allocation fails. */
 struct direct_file *direct_file_open(int dir_fd, const char *name);
-void direct_file_close(struct direct_file *file); /* NULL is fine */
+void direct_file_close(struct direct_file *file); /* Accepts NULL. */
 
 enum direct_result direct_file_write(struct direct_file *file, uint64_t offset,
                                      const struct slice *pieces, size_t piece_count);
 
 struct direct_write {
     int fd;
-    const uint8_t *from; /* stays as it is until direct_file_end() */
+    const uint8_t *from; /* Unchanged until direct_file_end(). */
     uint32_t size;
     uint64_t at;
 };
 
-/* False: such a write has to be made with direct_file_write(), for it is too long, no whole pages, or begins in a page
- * that would have to be read. */
+/* Prepares an asynchronous write in @write_out. Returns false if the write is too long, does not
+ * end on a page boundary, or starts in a page that is not cached. Use direct_file_write() in that
+ * case. */
 bool direct_file_begin(struct direct_file *file, uint64_t offset, const struct slice *pieces,
                        size_t piece_count, struct direct_write *write_out);
 void direct_file_end(struct direct_file *file, const struct direct_write *write, bool is_written);

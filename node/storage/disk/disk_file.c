@@ -12,7 +12,7 @@
 
 #include "raft_fsm/base/assert.h"
 
-#define PIECES_MAX 64u /* handed to the kernel at once */
+#define PIECES_MAX 64u /* Maximum number of buffers per pwritev() call. */
 
 enum kth_status disk_failed(struct error *err, int number, const char *what, const char *name)
 {
@@ -28,7 +28,7 @@ enum kth_status disk_failed(struct error *err, int number, const char *what, con
     if (number == ENOSPC || number == EDQUOT) status = KTH_ERR_NOSPACE;
     if (number == ENOENT) status = KTH_ERR_NOT_FOUND;
     if (number == EEXIST) status = KTH_ERR_EXISTS;
-    if (number == EMFILE || number == ENFILE) status = KTH_ERR_NOMEM; /* it passes */
+    if (number == EMFILE || number == ENFILE) status = KTH_ERR_NOMEM; /* A transient error. */
     err->status = status;
     return status;
 }
@@ -40,7 +40,7 @@ enum kth_status file_failed(const struct disk_file *file, struct error *err, int
     char path[PATH_MAX];
     (void)snprintf(link, sizeof(link), "/proc/self/fd/%d", file->fd);
     ssize_t size = readlink(link, path, sizeof(path) - 1);
-    if (size < 0) return disk_failed(err, number, what, file->name); /* no /proc */
+    if (size < 0) return disk_failed(err, number, what, file->name); /* /proc is not mounted. */
     path[size] = '\0';
     const char *slash = strrchr(path, '/');
     return disk_failed(err, number, what, slash == NULL ? path : slash + 1);
@@ -50,7 +50,8 @@ enum kth_status file_open(struct descriptors *descriptors, const char *name, int
                           struct disk_file **file_out, struct error *err)
 {
     KTH_ASSERT(strlen(name) < DISK_NAME_MAX);
-    int how = O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK; /* the last so that a FIFO does not hang us */
+    /* O_NONBLOCK keeps a FIFO from blocking the open. */
+    int how = O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK;
     how |= (flags & DISK_OPEN_WRITE) != 0 ? O_RDWR : O_RDONLY;
     if ((flags & DISK_OPEN_CREATE) != 0) how |= O_CREAT | O_EXCL;
     struct disk_file *file = malloc(sizeof(*file));
@@ -97,12 +98,13 @@ enum kth_status file_read(struct disk_file *file, uint64_t offset, void *to, siz
     return KTH_OK;
 }
 
-/* Takes up to PIECES_MAX of the pieces, from @skip bytes into the first one. */
+/* Converts up to PIECES_MAX pieces to iovecs, skipping @skip bytes of the first piece. Returns the
+ * number of iovecs. */
 static size_t pieces_take(const struct slice *pieces, size_t count, size_t skip, struct iovec *to)
 {
     size_t taken = 0;
     while (taken < count && taken < PIECES_MAX) {
-        /* The kernel only reads what iov_base points to; the type cannot say so. */
+        /* The union casts away const. The kernel only reads from iov_base. */
         union {
             const uint8_t *from;
             void *base;
@@ -122,7 +124,7 @@ static enum kth_status write_cached(struct disk_file *file, uint64_t offset,
                                     struct error *err)
 {
     struct iovec to[PIECES_MAX];
-    size_t skip = 0; /* bytes of the first piece that are written already */
+    size_t skip = 0; /* Bytes of the first piece that are already written. */
     for (;;) {
         while (piece_count > 0 && pieces[0].size == skip) {
             pieces++;

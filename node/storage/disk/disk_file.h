@@ -1,4 +1,4 @@
-/* disk_file.h - the files of disk_uv: what disk.h says of each call. */
+/* disk_file.h - The file operations of disk_uv. node/interfaces/disk.h documents each call. */
 #ifndef KTH_NODE_STORAGE_DISK_DISK_FILE_H
 #define KTH_NODE_STORAGE_DISK_DISK_FILE_H
 
@@ -11,14 +11,15 @@
 struct disk_file {
     struct descriptors *descriptors;
     int fd;
-    struct direct_file *direct; /* NULL: writes go through the page cache */
-    bool synced;                /* nothing that was written waits for a sync */
-    char name[DISK_NAME_MAX];   /* when it was opened */
+    struct direct_file *direct; /* NULL if writes use the page cache. */
+    bool synced;                /* No written data is waiting for a sync. */
+    char name[DISK_NAME_MAX];   /* The name under which the file was opened. */
 };
 
-/* Turns an errno into a status with words. */
+/* Converts the errno value @number to a status, which it returns, and a message in @err. */
 enum kth_status disk_failed(struct error *err, int number, const char *what, const char *name);
-/* The same for an open file, by the name that it has now: a segment of the log is named once it is made. */
+/* Works like disk_failed(), but reports the current name of an open file. A log segment is renamed
+ * after it is opened. */
 enum kth_status file_failed(const struct disk_file *file, struct error *err, int number,
                             const char *what);
 

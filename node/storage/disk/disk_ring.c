@@ -7,10 +7,10 @@
 
 struct disk_ring {
     struct io_uring uring;
-    uv_poll_t poll;       /* the ring's descriptor can be read while a write has ended */
-    uv_prepare_t prepare; /* the end of each turn */
-    uint32_t writes;      /* that are not done */
-    uint32_t waiting;     /* those of them that the kernel does not know yet */
+    uv_poll_t poll;       /* The ring's descriptor is readable when a write has completed. */
+    uv_prepare_t prepare; /* Runs at the end of each event-loop iteration. */
+    uint32_t writes;      /* Writes that have not completed. */
+    uint32_t waiting;     /* Writes that have not been submitted to the kernel. */
     uint32_t open_handles;
     void (*closed)(void *context);
     void *closed_context;
@@ -28,7 +28,8 @@ bool disk_ring_write(struct disk_ring *ring, struct ring_write *write)
     return true;
 }
 
-/* io_uring_enter(2): EAGAIN and EBUSY pass, and the entries stay in the ring; the next turn tries again. */
+/* EAGAIN and EBUSY from io_uring_enter(2) are transient. The entries stay in the ring, and the next
+ * event-loop iteration retries. */
 void disk_ring_submit(struct disk_ring *ring)
 {
     if (ring->waiting == 0) return;
@@ -56,7 +57,8 @@ static void on_readable(uv_poll_t *poll, int status, int events)
     }
 }
 
-/* EPERM: a filter of system calls or kernel.io_uring_disabled; ENOSYS: an old kernel. */
+/* Reports that io_uring is unavailable. EPERM comes from a system call filter or from
+ * kernel.io_uring_disabled, and ENOSYS from an old kernel. */
 static enum kth_status refused(int code, struct error *err)
 {
     return error_set(err, KTH_ERR_REFUSED, "io_uring: %s", uv_strerror(code));

@@ -1,8 +1,10 @@
-/* disk_ring.h - writes that the kernel makes while the loop goes on (io_uring): no other thread has to be woken for
- * them, which costs more than the write.
+/* disk_ring.h - Asynchronous durable writes through io_uring.
  *
- * Containers and hardened systems often forbid it; then there is no ring, and the writer thread does it all. A write is
- * durable when it has ended well (RWF_DSYNC). Loop thread only. */
+ * Submitting from the event loop avoids waking another thread, which costs more than the write
+ * itself. Writes use RWF_DSYNC, so a write is durable once it completes successfully.
+ *
+ * Containers and hardened systems often forbid io_uring. The writer thread then does all writes.
+ * Loop thread only. */
 #ifndef KTH_NODE_STORAGE_DISK_DISK_RING_H
 #define KTH_NODE_STORAGE_DISK_DISK_RING_H
 
@@ -14,26 +16,29 @@
 
 struct disk_ring;
 
-#define RING_WRITES_MAX 8u /* at once */
+#define RING_WRITES_MAX 8u /* Maximum number of concurrent writes. */
 
 struct ring_write {
     int fd;
-    const void *from; /* stays as it is until done() */
+    const void *from; /* Must stay unchanged until done() is called. */
     uint32_t size;
     uint64_t at;
-    /* @result: the bytes that are durable, or a negative errno. */
+    /* @result is the number of durable bytes, or a negative errno value. */
     void (*done)(struct ring_write *write, int result);
     void *context;
 };
 
-/* KTH_ERR_REFUSED: the system does not have it, or forbids it; with words. */
+/* Creates a ring. Returns KTH_ERR_REFUSED, with the reason in @err, if the system lacks or forbids
+ * io_uring. */
 enum kth_status disk_ring_open(uv_loop_t *loop, struct disk_ring **ring_out, struct error *err);
 
-/* It leaves with the next disk_ring_submit(), which the end of the loop's turn calls, too. False: there are too many. */
+/* Queues a write for the next disk_ring_submit(), which also runs at the end of each event-loop
+ * iteration. Returns false if the queue is full. */
 bool disk_ring_write(struct disk_ring *ring, struct ring_write *write);
 void disk_ring_submit(struct disk_ring *ring);
 
-/* Requires: all writes are done. @closed is called from the loop when it is gone. */
+/* Closes the ring, which must have no writes in flight. Calls @closed from the event loop once the
+ * ring is freed. */
 void disk_ring_close(struct disk_ring *ring, void (*closed)(void *context), void *context);
 
 #endif

@@ -1,4 +1,4 @@
-/* disk_times.h - how long writes to the log took, their syncs included. */
+/* disk_times.h - A latency histogram of log writes, including their syncs. */
 #ifndef KTH_NODE_STORAGE_DISK_DISK_TIMES_H
 #define KTH_NODE_STORAGE_DISK_DISK_TIMES_H
 
@@ -7,11 +7,12 @@
 #define DISK_TIMES 12u
 
 struct disk_times {
-    uint64_t counts[DISK_TIMES + 1]; /* at most disk_times_us[i]; the last: longer */
+    /* Bucket i has the upper bound disk_times_us[i]. The last bucket is unbounded. */
+    uint64_t counts[DISK_TIMES + 1];
     uint64_t total_us;
 };
 
-extern const uint32_t disk_times_us[DISK_TIMES]; /* rising */
+extern const uint32_t disk_times_us[DISK_TIMES]; /* Bucket bounds, in ascending order. */
 
 void disk_times_count(struct disk_times *times, uint64_t took_us);
 void disk_times_add(struct disk_times *to, const struct disk_times *more);

@@ -14,14 +14,14 @@
 #include "node/storage/disk/file_system.h"
 #include "raft_fsm/base/assert.h"
 
-#define YIELDING_NICE 10       /* a tenth of a processor that another thread wants, too */
-#define NAMES_MAX     1000000u /* files in the folder; more are none of ours */
+#define YIELDING_NICE 10       /* Gives about a tenth of a contended CPU. */
+#define NAMES_MAX     1000000u /* Sanity limit on the files in the directory. */
 
-/* The write to the log that the ring makes. */
+/* The log write that is in flight in io_uring. */
 struct appending {
     struct ring_write write;
     struct direct_write direct;
-    struct disk_append *append; /* NULL: there is none */
+    struct disk_append *append; /* NULL if no write is in flight. */
     uint64_t begin_ns;
 };
 
@@ -30,10 +30,11 @@ struct disk_uv {
     uv_loop_t *loop;
     int dir_fd;
     struct descriptors descriptors;
-    size_t in_flight; /* submitted, not done yet; loop thread */
+    size_t in_flight; /* Submitted work that has not completed. Loop thread only. */
     struct disk_writer *writer;
-    struct disk_writer *yielding; /* for work that yields; NULL: the pool does it */
-    struct disk_ring *ring;       /* NULL: all is the writer's */
+    /* Low-priority thread for work that yields, or NULL to use the pool. */
+    struct disk_writer *yielding;
+    struct disk_ring *ring; /* NULL if the writer thread does all log writes. */
     struct appending appending;
     struct disk_times ring_times;
     bool closing;
@@ -50,10 +51,10 @@ struct pool_job {
 
 static struct disk_uv *uv_of(struct disk *disk)
 {
-    return (struct disk_uv *)disk; /* it is the first member */
+    return (struct disk_uv *)disk; /* @disk is the first member. */
 }
 
-/* ---- The folder ---- */
+/* ---- Directory operations ---- */
 
 static enum kth_status folder_open(struct disk *disk, const char *name, int flags,
                                    struct disk_file **file_out, struct error *err)
@@ -93,7 +94,7 @@ static int names_compare(const void *a, const void *b)
 static enum kth_status names_add(struct names *names, const char *name, struct error *err)
 {
     if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0) return KTH_OK;
-    if (strlen(name) >= DISK_NAME_MAX) return KTH_OK; /* not ours: we make none so long */
+    if (strlen(name) >= DISK_NAME_MAX) return KTH_OK; /* The node never creates such long names. */
     if (names->count == NAMES_MAX) {
         return error_set(err, KTH_ERR_LIMIT, "the data folder holds more than %u files", NAMES_MAX);
     }
@@ -111,7 +112,8 @@ static enum kth_status names_add(struct names *names, const char *name, struct e
 static enum kth_status names_read(struct descriptors *descriptors, struct names *names,
                                   struct error *err)
 {
-    /* A descriptor of its own: closedir() closes it, and its position is not shared. */
+    /* Open a separate descriptor, because closedir() closes it and the read position must not be
+     * shared. */
     int fd = descriptors_open(descriptors, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *folder = fd < 0 ? NULL : fdopendir(fd);
     if (folder == NULL) {
@@ -194,7 +196,7 @@ static void ring_closed(void *context)
     disk_writer_close(uv->writer, writer_closed, uv);
 }
 
-/* Ends ring and writer thread once nothing is in flight. */
+/* Closes the ring and the writer threads once no work is in flight. */
 static void close_finish(struct disk_uv *uv)
 {
     if (!uv->closing || uv->in_flight > 0 || uv->writer_ends) return;
@@ -226,7 +228,7 @@ static void pool_ended(uv_work_t *request, int status)
     struct pool_job *job = request->data;
     struct disk_uv *uv = job->uv;
     struct disk_work *work = job->work;
-    KTH_ASSERT(status == 0); /* we never cancel */
+    KTH_ASSERT(status == 0); /* Work is never canceled. */
     free(job);
     work_end(uv, work);
 }
@@ -246,18 +248,19 @@ static void run(struct disk *disk, enum disk_lane lane, struct disk_work *work)
             *job = (struct pool_job){.uv = uv, .work = work};
             job->request.data = job;
             int result = uv_queue_work(uv->loop, &job->request, pool_run, pool_ended);
-            KTH_ASSERT(result == 0); /* it fails only without a function to run */
+            KTH_ASSERT(result == 0); /* It fails only if the work function is NULL. */
             return;
         }
     }
-    /* Without memory for the pool's request the writer thread does it: late, but in no danger. */
+    /* The writer thread also takes pool work if the request cannot be allocated, which is slower
+     * but safe. */
     disk_writer_run(uv->writer, work);
 }
 
-/* ---- Writes to the log from the loop ---- */
+/* ---- Log writes through io_uring ---- */
 
-/* What was not written whole, or cannot be written so, is written again by the thread, which says what is wrong. An
- * error of the disk is not tried again. */
+/* Returns true if the writer thread must repeat the write, because it was short, interrupted or
+ * unsupported. The thread then reports any error. I/O errors are never retried. */
 static bool is_the_threads(const struct appending *appending, int result)
 {
     if (result >= 0) return result != (int)appending->direct.size;
@@ -281,7 +284,8 @@ static void on_appended(struct ring_write *write, int result)
     work_end(uv, &append->work);
 }
 
-/* RWF_DSYNC makes one write durable. So it is enough only if nothing else waits for a sync. */
+/* Tries to append through io_uring, and returns false if the writer thread must be used. RWF_DSYNC
+ * makes only this one write durable, so no earlier write may be waiting for a sync. */
 static bool ring_append(struct disk_uv *uv, struct disk_append *append)
 {
     struct appending *appending = &uv->appending;

@@ -1,4 +1,7 @@
-/* disk_uv.h - disk.h on real files: a writer thread or io_uring, libuv's pool, completions on the loop. */
+/* disk_uv.h - Implements the disk interface on real files.
+ *
+ * Log writes use a writer thread or io_uring, and other work uses libuv's thread pool. Completion
+ * callbacks run on the loop thread. */
 #ifndef KTH_NODE_STORAGE_DISK_DISK_UV_H
 #define KTH_NODE_STORAGE_DISK_DISK_UV_H
 
@@ -10,28 +13,29 @@
 
 struct disk_uv;
 
-/* @dir stays the caller's and must outlive it. */
+/* Creates a disk for @dir. The caller owns @dir, which must outlive the disk. */
 enum kth_status disk_uv_open(uv_loop_t *loop, const struct data_dir *dir, struct disk_uv **disk_out,
                              struct error *err);
 struct disk *disk_uv_disk(struct disk_uv *disk);
 
-/* Of the file system that the folder is on; 0: unknown. */
+/* Returns the total size of the directory's file system, or 0 if the size is unknown. */
 uint64_t disk_uv_bytes(struct disk_uv *disk);
 
-/* From now on the loop itself writes the log, without the writer thread, where that can be. KTH_ERR_REFUSED: the system
- * does not let it, or it would not be safe on this file system, which @why says; all goes on as before. */
+/* Switches log writes to io_uring where possible. Returns KTH_ERR_REFUSED, with the reason in @why,
+ * if the system forbids io_uring or it is unsafe on this file system. The writer thread then stays
+ * in use. */
 enum kth_status disk_uv_use_ring(struct disk_uv *disk, struct error *why);
 
 bool disk_uv_has_ring(const struct disk_uv *disk);
 
-/* Gives the kernel at once what the end of the turn would give it. */
+/* Submits queued io_uring writes now instead of at the end of the event-loop iteration. */
 void disk_uv_submit(struct disk_uv *disk);
 
-/* How long writes to the log took, and whatever else the writer thread did. */
+/* Reports the latencies of log writes and of any other work on the writer thread. */
 void disk_uv_times(struct disk_uv *disk, struct disk_times *times_out);
 
-/* Waits for work in flight, ends the writer thread and then calls @closed (from the loop; may be NULL), after
- * which the memory is gone. No work may be submitted any more. */
+/* Waits for work in flight, stops the writer thread and frees the disk. Then calls @closed, if it
+ * is not NULL, from the event loop. No work may be submitted after this call. */
 void disk_uv_close(struct disk_uv *disk, void (*closed)(void *context), void *context);
 
 #endif

@@ -12,18 +12,18 @@
 struct disk_view {
     struct disk disk;
     struct disk *base;
-    struct disk_work *waiting; /* linked through reserved[0] */
+    struct disk_work *waiting; /* Pending work, linked through reserved[0]. */
 };
 
 struct disk_file {
-    const struct disk_ops *ops; /* of the disk below; NULL: a file of one's own, or a new one */
+    const struct disk_ops *ops; /* Operations of the base disk; NULL for a disk_single file. */
     struct disk_file *below;
     int fd;
 };
 
 static struct disk_view *view_of(struct disk *disk)
 {
-    return (struct disk_view *)disk; /* it is the first member */
+    return (struct disk_view *)disk; /* @disk is the first member. */
 }
 
 static enum kth_status file_new(struct disk_file file, struct disk_file **file_out,
@@ -36,7 +36,7 @@ static enum kth_status file_new(struct disk_file file, struct disk_file **file_o
     return KTH_OK;
 }
 
-/* ---- A folder ---- */
+/* ---- Directory view ---- */
 
 static enum kth_status view_open(struct disk *disk, const char *name, int flags,
                                  struct disk_file **file_out, struct error *err)
@@ -73,7 +73,7 @@ static enum kth_status view_size(struct disk_file *file, uint64_t *size_out, str
     return file->below == NULL ? KTH_OK : file->ops->size(file->below, size_out, err);
 }
 
-/* What does nothing looks at nothing that it is given. */
+/* The stubs below ignore their parameters. */
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wunused-parameter"
 
@@ -116,7 +116,7 @@ static enum kth_status no_sync_dir(struct disk *disk, struct error *err)
 
 static enum kth_status view_free_bytes(struct disk *disk, uint64_t *bytes_out, struct error *err)
 {
-    *bytes_out = UINT64_MAX; /* what is not written needs no room */
+    *bytes_out = UINT64_MAX; /* Discarded writes need no space. */
     return KTH_OK;
 }
 
@@ -189,7 +189,7 @@ void disk_view_free(struct disk_view *view)
     free(view);
 }
 
-/* ---- One file ---- */
+/* ---- Single file ---- */
 
 static enum kth_status single_open(struct disk *disk, const char *name, int flags,
                                    struct disk_file **file_out, struct error *err)
@@ -239,7 +239,7 @@ enum kth_status disk_single_open(const char *path, struct disk_single *single_ou
         .size = single_size,
     };
     struct stat about;
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK); /* so that a FIFO does not hang us */
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK); /* Do not block on a FIFO. */
     if (fd < 0) return error_sys(err, errno, "cannot open '%.200s'", path);
     if (fstat(fd, &about) != 0 || !S_ISREG(about.st_mode)) {
         (void)close(fd);

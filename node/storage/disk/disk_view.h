@@ -1,8 +1,8 @@
-/* disk_view.h - two disks that change nothing: a folder that is only looked at, and a single file.
+/* disk_view.h - Two read-only disks: a dry-run view of a directory, and a single file.
  *
- * A view reads from another disk and takes every change without making it, so that the code which opens a
- * data folder, and mends it on the way, can be asked what it would say. What was "written" is not
- * read back. One thread. */
+ * A view reads from another disk, and accepts every change but discards it. The code that opens and
+ * repairs a data directory can therefore check a directory without modifying it. Reads do not see
+ * the discarded writes. Not thread-safe. */
 #ifndef KTH_NODE_STORAGE_DISK_DISK_VIEW_H
 #define KTH_NODE_STORAGE_DISK_DISK_VIEW_H
 
@@ -10,16 +10,17 @@
 
 struct disk_view;
 
-/* NULL: no memory. @base outlives it. */
+/* Creates a view of @base, which must outlive the view. Returns NULL if allocation fails. */
 struct disk_view *disk_view_new(struct disk *base);
 struct disk *disk_view_disk(struct disk_view *view);
 
-/* Runs the work that was given to run() meanwhile: call it before what asked for it is freed. */
+/* Runs the work that was submitted through run(). Call this before freeing the owner of that
+ * work. */
 void disk_view_poll(struct disk_view *view);
-void disk_view_free(struct disk_view *view); /* NULL is fine */
+void disk_view_free(struct disk_view *view); /* Accepts NULL. */
 
-/* A disk with one file, which is called DISK_SINGLE_NAME there wherever it lies. It can be opened, read
- * and asked for its size, and nothing else. */
+/* A disk that exposes one file under the name DISK_SINGLE_NAME, whatever its real path is. It
+ * supports only open, close, read and size. */
 #define DISK_SINGLE_NAME "backup"
 
 struct disk_single {

@@ -9,7 +9,7 @@
 
 #include "raft_fsm/base/assert.h"
 
-struct queue { /* of struct disk_work, linked through reserved[0] */
+struct queue { /* A FIFO of struct disk_work, linked through reserved[0]. */
     struct disk_work *first;
     struct disk_work *last;
 };
@@ -20,12 +20,12 @@ struct disk_writer {
     void (*closed)(void *context);
     void *closed_context;
     uv_poll_t poll;
-    int wake_loop; /* an eventfd: work has ended */
+    int wake_loop; /* An eventfd that signals completed work. */
 
-    int nice; /* how far its thread has yet to step back */
+    int nice; /* Nice increment that the thread has not applied yet. */
     uv_thread_t thread;
-    uv_sem_t wake;    /* once for each work that waits, and once to stop: when none does */
-    uv_mutex_t mutex; /* guards what follows */
+    uv_sem_t wake;    /* Posted once per work item. A post with an empty queue stops the thread. */
+    uv_mutex_t mutex; /* Guards the fields below. */
     struct queue waiting;
     struct queue over;
     struct disk_times times;
@@ -51,17 +51,19 @@ static struct disk_work *queue_take(struct queue *queue)
     return work;
 }
 
-/* ---- The thread ---- */
+/* ---- Writer thread ---- */
 
-/* Linux has a priority for each thread: BUGS in getpriority(2). */
+/* Lowers the priority of the calling thread. On Linux the nice value is per thread; see BUGS in
+ * getpriority(2). */
 static void step_back(struct disk_writer *writer)
 {
     (void)setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + writer->nice);
     writer->nice = 0;
 }
 
-/* Whoever is woken never finds the mutex taken by who woke him: the semaphore and the loop are told
- * outside it. (A condition variable would cost two system calls more for each group that is synced.) */
+/* Runs the queued work. The semaphore and the eventfd are signaled outside the mutex, so a woken
+ * thread does not immediately block on it. A condition variable would cost two more system calls
+ * per synced group. */
 static void thread_main(void *argument)
 {
     struct disk_writer *writer = argument;
@@ -80,11 +82,11 @@ static void thread_main(void *argument)
         queue_push(&writer->over, work);
         uv_mutex_unlock(&writer->mutex);
         int result = eventfd_write(writer->wake_loop, 1);
-        KTH_ASSERT(result == 0); /* it would have to be written to for centuries */
+        KTH_ASSERT(result == 0); /* The counter would take centuries to overflow. */
     }
 }
 
-/* With all signals blocked: they are the loop's. */
+/* Starts the thread with all signals blocked, because the loop thread handles signals. */
 static int thread_start(struct disk_writer *writer)
 {
     sigset_t all;
@@ -96,14 +98,14 @@ static int thread_start(struct disk_writer *writer)
     return result;
 }
 
-/* Only when it has nothing to do: joining takes no time then. */
+/* Stops the thread. The thread must be idle, so that the join does not block. */
 static void thread_stop(struct disk_writer *writer)
 {
     uv_sem_post(&writer->wake);
     (void)uv_thread_join(&writer->thread);
 }
 
-/* ---- The loop ---- */
+/* ---- Loop thread ---- */
 
 static void on_ended(uv_poll_t *poll, int status, int events)
 {
@@ -111,7 +113,7 @@ static void on_ended(uv_poll_t *poll, int status, int events)
     eventfd_t count = 0;
     (void)status;
     (void)events;
-    (void)eventfd_read(writer->wake_loop, &count); /* several may have ended */
+    (void)eventfd_read(writer->wake_loop, &count); /* One wakeup can cover several items. */
     uv_mutex_lock(&writer->mutex);
     struct queue over = writer->over;
     writer->over = (struct queue){.first = NULL};
@@ -135,7 +137,7 @@ static void on_closed(uv_handle_t *handle)
 
 void disk_writer_yield(struct disk_writer *writer, int nice)
 {
-    writer->nice = nice; /* the thread looks once the semaphore was posted */
+    writer->nice = nice; /* The thread reads this only after the semaphore is posted. */
 }
 
 enum kth_status disk_writer_open(uv_loop_t *loop,
@@ -156,7 +158,8 @@ enum kth_status disk_writer_open(uv_loop_t *loop,
     if (result != 0) goto no_wake;
     result = thread_start(writer);
     if (result != 0) goto no_thread;
-    /* Last, since it cannot be undone at once; the thread has nothing to say before there is work. */
+    /* This step is last because closing a handle is asynchronous. The thread signals nothing until
+     * it has work. */
     result = uv_poll_init(loop, &writer->poll, writer->wake_loop);
     if (result != 0) goto no_poll;
     writer->poll.data = writer;

@@ -1,9 +1,8 @@
-/* disk_writer.h - the thread that writes and syncs the log: one work after the other, and the loop hears of
- * each that has ended.
+/* disk_writer.h - The writer thread, a serial work queue that writes and syncs the log.
  *
- * The loop is woken through an eventfd of ours. libuv's own way to wake a loop has it spin until the
- * thread that sent has left the call, and that thread waits for the processor that the loop is on.
- * All but the work itself belongs to the loop thread. */
+ * The thread reports completions to the event loop through an eventfd. uv_async_t is unsuitable,
+ * because it makes the loop spin until the sending thread has left the call, and that thread may be
+ * waiting for the loop's CPU. Everything except the work itself runs on the loop thread. */
 #ifndef KTH_NODE_STORAGE_DISK_DISK_WRITER_H
 #define KTH_NODE_STORAGE_DISK_DISK_WRITER_H
 
@@ -14,21 +13,23 @@
 
 struct disk_writer;
 
-/* @ended is called from @loop for each work, in order. */
+/* Starts the thread. @ended is called from @loop for each work item, in order. */
 enum kth_status disk_writer_open(uv_loop_t *loop,
                                  void (*ended)(void *context, struct disk_work *work),
                                  void *context, struct disk_writer **writer_out, struct error *err);
 
-/* Before its first work: its thread is to leave the processor to others, as by nice(1). */
+/* Lowers the thread's priority by @nice, as nice(1) does. Call this before submitting any work. */
 void disk_writer_yield(struct disk_writer *writer, int nice);
 
-/* Calls work->run() in the thread, and then @ended; not work->done(). */
+/* Queues @work. The thread calls work->run(), and the event loop then calls the @ended callback.
+ * This module does not call work->done(). */
 void disk_writer_run(struct disk_writer *writer, struct disk_work *work);
 
-/* How long the works took so far. */
+/* Reports the latencies of all work so far. */
 void disk_writer_times(struct disk_writer *writer, struct disk_times *times_out);
 
-/* @closed is called from the loop when it is gone. Requires: all works have ended. */
+/* Stops the thread, which must have no unfinished work. Calls @closed from the event loop once the
+ * writer is freed. */
 void disk_writer_close(struct disk_writer *writer, void (*closed)(void *context), void *context);
 
 #endif

@@ -8,11 +8,16 @@
 #define KERNEL(major, minor) ((major)*1000u + (minor))
 #define NEVER                UINT32_MAX
 
-/* Since which kernel a file system syncs a write with RWF_DSYNC that ends after the call (Linux, fs/). ext4 and xfs leave
- * that to iomap_dio_complete(), and before it to dio_complete(). btrfs forgot it until "fix lost file sync on direct IO
- * write with nowait and dsync iocb". FUSE, and with it virtiofs, only syncs what ends within the call
- * (fuse_direct_IO()). An overlay does as the file system below it, which may be any. The others may do it; the thread is
- * right for all. */
+/* The first kernel version in which each file system honors RWF_DSYNC for asynchronous writes,
+ * according to the Linux sources in fs/:
+ *
+ * - ext4 and xfs sync in iomap_dio_complete(), or in dio_complete() on older kernels.
+ * - btrfs did not sync until the commit "fix lost file sync on direct IO write with nowait and
+ *   dsync iocb".
+ * - FUSE, and therefore virtiofs, syncs only synchronous writes (fuse_direct_IO()).
+ * - An overlay behaves like the underlying file system, which can be of any type.
+ *
+ * The other types are unverified. The writer thread is safe on all of them. */
 static const struct {
     uint32_t magic;
     uint32_t since;
@@ -35,7 +40,8 @@ struct file_system file_system_known(uint32_t magic, const char *release)
     struct file_system about = {.syncs_writes = false};
     unsigned major = 0;
     unsigned minor = 0;
-    (void)sscanf(release, "%u.%u", &major, &minor); /* NOLINT(cert-err34-c): the kernel's own */
+    (void)sscanf(release, "%u.%u", &major,
+                 &minor); /* NOLINT(cert-err34-c): trusted kernel string */
     (void)snprintf(about.name, sizeof(about.name), "0x%x", magic);
     for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
         if (known[i].magic != magic) continue;

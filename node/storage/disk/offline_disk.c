@@ -8,7 +8,7 @@ enum kth_status folder_open(struct folder *folder, const char *path, bool looks,
         looks ? data_dir_look(path, &folder->dir, err) : data_dir_open(path, &folder->dir, err);
     if (status != KTH_OK) return status;
     int code = uv_loop_init(&folder->loop);
-    KTH_ASSERT(code == 0); /* there is nothing to do without memory */
+    KTH_ASSERT(code == 0); /* There is no way to recover from running out of memory here. */
     status = disk_uv_open(&folder->loop, &folder->dir, &folder->disk, err);
     if (status == KTH_OK) return KTH_OK;
     (void)uv_loop_close(&folder->loop);

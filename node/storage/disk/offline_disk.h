@@ -1,16 +1,18 @@
-/* offline_disk.h - the disk of a data folder, without a node's loop: for commands that run while no node does. */
+/* offline_disk.h - Opens a data directory as a disk, for commands that run while the node is
+ * stopped. */
 #ifndef KTH_NODE_STORAGE_DISK_OFFLINE_DISK_H
 #define KTH_NODE_STORAGE_DISK_OFFLINE_DISK_H
 
 #include "node/storage/disk/disk_uv.h"
 
-struct folder { /* stays where it is while it is open */
+struct folder { /* Must not be moved while it is open. */
     uv_loop_t loop;
     struct data_dir dir;
     struct disk_uv *disk;
 };
 
-/* @looks: the folder is there, and nothing in it is to change (data_dir_look()). */
+/* Opens the directory @path. In read-only mode, the directory must exist and is not modified (see
+ * data_dir_look()). */
 enum kth_status folder_open(struct folder *folder, const char *path, bool looks, struct error *err);
 void folder_close(struct folder *folder);
 

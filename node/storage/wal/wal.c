@@ -8,7 +8,7 @@
 #include "node/storage/wal/wal_recover.h"
 #include "raft_fsm/base/assert.h"
 
-/* ---- Failing, ending ---- */
+/* ---- Failure and cleanup ---- */
 
 void wal_fail(struct wal *wal, const struct error *err)
 {
@@ -66,8 +66,9 @@ void wal_flush(struct wal *wal)
     write_start(wal);
 }
 
-/* Space for records was taken when their segment was made. But a file system that copies on write needs new one, and a
- * quota may refuse what changes nothing. All is written again then, so that also a sync may be repeated. */
+/* Handles a write that failed because the disk is full. Segments are preallocated, but a
+ * copy-on-write file system needs new space for an overwrite, and a quota can reject one too. The
+ * retry writes the whole group again, which makes it safe to repeat the sync. */
 static void stall(struct wal *wal)
 {
     if (!wal->stalled) wal_log_event(wal, wal->write.err.text);
@@ -132,7 +133,7 @@ void wal_put(struct wal *wal, struct wal_record *record, struct slice payload)
     wal->marked = wal->durable;
 }
 
-/* Ends the active segment and goes on in the next. False: there is none. */
+/* Ends the active segment and switches to the next. Returns false if no segment is available. */
 static bool move_on(struct wal *wal)
 {
     if (wal_spare_count(wal) == 0 || !wal_group_can_move_on(wal->fill)) return false;
@@ -143,13 +144,13 @@ static bool move_on(struct wal *wal)
     return true;
 }
 
-/* Adds an entry or a reset, in the next segment if this one is full. */
+/* Adds an entry or reset record, and switches to the next segment if the active one is full. */
 static void add(struct wal *wal, struct wal_record *record, struct slice payload)
 {
     uint32_t span = wal_record_span((uint32_t)payload.size);
     bool entry = record->kind == WAL_KIND_ENTRY;
     if (!wal_fits(wal, span, entry ? WAL_RESERVE_BYTES : WAL_RECORD_BYTES) && !move_on(wal)) {
-        KTH_ASSERT(!entry); /* the caller has asked for room */
+        KTH_ASSERT(!entry); /* The caller checked wal_room_bytes(). */
         struct error err;
         (void)error_set(&err, KTH_ERR_NOSPACE, "the log has no room to install a snapshot");
         wal_fail(wal, &err);
@@ -164,7 +165,7 @@ uint64_t wal_append(struct wal *wal, const struct wal_entry *entries, size_t cou
 {
     KTH_ASSERT(count > 0);
     uint64_t op = ++wal->op_last;
-    if (wal->failed) return op; /* the index no longer follows */
+    if (wal->failed) return op; /* The index is no longer updated after a failure. */
     KTH_ASSERT(entries[0].index >= wal->index.first);
     uint64_t last = wal_index_last(&wal->index);
     KTH_ASSERT(entries[0].index <= last + 1);
@@ -231,7 +232,7 @@ static void other_data_find(void *context, const char *name)
     }
 }
 
-/* Makes the first segment of a new folder. */
+/* Creates the first segment of a new data directory. */
 static enum kth_status first_make(struct wal *wal, struct error *err)
 {
     bool other_data = false;

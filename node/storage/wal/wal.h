@@ -1,9 +1,13 @@
-/* wal.h - the write-ahead log: raft entries in preallocated segments, one write and one fdatasync
- * for whatever has gathered (group commit), recovery that never shortens an acknowledged log.
+/* wal.h - The write-ahead log (WAL), which stores Raft entries in preallocated segment files.
  *
- * Appending at an index at or below the last one truncates: the new record says so by its index, so
- * that no file is ever cut while it is in use. storage/README.md has the format and what a crash
- * leaves. Loop thread only; writes run on the disk's writer lane. */
+ * The log uses group commit: all pending entries share one write and one fdatasync. Recovery never
+ * shortens a log that was acknowledged.
+ *
+ * Appending at or below the last index truncates the log. The index in the new record implies the
+ * truncation, so a segment file is never shortened. node/storage/README.md describes the format and
+ * crash recovery.
+ *
+ * Call these functions on the loop thread only. Writes run on the disk's writer queue. */
 #ifndef KTH_NODE_STORAGE_WAL_WAL_H
 #define KTH_NODE_STORAGE_WAL_WAL_H
 
@@ -17,85 +21,94 @@
 
 struct wal;
 
-#define WAL_ENTRY_CHANGE 3u /* its payload is a configuration */
+#define WAL_ENTRY_CHANGE 3u /* Entry type whose payload is a Raft configuration. */
 
 struct wal_entry {
     uint64_t index;
     uint64_t term;
-    uint8_t type; /* enum raft_entry_type: 1 command, 2 barrier, 3 change */
+    uint8_t type; /* enum raft_entry_type: 1 command, 2 barrier, 3 configuration change. */
     struct slice payload;
 };
 
 struct wal_options {
     struct disk *disk;
-    uint32_t segment_bytes; /* WAL_SEGMENT_BYTES; tests make it small (>= 64 KiB, in 4 KiB steps) */
-    uint64_t seed; /* any random number; keeps bytes from users from looking like records */
+    /* Normally WAL_SEGMENT_BYTES. Tests use smaller multiples of 4 KiB, down to 64 KiB. */
+    uint32_t segment_bytes;
+    uint64_t seed; /* A random number, so that user data cannot imitate a record. */
     void *context;
-    /* All appends and resets up to operation @op are durable. Called from the loop, never from
-     * inside a wal_ function. */
+    /* Called when all appends and resets up to operation @op are durable. Runs from the event loop,
+     * never inside a wal_*() call. */
     void (*on_durable)(void *context, uint64_t op);
-    /* Writing or syncing failed: the node must stop. Called once, from the loop (from inside
-     * wal_upkeep() too); wal_close() may be called from it. */
+    /* Called once if a write or sync fails, after which the node must stop. Runs from the event
+     * loop or inside wal_upkeep(). The callback may call wal_close(). */
     void (*on_fatal)(void *context, const struct error *err);
-    /* A line for the operator (a torn tail was cut, space is short, space is back). */
+    /* Receives a message for the operator: a torn tail was discarded, the disk is full, or space is
+     * available again. */
     void (*on_note)(void *context, const char *text);
 };
 
-/* Opens the log and recovers it. @each is called for every entry that holds in the end, in index
- * order (payload valid during the call); after a suffix was truncated and written again only the
- * last writing counts. A torn tail is cut and noted. KTH_ERR_CORRUPT: damage before the tail, a
- * missing segment, a gap, or no segment at all in a folder that has a term file or a snapshot (so
- * the log is opened before the first term is written); @err says which file and what to do. */
+/* Opens and recovers the log. Calls @each for every surviving entry, in index order, and skips
+ * entries that were later truncated. The payload is valid only during the call. A torn tail is
+ * discarded and reported through on_note.
+ *
+ * Returns KTH_ERR_CORRUPT if there is damage before the tail, a missing segment or a gap in the
+ * indexes. @err then names the file and gives recovery advice. A directory that has a term file or
+ * a snapshot but no segment is also corrupt, so open the log before writing the first term. */
 enum kth_status wal_open(const struct wal_options *options,
                          void (*each)(void *context, const struct wal_entry *entry),
                          struct wal **wal_out, struct error *err);
 
-/* Waits for no write: drops what is not written yet, and calls back no more. While the disk still
- * works for it (see wal_idle()), the memory goes when that work is done. NULL is fine. */
+/* Closes the log without waiting. Unwritten entries are dropped, and no more callbacks run. If disk
+ * work is in flight (see wal_idle()), the memory is freed when that work finishes. Accepts NULL. */
 void wal_close(struct wal *wal);
 
-/* True if nothing is queued or in flight, upkeep included; or what is queued waits for a disk that is full. */
+/* Returns true if no write or maintenance is queued or in flight. Queued entries that are stalled
+ * on a full disk do not count. */
 bool wal_idle(const struct wal *wal);
 
-/* True if the disk refused the last write for want of space. It is tried again. */
+/* Returns true if the last write failed because the disk is full. The log retries the write. */
 bool wal_is_stalled(const struct wal *wal);
 
-/* The same, or it refused the last segment; whatever it says of what is free. */
+/* Returns true if the last write or the last segment creation failed because the disk is full,
+ * regardless of how much free space the file system reports. */
 bool wal_lacks_space(const struct wal *wal);
 
-uint64_t wal_first_index(const struct wal *wal); /* first entry kept; last + 1 if empty */
-uint64_t wal_last_index(const struct wal *wal);  /* 0 if there never was one */
+uint64_t wal_first_index(const struct wal *wal); /* Returns last index + 1 if the log is empty. */
+uint64_t wal_last_index(const struct wal *wal);  /* Returns 0 if the log never had an entry. */
 
-/* True if what looked like an unfinished write was cut off when the log was opened. It may have been damage. */
+/* Returns true if recovery discarded what looked like a torn write. The cause could also have been
+ * damage to the last entries. */
 bool wal_was_cut(const struct wal *wal);
 
-/* Queues entries with rising indexes; the first may be at or below the last index, which truncates
- * the log there. The payloads are copied. Returns the operation's number (rising from 1).
- * Requires: no gap, and wal_room_bytes() was asked. */
+/* Queues entries with consecutive indexes and copies their payloads. If the first index is at or
+ * below the last index of the log, the log is truncated there. The entries must not leave a gap and
+ * must fit in wal_room_bytes(). Returns the operation number, which counts up from 1. */
 uint64_t wal_append(struct wal *wal, const struct wal_entry *entries, size_t count);
 
-/* Drops all entries; the next one appended will be @start_index. For a snapshot that was installed,
- * after its file is durable. Returns the operation's number. */
+/* Drops all entries, so that the next entry has index @start_index. Call this when installing a
+ * snapshot, after the snapshot file is durable. Returns the operation number. */
 uint64_t wal_reset(struct wal *wal, uint64_t start_index);
 
-/* Entries below @index are no longer needed: whole segments of them are recycled or removed. */
+/* Declares the entries below @index obsolete. Segments that hold only such entries are recycled or
+ * removed. */
 void wal_compact(struct wal *wal, uint64_t index);
 
-/* Reads one entry that is in the log (queued ones too). @payload_out is malloc()ed, the caller's;
- * NULL if empty. KTH_ERR_NOT_FOUND: it is not in the log. */
+/* Reads one entry, which may still be queued for writing. The caller must free() *@payload_out,
+ * which is NULL for an empty payload. Returns KTH_ERR_NOT_FOUND if the entry is not in the log. */
 enum kth_status wal_read(struct wal *wal, uint64_t index, struct wal_entry *entry_out,
                          uint8_t **payload_out, struct error *err);
 
-/* Bytes that the log can take for certain (current segment and the prepared spare), less what is
- * queued. Entries need their payload and WAL_RECORD_OVERHEAD bytes. */
+/* Returns how many more bytes the log is guaranteed to accept, in the active segment or in the next
+ * spare segment. Each entry needs its payload size plus WAL_RECORD_OVERHEAD. */
 uint64_t wal_room_bytes(const struct wal *wal);
 #define WAL_RECORD_OVERHEAD 64u
 
-/* Bytes of the log from entry @index to the end; 0 if it is not in the log. */
+/* Returns the size of the log from entry @index to the end, or 0 if that entry is not in the
+ * log. */
 uint64_t wal_bytes_since(const struct wal *wal, uint64_t index);
 
-/* Lets the log do its upkeep (prepare a spare segment, mark an idle tail as durable, try again after
- * a full disk). Call it about every 100 ms. */
+/* Runs periodic maintenance: prepares a spare segment, marks an idle tail as durable, and retries
+ * after a full disk. Call this about every 100 ms. */
 void wal_upkeep(struct wal *wal, uint64_t mono_ms);
 
 #endif

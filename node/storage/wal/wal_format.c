@@ -9,7 +9,7 @@
 
 static const uint8_t magic[8] = {'K', 'T', 'H', 'W', 'A', 'L', '0', '1'};
 
-/* Offsets in the segment header; all from HEADER_USED to HEADER_HASH is zero. */
+/* Offsets in the segment header. The bytes between HEADER_RECYCLED and HEADER_HASH are zero. */
 #define HEADER_VERSION  8u
 #define HEADER_SIZE     12u
 #define HEADER_SEQ      16u
@@ -17,7 +17,7 @@ static const uint8_t magic[8] = {'K', 'T', 'H', 'W', 'A', 'L', '0', '1'};
 #define HEADER_RECYCLED 32u
 #define HEADER_HASH     (WAL_HEADER_BYTES - 8u)
 
-/* Offsets in a record. */
+/* Offsets in a record header. */
 #define RECORD_PAYLOAD_BYTES 0u
 #define RECORD_TYPE          4u
 #define RECORD_KIND          5u
@@ -85,7 +85,8 @@ uint64_t wal_payload_hash(uint64_t nonce, struct slice payload)
     return payload.size == 0 ? 0 : XXH3_64bits_withSeed(payload.data, payload.size, nonce);
 }
 
-/* The offset goes in as well: a record that lies elsewhere than it was written is not sound. */
+/* Returns the checksum of a record header. The offset is part of the seed, so a record is valid
+ * only where it was written. */
 static uint64_t record_hash(const uint8_t *record, uint64_t nonce, uint32_t offset)
 {
     return XXH3_64bits_withSeed(record, RECORD_HASH, nonce + offset);
@@ -109,7 +110,8 @@ void wal_record_encode(const struct wal_record *record, uint64_t nonce, uint32_t
 bool wal_record_decode(const uint8_t *from, uint64_t nonce, uint32_t offset,
                        struct wal_record *record_out)
 {
-    /* The cheap checks come first: recovery asks this at every eighth byte of a segment. */
+    /* The cheap checks come first, because recovery calls this at every eighth byte of a
+     * segment. */
     uint8_t kind = from[RECORD_KIND];
     if (kind < WAL_KIND_ENTRY || kind > WAL_KIND_END) return false;
     if (get_u16(from + RECORD_ZERO) != 0) return false;

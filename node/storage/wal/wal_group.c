@@ -4,7 +4,7 @@
 
 #include "raft_fsm/base/assert.h"
 
-#define BYTES_KEPT (8u * 1024 * 1024) /* memory of a buffer that is not given back */
+#define BYTES_KEPT (8u * 1024 * 1024) /* A larger buffer is freed after use. */
 
 void wal_group_init(struct wal_group *group)
 {
@@ -30,10 +30,10 @@ void wal_group_clear(struct wal_group *group)
 
 bool wal_group_can_move_on(const struct wal_group *group)
 {
-    return group->run_count + 2 <= WAL_GROUP_RUNS_MAX; /* the end record may need one as well */
+    return group->run_count + 2 <= WAL_GROUP_RUNS_MAX; /* The end record may need a run too. */
 }
 
-/* The run that a record at @place goes on with, a new one if there is none. */
+/* Returns the run that ends at the given position, or starts a new run. */
 static struct wal_run *run_for(struct wal_group *group, const struct wal_segment *segment,
                                uint64_t place)
 {
@@ -82,8 +82,8 @@ const uint8_t *wal_group_find(const struct wal_group *group, uint64_t place)
     return NULL;
 }
 
-/* The bytes of @run, filled up to a whole page: the kernel need not read a page that is written whole, and
- * behind the end there is nothing to lose. */
+/* Returns the bytes of @run, padded with zeros to a page boundary. The kernel does not have to read
+ * a page that is overwritten completely, and there is no data after the end of the log. */
 static void run_pieces(const struct wal_group *group, const struct wal_run *run,
                        struct slice pieces_out[2])
 {

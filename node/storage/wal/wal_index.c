@@ -31,7 +31,8 @@ const struct wal_item *wal_index_find(const struct wal_index *index, uint64_t at
     return &index->items[index->head + (size_t)(at - index->first)];
 }
 
-/* Room for one more: moves the items to the front if half of the memory is free there. */
+/* Makes space for one more item. If the first half of the array is unused, moves the items to the
+ * front instead of growing the array. Returns false if allocation fails. */
 static bool reserve_one(struct wal_index *index)
 {
     if (index->head + index->count < index->capacity) return true;

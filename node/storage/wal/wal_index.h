@@ -1,5 +1,6 @@
-/* wal_index.h - where each entry of the log lies: 24 bytes an entry, one run of indexes.
- * Loop thread only. */
+/* wal_index.h - In-memory map from Raft index to log position.
+ *
+ * The map covers one contiguous range of indexes and uses 24 bytes per entry. Loop thread only. */
 #ifndef KTH_NODE_STORAGE_WAL_WAL_INDEX_H
 #define KTH_NODE_STORAGE_WAL_WAL_INDEX_H
 
@@ -8,7 +9,7 @@
 #include <stdint.h>
 
 struct wal_item {
-    uint64_t place; /* wal_place() of its record; rises with the index */
+    uint64_t place; /* Position of the record; increases with the index. */
     uint64_t term;
     uint32_t payload_bytes;
     uint8_t type;
@@ -16,32 +17,33 @@ struct wal_item {
 
 struct wal_index {
     struct wal_item *items;
-    size_t head; /* items before it were dropped */
+    size_t head; /* The items before this offset have been dropped. */
     size_t count;
     size_t capacity;
-    uint64_t first; /* index of items[head]; of the next entry if there is none */
+    uint64_t first; /* Index of items[head], or of the next entry if the map is empty. */
 };
 
-/* Empty; the next entry is @first. Takes no memory. */
+/* Initializes an empty map whose next entry is @first. Does not allocate. */
 void wal_index_init(struct wal_index *index, uint64_t first);
 void wal_index_release(struct wal_index *index);
 
-/* Index of the last entry; first - 1 if there is none. */
+/* Returns the index of the last entry, or first - 1 if the map is empty. */
 uint64_t wal_index_last(const struct wal_index *index);
 
-/* NULL: it is not in the log. Valid until the index changes. */
+/* Returns the item for index @at, or NULL if the entry is not in the log. The pointer is valid
+ * until the map changes. */
 const struct wal_item *wal_index_find(const struct wal_index *index, uint64_t at);
 
-/* Appends the entry after the last. False: no memory. */
+/* Appends an entry. Returns false if allocation fails. */
 bool wal_index_push(struct wal_index *index, const struct wal_item *item);
 
-/* Drops the entries at and after @at. Requires: first <= @at <= last + 1. */
+/* Drops the entries from index @at onward. Requires first <= @at <= last + 1. */
 void wal_index_truncate(struct wal_index *index, uint64_t at);
 
-/* Drops all entries; the next one is @first. */
+/* Drops all entries and sets the next index to @first. */
 void wal_index_reset(struct wal_index *index, uint64_t first);
 
-/* Drops the entries whose place is before @place. */
+/* Drops the entries that are stored before the given position. */
 void wal_index_drop_before(struct wal_index *index, uint64_t place);
 
 #endif

@@ -15,8 +15,8 @@ static struct wal_segment *segment_find(struct wal *wal, uint64_t seq)
     return &wal->segments[seq - first];
 }
 
-/* A restart, or followers far behind, read all of the log: of the segments that are read only the last few stay
- * open. */
+/* Opens @segment for reading. Only the most recently opened segments stay open, because a restart
+ * or a lagging follower reads the whole log. */
 static enum kth_status reader_open(struct wal *wal, struct wal_segment *segment, struct error *err)
 {
     if (segment->reader != NULL) return KTH_OK;
@@ -35,7 +35,7 @@ static enum kth_status reader_open(struct wal *wal, struct wal_segment *segment,
     return status;
 }
 
-/* The record at @item's place, from a segment file. */
+/* Reads the payload of @item from its segment file and verifies the record. */
 static enum kth_status read_file(struct wal *wal, const struct wal_item *item, uint8_t *payload,
                                  struct error *err)
 {
@@ -96,7 +96,7 @@ enum kth_status wal_read(struct wal *wal, uint64_t index, struct wal_entry *entr
     return KTH_OK;
 }
 
-/* ---- Asking ---- */
+/* ---- Accessors ---- */
 
 bool wal_idle(const struct wal *wal)
 {
@@ -131,7 +131,7 @@ bool wal_was_cut(const struct wal *wal)
 
 uint64_t wal_room_bytes(const struct wal *wal)
 {
-    /* Not the sum: what does not fit the end of this segment goes to the next as a whole. */
+    /* The result is the larger of the two, not their sum, because a record cannot span segments. */
     uint64_t room = 0;
     uint64_t size = wal->segments[wal->active].header.segment_bytes;
     uint64_t used = wal_place_offset(wal->end) + (uint64_t)WAL_RESERVE_BYTES;

@@ -6,13 +6,13 @@
 
 #include "raft_fsm/base/assert.h"
 
-#define SEGMENTS_MAX \
-    65536u /* 4 TiB of segments of the usual size: a folder with more is not ours */
+#define SEGMENTS_MAX 65536u /* Sanity limit: 4 TiB at the default segment size. */
 
-/* What lies behind the end and must be wiped, lest it is taken for records some day. */
+/* Bytes after the end of the log that must be zeroed, so that a later recovery cannot mistake them
+ * for records. */
 struct leftover {
     uint64_t seq;
-    uint32_t end; /* wipe up to here */
+    uint32_t end; /* Zero up to this offset. */
 };
 
 struct recovery {
@@ -20,17 +20,17 @@ struct recovery {
     struct disk *disk;
     struct wal_recovered *out;
     struct error *err;
-    enum kth_status status; /* of listing the folder */
-    size_t capacity;        /* of out->segments */
+    enum kth_status status; /* Result of listing the directory. */
+    size_t capacity;        /* Capacity of out->segments. */
     bool end_found;
     struct leftover leftovers[8];
     size_t leftover_count;
-    struct buffer buffer; /* the segment being looked at */
+    struct buffer buffer; /* Contents of the loaded segment. */
     const uint8_t *bytes;
     struct wal_header header;
 };
 
-/* ---- The files ---- */
+/* ---- Finding the segments ---- */
 
 static void name_take(void *context, const char *name)
 {
@@ -65,13 +65,13 @@ static void name_take(void *context, const char *name)
     out->segments[out->segment_count++] = (struct wal_segment){.header.seq = seq};
 }
 
-/* Names come in byte order, which is the order of their numbers. */
+/* Lists the segments. The disk returns names in byte order, which is also their numeric order. */
 static enum kth_status segments_list(struct recovery *r)
 {
     const struct disk_ops *ops = r->disk->ops;
     enum kth_status status = ops->remove(r->disk, WAL_NAME_TMP, r->err);
     if (status != KTH_OK && status != KTH_ERR_NOT_FOUND) return status;
-    /* A process that was killed may have left names that are not durable yet. */
+    /* A killed process may have left directory entries that are not durable yet. */
     status = ops->sync_dir(r->disk, r->err);
     if (status != KTH_OK) return status;
     status = ops->list(r->disk, name_take, r, r->err);
@@ -86,7 +86,7 @@ static enum kth_status segment_load(struct recovery *r, size_t number)
     return status;
 }
 
-/* ---- The records ---- */
+/* ---- Scanning the records ---- */
 
 static enum kth_status damaged(struct recovery *r, uint64_t place, const char *why)
 {
@@ -95,7 +95,7 @@ static enum kth_status damaged(struct recovery *r, uint64_t place, const char *w
                      STORAGE_ADVICE);
 }
 
-/* True if a whole sound record lies at @offset of the segment that is loaded. */
+/* Returns true if the loaded segment has a complete, valid record at @offset. */
 static bool record_at(const struct recovery *r, uint32_t offset, struct wal_record *record_out)
 {
     const struct wal_header *header = &r->header;
@@ -109,7 +109,7 @@ static bool record_at(const struct recovery *r, uint32_t offset, struct wal_reco
     return true;
 }
 
-/* Takes a sound record into the log. */
+/* Applies a valid record to the recovered index. */
 static enum kth_status record_take(struct recovery *r, uint64_t place,
                                    const struct wal_record *record)
 {
@@ -121,8 +121,8 @@ static enum kth_status record_take(struct recovery *r, uint64_t place,
         return damaged(r, place, "an index out of range");
     }
 
-    /* Before the first entry or reset the log may begin anywhere: what came earlier was compacted.
-     * An entry below the first one truncated entries that were compacted since. */
+    /* The first entry or reset can have any index, because earlier entries were compacted. An entry
+     * below the first index is a truncation of entries that have been compacted since. */
     bool starts = out->anchor == 0 || record->index < index->first;
     out->anchor = place + wal_record_span(record->payload_bytes);
     if (record->kind == WAL_KIND_RESET || starts) {
@@ -145,8 +145,9 @@ static enum kth_status record_take(struct recovery *r, uint64_t place,
     return KTH_OK;
 }
 
-/* Looks at everything behind the end of the log. A sound record there that says that the end was
- * durable once proves damage: the log went on and must not be cut. @offset: where to begin. */
+/* Scans the bytes after the end of the log, starting at @offset. If a valid record there has a mark
+ * beyond the end, the log was once durable past that point. The log is then corrupt and must not be
+ * shortened. */
 static enum kth_status behind_end_check(struct recovery *r, uint32_t offset)
 {
     struct wal_recovered *out = r->out;
@@ -172,7 +173,7 @@ static enum kth_status behind_end_check(struct recovery *r, uint32_t offset)
     return KTH_OK;
 }
 
-/* Reads the segment that is loaded up to its end record or the end of the log. */
+/* Scans the loaded segment up to its end record or the end of the log. */
 static enum kth_status segment_scan(struct recovery *r, size_t number)
 {
     struct wal_recovered *out = r->out;
@@ -205,7 +206,7 @@ static enum kth_status segments_scan(struct recovery *r)
         if (status != KTH_OK) return status;
     }
     if (out->segment_count > 0 && !r->end_found) {
-        /* The next segment is there, durably, before an end record is written. */
+        /* An end record is written only after the next segment is durable. */
         uint64_t next = out->segments[out->segment_count - 1].header.seq + 1;
         return error_set(r->err, KTH_ERR_CORRUPT, "log segment wal-%016llx is missing; %s",
                          (unsigned long long)next, STORAGE_ADVICE);
@@ -213,10 +214,11 @@ static enum kth_status segments_scan(struct recovery *r)
     return KTH_OK;
 }
 
-/* ---- Making it durable ---- */
+/* ---- Making the result durable ---- */
 
-/* Writes the records of segment @number that no mark vouches for once more and syncs them. Written
- * again, because after a sync that failed the page cache may show what never reached the disk. */
+/* Rewrites and syncs the records of segment @number that no mark covers, and zeroes the remains of
+ * a torn write. A sync alone is not enough, because after a failed sync the page cache can hold
+ * data that never reached the disk. */
 static enum kth_status segment_settle(struct recovery *r, size_t number)
 {
     struct wal_recovered *out = r->out;
@@ -272,7 +274,7 @@ static enum kth_status settle(struct recovery *r)
     return KTH_OK;
 }
 
-/* ---- Telling the caller ---- */
+/* ---- Replaying the entries ---- */
 
 static enum kth_status entries_tell(struct recovery *r,
                                     void (*each)(void *context, const struct wal_entry *entry))

@@ -1,5 +1,8 @@
-/* wal_recover.h - reads a log back after any stop: finds its end, tells a torn tail from damage,
- * makes what was found durable. README.md says how it decides. Blocks; only while opening. */
+/* wal_recover.h - Crash recovery for the write-ahead log.
+ *
+ * Recovery finds the end of the log, distinguishes a torn tail from corruption, and makes the
+ * recovered records durable. node/storage/README.md has the rules. This code blocks and runs only
+ * while the log is being opened. */
 #ifndef KTH_NODE_STORAGE_WAL_WAL_RECOVER_H
 #define KTH_NODE_STORAGE_WAL_WAL_RECOVER_H
 
@@ -10,17 +13,19 @@
 #include "node/storage/wal/wal_segment.h"
 
 struct wal_recovered {
-    struct wal_segment *segments; /* malloc()ed, in order, without a gap; none in a new folder */
+    /* Allocated array of consecutive segments; empty for a new directory. */
+    struct wal_segment *segments;
     size_t segment_count;
-    size_t active; /* the segment that holds the end; those after it are empty */
+    size_t active; /* Segment that holds the end of the log. Later segments are empty. */
     struct wal_index index;
-    uint64_t end;    /* the place of the next record */
-    uint64_t mark;   /* the highest mark found */
-    uint64_t anchor; /* the place behind the last entry or reset; 0: there is none */
-    bool cut;        /* what looked like an unfinished write was cut off */
+    uint64_t end;    /* Position of the next record. */
+    uint64_t mark;   /* Highest mark found. */
+    uint64_t anchor; /* Position after the last entry or reset, or 0 if there is none. */
+    bool cut;        /* Recovery discarded what looked like a torn write. */
 };
 
-/* On an error nothing stays allocated. The caller owns what is in @out otherwise. */
+/* Recovers the log and calls @each for every entry. On success, the caller owns the contents of
+ * @out. On error, nothing remains allocated. */
 enum kth_status wal_recover(const struct wal_options *options,
                             void (*each)(void *context, const struct wal_entry *entry),
                             struct wal_recovered *out, struct error *err);

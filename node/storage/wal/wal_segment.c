@@ -5,8 +5,8 @@
 
 #define ZEROS_BYTES  (64u * 1024)
 #define ZEROS_PIECES 16u
-/* Zeros go out with a sync after each so many bytes: one sync of a whole segment would make the
- * writer's small ones wait behind it. */
+/* The file is synced each time this many zeros have been written. Syncing a whole segment at once
+ * would delay the log's small syncs. */
 #define ZEROS_SYNC_BYTES (4u * 1024 * 1024)
 
 static const uint8_t zeros[ZEROS_BYTES];
@@ -55,8 +55,8 @@ enum kth_status wal_segment_zero(struct disk *disk, struct disk_file *file, uint
     return KTH_OK;
 }
 
-/* Takes the old segment's file under the temporary name. The folder is synced before its content
- * changes: otherwise a crash could show the new header under the old name. */
+/* Renames an old segment to the temporary name and opens it. The directory is synced before the
+ * contents change, because otherwise a crash could leave the new header under the old name. */
 static enum kth_status file_recycle(struct disk *disk, uint64_t seq, struct disk_file **file_out,
                                     struct error *err)
 {
@@ -72,13 +72,14 @@ static enum kth_status file_create(struct disk *disk, uint32_t bytes, struct dis
                                    struct error *err)
 {
     uint64_t free_bytes = 0;
-    /* A full disk may have taken no removal either; what is left takes the space that is looked for. */
+    /* A full disk may have prevented the removal of an earlier temporary file, which would still
+     * use the space that is needed now. */
     enum kth_status status = disk->ops->remove(disk, WAL_NAME_TMP, err);
     if (status == KTH_OK || status == KTH_ERR_NOT_FOUND) {
         status = disk->ops->free_bytes(disk, &free_bytes, err);
     }
     if (status != KTH_OK) return status;
-    /* Asked first, so that a disk that is nearly full is not filled to the last byte in vain. */
+    /* Check first, so that a doomed attempt does not fill a nearly full disk completely. */
     if (free_bytes < bytes) {
         return error_set(err, KTH_ERR_NOSPACE,
                          "a log segment needs %u bytes, the disk has only %llu left", bytes,
@@ -86,7 +87,7 @@ static enum kth_status file_create(struct disk *disk, uint32_t bytes, struct dis
     }
     const int flags = DISK_OPEN_WRITE | DISK_OPEN_CREATE | DISK_OPEN_LOG;
     status = disk->ops->open(disk, WAL_NAME_TMP, flags, file_out, err);
-    /* A quota is not in what is free, and shows only as a refusal. */
+    /* The free space does not reflect quotas, which show up only as a failed allocation. */
     if (status == KTH_OK) status = disk->ops->reserve(*file_out, bytes, err);
     if (status != KTH_OK) return status;
     return wal_segment_zero(disk, *file_out, 0, bytes, err);
@@ -117,7 +118,7 @@ enum kth_status wal_segment_make(struct disk *disk, const struct wal_header *hea
     if (status == KTH_OK) status = disk->ops->sync_dir(disk, err);
     if (status != KTH_OK) goto done;
     *writer_out = file;
-    file = NULL; /* handed over */
+    file = NULL; /* The caller owns the handle now. */
 
 done:
     if (file != NULL) {
@@ -152,7 +153,7 @@ static enum kth_status read_all(struct disk *disk, struct disk_file *file, uint6
     return disk->ops->read(file, 0, to, (size_t)size, err);
 }
 
-/* The header of the segment that was read: sound, and of this file. */
+/* Checks that the loaded segment's header is valid and matches the file's name and size. */
 static enum kth_status header_check(uint64_t seq, const struct buffer *bytes,
                                     struct wal_header *header_out, struct error *err)
 {

@@ -5,7 +5,7 @@
 #include "node/storage/wal/wal_internal.h"
 #include "raft_fsm/base/assert.h"
 
-#define SPARES_MAX     2u /* old segments are recycled up to so many empty ones */
+#define SPARES_MAX     2u /* Old segments are recycled until there are this many spares. */
 #define IDLE_MS        100u
 #define SPACE_RETRY_MS 1000u
 
@@ -39,8 +39,9 @@ bool wal_segment_push(struct wal *wal, const struct wal_header *header, struct d
     return true;
 }
 
-/* The first segment that must stay. One is needed as long as it holds an entry that is, and the one
- * with the last durable entry always stays, so that the log knows where it ended. */
+/* Returns the number of the oldest segment that must be kept. A segment is kept while it holds an
+ * entry that is still needed. The segment with the last durable entry is always kept, so that
+ * recovery can find the last index. */
 static uint64_t keep_seq(const struct wal *wal)
 {
     if (wal->anchor == 0 || wal->op_hold > wal->op_told) return wal->segments[0].header.seq;
@@ -51,7 +52,7 @@ static uint64_t keep_seq(const struct wal *wal)
     return seq;
 }
 
-/* Forgets the first @count segments; their files are for the chores to remove. */
+/* Drops the first @count segments from the list. Background work removes their files. */
 static void segments_retire(struct wal *wal, size_t count)
 {
     KTH_ASSERT(count <= wal->active);
@@ -92,7 +93,8 @@ static void chores_done(struct disk_work *work)
         return;
     }
     struct error err = chores->err;
-    if (chores->status == KTH_ERR_NOSPACE || chores->status == KTH_ERR_NOMEM) { /* both pass */
+    /* Transient errors. */
+    if (chores->status == KTH_ERR_NOSPACE || chores->status == KTH_ERR_NOMEM) {
         if (!wal->space_short) wal_log_event(wal, err.text);
         wal->space_short = true;
         wal->space_retry_ms = wal->now_ms + SPACE_RETRY_MS;
@@ -123,7 +125,7 @@ void wal_chores_consider(struct wal *wal)
     size_t retire = (size_t)(keep - first);
     size_t spares = wal_spare_count(wal);
     bool may_retry = !wal->space_short || wal->now_ms >= wal->space_retry_ms;
-    bool left = chores->remove_from < first && may_retry; /* by a job that failed */
+    bool left = chores->remove_from < first && may_retry; /* An earlier removal failed. */
     bool recycle = retire > 0 && spares < SPARES_MAX &&
                    wal->segments[retire - 1].header.segment_bytes == wal->options.segment_bytes;
     bool create = !recycle && spares == 0 && (retire > 0 || may_retry);
@@ -151,10 +153,10 @@ void wal_compact(struct wal *wal, uint64_t index)
     wal_chores_consider(wal);
 }
 
-/* ---- Upkeep ---- */
+/* ---- Periodic maintenance ---- */
 
-/* Writes a mark into the next page: a mark in the same one as the last entries could be lost
- * together with them. A mark with a payload of zeros fills this page. */
+/* Writes a mark at the start of the next page, because a mark in the same page as the last entries
+ * could be lost with them. Another mark with a payload of zeros pads the current page. */
 static void mark_put(struct wal *wal)
 {
     static const uint8_t zeros[2 * WAL_PAGE_BYTES];
@@ -169,8 +171,8 @@ static void mark_put(struct wal *wal)
     wal_flush(wal);
 }
 
-/* After a pause says in the log that all before is durable: without that, damage to the last group
- * could not be told from a torn write. */
+/* Writes a mark once the log has been idle for IDLE_MS. Without the mark, recovery could not
+ * distinguish damage to the last group from a torn write. */
 static void mark_idle(struct wal *wal)
 {
     bool quiet = !wal->writing && !wal->stalled && wal->fill->run_count == 0;
