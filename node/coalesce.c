@@ -4,7 +4,7 @@
 
 static void on_idle(uv_idle_t *idle)
 {
-    (void)idle; /* it is there to keep the loop from waiting */
+    (void)idle; /* The handle only keeps the loop from blocking. */
 }
 
 static void on_pace(uv_timer_t *pace)
@@ -29,7 +29,7 @@ void coalesce_close(struct coalesce *gather, void (*closed)(uv_handle_t *handle)
     uv_close((uv_handle_t *)&gather->pace, closed);
 }
 
-/* One more turn, for who comes again at once. */
+/* Schedules another iteration and returns true if there was new activity in this iteration. */
 static bool look_again(struct coalesce *gather, uint64_t news)
 {
     bool came = news != gather->seen;
@@ -56,7 +56,7 @@ bool coalesce_more(struct coalesce *gather, const struct coalesce_turn *turn)
     if (!turn->is_ready) return false;
     if (is_too_early(gather, turn)) {
         if (uv_is_active((uv_handle_t *)&gather->pace)) return true;
-        uv_update_time(gather->pace.loop); /* the timer counts from here */
+        uv_update_time(gather->pace.loop); /* The timer counts from the loop's cached time. */
         (void)uv_timer_start(&gather->pace, on_pace, COALESCE_PACE_NS / 1000000, 0);
         return true;
     }

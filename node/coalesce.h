@@ -1,13 +1,16 @@
-/* coalesce.h - commands that come together are stored together.
+/* coalesce.h - Group commit: coalesces concurrent commands into one log entry.
  *
- * A sync costs each node as much as dozens of commands, so there should be few entries with many in them:
+ * A disk sync costs each node as much as dozens of commands, so a few large entries are better than
+ * many small ones. Two rules delay the next entry:
  *
- * - A turn of the loop that brought requests is followed by one that does not wait, until one brings none or COALESCE_TURNS have
- *   gone by. So is one in which clients got their answers: these leave first, and who waited for them comes again.
- * - While an entry is on its way, the next one leaves when that is applied, or COALESCE_PACE_NS after it: where a commit takes
- *   longer, several are on their way at once. Fewer than COALESCE_MANY commands do not wait for each other.
+ * - If an event-loop iteration received requests, the loop polls again without blocking. This
+ *   repeats until an iteration receives nothing, at most COALESCE_TURNS times. The loop also polls
+ *   again after sending responses, because those clients often send a new request at once.
+ * - While an entry is in flight, the next entry waits until the first is applied, or for at most
+ *   COALESCE_PACE_NS. If commits take longer than that, several entries are in flight at once. This
+ *   rule does not apply with fewer than COALESCE_MANY outstanding commands.
  *
- * A lone command pays a microsecond for it. Loop thread only. */
+ * A single command is delayed by about a microsecond. Loop thread only. */
 #ifndef KTH_NODE_COALESCE_H
 #define KTH_NODE_COALESCE_H
 
@@ -16,30 +19,31 @@
 #include <uv.h>
 
 #define COALESCE_TURNS   8u
-#define COALESCE_PACE_NS 1000000u /* libuv's timers know no less */
+#define COALESCE_PACE_NS 1000000u /* The resolution of libuv's timers. */
 #define COALESCE_MANY    8u
 
 struct coalesce {
-    uv_idle_t idle;  /* while it is active, the loop does not wait */
-    uv_timer_t pace; /* ends the wait for an entry that is on its way */
+    uv_idle_t idle;  /* Keeps the loop from blocking while active. */
+    uv_timer_t pace; /* Ends the wait for an entry in flight. */
     uint64_t seen;
-    uint64_t left_ns; /* when the last entry left; 0: long ago */
+    uint64_t left_ns; /* When the last entry was submitted, or 0 if the wait is over. */
     uint32_t turns;
 };
 
-/* How things are at the end of a turn. */
+/* The node's state at the end of an event-loop iteration. */
 struct coalesce_turn {
-    uint64_t news;     /* requests that came and entries that were answered, so far */
-    uint64_t commands; /* that are not answered yet */
-    bool is_ready;     /* some of them wait to become an entry, and may ... */
-    bool on_its_way;   /* ... while another one is not applied yet */
+    uint64_t news;     /* Running total of received requests and finished entries. */
+    uint64_t commands; /* Commands that have no response yet. */
+    bool is_ready;     /* Some commands are ready to be submitted as an entry. */
+    bool on_its_way;   /* An earlier entry has not been applied yet. */
     uint64_t now_ns;
 };
 
 void coalesce_init(struct coalesce *gather, uv_loop_t *loop);
 void coalesce_close(struct coalesce *gather, void (*closed)(uv_handle_t *handle));
 
-/* True: nothing leaves yet, for there may be more in a moment; the loop will turn again by itself. */
+/* Returns true if the caller should delay the next entry, because more commands may arrive soon. In
+ * that case, another event-loop iteration is already scheduled. */
 bool coalesce_more(struct coalesce *gather, const struct coalesce_turn *turn);
 
 #endif

@@ -11,37 +11,39 @@
 #include "rpc/api/api.h"
 #include "rpc/net/address.h"
 
-#define ADOPTED_MAX 512u /* sockets that wait for the node's loop: a crowd may sign in at once */
+/* Maximum number of sockets waiting for the node's loop. Many users may sign in at once. */
+#define ADOPTED_MAX 512u
 
 struct web {
-    /* The node's side. */
+    /* Owned by the node's loop thread. */
     struct server *server;
-    uv_async_t news; /* from the thread */
+    uv_async_t news; /* Signaled by the HTTP thread. */
     void (*closed)(void *context);
     void *closed_context;
 
-    /* Both sides, inside the lock. */
+    /* Shared by both threads and protected by the lock. */
     uv_mutex_t lock;
-    int adopted[ADOPTED_MAX]; /* the node's ends of new connections */
+    int adopted[ADOPTED_MAX]; /* The node's ends of new socket pairs. */
     uint32_t adopted_count;
     bool reload;
     bool stop;
     uint32_t grace_ms;
     bool ended;
 
-    /* The thread's side. */
+    /* Owned by the HTTP thread. */
     uv_thread_t thread;
     uv_loop_t loop;
-    uv_async_t orders; /* from the node */
-    struct tls *tls;   /* NULL: plain */
+    uv_async_t orders; /* Signaled by the node's loop thread. */
+    struct tls *tls;   /* NULL without TLS. */
     struct api *api;
     uint16_t port;
     char hosts[CONFIG_PATH_MAX + ADDRESS_TEXT_MAX + 12];
 };
 
-/* ---- The thread ---- */
+/* ---- HTTP thread ---- */
 
-/* A connection to the node: one end is for the API, the other for the client port. */
+/* Opens an internal connection to the node. Returns the API's end of a socket pair, or -1. The
+ * client port adopts the other end. */
 static int open_fd(void *context)
 {
     struct web *web = context;
@@ -69,7 +71,7 @@ static void on_api_stopped(void *context)
 static void on_orders(uv_async_t *handle)
 {
     struct web *web = handle->data;
-    struct error ignored; /* the node reads the same files, and tells */
+    struct error ignored; /* The node reloads the same files and logs any error. */
     uv_mutex_lock(&web->lock);
     bool reload = web->reload;
     bool stop = web->stop;
@@ -90,7 +92,7 @@ static void run(void *context)
     (void)uv_async_send(&web->news);
 }
 
-/* ---- The node's loop ---- */
+/* ---- The node's loop thread ---- */
 
 static void release(struct web *web)
 {
@@ -131,8 +133,9 @@ static void on_news(uv_async_t *handle)
     uv_close((uv_handle_t *)&web->news, on_news_closed);
 }
 
-/* The names that the settings list, and the one under which clients know this node: with their port, where no browser
- * finds a page that would pass for the node's own. */
+/* Builds the list of allowed Host values from http_hosts and the advertised client address. That
+ * address is added together with the client port, where no browser can load a page that
+ * impersonates the node. */
 static void set_hosts(struct web *web, const struct config *config)
 {
     struct address client;
@@ -179,7 +182,7 @@ enum kth_status web_open(const struct web_options *options, struct web **web_out
     int code = uv_mutex_init(&web->lock);
     KTH_ASSERT(code == 0);
     code = uv_loop_init(&web->loop);
-    KTH_ASSERT(code == 0); /* as for the node's own */
+    KTH_ASSERT(code == 0); /* The node asserts the same for its main loop. */
     enum kth_status status = start_api(web, options, err);
     if (status != KTH_OK) {
         release(web);

@@ -1,6 +1,9 @@
-/* http_thread.h - the HTTP port in a thread of its own, so that no handshake and no JSON stands between a leader and its
- * heartbeats. It reaches the node as any client does, over sockets that the client port adopts. Loop thread of
- * the node; both sides share nothing but what stands in http_thread.c between a lock. */
+/* http_thread.h - Runs the HTTP port on a separate thread.
+ *
+ * This keeps TLS handshakes and JSON processing from delaying the leader's heartbeats. The thread
+ * reaches the node like any other client, over socket pairs that the client port adopts. The two
+ * threads share only the mutex-protected fields in http_thread.c. Call these functions on the
+ * node's loop thread. */
 #ifndef KTH_NODE_HTTP_THREAD_H
 #define KTH_NODE_HTTP_THREAD_H
 
@@ -12,28 +15,31 @@ struct web;
 struct web_options {
     uv_loop_t *loop;
     const struct config *config;
-    struct server *server; /* outlives it: there its requests go */
-    const char *pass;      /* the node's (node/access): it speaks for who shows a certificate */
-    uint32_t connections;  /* at most; see WEB_FDS */
-    bool local_only;       /* only this machine reaches the client port */
+    struct server *server; /* Receives the requests; must outlive the HTTP thread. */
+    /* The node's local admin token, used on behalf of clients that authenticate with a
+     * certificate. */
+    const char *pass;
+    uint32_t connections; /* Maximum number of connections; see WEB_FDS. */
+    bool local_only;      /* The client port listens on loopback only. */
 };
 
 #define WEB_CONNECTIONS 4096u
 
-/* Descriptors for so many connections: each has its own, and a share of those between the port and the node, and of the
- * sockets that are only read away. */
+/* File descriptors needed for @connections. Each connection has one socket. The rest cover internal
+ * connections to the node and sockets that are being drained before they close. */
 #define WEB_FDS(connections) (2u * (connections))
 
-/* Opens the port that the settings name, with certificates of its own if it is to be encrypted. Errors as
- * server_start(); KTH_ERR_FORMAT and others of certificates_open(). */
+/* Opens the configured HTTP port and starts the thread. With TLS, the thread loads a separate copy
+ * of the certificates. Returns the same errors as server_start() and certificates_open(). */
 enum kth_status web_open(const struct web_options *options, struct web **web_out,
                          struct error *err);
 uint16_t web_port(const struct web *web);
 
-/* Reads the certificates again. */
+/* Tells the HTTP thread to reload its certificates. */
 void web_reload(struct web *web);
 
-/* Answers what is open, for @grace_ms at most; @closed is called once from the node's loop. */
+/* Finishes pending requests for at most @grace_ms, then stops the thread. Calls @closed once, on
+ * the node's loop thread. */
 void web_close(struct web *web, uint32_t grace_ms, void (*closed)(void *context), void *context);
 
 #endif

@@ -1,4 +1,4 @@
-/* main.c - kathikond: arguments, settings, exit codes. All else is in node.c. */
+/* main.c - Entry point of kathikond. Loads the settings and runs the selected mode. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,7 +28,8 @@ static enum node_exit exit_of(enum kth_status status)
     return status == KTH_ERR_MISUSE ? NODE_EXIT_USAGE : NODE_EXIT_CONFIG;
 }
 
-/* SIGHUP: the log level changes at once; of all else it is said that it takes a restart. */
+/* Handles SIGHUP. Applies the new log level, and logs a warning for every other changed setting,
+ * because those settings require a restart. */
 static void on_reload(void)
 {
     struct error err;
@@ -53,8 +54,8 @@ static void on_reload(void)
     free(fresh);
 }
 
-/* All that would keep the node from starting, but for what only a start can tell. Root may read everything, and looks
- * with the eyes of the service. */
+/* Implements --check-config: runs every startup check that is possible without starting the node.
+ * Root can read any file, so the process first switches to the service's user. */
 static enum node_exit check(void)
 {
     struct tls *tls = NULL;
@@ -65,7 +66,8 @@ static enum node_exit check(void)
         status = config_load(process.argc, process.argv, environ, &process.config, &err);
     }
     if (status == KTH_OK) status = certificates_open(&process.config, &tls, &err);
-    if (status == KTH_OK && tls != NULL) status = tls_reload(tls, &err); /* also if it has ended */
+    /* Also rejects an expired certificate. */
+    if (status == KTH_OK && tls != NULL) status = tls_reload(tls, &err);
     tls_free(tls);
     if (status == KTH_OK) return NODE_EXIT_OK;
     (void)fprintf(stderr, "kathikond: %s\n", err.text);

@@ -20,7 +20,7 @@ void node_log(struct node *node, enum log_level level, const char *event, const 
     log_write(node->log, level, "node", "%s why=\"%s\"", event, why);
 }
 
-/* ---- Turns of the loop ---- */
+/* ---- Event-loop iterations ---- */
 
 static void wake(struct node *node)
 {
@@ -46,7 +46,7 @@ static bool gathers_more(struct node *node)
     return coalesce_more(&node->gather, &turn);
 }
 
-/* The end of a loop turn: what has gathered is submitted, and the timer set. */
+/* Runs at the end of each event-loop iteration. Submits the pending commands and sets the timer. */
 static void on_prepare(uv_prepare_t *prepare)
 {
     struct node *node = prepare->data;
@@ -56,7 +56,8 @@ static void on_prepare(uv_prepare_t *prepare)
     first_admin_run(&node->first_admin, now.mono_ms);
     replica_run(node->replica);
     if (node->replica == NULL) return;
-    /* The other nodes write entries while this one does, and clients' answers leave meanwhile. */
+    /* Send to the followers first, so that they write the entries in parallel with this node.
+     * Responses to clients are sent during the write. */
     if (node->peers != NULL) peers_flush(node->peers);
     disk_uv_submit(node->disk);
     if (node->peers != NULL && now.mono_ms >= node->hello_ms) {
@@ -70,7 +71,7 @@ static void on_prepare(uv_prepare_t *prepare)
     if (wake_ms == node->wake_ms) return;
     node->wake_ms = wake_ms;
     uint64_t after_ms = wake_ms > now.mono_ms ? wake_ms - now.mono_ms : 0;
-    uv_update_time(&node->loop); /* the timer counts from here */
+    uv_update_time(&node->loop); /* The timer counts from the loop's cached time. */
     int code = uv_timer_start(&node->timer, on_timer, after_ms, 0);
     KTH_ASSERT(code == 0);
 }
@@ -121,7 +122,7 @@ static void on_signal(uv_signal_t *handle, int number)
     node_stop(node);
 }
 
-/* ---- The whole ---- */
+/* ---- Lifecycle ---- */
 
 static void init(struct node *node, const struct node_options *options)
 {
@@ -133,10 +134,10 @@ static void init(struct node *node, const struct node_options *options)
     node_service_init(&node->service, options->config->node_id);
     first_admin_init(&node->first_admin, &node->service, options->config->first_admin);
     node->calendar = cron_calendar_new(ZONE_FOLDER);
-    KTH_ASSERT(node->calendar != NULL); /* as for the loop: there is no node without memory */
+    KTH_ASSERT(node->calendar != NULL); /* The node cannot start without memory. */
     history_sampler_init(&node->figures);
     (void)signal(SIGPIPE, SIG_IGN);
-    (void)signal(SIGXFSZ, SIG_IGN); /* `ulimit -f`: an error of the write, which has words */
+    (void)signal(SIGXFSZ, SIG_IGN); /* Exceeding `ulimit -f` then fails the write with an error. */
     int code = uv_loop_init(&node->loop);
     KTH_ASSERT(code == 0);
     (void)uv_prepare_init(&node->loop, &node->prepare);
@@ -158,8 +159,9 @@ enum node_exit node_run(const struct node_options *options)
     if (node == NULL) return NODE_EXIT_FATAL;
     init(node, options);
     node->exit = node_start(node);
-    /* libuv runs what was started last first: so entries are submitted before the peers and the
-     * server write what has gathered in the turn. A replica needs its turns to stop as well. */
+    /* libuv runs prepare handles in reverse order of starting. Starting this handle last ensures
+     * that entries are submitted before the peers and the server flush their output. The handle
+     * starts even after a failed startup, because the replica needs it to shut down. */
     int code = uv_prepare_start(&node->prepare, on_prepare);
     KTH_ASSERT(code == 0);
     if (node->exit == NODE_EXIT_OK) {

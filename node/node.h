@@ -1,36 +1,36 @@
-/* node.h - one node: owns the loop and every part, starts them upward, stops them downward.
+/* node.h - A Kathikon node, which owns the event loop and all components.
  *
- *   start: data folder, disk, peers, replica, client port     stop: the other way round
- *
- * All of it runs on the caller's thread, in node_run(). README.md beside this file tells the whole. */
+ * The components start in this order: data directory, disk, peers, replica, client port, HTTP port.
+ * They stop in reverse order. The event loop runs on the thread that calls node_run(). See
+ * README.md for an overview. */
 #ifndef KTH_NODE_NODE_H
 #define KTH_NODE_NODE_H
 
 #include "node/config/config.h"
 #include "node/log/log.h"
 
-/* What the process ends with (sysexits.h has the same numbers). */
+/* Process exit codes. The values from 64 up match sysexits.h. */
 enum node_exit {
     NODE_EXIT_OK = 0,
-    NODE_EXIT_FATAL = 1,   /* it could not go on, or was told twice to stop */
-    NODE_EXIT_USAGE = 64,  /* wrong command line */
-    NODE_EXIT_PORT = 69,   /* a port cannot be opened */
-    NODE_EXIT_DATA = 73,   /* the data folder cannot be used */
-    NODE_EXIT_CONFIG = 78, /* wrong settings */
+    NODE_EXIT_FATAL = 1,   /* Fatal error, or a second stop signal. */
+    NODE_EXIT_USAGE = 64,  /* Invalid command line. */
+    NODE_EXIT_PORT = 69,   /* A port cannot be opened. */
+    NODE_EXIT_DATA = 73,   /* The data directory cannot be used. */
+    NODE_EXIT_CONFIG = 78, /* Invalid settings. */
 };
 
 struct node;
 
 struct node_options {
-    const struct config *config; /* outlives the node */
+    const struct config *config; /* Must outlive the node. */
     struct log *log;
-    /* SIGHUP came: read the settings again; what can change at once is changed. */
+    /* Called on SIGHUP to reload the settings that can change at run time. */
     void (*on_reload)(void);
 };
 
-/* Starts a node and runs it until it has stopped: after SIGTERM or SIGINT, or because it cannot go
- * on, which is logged. A second signal ends the process at once. Returns what the process is to end
- * with. One node at a time in a process, because of its signals. */
+/* Runs a node until SIGTERM, SIGINT or a fatal error stops it, and returns the process exit code.
+ * Fatal errors are logged. A second signal exits the process immediately. A process can run only
+ * one node at a time, because the node installs signal handlers. */
 enum node_exit node_run(const struct node_options *options);
 
 #endif

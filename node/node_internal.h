@@ -1,5 +1,5 @@
-/* node_internal.h - the parts of a node, for node*.c alone: node_start.c starts them upward, node_stop.c stops
- * them downward, node.c runs the loop between. */
+/* node_internal.h - The node's components, shared by node_start.c (startup), node.c (event loop)
+ * and node_stop.c (shutdown). */
 #ifndef KTH_NODE_NODE_INTERNAL_H
 #define KTH_NODE_NODE_INTERNAL_H
 
@@ -29,21 +29,21 @@ struct node {
     enum node_phase phase;
     enum node_exit exit;
     uv_loop_t loop;
-    uv_prepare_t prepare; /* the end of each loop turn */
+    uv_prepare_t prepare; /* Runs at the end of each event-loop iteration. */
     struct coalesce gather;
-    uv_timer_t timer; /* when the replica wants to be woken */
+    uv_timer_t timer; /* Fires at the replica's next timeout. */
     uv_signal_t signals[NODE_SIGNALS];
-    uint64_t wake_ms;         /* what the timer is set to; 0: nothing */
-    uint64_t hello_ms;        /* when the others are told our clock again */
-    uint64_t connections_max; /* as configured, or as many as there are descriptors for */
-    uint32_t web_connections; /* of the HTTP port: the same */
+    uint64_t wake_ms;         /* When the timer fires, or 0 if it is not set. */
+    uint64_t hello_ms;        /* When to send this node's clock to the peers again. */
+    uint64_t connections_max; /* The setting, reduced if file descriptors are scarce. */
+    uint32_t web_connections; /* The same limit for the HTTP port. */
     struct data_dir dir;
-    uint32_t waited_ms; /* for what another process holds */
+    uint32_t waited_ms; /* Time spent waiting for another process to release a lock or port. */
     bool dir_is_open;
     struct disk_uv *disk;
     struct peers *peers;
-    struct tls *tls; /* NULL: plain TCP */
-    bool is_local;   /* only this machine reaches the client port */
+    struct tls *tls; /* NULL without TLS. */
+    bool is_local;   /* The client port listens on loopback only. */
     struct planner *calendar;
     struct replica *replica;
     struct node_service service;
@@ -53,20 +53,22 @@ struct node {
     struct node_health about;
     struct history_sampler figures;
     struct node_vitals vitals;
-    struct web *web; /* NULL: the port is not open */
+    struct web *web; /* NULL if the HTTP port is not open. */
 };
 
-/* A line of the node's own. @event begins with "event=", as everywhere: a test compares the names in the
- * sources with deploy/events.md. */
+/* Logs @event with the reason @why. @event must include the "event=" prefix, because a test
+ * searches the sources for event names and compares them with the documented events. */
 void node_log(struct node *node, enum log_level level, const char *event, const char *why);
 
-/* Starts every part; what has started when one fails stays, and node_stop_parts() stops it. */
+/* Starts all components, and returns NODE_EXIT_OK or the exit code of the failure. After a failure,
+ * call node_stop_parts() to stop the components that did start. */
 enum node_exit node_start(struct node *node);
 
-/* Hands the lead over, answers what is open, then stops every part. */
+/* Shuts down gracefully: transfers leadership, finishes pending requests, and stops all
+ * components. */
 void node_stop(struct node *node);
 
-/* Stops every part at once; the loop ends with the last. */
+/* Stops all components without a grace period. The event loop exits once the last has stopped. */
 void node_stop_parts(struct node *node);
 
 #endif

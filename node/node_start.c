@@ -12,15 +12,16 @@
 #include "raft_fsm/base/limits.h"
 #include "rpc/net/address.h"
 
-#define FDS_BESIDE_CLIENTS 256u  /* files, peers, links to the leader, and some room */
-#define BUSY_MS            3000u /* how long in all a start waits for what another process holds */
+#define FDS_BESIDE_CLIENTS 256u  /* Reserved for files, peers and connections to the leader. */
+#define BUSY_MS            3000u /* Total time that startup waits for a busy lock or port. */
 #define BUSY_STEP_MS       20u
 
-/* Queries that are held may take a sixteenth of the memory; each takes about so much, with its request. */
+/* Blocked queries may use 1/HELD_PART of the memory. Each query needs about HELD_BYTES, including
+ * its request. */
 #define HELD_PART  16u
 #define HELD_BYTES 512u
 
-/* ---- Words ---- */
+/* ---- Logging ---- */
 
 static void note(struct node *node, const char *part, int level, const char *text)
 {
@@ -43,9 +44,10 @@ static void on_server_note(void *context, int level, const char *text)
     note(context, "server", level, text);
 }
 
-/* ---- What the replica tells ---- */
+/* ---- Replica callbacks ---- */
 
-/* A cluster without access control is fine where nobody else can reach it. */
+/* Logs a warning if anonymous clients have full access and other machines can reach the client
+ * port. */
 static void say_if_open(struct node *node)
 {
     struct fsm_user anonymous;
@@ -71,7 +73,8 @@ static void on_role(void *context)
     leader_refresh(context);
 }
 
-/* The disk may have lost what it was given: nothing may be acknowledged or even tidied up any more. */
+/* Exits immediately without cleaning up. The disk may have lost writes, so the node must not
+ * acknowledge anything or change any more files. */
 static void on_fatal(void *context, const struct error *err)
 {
     struct node *node = context;
@@ -100,7 +103,7 @@ static void on_vitals(void *context, uint64_t from, struct slice vitals)
     vitals_hear(&node->vitals, from, vitals);
 }
 
-/* ---- What the peers tell ---- */
+/* ---- Peer callbacks ---- */
 
 static void hello_fill(void *context, struct peer_hello *hello)
 {
@@ -113,7 +116,7 @@ static bool hello_check(void *context, const struct peer_hello *hello, struct er
     struct node *node = context;
     replica_set_time(node->replica, node_time());
     bool welcome = replica_hello_check(node->replica, hello, why);
-    /* It may have told the leader's client address, which waiting requests need. */
+    /* The hello may contain the leader's client address, which waiting requests need. */
     leader_refresh(node);
     return welcome;
 }
@@ -133,7 +136,7 @@ static void on_connection(void *context, uint64_t id, enum net_channel channel, 
     replica_connection(node->replica, id, channel, up);
 }
 
-/* ---- Upward ---- */
+/* ---- Startup ---- */
 
 static enum node_exit fail(struct node *node, const char *event, const struct error *err,
                            enum node_exit code)
@@ -142,8 +145,9 @@ static enum node_exit fail(struct node *node, const char *event, const struct er
     return code;
 }
 
-/* A process that was killed keeps its files and ports until its last thread is gone. Who starts the node
- * again at once shall not have to know that: true while it is worth another try. */
+/* Sleeps briefly and returns true if @err is KTH_ERR_BUSY and another attempt is worthwhile. A
+ * killed process keeps its locks and ports until its last thread exits, and an immediate restart
+ * should still succeed. */
 static bool wait_for_last(struct node *node, const struct error *err)
 {
     if (err->status != KTH_ERR_BUSY || node->waited_ms >= BUSY_MS) return false;
@@ -153,14 +157,15 @@ static bool wait_for_last(struct node *node, const struct error *err)
     return true;
 }
 
-/* A full disk may have room by itself, so that it is worth to start the node again; a damaged folder is not. */
+/* Logs @err and returns the exit code. A full disk gets NODE_EXIT_FATAL so that the service manager
+ * retries, because space may become available. Retrying cannot fix a corrupt directory. */
 static enum node_exit refuse_folder(struct node *node, const struct error *err)
 {
     enum node_exit code = err->status == KTH_ERR_NOSPACE ? NODE_EXIT_FATAL : NODE_EXIT_DATA;
     return fail(node, "event=data_folder_refused", err, code);
 }
 
-/* See storage/README.md, Writing. */
+/* Chooses between io_uring and a writer thread for the Raft log. See storage/README.md. */
 static void choose_writer(struct node *node)
 {
     struct error why;
@@ -216,7 +221,7 @@ static enum node_exit start_peers(struct node *node)
     const struct config *config = node->config;
     struct error err;
     struct peers_options options = {
-        /* whom to dial is the replica's to say */
+        /* The replica decides which peers to dial. */
         .loop = &node->loop,
         .self_id = config->node_id,
         .listen = config->listen_peer,
@@ -237,8 +242,8 @@ static enum node_exit start_peers(struct node *node)
     return NODE_EXIT_OK;
 }
 
-/* The log may be full of what clients do; what was done to queues, schedules, users and nodes stands there all the
- * same. */
+/* Logs an access event. Important events, which are changes to queues, schedules, users and nodes,
+ * bypass the log's rate limit. */
 static void on_line(void *context, int level, bool weighs, const char *text)
 {
     struct node *node = context;
@@ -249,7 +254,8 @@ static void on_line(void *context, int level, bool weighs, const char *text)
     }
 }
 
-/* Without the file this node can still speak for its clients. */
+/* Creates the local admin token. Failing to write its file is only a warning, because the node can
+ * still use the token to forward requests. */
 static void draw_pass(struct node *node)
 {
     struct error err;
@@ -371,8 +377,9 @@ static enum node_exit start_web(struct node *node)
     return NODE_EXIT_OK;
 }
 
-/* Each client needs a descriptor, and must not take the last one: files need them too. If there are too few, a
- * quarter of those for clients are the HTTP port's, or as many as it can use. */
+/* Raises the file descriptor limit. If the limit is still too low, reduces the connection limits so
+ * that descriptors remain for files. The HTTP port then gets a quarter of the client descriptors,
+ * or fewer if it cannot use that many. */
 static enum node_exit raise_limits(struct node *node)
 {
     uint64_t clients = node->config->connections_max;

@@ -2,7 +2,7 @@
 
 #include <systemd/sd-daemon.h>
 
-/* Downward: each step begins the next. */
+/* Shutdown is a chain of callbacks in which each step starts the next. Read from the bottom up. */
 
 static void ignore_closed(uv_handle_t *handle)
 {
@@ -50,7 +50,8 @@ static void on_replica_stopped(void *context)
 {
     struct node *node = context;
     struct peers *peers = node->peers;
-    /* From here on the peers call nobody, so that the replica may go before they have. */
+    /* The peers make no callbacks after peers_stop(), so the replica can be freed before they
+     * finish. */
     if (peers != NULL) peers_stop(peers, on_peers_stopped, node);
     if (node->replica != NULL) replica_free(node->replica);
     node->replica = NULL;
@@ -103,7 +104,7 @@ static void drain_server(void *context)
     server_drain(node->server, (uint32_t)node->config->grace, on_drained, node);
 }
 
-/* What came over HTTP still has the client port to be answered by. */
+/* Drains the HTTP port first, because its requests depend on the client port. */
 static void drain(struct node *node)
 {
     if (node->web != NULL) {

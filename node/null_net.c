@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-/* What does nothing looks at nothing that it is given. */
+/* These stubs ignore their parameters. */
 #pragma GCC diagnostic ignored "-Wunused-parameter"
 
 static void no_dial(struct net *net, uint64_t to, const char *address)

@@ -1,10 +1,10 @@
-/* null_net.h - the net of a cluster of one: nobody is there. */
+/* null_net.h - A network implementation that does nothing, for a node without a peer port. */
 #ifndef KTH_NODE_NULL_NET_H
 #define KTH_NODE_NULL_NET_H
 
 #include "node/interfaces/net.h"
 
-/* Never NULL; there is one for the whole process, and it holds nothing. */
+/* Returns the stateless, process-wide instance. */
 struct net *no_net(void);
 
 #endif

@@ -1,5 +1,5 @@
-/* version.h - of the node; the client library has its own, and a test compares them. Between two
- * releases it is the next one's with ~dev behind it, which Debian sorts before that. */
+/* version.h - The node's version. A test checks that it matches the client library's version.
+ * Between releases, it is the next version plus "~dev", which Debian sorts before the release. */
 #ifndef KTH_NODE_VERSION_H
 #define KTH_NODE_VERSION_H
 

@@ -17,9 +17,9 @@ void access_init(struct access *access, uint64_t node_id)
     ring_init(&access->callers);
 }
 
-/* ---- The pass ---- */
+/* ---- Local admin token ---- */
 
-/* A file of another name first: who reads it finds a whole one. */
+/* Writes a temporary file and renames it, so that readers never see a partial token. */
 static enum kth_status write_pass(const char *pass, int dir_fd, struct error *err)
 {
     static const char fresh[] = ACCESS_PASS_NAME ".new";
@@ -50,7 +50,8 @@ enum kth_status access_draw_pass(struct access *access, int dir_fd, struct error
 void access_vouch(const struct access *access, struct slice user,
                   char token_out[WIRE_TOKEN_MAX + 1])
 {
-    static const char node[] = "node-"; /* no user is called so, but who shows a pass */
+    /* This prefix is reserved for callers with a local admin token. */
+    static const char node[] = "node-";
     token_out[0] = '\0';
     if (user.size == 0) return;
     bool is_node = user.size >= sizeof(node) - 1 && memcmp(user.data, node, sizeof(node) - 1) == 0;
@@ -58,7 +59,8 @@ void access_vouch(const struct access *access, struct slice user,
                    is_node ? 0 : (int)user.size, (const char *)user.data);
 }
 
-/* Whose pass @token begins with; 0: nobody's, and *@sure_out says if that is certain. */
+/* Returns the id of the node whose local admin token is @pass, or 0 if no known token matches. Sets
+ * *@sure_out to false if the token could belong to a node whose hash is not known yet. */
 static uint64_t pass_owner(const struct access *access, const struct replica *replica,
                            struct slice pass, bool *sure_out)
 {
@@ -71,16 +73,16 @@ static uint64_t pass_owner(const struct access *access, const struct replica *re
     return replica == NULL ? 0 : replica_pass_owner(replica, &hash, sure_out);
 }
 
-/* ---- Log-in ---- */
+/* ---- Login ---- */
 
-struct look { /* what one log-in goes by */
+struct look { /* The inputs of one login. */
     const struct access *access;
     const struct replica *replica;
-    const struct fsm *fsm; /* NULL: there is no state yet */
+    const struct fsm *fsm; /* NULL if there is no state yet. */
     uint64_t now_ms;
 };
 
-/* The name behind the pass, as in "kthn_... mailer". */
+/* Returns the user name after the local admin token, as in "kthn_... mailer", or an empty slice. */
 static struct slice name_behind(struct slice token)
 {
     size_t size = SECRET_PASS_SIZE - 1;
@@ -116,7 +118,8 @@ static enum kth_status by_pass(const struct look *look, struct slice token,
     return KTH_ERR_REFUSED;
 }
 
-/* Without a token: the user whom the certificate names, or else whoever comes. */
+/* Authenticates a client without an access token, as the user that its certificate names, or else
+ * as `anonymous`. */
 static enum kth_status by_certificate(const struct look *look, struct slice name,
                                       struct caller **caller_out, struct error *err)
 {
@@ -139,7 +142,8 @@ static enum kth_status find(const struct look *look, const struct service_login 
                          "this cluster has no administrator yet: its leader makes the one of the "
                          "setting first_admin");
     }
-    if (look->fsm == NULL) return caller_with_all(0, caller_out, err); /* of nothing */
+    /* There is no data to protect yet. */
+    if (look->fsm == NULL) return caller_with_all(0, caller_out, err);
     if (shown->token.size == 0 || !feature_at(fsm_level(look->fsm), FEATURE_USERS)) {
         return by_certificate(look, shown->certificate, caller_out, err);
     }
@@ -176,7 +180,8 @@ void access_logout(struct caller *caller)
     free(caller);
 }
 
-/* Of those that have not ended: the others are about to go. */
+/* Returns the earliest future expiry of a caller's token. Callers whose tokens have already expired
+ * are about to be disconnected. */
 static uint64_t first_end(const struct access *access, uint64_t wall_ms)
 {
     uint64_t first_ms = UINT64_MAX;

@@ -1,8 +1,10 @@
-/* access.h - who is let in at this node, by token, certificate or pass; see README.md.
+/* access.h - Authenticates clients by access token, certificate or local admin token.
  *
- * The pass of a node is an administrator's token that lives as long as its process. It lies in DATA/pass, where only who
- * may read the folder finds it, and the other members know its hash. `kthn_...` does everything; `kthn_... NAME` does it
- * with the rights of the user NAME, which is how a node speaks for its clients to the leader. Loop thread. */
+ * The local admin token (the "pass") is valid for the lifetime of the node's process. It is stored
+ * in DATA/pass, so reading it requires access to the data directory. The other members know its
+ * hash. `kthn_...` alone has all permissions. `kthn_... NAME` has the permissions of the user NAME,
+ * which is how a node forwards its clients' requests to the leader. See README.md. Loop thread
+ * only. */
 #ifndef KTH_NODE_ACCESS_ACCESS_H
 #define KTH_NODE_ACCESS_ACCESS_H
 
@@ -11,42 +13,44 @@
 #include "rpc/net/secret.h"
 #include "rpc/service.h"
 
-#define ACCESS_PASS_NAME "pass" /* in the data folder */
+#define ACCESS_PASS_NAME "pass" /* File name in the data directory. */
 
 struct access {
     uint64_t node_id;
-    char pass[SECRET_PASS_SIZE]; /* empty: there is none */
-    struct peer_pass known_by;   /* what the others are told of it */
+    char pass[SECRET_PASS_SIZE]; /* The local admin token, or "" if there is none. */
+    struct peer_pass known_by;   /* The token's hash, which is sent to the peers. */
     struct ring callers;
-    bool is_closed; /* nobody comes in before there is a user, but with a pass: see first_admin.h */
-    uint64_t wall_ms; /* set before each log-in: tokens may have ended */
-    uint64_t end_ms;  /* wall clock: when the first token of all callers ends; UINT64_MAX: none */
-    uint64_t seen_index; /* of the users, when callers were last looked at */
-    uint64_t round;      /* rises whenever they are to be looked at again */
+    bool is_closed;   /* Until a user exists, accept only local admin tokens. See first_admin.h. */
+    uint64_t wall_ms; /* Set before each login, to check token expiry. */
+    /* Wall-clock time when the first connected caller's token expires, or UINT64_MAX. */
+    uint64_t end_ms;
+    uint64_t seen_index; /* fsm_users_index() when the callers were last checked. */
+    uint64_t round;      /* Incremented whenever the callers must be checked again. */
 };
 
 void access_init(struct access *access, uint64_t node_id);
 
-/* Draws a new pass and writes it to the folder @dir_fd, in the place of the last one. */
+/* Generates a new local admin token and writes it to the directory @dir_fd, replacing the old
+ * token. */
 enum kth_status access_draw_pass(struct access *access, int dir_fd, struct error *err);
 
-/* See struct service_ops. @replica may be NULL. */
+/* Authenticates a client. See login() in struct service_ops. @replica may be NULL. */
 enum kth_status access_login(struct access *access, const struct replica *replica,
                              const struct service_login *shown, struct caller **caller_out,
                              struct error *err);
-void access_logout(struct caller *caller); /* NULL is fine */
+void access_logout(struct caller *caller); /* Accepts NULL. */
 
-/* Another number than last time: each caller is to be looked at again (caller_is_same()), since users have changed or a
- * token has ended. Called in each turn of the loop. */
+/* Returns a counter that changes whenever the users change or an access token expires. Every caller
+ * must then be checked again with caller_is_same(). Called on every event-loop iteration. */
 uint64_t access_round(struct access *access, uint64_t users_index, uint64_t wall_ms);
 
-/* If there ever was a user, as of the last access_round(). */
+/* Returns true if the cluster has ever had a user, as of the last access_round(). */
 static inline bool access_has_users(const struct access *access)
 {
     return access->seen_index != 0;
 }
 
-/* See struct service_ops. */
+/* The next three functions implement speak_for(), user() and vouch() of struct service_ops. */
 void access_speak_for(struct caller *caller, bool inside, struct slice address);
 struct slice access_user(const struct caller *caller);
 void access_vouch(const struct access *access, struct slice user,

@@ -9,9 +9,9 @@
 #include "node/access/audit_event.h"
 #include "node/log/log.h"
 
-#define LINE_MAX_BYTES (1u << 20) /* a thousand jobs, each in a queue of its own */
+#define LINE_MAX_BYTES (1u << 20) /* Enough for 1,000 jobs in 1,000 different queues. */
 
-/* Without O_NONBLOCK a pipe that nobody reads would hold up the node here. */
+/* Opens a regular file. Without O_NONBLOCK, opening a FIFO with no reader would block the node. */
 static enum kth_status open_file(const char *path, int *fd_out, struct error *err)
 {
     struct stat file;
@@ -68,7 +68,8 @@ void audit_begin(struct audit_line *line, uint64_t wall_ms, const struct caller 
     audit_event_put_json(&line->out, caller, command);
 }
 
-/* The end of a full disk may take a part of a line, which is taken back: a reader wants whole ones. */
+/* Writes @line and returns true on success. If a full disk accepts only part of the line, that part
+ * is truncated, so the file contains only complete lines. */
 static bool write_line(const struct audit *audit, struct audit_line *line)
 {
     json_close_object(&line->out);

@@ -1,11 +1,11 @@
-/* audit.h - the audit log: a file with a line of JSON for each command that a client sent to change something, and for each
- * request that was refused.
+/* audit.h - The audit log: a file with one line of JSON for each client command that changes state
+ * and for each rejected request.
  *
- *   {"time":"2026-11-25T14:22:55.123Z","user":"ada","token":"3cf2af67","client":"10.0.0.9:51514","command":"cancel",
- *    "job":"01a297f8...","status":"ok"}
+ *   {"time":"2026-11-25T14:22:55.123Z","user":"ada","token":"3cf2af67","client":"10.0.0.9:51514",
+ *    "command":"cancel","job":"01a297f8...","status":"ok"}
  *
- * A line is with the kernel before its command is answered. So a node that is killed loses none, and one whose disk hangs
- * waits, as it does for the disk of its data. Loop thread. */
+ * Each line is passed to write() before the response is sent, so killing the node loses no lines.
+ * If the disk hangs, the node blocks, just as it does for the data disk. Loop thread only. */
 #ifndef KTH_NODE_ACCESS_AUDIT_H
 #define KTH_NODE_ACCESS_AUDIT_H
 
@@ -15,29 +15,30 @@
 
 struct audit {
     int fd;
-    const char *path; /* outlives it */
-    uint64_t lost;    /* lines that could not be written since the last one that could */
+    const char *path; /* Must outlive this struct. */
+    uint64_t lost;    /* Lines lost since the last successful write. */
 };
 
-/* A line on its way: what is done is known, but not how it ends. */
+/* A partial line for a command whose outcome is not known yet. */
 struct audit_line {
     struct buffer text;
     struct json_out out;
 };
 
-/* Appends to the file @path, which is made for its owner alone. KTH_ERR_IO, with words: it cannot be opened, or is no file. */
+/* Opens @path for appending, creating it with mode 0600 if necessary. Returns an error if it cannot
+ * be opened or is not a regular file. */
 enum kth_status audit_open(struct audit *audit, const char *path, struct error *err);
 void audit_close(struct audit *audit);
 
-/* Opens the file of that name anew, since the old one was renamed. On an error the old one goes on. */
+/* Reopens the file after log rotation. On error, the old file stays in use. */
 enum kth_status audit_reopen(struct audit *audit, struct error *err);
 
-/* Every line that is begun must be ended. */
+/* Starts a line for @command. Every call must be matched by audit_end(). */
 void audit_begin(struct audit_line *line, uint64_t wall_ms, const struct caller *caller,
                  const struct command *command);
 
-/* Writes it; @why may be NULL. KTH_ERR_IO, with words: it is the first that could not be written. The next one that can says
- * how many are missing. */
+/* Completes and writes @line. @why may be NULL. Returns an error only for the first failed write in
+ * a row. The next successful write records how many lines were lost. */
 enum kth_status audit_end(struct audit *audit, struct audit_line *line, const char *status,
                           const char *why, struct error *err);
 

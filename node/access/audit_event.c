@@ -5,11 +5,11 @@
 
 #include "rpc/json/user_json.h"
 
-/* A deed, as text or as JSON. */
+/* An audit event that is being formatted as text or JSON. */
 struct line {
-    struct json_out *json; /* NULL: text */
+    struct json_out *json; /* NULL for text output. */
     bool weighs;
-    char *text; /* of AUDIT_EVENT_TEXT_SIZE bytes */
+    char *text; /* A buffer of AUDIT_EVENT_TEXT_SIZE bytes. */
     size_t size;
 };
 
@@ -46,7 +46,7 @@ static void put_number(struct line *line, const char *key, uint64_t number)
     }
 }
 
-/* A token by its id; 0: there is none. */
+/* Adds the id of an access token, unless @id is 0. */
 static void put_token(struct line *line, const char *key, uint32_t id)
 {
     char text[9];
@@ -59,7 +59,7 @@ static void put_id(struct line *line, const char *key, const struct kth_id *id)
 {
     char text[KTH_ID_TEXT_SIZE];
     kth_id_format(id, text);
-    line->weighs = false; /* there may be thousands of them */
+    line->weighs = false; /* There may be thousands of these events. */
     put_name(line, key, slice_text(text));
 }
 
@@ -71,7 +71,7 @@ static void put_user(struct line *line, const struct command_user_set *set)
     if ((set->what & USER_ADD_TOKEN) != 0) put_token(line, "added", user_token_id(set->hash));
 }
 
-/* What belongs to no queue. */
+/* Adds the fields of commands that do not refer to a queue. */
 static void put_rest(struct line *line, const struct command *command)
 {
     switch (command->type) {
@@ -89,7 +89,7 @@ static void put_rest(struct line *line, const struct command *command)
     }
 }
 
-/* ---- Lists, which a line of text has no room for ---- */
+/* ---- Lists (JSON only, because they do not fit in a text line) ---- */
 
 static void list_id(struct json_out *json, const struct kth_id *id)
 {
@@ -98,7 +98,7 @@ static void list_id(struct json_out *json, const struct kth_id *id)
     json_put_text(json, slice_text(text));
 }
 
-/* New jobs, and their queues: each name once if the jobs of a queue stand together. */
+/* Adds the ids and queues of new jobs. Consecutive jobs in the same queue list that queue once. */
 static void list_made(struct json_out *json, const struct command_enqueue *made)
 {
     struct command_enqueue jobs = *made;
@@ -162,7 +162,7 @@ static void put_list(const struct line *line, const struct command *command)
     }
 }
 
-/* One for each word of the column `object` in command_table.h. */
+/* One macro for each value of the `object` column in command_table.h. */
 #define PUT_JOB(body, field)      put_id(line, "job", &command->body.field)
 #define PUT_JOBS(body, field)     put_list(line, command)
 #define PUT_QUEUE(body, field)    put_name(line, "queue", command->body.field)

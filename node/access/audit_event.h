@@ -1,5 +1,8 @@
-/* audit_event.h - lines in the log about who did what: each act of `manage` and `cluster` with its outcome, and each request
- * that was refused. A cluster without users has none: there is nobody to name. Loop thread. */
+/* audit_event.h - Formats audit events, which record who ran which command on what.
+ *
+ * The process log gets an event for each rejected request, and for each command that requires the
+ * `manage` or `cluster` permission, along with its outcome. A cluster without users logs no such
+ * events. The audit log gets the same fields as JSON. Loop thread only. */
 #ifndef KTH_NODE_ACCESS_AUDIT_EVENT_H
 #define KTH_NODE_ACCESS_AUDIT_EVENT_H
 
@@ -7,22 +10,24 @@
 #include "raft_fsm/command/command.h"
 #include "rpc/json/json_write.h"
 
-#define AUDIT_EVENT_TEXT_SIZE 448u /* a line of the log has room for it */
+#define AUDIT_EVENT_TEXT_SIZE 448u /* Fits in one line of the process log. */
 
 struct audit_event {
-    /* An act on a queue, a schedule, users or nodes: it is told however much there is to tell. */
+    /* The event affects a queue, a schedule, a user or a node, so it bypasses the log's rate
+     * limit. */
     bool weighs;
     /* "user=admin token=3cf2af67 client=... command=queue_purge queue=mail" */
     char text[AUDIT_EVENT_TEXT_SIZE];
 };
 
-/* If @command is one whose line tells how it ended. */
+/* Returns true if @command and its outcome belong in the process log. */
 bool audit_event_has_outcome(const struct command *command);
 
 void audit_event_describe(struct audit_event *deed, const struct caller *caller,
                           const struct command *command);
 
-/* The same as members of an object, with all that @command names: each job of a list, and the rights that a user gets. */
+/* Adds the event's fields to an open JSON object. Unlike the text form, this includes every job of
+ * a bulk request and the permissions granted to a user. */
 void audit_event_put_json(struct json_out *json, const struct caller *caller,
                           const struct command *command);
 

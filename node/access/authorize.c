@@ -9,10 +9,10 @@
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/features.h"
 
-/* Where a second id stands in the body of a command, behind that of its object. */
+/* Offset of a command's second id, which follows the id of its main object. */
 #define BESIDE_ID_AT (COMMAND_HEADER_BYTES + sizeof(struct kth_id))
 
-/* ---- Refusals ---- */
+/* ---- Rejections ---- */
 
 static const char *deed_of(uint8_t verbs)
 {
@@ -22,7 +22,8 @@ static const char *deed_of(uint8_t verbs)
     return "manage";
 }
 
-/* "user 'ci' may not claim from queue 'mail'". @kind and @name say what. */
+/* Returns KTH_ERR_REFUSED with a message such as "user 'ci' may not claim from queue 'mail'". @kind
+ * and @name identify the object. */
 static enum kth_status refuse(const struct authorization *a, uint8_t verbs, const char *kind,
                               struct slice name, struct error *err)
 {
@@ -35,7 +36,7 @@ static enum kth_status refuse(const struct authorization *a, uint8_t verbs, cons
                      name.size > 0 ? (const char *)name.data : "", name.size > 0 ? "'" : "");
 }
 
-/* ---- Names ---- */
+/* ---- Queue names ---- */
 
 static enum kth_status on_queue(const struct authorization *a, uint8_t verbs, struct slice queue,
                                 struct error *err)
@@ -52,7 +53,7 @@ static enum kth_status on_any(const struct authorization *a, uint8_t verbs, stru
 
 /* ---- Ids ---- */
 
-/* Puts @id in the place of the one at @offset. */
+/* Replaces the id at @offset with @id, copying the command first if necessary. */
 static enum kth_status put_id(struct authorization *a, size_t offset, const struct kth_id *id,
                               struct error *err)
 {
@@ -86,7 +87,7 @@ static enum kth_status on_target(struct authorization *a, enum resolve_kind kind
     return put_id(a, offset, &resolved, err);
 }
 
-/* Resolves the id at @offset, which names a job to wait for or a batch to join. */
+/* Resolves the id at @offset, which names a dependency or a batch to join. */
 static enum kth_status on_reference(struct authorization *a, enum resolve_kind kind, uint8_t verbs,
                                     size_t offset, struct error *err)
 {
@@ -97,9 +98,10 @@ static enum kth_status on_reference(struct authorization *a, enum resolve_kind k
     return put_id(a, offset, &resolved, err);
 }
 
-/* ---- Jobs that are made ---- */
+/* ---- New jobs ---- */
 
-/* Where @place, in the command as it came, stands in what is carried out. */
+/* Returns the offset of @place in the original command. The offset is also valid in the rewritten
+ * copy. */
 static size_t offset_of(const struct authorization *a, const uint8_t *place)
 {
     return (size_t)(place - a->command->bytes.data);
@@ -120,7 +122,7 @@ static enum kth_status on_options(struct authorization *a, struct slice options,
     struct slice value;
     enum kth_status status = KTH_OK;
     if (options.size == 0) return KTH_OK;
-#define OPTION_NOTHING(option, verbs) /* it names nothing */
+#define OPTION_NOTHING(option, verbs) /* Refers to no object. */
 #define OPTION_KEY(option, verbs) \
     if (job_option_find(options, option, &value)) a->asks_for_keys = true;
 #define OPTION_BATCH(option, verbs)                                   \
@@ -139,27 +141,28 @@ static enum kth_status on_options(struct authorization *a, struct slice options,
     return status;
 }
 
-/* True if nobody else may keep the caller from an id: those who may enqueue everywhere have theirs in common. */
+/* Returns true if the caller uses scoped ids. Users who may enqueue to all queues share one id
+ * namespace instead. */
 static bool has_stand_ins(const struct authorization *a)
 {
     return (a->caller->rights.everywhere & COMMAND_VERB_ENQUEUE) == 0 &&
            feature_at(fsm_level(a->fsm), FEATURE_NAMESPACES);
 }
 
-/* The id of a job that is made stands before @content. */
+/* Gives a new job a scoped id if necessary. The job's id directly precedes @content. */
 static enum kth_status on_new_job(struct authorization *a, const struct job_spec *spec,
                                   struct slice content, struct error *err)
 {
     struct kth_id other;
     bool is_later = a->command->type != COMMAND_ENQUEUE && a->command->type != COMMAND_BATCH_ADD;
-    if (is_later || !has_stand_ins(a)) return KTH_OK; /* what is made later has no id yet */
+    if (is_later || !has_stand_ins(a)) return KTH_OK; /* A job created later has no id yet. */
     enum kth_status status = scoped_id_of(a->caller, &spec->id, &other, err);
     if (status != KTH_OK) return status;
     if (!scoped_id_is_wanted(a->caller, a->fsm, spec, content, &other)) return KTH_OK;
     return put_id(a, offset_of(a, content.data) - KTH_ID_BYTES, &other, err);
 }
 
-/* Each job. Those that the state machine will refuse name nothing. */
+/* Authorizes each job in @jobs. Skips invalid jobs, which the state machine will reject. */
 static enum kth_status on_jobs_of(struct authorization *a, struct command_enqueue jobs,
                                   struct error *err)
 {
@@ -177,7 +180,7 @@ static enum kth_status on_jobs_of(struct authorization *a, struct command_enqueu
     return KTH_OK;
 }
 
-/* @bytes: a whole ENQUEUE inside of another command, which the decoder has looked at. */
+/* Authorizes the jobs in @bytes, an ENQUEUE command that is embedded in another command. */
 static enum kth_status on_jobs_in(struct authorization *a, struct slice bytes, struct error *err)
 {
     struct command_enqueue jobs;
@@ -187,10 +190,11 @@ static enum kth_status on_jobs_in(struct authorization *a, struct slice bytes, s
     return on_jobs_of(a, jobs, err);
 }
 
-/* ---- Things that are there ---- */
+/* ---- Existing objects ---- */
 
-/* Who may claim or manage everywhere uses sessions as they are: operators end workers. The others have some of their
- * own, since a claim that is repeated gives what its session holds, whatever queues it names. */
+/* Replaces the session id with a per-user id, because a repeated claim returns the session's jobs
+ * regardless of the queues requested. Callers who may claim from or manage all queues keep the
+ * original id, so that operators can end any worker's session. */
 static enum kth_status own_session(struct authorization *a, struct error *err)
 {
     uint8_t verbs = COMMAND_VERB_CLAIM | COMMAND_VERB_MANAGE;
@@ -207,7 +211,8 @@ static bool has_batch(const struct authorization *a, const struct kth_id *id)
     return fsm_batch_queue(a->fsm, id, &queue);
 }
 
-/* Like a job that is made: its id may be that of another one. */
+/* Gives a new batch a scoped id if another user's batch has its id, as on_new_job() does for
+ * jobs. */
 static enum kth_status on_new_batch(struct authorization *a, const struct kth_id *id,
                                     struct error *err)
 {
@@ -225,7 +230,8 @@ static enum kth_status on_new_batch(struct authorization *a, const struct kth_id
                                              : KTH_OK;
 }
 
-/* A query for what the caller may not see finds what he made under that id, if there is something. */
+/* Redirects a query to the caller's scoped id if the requested job or batch is not visible and the
+ * scoped id exists. */
 static enum kth_status on_sought(struct authorization *a, uint8_t verbs, struct error *err)
 {
     const struct rights *rights = &a->caller->rights;
@@ -236,7 +242,7 @@ static enum kth_status on_sought(struct authorization *a, uint8_t verbs, struct 
     bool is_job = type == QUERY_JOB || type == QUERY_WAIT || type == QUERY_BEFORE;
     bool is_batch = type == QUERY_BATCH || type == QUERY_MEMBERS;
     if ((!is_job && !is_batch) || (rights->everywhere & verbs) != 0) return KTH_OK;
-    if (a->fsm == NULL) return KTH_OK; /* the node is starting, and will say so */
+    if (a->fsm == NULL) return KTH_OK; /* The query will fail because the node is starting. */
     id = id_at(a, COMMAND_HEADER_BYTES);
     bool is_there =
         is_job ? fsm_job_queue(a->fsm, &id, &queue) : fsm_batch_queue(a->fsm, &id, &queue);
@@ -250,20 +256,21 @@ static enum kth_status on_sought(struct authorization *a, uint8_t verbs, struct 
 static enum kth_status on_finished(struct authorization *a, uint8_t verbs, struct error *err)
 {
     struct command_complete items = a->command->complete;
-    size_t end = a->bytes.size; /* of the items, which are the last in the command */
+    size_t end = a->bytes.size; /* The items are at the end of the command. */
     struct finish_item item;
     enum kth_status status = KTH_OK;
     enum kth_status sound;
     const char *why;
     size_t left = items.items.size;
     while (status == KTH_OK && complete_next(&items, &item, &sound, &why)) {
-        status = on_target(a, RESOLVE_JOB, verbs, end - left, err); /* its first field */
+        /* The id is the item's first field. */
+        status = on_target(a, RESOLVE_JOB, verbs, end - left, err);
         left = items.items.size;
     }
     return status;
 }
 
-/* ---- One for each word of the column `object` in command_table.h ---- */
+/* ---- One function for each value of the `object` column in command_table.h ---- */
 
 static enum kth_status ask_job(struct authorization *a, uint8_t verbs, struct error *err)
 {
@@ -335,7 +342,7 @@ static enum kth_status beside_made(struct authorization *a, struct slice job, st
     return job.size == 0 ? KTH_OK : on_jobs_in(a, job, err);
 }
 
-/* What the command names beside that: one for each object of EXTRA_OBJECT_TABLE. */
+/* Authorizes the command's secondary objects, which EXTRA_OBJECT_TABLE lists. */
 static enum kth_status ask_beside(struct authorization *a, struct error *err)
 {
     const struct command *command = a->command;
@@ -344,7 +351,7 @@ static enum kth_status ask_beside(struct authorization *a, struct error *err)
 #define BESIDE_MADE(job, verb)   beside_made(a, job, err)
 #define BESIDE_BATCH(id, verb)   on_reference(a, RESOLVE_BATCH_TO_JOIN, verb, BESIDE_ID_AT, err)
 #define BESIDE_NEW(id, verb)     KTH_OK
-#define BESIDE_INSIDER(id, verb) KTH_OK /* see resolve.c */
+#define BESIDE_INSIDER(id, verb) KTH_OK /* See resolve.c. */
 #define BESIDE_FILTER(id, verb)  KTH_OK
 #define X(of, body, field, object, verb)         \
     if (status == KTH_OK && command->type == of) \
@@ -374,7 +381,8 @@ static enum kth_status ask_object(struct authorization *a, uint8_t verbs, struct
     }
 }
 
-/* Whoever pauses a queue is named with it, by the node: a client could name anybody. */
+/* Records the caller's name in a pause command. The node sets the name because a client could forge
+ * it. */
 static enum kth_status sign(struct authorization *a, struct error *err)
 {
     struct command_queue_pause pause = a->command->queue_pause;
@@ -387,7 +395,8 @@ static enum kth_status sign(struct authorization *a, struct error *err)
     return KTH_OK;
 }
 
-/* A replaced id can make a valid command invalid: a batch and its outer batch can turn out to be the same. */
+/* Decodes the rewritten command, if there is one. Replacing an id can make a command invalid, for
+ * example if a batch and its parent batch end up with the same id. */
 static enum kth_status decode_rewritten(struct authorization *a, struct error *err)
 {
     const char *why = NULL;
@@ -412,7 +421,7 @@ static enum kth_status check_permissions(struct authorization *a, struct error *
         enum kth_status status = ask_object(a, verbs, err);
         return status == KTH_OK ? ask_beside(a, err) : status;
     }
-    /* What a node says of itself is of all queues. */
+    /* Node information covers all queues. */
     if (a->command->type == QUERY_NODE) return on_queue(a, verbs, slice_of(NULL, 0), err);
     enum kth_status status = on_any(a, verbs, err);
     return status == KTH_OK ? on_sought(a, verbs, err) : status;

@@ -1,8 +1,9 @@
-/* authorize.h - whether a caller may have one command or query answered.
+/* authorize.h - Decides whether a caller may run a command or query.
  *
- * What it takes stands in the one table of commands (raft_fsm/command/command_table.h), for all that a command names. Asked by
- * whoever answers, of a state that is complete, just before the command enters the log: what the log holds was allowed then, and
- * no node judges it again. Pure but for memory. */
+ * raft_fsm/command/command_table.h lists the permission required for each object that a command
+ * refers to. The node that serves the request authorizes it against up-to-date state, just
+ * before the command enters the log. Commands in the log are never checked again. This module
+ * does no I/O. */
 #ifndef KTH_NODE_ACCESS_AUTHORIZE_H
 #define KTH_NODE_ACCESS_AUTHORIZE_H
 
@@ -13,30 +14,35 @@ struct authorization {
     const struct caller *caller;
     const struct fsm *fsm;
     const struct command *command;
-    struct slice bytes;       /* the same, encoded; then what is to be carried out in its place */
-    struct buffer own;        /* holds that, if it is not as it came; the caller's to release */
-    struct command rewritten; /* decoded from `own`, if that is not empty */
-    bool asks_for_keys;       /* it makes a job that has a unique key */
+    struct slice bytes;       /* The encoded command, replaced if the command is rewritten. */
+    struct buffer own;        /* Holds the rewritten command. The caller releases it. */
+    struct command rewritten; /* Decoded from `own`, unless that is empty. */
+    bool asks_for_keys;       /* The command creates a job with a unique key. */
 };
 
-/* Decides whether the caller may send the command, and rewrites it if necessary. With KTH_OK, admission_command() is valid.
- * Returns KTH_ERR_REFUSED or KTH_ERR_NOMEM, or the decoder's status if the rewritten command is invalid.
- * For a query it decides only that the caller may ask: the caller's sight filters the answer. */
+/* Decides whether the caller may send the command, and rewrites the command if necessary. After
+ * KTH_OK, admission_command() is valid. Otherwise returns KTH_ERR_REFUSED, KTH_ERR_NOMEM, or the
+ * decoder's status if the rewritten command is invalid. Query results are filtered separately, by
+ * the caller's visibility. */
 enum kth_status authorize(struct authorization *admission, struct error *err);
 
-/* Returns the command to carry out, which admission->bytes encodes. */
+/* Returns the command to execute, which auth->bytes encodes. */
 static inline const struct command *admission_command(const struct authorization *admission)
 {
     return admission->own.size > 0 ? &admission->rewritten : admission->command;
 }
 
-/* The next two are for authorize() alone. Unique keys, and batches without a completion job, belong to no queue. Each belongs to the
- * pattern of a permission instead, so that no other team can take it. Users who may enqueue everywhere share one namespace. */
+/* Only authorize() uses the next two functions. Unique keys, and batches without a callback job, do
+ * not belong to a queue. They are placed in a namespace named after one of the caller's queue
+ * patterns, so that another team cannot take them. Users who may enqueue to all queues share one
+ * namespace. */
 
-/* Returns true if the command creates such a key or batch, and the cluster's feature level has namespaces. */
+/* Returns true if the command creates such a key or batch and the cluster's feature level supports
+ * namespaces. */
 bool spaces_are_needed(const struct authorization *admission);
 
-/* Writes the caller's patterns into the command. Returns KTH_ERR_INVALID if the command becomes too large. */
+/* Writes the caller's namespaces into the command. Returns KTH_ERR_INVALID if the command becomes
+ * too large. */
 enum kth_status namespaces_assign(struct authorization *admission, struct error *err);
 
 #endif

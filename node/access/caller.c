@@ -89,7 +89,7 @@ enum kth_status caller_with_all(uint64_t id, struct caller **caller_out, struct 
 
 static bool has_same_rights(const struct caller *caller, struct slice list)
 {
-    bool has_no_list = caller->rights.list.size == 0; /* he had come before there was a state */
+    bool has_no_list = caller->rights.list.size == 0; /* Logged in before there was any state. */
     return has_no_list ? (rights_of(list).everywhere & COMMAND_VERB_CLUSTER) != 0
                        : slice_equal(caller->rights.list, list);
 }

@@ -1,7 +1,8 @@
-/* caller.h - who is at the other end of a connection: a name, and what he may do.
+/* caller.h - The authenticated identity and permissions of a connection.
  *
- * He keeps a copy of his rights, so that neither a request nor a held query looks them up. Once the state has other
- * ones his connection ends (caller_is_same()). Loop thread. */
+ * A caller holds a copy of its permissions, so requests and blocked queries need no lookup. The
+ * connection is closed when the user's permissions change (see caller_is_same()). Loop thread
+ * only. */
 #ifndef KTH_NODE_ACCESS_CALLER_H
 #define KTH_NODE_ACCESS_CALLER_H
 
@@ -14,36 +15,40 @@
 #include "rpc/net/ring.h"
 
 struct caller {
-    struct fsm_visibility visible; /* what his queries see */
-    struct ring link;              /* in struct access */
+    struct fsm_visibility visible; /* Filters the caller's query results. */
+    struct ring link;              /* Links the callers in struct access. */
     struct rights rights;
-    bool is_node;    /* a node's pass: no user, and may do everything */
-    bool is_vouched; /* a node speaks for him, and says for whom: access_speak_for() */
+    bool is_node; /* Used a local admin token, and has all permissions. */
+    /* A node acts for this user and supplies the client address. See access_speak_for(). */
+    bool is_vouched;
     uint8_t name_size;
-    uint32_t token;      /* its id; 0: he is known by his name */
-    uint64_t expires_ms; /* 0: the token never does */
+    uint32_t token;      /* Access token id, or 0 if authenticated by name. */
+    uint64_t expires_ms; /* When the access token expires, or 0 for never. */
     char name[KTH_USER_NAME_MAX + 1];
-    char certificate[KTH_USER_NAME_MAX + 1]; /* what he showed, but nobody is called so; else "" */
-    char client[ADDRESS_SHOW_MAX];           /* his address, for the log */
-    uint8_t list[];                          /* of his rights */
+    /* The name in the client's certificate if no user has that name, otherwise "". */
+    char certificate[KTH_USER_NAME_MAX + 1];
+    char client[ADDRESS_SHOW_MAX]; /* The client's address, for logging. */
+    uint8_t list[];                /* The encoded permissions. */
 };
 
-/* The user who has @token. KTH_ERR_REFUSED with words: nobody has, or it has ended, or the user has no rights.
- * KTH_ERR_NOMEM. */
+/* Creates a caller for the user who owns the access token @token. Returns KTH_ERR_REFUSED if the
+ * token is unknown or expired, or if the user has no permissions. May return KTH_ERR_NOMEM. */
 enum kth_status caller_by_token(const struct fsm *fsm, struct slice token, uint64_t now_ms,
                                 struct caller **caller_out, struct error *err);
 
-/* The user @name; KTH_ERR_NOT_FOUND: nobody is called so. */
+/* Creates a caller for the user @name. Returns KTH_ERR_NOT_FOUND if there is no such user. */
 enum kth_status caller_by_name(const struct fsm *fsm, struct slice name, struct caller **caller_out,
                                struct error *err);
 
-/* Who shows the pass of node @id, or, with @id 0, no token where there is no state that says what he may. */
+/* Creates a caller with all permissions, for the local admin token of node @id. If @id is 0, the
+ * caller is an anonymous client of a node that has no state yet. */
 enum kth_status caller_with_all(uint64_t id, struct caller **caller_out, struct error *err);
 
-/* False: his token has ended, his rights are others now, or his certificate has become a user's. */
+/* Returns false if @caller must authenticate again. That happens if its access token expired or was
+ * revoked, its permissions changed, or its certificate now names a user. */
 bool caller_is_same(const struct caller *caller, const struct fsm *fsm, uint64_t now_ms);
 
-/* Most may do everything, and are looked at no further. */
+/* Returns true if @caller has the `cluster` permission, which makes further checks unnecessary. */
 static inline bool caller_may_all(const struct caller *caller)
 {
     return (caller->rights.everywhere & COMMAND_VERB_CLUSTER) != 0;

@@ -3,7 +3,7 @@
 #include "raft_fsm/base/features.h"
 
 struct own_spaces {
-    struct key_namespaces base; /* must be first */
+    struct key_namespaces base; /* Must be first. */
     const struct rights *rights;
 };
 
@@ -13,7 +13,7 @@ static struct slice find(const struct key_namespaces *base, struct slice queue)
     return rights_space(own->rights, queue);
 }
 
-/* A batch that makes no job gets an owner. */
+/* Encodes a BATCH_OPEN with an owner, for a batch without a callback job. */
 static void put_batch(struct buffer *to, const struct authorization *a)
 {
     struct command_batch_open open = admission_command(a)->batch_open;
@@ -21,14 +21,14 @@ static void put_batch(struct buffer *to, const struct authorization *a)
     command_encode_batch_open_owned(to, &open);
 }
 
-/* The command as it is to be carried out, with spaces. */
+/* Encodes the command with a namespace for each unique key. */
 static void put_jobs(struct buffer *to, const struct authorization *a,
                      const struct key_namespaces *spaces)
 {
     const struct command *command = admission_command(a);
     struct buffer job;
     if (command->type != COMMAND_SCHEDULE_SET) {
-        bool is_inside = command->type == COMMAND_BATCH_ADD; /* a whole enqueue stands at its end */
+        bool is_inside = command->type == COMMAND_BATCH_ADD; /* Ends with an embedded ENQUEUE. */
         size_t head = is_inside ? a->bytes.size - command->batch_add.jobs.size : 0;
         buffer_put(to, a->bytes.data, head);
         command_put_namespaces(to, slice_of(a->bytes.data + head, a->bytes.size - head), spaces);

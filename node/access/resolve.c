@@ -8,7 +8,7 @@ struct lookup {
     const struct authorization *admission;
     enum resolve_kind kind;
     uint8_t verbs;
-    enum verdict if_unknown; /* how an id counts that nothing has */
+    enum verdict if_unknown; /* The verdict for an id that does not exist. */
 };
 
 /* Returns true if the caller may work on a member of @batch. The state machine checks the lease. */
@@ -32,7 +32,7 @@ static enum verdict verdict_on(const struct lookup *lookup, const struct kth_id 
     bool exists = lookup->kind == RESOLVE_JOB ? fsm_job_queue(a->fsm, id, &queue)
                                               : fsm_batch_queue(a->fsm, id, &queue);
     if (!exists) return VERDICT_UNKNOWN;
-    bool is_allowed = queue.size == 0 || /* a batch without an owner is open to all users */
+    bool is_allowed = queue.size == 0 || /* Any user may use a batch without an owner. */
                       rights_allow(&a->caller->rights, lookup->verbs, queue) ||
                       (lookup->kind == RESOLVE_BATCH_TO_JOIN && is_insider(a, id));
     return is_allowed ? VERDICT_ALLOWED : VERDICT_DENIED;

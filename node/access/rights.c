@@ -4,7 +4,7 @@
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/command.h"
 
-/* With what they include. */
+/* Returns @verbs plus the verbs that they imply. */
 static uint8_t whole(uint8_t verbs)
 {
     if ((verbs & COMMAND_VERB_CLUSTER) != 0) return rights_all().everywhere;
@@ -50,7 +50,8 @@ bool rights_allow(const struct rights *rights, uint8_t verbs, struct slice queue
     return false;
 }
 
-/* Patterns that mean the same name are beginnings of each other: the shortest one with a * is the widest. */
+/* Ranks patterns that match the same queue; a lower value is wider. Such patterns are prefixes of
+ * each other, so the shortest wildcard pattern is the widest. */
 static size_t narrowness(struct slice pattern)
 {
     bool is_name = pattern.data[pattern.size - 1] != '*';

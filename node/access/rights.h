@@ -1,7 +1,8 @@
-/* rights.h - whether a set of rights allows something on a queue. Pure.
+/* rights.h - Matches a user's permissions ("rights") against queue names.
  *
- * A right is some verbs and a pattern: the name of a queue, or the beginning of names with a * behind it. What no
- * right allows is not allowed; there are none that forbid, so that their order does not matter. */
+ * A permission consists of verbs and a pattern. The pattern is a queue name, or a prefix followed
+ * by *. Anything that no permission allows is denied. There are no deny rules, so order does not
+ * affect what is allowed. This module does no I/O. */
 #ifndef KTH_NODE_ACCESS_RIGHTS_H
 #define KTH_NODE_ACCESS_RIGHTS_H
 
@@ -10,27 +11,29 @@
 
 #include "raft_fsm/base/bytes.h"
 
-/* Verbs are bits of enum command_verb; those that include others have these set as well. */
+/* Verbs are bit masks of enum command_verb, including the verbs that they imply. */
 struct rights {
-    uint8_t everywhere; /* what is allowed on each queue: most callers are looked at no further */
-    uint8_t somewhere;  /* and on one at least */
-    struct slice list;  /* encoded (user_right_next()); in its owner's memory */
+    uint8_t everywhere; /* Verbs allowed on all queues. This is the fast path. */
+    uint8_t somewhere;  /* Verbs allowed on at least one queue. */
+    struct slice list;  /* Borrowed, encoded permissions; see user_right_next(). */
 };
 
 struct rights rights_of(struct slice list);
 
-/* The first pattern by which one may enqueue, or else do anything: it owns what belongs to no queue. Empty: one may enqueue
- * everywhere, or nothing anywhere. */
+/* Returns the pattern that owns the user's objects that belong to no queue. This is the first
+ * pattern with the enqueue verb, or else the first pattern. Returns an empty slice if the user may
+ * enqueue to all queues or has no permissions. */
 struct slice rights_home(const struct rights *rights);
 
-/* All there are, without a list. */
+/* Returns all permissions. The list is empty. */
 struct rights rights_all(void);
 
-/* If any of @verbs is allowed on @queue. */
+/* Returns true if any of @verbs is allowed on @queue. */
 bool rights_allow(const struct rights *rights, uint8_t verbs, struct slice queue);
 
-/* The widest pattern by which one may enqueue to @queue: the space of the keys that one asks for there. Empty: one may do so
- * everywhere, and has the common space. Requires: it is allowed. */
+/* Returns the namespace for the user's unique keys in @queue, which is the widest pattern that
+ * allows enqueueing to @queue. Returns an empty slice, the shared namespace, if the user may
+ * enqueue to all queues. The user must be allowed to enqueue to @queue. */
 struct slice rights_space(const struct rights *rights, struct slice queue);
 
 #endif

@@ -5,7 +5,7 @@
 #include "raft_fsm/base/assert.h"
 #include "rpc/net/secret.h"
 
-/* All of them begin with these bytes, and no user can enqueue under such an id. */
+/* The prefix of scoped job and batch ids. A user with scoped ids cannot choose such an id. */
 static const uint8_t mark[] = {'o', 'w', 'n', 0};
 
 static enum kth_status hash_of(struct slice owner, const struct kth_id *id,
@@ -56,7 +56,7 @@ bool scoped_id_is_wanted(const struct caller *caller, const struct fsm *fsm,
                          const struct kth_id *stand_in)
 {
     struct slice queue;
-    if (fsm_job_is_same(fsm, spec, content)) return false; /* it is sent again */
+    if (fsm_job_is_same(fsm, spec, content)) return false; /* The request is a retry. */
     if (fsm_job_queue(fsm, &spec->id, &queue)) {
         return !rights_allow(&caller->rights, COMMAND_VERB_SOME, queue);
     }

@@ -4,7 +4,7 @@
 
 #include "raft_fsm/command/result.h"
 
-/* Where @name stands in the sorted @rows, or would. */
+/* Returns the index of @name in the sorted @rows, or the index at which to insert it. */
 static uint32_t place_of(const struct metric_user *rows, uint32_t count, const char *name)
 {
     uint32_t low = 0;
@@ -31,7 +31,8 @@ uint32_t user_metrics_collect(const struct access *access, struct metric_user *r
             continue;
         }
         if (place == count_max) continue;
-        /* What is pushed out is behind all that stay, and never comes back. */
+        /* If the array is full, drop the last row. That name sorts after all others, so it cannot
+         * return. */
         if (count < count_max) count++;
         memmove(&rows_out[place + 1], &rows_out[place], (count - 1 - place) * sizeof(*rows_out));
         rows_out[place] = (struct metric_user){.name = name, .connections = 1};
@@ -39,7 +40,7 @@ uint32_t user_metrics_collect(const struct access *access, struct metric_user *r
     return count;
 }
 
-/* Looks at one page of users; false: it was the last. */
+/* Scans one page of users and updates *@first_ms. Returns false after the last page. */
 static bool look_at_page(const struct fsm *fsm, struct buffer *cursor, uint64_t now_ms,
                          uint64_t *first_ms)
 {

@@ -1,21 +1,23 @@
-/* user_metrics.h - users as a monitoring system sees them: who is connected, and when the first token ends. Loop thread. */
+/* user_metrics.h - Metrics about users: connection counts and the next access token expiry. Loop
+ * thread only. */
 #ifndef KTH_NODE_ACCESS_USER_METRICS_H
 #define KTH_NODE_ACCESS_USER_METRICS_H
 
 #include "node/access/access.h"
 #include "node/metrics/metrics.h"
 
-/* Counts connections by user: the first @count_max names, sorted, which are valid until the loop turns. Returns how many there
- * are. */
+/* Counts connections per user, for the first @count_max names in sorted order. Returns the number
+ * of rows. The names are valid until the next event-loop iteration. */
 uint32_t user_metrics_collect(const struct access *access, struct metric_user *rows_out,
                               uint32_t count_max);
 
-struct token_expiry_cache { /* kept from one look to the next: there may be thousands of users */
+struct token_expiry_cache { /* Avoids scanning thousands of users on every scrape. */
     uint64_t users_index;
     uint64_t first_ms;
 };
 
-/* When the first of all tokens ends that have not ended yet; 0: none does. */
+/* Returns the time when the next access token expires, or 0 if no valid token has an expiry
+ * time. */
 uint64_t user_metrics_first_expiry_ms(struct token_expiry_cache *kept, const struct fsm *fsm,
                                       uint64_t now_ms);
 

@@ -16,7 +16,7 @@
 #define MIB           (1024ull * 1024)
 #define GIB           (1024ull * 1024 * 1024)
 #define ENV_PREFIX    "KATHIKON_"
-#define FILE_LINE_MAX 8192 /* bytes of a line of the file, its end included */
+#define FILE_LINE_MAX 8192 /* Maximum line size, including the line ending. */
 
 #define KEY(name, type, default_text, min, max, help)                            \
     {                                                                            \
@@ -119,7 +119,7 @@ size_t config_key_index(const char *name)
     return at;
 }
 
-/* @name as it stands in a file or, with dashes for underscores, on the command line. */
+/* Returns the key called @name, or NULL. Dashes match underscores. */
 static const struct config_key *key_find(const char *name, size_t size)
 {
     for (size_t i = 0; i < CONFIG_KEYS; i++) {
@@ -133,7 +133,7 @@ static const struct config_key *key_find(const char *name, size_t size)
     return NULL;
 }
 
-/* Stores @text, and where it came from; a value that is refused is named with its source. */
+/* Parses and stores the value @text, and records its source @where. Errors name the source. */
 static enum kth_status apply(struct config *config, const struct config_key *key, const char *text,
                              const char *where, struct error *err)
 {
@@ -162,20 +162,20 @@ static void set_defaults(struct config *config)
     }
 }
 
-/* ---- The file ---- */
+/* ---- Configuration file ---- */
 
 struct file_reader {
     FILE *file;
     struct config *config;
     struct error *err;
-    bool shared;            /* named by KATHIKON_CONFIG, which the tool reads too */
-    enum kth_status status; /* of the first fault; the rest is not looked at */
+    bool shared;            /* The file comes from KATHIKON_CONFIG, which the CLI also reads. */
+    enum kth_status status; /* The first error, which stops the parsing. */
     unsigned line;
-    bool hides_items;               /* the line at hand, if it is a list */
-    unsigned lines_of[CONFIG_KEYS]; /* where a key was given; 0: nowhere */
+    bool hides_items; /* On this line, " ;" comments out what looks like list items. */
+    unsigned lines_of[CONFIG_KEYS]; /* The line that set each key, or 0. */
 };
 
-/* Returns 0, with which the handler of inih tells an error. */
+/* Records the first error. Returns 0, which is how an inih handler reports failure. */
 static int file_fault(struct file_reader *reader, const char *text)
 {
     if (reader->status != KTH_OK) return 0;
@@ -184,7 +184,8 @@ static int file_fault(struct file_reader *reader, const char *text)
     return 0;
 }
 
-/* inih's Debian build does not tell its handler the line, so that it is counted here. */
+/* Reads a line for inih, like fgets(). Counts the lines too, because Debian's build of inih does
+ * not pass line numbers to the handler. */
 static char *read_line(char *to, int size, void *stream)
 {
     struct file_reader *reader = stream;
@@ -222,7 +223,7 @@ static char *read_line(char *to, int size, void *stream)
 
 #define MEANT_MAX 64u
 
-/* ", did you mean KEY?" in @text, or nothing. */
+/* Writes ", did you mean KEY?" to @text, or "" if no key is similar. Returns @text. */
 static const char *key_nearest(struct slice name, const char *before, char text[MEANT_MAX])
 {
     struct suggest nearest;
@@ -304,7 +305,7 @@ static enum kth_status read_file(struct config *config, bool shared, struct erro
 
 /* ---- Environment and command line ---- */
 
-/* The value of @name in @environment, or NULL. */
+/* Returns the value of @name in @environment, or NULL. */
 static const char *env_find(char *const *environment, const char *name)
 {
     size_t size = strlen(name);
@@ -335,9 +336,9 @@ static enum kth_status read_environment(struct config *config, char *const *envi
 }
 
 struct option {
-    const char *name; /* without the two dashes */
+    const char *name; /* Without the leading dashes. */
     size_t name_size;
-    const char *value; /* NULL: none was given */
+    const char *value; /* NULL if no value was given. */
 };
 
 static bool option_is(const struct option *option, const char *name)
@@ -345,7 +346,7 @@ static bool option_is(const struct option *option, const char *name)
     return strlen(name) == option->name_size && strncmp(option->name, name, option->name_size) == 0;
 }
 
-/* Options without a value, which say what the program is to do. */
+/* An option that takes no value and selects the program's mode. */
 struct plain {
     const char *name;
     enum config_mode mode;
@@ -363,7 +364,7 @@ static const struct plain *plain_find(const struct option *option)
     return NULL;
 }
 
-/* Takes the next option off the command line; *@at moves behind it. */
+/* Parses the option at argv[*@at], and advances *@at past the option and its value. */
 static enum kth_status option_next(int argc, char *const *argv, int *at, struct option *option_out,
                                    struct error *err)
 {
@@ -386,7 +387,8 @@ static enum kth_status option_next(int argc, char *const *argv, int *at, struct 
     return KTH_OK;
 }
 
-/* Options that are no settings and have a value. False: it is none of them. */
+/* Handles the options that take a value but are not settings. Returns false for any other
+ * option. */
 static bool special_apply(struct config *config, const struct option *option, struct error *err,
                           enum kth_status *status_out)
 {
@@ -448,7 +450,8 @@ static enum kth_status option_apply(struct config *config, const struct option *
     return status == KTH_OK ? KTH_OK : (err->status = KTH_ERR_MISUSE);
 }
 
-/* The command line is read twice: first for --config and the like, last for the settings. */
+/* Parses the command line. This runs twice: first for --config and the mode, and again with
+ * @settings after the other sources have been read. */
 static enum kth_status read_options(struct config *config, int argc, char *const *argv,
                                     bool settings, struct error *err)
 {
@@ -488,7 +491,7 @@ done:
     return status;
 }
 
-/* ---- Words ---- */
+/* ---- Output ---- */
 
 void config_help(FILE *to)
 {
@@ -567,7 +570,7 @@ static void print_value(const struct config *config, const struct config_key *ke
     }
 }
 
-/* Text that is empty, or a number that is 0 and has no default. */
+/* Returns true if the value is an empty string, or is 0 and the key has no default. */
 static bool is_unset(const struct config *config, const struct config_key *key)
 {
     const char *field = (const char *)config + key->offset;
@@ -588,7 +591,8 @@ void config_print(const struct config *config, FILE *to)
             (void)fprintf(to, "# %s is not set\n", keys[i].name);
             continue;
         }
-        /* What follows from other settings must not be set by who reads this again. */
+        /* Print derived values as comments, so that they stay derived if the output is used as a
+         * configuration file. */
         bool follows = where[0] == '\0' && keys[i].default_text[0] == '\0';
         if (follows) {
             (void)fprintf(to, "# from the other settings: %s = ", keys[i].name);

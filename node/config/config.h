@@ -1,10 +1,15 @@
-/* config.h - the settings of a node, from one table of keys.
+/* config.h - The node's settings, defined by one table of keys.
  *
- * Sources, each over the one before: the defaults, the file (`key = value` lines; --config FILE or
- * KATHIKON_CONFIG), the environment (KATHIKON_<KEY>), the command line (--key value, --key=value;
- * dashes may stand for underscores). What is unknown or out of range is an error that names source,
- * key, value and range; nothing is guessed. --help is made from the same table, and the manual page
- * is compared with it by a test. Pure but for reading the file; start of the process only. */
+ * Each of these sources overrides the previous one:
+ *
+ * - The defaults.
+ * - The file named by --config or KATHIKON_CONFIG, with `key = value` lines.
+ * - The environment variables KATHIKON_<KEY>.
+ * - The command line: --key value or --key=value. Dashes may replace underscores.
+ *
+ * An unknown key or an out-of-range value is an error that names the source, key, value and range.
+ * --help is generated from the table, and a test compares the man page with the table. The settings
+ * are loaded at startup and on SIGHUP. */
 #ifndef KTH_NODE_CONFIG_CONFIG_H
 #define KTH_NODE_CONFIG_CONFIG_H
 
@@ -20,15 +25,15 @@
 #define CONFIG_KEYS        32u
 #define CONFIG_MEMBERS_MAX 16u
 #define CONFIG_PATH_MAX    4096u
-#define CONFIG_VALUE_MAX   4096u /* bytes of the text of a value, NUL included */
+#define CONFIG_VALUE_MAX   4096u /* Maximum size of a value, including the NUL. */
 
 enum config_mode {
     CONFIG_RUN,
     CONFIG_CHECK,
-    CONFIG_REJOIN, /* see offline.h */
+    CONFIG_REJOIN, /* See offline.h. */
     CONFIG_FORCE,
-    CONFIG_RESTORE, /* `path` into the data folder; see offline.h */
-    CONFIG_VERIFY,  /* `path`; no setting is looked at */
+    CONFIG_RESTORE, /* Restores `path` into the data directory; see offline.h. */
+    CONFIG_VERIFY,  /* Verifies `path` and ignores all settings. */
     CONFIG_HELP,
     CONFIG_VERSION,
 };
@@ -36,12 +41,12 @@ enum config_mode {
 enum config_type {
     CONFIG_TEXT,
     CONFIG_ADDRESS,
-    CONFIG_ADDRESSES, /* one or more, with a comma between them once they are read */
-    CONFIG_HOSTS,     /* names, with blanks or commas between them */
+    CONFIG_ADDRESSES, /* One or more addresses, stored with commas between them. */
+    CONFIG_HOSTS,     /* Host names, separated by spaces or commas. */
     CONFIG_NUMBER,
     CONFIG_MS,
-    CONFIG_SIZE, /* bytes; K, M or G may follow */
-    CONFIG_BOOL, /* yes or no */
+    CONFIG_SIZE, /* Bytes, with an optional K, M or G suffix. */
+    CONFIG_BOOL, /* "yes" or "no". */
     CONFIG_LEVEL,
     CONFIG_MEMBERS_LIST,
 };
@@ -49,11 +54,11 @@ enum config_type {
 struct config_key {
     const char *name;
     enum config_type type;
-    size_t offset;            /* of its field in struct config */
-    const char *default_text; /* "": none, or it follows from other keys */
+    size_t offset;            /* Offset of the field in struct config. */
+    const char *default_text; /* "" if there is no default, or it depends on other keys. */
     uint64_t min;
     uint64_t max;
-    const char *help; /* one sentence, without the default and the range */
+    const char *help; /* Description, without default_text and the range. */
 };
 
 struct config_member {
@@ -66,31 +71,31 @@ struct config_members {
     struct config_member at[CONFIG_MEMBERS_MAX];
 };
 
-/* Where a value came from. */
+/* The origin of a value. */
 struct config_source {
-    char text[CONFIG_VALUE_MAX];      /* of the value, as it was written */
-    char where[CONFIG_PATH_MAX + 32]; /* "file:line", "KATHIKON_X", "--x"; "": the default */
+    char text[CONFIG_VALUE_MAX];      /* The value as the user wrote it. */
+    char where[CONFIG_PATH_MAX + 32]; /* "file:line", "KATHIKON_X", "--x", or "" for the default. */
 };
 
 struct config {
     enum config_mode mode;
-    char file[CONFIG_PATH_MAX]; /* "": none */
-    char path[CONFIG_PATH_MAX]; /* what --restore or --verify names */
-    char force_cluster[32];     /* what was given to --force-new-cluster */
+    char file[CONFIG_PATH_MAX]; /* The configuration file, or "". */
+    char path[CONFIG_PATH_MAX]; /* The argument of --restore or --verify. */
+    char force_cluster[32];     /* The argument of --force-new-cluster. */
     char data[CONFIG_PATH_MAX];
     uint64_t node_id;
-    struct config_members members; /* after config_load() empty only with join; alone: this node */
+    struct config_members members; /* Defaults to this node alone. Empty only with `join`. */
     bool join;
-    char listen_peer[ADDRESSES_TEXT_MAX + 1]; /* "": alone, no peer port */
+    char listen_peer[ADDRESSES_TEXT_MAX + 1]; /* "" for a single node without a peer port. */
     char listen_client[ADDRESSES_TEXT_MAX + 1];
     char advertise_client[ADDRESS_TEXT_MAX + 1];
-    char listen_http[ADDRESSES_TEXT_MAX + 1]; /* "": none */
-    bool http_is_default; /* nobody asked for that port: the node goes on without it */
+    char listen_http[ADDRESSES_TEXT_MAX + 1]; /* "" if there is no HTTP port. */
+    bool http_is_default; /* listen_http was not set, so failing to open the port is not fatal. */
     char http_hosts[CONFIG_PATH_MAX];
     uint64_t http_idle;
-    uint64_t http_hsts; /* days */
+    uint64_t http_hsts; /* In days. */
     char first_admin[CONFIG_PATH_MAX];
-    char audit_log[CONFIG_PATH_MAX]; /* "": none */
+    char audit_log[CONFIG_PATH_MAX]; /* "" if the audit log is disabled. */
     uint64_t election_timeout;
     uint64_t heartbeat;
     enum log_level log_level;
@@ -99,7 +104,7 @@ struct config {
     uint64_t log_keep;
     bool io_uring;
     bool insecure;
-    char tls_ca[CONFIG_PATH_MAX]; /* "": no TLS; then the other two are empty as well */
+    char tls_ca[CONFIG_PATH_MAX]; /* "" without TLS; tls_cert and tls_key are then empty too. */
     char tls_cert[CONFIG_PATH_MAX];
     char tls_key[CONFIG_PATH_MAX];
     bool tls_clients;
@@ -107,28 +112,31 @@ struct config {
     uint64_t connections_max;
     uint64_t requests_max;
     uint64_t memory_max;
-    uint64_t state_max; /* 0: half of what the machine has */
+    uint64_t state_max; /* 0 means half of the available memory. */
     uint64_t grace;
     uint64_t max_inflight_batches;
     struct config_source sources[CONFIG_KEYS];
 };
 
-/* CONFIG_KEYS entries, in the order in which people read them. */
+/* Returns the table of CONFIG_KEYS settings, in the order of the documentation. */
 const struct config_key *config_keys(void);
 
-/* The place of a setting in that table. Requires: there is one of that name. */
+/* Returns the index of the setting @name in the table. The setting must exist. */
 size_t config_key_index(const char *name);
 
-/* Reads all sources. @environment as environ(7). KTH_ERR_MISUSE: the command line (exit code 64);
- * KTH_ERR_INVALID, KTH_ERR_IO: file or environment, or settings that contradict each other (78).
- * With --help, --version or --verify nothing else is looked at. */
+/* Loads the settings from all sources. @environment has the format of environ(7). With --help,
+ * --version or --verify, no settings are read.
+ *
+ * Returns KTH_ERR_MISUSE for an invalid command line (exit code 64). Returns KTH_ERR_INVALID or
+ * KTH_ERR_IO for an error in the file or environment, or for conflicting settings (exit code
+ * 78). */
 enum kth_status config_load(int argc, char *const *argv, char *const *environment,
                             struct config *config_out, struct error *err);
 
-/* The text of --help. */
+/* Prints the text of --help. */
 void config_help(FILE *to);
 
-/* All settings as a file, with where each came from. */
+/* Prints all settings in the configuration file format, with the source of each value. */
 void config_print(const struct config *config, FILE *to);
 
 #endif

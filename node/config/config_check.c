@@ -6,7 +6,7 @@
 #include "raft_fsm/base/assert.h"
 
 #define PAGE_BYTES      4096u
-#define HTTP_PORT_AFTER 80u /* the client port */
+#define HTTP_PORT_AFTER 80u /* Added to the client port. */
 #define PORT_TEXT_MAX   6u  /* ":65535" */
 
 static const struct config_member *self_of(const struct config *config)
@@ -19,7 +19,7 @@ static const struct config_member *self_of(const struct config *config)
 
 static void copy_address(char to[ADDRESS_TEXT_MAX + 1], const char *from)
 {
-    memcpy(to, from, strlen(from) + 1); /* both have the same bound */
+    memcpy(to, from, strlen(from) + 1); /* Both buffers have the same size limit. */
 }
 
 static bool is_wildcard(const char *text)
@@ -31,7 +31,7 @@ static bool is_wildcard(const char *text)
            address_is_any((const struct sockaddr *)&socket);
 }
 
-/* A name that is not a number counts as an address beyond this machine, unless it is localhost. */
+/* Returns true for a loopback address or "localhost". Other host names count as remote. */
 static bool is_local(const char *text)
 {
     struct address address;
@@ -43,7 +43,7 @@ static bool is_local(const char *text)
            address_is_loopback((const struct sockaddr *)&socket);
 }
 
-/* The first address of @list that is not on this machine alone. False: there is none. */
+/* Finds the first non-loopback address in @list. Returns false if there is none. */
 static bool find_open(const char *list, char found_out[ADDRESS_TEXT_MAX + 2])
 {
     while (address_next(&list, found_out)) {
@@ -52,7 +52,8 @@ static bool find_open(const char *list, char found_out[ADDRESS_TEXT_MAX + 2])
     return false;
 }
 
-/* Where others reach a port that listens at @list: at the first address that they can, or they are here, too. */
+/* Chooses the address to advertise for a port that listens on @list. This is the first non-loopback
+ * address, or else the first address. */
 static void choose_address(const char *list, char chosen_out[ADDRESS_TEXT_MAX + 1])
 {
     char one[ADDRESS_TEXT_MAX + 2];
@@ -102,7 +103,8 @@ static enum kth_status check_members(struct config *config, struct error *err)
     return KTH_OK;
 }
 
-/* A cluster of one. Without a port for other nodes none can be added; its entry in the log is for people. */
+/* Makes this node the only member of a single-node cluster. Without a peer port, no nodes can be
+ * added, and the member address in the log is only informational. */
 static enum kth_status found_alone(struct config *config, struct error *err)
 {
     if (config->join) return KTH_OK;
@@ -152,7 +154,8 @@ static enum kth_status check_client(struct config *config, struct error *err)
     return KTH_OK;
 }
 
-/* Who is on this machine alone may speak HTTP, too: at the client port + 80, or at any free one if that is. */
+/* Sets the default listen_http: each loopback address of listen_client, with its port plus 80. If
+ * the client port is 0, the system chooses the HTTP port too. */
 static void default_http(struct config *config)
 {
     const struct config_source *source = &config->sources[config_key_index("listen_http")];
@@ -240,7 +243,8 @@ enum kth_status config_complete(struct config *config, struct error *err)
             err, KTH_ERR_INVALID,
             "data is required: the folder for this node's data (kathikond --data DIR)");
     }
-    config->segment_size -= config->segment_size % PAGE_BYTES; /* the log is made of them */
+    /* The log consists of whole pages. */
+    config->segment_size -= config->segment_size % PAGE_BYTES;
     enum kth_status status = check_members(config, err);
     if (status == KTH_OK) status = check_times(config, err);
     if (status == KTH_OK) status = check_tls(config, err);

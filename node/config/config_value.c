@@ -7,7 +7,8 @@
 
 #include "rpc/json/user_input.h"
 
-/* Decimal digits only, no sign, no overflow. Returns what follows them, or NULL. */
+/* Parses an unsigned decimal number. Returns a pointer past the digits, or NULL if there are no
+ * digits or the number overflows. */
 static const char *number_parse(const char *text, uint64_t *number_out)
 {
     uint64_t number = 0;
@@ -79,7 +80,7 @@ void config_value_range(const struct config_key *key, char text[CONFIG_RANGE_TEX
     (void)snprintf(text, CONFIG_RANGE_TEXT, "%s", fixed);
 }
 
-/* "it must be RANGE". */
+/* Returns KTH_ERR_INVALID with a message that describes the valid values of @key. */
 static enum kth_status refuse(struct error *err, const struct config_key *key)
 {
     char range[CONFIG_RANGE_TEXT];
@@ -106,7 +107,7 @@ static enum kth_status address_set(const char *text, void *field, struct error *
     struct address address;
     enum kth_status status = address_parse(text, &address, err);
     if (status != KTH_OK) return status;
-    memcpy(field, text, strlen(text) + 1); /* at most ADDRESS_TEXT_MAX, as it was parsed */
+    memcpy(field, text, strlen(text) + 1); /* address_parse() enforced ADDRESS_TEXT_MAX. */
     return KTH_OK;
 }
 
@@ -131,7 +132,7 @@ static enum kth_status addresses_set(const struct config_key *key, const char *t
     return KTH_OK;
 }
 
-/* One "1=host:port" of a list. */
+/* Parses one list item of the form "1=host:port" and adds it to @members. */
 static enum kth_status member_add(struct config_members *members, const char *text, size_t size,
                                   struct error *err)
 {
@@ -213,7 +214,8 @@ bool config_value_is_list(const struct config_key *key)
            key->type == CONFIG_MEMBERS_LIST;
 }
 
-/* "2=host:port" or "host:port", and not a time of the day. */
+/* Returns true if @word looks like "2=host:port" or "host:port". A time such as "12:30" does not
+ * count. */
 static bool is_item(const char *word, size_t size)
 {
     size_t digits = strspn(word, "0123456789");
@@ -237,7 +239,7 @@ bool config_value_hides_items(const char *line)
     if (at == NULL) return false;
     at += strspn(at, between);
     if (is_item(at, strcspn(at, between))) return true;
-    /* Names of hosts look like words, unless each has a dot inside. */
+    /* Treat the remaining words as host names only if every word contains a dot. */
     bool any = false;
     for (; *at != '\0' && *at != '#'; at += strspn(at, between)) {
         size_t size = strcspn(at, between);
@@ -249,7 +251,8 @@ bool config_value_hides_items(const char *line)
     return any;
 }
 
-/* What is meant by @given. A path that is there is taken as it stands. */
+/* Strips quotes and whitespace from @given, unless it is the path of an existing file. In lists,
+ * replaces semicolons with commas. */
 static void tidy(const struct config_key *key, const char *given, char text_out[CONFIG_VALUE_MAX])
 {
     struct slice plain = user_input_plain(slice_text(given));
@@ -277,7 +280,7 @@ enum kth_status config_value_set(struct config *config, const struct config_key 
     case CONFIG_TEXT: return text_set(key, text, field, err);
     case CONFIG_ADDRESS:
         if (text[0] != '\0') return address_set(text, field, err);
-        *field = '\0'; /* empty is the default, and may be said */
+        *field = '\0'; /* An empty value selects the default. */
         return KTH_OK;
     case CONFIG_ADDRESSES: return addresses_set(key, text, field, err);
     case CONFIG_NUMBER:

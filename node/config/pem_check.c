@@ -7,21 +7,22 @@
 #define KEY_END        "PRIVATE KEY-----"
 #define BEGIN          "-----BEGIN "
 #define CERTIFICATE    "CERTIFICATE-----"
-#define DER_SEQUENCE   0x30 /* the first byte of a key or certificate in DER */
+#define DER_SEQUENCE   0x30 /* The first byte of a DER key or certificate. */
 
 struct pem {
     char text[FILE_BYTES_MAX];
-    size_t size; /* 0: it cannot be read, or is too large */
+    size_t size; /* 0 if the file is unreadable or too large. */
 };
 
 static void pem_read(const char *path, struct pem *pem)
 {
     struct stat about;
     pem->size = 0;
-    if (stat(path, &about) != 0 || !S_ISREG(about.st_mode)) return; /* a pipe can be read once */
+    /* Reading would consume a pipe. */
+    if (stat(path, &about) != 0 || !S_ISREG(about.st_mode)) return;
     FILE *file = fopen(path, "re");
     if (file == NULL) return;
-    (void)setvbuf(file, NULL, _IONBF, 0); /* so that a key lies in no other memory */
+    (void)setvbuf(file, NULL, _IONBF, 0); /* Keep the key out of stdio's buffer. */
     pem->size = fread(pem->text, 1, sizeof(pem->text), file);
     if (ferror(file) != 0 || pem->size == sizeof(pem->text)) pem->size = 0;
     (void)fclose(file);
@@ -37,7 +38,8 @@ static bool has(const struct pem *pem, const char *words)
     return find(pem, pem->text, words) != NULL;
 }
 
-/* True if several certificates are there, of which the first is one of the authority's. */
+/* Returns true if @chain has several certificates and the first is a CA certificate from
+ * @authority. */
 static bool begins_with_authority(const struct pem *chain, const struct pem *authority)
 {
     const char *first = find(chain, chain->text, CERTIFICATE);
@@ -79,7 +81,7 @@ static enum kth_status kinds_check(const struct config *config, const struct pem
 
 enum kth_status pem_check(const struct config *config, struct error *err)
 {
-    static struct pem authority; /* too large for the stack; the process is starting */
+    static struct pem authority; /* Too large for the stack. Only the loop thread calls this. */
     static struct pem chain;
     static struct pem key;
     if (config->tls_ca[0] == '\0') return KTH_OK;

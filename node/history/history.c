@@ -25,7 +25,7 @@ void history_free(struct history *history)
     free(history);
 }
 
-/* ---- Moves ---- */
+/* ---- Job state transitions ---- */
 
 static bool has_failed(uint8_t event)
 {
@@ -33,11 +33,11 @@ static bool has_failed(uint8_t event)
            event == KTH_EVENT_SESSION_LOST;
 }
 
-/* What one move adds to each series. */
+/* The amounts that one transition adds to each series. */
 struct addition {
     uint64_t step;
-    uint32_t counts; /* a bit for each enum history_count */
-    uint32_t waited; /* the bucket; HISTORY_BUCKETS: none */
+    uint32_t counts; /* One bit for each enum history_count. */
+    uint32_t waited; /* Histogram bucket, or HISTORY_BUCKETS for none. */
     uint32_t took;
 };
 
@@ -101,7 +101,7 @@ void history_see(struct history *history, const struct fsm_move *move)
     keep_error(worker, move);
 }
 
-/* ---- Looks ---- */
+/* ---- Queue scans ---- */
 
 static uint32_t cut(uint64_t number)
 {
@@ -130,7 +130,7 @@ void history_look_begin(struct history *history, uint64_t wall_ms, const struct 
     history->next.count = 0;
 }
 
-/* Takes the queue in if it is among those that wait longest. */
+/* Inserts the queue into @top if it is among the longest-waiting queues. */
 static void top_add(struct history_top *top, const struct queue_row *row)
 {
     uint32_t at = top->count;
@@ -171,9 +171,9 @@ void history_look_end(struct history *history, uint64_t wall_ms)
     names_fade(&history->workers);
 }
 
-/* ---- Answers ---- */
+/* ---- Query results ---- */
 
-/* Empty: all that there are. */
+/* Returns true if @queue is visible. The empty name means all queues. */
 static bool sees(const struct fsm_visibility *visible, struct slice queue)
 {
     return visible == NULL || visible->sees(visible, queue, COMMAND_VERB_INSPECT);
@@ -221,13 +221,13 @@ static void put_recent(const struct names *names, const struct fsm_visibility *v
     end_rows(to, count_at, rows);
 }
 
-/* The figures of those queues that he sees, as one. */
+/* Returns the sum of the series of all visible queues. */
 static const struct series *series_seen(struct history *history,
                                         const struct fsm_visibility *visible)
 {
     const struct names *queues = &history->queues;
     uint64_t step =
-        0; /* the cluster's clock may be ahead of this node's, and some have a move of then */
+        0; /* Use the latest step, because the cluster's clock may be ahead of this node's clock. */
     for (uint32_t i = 0; i < queues->series_count; i++) {
         if (queues->at[i].series->step > step) step = queues->at[i].series->step;
     }
@@ -241,7 +241,7 @@ static const struct series *series_seen(struct history *history,
     return &history->seen;
 }
 
-/* What is kept of a queue or worker, up to @step; NULL: nothing. */
+/* Returns the series of a queue or task, advanced to @step, or NULL if @name is not tracked. */
 static struct series *series_of(struct names *names, struct slice name, uint64_t step)
 {
     const struct named *named = names_find(names, name);
@@ -250,7 +250,7 @@ static struct series *series_of(struct names *names, struct slice name, uint64_t
     return named->series;
 }
 
-/* NOLINTNEXTLINE(readability-function-size): what is asked, by whom, and when */
+/* NOLINTNEXTLINE(readability-function-size): the six parameters are independent */
 void history_put(struct history *history, uint16_t type, const struct query_history *query,
                  const struct fsm_visibility *visible, uint64_t wall_ms, struct buffer *to)
 {
@@ -260,7 +260,7 @@ void history_put(struct history *history, uint16_t type, const struct query_hist
     if (of_queue || query->name.size > 0) {
         struct names *names = of_queue ? &history->queues : &history->workers;
         series_put(series_of(names, query->name, step), query->span_ms, &head, to);
-        buffer_put(to, "\0\0\0\0\0", 6); /* three times none */
+        buffer_put(to, "\0\0\0\0\0", 6); /* Three empty lists. */
         return;
     }
     const bool sees_all = sees(visible, slice_of(NULL, 0));
@@ -273,6 +273,6 @@ void history_put(struct history *history, uint16_t type, const struct query_hist
     if (sees_all) {
         put_recent(&history->workers, NULL, to);
     } else {
-        buffer_put_u16(to, 0); /* they have jobs in any queue */
+        buffer_put_u16(to, 0); /* Omit tasks, because they can span any queues. */
     }
 }

@@ -1,8 +1,10 @@
-/* history.h - what a node remembers of the last two days: of the cluster, its busiest queues and workers.
+/* history.h - In-memory time series of the last two days, for the whole cluster and for the busiest
+ * queues and tasks. The code calls a task name a "worker", as the API does.
  *
- * It counts the moves of jobs as the state machine makes them, into the step of the replicated clock, so that all nodes have
- * about the same. How many jobs wait is looked up now and then. After a restart a node has what it reads again of its log.
- * At most 18 MiB. Loop thread. */
+ * The history counts job state transitions as the state machine applies them. It uses the
+ * replicated clock, so all nodes have about the same data. The number of waiting jobs is sampled
+ * periodically. After a restart, the history contains only the part of the log that was replayed.
+ * Uses at most 18 MiB. Loop thread only. */
 #ifndef KTH_NODE_HISTORY_HISTORY_H
 #define KTH_NODE_HISTORY_HISTORY_H
 
@@ -12,10 +14,10 @@
 
 #define HISTORY_QUEUES  47u
 #define HISTORY_WORKERS 48u
-#define HISTORY_WAITING 20u /* queues whose first job waits longest */
-#define HISTORY_RECENT  30u /* steps of which rows tell: 5 min */
+#define HISTORY_WAITING 20u /* Number of longest-waiting queues to track. */
+#define HISTORY_RECENT  30u /* Number of steps in the recent totals (5 minutes). */
 
-struct history_queue { /* one whose first job waits */
+struct history_queue { /* A queue with waiting jobs. */
     uint64_t since_ms;
     uint64_t available;
     uint16_t size;
@@ -23,7 +25,7 @@ struct history_queue { /* one whose first job waits */
 };
 
 struct history_top {
-    uint32_t count; /* by since_ms */
+    uint32_t count; /* The queues are sorted by since_ms. */
     struct history_queue at[HISTORY_WAITING];
 };
 
@@ -31,27 +33,29 @@ struct history {
     struct series all;
     struct names queues;
     struct names workers;
-    struct history_top top;  /* as the last round of looks found it */
-    struct history_top next; /* of the round that is under way */
+    struct history_top top;  /* Result of the last complete scan. */
+    struct history_top next; /* Result of the scan in progress. */
     uint64_t faded_ms;
-    struct series seen; /* of the queues that somebody may see, while he is answered */
+    struct series seen; /* Scratch space for the sum of the queues that a caller may see. */
 };
 
-/* NULL: no memory. */
+/* Returns an empty history, or NULL if the allocation fails. */
 struct history *history_new(void);
 void history_free(struct history *history);
 
-/* For fsm_observe(). */
+/* Counts a job state transition. This is the callback for fsm_observe(). */
 void history_see(struct history *history, const struct fsm_move *move);
 
-/* A round of looks: begin, each queue, end. */
+/* These functions record one scan of the queues. Call history_look_begin(), then
+ * history_look_queue() for each queue, then history_look_end(). */
 void history_look_begin(struct history *history, uint64_t wall_ms,
                         const struct stats_result *stats);
 void history_look_queue(struct history *history, uint64_t wall_ms, const struct queue_row *row);
 void history_look_end(struct history *history, uint64_t wall_ms);
 
-/* Appends the body of the answer to @query, which is of @type: without samples if nothing is kept of that queue or worker.
- * Who may not see all queues by @sight (NULL: he may) gets, for all jobs, those of the busiest that he sees, and no workers. */
+/* Appends the result body for @query, whose type is @type. The body has no samples if the requested
+ * queue or task is not tracked. If @visible hides some queues, the overall history covers only the
+ * tracked queues that are visible, and lists no tasks. NULL makes all queues visible. */
 void history_put(struct history *history, uint16_t type, const struct query_history *query,
                  const struct fsm_visibility *visible, uint64_t wall_ms, struct buffer *to);
 

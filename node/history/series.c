@@ -2,8 +2,7 @@
 
 #include "raft_fsm/base/assert.h"
 
-#define COUNTED_WORDS \
-    HISTORY_COUNTS /* in front of a sample: sums; so are the histograms behind the three gauges */
+#define COUNTED_WORDS HISTORY_COUNTS /* Counters at the start of a sample. */
 
 _Static_assert(offsetof(struct history_sample, available) == 4 * COUNTED_WORDS, "counts first");
 
@@ -29,7 +28,7 @@ static void add(struct history_sample *to, const struct history_sample *from)
     keep_gauges(to, from);
 }
 
-/* Empties the samples behind number @from, up to @to; what was the case then still is. */
+/* Clears the samples after @from, up to and including @to. Gauges keep their last values. */
 static void clear(struct history_sample *samples, uint32_t count, uint64_t from, uint64_t to)
 {
     const struct history_sample last = samples[from % count];
@@ -87,7 +86,7 @@ void series_add(struct series *sum, const struct series *other)
     add_samples(sum->longs, other->longs, SERIES_LONG);
 }
 
-/* How many samples there are, of those that are wanted: the first one, and the one at hand, included. */
+/* Returns the number of samples from @first to @last inclusive, limited by @wanted and @kept. */
 static uint64_t count_of(uint64_t first, uint64_t last, uint64_t wanted, uint64_t kept)
 {
     uint64_t count = last - first + 1;

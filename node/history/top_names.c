@@ -26,7 +26,7 @@ void names_release(struct names *names)
     }
 }
 
-/* ---- Chains of names with like hashes ---- */
+/* ---- Hash chains ---- */
 
 static void chain_add(struct names *names, uint32_t place)
 {
@@ -61,7 +61,7 @@ struct named *names_find(struct names *names, struct slice name)
     return find(names, name, key_hash_text(name));
 }
 
-/* ---- New ones ---- */
+/* ---- Insertion ---- */
 
 static struct named *put(struct names *names, uint32_t place, struct slice name, uint64_t hash)
 {
@@ -110,7 +110,7 @@ struct named *names_count(struct names *names, struct slice name)
     return named;
 }
 
-/* ---- Who deserves a series ---- */
+/* ---- Promotion ---- */
 
 void names_promote(struct names *names)
 {

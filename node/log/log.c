@@ -15,11 +15,12 @@ static const char *const level_names[] = {"error", "warning", "info", "debug"};
 
 #define LEVEL_COUNT (sizeof(level_names) / sizeof(level_names[0]))
 
-/* Those of syslog(3), as sd-daemon(3) wants them. */
+/* The syslog(3) priorities in the format of sd-daemon(3). */
 static const char *const priorities[LEVEL_COUNT] = {"<3>", "<4>", "<6>", "<7>"};
 
-/* systemd says which file it reads, as "device:inode" (systemd.exec(5), JOURNAL_STREAM): a process may have inherited the
- * variable and write elsewhere. */
+/* Returns true if @fd is the systemd journal. JOURNAL_STREAM holds the journal's "device:inode"
+ * (see systemd.exec(5)). The value must be compared with @fd, because a process can inherit the
+ * variable but write elsewhere. */
 static bool is_journal(int fd)
 {
     char own[64];
@@ -48,11 +49,11 @@ static uint64_t system_mono_ms(void)
     return clock_ms(CLOCK_MONOTONIC);
 }
 
-/* ---- Lines ---- */
+/* ---- Formatting ---- */
 
 struct line {
     char text[LOG_LINE_MAX];
-    size_t size; /* never more than LOG_LINE_MAX - 1: the end of the line has its place */
+    size_t size; /* At most LOG_LINE_MAX - 1, leaving space for the newline. */
 };
 
 static void put(struct line *line, const char *bytes, size_t size)
@@ -74,7 +75,8 @@ const char *log_time(uint64_t wall_ms, char text[LOG_TIME_SIZE])
     return text;
 }
 
-/* The size of the printable character at the start of @text; 0: it has to be escaped. */
+/* Returns the size of the printable character at the start of @text, or 0 if the first byte must be
+ * escaped. */
 static size_t printable_size(struct slice text)
 {
     for (size_t size = 1; size <= 4 && size <= text.size; size++) {
@@ -100,7 +102,7 @@ static void put_escaped(struct line *line, const char *bytes)
     }
 }
 
-/* False: nobody reads what was written before. */
+/* Formats and writes a line. Returns false if the writer thread's queue is full. */
 static bool write_line(struct log *log, enum log_level level, const char *part, const char *text)
 {
     struct line line = {.size = 0};
@@ -115,11 +117,11 @@ static bool write_line(struct log *log, enum log_level level, const char *part, 
     line.size++;
     if (log->writer != NULL) return log_writer_put(log->writer, line.text, line.size);
     ssize_t written = write(log->fd, line.text, line.size);
-    (void)written; /* a line that cannot be written is lost: there is nowhere to say so */
+    (void)written; /* There is nowhere to report a failure. */
     return true;
 }
 
-/* ---- The limit ---- */
+/* ---- Rate limit ---- */
 
 static void refill(struct log *log)
 {
@@ -145,7 +147,7 @@ static bool may_write(struct log *log, enum log_level level)
     return true;
 }
 
-/* ---- The contract ---- */
+/* ---- Public interface ---- */
 
 void log_init(struct log *log, int fd, enum log_level level)
 {

@@ -1,14 +1,16 @@
-/* log.h - the node's log: one line for each event on stderr, as key=value.
+/* log.h - The process log: one line of key=value pairs on stderr for each event.
  *
  *   time=2026-11-25T14:22:55.123Z level=info part=replica event=snapshot index=1200 bytes=4096
  *
- * Where systemd reads the lines, each begins with its priority for the journal: <3>time=...
+ * If stderr is the systemd journal, each line starts with its priority, as in "<3>time=...".
  *
- * What stands in a line is for operators: names of events, addresses, counts; never job arguments,
- * results or tokens. Control characters and bytes that are no UTF-8 are written as \xNN, so that
- * nobody can forge a line. At most LOG_BURST lines at once and LOG_PER_SECOND after that; the rest is
- * counted and the count is logged. Errors, and what log_keep() writes, are held back only while nobody reads the lines.
- * Loop thread only. */
+ * Lines contain information for operators, such as event names, addresses and counts. They never
+ * contain job arguments, results or tokens. Control characters and invalid UTF-8 are escaped as
+ * \xNN to prevent log injection.
+ *
+ * The log is rate limited to a burst of LOG_BURST lines and then LOG_PER_SECOND lines per second.
+ * The number of dropped lines is logged later. Errors and log_keep() bypass the rate limit, and are
+ * dropped only if the log's reader stalls. Loop thread only. */
 #ifndef KTH_NODE_LOG_LOG_H
 #define KTH_NODE_LOG_LOG_H
 
@@ -17,50 +19,51 @@
 
 #define LOG_BURST      200u
 #define LOG_PER_SECOND 50u
-#define LOG_LINE_MAX   1024u /* bytes; what is longer is cut */
+#define LOG_LINE_MAX   1024u /* Longer lines are truncated to this many bytes. */
 #define LOG_TIME_SIZE  64u
-#define LOG_END_MS     1000u /* how long the last lines may take */
+#define LOG_END_MS     1000u /* How long log_end() waits for pending lines. */
 
-/* The numbers are those of on_note() everywhere. */
+/* The on_note() callbacks of all components use these values. */
 enum log_level { LOG_LEVEL_ERROR, LOG_LEVEL_WARNING, LOG_LEVEL_INFO, LOG_LEVEL_DEBUG };
 
 struct log_writer;
 
 struct log {
     int fd;
-    struct log_writer *writer; /* NULL: lines are written at once */
+    struct log_writer *writer; /* If NULL, lines are written synchronously. */
     enum log_level level;
     bool for_journal;
-    uint64_t (*wall_ms)(void); /* since the epoch */
+    uint64_t (*wall_ms)(void); /* Returns milliseconds since the Unix epoch. */
     uint64_t (*mono_ms)(void);
-    uint64_t tokens_milli; /* thousandths of a line that may be written */
+    uint64_t tokens_milli; /* The rate limit's token bucket, in thousandths of a line. */
     uint64_t refilled_ms;
     uint64_t dropped;
 };
 
-/* Lines of @level and worse go to @fd, which stays the caller's. The clocks are those of the system
- * until a test replaces them. */
+/* Initializes @log to write lines of @level or higher severity to @fd. The caller keeps ownership
+ * of @fd. Tests may replace the clocks afterwards. */
 void log_init(struct log *log, int fd, enum log_level level);
 
-/* From now on a thread writes the lines, so that no caller waits for whoever reads them; log_end() waits a little for
- * the last ones. */
+/* Starts a writer thread, so that logging never blocks on a slow reader. log_end() waits up to
+ * LOG_END_MS for pending lines and stops the thread. */
 void log_start(struct log *log);
 void log_end(struct log *log);
 
-/* Writes one line; @part is the part of the node that speaks ("replica"). */
+/* Writes one line. @part names the component, such as "replica". */
 void log_write(struct log *log, enum log_level level, const char *part, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 
-/* Writes @text however many lines there are. */
+/* Writes @text, bypassing the rate limit. */
 void log_keep(struct log *log, enum log_level level, const char *part, const char *text);
 
-/* What a line on @fd has to begin with: "<3>" for an error if systemd reads @fd for the journal, else "". */
+/* Returns the prefix for a line on @fd: a priority such as "<3>" if @fd is the systemd journal,
+ * otherwise "". */
 const char *log_priority(int fd, enum log_level level);
 
-/* "2026-11-25T14:22:55.123Z"; returns @text. */
+/* Formats @wall_ms like "2026-11-25T14:22:55.123Z". Returns @text. */
 const char *log_time(uint64_t wall_ms, char text[LOG_TIME_SIZE]);
 
-/* "error", "warning", "info", "debug". False: @text is none of them. */
+/* Parses "error", "warning", "info" or "debug". Returns false for any other text. */
 bool log_level_parse(const char *text, enum log_level *level_out);
 const char *log_level_name(enum log_level level);
 

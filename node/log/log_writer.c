@@ -16,7 +16,7 @@ struct waiting_line {
 struct log_writer {
     int fd;
     uv_thread_t thread;
-    uv_mutex_t lock; /* over all that follows */
+    uv_mutex_t lock; /* Protects all fields below. */
     uv_cond_t changed;
     bool ending;
     bool ended;
@@ -36,7 +36,7 @@ static void on_thread(void *context)
         if (writer->count == 0) break;
         const struct waiting_line *line = &writer->lines[writer->first];
         uv_mutex_unlock(&writer->lock);
-        /* A line that cannot be written is lost: there is nowhere to say so. */
+        /* Ignore a failed write, because there is nowhere to report it. */
         ssize_t written = write(writer->fd, line->text, line->size);
         (void)written;
         uv_mutex_lock(&writer->lock);

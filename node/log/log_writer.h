@@ -1,5 +1,5 @@
-/* log_writer.h - a thread that writes the lines of the log. Whoever reads them may have stopped: a terminal after Ctrl-S, a
- * log driver that hangs. The loop must not wait for that. */
+/* log_writer.h - A thread that writes the process log. It keeps the event loop from blocking when
+ * the reader stalls, such as a terminal after Ctrl-S or a hung logging driver. */
 #ifndef KTH_NODE_LOG_LOG_WRITER_H
 #define KTH_NODE_LOG_LOG_WRITER_H
 
@@ -7,17 +7,19 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define LOG_WAITING_MAX 256u /* lines that nobody has read yet */
+#define LOG_WAITING_MAX 256u /* Maximum number of queued lines. */
 
 struct log_writer;
 
-/* NULL: no thread, or no memory for it. @fd stays the caller's. */
+/* Starts a writer thread for @fd, or returns NULL on failure. The caller keeps ownership of @fd. */
 struct log_writer *log_writer_new(int fd);
 
-/* Takes a copy of a line of at most LOG_LINE_MAX bytes. False: too many wait. */
+/* Queues a copy of @line, which has at most LOG_LINE_MAX bytes. Returns false if the queue is
+ * full. */
 bool log_writer_put(struct log_writer *writer, const char *line, size_t size);
 
-/* Waits until all is written, but no longer than @wait_ms: then the thread is left to the end of the process. */
+/* Waits up to @wait_ms for the queued lines to be written, then frees @writer. After a timeout, the
+ * thread is abandoned until the process exits. */
 void log_writer_end(struct log_writer *writer, uint32_t wait_ms);
 
 #endif

@@ -32,11 +32,11 @@ static void put(struct buffer *to, const char *format, ...)
     va_start(args, format);
     int size = vsnprintf(text, sizeof(text), format, args);
     va_end(args);
-    KTH_ASSERT(size >= 0 && (size_t)size < sizeof(text)); /* names of queues are bounded */
+    KTH_ASSERT(size >= 0 && (size_t)size < sizeof(text)); /* Queue names have a bounded size. */
     buffer_put(to, text, (size_t)size);
 }
 
-/* Seconds, without floating point. */
+/* Writes @ms as seconds, without using floating point. */
 static void put_ms(struct buffer *to, int64_t ms)
 {
     uint64_t size = (uint64_t)(ms < 0 ? -ms : ms);
@@ -55,7 +55,7 @@ static void write_seconds(const struct metrics *m, enum metric metric, struct bu
     put_ms(to, (int64_t)m->numbers[metric]);
 }
 
-/* ---- The node ---- */
+/* ---- Node metrics ---- */
 
 static void write_build(const struct metrics *m, enum metric metric, struct buffer *to)
 {
@@ -105,7 +105,7 @@ static void write_users(const struct metrics *m, enum metric metric, struct buff
     }
 }
 
-/* ---- The state ---- */
+/* ---- State metrics ---- */
 
 static void put_jobs(struct buffer *to, enum metric metric, struct slice queue,
                      const uint64_t *counts)
@@ -116,7 +116,8 @@ static void put_jobs(struct buffer *to, enum metric metric, struct slice queue,
     }
 }
 
-/* The jobs of all queues that have no lines of their own. Names of queues are never empty. */
+/* Writes the job counts per queue. Queues beyond the limit are summed under the empty name, which
+ * no real queue can have. */
 static void write_jobs(const struct metrics *m, enum metric metric, struct buffer *to)
 {
     uint64_t rest[KTH_JOB_STATE_COUNT];
@@ -135,7 +136,7 @@ static void write_jobs(const struct metrics *m, enum metric metric, struct buffe
     if (m->numbers[METRIC_QUEUES] > METRICS_QUEUES_MAX) put_jobs(to, metric, slice_text(""), rest);
 }
 
-/* What is told of each queue that has lines of its own. */
+/* Writes the age or the paused flag for each of the first METRICS_QUEUES_MAX queues. */
 static void write_queues(const struct metrics *m, enum metric metric, struct buffer *to)
 {
     struct reader body;
@@ -155,7 +156,7 @@ static void write_queues(const struct metrics *m, enum metric metric, struct buf
     }
 }
 
-/* The value of a label: any text, with what would end it escaped. */
+/* Writes a label value, escaping quotes and backslashes. */
 static void put_label(struct buffer *to, struct slice text)
 {
     for (size_t i = 0; i < text.size; i++) {
@@ -182,7 +183,7 @@ static void write_moves(const struct metrics *m, enum metric metric, struct buff
 
 typedef void writer(const struct metrics *m, enum metric metric, struct buffer *to);
 
-/* Of those that are more than a number. */
+/* The writers of the metrics that are not a plain integer. */
 static writer *const writers[METRIC_COUNT] = {
     [METRIC_BUILD_INFO] = write_build,
     [METRIC_LOG_WRITE] = write_times,

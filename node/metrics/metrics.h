@@ -1,7 +1,8 @@
-/* metrics.h - what a node tells a monitoring system, in the text format of Prometheus.
+/* metrics.h - Formats the node's metrics in the Prometheus text format.
  *
- * One table names every metric; deploy/monitoring/README.md and the alerts are compared with it by tests.
- * The number of lines is bounded, whatever users do: queues beyond the first 100 are told as one. Pure. */
+ * One table defines all metrics. Tests compare the documentation and the alert rules with that
+ * table. The output size is bounded, because all queues after the first 100 are reported as one.
+ * This module does no I/O. */
 #ifndef KTH_NODE_METRICS_METRICS_H
 #define KTH_NODE_METRICS_METRICS_H
 
@@ -15,8 +16,9 @@
 #define METRICS_MEMBERS_MAX 16u
 #define METRICS_USERS_MAX   100u
 
-/* Name without "kathikon_" (but for the process_ ones, which are the same for all programs), type, help. In the order in which
- * they are told; from LEVEL on they are of the state, and left out while there is none. */
+/* The columns are the id, name, type and help text, and the rows are in output order. Names get the
+ * prefix "kathikon_", except for the standard process_ metrics. The metrics from LEVEL onward
+ * describe the replicated state, and are omitted until the node has a state. */
 #define METRICS_MAP(X)                                                                             \
     X(BUILD_INFO, "build_info", "gauge", "Always 1; the label has the version.")                   \
     X(IS_LEADER, "is_leader", "gauge", "1 on the leader, 0 on other nodes.")                       \
@@ -109,14 +111,14 @@ enum metric {
 struct metric_member {
     uint64_t id;
     bool connected;
-    uint64_t lag;    /* entries; leader only */
-    uint64_t lag_ms; /* leader only */
+    uint64_t lag;    /* In log entries. Only the leader knows this. */
+    uint64_t lag_ms; /* Only the leader knows this. */
     int64_t clock_ahead_ms;
 };
 
-struct metric_moves { /* of a queue, or of a worker */
+struct metric_moves { /* Job state transitions of one queue or task. */
     struct slice name;
-    const uint64_t *totals; /* by enum history_count */
+    const uint64_t *totals; /* Indexed by enum history_count. */
 };
 #define METRICS_MOVES_MAX 48u
 
@@ -127,30 +129,32 @@ struct metric_user {
 
 struct metrics {
     const char *version;
-    bool has_state; /* false: the node is still founding */
-    /* Of all that are one number; of times, in ms; of LEVEL_POSSIBLE 0: it is not known here. */
+    bool has_state; /* False while the cluster is bootstrapping. */
+    /* The values of the scalar metrics. Times are in milliseconds. METRIC_LEVEL_POSSIBLE is 0 if it
+     * is unknown. */
     uint64_t numbers[METRIC_COUNT];
-    uint32_t member_count; /* the others */
+    uint32_t member_count; /* Excludes this node. */
     struct metric_member members[METRICS_MEMBERS_MAX];
-    uint32_t time_count;            /* of the histogram; one more number in @times: longer */
-    const uint32_t *time_limits_us; /* rising */
+    /* Number of histogram buckets. @times has one more element, for the overflow. */
+    uint32_t time_count;
+    const uint32_t *time_limits_us; /* Upper bounds in ascending order. */
     const uint64_t *times;
     uint64_t time_total_us;
-    uint32_t user_count; /* the first by name */
+    uint32_t user_count; /* The first users in order of name. */
     struct metric_user users[METRICS_USERS_MAX];
-    uint64_t now_ms;                          /* the wall clock */
-    uint64_t job_counts[KTH_JOB_STATE_COUNT]; /* of all queues */
+    uint64_t now_ms;                          /* Wall-clock time. */
+    uint64_t job_counts[KTH_JOB_STATE_COUNT]; /* Totals over all queues. */
     uint32_t queue_moves_count;
     struct metric_moves queue_moves[METRICS_MOVES_MAX];
     uint32_t worker_moves_count;
     struct metric_moves worker_moves[METRICS_MOVES_MAX];
-    struct slice queues;             /* body of the answer to QUERY_QUEUES, of any length */
-    bool paused[METRICS_QUEUES_MAX]; /* each of them */
+    struct slice queues;             /* Result body of QUERY_QUEUES, of any length. */
+    bool paused[METRICS_QUEUES_MAX]; /* One flag for each row of @queues. */
 };
 
 void metrics_write(const struct metrics *metrics, struct buffer *to);
 
-/* "kathikon_jobs". */
+/* Returns the full name of @metric, such as "kathikon_jobs". */
 const char *metric_name(enum metric metric);
 
 #endif

@@ -21,7 +21,7 @@ static enum node_exit fail(const char *what, const struct error *err)
 void offline_time_text(uint64_t wall_ms, char text[LOG_TIME_SIZE])
 {
     (void)log_time(wall_ms, text);
-    memcpy(text + strcspn(text, "."), "Z", 2); /* in the place of the milliseconds */
+    memcpy(text + strcspn(text, "."), "Z", 2); /* Drop the milliseconds. */
 }
 
 /* ---- Restore ---- */

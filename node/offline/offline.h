@@ -1,28 +1,31 @@
-/* offline.h - what kathikond does with files while no node runs on them: --restore and --verify, and in rescue.c what marks a
- * data folder, so that the next start acts on it: --rejoin and --force-new-cluster.
+/* offline.h - Maintenance modes of kathikond that run while the node is stopped.
  *
- * What was found goes to stdout, what is wrong to stderr. Each blocks and returns what the process is to
- * end with. */
+ * offline.c implements --restore and --verify. rescue.c implements --rejoin and
+ * --force-new-cluster, which mark the data directory so that the next start completes the
+ * operation. Each function blocks, prints results to stdout and errors to stderr, and returns the
+ * process exit code. */
 #ifndef KTH_NODE_OFFLINE_OFFLINE_H
 #define KTH_NODE_OFFLINE_OFFLINE_H
 
 #include "node/config/config.h"
 #include "node/node.h"
 
-/* Makes config->data begin with the backup config->path. */
+/* Initializes the data directory config->data from the backup config->path. */
 enum node_exit offline_restore(const struct config *config);
 
-/* Reads the data folder or the backup @path. */
+/* Checks the integrity of the data directory or backup at @path. */
 enum node_exit offline_verify(const char *path);
 
-/* --rejoin: the data is put aside; the node asks the cluster to take it in again, and is rebuilt. */
+/* Moves the node's data aside. On its next start, the node rejoins the cluster and is rebuilt from
+ * the other nodes. */
 enum node_exit rescue_rejoin(const struct config *config);
 
-/* --force-new-cluster CLUSTER: the node becomes a cluster of its own, with what its log holds. Unless
- * CLUSTER is the id of the cluster that it belongs to, it only says what that would cost. */
+/* Turns the node into a new single-node cluster with the contents of its log. Unless
+ * config->force_cluster is the id of the node's current cluster, this only explains what would be
+ * lost. */
 enum node_exit rescue_force(const struct config *config);
 
-/* "2026-11-25T12:00:00Z". */
+/* Formats @wall_ms like "2026-11-25T12:00:00Z". */
 void offline_time_text(uint64_t wall_ms, char text[LOG_TIME_SIZE]);
 
 #endif

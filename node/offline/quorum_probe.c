@@ -4,12 +4,12 @@
 #include "node/peers/peers.h"
 #include "node/service/service.h"
 
-#define PATIENCE_MS 5000u /* as long as a node has to say hello */
+#define PATIENCE_MS 5000u /* The same as the hello timeout of a running node. */
 
 struct asking {
     const struct identity *identity;
     const struct members *members;
-    uint64_t there[MEMBERS_MAX]; /* the voters that could go on */
+    uint64_t there[MEMBERS_MAX]; /* The voters that are available. */
     uint32_t count;
     struct peers *peers;
     uv_loop_t loop;
@@ -19,7 +19,7 @@ struct asking {
 static void hello_fill(void *context, struct peer_hello *hello)
 {
     const struct asking *asking = context;
-    /* It says nothing of the configurations that it knows: nobody has to follow from it. */
+    /* Omit the known configurations, so that the probe has no effect on the other nodes. */
     hello->membership = PEER_MEMBER_FULL;
     hello->cluster_id = asking->identity->cluster_id;
     hello->instance = asking->identity->instance;
@@ -52,7 +52,7 @@ static bool is_there(const struct asking *asking, uint64_t id)
     return false;
 }
 
-/* One that is left behind, or that was emptied, has no vote to give. */
+/* Counts the sender if it is a voter. A node that was fenced off or lost its data cannot vote. */
 static bool hello_check(void *context, const struct peer_hello *hello, struct error *why)
 {
     struct asking *asking = context;
@@ -60,10 +60,10 @@ static bool hello_check(void *context, const struct peer_hello *hello, struct er
     bool is_voter = member != NULL && member->voter && member->instance == hello->instance &&
                     hello->membership == PEER_MEMBER_FULL &&
                     hello->cluster_id == asking->identity->cluster_id;
-    (void)error_set(why, KTH_ERR_REFUSED, "it has answered"); /* so no connection opens */
+    (void)error_set(why, KTH_ERR_REFUSED, "it has answered"); /* Never open a connection. */
     if (!is_voter || is_there(asking, hello->from)) return false;
     asking->there[asking->count++] = hello->from;
-    /* Not from within this call. */
+    /* Stop from the timer, because the peers cannot be stopped inside this callback. */
     if (are_most(asking)) (void)uv_timer_start(&asking->timer, on_time_over, 0, 0);
     return false;
 }
@@ -75,7 +75,7 @@ static enum kth_status start(struct asking *asking, const struct config *config,
     struct peers_options options = {
         .loop = &asking->loop,
         .self_id = config->node_id,
-        .listen = "127.0.0.1:0", /* nobody is to call back */
+        .listen = "127.0.0.1:0", /* The probe expects no incoming connections. */
         .insecure = config->insecure,
         .tls = tls,
         .members = others,

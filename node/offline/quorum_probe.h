@@ -1,4 +1,5 @@
-/* quorum_probe.h - whether a cluster could go on with the voters that it has, asked without starting this node. */
+/* quorum_probe.h - Checks whether a majority of voters is reachable, without starting this node.
+ * This prevents a forced recovery of a cluster that still works. */
 #ifndef KTH_NODE_OFFLINE_QUORUM_PROBE_H
 #define KTH_NODE_OFFLINE_QUORUM_PROBE_H
 
@@ -6,9 +7,12 @@
 #include "node/replica/cluster/members.h"
 #include "node/storage/identity.h"
 
-/* Says hello to the other voters of @members, as the node of @identity. Takes as long as they need to answer, at most some
- * seconds. KTH_OK: most are away. KTH_ERR_REFUSED: most are there, this node being one of them if it has a vote; the words
- * say who, and what to do. Anything else: they cannot be asked with these settings. */
+/* Sends a hello to the other voters in @members, as the node @identity. Blocks for at most a few
+ * seconds.
+ *
+ * Returns KTH_OK if no majority is reachable. Returns KTH_ERR_REFUSED if a majority is reachable,
+ * counting this node if it is a voter; @err then lists those voters. Any other status means that
+ * the probe could not run with these settings. */
 enum kth_status quorum_probe_check(const struct config *config, const struct identity *identity,
                                    const struct members *members, struct error *err);
 

@@ -20,20 +20,20 @@ static enum node_exit fail(const struct error *err)
     return NODE_EXIT_DATA;
 }
 
-/* Never 0. */
+/* Returns a nonzero random number. */
 static uint64_t number_draw(void)
 {
     uint64_t number = process_seed();
     return number == 0 ? 1 : number;
 }
 
-/* ---- What a folder holds ---- */
+/* ---- Reading the data directory ---- */
 
 struct log_end {
     uint64_t index;
     uint64_t term;
-    uint64_t wall_ms;       /* of the last entry with commands; 0: the log has none */
-    struct members members; /* of the newest configuration; none: it cannot be read */
+    uint64_t wall_ms;       /* Time of the last entry with commands, or 0 if there is none. */
+    struct members members; /* The latest configuration; empty if it cannot be read. */
 };
 
 static void members_take(struct log_end *end, struct slice configuration)
@@ -73,8 +73,8 @@ static void say_note(void *context, const char *text)
     (void)fprintf(stderr, "kathikond: %s\n", text);
 }
 
-/* How far the folder's log goes, or the snapshot if there is no log behind it. On an error @end_out tells
- * what was read before. */
+/* Finds the last entry of the log, or of the snapshot if no entries follow it. After an error,
+ * @end_out describes the part that could be read. */
 static enum kth_status end_find(struct disk *disk, const struct config *config,
                                 struct log_end *end_out, struct error *err)
 {
@@ -108,15 +108,17 @@ static void look(void *context, const char *name)
     if (identity_is_data(name)) *found = true;
 }
 
-/* False if this node is all there is, or seems to be: nobody could rebuild it then. What its log says counts for more than
- * `join`, which stays in the settings of a node when all others have left. */
+/* Returns true if the cluster appears to have other members that could rebuild this node. The
+ * log takes precedence over the settings, because `join` stays set after all other members have
+ * left. */
 static bool has_others(struct disk *disk, const struct config *config)
 {
     struct log_end end = {.index = 0};
     struct error ignored;
     bool found = false;
     (void)disk->ops->list(disk, look, &found, &ignored);
-    /* What can be read of it, damaged as it may be. In an empty folder a look would begin a log. */
+    /* Read as much as possible, even from a corrupt log. Skip an empty directory, because opening
+     * it would create a log. */
     if (found) (void)end_find(disk, config, &end, &ignored);
     if (end.members.count > 0) return end.members.count > 1;
     return config->members.count > 1 || config->join;
@@ -157,7 +159,7 @@ enum node_exit rescue_rejoin(const struct config *config)
 static void explain(const struct config *config, const struct identity *identity,
                     const struct log_end *end)
 {
-    char which[2 * CONFIG_PATH_MAX + 64]; /* as this command was told which node it is */
+    char which[2 * CONFIG_PATH_MAX + 64]; /* The options that selected this node. */
     if (config->file[0] != '\0') {
         (void)snprintf(which, sizeof(which), "--config %s", config->file);
     } else {

@@ -18,7 +18,7 @@ bool audit_hook_can_skip(const struct node_service *service, const struct servic
     return is_open(service, ask->caller, ask->command) && service->audit == NULL;
 }
 
-/* Where a line about it goes. */
+/* The logs that record a command. */
 struct places {
     bool log;
     bool audit;
@@ -75,7 +75,7 @@ static void audit_at_once(const struct node_service *service, const struct servi
     audit(service, &line, status, why);
 }
 
-/* ---- On their way ---- */
+/* ---- Proposals in flight ---- */
 
 struct act {
     const struct node_service *service;
@@ -131,7 +131,7 @@ void audit_hook_forget(struct proposal *proposal, enum kth_status status)
     end(act, status);
 }
 
-/* ---- Without delay ---- */
+/* ---- Requests without a proposal ---- */
 
 void audit_hook_done(const struct node_service *service, const struct service_ask *ask,
                      enum kth_status status)

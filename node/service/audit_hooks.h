@@ -1,34 +1,40 @@
-/* audit_hooks.h - tells who did what, and what was refused: in the node's log what weighs (access/deeds.h), in the audit log, if there
- * is one, every command that changes something. Loop thread. */
+/* audit_hooks.h - Audit hooks on the request path.
+ *
+ * Administrative commands and rejected requests go to the process log (see
+ * access/audit_event.h). If the audit log is enabled, it also records every command that changes
+ * state. Loop thread only. */
 #ifndef KTH_NODE_SERVICE_AUDIT_HOOKS_H
 #define KTH_NODE_SERVICE_AUDIT_HOOKS_H
 
 #include "node/access/authorize.h"
 #include "node/service/service.h"
 
-/* Most clusters have no users, and most users may do everything that they ask for: then nobody is asked, and there is nothing
- * to tell. Who makes the first user is told of. */
+/* Returns true if the request needs neither authorization nor auditing. This is the case if the
+ * cluster has no users and the audit log is disabled, except for the command that creates the first
+ * user. */
 bool audit_hook_can_skip(const struct node_service *service, const struct service_ask *ask);
 
-/* Has lines written when @proposal is done, if it is worth any. */
+/* Arranges for the command to be logged when @proposal completes, if the command needs logging. */
 void audit_hook_watch(const struct node_service *service, const struct authorization *admission,
                       struct proposal *proposal);
 
-/* @proposal will not be done, or nobody will hear of it (KTH_ERR_UNKNOWN). */
+/* Finishes the audit of a @proposal whose callback will never run. @status is the reason for the
+ * failure, or KTH_ERR_UNKNOWN if the proposal was canceled and its outcome is unknown. */
 void audit_hook_forget(struct proposal *proposal, enum kth_status status);
 
-/* It was done at once. */
+/* Logs a request that was handled without a proposal. */
 void audit_hook_done(const struct node_service *service, const struct service_ask *ask,
                      enum kth_status status);
 
 void audit_hook_denied(const struct node_service *service, const struct service_ask *ask,
                        const struct error *err);
 
-/* This node takes it from nobody: it cannot be carried out. */
+/* Logs a request that failed validation. */
 void audit_hook_invalid(const struct node_service *service, const struct service_ask *ask,
                         enum kth_status status, const struct error *err);
 
-/* The leader answers in its place. Nobody vouches for who shows no token: the leader's line has this node as his address. */
+/* Logs a forwarded anonymous request, because the leader will record this node's address instead of
+ * the client's. */
 void audit_hook_forwarded(const struct node_service *service, const struct service_ask *ask);
 
 #endif

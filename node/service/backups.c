@@ -27,20 +27,21 @@ static void backup_free(struct backup *backup)
     backup->used_ms = 0;
 }
 
-/* ---- On a pool thread ---- */
+/* ---- Thread pool ---- */
 
 static enum kth_status file_open(struct backup *backup)
 {
     struct snapshot_meta meta;
     enum kth_status status = snapshot_reader_open(backup->disk, backup->file_index, &backup->reader,
                                                   &meta, &backup->err);
-    if (status == KTH_ERR_NOT_FOUND) return KTH_OK; /* a newer one is there now */
+    if (status == KTH_ERR_NOT_FOUND) return KTH_OK; /* A newer snapshot replaced it. */
     if (status != KTH_OK) return status;
     backup->file_bytes = meta.file_bytes;
     return KTH_OK;
 }
 
-/* Reads on until a piece is together. What is given out was read twice: once to check it. */
+/* Finds the end of the next piece by reading and verifying whole chunks. piece_put() then reads the
+ * same bytes again to send them. */
 static enum kth_status piece_find(struct backup *backup)
 {
     bool is_end = false;
@@ -78,7 +79,7 @@ static void read_run(struct disk_work *work)
     buffer_clear(&backup->result);
     snapshot_reader_close(backup->old);
     backup->old = NULL;
-    if (backup->status != KTH_OK) return; /* it is refused */
+    if (backup->status != KTH_OK) return; /* The request was rejected. */
     if (backup->index > 0 && backup->reader == NULL) backup->status = file_open(backup);
     if (backup->status == KTH_OK && backup->reader != NULL && !backup->again) {
         backup->status = piece_find(backup);
@@ -86,7 +87,7 @@ static void read_run(struct disk_work *work)
     if (backup->status == KTH_OK) backup->status = piece_put(backup);
 }
 
-/* ---- On the loop ---- */
+/* ---- Loop thread ---- */
 
 static void read_done(struct disk_work *work)
 {
@@ -107,7 +108,8 @@ static void read_done(struct disk_work *work)
     if (over || backup->owner->disk == NULL) backup_free(backup);
 }
 
-/* The file may have no name any more: then closing it gives its space back, which takes long. */
+/* Closes the file on the thread pool. If the file was unlinked, closing it frees its disk space,
+ * which can be slow. */
 static void close_run(struct disk_work *work)
 {
     struct backup *backup = work->context;
@@ -129,7 +131,8 @@ static void close_start(struct backup *backup)
     backup->disk->ops->run(backup->disk, DISK_LANE_POOL, &backup->work);
 }
 
-/* Requests are not answered at once, so what is refused takes the same way. */
+/* Queues the read. Rejected requests also take this path, because responses must be
+ * asynchronous. */
 static void read_start(struct backup *backup, struct service_request *request)
 {
     backup->request = request;
@@ -138,7 +141,7 @@ static void read_start(struct backup *backup, struct service_request *request)
     backup->disk->ops->run(backup->disk, DISK_LANE_POOL, &backup->work);
 }
 
-/* The file that is at @query->offset, or gave the piece from there last. */
+/* Returns the download whose next or previous piece starts at @query->offset, or NULL. */
 static struct backup *find(struct backups *backups, const struct query_backup *query)
 {
     struct backup *repeated = NULL;
@@ -151,7 +154,7 @@ static struct backup *find(struct backups *backups, const struct query_backup *q
     return repeated;
 }
 
-/* Returns an unused slot, or else one whose client is idle, or NULL. */
+/* Returns an unused slot, or else a slot whose client is idle, or NULL. */
 static struct backup *find_free(struct backups *backups)
 {
     struct backup *found = NULL;
@@ -169,7 +172,8 @@ static struct backup *find_free(struct backups *backups)
     return found;
 }
 
-/* Finds a snapshot that covers the entry @index; none: it is being taken. */
+/* Selects the snapshot that covers log entry @index. If there is none, requests a new snapshot and
+ * leaves backup->index at 0. */
 static enum kth_status snapshot_find(struct backup *backup, struct replica *replica, uint64_t index)
 {
     struct replica_status status;

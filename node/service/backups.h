@@ -1,9 +1,10 @@
-/* backups.h - snapshots handed out to clients as backups, piece by piece, while the node serves.
+/* backups.h - Online backups: streams snapshots to clients while the node keeps serving.
  *
- * A client asks for one that covers an entry (QUERY_BACKUP); the replica takes it, unless the newest one
- * does; then the client fetches the file. Each piece is read and checked by a pool thread, so that the
- * loop waits for no disk, and no more than a piece is in memory. A file stays open, though newer
- * snapshots take its name away, until it was fetched or its client stops asking. Loop thread. */
+ * A client sends QUERY_BACKUP to request a snapshot that covers a given log entry. The replica
+ * takes a new snapshot unless the latest one already covers the entry. The client then downloads
+ * the file in pieces. The thread pool reads and verifies each piece, so the event loop never waits
+ * for the disk and only one piece per backup is in memory. The file stays open until the download
+ * finishes or times out, even if a newer snapshot replaces it. Loop thread only. */
 #ifndef KTH_NODE_SERVICE_BACKUPS_H
 #define KTH_NODE_SERVICE_BACKUPS_H
 
@@ -12,10 +13,11 @@
 #include "raft_fsm/base/buffer.h"
 #include "rpc/service.h"
 
-#define BACKUPS_MAX        4u             /* fetched at once */
-#define BACKUP_PIECE_BYTES (1024u * 1024) /* a little more, by the chunk that reaches beyond */
-#define BACKUP_IDLE_MS     30000u         /* without a request: a new backup may take the slot */
-#define BACKUP_KEEP_MS     300000u        /* the file is closed; a slow piece can take minutes */
+#define BACKUPS_MAX        4u             /* Concurrent downloads. */
+#define BACKUP_PIECE_BYTES (1024u * 1024) /* Rounded up to the end of a snapshot chunk. */
+#define BACKUP_IDLE_MS     30000u         /* An idle slot can be reused after this time. */
+/* An idle file is closed after this time. A piece can take minutes on a slow connection. */
+#define BACKUP_KEEP_MS 300000u
 
 struct query_backup;
 struct snapshot_reader;
@@ -24,47 +26,52 @@ struct backups;
 struct backup {
     const struct backups *owner;
     struct disk *disk;
-    struct service_request *request; /* NULL: nobody waits for an answer */
-    bool busy;                       /* a pool thread has it */
-    bool again;                      /* the piece that was read last is wanted once more */
+    struct service_request *request; /* NULL if no client is waiting. */
+    bool busy;                       /* A pool thread is using this backup. */
+    bool again;                      /* The client requested the previous piece again. */
     struct disk_work work;
-    struct snapshot_reader *reader; /* NULL: not opened yet, or free */
-    struct snapshot_reader *old;    /* of the backup before; the pool thread closes it */
-    uint64_t file_index;            /* of the snapshot */
-    uint64_t index; /* the entry that it is given out for: later ones may have changed nothing */
-    uint64_t file_bytes; /* 0: it is still being taken */
-    uint64_t progress;   /* see replica_snapshot_progress() */
-    uint64_t from;       /* the piece that was read last */
+    struct snapshot_reader *reader; /* NULL if the file is not open. */
+    struct snapshot_reader *old;    /* The slot's previous file, which the pool thread closes. */
+    uint64_t file_index;            /* Log index of the snapshot. */
+    /* Log index reported to the client. It can exceed file_index if the later entries changed
+     * nothing. */
+    uint64_t index;
+    uint64_t file_bytes; /* 0 while the snapshot is being taken. */
+    uint64_t progress;   /* See replica_snapshot_progress(). */
+    uint64_t from;       /* The previous piece is the byte range [from, end). */
     uint64_t end;
     uint64_t used_ms;
-    uint64_t given_ms; /* when the last one was fetched to its end; 0: none was */
+    uint64_t given_ms; /* When a download last finished, or 0 if none has. */
     struct buffer result;
     enum kth_status status;
     struct error err;
 };
 
 struct backups {
-    struct disk *disk; /* NULL: there is none yet, or no more */
+    struct disk *disk; /* NULL before startup and after shutdown. */
     uint64_t now_ms;
     struct backup at[BACKUPS_MAX];
 };
 
 void backups_init(struct backups *backups);
 
-/* Answers a QUERY_BACKUP later. KTH_ERR_OVERLOADED: too many are fetched; it is not answered. */
+/* Starts a QUERY_BACKUP and responds to @request asynchronously. Returns KTH_ERR_OVERLOADED if all
+ * slots are in use, or KTH_ERR_SHUTDOWN. After an error, no response is sent. */
 enum kth_status backups_query(struct backups *backups, struct replica *replica,
                               const struct query_backup *query, struct service_request *request);
 
-/* False: the request is none of these. */
+/* Cancels @request. Returns false if it is not a pending backup request. */
 bool backups_cancel(struct backups *backups, const struct service_request *request);
 
-/* Closes what nobody fetches any more. Cheap. */
+/* Closes the files of abandoned downloads. This is cheap enough to call on every iteration. */
 void backups_run(struct backups *backups, uint64_t mono_ms);
 
-/* When a whole backup was fetched last, on the clock of backups_run(); 0: not since the node began. */
+/* Returns the monotonic time of the last complete download, or 0 if there was none since
+ * startup. */
 uint64_t backups_given_ms(const struct backups *backups);
 
-/* Before the disk is closed, which then waits for the reading that goes on. Requires: no request waits. */
+/* Releases all backups. Call this when no requests are pending and before closing the disk, which
+ * waits for reads in progress. */
 void backups_stop(struct backups *backups);
 
 #endif

@@ -20,10 +20,10 @@ void first_admin_release(struct first_admin *first)
     first->self = NULL;
 }
 
-/* The state tells what came of it. */
+/* Ignores the result, because first_admin_run() checks the replicated state instead. */
 static void on_answer(struct service_request *request, enum kth_status status, struct slice result)
 {
-    struct first_user *user = (struct first_user *)(void *)request; /* its first member */
+    struct first_user *user = (struct first_user *)(void *)request; /* The first member. */
     (void)status;
     (void)result;
     user->first->under_way--;
@@ -48,7 +48,8 @@ static void propose(struct first_admin *first, const struct command_user_set *se
     buffer_release(&bytes);
 }
 
-/* The file may come later, or be mended: the node stays closed until then. */
+/* Reads the access token and stores its hash in @hash. Returns false if the file is missing or
+ * invalid. The node keeps rejecting clients until the file is fixed. */
 static bool read_hash(struct first_admin *first, uint8_t hash[SECRET_HASH_BYTES])
 {
     struct token token = {.size = 0};
@@ -67,7 +68,8 @@ static bool read_hash(struct first_admin *first, uint8_t hash[SECRET_HASH_BYTES]
     return false;
 }
 
-/* First nobody may do anything: what comes of one command alone is a closed door. */
+/* Proposes both users. `anonymous` loses its permissions first, so that the cluster stays closed if
+ * only the first command commits. */
 static void make(struct first_admin *first)
 {
     static const uint8_t all[] = {COMMAND_VERB_CLUSTER, 0};

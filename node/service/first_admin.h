@@ -1,8 +1,8 @@
-/* first_admin.h - the administrator of a new cluster, from the setting `first_admin`: so that there is no moment in which
- * everybody may do everything.
+/* first_admin.h - Creates the first administrator of a new cluster from the `first_admin` setting,
+ * so that the cluster is never open to anonymous clients.
  *
- * As long as there is no user the node lets nobody in (struct access, is_closed), and whoever leads makes two: `admin`, and
- * `anonymous` without rights. Loop thread. */
+ * The node rejects clients until a user exists (see is_closed in struct access). The leader creates
+ * two users: `admin`, and `anonymous` with no permissions. Loop thread only. */
 #ifndef KTH_NODE_SERVICE_FIRST_ADMIN_H
 #define KTH_NODE_SERVICE_FIRST_ADMIN_H
 
@@ -10,27 +10,29 @@
 
 struct first_admin;
 
-struct first_user { /* one of them on its way */
+struct first_user { /* A pending command that creates one of the two users. */
     struct service_request request;
     struct first_admin *first;
 };
 
 struct first_admin {
-    const char *path; /* of the file with the token; "": there is nothing to do */
+    const char *path; /* The access token file, or "" if there is nothing to do. */
     struct node_service *service;
-    struct caller *self; /* this node */
+    struct caller *self; /* This node, acting as the caller. */
     struct first_user users[2];
     uint32_t under_way;
     uint64_t again_ms;
     bool has_begun;
-    bool has_told; /* that there is no token */
+    bool has_told; /* The token file error has been logged. */
 };
 
-/* @path: the setting, which lasts as long as @first; "": everything stays open. */
+/* Initializes @first. @path is the setting's value and must outlive @first. If @path is empty, a
+ * new cluster is open to all clients. */
 void first_admin_init(struct first_admin *first, struct node_service *service, const char *path);
 void first_admin_release(struct first_admin *first);
 
-/* In each turn of the loop. */
+/* Creates the users if they are missing and this node is the leader. Call this on every event-loop
+ * iteration. */
 void first_admin_run(struct first_admin *first, uint64_t now_ms);
 
 #endif

@@ -49,7 +49,8 @@ static void look(struct history_sampler *figures, const struct node_service *ser
         history_look_queue(figures->history, wall_ms, &row);
     }
     struct slice cursor = read_slice16(&reader);
-    KTH_ASSERT(reader_done(&reader) && cursor.size <= sizeof(figures->cursor)); /* our own */
+    /* This node encoded the result. */
+    KTH_ASSERT(reader_done(&reader) && cursor.size <= sizeof(figures->cursor));
     if (cursor.size > 0) memcpy(figures->cursor, cursor.data, cursor.size);
     figures->cursor_size = cursor.size;
     if (cursor.size == 0) history_look_end(figures->history, wall_ms);
@@ -61,7 +62,8 @@ void history_sampler_run(struct history_sampler *figures, const struct node_serv
     bool goes_on = figures->cursor_size > 0;
     if (figures->history == NULL) return;
     if (now.mono_ms < (goes_on ? figures->page_ms : figures->round_ms)) return;
-    /* A look begins the step of its time; what is read again of the log belongs to earlier ones. */
+    /* Wait until the log is replayed. Sampling advances the series to the current time, and
+     * replayed entries belong to earlier steps. */
     if (service->replica == NULL || !replica_is_current(service->replica)) return;
     figures->page_ms = now.mono_ms + PAGE_MS;
     if (!goes_on) {
@@ -72,8 +74,9 @@ void history_sampler_run(struct history_sampler *figures, const struct node_serv
     look(figures, service, now.wall_ms);
 }
 
-/* A worker has jobs in any queue; so it is for who sees all, for whom the empty name stands. Of all jobs each gets what he
- * sees. */
+/* Returns true if the caller may run @query. A task can have jobs in any queue, so its history
+ * requires permission for all queues, which the empty name represents. Any caller may request the
+ * overall history, because that result is filtered. */
 static bool may_see(const struct fsm_visibility *visible, const struct command *query)
 {
     bool is_of_queue = query->type == QUERY_QUEUE_HISTORY;

@@ -1,7 +1,9 @@
-/* history_sampler.h - keeps the node's history, and answers QUERY_HISTORY and QUERY_QUEUE_HISTORY.
+/* history_sampler.h - Samples queue sizes for the history, and serves QUERY_HISTORY and
+ * QUERY_QUEUE_HISTORY.
  *
- * How many jobs wait is no move, and is looked up: all queues are gone through every 10 s, a page in each second, so that no
- * number of queues holds the loop. Loop thread. */
+ * Job state transitions do not reveal how many jobs are waiting, so the sampler scans all queues
+ * every 10 seconds. It reads one page per second, so that a large number of queues cannot stall the
+ * event loop. Loop thread only. */
 #ifndef KTH_NODE_SERVICE_HISTORY_SAMPLER_H
 #define KTH_NODE_SERVICE_HISTORY_SAMPLER_H
 
@@ -13,24 +15,24 @@
 struct node_service;
 
 struct history_sampler {
-    struct history *history; /* NULL: there was no memory for one */
-    uint64_t round_ms;       /* when the next round begins, on the monotonic clock */
-    uint64_t page_ms;        /* when the next page of this one is due */
+    struct history *history; /* NULL if the allocation failed. */
+    uint64_t round_ms;       /* Monotonic time of the next scan. */
+    uint64_t page_ms;        /* When the next page of the current scan is due. */
     struct buffer query;
     struct buffer answer;
-    size_t cursor_size; /* 0: no round is under way */
+    size_t cursor_size; /* 0 if no scan is in progress. */
     uint8_t cursor[CURSOR_BYTES_MAX];
 };
 
 void history_sampler_init(struct history_sampler *figures);
 void history_sampler_release(struct history_sampler *figures);
 
-/* At the end of a turn of the loop. Cheap when nothing is due. */
+/* Samples the next page if it is due. Call this at the end of every event-loop iteration. */
 void history_sampler_run(struct history_sampler *figures, const struct node_service *service,
                          struct replica_time now);
 
-/* Answers @query, one of these, with a whole result. Who may not see all queues by @sight gets the figures of those that he
- * may. */
+/* Writes the complete result of the history query @query to @result. The result covers only the
+ * queues that @visible allows. NULL allows all queues. */
 void history_sampler_answer(const struct history_sampler *figures, const struct command *query,
                             const struct fsm_visibility *visible, uint64_t wall_ms,
                             struct buffer *result);

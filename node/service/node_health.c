@@ -13,7 +13,7 @@ _Static_assert(NAMES_SERIES <= METRICS_MOVES_MAX, "each has its lines");
 
 /* ---- Readiness ---- */
 
-/* Why a follower is not yet what the cluster counts on, or NULL. */
+/* Returns the reason why this follower is not ready, or NULL if it is ready. */
 static const char *follower_why(const struct replica_status *status)
 {
     bool votes = false;
@@ -26,7 +26,7 @@ static const char *follower_why(const struct replica_status *status)
     return status->caught_up ? NULL : "the node has not caught up with the leader yet";
 }
 
-/* Why a client would not be served, or the next node must not be stopped yet; NULL: nothing. */
+/* Returns the reason why this node is not ready, or NULL if it is ready. */
 static const char *unready_why(const struct node_health *about)
 {
     struct replica_status status;
@@ -99,7 +99,7 @@ static void take_users(struct node_health *about, struct metrics *m)
     m->numbers[METRIC_TOKEN_END] = user_metrics_first_expiry_ms(&about->tokens, fsm, m->now_ms);
 }
 
-/* Lists of queues do not tell which of them are paused. */
+/* Queries each queue separately, because the queue list does not show which queues are paused. */
 static void take_pauses(const struct node_health *about, struct metrics *m)
 {
     struct reader body;
@@ -207,9 +207,10 @@ static void write_metrics(struct node_health *about, struct buffer *body)
     }
 }
 
-/* ---- Schedules that are not there yet ---- */
+/* ---- Schedule preview ---- */
 
-/* False: @why says what is wrong with the cron text or the zone. */
+/* Writes the next run times of a cron expression as a JSON array. Returns false and sets @why if
+ * the expression or the time zone is invalid. */
 static bool write_times(const struct node_health *about, const struct query_node *query,
                         struct buffer *text, struct error *why)
 {
@@ -219,7 +220,7 @@ static bool write_times(const struct node_health *about, const struct query_node
     for (uint32_t i = 0; i < NODE_TIMES_MAX; i++) {
         enum kth_status status = about->calendar->next(about->calendar->context, query->cron,
                                                        query->zone, at_ms, &at_ms, why);
-        if (status == KTH_ERR_NOT_FOUND) break; /* it comes due no more */
+        if (status == KTH_ERR_NOT_FOUND) break; /* There are no more run times. */
         if (status != KTH_OK) return false;
         int size =
             snprintf(digits, sizeof(digits), "%s%llu", i > 0 ? "," : "", (unsigned long long)at_ms);

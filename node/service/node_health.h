@@ -1,8 +1,9 @@
-/* node_health.h - what a node says of itself, at once: that it answers, whether it is ready, and its metrics.
+/* node_health.h - Liveness, readiness and metrics, served from local state.
  *
- * Ready is a node if a client that comes now is served and it has its vote and the log: only then may the
- * next one be stopped. That it answers says that the loop turns, and nothing of the others: a node that is
- * alone must not be killed for it. Loop thread. */
+ * A node is ready if it can serve clients, has its vote and has caught up with the log. Only then
+ * is it safe to stop the next node in a rolling restart. Liveness shows only that the event loop is
+ * running. It does not depend on other nodes, because an isolated node must not be killed. Loop
+ * thread only. */
 #ifndef KTH_NODE_SERVICE_NODE_HEALTH_H
 #define KTH_NODE_SERVICE_NODE_HEALTH_H
 
@@ -14,16 +15,16 @@
 
 struct node_health {
     const struct node_service *service;
-    const struct server *server; /* NULL: clients are not served yet, or no more */
+    const struct server *server; /* NULL while the client port is closed. */
     struct disk_uv *disk;
     struct planner *calendar;
-    const struct history *history; /* NULL: none is kept */
+    const struct history *history; /* NULL if no history is kept. */
     uint64_t start_ms;
     bool stopping;
     struct token_expiry_cache tokens;
 };
 
-/* Answers a QUERY_NODE with a whole result. */
+/* Writes the complete result of a QUERY_NODE to @result. */
 void node_health_answer(struct node_health *about, const struct query_node *query,
                         struct buffer *result);
 

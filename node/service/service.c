@@ -19,10 +19,11 @@ _Static_assert(_Alignof(struct proposal) <= _Alignof(uint64_t), "and lies well t
 
 static struct node_service *service_of(struct service *service)
 {
-    return (struct node_service *)(void *)service; /* its first member */
+    return (struct node_service *)(void *)service; /* The first member. */
 }
 
-/* What is kept is a copy of what the replica knows, so that asking changes nothing to be seen. */
+/* Casts away const. Callers only update cached copies of the replica's state, which has no visible
+ * effect. */
 static struct node_service *asked(const struct service *base)
 {
     return (struct node_service *)(uintptr_t)base; /* NOLINT(performance-no-int-to-ptr) */
@@ -65,7 +66,7 @@ static struct proposal *proposal_init(struct service_request *request)
     return proposal;
 }
 
-/* ---- Who asks ---- */
+/* ---- Validation and authorization ---- */
 
 static enum kth_status check(struct service *base, const struct caller *caller,
                              const struct command *command, struct error *err)
@@ -76,7 +77,8 @@ static enum kth_status check(struct service *base, const struct caller *caller,
     return status;
 }
 
-/* The one place where it is decided if a caller may. Requires: this node answers. */
+/* Authorizes a request and audits a rejection. This is the only place that calls authorize(). Call
+ * it only on the node that serves the request. After KTH_OK, the caller releases auth->own. */
 static enum kth_status judge(const struct node_service *service, const struct service_ask *ask,
                              struct authorization *admission, struct error *err)
 {
@@ -93,7 +95,7 @@ static enum kth_status judge(const struct node_service *service, const struct se
     return status;
 }
 
-/* Hands what was admitted to the replica. */
+/* Passes an authorized command to the replica. */
 typedef enum kth_status (*hand_over)(struct replica *replica, const struct command *command,
                                      struct proposal *proposal);
 
@@ -115,7 +117,8 @@ static enum kth_status guard(struct node_service *service, const struct service_
     return status;
 }
 
-/* KTH_ERR_SHUTDOWN, or why this node will never serve again; KTH_OK: ask the replica. */
+/* Returns KTH_OK if the replica can take requests, KTH_ERR_SHUTDOWN if there is no replica, or
+ * KTH_ERR_UNAVAILABLE if the node is fenced off. */
 static enum kth_status check_service(const struct node_service *service, struct error *err)
 {
     if (service->replica == NULL) return KTH_ERR_SHUTDOWN;
@@ -136,7 +139,8 @@ static enum kth_status submit(struct service *base, const struct service_ask *as
     return replica_submit(service->replica, ask->command, proposal_init(request));
 }
 
-/* Any node serves backups. A fenced-off node has the old cluster's state, so the client must ask for a stale one. */
+/* Serves a backup, which any node can do. A fenced-off node has the old cluster's state, so it
+ * accepts only stale requests. */
 static enum kth_status query_backup(struct node_service *service, const struct service_ask *ask,
                                     struct service_request *request, struct error *err)
 {
@@ -176,12 +180,12 @@ static void cancel(struct service *base, struct service_request *request)
 {
     struct node_service *service = service_of(base);
     if (backups_cancel(&service->backups, request)) return;
-    KTH_ASSERT(service->replica != NULL); /* it has the request */
+    KTH_ASSERT(service->replica != NULL); /* The replica holds the request. */
     replica_cancel(service->replica, proposal_of(request));
     audit_hook_forget(proposal_of(request), KTH_ERR_UNKNOWN);
 }
 
-/* ---- Answers of this node alone ---- */
+/* ---- Queries served from local state ---- */
 
 static const char *role_text(enum replica_role role)
 {
@@ -266,7 +270,7 @@ static enum kth_status query_stale(struct service *base, const struct service_as
     return KTH_OK;
 }
 
-/* ---- Log-in ---- */
+/* ---- Authentication ---- */
 
 static enum kth_status login(struct service *base, const struct service_login *shown,
                              struct caller **caller_out, struct error *err)
@@ -310,7 +314,9 @@ static void vouch(const struct service *base, struct slice user, char token_out[
     access_vouch(&((const struct node_service *)(const void *)base)->access, user, token_out);
 }
 
-/* An audit log has each command, and the connection to the leader is one for all clients of a user. */
+/* Returns the client address to send with a forwarded request, or NULL if the leader will not log
+ * the request. The leader cannot see the address, because all clients of a user share one
+ * connection to the leader. */
 static const char *client_of(const struct service *base, const struct caller *caller, uint16_t type)
 {
     return asked(base)->audit != NULL || command_is_audited(type) ? caller->client : NULL;
@@ -322,9 +328,9 @@ static bool is_current(const struct service *base)
     return service->replica != NULL && replica_is_current(service->replica);
 }
 
-/* ---- Who leads ---- */
+/* ---- Leader information ---- */
 
-/* Adds the address to those of the other members, if it is known and there is room. */
+/* Appends @address to the list of members, unless it is empty or does not fit. */
 static void node_add(struct node_service *service, const char *address)
 {
     size_t used = strlen(service->nodes);

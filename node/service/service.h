@@ -1,4 +1,5 @@
-/* service.h - the node as the RPC server sees it (rpc/service.h), over the replica. Loop thread. */
+/* service.h - Implements the RPC server's service interface (rpc/service.h) on top of the replica.
+ * Loop thread only. */
 #ifndef KTH_NODE_SERVICE_SERVICE_H
 #define KTH_NODE_SERVICE_SERVICE_H
 
@@ -9,7 +10,7 @@
 #include "rpc/service.h"
 #include "rpc/wire/message.h"
 
-/* Why a node that was left behind (replica/behind.h) is not ready, and serves nobody. */
+/* The reason that a node gives for being unavailable after a forced recovery has fenced it off. */
 #define NODE_LEFT_BEHIND "this node was left behind: another one was made a new cluster"
 
 struct node_health;
@@ -18,42 +19,44 @@ struct node_vitals;
 
 struct node_service {
     struct service service;
-    struct replica *replica;  /* NULL: not started yet, or no more: requests are refused */
-    struct planner *calendar; /* NULL: cron text is not looked at */
+    struct replica *replica;  /* NULL before startup and after shutdown; requests then fail. */
+    struct planner *calendar; /* If NULL, cron expressions are not validated. */
     struct backups backups;
     struct access access;
-    struct audit *audit; /* NULL: there is no audit log */
-    /* A line for the log; @weighs: one that is not held back. */
+    struct audit *audit; /* NULL if the audit log is disabled. */
+    /* Writes @text to the process log. An @important line bypasses the rate limit. */
     void (*on_line)(void *context, int level, bool weighs, const char *text);
     void *context;
-    struct node_health *about;             /* what QUERY_NODE asks */
-    const struct history_sampler *figures; /* what QUERY_HISTORY does */
+    struct node_health *about;             /* Serves QUERY_NODE. */
+    const struct history_sampler *figures; /* Serves the history queries. */
     const struct node_vitals *vitals;
     uint64_t node_id;
-    uint64_t requests; /* commands and queries so far */
-    bool remote;       /* other nodes may be on other machines */
-    bool leader_stale; /* what follows is to be asked for again */
+    uint64_t requests; /* Total number of commands and queries. */
+    bool remote;       /* Other nodes may run on other machines. */
+    bool leader_stale; /* The cached fields below need a refresh. */
     uint64_t leader_id;
     uint64_t cluster_id;
     char leader_address[PEER_ADDRESS_MAX + 1];
-    char nodes[WIRE_NODES_MAX + 1]; /* client addresses of the members, parted by commas */
+    char nodes[WIRE_NODES_MAX + 1]; /* The members' client addresses, separated by commas. */
 };
 
 void node_service_init(struct node_service *service, uint64_t node_id);
 
-/* Role, leader, cluster or a member's client address may have changed. */
+/* Invalidates the cached leader information. Call this when the role, the leader, the cluster id or
+ * a member's client address may have changed. */
 void node_service_changed(struct node_service *service);
 
-/* Asks this node's state, for the node itself: whoever asks it must have been let in. Returns the body of @answer, which is
- * emptied first; of size 0: there is none. */
+/* Runs @query on the local state without authorization, for the node's internal use. Clears @answer
+ * and stores the result there. Returns the result's body, or an empty slice on failure. */
 struct slice node_service_query_local(const struct node_service *service,
                                       const struct buffer *query, struct buffer *answer);
 
-/* What could not be carried out must not get into the log; see struct service_ops, check(). */
+/* Validates @command, so that a command that cannot be executed never enters the log. See check()
+ * in struct service_ops. */
 enum kth_status node_check(struct service *base, const struct caller *caller,
                            const struct command *command, struct error *err);
 
-/* The clocks, as the replica wants them. */
+/* Returns the current monotonic and wall-clock times. */
 struct replica_time node_time(void);
 
 #endif

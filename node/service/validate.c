@@ -1,11 +1,12 @@
-/* validate.c - what a node knows of a command and the state machine does not. */
+/* validate.c - Checks commands against information that only the node has, before they reach the
+ * state machine. */
 #include "node/service/service.h"
 #include "node/system/process.h"
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/fsm.h"
 #include "rpc/net/address.h"
 
-/* Where a node is to be found must lead there from each of the others. */
+/* Checks that the other nodes could connect to a member at the address @given. */
 static enum kth_status check_address(const struct node_service *service, struct slice given,
                                      struct error *err)
 {
@@ -13,7 +14,7 @@ static enum kth_status check_address(const struct node_service *service, struct 
     struct address address;
     struct sockaddr_storage to;
     if (given.size == 0) return KTH_OK;
-    memcpy(text, given.data, given.size); /* the decoder knows the limit */
+    memcpy(text, given.data, given.size); /* The decoder enforces the size limit. */
     text[given.size] = '\0';
     if (address_parse(text, &address, err) != KTH_OK) return KTH_ERR_INVALID;
     bool is_number = address_numeric(&address, &to);
@@ -31,8 +32,9 @@ static enum kth_status check_address(const struct node_service *service, struct 
                      text);
 }
 
-/* A node that does not know the cluster's level ends: so the leader asks for all of them. The others do not know, and
- * pass it on. */
+/* Returns true if the cluster may move to feature level @level. A node exits if it does not support
+ * the cluster's level, so the leader checks all members. Followers lack that information, so they
+ * return true and forward the command. */
 static bool may_rise(const struct node_service *service, uint32_t level)
 {
     struct replica_status status;
@@ -55,7 +57,8 @@ static enum kth_status check_level(const struct node_service *service, uint32_t 
                      level);
 }
 
-/* Before the door is closed somebody must have a token that opens it. */
+/* Prevents a lockout: only an authenticated user may remove the `cluster` permission from
+ * `anonymous`. */
 static enum kth_status check_user(const struct caller *caller, const struct command_user_set *set,
                                   struct error *err)
 {
@@ -79,8 +82,9 @@ static enum kth_status check_schedule(const struct node_service *service,
     return status == KTH_OK ? KTH_OK : KTH_ERR_INVALID;
 }
 
-/* The state machine cancels whichever members the cursor points at, and the batch would count a
- * finished member twice. The check is here because every release must read the log the same way. */
+/* Rejects a cursor that points at finished members. The state machine would cancel those members,
+ * and the batch would count them twice. The check is here because every release must apply the log
+ * in the same way. */
 static enum kth_status check_batch_cancel(const struct batch_members *cancel, struct error *err)
 {
     if (!member_cursor_is_at_finished(cancel->cursor)) return KTH_OK;

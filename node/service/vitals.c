@@ -20,10 +20,10 @@ uint32_t vitals_p99_us(const struct disk_times *before, const struct disk_times 
         if (left <= count) return disk_times_us[i];
         left -= count;
     }
-    return disk_times_us[DISK_TIMES - 1]; /* or longer */
+    return disk_times_us[DISK_TIMES - 1]; /* The real value is higher. */
 }
 
-/* The place for what node @id says; else that of whoever has been silent longest. */
+/* Returns the slot of node @id, or else the slot with the oldest report. */
 static struct heard *place_of(struct node_vitals *vitals, uint64_t id)
 {
     struct heard *oldest = &vitals->heard[0];

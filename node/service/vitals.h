@@ -1,5 +1,5 @@
-/* vitals.h - what nodes say of themselves: each tells all others every 5 s, so that any node can show them all, with the age of
- * what it heard. Loop thread. */
+/* vitals.h - Node statistics. Each node broadcasts its statistics every 5 seconds, so any node can
+ * report the statistics of all nodes, along with their age. Loop thread only. */
 #ifndef KTH_NODE_SERVICE_VITALS_H
 #define KTH_NODE_SERVICE_VITALS_H
 
@@ -8,7 +8,7 @@
 #include "raft_fsm/command/types/history_queries.h"
 
 struct heard {
-    uint64_t id; /* 0: nothing */
+    uint64_t id; /* 0 if the slot is unused. */
     uint64_t at_ms;
     uint16_t size;
     uint8_t bytes[VITALS_BYTES_MAX];
@@ -16,26 +16,28 @@ struct heard {
 
 struct node_vitals {
     uint64_t id;
-    uint64_t start_ms;                       /* of the process, on the wall clock */
-    uint64_t now_ms;                         /* monotonic, like those below */
-    uint64_t next_ms;                        /* when this node tells of itself again */
-    uint64_t told_ms;                        /* when it did last... */
-    uint64_t cpu_ms;                         /* ...and what it had used until then... */
-    struct disk_times log;                   /* ...and how long its writes had taken */
-    struct heard heard[REPLICA_MEMBERS_MAX]; /* this node's own, too */
+    uint64_t start_ms;                       /* Wall-clock time when the process started. */
+    uint64_t now_ms;                         /* Monotonic, like the times below. */
+    uint64_t next_ms;                        /* Time of the next broadcast. */
+    uint64_t told_ms;                        /* Time of the previous broadcast. */
+    uint64_t cpu_ms;                         /* CPU time at the previous broadcast. */
+    struct disk_times log;                   /* Log write latencies at the previous broadcast. */
+    struct heard heard[REPLICA_MEMBERS_MAX]; /* Includes this node's report. */
 };
 
-/* The time that 99 of 100 writes since @before took at most, about, in microseconds; 0: there was none. */
+/* Returns the approximate 99th percentile latency of the writes between @before and @now, in
+ * microseconds, or 0 if there were no writes. */
 uint32_t vitals_p99_us(const struct disk_times *before, const struct disk_times *now);
 
-/* At the end of a turn of the loop: tells, if it is time to. */
+/* Broadcasts this node's statistics if they are due. Call this at the end of every event-loop
+ * iteration. */
 void vitals_run(struct node_vitals *vitals, struct replica *replica, struct disk_uv *disk,
                 uint64_t mono_ms);
 
-/* Node @from has told. */
+/* Stores the statistics received from node @from. Ignores invalid data. */
 void vitals_hear(struct node_vitals *vitals, uint64_t from, struct slice bytes);
 
-/* Answers a QUERY_VITALS with a whole result. */
+/* Writes the complete result of a QUERY_VITALS to @result. */
 void vitals_answer(const struct node_vitals *vitals, struct buffer *result);
 
 #endif

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The number in @path; "max" and a file that is not there limit nothing. */
+/* Returns the limit in the file @path, or UINT64_MAX if the file is missing or contains "max". */
 static uint64_t limit_in(const char *path)
 {
     unsigned long long bytes = 0;
@@ -16,8 +16,8 @@ static uint64_t limit_in(const char *path)
     return is_number ? bytes : UINT64_MAX;
 }
 
-/* From @group up to the root. In a container the path may be the host's: what is not there is passed over, and the
- * container's own group is the root that it sees. */
+/* Returns the smallest limit of @group and its ancestors. Missing directories are skipped, because
+ * a container may see the host's path for @group while its own cgroup is mounted as the root. */
 static uint64_t smallest(const char *folder, char *group, const char *name)
 {
     char path[PATH_MAX];
@@ -36,7 +36,8 @@ static uint64_t smallest(const char *folder, char *group, const char *name)
     }
 }
 
-/* @line: "0::/group" for version 2, "4:cpu,memory:/group" for version 1. */
+/* Returns the limit for one line of /proc/self/cgroup. The line looks like "0::/group" for cgroup
+ * v2 and "4:cpu,memory:/group" for v1. */
 static uint64_t limit_of(const char *folder, char *line)
 {
     char path[PATH_MAX];

@@ -14,7 +14,7 @@
 
 #define STEP_BYTES (16 * 1024 * 1024)
 #define HUGE_BYTES (2 * 1024 * 1024)
-#define OWN_BYTES  (2 * STEP_BYTES) /* pieces from this size on lie outside the heap */
+#define OWN_BYTES  (2 * STEP_BYTES) /* malloc() uses mmap() from this size up. */
 
 struct piece {
     uint8_t *from;
@@ -22,14 +22,15 @@ struct piece {
 };
 
 static struct {
-    _Atomic(uint8_t *) end; /* as it was seen last */
-    uint8_t *ready;         /* the thread has touched all before it */
+    _Atomic(uint8_t *) end; /* The last observed end of the heap. */
+    uint8_t *ready;         /* Everything below this address is prefaulted. */
     sem_t changed;
     pthread_mutex_t lock;
-    struct piece own; /* the last one outside the heap that nobody has touched, or none */
+    struct piece own; /* The latest mmap() allocation that needs prefaulting, if any. */
 } heap = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
-/* In pieces: who needs memory meanwhile does not wait for a whole step. */
+/* Prefaults a range in small pieces, so that other threads that need memory do not wait for the
+ * whole range. */
 static void touch(uint8_t *from, const uint8_t *to)
 {
     while (from < to) {
@@ -62,7 +63,7 @@ static void *thread_main(void *argument)
     return argument;
 }
 
-/* With all signals blocked: they are the loop's. */
+/* Starts the thread with all signals blocked, because the loop thread handles signals. */
 static bool thread_start(void)
 {
     pthread_t thread;
@@ -75,7 +76,8 @@ static bool thread_start(void)
     return started && pthread_detach(thread) == 0;
 }
 
-/* Looks whether the heap has grown, which costs a few instructions if not. Any thread. */
+/* Wakes the prefault thread if the heap has grown. Otherwise, this costs only a few instructions.
+ * Safe on any thread. */
 static void follow(void)
 {
     uint8_t *seen = atomic_load_explicit(&heap.end, memory_order_relaxed);
@@ -88,8 +90,9 @@ static void follow(void)
     (void)sem_post(&heap.changed);
 }
 
-/* Tables of millions of entries lie outside the heap. One that was given back before the thread comes to it does no
- * harm: to touch pages does not change them. */
+/* Called after an allocation. Tables with millions of entries are outside the heap, so they are
+ * prefaulted separately. It is harmless if a table is freed first, because prefaulting never
+ * changes the contents of a page. */
 static void taken(void *memory, size_t size)
 {
     follow();
@@ -101,7 +104,8 @@ static void taken(void *memory, size_t size)
     (void)sem_post(&heap.changed);
 }
 
-/* Buffers up to the last of the three lie in the heap, and are not asked for and given back each time. */
+/* Tunes malloc() so that buffers below the mmap threshold stay in the heap, instead of being mapped
+ * and unmapped on every use. */
 static bool steps_set(void)
 {
     return mallopt(M_TOP_PAD, STEP_BYTES) != 0 &&            /* NOLINT(concurrency-mt-unsafe) */

@@ -1,13 +1,13 @@
-/* heap_prefault.h - the heap of a node grows in steps, and its pages are there before they are used.
+/* heap_prefault.h - Grows the heap in large steps and prefaults its pages in the background.
  *
- * To be given a page of 4 KiB costs a virtual machine more than to apply a command does. So the heap grows
- * by 16 MiB at once, in huge pages where the system has them, and a thread touches them first: the one
- * that applies commands does not wait until they are cleared. So it is with large tables outside the heap.
- * All works without, too. */
+ * In a virtual machine, a 4 KiB page fault costs more than applying a command. The heap therefore
+ * grows by 16 MiB at a time, using huge pages where available. A background thread touches the new
+ * pages first, so the loop thread does not wait for the kernel to zero them. Large tables outside
+ * the heap are prefaulted too. This is only an optimization, so failures are ignored. */
 #ifndef KTH_NODE_SYSTEM_HEAP_PREFAULT_H
 #define KTH_NODE_SYSTEM_HEAP_PREFAULT_H
 
-/* Once, at the start of the process. */
+/* Enables prefaulting. Call this once, when the process starts. */
 void heap_grow_in_steps(void);
 
 #endif

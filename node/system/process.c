@@ -60,13 +60,13 @@ void process_pause(uint32_t ms)
     (void)nanosleep(&time, NULL);
 }
 
-/* Of @path, or of the last folder on the way to it that is there. */
+/* Calls stat() on @path, or on its nearest existing ancestor. Returns false on failure. */
 static bool find_owner(const char *path, struct stat *about_out)
 {
     char *copy = strdup(path);
     char *folder = copy;
     int code = copy == NULL ? -1 : stat(folder, about_out);
-    while (copy != NULL && code != 0 && errno == ENOENT) { /* up to / or ., which are there */
+    while (copy != NULL && code != 0 && errno == ENOENT) { /* Ends at "/" or ".". */
         folder = dirname(folder);                          /* NOLINT(concurrency-mt-unsafe) */
         code = stat(folder, about_out);
     }
@@ -97,7 +97,7 @@ uint64_t process_fds(void)
         count++;
     }
     (void)closedir(folder);
-    return count > 3 ? count - 3 : 0; /* itself and the two dots */
+    return count > 3 ? count - 3 : 0; /* Exclude ".", ".." and the directory's descriptor. */
 }
 
 struct process_usage process_usage(void)

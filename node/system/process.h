@@ -1,4 +1,4 @@
-/* process.h - what the node asks of the system about its own process. */
+/* process.h - Resource limits, resource usage and other information about this process. */
 #ifndef KTH_NODE_SYSTEM_PROCESS_H
 #define KTH_NODE_SYSTEM_PROCESS_H
 
@@ -6,31 +6,34 @@
 
 #include "rpc/net/error.h"
 
-/* Raises the limit of descriptors to @wanted, or as far as it may. Returns what it is then; 0: unknown. */
+/* Raises the file descriptor limit to @wanted, or to the hard limit if that is lower. Returns the
+ * new limit, or 0 if it is unknown. */
 uint64_t process_raise_fds(uint64_t wanted);
 
-/* A random number; from clocks and the process id if the system has none. */
+/* Returns a random number. Falls back to the clock and the process id if getrandom() fails. */
 uint64_t process_seed(void);
 
-/* Bytes of memory that this process may have: the machine's, its control group's, or its own limit. */
+/* Returns the memory available to this process, in bytes. This is the smallest of the physical
+ * memory, the cgroup limit and RLIMIT_AS. */
 uint64_t process_memory_max(void);
 
-/* The feature level that this program knows: FSM_LEVEL, unless a test has it pretend to be another release
- * (KTH_PRETEND_LEVEL in the environment). */
+/* Returns the highest feature level that this binary supports. This is FSM_LEVEL, unless a test
+ * sets KTH_PRETEND_LEVEL in the environment to imitate another release. */
 uint32_t process_level(void);
 
 #define CONTROL_GROUP_OF_SELF "/proc/self/cgroup"
 #define CONTROL_GROUP_FOLDER  "/sys/fs/cgroup"
 
-/* The memory that a container, a service or a batch system leaves this process: the smallest limit of the group that @own
- * names, as cgroups(7) has it, and of all groups around it. @folder: where they are mounted. UINT64_MAX: there is none.
- * libuv 1.44 of Debian 12 knows only version 1 of control groups, and only their root. */
+/* Returns the smallest memory limit of this process's cgroup and its ancestors, or UINT64_MAX if
+ * there is no limit. @own is a file in the format of /proc/self/cgroup, and @dir is the cgroup
+ * mount point. libuv 1.44 in Debian 12 is not enough, because it reads only the root of cgroup
+ * v1. */
 uint64_t control_group_memory(const char *own, const char *folder);
 
 void process_pause(uint32_t ms);
 
-/* As root: this process is from now on the user to whom @path belongs, or the folder in which it would be made. For who
- * only looks, since there is no way back. Does nothing for other users. */
+/* If running as root, permanently switches to the user that owns @path, or its nearest existing
+ * ancestor. Does nothing for other users. Intended for read-only checks. */
 enum kth_status process_become_owner(const char *path, struct error *err);
 
 struct process_usage {
@@ -40,7 +43,7 @@ struct process_usage {
 
 struct process_usage process_usage(void);
 
-/* How many descriptors are open. Takes longer the more they are. */
+/* Returns the number of open file descriptors. The cost grows with that number. */
 uint64_t process_fds(void);
 
 #endif
