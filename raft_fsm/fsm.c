@@ -1,4 +1,4 @@
-/* fsm.c - the face: what is small enough to need no file of its own. */
+/* fsm.c - Constructors, accessors and other small functions of the public interface. */
 #include "raft_fsm/fsm.h"
 
 #include "raft_fsm/command/command.h"
@@ -48,7 +48,7 @@ static uint64_t earlier(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-/* When removals ask for a tick of their own. */
+/* Returns when a removal that is due at @due needs a tick. See FSM_REMOVALS_LATE_MS. */
 static uint64_t late(const struct fsm *fsm, uint64_t due)
 {
     return due == UINT64_MAX || retention_memory_is_low(fsm) ? due : due + FSM_REMOVALS_LATE_MS;
@@ -62,7 +62,7 @@ uint64_t fsm_due_wall_ms(const struct fsm *fsm)
     removal = earlier(removal, timer_heap_due(&fsm->ended));
     removal = earlier(removal, timer_heap_due(&fsm->retire));
     uint64_t due = earlier(late(fsm, removal), timer_heap_due(&fsm->due));
-    return earlier(due, timer_heap_due(&fsm->chains.ready)); /* at once */
+    return earlier(due, timer_heap_due(&fsm->chains.ready)); /* Due immediately. */
 }
 
 uint64_t fsm_due_lease_ms(const struct fsm *fsm)
@@ -176,7 +176,7 @@ static uint64_t payload_bytes(const struct fsm *fsm, const struct kth_id *id)
     return slot == SLOT_NONE ? 0 : blob_slice(job_at(&fsm->jobs, slot)->payload).size;
 }
 
-/* A new job beside its text: the record, and its first event. */
+/* The size of a new job without its payload: the record and its first event. */
 #define NEW_JOB_COST (JOB_FIXED_COST + 136u)
 
 uint64_t fsm_growth(const struct fsm *fsm, const struct command *command)

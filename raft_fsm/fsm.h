@@ -1,12 +1,16 @@
-/* fsm.h - the whole face of the state machine: what is true about jobs, queues, leases and sessions.
+/* fsm.h - The public interface of the replicated state machine, which holds jobs, queues, leases
+ * and sessions.
  *
- * The next state is a function of (state, entry). No clock, random number, address or thread has a
- * part in it: time comes in the header of each entry. Replicas that applied the same entries have
- * the same state, the same answers and the same digest; replicas that restored a snapshot too.
+ * The next state depends only on the current state and the log entry. The state machine reads no
+ * clock or random number, and no result depends on memory addresses or thread timing. The time
+ * comes from the header of each entry. Replicas that applied the same entries have the same state,
+ * results and digest, even if some of them restored a snapshot.
  *
- * Threads: one owner (the loop). Only snapshot_write() may run on another thread, beside the
- * owner's changes. Memory: malloc failing inside fsm_apply() stops the process, for a replica must
- * not diverge. */
+ * Threads: one thread, the event loop, owns the state machine. Only fsm_snapshot_write() may run on
+ * another thread, concurrently with the owner's changes.
+ *
+ * Memory: if an allocation fails inside fsm_apply(), the process aborts, because a replica must not
+ * diverge. */
 #ifndef KTH_RAFT_FSM_FSM_H
 #define KTH_RAFT_FSM_FSM_H
 
@@ -24,246 +28,270 @@ struct command;
 struct job_spec;
 struct fsm;
 
-/* What this release knows (command/level_command.h). Whoever adds something to the log or the state that the release
- * before does not know raises it, gives it a line in base/features.h, and keeps to the old ways while fsm_level() is
- * lower. */
+/* The highest feature level that this release supports (see level_command.h). If you add something
+ * to the log or the state that the previous release cannot handle, raise this number, add a line to
+ * base/features.h, and keep the old behavior while fsm_level() is lower. */
 #define FSM_LEVEL 3u
 
-/* The bounds that a state begins with; tests make them small. They decide what is refused and removed, so
- * that they are part of the state: a restored one keeps those of its snapshot. */
+/* The initial limits of a state machine. Tests use small values. The limits decide what is rejected
+ * and removed, so they are replicated state: a restored state machine uses the limits in its
+ * snapshot. */
 struct fsm_options {
-    uint32_t jobs_max;        /* finished jobs included, and at level 1 remembered ids */
-    uint64_t state_bytes_max; /* holds until the cluster agrees on another one: fsm_state_max() */
+    uint32_t jobs_max; /* Includes finished jobs and JOB_GONE records. */
+    /* Applies until the cluster sets another limit. See fsm_state_max(). */
+    uint64_t state_bytes_max;
     uint64_t retention_ms;
     uint64_t dedup_window_ms;
     uint32_t tick_work_max;
-    uint32_t events_max; /* kept for subscribers */
-    uint32_t level_max;  /* FSM_LEVEL; tests pretend to be another release. May differ */
-    /* KTH_QUEUES_KEPT and KTH_QUEUE_IDLE_MS; only tests make them small. No snapshot has them. */
+    uint32_t events_max; /* Number of events kept for subscribers. */
+    /* FSM_LEVEL, unless a test simulates another release. May differ between nodes. */
+    uint32_t level_max;
+    /* KTH_QUEUES_KEPT and KTH_QUEUE_IDLE_MS, except in tests. Not stored in snapshots. */
     uint32_t queues_kept;
     uint64_t queue_idle_ms;
 };
 
-/* What every cluster has begun with since release 0.1.0. They never change, for its log may be replayed from
- * the first entry on: other ones come with a feature level (snapshot/README.md). */
+/* Sets the initial limits that every cluster has used since release 0.1.0. These values must never
+ * change, because a log may be replayed from its first entry. Different limits require a new
+ * feature level (see snapshot/README.md). */
 void fsm_options_init(struct fsm_options *options);
 
-/* An empty state machine, or NULL: no memory. @options is copied; NULL means defaults. */
+/* Returns an empty state machine, or NULL if allocation fails. Copies @options, or uses the
+ * defaults if @options is NULL. */
 struct fsm *fsm_new(const struct fsm_options *options);
 void fsm_free(struct fsm *fsm);
 
-/* Applies the payload of the log entry @index, which must be above the last one applied, and appends
- * one result for each command to @results (NULL: nobody asks). All commands get an answer; what
- * cannot be applied gets a status. KTH_ERR_FORMAT, KTH_ERR_VERSION: the entry as a whole cannot be
- * read; nothing but the index changes, on every node alike. */
+/* Applies the log entry at @index, which must be greater than the last applied index. Appends one
+ * result per command to @results, unless @results is NULL. A command that cannot be applied gets an
+ * error result.
+ *
+ * Returns KTH_ERR_FORMAT or KTH_ERR_VERSION if the entry itself cannot be decoded. In that case
+ * only the applied index changes, on every node. */
 enum kth_status fsm_apply(struct fsm *fsm, uint64_t index, struct slice batch,
                           struct buffer *results);
 
-/* What the asker of a query may see; NULL: everything. Rows of other queues are left out of lists, and an id or a
- * name there is answered as one that nobody has. */
+/* Describes what the client that sent a query may see. A NULL pointer means everything. Lists omit
+ * rows of hidden queues, and lookups in hidden queues return "not found". */
 struct fsm_visibility {
-    /* True if he may do any of @verbs (enum command_verb) on the queue or the schedule @name; if that is empty, on
-     * all that there are or will be. */
+    /* Returns true if the client has any of @verbs (enum command_verb) on the queue or schedule
+     * @name. An empty @name tests the permission for all present and future names. */
     bool (*sees)(const struct fsm_visibility *visible, struct slice name, uint8_t verbs);
-    struct slice user; /* his name: of the users he sees himself */
+    struct slice user; /* The client's user name. The list of users shows only this user. */
 };
 
-/* Answers a query (QUERY_TABLE in command/command_table.h) by appending one result. Changes nothing. */
+/* Runs a query (see QUERY_TABLE in command_table.h) and appends one result. Changes no state. */
 void fsm_query(const struct fsm *fsm, struct slice query, const struct fsm_visibility *visible,
                struct buffer *result);
 
-/* The feature level of the cluster, from 1, and the highest that this node knows: once the first is above
- * the second the node must not go on. */
+/* Return the cluster's feature level, which starts at 1, and the highest level that this node
+ * supports. The node must stop if the cluster's level is higher. */
 uint64_t fsm_level(const struct fsm *fsm);
 uint64_t fsm_level_known(const struct fsm *fsm);
 
 uint64_t fsm_applied_index(const struct fsm *fsm);
-uint64_t fsm_wall_ms(const struct fsm *fsm); /* replicated clocks, as of the last entry */
+uint64_t fsm_wall_ms(const struct fsm *fsm); /* The replicated clocks, as of the last entry. */
 uint64_t fsm_lease_ms(const struct fsm *fsm);
 
-/* When a tick is to be written: the earliest due time on each clock, UINT64_MAX for never. It is due once the
- * entry's wall_ms or lease_ms would reach the one or the other. Removals alone ask for one a second late, so that
- * one entry takes what a second brought, not one entry each; but at once while room is short. */
+/* Return the earliest time on each clock at which a tick is needed, or UINT64_MAX if none is. The
+ * leader appends a tick when either clock reaches its due time. Removals request their tick one
+ * second late, so that one log entry handles a whole second's removals. There is no such delay
+ * while capacity is low. */
 #define FSM_REMOVALS_LATE_MS 1000u
 uint64_t fsm_due_wall_ms(const struct fsm *fsm);
 uint64_t fsm_due_lease_ms(const struct fsm *fsm);
 
-/* A schedule that the leader has to look at: see command/schedule_commands.h. Valid until the next
+/* A schedule that the leader must evaluate (see schedule_commands.h). Valid until the next
  * fsm_apply(). */
 struct fsm_schedule {
     struct slice name;
     struct slice cron;
     struct slice zone;
     uint64_t revision;
-    uint64_t due_ms; /* 0: it is to be planned, from changed_ms on */
+    uint64_t due_ms; /* 0 if the leader must plan the first occurrence after changed_ms. */
     uint64_t changed_ms;
     uint8_t missed; /* enum schedule_missed */
 };
 
-/* True if @query asks to be held (QUERY_WAIT, QUERY_BATCH, QUERY_EVENTS with a wait_ms) and there is nothing to tell
- * it yet. For events *@cursor_out is how far was looked, which may be before the newest one: move the query
- * there with query_events_set_cursor() before the next look. */
+/* Returns true if @query is a long poll (QUERY_WAIT, QUERY_BATCH or QUERY_EVENTS with wait_ms) that
+ * has nothing to report yet. For events, sets *@cursor_out to the last event scanned, which may not
+ * be the newest. Advance the query to that cursor with query_events_set_cursor() before the next call. */
 bool fsm_query_waits(const struct fsm *fsm, const struct command *query,
                      const struct fsm_visibility *visible, uint64_t *cursor_out);
 
-/* --- who may do what: see command/user_commands.h. Asked before a command enters the log, never after --- */
+/* --- Permissions (see user_commands.h), checked only before a command enters the log --- */
 
 /* Valid until the next fsm_apply(). */
 struct fsm_user {
     struct slice name;
-    struct slice rights; /* see user_right_next() */
+    struct slice rights; /* See user_right_next(). */
     uint8_t right_count;
-    uint32_t token; /* its id; 0: the user was found by name */
+    uint32_t token; /* The access token's id, or 0 if the user was found by name. */
     uint64_t token_expires_ms;
 };
 
-/* The entry that changed a user last; 0: there never was one. After a restore that of the snapshot, if it has users.
- * Not part of the replicated state. */
+/* Returns the index of the last entry that changed a user, or 0 if there was none. After a restore,
+ * returns the snapshot's index if the snapshot has users. This value is not replicated. */
 uint64_t fsm_users_index(const struct fsm *fsm);
 
-/* USER_ANONYMOUS is always found, and has CLUSTER until somebody sets it. */
+/* Finds a user by name, and returns false if there is none. USER_ANONYMOUS always exists, and has
+ * the CLUSTER permission until an administrator changes it. */
 bool fsm_user_find(const struct fsm *fsm, struct slice name, struct fsm_user *user_out);
 
-/* Also if the token has expired. */
+/* Finds the user with this access token, even if the token has expired. Returns false if there is
+ * none. */
 bool fsm_user_by_token(const struct fsm *fsm, const uint8_t hash[KTH_TOKEN_HASH_BYTES],
                        struct fsm_user *user_out);
 bool fsm_user_has_token(const struct fsm *fsm, struct slice name, uint32_t token);
 
-/* The queue of a job; false: there is no such job, or not any more. */
+/* Sets *@queue_out to the job's queue. Returns false if the job does not exist or was removed. */
 bool fsm_job_queue(const struct fsm *fsm, const struct kth_id *job, struct slice *queue_out);
 
-/* True while an enqueue under @id is answered by what had it, also if that was removed. */
+/* Returns true if @id belongs to a job, or to a removed job that is still in the dedup window. */
 bool fsm_job_is_known(const struct fsm *fsm, const struct kth_id *id);
 
-/* True if what has or had the id of @spec was enqueued with the same content: the bytes behind the id of its item. */
+/* Returns true if the existing or removed job with the id of @spec was enqueued with the same
+ * @content. The content is the part of the enqueue item after the id. */
 bool fsm_job_is_same(const struct fsm *fsm, const struct job_spec *spec, struct slice content);
 
-/* The batch that counts a job; false: there is no such job, or it is in none that goes on. */
+/* Sets *@batch_out to the job's batch. Returns false if the job does not exist or is not in an
+ * unfinished batch. */
 bool fsm_job_batch(const struct fsm *fsm, const struct kth_id *job, struct kth_id *batch_out);
 
-/* The queue of a batch's completion job, or the pattern of its owner, or empty if it has neither; false: there is no such batch. */
+/* Sets *@queue_out to the queue of the batch's callback job, or else to the batch's owner pattern,
+ * which may be empty. Returns false if the batch does not exist. */
 bool fsm_batch_queue(const struct fsm *fsm, const struct kth_id *batch, struct slice *queue_out);
 
-/* The seq of the newest event. */
+/* Returns the sequence number of the newest event. */
 uint64_t fsm_event_last(const struct fsm *fsm);
 
-/* What a query may be held for: an event of a job, or the end of a batch. */
+/* A notification for long polls: a job had an event, or a batch finished. */
 struct fsm_news {
-    struct kth_id id;   /* of the job or batch */
-    struct slice queue; /* of the job; empty: it is a batch */
-    uint64_t seq;       /* of the event */
-    uint8_t state;      /* that the job is in after it */
+    struct kth_id id;   /* The id of the job or batch. */
+    struct slice queue; /* The job's queue, or empty for a batch. */
+    uint64_t seq;       /* The event's sequence number. */
+    uint8_t state;      /* The job's state after the event. */
 };
 
-/* From now on fsm_apply() calls @hear for each piece of news, in order; it must not call the state machine.
- * NULL: nobody listens. Not part of the replicated state. */
+/* Registers a callback that fsm_apply() calls for each notification, in order. The callback must
+ * not call the state machine. Pass NULL to unregister. The registration is not replicated. */
 void fsm_listen(struct fsm *fsm, void (*hear)(void *context, const struct fsm_news *news),
                 void *context);
 
-/* What happened to a job, as the figures of a node want it. */
+/* A job's state transition, with the details that the node's metrics need. */
 struct fsm_move {
     struct slice queue;
     struct slice worker;
-    struct slice error; /* why an attempt failed; else empty */
-    uint64_t at_ms;     /* on the wall clock, like since_ms */
-    uint64_t since_ms;  /* of a claim: it could be since then; of an attempt's end: it began then */
-    uint8_t event;      /* enum kth_job_event */
-    uint8_t state;      /* that the job is in after it */
+    struct slice error; /* The error of a failed attempt, otherwise empty. */
+    uint64_t at_ms;     /* On the wall clock, like since_ms. */
+    /* For a claim, when the job became claimable. For the end of an attempt, when the attempt
+     * started. */
+    uint64_t since_ms;
+    uint8_t event; /* enum kth_job_event */
+    uint8_t state; /* The job's state after the transition. */
 };
 
-/* From now on fsm_apply() calls @see for each of them, in order. As with fsm_listen(), it must not call the state
- * machine, and is no part of the replicated state. */
+/* Registers a callback that fsm_apply() calls for each transition, in order. The rules of
+ * fsm_listen() apply. */
 void fsm_observe(struct fsm *fsm, void (*see)(void *context, const struct fsm_move *move),
                  void *context);
 
-/* Records looked at so far by commands and queries, wherever in memory they lie; a job that moves counts for
- * eight. What a turn of the loop is measured in. Not part of the replicated state. */
+/* Returns a counter of the work done by commands and queries. Visiting a record counts 1, and a job
+ * transition counts 8. The node uses this counter to limit the work in one event-loop iteration.
+ * The counter is not replicated. */
 uint64_t fsm_steps(const struct fsm *fsm);
 
-/* When the first schedule is to be looked at, on the wall clock; UINT64_MAX: never. No tick helps it:
- * the leader proposes COMMAND_SCHEDULE_FIRE. */
+/* Returns the wall time at which the leader must next evaluate a schedule, or UINT64_MAX if never.
+ * Ticks do not run schedules. The leader proposes COMMAND_SCHEDULE_FIRE instead. */
 uint64_t fsm_due_schedule_ms(const struct fsm *fsm);
 
 #define FSM_SCHEDULES_AT_ONCE 128u
 
-/* Schedules to be looked at now, at most @count_max and FSM_SCHEDULES_AT_ONCE of them; returns how many. */
+/* Fills @schedules_out with the schedules that are due at @wall_ms and returns their number, which
+ * is limited by both @count_max and FSM_SCHEDULES_AT_ONCE. */
 uint32_t fsm_schedules_due(const struct fsm *fsm, uint64_t wall_ms,
                            struct fsm_schedule *schedules_out, uint32_t count_max);
 
-/* The name of a queue in which a job became claimable, or that opened, since the last call for it, in the order in
- * which that happened; false: none is left. For waking blocked claims; not part of the replicated
- * state. The slice is valid until the next fsm_apply(). */
+/* Pops the next queue whose blocked claims should be woken, because a job became claimable or the
+ * queue opened. Queues are returned in the order in which that happened. Returns false if none is
+ * left. The name is valid until the next fsm_apply(). This list is not replicated. */
 bool fsm_take_woken(struct fsm *fsm, struct slice *queue_out);
 
-/* True if a claim of @queue would find a job now. */
+/* Returns true if a claim on @queue would get a job now. */
 bool fsm_has_claimable(const struct fsm *fsm, struct slice queue);
 
-/* True if a claim of @queue would find a job that was there: it is not paused and below its limits. */
+/* Returns true if @queue is not paused and is below its concurrency and rate limits. */
 bool fsm_queue_is_open(const struct fsm *fsm, struct slice queue);
 
-/* True if a claim under this number would not look at any queue: it was answered with jobs before,
- * or would be refused (no such session, a number that is too old, too many leases). Such a claim must
- * not wait for jobs. */
+/* Returns true if a claim with this number must not wait for jobs, because its result is already
+ * determined. Either the number has already received jobs, or the claim would be rejected (unknown
+ * session, number too old, or too many leases). */
 bool fsm_claim_is_settled(const struct fsm *fsm, const struct kth_id *session, uint64_t claim_no);
 
-/* Equal on every node that has applied the same entries. Kept up to date at O(1) per change. */
+/* Returns a hash of the state, which is equal on all nodes that applied the same entries. Each
+ * change updates the digest in O(1). */
 uint64_t fsm_digest(const struct fsm *fsm);
 
-/* Bytes of memory that the state takes (records, payloads, indexes). */
+/* Returns the accounted size of the state in bytes, including records, payloads and indexes. */
 uint64_t fsm_state_bytes(const struct fsm *fsm);
 
-/* What they may come to: new jobs are refused beyond it, and completed ones go early on the way there. The same on
- * each node, whatever memory it has: see command/state_max_command.h. */
+/* Returns the limit on fsm_state_bytes(). New jobs are rejected at the limit, and completed jobs
+ * are evicted early as the state approaches it. The limit is the same on every node, regardless of
+ * the node's memory (see state_max_command.h). */
 uint64_t fsm_state_max(const struct fsm *fsm);
 
-/* About how many bytes it will have more once @command, which makes jobs, is applied. That may be far more than
- * the command is long: some make a job like one that is there. */
+/* Estimates how many bytes the state grows by when @command, which creates jobs, is applied. The
+ * estimate can be much larger than the command, because some commands copy a stored job. */
 uint64_t fsm_growth(const struct fsm *fsm, const struct command *command);
 
-/* Recounts everything from scratch: counters, indexes, timers, leases, digest. True: all agree.
- * Else *@why_out is fixed text that names what does not. O(state); for tests and --verify. */
+/* Recomputes all counters, indexes, timers, leases and the digest, and returns true if they match
+ * the state. Otherwise sets *@why_out to a static description of the mismatch. Takes time
+ * proportional to the state's size. Used by tests and --verify. */
 bool fsm_check(const struct fsm *fsm, const char **why_out);
 
-/* Makes the state, which was restored from a backup, the first one of another cluster: all sessions end,
- * their jobs are given back without counting an attempt, and no token of the old cluster fits. */
+/* Turns a state restored from a backup into the initial state of a new cluster. Ends all sessions,
+ * requeues their jobs without counting an attempt, and invalidates all lease tokens of the old
+ * cluster. */
 void fsm_reset_after_restore(struct fsm *fsm);
 
-/* --- snapshots --- */
+/* --- Snapshots --- */
 
-/* A frozen view: O(pages) to take, and the owner goes on changing the state meanwhile. At most one
- * at a time: NULL if one is open already or there is no memory. */
+/* A frozen, copy-on-write view of the state. Taking one costs O(pages), and the owner can keep
+ * changing the state. fsm_snapshot_begin() returns NULL if a snapshot is already open or allocation
+ * fails. */
 struct fsm_snapshot;
 struct fsm_snapshot *fsm_snapshot_begin(struct fsm *fsm);
-void fsm_snapshot_end(struct fsm *fsm, struct fsm_snapshot *snapshot); /* owner's thread only */
+void fsm_snapshot_end(struct fsm *fsm, struct fsm_snapshot *snapshot); /* Owner thread only. */
 
-/* Gives back a part of the memory that only an ended snapshot needed. Entries do that by themselves; this is
- * for times without any. */
+/* Frees some of the memory left over from a closed snapshot. fsm_apply() does this too, so only an
+ * idle node needs to call this function. */
 void fsm_tidy(struct fsm *fsm);
 
 uint64_t fsm_snapshot_index(const struct fsm_snapshot *snapshot);
 uint64_t fsm_snapshot_digest(const struct fsm_snapshot *snapshot);
 
-/* Where the encoded snapshot goes: called with pieces of at most FSM_SNAPSHOT_PIECE_MAX bytes, in
- * order; a status other than KTH_OK ends the writing and is passed on. */
+/* Receives the encoded snapshot in order, in pieces of at most FSM_SNAPSHOT_PIECE_MAX bytes. If the
+ * sink returns an error, fsm_snapshot_write() stops and returns that error. */
 #define FSM_SNAPSHOT_PIECE_MAX (256u * 1024)
 typedef enum kth_status (*fsm_snapshot_sink)(void *context, struct slice piece);
 
-/* Writes the frozen state as a sequence of pieces. May run on a pool thread. */
+/* Encodes the frozen state and passes it to @sink. May run on a pool thread. */
 enum kth_status fsm_snapshot_write(const struct fsm_snapshot *snapshot, fsm_snapshot_sink sink,
                                    void *context);
 
-/* Builds a new state machine aside, piece by piece; the old one serves meanwhile. Of @options only what no
- * snapshot has holds for it: level_max, queues_kept and queue_idle_ms. */
+/* Builds a new state machine from a snapshot, piece by piece, while the old one keeps serving. Only
+ * level_max, queues_kept and queue_idle_ms are taken from @options. The snapshot supplies the other
+ * limits. */
 struct fsm_restore;
 struct fsm_restore *fsm_restore_begin(const struct fsm_options *options);
-/* KTH_ERR_FORMAT, KTH_ERR_VERSION, KTH_ERR_CORRUPT: the bytes are no whole, sound snapshot. */
+/* Decodes the next piece. Returns KTH_ERR_FORMAT, KTH_ERR_VERSION or KTH_ERR_CORRUPT if the bytes
+ * are not part of a valid snapshot. */
 enum kth_status fsm_restore_piece(struct fsm_restore *restore, struct slice piece);
-/* Checks all (counts, digest, invariants of the records) and hands over the new state machine. Frees
- * @restore in either case. */
+/* Verifies the counts, the digest and the records' invariants, and on success sets *@fsm_out to the
+ * new state machine. Always frees @restore. */
 enum kth_status fsm_restore_end(struct fsm_restore *restore, struct fsm **fsm_out);
-void fsm_restore_abort(struct fsm_restore *restore); /* NULL is fine */
+void fsm_restore_abort(struct fsm_restore *restore); /* Accepts NULL. */
 
-/* Returns true if @cursor, from a scan of a batch, points at completed, cancelled or discarded members. */
+/* Returns true if @cursor, from a scan of a batch's members, points at finished members. */
 bool member_cursor_is_at_finished(struct slice cursor);
 
 #endif

@@ -1,12 +1,13 @@
-/* apply.c - an entry: all of it is framed soundly or none of it is applied; then one result each. */
+/* apply.c - Applies one log entry. If the entry's framing is invalid, no command is applied.
+ * Otherwise each command produces one result. */
 #include "raft_fsm/apply/commands.h"
 #include "raft_fsm/command/layout.h"
 #include "raft_fsm/state/transition_chain.h"
 
-#define DRAIN_PER_BATCH   64u /* pieces of an ended snapshot's memory freed with each entry */
+#define DRAIN_PER_BATCH   64u /* Allocations of a closed snapshot to free per log entry. */
 #define DRAIN_PER_COMMAND 2u
 
-/* Each command's frame is whole, and nothing stands behind the last one. */
+/* Returns true if @stream holds exactly @count complete commands. */
 static bool batch_is_whole(struct reader stream, uint32_t count)
 {
     struct slice command;
@@ -16,8 +17,8 @@ static bool batch_is_whole(struct reader stream, uint32_t count)
     return reader_done(&stream);
 }
 
-/* A clock never goes back. The decoder has refused what lies past the horizon, so that no sum of
- * times in the state machine can wrap. */
+/* Advances a clock, but never moves it backwards. The decoder has rejected times after
+ * KTH_TIME_MS_MAX, so time arithmetic in the state machine cannot overflow. */
 static void clock_advance(uint64_t *clock, uint64_t now)
 {
     if (now > *clock) *clock = now;
@@ -32,7 +33,7 @@ static void apply_one(struct fsm *fsm, struct slice bytes, struct buffer *out)
         result_encode_status(out, command_type_peek(bytes), status, why);
         return;
     }
-    /* Whether the type itself is of a later level is looked at by its own function. */
+    /* This checks the command's version. Each apply function checks the level of its own type. */
     if (bytes.data[HEADER_VERSION] > COMMAND_VERSION &&
         command_min_level(bytes) > fsm->core.level) {
         result_encode_status(out, command.type, KTH_ERR_VERSION, WHY_LEVEL);

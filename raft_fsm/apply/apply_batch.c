@@ -1,4 +1,5 @@
-/* apply_batch.c - batches are opened, closed, cancelled and deleted; and who may join one. */
+/* apply_batch.c - Commands that open, close, cancel and delete batches, and the rules for joining a
+ * batch. */
 #include "raft_fsm/apply/commands.h"
 #include "raft_fsm/command/content.h"
 #include "raft_fsm/state/transition.h"
@@ -8,9 +9,10 @@
 #include "raft_fsm/view/view.h"
 
 #define WHY_NONE   "no batch has that id"
-#define CANCEL_MAX 5000u /* jobs looked at with one command */
+#define CANCEL_MAX 5000u /* The most jobs that one command scans. */
 
-/* At level 1 it was one like any other. */
+/* Returns true if the batch was cancelled. At level 1, the same field values describe an ordinary
+ * batch. */
 static bool was_cancelled(const struct fsm *fsm, const struct batch *batch)
 {
     return fsm_has(fsm, FEATURE_BATCH_CANCEL) && batch_was_cancelled(batch->need, batch->when);
@@ -57,7 +59,8 @@ static bool is_same(const struct fsm *fsm, const struct batch *batch,
 {
     bool same = batch->need == open->need && batch->when == open->when;
     if ((batch->patient != 0) != open->patient) return false;
-    /* It may have been opened before batches had owners; and who may enqueue everywhere asks without one. */
+    /* Compare owners only if both are set. The batch may predate owners, and a user who may enqueue
+     * to all queues sends no owner. */
     struct slice owner = batch_owner(batch);
     if (owner.size > 0 && open->owner.size > 0 && !slice_equal(owner, open->owner)) return false;
     return (same || was_cancelled(fsm, batch)) && kth_id_equal(&batch->outer, &open->outer) &&
@@ -65,7 +68,8 @@ static bool is_same(const struct fsm *fsm, const struct batch *batch,
            content_same(batch_job(batch), open->job, fsm->core.level);
 }
 
-/* Why there is no room for it and for its completion job; KTH_OK: there is. */
+/* Checks that the batch and its callback job can be stored. Returns KTH_OK, or an error with a
+ * message in *@why. */
 static enum kth_status room_check(const struct fsm *fsm, const struct command_batch_open *open,
                                   const char **why)
 {
@@ -145,7 +149,8 @@ static void cancel_member(struct fsm *fsm, uint32_t slot)
     }
 }
 
-/* Cancels the next members, up to @limit; returns the size of the cursor to go on from, 0: that was all. */
+/* Cancels up to @limit members, starting at @from. Returns the size of the next cursor, or 0 if no
+ * members are left. */
 static size_t cancel_members(struct fsm *fsm, uint32_t slot, uint32_t limit, struct slice from,
                              uint8_t cursor[MEMBER_CURSOR_BYTES])
 {

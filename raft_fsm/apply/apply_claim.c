@@ -1,4 +1,4 @@
-/* apply_claim.c - gives jobs to a session under leases; idempotent by (session, claim number). */
+/* apply_claim.c - Leases jobs to a session. A claim is idempotent by session and claim number. */
 #include "raft_fsm/apply/commands.h"
 #include "raft_fsm/command/job_options.h"
 #include "raft_fsm/queue/weights.h"
@@ -7,7 +7,7 @@
 #include "raft_fsm/state/transition_queue.h"
 #include "raft_fsm/state/transition_session.h"
 
-#define CLAIMED_BYTES_ABOUT 64u /* of a claimed job in a result, beside its strings */
+#define CLAIMED_BYTES_ABOUT 64u /* Approximate size of a job in a result, without its strings. */
 
 static void put_claimed(const struct fsm *fsm, uint32_t slot, bool traces, struct buffer *out)
 {
@@ -39,7 +39,8 @@ static void set_count(struct buffer *out, size_t at, uint32_t count)
     if (!out->failed) put_u16(out->data + at, (uint16_t)count);
 }
 
-/* What the session still holds of an earlier claim, under the same tokens. */
+/* Responds to a repeated claim with the jobs that the session still holds from it, using the same
+ * lease tokens. */
 static void claim_repeated(const struct fsm *fsm, uint32_t session,
                            const struct command_claim *claim, struct buffer *out)
 {
@@ -58,20 +59,21 @@ static void claim_repeated(const struct fsm *fsm, uint32_t session,
     result_end(out, begin);
 }
 
-/* The queues of a claim, looked up once, and whose turn it is. */
+/* The state for choosing among the queues of one claim. Each queue is looked up only once. */
 struct contest {
     const struct command_claim *claim;
     uint16_t queue_count;
-    uint32_t slot[KTH_CLAIM_QUEUES_MAX]; /* SLOT_NONE: there is no such queue */
+    uint32_t slot[KTH_CLAIM_QUEUES_MAX]; /* SLOT_NONE if the queue does not exist. */
     bool weighted;
-    uint16_t strict_from; /* those before it have nothing to give any more */
-    uint32_t count;       /* of the queues that compete by weight now; 0: it is a strict turn */
-    uint32_t next;        /* the place of the one whose turn it is */
+    uint16_t strict_from; /* In strict order, the queues before this index are exhausted. */
+    uint32_t count;       /* Number of queues competing by weight, or 0 to use strict order. */
+    uint32_t next;        /* Index of the queue chosen by weight. */
     uint32_t queues[KTH_CLAIM_QUEUES_MAX];
     struct turn turns[KTH_CLAIM_QUEUES_MAX];
 };
 
-/* The arrays are filled as far as they are used: to zero them would cost more than a claim. */
+/* Initializes only the array entries in use, because zeroing the arrays would cost more than the
+ * claim itself. */
 static void contest_init(const struct fsm *fsm, const struct command_claim *claim,
                          struct contest *contest)
 {
@@ -93,7 +95,7 @@ static bool can_give(const struct fsm *fsm, uint32_t queue)
            gate_is_open(fsm, queue);
 }
 
-/* Gathers the queues with a weight that have a job to give. */
+/* Collects the open queues that have a weight and a claimable job. */
 static void gather(const struct fsm *fsm, struct contest *contest)
 {
     contest->count = 0;
@@ -109,7 +111,7 @@ static void gather(const struct fsm *fsm, struct contest *contest)
     }
 }
 
-/* The queue that gives the next job; SLOT_NONE: none has one. Nothing is counted yet. */
+/* Returns the queue to claim from next, or SLOT_NONE if no queue has a job. Changes no queue. */
 static uint32_t contest_next(const struct fsm *fsm, struct contest *contest)
 {
     gather(fsm, contest);
@@ -124,7 +126,8 @@ static uint32_t contest_next(const struct fsm *fsm, struct contest *contest)
     return SLOT_NONE;
 }
 
-/* The job was given: the turn counts. A queue that is named twice keeps what its turn made of it. */
+/* Stores the queues' new virtual times once the job is claimed. The chosen queue is written last,
+ * in case the claim lists it twice. */
 static void contest_count(struct fsm *fsm, const struct contest *contest)
 {
     if (contest->count == 0) return;
@@ -135,7 +138,7 @@ static void contest_count(struct fsm *fsm, const struct contest *contest)
                             contest->turns[contest->next].served);
 }
 
-/* What the first job of @queue adds to the size of a claim. */
+/* Returns how many bytes the next job of @queue adds to the claim's result. */
 static uint64_t claimed_bytes(const struct fsm *fsm, uint32_t queue)
 {
     return CLAIMED_BYTES_ABOUT + queue_at(&fsm->queues, queue)->name_size +

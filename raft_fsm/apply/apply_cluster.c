@@ -1,7 +1,7 @@
-/* apply_cluster.c - what the whole cluster has agreed on: its feature level, and the bound of the state's size.
+/* apply_cluster.c - Cluster-wide settings: the feature level and the state size limit.
  *
- * A node that does not know the new level applies it like all others, and then has to end (see fsm_level()): its state
- * would part from theirs. */
+ * A node applies a new feature level even if it does not support that level. The node must then
+ * exit (see fsm_level()), because its state would diverge from the other nodes. */
 #include "raft_fsm/apply/commands.h"
 
 void apply_level(struct fsm *fsm, const struct command *command, struct buffer *out)
@@ -26,7 +26,7 @@ const char *room_fault(const struct fsm *fsm, uint64_t cost)
 
 void apply_room(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
-    if (!fsm_has(fsm, FEATURE_STATE_MAX)) { /* nodes of the release before do not know it */
+    if (!fsm_has(fsm, FEATURE_STATE_MAX)) { /* Release 0.1.0 does not support this command. */
         result_encode_status(out, command->type, KTH_ERR_VERSION, "the feature level is below 2");
         return;
     }

@@ -1,5 +1,5 @@
-/* apply_dead.c - one thing done to all discarded jobs that match: a bounded number for each command,
- * each job once. */
+/* apply_dead.c - Retries or deletes the dead-letter jobs that match a filter. Each command handles
+ * a bounded number of jobs, and a run of commands handles each job only once. */
 #include "raft_fsm/apply/commands.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_keys.h"
@@ -16,7 +16,7 @@ void apply_dead(struct fsm *fsm, const struct command *command, struct buffer *o
                              "cursor is not one that a command of this kind gave");
         return;
     }
-    /* A job that is retried and discarded again has a later stamp: it is not taken twice. */
+    /* A job that is retried and discarded again gets a later order stamp, so it is skipped. */
     struct dead_result result = {.order_max = dead->order_max};
     if (result.order_max == 0) result.order_max = fsm->core.order;
     scan.order_max = result.order_max;
@@ -25,7 +25,7 @@ void apply_dead(struct fsm *fsm, const struct command *command, struct buffer *o
         if (slot == SLOT_NONE) break;
         if (dead->action == DEAD_RETRY) {
             if (keys_rival(fsm, job_at(&fsm->jobs, slot)) != SLOT_NONE) {
-                dead_scan_pass(&scan, slot); /* another job does its work */
+                dead_scan_pass(&scan, slot); /* Another job holds its unique key. */
                 continue;
             }
             transition_retry(fsm, slot, dead->keep_attempts != 0);

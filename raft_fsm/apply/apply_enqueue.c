@@ -1,4 +1,4 @@
-/* apply_enqueue.c - new jobs. Each job of a command stands for itself. */
+/* apply_enqueue.c - Enqueues jobs. Each job in a bulk request succeeds or fails independently. */
 #include "raft_fsm/apply/commands.h"
 #include "raft_fsm/command/content.h"
 #include "raft_fsm/command/job_options.h"
@@ -8,7 +8,8 @@
 #include "raft_fsm/state/transition_queue.h"
 #include "raft_fsm/state/transition_tombstone.h"
 
-/* An id that is known: the same job again, or another one under its id. @state: 0 if that was removed. */
+/* Returns the outcome for an id that is already in use: a repeat if @is_same, otherwise a conflict.
+ * @state is 0 if the existing job was removed. */
 static struct outcome known(bool is_same, uint8_t state)
 {
     if (!is_same) {
@@ -44,8 +45,9 @@ struct outcome key_is_held(const struct fsm *fsm, uint32_t slot)
     };
 }
 
-/* The job that holds the key which @spec asks for; SLOT_NONE: it may have it. *@replace_out: it may
- * take it, since the holder was never claimed and (from level 2 on) is in the same queue. */
+/* Returns the slot of the job that holds the unique key of @spec, or SLOT_NONE. Sets *@replace_out
+ * if @spec requests a replacement and the holder can be replaced. The holder must never have been
+ * claimed and, since level 2, must be in the same queue. */
 static uint32_t rival_of(const struct fsm *fsm, const struct job_spec *spec, bool *replace_out)
 {
     struct job_unique unique;
@@ -67,7 +69,8 @@ const char *job_room_fault(const struct fsm *fsm)
     return used >= fsm->options.jobs_max ? "jobs_max is reached" : NULL;
 }
 
-/* Why the job cannot join the batch that it names; KTH_OK: it can, or names none. */
+/* Returns KTH_OK if the job names no batch or may join its batch. Otherwise returns an error with a
+ * message in *@why. */
 static enum kth_status batch_check(const struct fsm *fsm, const struct job_spec *spec,
                                    uint32_t inside, const char **why)
 {
@@ -76,7 +79,8 @@ static enum kth_status batch_check(const struct fsm *fsm, const struct job_spec 
     return batch_admits(fsm, &batch, inside, why);
 }
 
-/* True if nobody has to wait for a job that was removed. At level 1 they did not say any more how they ended. */
+/* Returns true if a dependency on the removed job @id is already satisfied. Level 1 does not accept
+ * dependencies on removed jobs. */
 static bool has_passed(const struct fsm *fsm, const struct kth_id *id, uint8_t failed)
 {
     struct tombstone first;
@@ -84,8 +88,8 @@ static bool has_passed(const struct fsm *fsm, const struct kth_id *id, uint8_t f
     return first.end == JOB_END_COMPLETE || failed == JOB_AFTER_RUN;
 }
 
-/* True if each job that this one is to wait for is there, or needs no waiting for any more. So none can wait for
- * itself, or for one that waits for it. */
+/* Returns true if each dependency exists or is already satisfied. A job can therefore depend only
+ * on older jobs, which rules out cycles. */
 static bool after_is_there(const struct fsm *fsm, const struct job_spec *spec)
 {
     struct job_after after;
@@ -143,7 +147,7 @@ static struct outcome store(struct fsm *fsm, const struct job_spec *spec, uint64
     }
     if (rival != SLOT_NONE) {
         transition_cancel(fsm, rival);
-        /* That may have ended a batch and made its completion job, whose id anybody can work out. */
+        /* The cancel may have finished a batch and created a callback job with this very id. */
         uint32_t taken = job_table_find(&fsm->jobs, &spec->id);
         if (taken != SLOT_NONE) return known_job(job_at(&fsm->jobs, taken), content_hash);
         keys_lose(fsm, rival);
@@ -165,7 +169,9 @@ struct outcome enqueue_job(struct fsm *fsm, const struct job_spec *spec, uint64_
     return store(fsm, spec, content_hash, inside);
 }
 
-/* What was stored at level 1, or packs too well, is known by its bytes: who sends the same ones again must be told so. */
+/* Enqueues one item. A job stored at level 1, or with extremely compressed args, has a hash of the
+ * compressed bytes. After a conflict, try that hash too, so that an identical request is recognized
+ * as a repeat. */
 static struct outcome enqueue_item(struct fsm *fsm, const struct job_spec *spec,
                                    struct slice content, uint32_t inside)
 {
@@ -175,12 +181,13 @@ static struct outcome enqueue_item(struct fsm *fsm, const struct job_spec *spec,
     return enqueue_job(fsm, spec, content_hash_at(content, 1), inside);
 }
 
-/* What counts of a job with a trace, for it may come again under another one; in @memory. */
+/* Returns @content without the trace, stored in @memory. A repeated enqueue may carry a different
+ * trace, so the trace is not part of the content hash. */
 static struct slice without_trace(struct slice content, struct buffer *memory)
 {
     buffer_init(memory, content.size);
     content_put_untraced(memory, content);
-    KTH_ASSERT(!memory->failed); /* a replica without memory must not differ from the others */
+    KTH_ASSERT(!memory->failed); /* Abort instead of diverging if out of memory. */
     return buffer_slice(memory);
 }
 
@@ -199,7 +206,7 @@ bool fsm_job_is_same(const struct fsm *fsm, const struct job_spec *spec, struct 
     uint64_t hash =
         removed != NULL ? removed->content_hash : job_at(&fsm->jobs, slot)->content_hash;
     if (spec->traced) content = without_trace(content, &memory);
-    bool same = content_hash_at(content, fsm->core.level) == hash || /* see enqueue_item() */
+    bool same = content_hash_at(content, fsm->core.level) == hash || /* See enqueue_item(). */
                 (spec->args_raw != 0 && content_hash_at(content, 1) == hash);
     if (spec->traced) buffer_release(&memory);
     return same;
@@ -238,7 +245,7 @@ void apply_batch_add(struct fsm *fsm, const struct command *command, struct buff
     struct command_enqueue jobs;
     const char *why = NULL;
     enum kth_status status = command_decode_enqueue(command->batch_add.jobs, &jobs, &why);
-    KTH_ASSERT(status == KTH_OK); /* it was decoded with the command around it */
+    KTH_ASSERT(status == KTH_OK); /* Already validated with the enclosing command. */
     if (jobs.traces && !fsm_has(fsm, FEATURE_TRACES)) {
         result_encode_status(out, COMMAND_BATCH_ADD, KTH_ERR_VERSION, WHY_LEVEL);
         return;

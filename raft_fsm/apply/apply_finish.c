@@ -1,7 +1,7 @@
-/* apply_finish.c - what the holder of a lease does with its job; fenced by the token.
+/* apply_finish.c - Commands from a lease holder, fenced by the lease token, and the cancel command.
  *
- * A lease ends when the log says so: until a tick has expired it, its token is good, however late
- * the clock is. The same verb with the same token again is answered again and changes nothing. */
+ * A lease token stays valid until a tick in the log expires the lease, even if the deadline has
+ * passed. Repeating the command that ended a lease succeeds again and changes nothing. */
 #include "raft_fsm/apply/commands.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_session.h"
@@ -17,7 +17,8 @@ enum kth_status lease_find(const struct fsm *fsm, const struct kth_id *id, uint6
     if (job->token != token || token == 0) return KTH_ERR_FENCED;
     *slot_out = slot;
     if (job->state == KTH_JOB_EXECUTING) return KTH_OK;
-    if (job->end == (uint8_t)verb) return KTH_ERR_EXISTS; /* never JOB_END_NONE: it was claimed */
+    /* A claimed job never has JOB_END_NONE here. */
+    if (job->end == (uint8_t)verb) return KTH_ERR_EXISTS;
     return KTH_ERR_FENCED;
 }
 
@@ -41,7 +42,7 @@ void moved_result(const struct fsm *fsm, uint16_t type, uint32_t slot, struct bu
     put_moved(type, job->state, job->available_ms, out);
 }
 
-/* The holder of an executing job has given a sign of life. */
+/* Renews the session that holds the executing job at @slot. */
 static void touch_holder(struct fsm *fsm, uint32_t slot)
 {
     transition_session_touch(fsm, job_side_at(&fsm->jobs, slot)->session_slot);
@@ -77,14 +78,14 @@ void apply_complete(struct fsm *fsm, const struct command *command, struct buffe
 }
 
 struct move {
-    uint16_t type; /* of the command */
+    uint16_t type; /* The command type. */
     const struct kth_id *id;
     uint64_t token;
     enum job_end verb;
 };
 
-/* What fail, snooze, release and extend have in common: true if the job is to be moved; else the
- * result is written. */
+/* Checks the lease for fail, snooze, release, extend and progress. Returns true if the caller
+ * should apply the command. Otherwise writes the result and returns false. */
 static bool begin_move(struct fsm *fsm, const struct move *move, struct buffer *out,
                        uint32_t *slot_out)
 {
@@ -164,7 +165,7 @@ void apply_extend(struct fsm *fsm, const struct command *command, struct buffer 
     moved_result(fsm, COMMAND_EXTEND, slot, out);
 }
 
-/* Like a heartbeat for one job: the lease begins anew. */
+/* Stores the job's progress and renews its lease, like a heartbeat for one job. */
 void apply_progress(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     const struct command_progress *progress = &command->progress;
@@ -178,7 +179,7 @@ void apply_progress(struct fsm *fsm, const struct command *command, struct buffe
     moved_result(fsm, COMMAND_PROGRESS, slot, out);
 }
 
-/* Why a job in @state cannot be cancelled; NULL: it can. */
+/* Returns the reason why a job in @state cannot be cancelled, or NULL if it can. */
 static const char *cancel_refusal(uint8_t state)
 {
     switch (state) {
@@ -188,7 +189,7 @@ static const char *cancel_refusal(uint8_t state)
     }
 }
 
-/* Asked again, the cancel of a job that is cancelled already changes nothing. */
+/* Cancels a job. Cancelling an already cancelled job succeeds and changes nothing. */
 void apply_cancel(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     const struct command_cancel *cancel = &command->cancel;

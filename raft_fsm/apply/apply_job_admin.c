@@ -1,4 +1,4 @@
-/* apply_job_admin.c - what an operator does to single jobs: retry, delete, change. */
+/* apply_job_admin.c - Operator commands for a single job: retry, delete and change. */
 #include "raft_fsm/apply/commands.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_keys.h"
@@ -22,7 +22,7 @@ void refuse_key(uint16_t type, const struct kth_id *holder, struct buffer *out)
     result_encode_status(out, type, KTH_ERR_DUPLICATE, why);
 }
 
-/* Asked again, a retry of a job that is available already changes nothing. */
+/* Retries a job. Retrying an available job succeeds and changes nothing. */
 void apply_retry(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     uint32_t slot = job_wanted(fsm, &command->retry.id, COMMAND_RETRY, out);
@@ -74,7 +74,8 @@ void apply_delete(struct fsm *fsm, const struct command *command, struct buffer 
     result_encode_status(out, COMMAND_DELETE, KTH_OK, NULL);
 }
 
-/* Finds or makes the queue that a change names; false: a limit is reached, and the result is written. */
+/* Finds or creates the target queue of a change. If a limit is reached, writes an error result and
+ * returns false. */
 static bool target_queue(struct fsm *fsm, struct slice name, uint32_t *queue_out,
                          struct buffer *out)
 {
@@ -92,13 +93,13 @@ static bool target_queue(struct fsm *fsm, struct slice name, uint32_t *queue_out
     return true;
 }
 
-/* True if the job is as the change wants it: a change that is asked again moves nothing. */
+/* Returns true if the job already matches @to, so that a repeated change does not move the job. */
 static bool is_changed(const struct fsm *fsm, const struct job *job, const struct job_change *to)
 {
     if (job->priority != to->priority || job->queue != to->queue) return false;
     if (!to->has_schedule) return true;
     if (to->schedule_ms <= fsm->core.wall_ms) {
-        bool waits = (job->flags & JOB_FLAG_WAITS) != 0; /* for others, however early it may run */
+        bool waits = (job->flags & JOB_FLAG_WAITS) != 0; /* Blocked by dependencies. */
         return waits ? job->available_ms == 0 : job_is_claimable(job);
     }
     return job->scheduled_ms == to->schedule_ms && job->available_ms == to->schedule_ms;

@@ -1,4 +1,4 @@
-/* apply_queue.c - what an operator does to a queue: settings, deletion, purge. */
+/* apply_queue.c - Operator commands for a queue: configure, pause, delete and purge. */
 #include "raft_fsm/apply/commands.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_queue.h"
@@ -16,7 +16,8 @@ enum kth_status queue_room(const struct fsm *fsm, const char **why_out)
     return *why_out == NULL ? KTH_OK : KTH_ERR_MEMORY;
 }
 
-/* The queue, made if need be; SLOT_NONE: a limit is reached, and the result is written. */
+/* Finds or creates a queue and returns its slot. If a limit is reached, writes an error result and
+ * returns SLOT_NONE. */
 static uint32_t find_or_make(struct fsm *fsm, uint16_t type, struct slice name, struct buffer *out)
 {
     uint32_t slot = queue_table_find(&fsm->queues, name);
@@ -42,7 +43,8 @@ void apply_queue_set(struct fsm *fsm, const struct command *command, struct buff
     result_end(out, begin);
 }
 
-/* Whoever sends the same again has paused it when he first did. */
+/* Returns true if the queue already has this pause note. A repeated request keeps the original
+ * pause time. */
 static bool is_noted(const struct queue *queue, const struct command_queue_pause *pause)
 {
     struct pause_result noted;
@@ -91,8 +93,8 @@ void apply_queue_delete(struct fsm *fsm, const struct command *command, struct b
     result_encode_status(out, COMMAND_QUEUE_DELETE, KTH_OK, NULL);
 }
 
-/* The first job of the list that the purge is about; SLOT_NONE: none is left. A list is in the order
- * of its stamps, so that its first job is its oldest. */
+/* Returns the first job in @list if the purge covers it, otherwise SLOT_NONE. A list is sorted by
+ * order stamp, so its first job is the oldest. */
 static uint32_t purge_first(const struct fsm *fsm, const struct slot_list *list,
                             const struct command_queue_purge *purge, uint64_t order_max)
 {
@@ -103,14 +105,15 @@ static uint32_t purge_first(const struct fsm *fsm, const struct slot_list *list,
     return list->first;
 }
 
-/* A job that waits is cancelled first, so that whatever hangs on its end is told. */
+/* Removes one job. An unfinished job is cancelled first, to notify its dependents and batch. */
 static void purge_one(struct fsm *fsm, uint32_t slot)
 {
     if (!job_is_finished(job_at(&fsm->jobs, slot))) transition_cancel(fsm, slot);
     transition_remove(fsm, slot);
 }
 
-/* The next job to purge, claimable ones from the lowest priority up; *@bucket is where to go on. */
+/* Returns the next job to purge, or SLOT_NONE. Claimable jobs come first, starting at the lowest
+ * priority. *@bucket keeps the position between calls. */
 static uint32_t purge_next(const struct fsm *fsm, uint32_t queue,
                            const struct command_queue_purge *purge, uint64_t order_max,
                            uint32_t *bucket)
@@ -148,7 +151,7 @@ void apply_queue_purge(struct fsm *fsm, const struct command *command, struct bu
     while (slot != SLOT_NONE && result.removed < purge->limit) {
         purge_one(fsm, slot);
         result.removed++;
-        /* If that emptied the bucket, it is gone, and the next one stands in its place. */
+        /* If the bucket became empty, it was removed and the next bucket now has its index. */
         slot = purge_next(fsm, queue, purge, result.order_max, &bucket);
     }
     result.more = slot != SLOT_NONE ? 1 : 0;

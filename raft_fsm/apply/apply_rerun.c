@@ -1,11 +1,12 @@
-/* apply_rerun.c - a new job like one that has ended, and linked to it. The old one stays as it is. */
+/* apply_rerun.c - Enqueues a copy of a finished job. The copy links to the original, which does not
+ * change. */
 #include "raft_fsm/apply/commands.h"
 #include "raft_fsm/command/job_options.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-/* What the copy takes over; what else the old one belonged to is over. */
+/* Writes the options of the copy. The copy does not inherit the batch or the dependencies. */
 static void copy_options(struct slice from, const struct kth_id *of, struct buffer *to)
 {
     static const enum job_option kinds[] = {JOB_OPTION_TAGS, JOB_OPTION_META, JOB_OPTION_UNIQUE};
@@ -14,9 +15,9 @@ static void copy_options(struct slice from, const struct kth_id *of, struct buff
         if (job_option_find(from, kinds[i], &value)) job_option_put(to, kinds[i], value);
     }
     job_option_put(to, JOB_OPTION_RERUN_OF, slice_of(of->bytes, KTH_ID_BYTES));
-    struct slice later = job_options_untraced(from); /* space and trace, as they are */
+    struct slice later = job_options_untraced(from); /* The namespace and trace follow. */
     buffer_put(to, from.data + later.size, from.size - later.size);
-    KTH_ASSERT(!to->failed); /* a replica without memory must not differ from the others */
+    KTH_ASSERT(!to->failed); /* Abort instead of diverging if out of memory. */
 }
 
 static struct outcome make_copy(struct fsm *fsm, const struct job *old, const struct kth_id *id)

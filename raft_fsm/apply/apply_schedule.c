@@ -1,9 +1,9 @@
-/* apply_schedule.c - schedules are set, paused and deleted, and their jobs are made.
+/* apply_schedule.c - Commands that set, pause, delete and fire cron schedules.
  *
- * One occurrence makes one job, whatever leaders propose and however often, and also if the schedule was
- * deleted and set again in between. At feature level 1 that is so because the job's id follows from the
- * schedule's name and the occurrence alone; from level 2 on because occurrences come in the order of time, and
- * a job that somebody else made under that id is in nobody's way. */
+ * Each occurrence creates at most one job, even if leaders propose it repeatedly or the schedule is
+ * deleted and recreated. At feature level 1, this holds because the job's id depends only on the
+ * schedule's name and the occurrence. Since level 2, it holds because occurrence times only
+ * increase. A client's job with the same id therefore no longer blocks the occurrence. */
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
@@ -102,10 +102,10 @@ void apply_schedule_resume(struct fsm *fsm, const struct command *command, struc
     set_paused(fsm, command, false, out);
 }
 
-/* --- jobs --- */
+/* --- Jobs --- */
 
-/* Makes the schedule's job under @id. Its content is the schedule's matter: an edit between two
- * tries does not make it another job. */
+/* Enqueues the schedule's job with @id. The content hash covers only the schedule's name, so a
+ * repeated request is recognized even if the schedule was edited in between. */
 static struct outcome make_job(struct fsm *fsm, uint32_t slot, const struct kth_id *id)
 {
     const struct schedule *schedule = schedule_at(&fsm->schedules, slot);
@@ -125,8 +125,8 @@ static bool has_ended(const struct fsm *fsm, const struct kth_id *id)
     return job->state == JOB_GONE || job_is_finished(job);
 }
 
-/* A job of the schedule that has not ended: the one that occurrences wait for, or another of those that it remembers,
- * which was asked for by hand. Zero: none. */
+/* Returns the id of an unfinished job of the schedule, or a zero id if there is none. Checks
+ * last_job and then the recorded outcomes, which include manual runs. */
 static struct kth_id running_job(const struct fsm *fsm, const struct schedule *schedule)
 {
     if (!has_ended(fsm, &schedule->last_job)) return schedule->last_job;
@@ -167,7 +167,8 @@ static void fire_run(struct fsm *fsm, uint32_t slot, const struct command_schedu
     const struct schedule *schedule = schedule_at(&fsm->schedules, slot);
     struct schedule_past past = {.occurrence_ms = fire->run_ms};
     struct kth_id id = schedule_job_id(fire->name, fire->run_ms);
-    /* Who has it is a stranger, for the occurrence has not been dealt with: see fire_fault(). */
+    /* This occurrence has not fired yet (see fire_fault()), so any job with this id is
+     * unrelated. */
     if (fsm_has(fsm, FEATURE_OCCURRENCE_IDS)) id = generated_ids_free(fsm, &id);
     struct kth_id running = {.bytes = {0}};
     if (schedule->overlap == SCHEDULE_OVERLAP_SKIP) running = running_job(fsm, schedule);
@@ -184,8 +185,9 @@ static void fire_run(struct fsm *fsm, uint32_t slot, const struct command_schedu
                              past.outcome == SCHEDULE_OUTCOME_REFUSED ? NULL : &id);
 }
 
-/* Why @fire cannot be carried out; NULL: it can. What was due before a schedule was set or changed is none of its
- * occurrences, and those rise (the decoder checks it): so each comes once, whatever its job is called. */
+/* Returns the reason why @fire cannot be applied, or NULL if it can. Occurrences must be later than
+ * the schedule's last change, and the decoder checks that they increase. Each occurrence therefore
+ * fires only once, regardless of its job's id. */
 static const char *fire_fault(const struct fsm *fsm, uint32_t slot,
                               const struct command_schedule_fire *fire)
 {

@@ -1,4 +1,4 @@
-/* apply_session.c - sessions come, give signs of life, and end. */
+/* apply_session.c - Commands that open, renew, control and end worker sessions. */
 #include "raft_fsm/apply/commands.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_session.h"
@@ -15,7 +15,7 @@ void apply_session_open(struct fsm *fsm, const struct command *command, struct b
 {
     const struct command_session_open *open = &command->session_open;
     uint32_t slot = session_table_find(&fsm->sessions, &open->session);
-    if (slot != SLOT_NONE) { /* asked again: as it was first opened, but for its end */
+    if (slot != SLOT_NONE) { /* Reopening can change only the automatic renewal flag. */
         const struct session *session = session_at(&fsm->sessions, slot);
         bool renewed = open->end == SESSION_END_UNCHANGED ? session->renewed != 0
                                                           : open->end == SESSION_END_RENEWED;
@@ -34,7 +34,7 @@ void apply_session_open(struct fsm *fsm, const struct command *command, struct b
         .number = ++fsm->core.session,
         .opened_ms = fsm->core.wall_ms,
         .pid = open->pid,
-        .ttl_ms = open->ttl_ms, /* the decoder has filled in the default */
+        .ttl_ms = open->ttl_ms, /* The decoder has filled in the default. */
         .name_size = (uint8_t)open->name.size,
         .host_size = (uint8_t)open->host.size,
         .renewed = open->end == SESSION_END_RENEWED,

@@ -1,7 +1,8 @@
-/* apply_tick.c - what is due happens here, and nowhere else: a bounded number of moves for each
- * tick. What is left stays due, so that the leader ticks again at once.
+/* apply_tick.c - The tick command, which performs all time-driven transitions.
  *
- * The cost depends on what is due, not on how many leases or jobs there are. */
+ * Each tick does a bounded amount of work. Any remaining work stays due, so the leader appends
+ * another tick immediately. The cost depends on how much is due, not on the total number of jobs or
+ * leases. */
 #include "raft_fsm/apply/commands.h"
 #include "raft_fsm/state/idle_queues.h"
 #include "raft_fsm/state/queue_limits.h"
@@ -30,8 +31,9 @@ static uint32_t expire_leases(struct fsm *fsm, uint32_t work)
     return moved;
 }
 
-/* A session ends as a whole: the last one may pass the bound, by KTH_SESSION_LEASES_MAX at most. One whose worker
- * gives no signs of life goes on while it holds jobs. */
+/* Expires sessions and returns the work done. A session expires atomically, so the last one may
+ * exceed @work by up to KTH_SESSION_LEASES_MAX. A session with automatic renewal stays open while
+ * it holds jobs. */
 static uint32_t expire_sessions(struct fsm *fsm, uint32_t work)
 {
     uint32_t moved = 0;
@@ -63,7 +65,7 @@ static uint32_t make_due(struct fsm *fsm, uint32_t work)
     return moved;
 }
 
-/* The finished job that is to be removed next; SLOT_NONE: none is due. */
+/* Returns the next finished job that is due for removal, or SLOT_NONE. */
 static uint32_t finished_due(const struct fsm *fsm)
 {
     uint8_t state = KTH_JOB_COMPLETED;
@@ -86,7 +88,7 @@ static uint32_t drop_finished(struct fsm *fsm, uint32_t work)
     while (moved < work && (slot = finished_due(fsm)) != SLOT_NONE) {
         transition_remove(fsm, slot);
         moved++;
-        /* So that none is forgotten before those that wait for it know what it came to. */
+        /* Let the dependents see the job's outcome before its JOB_GONE record expires. */
         if (moved < work) moved += transition_chain_work(fsm, work - moved);
     }
     return moved;
@@ -135,8 +137,8 @@ static uint32_t drop_idle(struct fsm *fsm, uint32_t work)
         if (queue_at(&fsm->queues, slot)->lapse_ms != 0) {
             transition_queue_expire(fsm, slot);
         } else {
-            idle_queue_job_removed(
-                fsm, slot); /* at level 1, so that nobody knows when: its day begins now */
+            /* The queue became idle at level 1, so its idle period starts now. */
+            idle_queue_job_removed(fsm, slot);
         }
         moved++;
     }

@@ -1,14 +1,14 @@
-/* apply_user.c - users, their rights and their tokens are set and deleted. Nothing here judges by them: whoever
- * answers a request does, before it enters the log.
+/* apply_user.c - Commands that set and delete users, their permissions and their access tokens.
  *
- * There are so few that they take what room they need, also of a state that is full: the door can always be
- * closed. */
+ * The state machine does not enforce permissions. The node that handles a request checks them
+ * before the command enters the log. Users are few and are exempt from the state size limit, so an
+ * administrator can restrict access even when the state is full. */
 #include "raft_fsm/apply/commands.h"
 #include "raft_fsm/state/transition_user.h"
 
 #define WHY_NONE "no user has that name"
 
-/* Nodes of the release before do not know users. */
+/* If the feature level is too low for users, writes an error result and returns true. */
 static bool is_too_early(const struct fsm *fsm, uint16_t type, struct buffer *out)
 {
     if (fsm_has(fsm, FEATURE_USERS)) return false;
@@ -17,7 +17,8 @@ static bool is_too_early(const struct fsm *fsm, uint16_t type, struct buffer *ou
     return true;
 }
 
-/* Makes room for one more token, in the place of the one that expired first. False: none has. */
+/* Drops the token that expired first, to make space for a new one. Returns false if no token has
+ * expired. */
 static bool drop_expired(struct user *user, uint64_t now_ms)
 {
     uint32_t first = user->token_count;
@@ -31,7 +32,7 @@ static bool drop_expired(struct user *user, uint64_t now_ms)
     return true;
 }
 
-/* Adds the token of @set to @user, which has the slot @slot; unless it is there. */
+/* Adds the access token in @set to @user, whose slot is @slot, unless the user already has it. */
 static enum kth_status add_token(const struct fsm *fsm, struct user *user, uint32_t slot,
                                  const struct command_user_set *set, const char **why)
 {
@@ -56,7 +57,7 @@ static enum kth_status add_token(const struct fsm *fsm, struct user *user, uint3
     return KTH_OK;
 }
 
-/* @user as it is after @set. */
+/* Applies @set to @user, a working copy. Returns KTH_OK, or an error with a message in *@why. */
 static enum kth_status set_user(const struct fsm *fsm, struct user *user, uint32_t slot,
                                 const struct command_user_set *set, const char **why)
 {

@@ -1,7 +1,8 @@
-/* commands.h - one function for each command: checks, then changes, then appends its result.
+/* commands.h - The apply function of each command, and their shared helpers.
  *
- * Each appends exactly one result. A refusal changes nothing, but a session that asked has still
- * given a sign of life. Work is bounded by the counts that the decoder has checked. */
+ * Each apply function validates the command, changes the state, and appends exactly one result. A
+ * rejected command changes nothing, except that it may renew the session that sent it. The decoder
+ * has checked the counts that bound the work. */
 #ifndef KTH_RAFT_FSM_APPLY_COMMANDS_H
 #define KTH_RAFT_FSM_APPLY_COMMANDS_H
 
@@ -14,63 +15,70 @@
 COMMAND_TABLE(X)
 #undef X
 
-/* Why a command of a later feature level is refused. */
+/* The error message for a command that needs a higher feature level. */
 #define WHY_LEVEL "the cluster works at a feature level that does not have it"
 
-/* What became of one job to enqueue. */
+/* The outcome of enqueueing one job. */
 struct outcome {
     enum kth_status status;
-    uint8_t state; /* of the job; 0: none, or it is gone */
+    uint8_t state; /* The job's state, or 0 if the job does not exist. */
     const char *why;
-    struct kth_id holder; /* KTH_ERR_DUPLICATE: of the job that has the key, as is the state */
+    /* For KTH_ERR_DUPLICATE, the key's holder. `state` is then the holder's state. */
+    struct kth_id holder;
 };
 
-/* Stores a job whose fields are in range; or finds the one that has its id: KTH_ERR_EXISTS with the
- * same @content_hash, else KTH_ERR_CONFLICT. KTH_ERR_DUPLICATE: another one holds its unique key.
- * @inside is as above. */
+/* Stores a job whose fields have been validated. If the id is in use, the status is KTH_ERR_EXISTS
+ * when @content_hash matches and KTH_ERR_CONFLICT otherwise. The status is KTH_ERR_DUPLICATE if
+ * another job holds the unique key. See batch_admits() for @inside. */
 struct outcome enqueue_job(struct fsm *fsm, const struct job_spec *spec, uint64_t content_hash,
                            uint32_t inside);
 
-/* Why nothing new that costs @cost bytes can be stored; NULL: it can. Whatever makes something new asks here; what
- * ends work never does. */
+/* Returns an error message if @cost more bytes would exceed the state size limit, otherwise NULL.
+ * Commands that create records call this function. Commands that finish work never do. */
 const char *room_fault(const struct fsm *fsm, uint64_t cost);
 
-/* Why no further job can be stored, whatever its size; NULL: one can. */
+/* Returns an error message if the limit on the number of jobs is reached, otherwise NULL. */
 const char *job_room_fault(const struct fsm *fsm);
 
-/* The batch on one of whose members @insider works; SLOT_NONE: on none. */
+/* Returns the slot of the unfinished batch that contains the leased job. Returns SLOT_NONE if the
+ * lease is invalid or the job is in no such batch. */
 uint32_t batch_of_member_lease(const struct fsm *fsm,
                                const struct batch_member_lease *member_lease);
 
-/* KTH_OK: something may join the batch @id, in the name of somebody who works on a member of the batch
- * @inside (slot; SLOT_NONE: of none). Else why not: KTH_ERR_NOT_FOUND, KTH_ERR_STATE. */
+/* Returns KTH_OK if a new member may join batch @id. @inside is the client's result from
+ * batch_of_member_lease(), because a worker that is running a member may add to a closed batch.
+ * Otherwise returns KTH_ERR_NOT_FOUND or KTH_ERR_STATE with a message in *@why_out. */
 enum kth_status batch_admits(const struct fsm *fsm, const struct kth_id *id, uint32_t inside,
                              const char **why_out);
 
-/* KTH_OK: another queue can be made. Else *@why_out has words. */
+/* Returns KTH_OK if another queue can be created, or an error with a message in *@why_out. */
 enum kth_status queue_room(const struct fsm *fsm, const char **why_out);
 
-/* "job 0123... holds its unique key now" */
+/* Writes a KTH_ERR_DUPLICATE result whose message names the job that holds the unique key. */
 void refuse_key(uint16_t type, const struct kth_id *holder, struct buffer *out);
 
-/* Says that the job at @slot holds the key that somebody asked for. */
+/* Returns the KTH_ERR_DUPLICATE outcome for a unique key held by the job at @slot. */
 struct outcome key_is_held(const struct fsm *fsm, uint32_t slot);
 
-/* Looks up the lease that @id and @token name.
- * KTH_OK: @slot_out is executing under that token. KTH_ERR_EXISTS: its lease was ended by @verb
- * already and it was not claimed since; @slot_out is set, unless it was removed. KTH_ERR_NOT_FOUND: no such job.
- * KTH_ERR_FENCED: the token is not, or no longer, that of a lease. */
+/* Looks up the lease identified by job @id and @token. Returns:
+ *
+ * - KTH_OK if the job is executing with this token. Sets *@slot_out.
+ * - KTH_ERR_EXISTS if @verb already ended this lease and the job was not claimed again. Sets
+ *   *@slot_out unless the job was removed.
+ * - KTH_ERR_NOT_FOUND if the job does not exist.
+ * - KTH_ERR_FENCED if the token does not belong to the current lease. */
 enum kth_status lease_find(const struct fsm *fsm, const struct kth_id *id, uint64_t token,
                            enum job_end verb, uint32_t *slot_out);
 
-/* The words for what lease_find() refuses. */
+/* Returns the error message for a failed lease_find(). */
 const char *lease_refusal(enum kth_status status);
 
-/* The job, not gone; SLOT_NONE: there is none, and the result is written. */
+/* Returns the slot of job @id. If the job does not exist or was removed, writes an error result and
+ * returns SLOT_NONE. */
 uint32_t job_wanted(const struct fsm *fsm, const struct kth_id *id, uint16_t type,
                     struct buffer *out);
 
-/* The result of a command that moves one job: how it stands now. */
+/* Writes the result of a single-job command: the job's current state and available time. */
 void moved_result(const struct fsm *fsm, uint16_t type, uint32_t slot, struct buffer *out);
 
 #endif

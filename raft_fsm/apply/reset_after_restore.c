@@ -1,12 +1,13 @@
-/* reset_after_restore.c - the state of one cluster becomes the first state of another, which was founded from a backup.
+/* reset_after_restore.c - Prepares a restored backup to be the initial state of a new cluster.
  *
- * The old cluster may go on, and its workers may find the new one. Nothing that the old one gave them may
- * count here: their sessions are not open, and the tokens that it has given since, and will give, are
- * below all that this cluster gives. */
+ * The old cluster may still be running, and its workers may connect to the new one. Their sessions
+ * and lease tokens must not be valid here. So all sessions are ended, and the token counter jumps
+ * past any token that the old cluster could issue. */
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_session.h"
 
-/* More claims than a cluster makes in years; a few thousand such steps stay exact in JSON numbers. */
+/* More lease tokens than a cluster issues in years. Tokens still fit exactly in a JSON number after
+ * a few thousand restores. */
 #define TOKENS_APART (1ull << 40)
 
 void fsm_reset_after_restore(struct fsm *fsm)

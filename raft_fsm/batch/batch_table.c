@@ -7,9 +7,9 @@
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/job.h"
 
-#define BATCH_COST 420u /* bytes that its record and what lies beside it took in release 0.1.0 */
+#define BATCH_COST 420u /* Bytes of the record and its derived data in release 0.1.0. */
 
-/* What a completion job and a new queue take besides its payload. */
+/* Bytes reserved for a callback job and a new queue, in addition to the job's payload. */
 #define RESERVE_COST 1024u
 
 void batch_table_init(struct batch_table *table, struct cow *cow)
@@ -58,7 +58,7 @@ uint32_t batch_table_find_job(const struct batch_table *table, const struct kth_
     return slot;
 }
 
-/* The hash under which the completion job of @batch is found. */
+/* Returns the index key for the callback job of @batch. */
 static uint64_t job_key(const struct batch *batch)
 {
     struct kth_id job = batch_job_id(&batch->id);
@@ -114,7 +114,7 @@ struct slice batch_note(const struct batch *batch)
     return slice_of(blob_slice(batch->text).data, batch->note_size);
 }
 
-/* What stands behind the description. */
+/* Returns the part of the batch's text that follows the description. */
 static struct slice rest(const struct batch *batch)
 {
     struct slice text = blob_slice(batch->text);
@@ -153,7 +153,7 @@ static uint64_t *counter_of(struct batch *batch, uint8_t state)
     }
 }
 
-/* Takes the failure at @at out of the list. */
+/* Removes entry @at from the list of failed members. */
 static void drop_failed(struct batch *batch, uint32_t at)
 {
     uint32_t behind = --batch->failed_count - at;
@@ -175,7 +175,7 @@ void batch_count(struct batch *batch, const struct kth_id *member, uint8_t state
 void batch_uncount(struct batch *batch, const struct kth_id *member, uint8_t state)
 {
     (*counter_of(batch, state))--;
-    for (uint32_t i = batch->failed_count; i > 0; i--) { /* the latest of that id */
+    for (uint32_t i = batch->failed_count; i > 0; i--) { /* Find the newest entry for this id. */
         if (!kth_id_equal(&batch->failed[i - 1], member)) continue;
         drop_failed(batch, i - 1);
         return;
@@ -237,7 +237,7 @@ static bool failures_sound(const struct batch *batch)
     return true;
 }
 
-/* The fields of feature level 3. */
+/* Checks the fields added in feature level 3. Returns a description of the problem, or NULL. */
 static const char *later_unsound(const struct batch *batch)
 {
     if (batch->owned > 1) return "it is unknown if a batch has an owner";

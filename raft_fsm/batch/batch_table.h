@@ -1,8 +1,8 @@
-/* batch_table.h - all batches: by slot, by id, and in the order in which they were opened.
+/* batch_table.h - The table of all batches, indexed by slot and by id, and ordered by creation.
  *
- * A job names its batch, and a batch that is gone is nobody's. Which jobs those are is listed beside the records: it
- * follows from them, and is built again after a restore. A batch's number is a log-ordered counter, and never given
- * again. One thread. */
+ * A job's options name its batch. Once the batch is removed, the job belongs to no batch. Each
+ * batch's member list is derived from the jobs and is rebuilt after a restore. Batch numbers
+ * increase in log order and are never reused. Not thread-safe. */
 #ifndef KTH_RAFT_FSM_BATCH_BATCH_TABLE_H
 #define KTH_RAFT_FSM_BATCH_BATCH_TABLE_H
 
@@ -15,14 +15,14 @@
 #include "raft_fsm/base/word_hash.h"
 #include "raft_fsm/command/types/batch_commands.h"
 
-#define BATCH_WORDS 50u /* see base/word_hash.h */
+#define BATCH_WORDS 50u /* See base/word_hash.h. */
 
 struct batch {
     struct kth_id id;
-    struct kth_id outer; /* zero: none */
-    uint64_t number;     /* 0: the slot is not in use */
-    /* The last job enqueued before it was opened: an older one that names its id was in another batch, which
-     * had the same id before. */
+    struct kth_id outer; /* The enclosing batch, or zero. */
+    uint64_t number;     /* 0 for an unused slot. */
+    /* The seq of the last job enqueued before this batch was opened. An older job that names this
+     * batch's id belonged to an earlier batch with the same id. */
     uint64_t seq;
     uint64_t opened_ms;
     uint64_t closed_ms;
@@ -32,60 +32,61 @@ struct batch {
     uint64_t cancelled;
     uint64_t discarded;
     uint64_t text_hash;
-    uint32_t need; /* 0: all */
-    uint8_t depth; /* 1: it is in no other */
+    uint32_t need; /* Members that must complete for success, or 0 for all. */
+    uint8_t depth; /* Nesting depth, 1 for a top-level batch. */
     uint8_t state; /* enum batch_state */
     uint8_t failed_count;
     uint8_t note_size;
-    uint8_t when;                               /* enum batch_when */
-    uint8_t unused[7];                          /* zero: all bytes are hashed */
-    struct kth_id failed[KTH_BATCH_FAILED_MAX]; /* oldest first; zeroed behind its end, as below */
+    uint8_t when;      /* enum batch_when */
+    uint8_t unused[7]; /* Must be zero, because it is hashed. */
+    /* Oldest first. Unused entries are zero, also in failed_state. */
+    struct kth_id failed[KTH_BATCH_FAILED_MAX];
     uint8_t failed_state[KTH_BATCH_FAILED_MAX];
 
-    struct blob *text; /* description, and completion job or owner; NULL: nothing */
+    struct blob *text; /* The description, then the callback job or the owner. May be NULL. */
 
-    /* Since feature level 3; the first two are zero unless it is patient. */
-    uint64_t patient; /* 1: it waits for the retry of members that failed */
-    uint64_t lost;    /* members that failed and cannot be retried any more */
-    uint64_t owned;   /* 1: it has an owner, and no job */
+    /* Since feature level 3. `lost` is zero unless `patient` is set. */
+    uint64_t patient; /* 1 if the batch waits for failed members to be retried. */
+    uint64_t lost;    /* Failed members that can no longer be retried. */
+    uint64_t owned;   /* 1 if the batch has an owner instead of a callback job. */
 };
 
 _Static_assert(offsetof(struct batch, text) == BATCH_WORDS * 8, "a new field goes to the end");
 
 struct batch_side {
     struct slot_link by_number;
-    struct slot_list jobs; /* members that are still kept, by seq */
+    struct slot_list jobs; /* Member jobs that have not been removed, ordered by seq. */
     uint32_t job_count;
-    uint32_t batch_count; /* batches in it that are still kept */
+    uint32_t batch_count; /* Nested batches that have not been removed. */
     uint32_t timer_place;
 };
 
 struct batch_table {
     struct pages records;     /* struct batch */
-    struct hash_index by_id;  /* lookup only, like the next: by the id of the completion job */
-    struct hash_index by_job; /* of those that may make one */
+    struct hash_index by_id;  /* For lookups only, never iterated. */
+    struct hash_index by_job; /* Batches with a callback job, by that job's id. */
     struct slot_list by_number;
     struct chunks side;      /* struct batch_side */
-    struct chunks job_links; /* struct slot_link, by the slots of jobs */
+    struct chunks job_links; /* struct slot_link, indexed by job slot. */
 };
 
 void batch_table_init(struct batch_table *table, struct cow *cow);
 
-/* Frees the blobs as well. Requires: no snapshot is open. */
+/* Frees the table and the batches' blobs. No snapshot may be open. */
 void batch_table_release(struct batch_table *table, struct cow *cow);
 
-/* The slot of the batch with that id; SLOT_NONE: there is none. */
+/* Returns the slot of the batch with @id, or SLOT_NONE. */
 uint32_t batch_table_find(const struct batch_table *table, const struct kth_id *id);
 
-/* The slot of the batch whose completion job has, or would have, that id; SLOT_NONE: there is none. */
+/* Returns the slot of the batch whose callback job has or will have the id @job, or SLOT_NONE. */
 uint32_t batch_table_find_job(const struct batch_table *table, const struct kth_id *job);
 
-/* Adds @batch, whose blob it takes over. Requires: its id is not there. It is in the list of numbers
- * only after batch_table_link(), which wants rising numbers. */
+/* Adds @batch, whose id must be new, takes ownership of its blob, and returns its slot. Then call
+ * batch_table_link(), in ascending order of batch numbers, to add the batch to the ordered list. */
 uint32_t batch_table_add(struct batch_table *table, const struct batch *batch);
 void batch_table_link(struct batch_table *table, uint32_t slot);
 
-/* Forgets it and frees its blob. Requires: it is in no heap. */
+/* Removes the batch and frees its blob. The batch must not be in a heap. */
 void batch_table_remove(struct batch_table *table, struct cow *cow, uint32_t slot);
 
 static inline const struct batch *batch_at(const struct batch_table *table, uint32_t slot)
@@ -108,19 +109,21 @@ static inline struct slot_links batch_job_links(const struct batch_table *table)
     return (struct slot_links){&table->job_links, 0};
 }
 
-/* The job at @job is a member of the batch at @slot, the youngest one; or is removed. */
+/* Append the job in slot @job to the member list of the batch at @slot, or remove the job from that
+ * list. */
 void batch_table_list(struct batch_table *table, uint32_t slot, uint32_t job);
 void batch_table_unlist(struct batch_table *table, uint32_t slot, uint32_t job);
 
 struct slice batch_note(const struct batch *batch);
-struct slice batch_job(const struct batch *batch);   /* empty: none */
-struct slice batch_owner(const struct batch *batch); /* a pattern of queues; likewise */
+struct slice batch_job(const struct batch *batch);   /* The callback job, or empty. */
+struct slice batch_owner(const struct batch *batch); /* A queue pattern, or empty. */
 
-/* Gives a new batch its text. @more: its job, or its owner if it is owned. */
+/* Sets the text of a new batch. @more is the owner if batch->owned is set, otherwise the callback
+ * job. */
 void batch_set_text(struct batch *batch, const struct cow *cow, struct slice note,
                     struct slice more);
 
-/* Members that have not ended. */
+/* Returns the number of unfinished members. */
 static inline uint64_t batch_pending(const struct batch *batch)
 {
     return batch->members - batch->completed - batch->cancelled - batch->discarded;
@@ -131,31 +134,33 @@ static inline bool batch_has_ended(const struct batch *batch)
     return batch->state >= BATCH_SUCCEEDED;
 }
 
-bool batch_has_succeeded(const struct batch *batch); /* if no further member ends */
+bool batch_has_succeeded(const struct batch *batch); /* Based on the current counts. */
 
-/* True if it is to be judged once it is closed: nothing that it waits for can come any more. */
+/* Returns true if the batch's outcome is final once the batch is closed. No member is pending, and
+ * the batch is not waiting for a retry. */
 bool batch_is_decided(const struct batch *batch);
 
-/* True if room for a completion job is kept for it. */
+/* Returns true if capacity is reserved for the batch's callback job. */
 static inline bool batch_reserves(const struct batch *batch)
 {
     return !batch_has_ended(batch) && batch_job(batch).size > 0;
 }
 
-/* A member ended in @state; or a member that had, in @state, is back. */
+/* Count a member that finished in @state, or undo that count when the member is retried. */
 void batch_count(struct batch *batch, const struct kth_id *member, uint8_t state);
 void batch_uncount(struct batch *batch, const struct kth_id *member, uint8_t state);
 
-/* A hash of all that is true about the batch; of its text only the stored hash is looked at. */
+/* Returns a hash of the batch's replicated data. Uses text_hash instead of rehashing the text. */
 uint64_t batch_hash(const struct batch *batch);
 uint64_t batch_text_hash(struct slice text);
 
-/* What it counts for in the size of the state; as long as it runs with the room for its completion job.
- * The second is for one that is not there yet. */
+/* Returns the batch's contribution to the state size. For an unfinished batch, this includes the
+ * reservation for the callback job. batch_cost_of() computes the same value for a batch that does
+ * not exist yet. */
 uint64_t batch_cost(const struct batch *batch);
 uint64_t batch_cost_of(size_t note_size, size_t job_size, bool runs);
 
-/* What is wrong with the fields by themselves, as fixed text; NULL: nothing. */
+/* Validates the record on its own. Returns a static description of the first problem, or NULL. */
 const char *batch_invalid_reason(const struct batch *batch);
 
 #endif

@@ -1,8 +1,9 @@
-/* chain_table.h - which jobs wait for which others: an edge for each pair, found from both ends.
+/* chain_table.h - The dependency graph between jobs, with one edge per dependency, indexed from
+ * both ends.
  *
- * All of it follows from the records of the jobs that wait, and is rebuilt after a restore by their rising
- * seq: so edges of one job lie in the order in which those that wait for it were enqueued. Jobs are known
- * by their slots. One thread. */
+ * The graph is derived from the records of the waiting jobs. A restore rebuilds the graph in seq
+ * order, so the dependents of a job are always listed in enqueue order. Jobs are identified by
+ * slot. Not thread-safe. */
 #ifndef KTH_RAFT_FSM_CHAIN_CHAIN_TABLE_H
 #define KTH_RAFT_FSM_CHAIN_CHAIN_TABLE_H
 
@@ -14,55 +15,55 @@
 #include "raft_fsm/base/containers/timer_heap.h"
 
 struct chain_edge {
-    uint32_t first;  /* slot of the job that goes first, + 1; 0: not in use */
-    uint32_t second; /* slot of the one that waits for it */
+    uint32_t first;  /* The upstream job's slot plus 1, or 0 for an unused edge. */
+    uint32_t second; /* The dependent job's slot. */
     uint32_t group;
-    uint8_t place; /* of the first in the list of the second */
-    bool patient;  /* the second goes on waiting if the first fails */
+    uint8_t place; /* Index of the upstream job in the dependent's list of dependencies. */
+    bool patient;  /* The dependent keeps waiting if the upstream job fails. */
     uint8_t zero[2];
 };
 
-/* What waits for one job. */
+/* The dependents of one upstream job. */
 struct chain_group {
-    uint32_t first;           /* as above */
-    uint32_t zero;            /* records are multiples of 8 bytes */
-    uint32_t count[2];        /* of the lists below */
-    struct slot_list list[2]; /* edges; [1]: the patient ones */
+    uint32_t first;           /* The upstream job's slot plus 1. */
+    uint32_t zero;            /* Pads the record to a multiple of 8 bytes. */
+    uint32_t count[2];        /* The lengths of the two lists. */
+    struct slot_list list[2]; /* Edges. [1] holds dependents that wait for a retry. */
 };
 
 struct chain_table {
-    struct cow own; /* no snapshot reads these pages */
+    struct cow own; /* Separate, because snapshots do not read these pages. */
     struct pages edges;
     struct pages groups;
     struct chunks edge_links;    /* struct slot_link */
-    struct chunks group_side;    /* uint32_t: place in the heap */
-    struct hash_index by_first;  /* groups */
-    struct hash_index by_second; /* edges */
-    struct timer_heap ready; /* groups whose edges have something to do, by the seq of their job */
+    struct chunks group_side;    /* uint32_t position in the `ready` heap. */
+    struct hash_index by_first;  /* Groups, by upstream job. */
+    struct hash_index by_second; /* Edges, by dependent job. */
+    struct timer_heap ready;     /* Groups with dependents to process, by the upstream job's seq. */
 };
 
 void chain_table_init(struct chain_table *table);
 void chain_table_release(struct chain_table *table);
 
-/* True if no job waits for another. */
+/* Returns true if no job waits for another job. */
 static inline bool chain_table_empty(const struct chain_table *table)
 {
     return table->edges.used == 0;
 }
 
-/* Adds an edge at the end of its list. */
+/* Appends an edge to its group's list, creating the group if necessary. */
 void chain_table_add(struct chain_table *table, const struct chain_edge *edge);
 
-/* Removes an edge; its group goes with its last one. */
+/* Removes an edge, and also its group if the group becomes empty. */
 void chain_table_remove(struct chain_table *table, uint32_t slot);
 
-/* The group of the job at @first; SLOT_NONE: nothing waits for it. */
+/* Returns the group of the upstream job in slot @first, or SLOT_NONE if it has no dependents. */
 uint32_t chain_table_group(const struct chain_table *table, uint32_t first);
 
-/* Some edge of the job at @second, which waits; SLOT_NONE: none is left. */
+/* Returns any one edge of the dependent job in slot @second, or SLOT_NONE if it has none. */
 uint32_t chain_table_edge(const struct chain_table *table, uint32_t second);
 
-/* Says that the group has something to do, or no longer. */
+/* Adds the group to the `ready` heap or removes it, depending on @ready. */
 void chain_table_ready(struct chain_table *table, uint32_t group, uint64_t seq, bool ready);
 
 static inline const struct chain_edge *chain_edge_at(const struct chain_table *table, uint32_t edge)

@@ -1,4 +1,5 @@
-/* check.c - recounts everything from the records, and compares with what is kept in step. */
+/* check.c - The consistency check. Recomputes all derived data from the records and compares it
+ * with the incrementally maintained values. */
 #include "raft_fsm/check/check_parts.h"
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/job/job_history.h"
@@ -15,15 +16,15 @@ struct recount {
     uint64_t gone;
     uint64_t jobs;
     uint64_t keys;
-    uint64_t due; /* members that each heap must have */
+    uint64_t due; /* Expected sizes of the heaps. */
     uint64_t retire;
     uint64_t keeps;
     uint64_t spare;
     uint64_t rates;
     uint64_t idle;
     uint64_t leases;
-    uint64_t listed;     /* jobs found in the lists of the queues */
-    uint64_t in_session; /* and in those of the sessions */
+    uint64_t listed;     /* Jobs found in the queues' lists. */
+    uint64_t in_session; /* Jobs found in the sessions' lists. */
 };
 
 static const char *check_timer(const struct fsm *fsm, uint32_t slot, const struct job *job,
@@ -31,7 +32,7 @@ static const char *check_timer(const struct fsm *fsm, uint32_t slot, const struc
 {
     const struct timer_heap *heap = &fsm->retire;
     uint64_t *members = &sum->retire;
-    bool waits = (job->flags & JOB_FLAG_WAITS) != 0; /* for other jobs, not for a time */
+    bool waits = (job->flags & JOB_FLAG_WAITS) != 0; /* Blocked by dependencies. */
     if (job_is_claimable(job) || job_is_finished(job) || waits) {
         return job_side_at(&fsm->jobs, slot)->timer_place == 0 ? NULL
                                                                : "a job has a timer without need";
@@ -119,12 +120,12 @@ static const char *check_jobs(const struct fsm *fsm, struct recount *sum)
     return NULL;
 }
 
-/* What each job of a list must be. */
+/* The properties that every job in a list must have. */
 struct list_kind {
     uint32_t queue;
     uint8_t state;
     bool claimable;
-    uint16_t priority; /* if claimable */
+    uint16_t priority; /* Only for claimable jobs. */
 };
 
 static const char *check_list(const struct fsm *fsm, const struct slot_list *list,
@@ -284,7 +285,7 @@ static const char *check_session(const struct fsm *fsm, uint32_t slot, struct re
     return NULL;
 }
 
-/* The list of discarded jobs has all of them, in the order of their stamps. */
+/* Checks that the dead-letter list contains all discarded jobs, sorted by order stamp. */
 static const char *check_dead(const struct fsm *fsm)
 {
     struct slot_links links = job_session_links(&fsm->jobs);

@@ -45,7 +45,7 @@ static const char *check_batch(const struct fsm *fsm, uint32_t slot, uint64_t pe
     return timer_heap_contains(&fsm->ended, &timer) ? NULL : "an ended batch is not in its heap";
 }
 
-/* The list of its members has those alone, and @listed grows by their number. */
+/* Checks that the batch lists only its own members, and adds their number to *@listed. */
 static const char *check_list(const struct fsm *fsm, uint32_t slot, uint32_t *listed)
 {
     const struct batch_side *side = batch_side_at(&fsm->batches, slot);
@@ -65,7 +65,7 @@ static const char *check_list(const struct fsm *fsm, uint32_t slot, uint32_t *li
     return count == side->job_count ? NULL : "a batch lists another number of jobs";
 }
 
-/* Counts for each running batch the jobs and batches that it waits for. */
+/* Counts the pending jobs and nested batches of each unfinished batch. */
 static const char *count_pending(const struct fsm *fsm, uint64_t *pending, uint32_t *members)
 {
     for (uint32_t slot = 0; slot < fsm->jobs.records.slot_count; slot++) {

@@ -1,6 +1,6 @@
 #include "raft_fsm/check/check_parts.h"
 
-/* Adds the jobs that the one at @slot waits for to @pairs. */
+/* Checks the pending dependencies of @job, and adds their number to *@pairs. */
 static const char *check_waiting(const struct fsm *fsm, const struct job *job, uint64_t *pairs)
 {
     struct job_after after;
@@ -15,7 +15,7 @@ static const char *check_waiting(const struct fsm *fsm, const struct job *job, u
     return NULL;
 }
 
-/* The edges of a list are those of its job, in the order in which those that wait were enqueued. */
+/* Checks that a list's edges belong to the group's upstream job and are in enqueue order. */
 static const char *check_list(const struct fsm *fsm, const struct chain_group *group, bool patient,
                               uint64_t *edges)
 {

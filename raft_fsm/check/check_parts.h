@@ -1,5 +1,5 @@
-/* check_parts.h - the parts of fsm_check(), a file each. Each says what is wrong, or NULL, and adds what its records count
- * for to the sums that it gets. */
+/* check_parts.h - The parts of fsm_check(). Each returns a description of the first problem, or
+ * NULL, and adds the hashes and sizes of its records to the given sums. */
 #ifndef KTH_RAFT_FSM_CHECK_CHECK_PARTS_H
 #define KTH_RAFT_FSM_CHECK_CHECK_PARTS_H
 
@@ -11,13 +11,13 @@ const char *check_tombstones(const struct fsm *fsm, uint64_t *hash_sum, uint64_t
 const char *check_users(const struct fsm *fsm, uint64_t *hash_sum, uint64_t *state_bytes);
 const char *check_events(const struct fsm *fsm, uint64_t *hash_sum);
 
-/* Recounts the events of each number of a queue, and looks at what is left of lapsed queues. */
+/* Recounts the events of each queue number, and checks the records of expired queues. */
 const char *check_lapsed(const struct fsm *fsm, uint64_t *hash_sum, uint64_t *state_bytes);
 
-/* Jobs that wait for others. */
+/* Checks the dependency graph. */
 const char *check_chains(const struct fsm *fsm);
 
-/* The flag of a job says whether its options name a batch. */
+/* Returns true if JOB_FLAG_MEMBER is set exactly when the job's options name a batch. */
 bool check_member_flag(const struct job *job);
 
 #endif

@@ -26,14 +26,15 @@ uint64_t event_ring_put(struct event_ring *ring, const struct event *event, uint
 {
     uint32_t slot = ring->last_slot + 1;
     if (event->seq != ring->last + 1 || ring->last == 0) {
-        slot = event_ring_slot(ring->length, event->seq); /* the first one, also of a restore */
+        /* The first event, or the first after a restore. */
+        slot = event_ring_slot(ring->length, event->seq);
     } else if (slot == ring->length) {
         slot = 0;
     }
     ring->last = event->seq;
     ring->last_slot = slot;
     uint64_t growth = event_hash(event);
-    while (slot >= ring->records.slot_count) { /* more than one only while it is restored */
+    while (slot >= ring->records.slot_count) { /* Loops more than once only during a restore. */
         (void)pages_take_slot(&ring->records);
     }
     struct event *record = pages_edit(&ring->records, slot);

@@ -2,7 +2,8 @@
 
 #include "raft_fsm/base/assert.h"
 
-#define ROOM_STEP 4u /* events by which the room grows; the size of a blob depends on counts only */
+/* The capacity grows by this many events, so a blob's size depends only on the event count. */
+#define ROOM_STEP 4u
 
 static uint32_t room_for(uint32_t count)
 {
@@ -25,7 +26,8 @@ uint32_t job_history_count(const struct job *job)
     return job->history_total < KTH_HISTORY_MAX ? job->history_total : KTH_HISTORY_MAX;
 }
 
-/* A blob of ours to change: with room for @room events, holding what the job has. */
+/* Returns the job's history in a writable blob with capacity for the given number of events. Copies
+ * the blob if it is too small or shared with a snapshot. */
 static struct job_history *own(struct job *job, struct cow *cow, uint32_t room)
 {
     struct blob *old = job->history;
@@ -91,7 +93,7 @@ void job_history_view(const struct job *job, struct kth_job *view)
     uint32_t count = job_history_count(job);
     uint32_t at = 0;
     if (job->history_total < KTH_HISTORY_MAX) {
-        /* Each move is an event, so the first one tells in which state the job began. */
+        /* Every transition is an event, so the first event shows the job's initial state. */
         uint8_t to = count > 0 ? job_history_at(job, 0)->from : job->state;
         view->history[at++] = (struct kth_job_history){
             .at_ms = job->inserted_ms,

@@ -1,7 +1,7 @@
-/* job_history.h - the last lifecycle events of a job, kept small.
+/* job_history.h - A job's most recent lifecycle events.
  *
- * The enqueue itself is not stored: it is known from the record, so that a waiting job has no
- * history at all. It counts as the first event, and is the first to be dropped. */
+ * The enqueue event is derived from the job record instead of being stored, so a new job needs no
+ * history blob. The enqueue still counts as the first event, and is the first to be dropped. */
 #ifndef KTH_RAFT_FSM_JOB_JOB_HISTORY_H
 #define KTH_RAFT_FSM_JOB_JOB_HISTORY_H
 
@@ -11,11 +11,11 @@
 #include "raft_fsm/base/word_hash.h"
 #include "raft_fsm/job/job_record.h"
 
-#define JOB_EVENT_WORDS 3u /* see base/word_hash.h */
+#define JOB_EVENT_WORDS 3u /* See base/word_hash.h. */
 
 struct job_event {
     uint64_t at_ms;
-    uint64_t who; /* number of the session; 0: a producer, an operator or the clock */
+    uint64_t who; /* The session number, or 0 for a producer, an operator or a tick. */
     uint8_t event;
     uint8_t from;
     uint8_t to;
@@ -25,35 +25,35 @@ struct job_event {
 _Static_assert(OFFSET_AFTER(struct job_event, zero) == JOB_EVENT_WORDS * 8,
                "a new field goes to the end");
 
-struct job_history {          /* what job->history holds */
-    uint64_t sum;             /* of the hashes of the events: O(1) to keep */
-    struct job_event event[]; /* job_history_count() of them, oldest first; then free room */
+struct job_history {          /* The contents of job->history. */
+    uint64_t sum;             /* The sum of the events' hashes, updated in O(1). */
+    struct job_event event[]; /* job_history_count() events, oldest first, then spare capacity. */
 };
 
-/* Events that are stored. */
+/* Returns the number of stored events. */
 uint32_t job_history_count(const struct job *job);
 
-/* Appends @event; the oldest goes if there are KTH_HISTORY_MAX. */
+/* Appends @event. Drops the oldest event if the job already has KTH_HISTORY_MAX. */
 void job_history_add(struct job *job, struct cow *cow, const struct job_event *event);
 
-/* Event @index (below job_history_count()). */
+/* Returns the event at @index, which must be less than job_history_count(). */
 const struct job_event *job_history_at(const struct job *job, uint32_t index);
 
-/* Replaces what is stored by @count (1 to KTH_HISTORY_MAX) events; for a restore. */
+/* Replaces the history with @count events (1 to KTH_HISTORY_MAX). Used by a restore. */
 void job_history_set(struct job *job, struct cow *cow, const struct job_event *events,
                      uint32_t count);
 
-/* The stored sum. Requires: the job has a history. */
+/* Returns the stored sum of the events' hashes. The job must have a history. */
 static inline uint64_t job_history_hash(const struct job *job)
 {
     const struct job_history *history = blob_data(job->history);
     return history->sum;
 }
 
-/* True if the stored sum is that of the events. */
+/* Returns true if the blob's size and stored sum match the events. */
 bool job_history_is_valid(const struct job *job);
 
-/* Fills the history of @view: with the enqueue if it was not dropped. */
+/* Fills in the history of @view, including the enqueue event unless it was dropped. */
 void job_history_view(const struct job *job, struct kth_job *view);
 
 #endif

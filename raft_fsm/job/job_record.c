@@ -18,9 +18,10 @@ uint64_t job_payload_hash(struct slice payload)
     return XXH3_64bits(payload.data, payload.size);
 }
 
-/* A payload is {u8 size of the worker's name, name, args}. One with options or compressed args has a 0
- * in front, which no name's size is: {u8 0, u8 size of the name, u16 size of the options, u32 args_raw,
- * name, options, args}. */
+/* A payload has two encodings. The short form is {u8 task name size, task name, args}. A payload
+ * with options or compressed args uses the long form: {u8 0, u8 task name size, u16 options size,
+ * u32 args_raw, task name, options, args}. The leading 0 identifies the long form, because a task
+ * name is never empty. */
 static bool payload_is_long(const struct job_payload *payload)
 {
     return payload->options.size > 0 || payload->args_raw != 0;
@@ -76,7 +77,7 @@ bool job_payload_read(struct slice bytes, struct job_payload *payload_out)
         worker_size = at[1];
         options_size = get_u16(at + 2);
         args_raw = get_u32(at + 4);
-        if (options_size == 0 && args_raw == 0) return false; /* there is a shorter form */
+        if (options_size == 0 && args_raw == 0) return false; /* The short form is required. */
     }
     if (worker_size == 0 || worker_size + options_size > bytes.size - before) return false;
     size_t args_at = before + worker_size + options_size;
@@ -144,7 +145,7 @@ static bool lease_sound(const struct job *job)
            job->deadline_ms <= KTH_TIME_MS_MAX + KTH_LEASE_MS_MAX && job->end == JOB_END_NONE;
 }
 
-/* A job holds its unique key for as long as its option says, and without one it holds none. */
+/* Returns true if JOB_FLAG_KEY is consistent with the job's state and unique-key option. */
 static bool key_sound(const struct job *job)
 {
     struct job_unique unique;

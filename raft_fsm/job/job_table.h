@@ -1,6 +1,7 @@
-/* job_table.h - all jobs by slot and by id, tombstones included.
+/* job_table.h - The table of all jobs, including JOB_GONE records, indexed by slot and by id.
  *
- * What is derived (links, heap place) lies in `side`, one item for each slot. One thread. */
+ * Derived data, such as list links and heap positions, is in `side`, which has one item per slot.
+ * Not thread-safe. */
 #ifndef KTH_RAFT_FSM_JOB_JOB_TABLE_H
 #define KTH_RAFT_FSM_JOB_JOB_TABLE_H
 
@@ -10,31 +11,33 @@
 #include "raft_fsm/job/job_record.h"
 
 struct job_side {
-    struct slot_link in_state;   /* the list of its queue and state */
-    struct slot_link in_session; /* executing: its session's list; discarded: that of them all */
-    uint32_t session_slot;       /* executing: where its session lies */
-    uint32_t timer_place;        /* see timer_heap.h */
+    struct slot_link in_state; /* Link in the list for the job's queue and state. */
+    /* Link in the session's job list while executing, or in the dead-letter list while
+     * discarded. */
+    struct slot_link in_session;
+    uint32_t session_slot; /* The session's slot while executing. */
+    uint32_t timer_place;  /* See timer_heap.h. */
 };
 
 struct job_table {
     struct pages records;     /* struct job */
-    struct hash_index by_id;  /* lookup only */
-    struct hash_index by_key; /* those with JOB_FLAG_KEY, by their unique keys */
+    struct hash_index by_id;  /* For lookups only, never iterated. */
+    struct hash_index by_key; /* Jobs with JOB_FLAG_KEY, by unique key. */
     struct chunks side;       /* struct job_side */
 };
 
 void job_table_init(struct job_table *table, struct cow *cow);
 
-/* Frees the blobs as well. Requires: no snapshot is open. */
+/* Frees the table and the jobs' blobs. No snapshot may be open. */
 void job_table_release(struct job_table *table, struct cow *cow);
 
-/* The slot of the job with that id; SLOT_NONE: there is none. */
+/* Returns the slot of the job with @id, or SLOT_NONE. */
 uint32_t job_table_find(const struct job_table *table, const struct kth_id *id);
 
-/* A new zeroed record under @id, which must not be there yet. */
+/* Adds a zeroed record with @id, which must be new, and returns its slot. */
 uint32_t job_table_add(struct job_table *table, const struct kth_id *id);
 
-/* Forgets the job. Requires: its blobs are freed, it is in no list and no heap. */
+/* Removes the record. The caller must first free its blobs and remove it from lists and heaps. */
 void job_table_remove(struct job_table *table, uint32_t slot);
 
 static inline const struct job *job_at(const struct job_table *table, uint32_t slot)

@@ -11,7 +11,7 @@
 #define BASE_MS_DEFAULT 5000u
 #define CAP_MS_DEFAULT  86400000u
 
-/* @base * @factor, or @cap if that is less. @base and @cap are at most KTH_DELAY_MS_MAX. */
+/* Returns @base * @factor, limited to @cap. @base and @cap are at most KTH_DELAY_MS_MAX. */
 static uint64_t times(uint64_t base, uint64_t factor, uint64_t cap)
 {
     if (factor != 0 && base > cap / factor) return cap;

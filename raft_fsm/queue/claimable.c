@@ -5,7 +5,7 @@
 
 #include "raft_fsm/base/memory.h"
 
-#define CAPACITY_KEPT 64u /* buckets whose memory an empty queue keeps */
+#define CAPACITY_KEPT 64u /* An empty queue keeps its bucket array up to this capacity. */
 
 void claimable_release(struct claimable *claimable)
 {
@@ -13,7 +13,7 @@ void claimable_release(struct claimable *claimable)
     *claimable = (struct claimable){.bucket = NULL};
 }
 
-/* How many buckets have a lower priority than @priority. */
+/* Returns the number of buckets with a lower priority than @priority. */
 static uint32_t lower_bound(const struct claimable *claimable, uint16_t priority)
 {
     uint32_t low = 0;

@@ -1,8 +1,9 @@
-/* claimable.h - the jobs of one queue that can be claimed: one bucket for each priority in use.
+/* claimable.h - The claimable jobs of one queue, with one bucket for each priority in use.
  *
- * A bucket has two lists in the order in which the jobs became claimable: available ones, and
- * retryable ones whose time has come. Apart, so that a page of one state needs no search; a claim
- * takes whichever of the two first jobs has the lower order stamp. Derived; one thread. */
+ * A bucket has two FIFO lists: available jobs, and retryable jobs whose backoff has elapsed. The
+ * lists are separate so that a query can list one state without filtering. A claim compares the
+ * heads of both lists and takes the job with the lower order stamp. This is derived data. Not
+ * thread-safe. */
 #ifndef KTH_RAFT_FSM_QUEUE_CLAIMABLE_H
 #define KTH_RAFT_FSM_QUEUE_CLAIMABLE_H
 
@@ -11,31 +12,33 @@
 struct bucket {
     uint16_t priority;
     struct slot_list available;
-    struct slot_list due; /* retryable */
+    struct slot_list due; /* Retryable jobs that are claimable. */
 };
 
 struct claimable {
-    struct bucket *bucket; /* none is empty; by rising priority, so that the next to claim from is
-                            * the last one and goes away without moving others */
+    /* Non-empty buckets by ascending priority. Claims use the last bucket, which can be removed
+     * without moving the others. */
+    struct bucket *bucket;
     uint32_t count;
     uint32_t capacity;
 };
 
 void claimable_release(struct claimable *claimable);
 
-/* Appends @slot to a list of its priority. A new priority costs a move of those above it: at most
- * 65,535 buckets of 20 bytes. */
+/* Appends @slot to a list in the bucket for @priority. Adding a bucket moves all higher buckets,
+ * which is at most 65,535 buckets of 20 bytes. */
 void claimable_add(struct claimable *claimable, struct slot_links links, uint16_t priority,
                    bool due, uint32_t slot);
 
-/* Requires: it is there. */
+/* Removes @slot, which must be in the list. */
 void claimable_remove(struct claimable *claimable, struct slot_links links, uint16_t priority,
                       bool due, uint32_t slot);
 
-/* The bucket of the highest priority, or NULL. */
+/* Returns the bucket with the highest priority, or NULL. */
 const struct bucket *claimable_top(const struct claimable *claimable);
 
-/* The place of the bucket with the highest priority that is at most @priority; false: none. */
+/* Sets *@place_out to the index of the highest bucket whose priority is at most @priority. Returns
+ * false if there is none. */
 bool claimable_find(const struct claimable *claimable, uint16_t priority, uint32_t *place_out);
 
 #endif

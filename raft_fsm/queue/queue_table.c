@@ -37,7 +37,7 @@ struct slice queue_name(const struct queue_table *table, uint32_t slot)
     return name_of(table, slot);
 }
 
-/* Each job asks for its queue. */
+/* Inlined because every enqueue looks up its queue. */
 static inline uint32_t find(const struct queue_table *table, struct slice name)
 {
     struct hash_probe probe;
@@ -69,7 +69,7 @@ static void side_clear(struct queue_side *side)
     };
 }
 
-/* Takes @slot, which is free and reached, into use. */
+/* Initializes a queue in @slot, which must be free and already allocated. */
 static void fill(struct queue_table *table, uint32_t slot, struct slice name)
 {
     KTH_ASSERT(name.size > 0 && name.size <= KTH_QUEUE_NAME_MAX);
@@ -125,7 +125,7 @@ void queue_table_reach(struct queue_table *table, uint32_t slot_count)
     }
 }
 
-/* Takes the queue out of the order of names. */
+/* Removes the queue from the sorted name index. */
 static void leave(struct queue_table *table, uint32_t slot)
 {
     struct queue_side *side = queue_side_at(table, slot);

@@ -1,9 +1,11 @@
-/* queue_table.h - all queues: by slot, by name, in the order of names.
+/* queue_table.h - The table of all queues, indexed by slot and by name, and sorted by name.
  *
- * A queue exists from the first command that stores something in it until it is deleted, or lapses for
- * want of use (apply/idle.h). A new one gets the lowest free slot, which is its number: the same on each
- * node, after a restore too. Of a lapsed one name and number are left, as long as events with that number
- * are kept; who asks for the name again gets it back under that number. One thread. */
+ * The first command that stores a job or a setting creates the queue. The queue exists until it is
+ * deleted or expires because it is idle (see state/idle_queues.h). A new queue gets the lowest free
+ * slot. The slot is the queue's number, and is the same on every node, even after a restore.
+ *
+ * An expired queue keeps its name and number while events still refer to it. If the name is used
+ * again during that time, the queue gets the same number. Not thread-safe. */
 #ifndef KTH_RAFT_FSM_QUEUE_QUEUE_TABLE_H
 #define KTH_RAFT_FSM_QUEUE_QUEUE_TABLE_H
 
@@ -22,96 +24,98 @@
 #include "raft_fsm/queue/claimable.h"
 #include "raft_fsm/queue/rate.h"
 
-#define QUEUE_WORDS 30u /* see base/word_hash.h */
+#define QUEUE_WORDS 30u /* See base/word_hash.h. */
 
 struct queue {
-    uint8_t name_size; /* 0: the slot is not in use */
+    uint8_t name_size; /* 0 for an unused slot. */
     uint8_t zero[7];
     struct kth_queue_settings settings;
     struct rate rate;
-    uint64_t served;                  /* how far weighted claims have served it: see weights.h */
-    uint8_t name[KTH_QUEUE_NAME_MAX]; /* zeroed behind its end */
+    uint64_t served;                  /* Virtual time for weighted claims. See weights.h. */
+    uint8_t name[KTH_QUEUE_NAME_MAX]; /* Zero-padded. */
 
     /* Since feature level 2. */
-    uint64_t lapse_ms; /* wall clock: when it may lapse if nobody uses it; 0: not known yet */
-    uint64_t lapsed;   /* 1: only name and number are left, and all else is zero */
+    uint64_t lapse_ms; /* Wall time at which the queue may expire if idle, or 0 if unknown. */
+    uint64_t lapsed;   /* 1 if the queue has expired. All fields except the name are then zero. */
 
     /* Since feature level 3. */
-    /* Who paused it, and why: an encoded pause_result, sealed. NULL: nobody said. */
+    /* Who paused the queue and why, as an encoded pause_result in a sealed blob. May be NULL. */
     struct blob *pause;
 };
 
 struct queue_side {
-    /* Lists of the states in which a job does not wait to be claimed; [RETRYABLE] has those whose
-     * time has not come. [0] and [AVAILABLE] are unused. */
+    /* One list per state for the jobs that are not claimable. [RETRYABLE] holds the jobs that are
+     * still in backoff. [0] and [AVAILABLE] are unused. */
     struct slot_list in_state[KTH_JOB_STATE_COUNT];
     struct claimable claimable;
     uint32_t counts[KTH_JOB_STATE_COUNT];
-    uint64_t retention_due; /* when its next finished job is to be removed; UINT64_MAX: never */
-    uint64_t spare_since;   /* when its oldest completed one ended; UINT64_MAX: it has none */
-    struct slot_link woken; /* the list of queues to wake, see fsm_take_woken() */
+    uint64_t retention_due; /* When the next finished job is removed, or UINT64_MAX. */
+    uint64_t spare_since;   /* When the oldest completed job finished, or UINT64_MAX. */
+    struct slot_link woken; /* Link in the list of queues to wake. See fsm_take_woken(). */
     bool is_woken;
-    uint32_t rate_place;  /* in the heap of queues that wait for their rate limit */
-    uint32_t keep_place;  /* in the heap of queues with finished jobs */
-    uint32_t spare_place; /* in that of queues with completed jobs */
-    uint32_t idle_place;  /* in that of queues without jobs and settings */
-    uint32_t free_place;  /* in that of free slots */
-    uint32_t events;      /* kept ones with its number, be they of a queue that had it before */
+    uint32_t rate_place;  /* Position in the heap of rate-limited queues. */
+    uint32_t keep_place;  /* Position in the heap of queues with finished jobs. */
+    uint32_t spare_place; /* Position in the heap of queues with completed jobs. */
+    uint32_t idle_place;  /* Position in the heap of idle queues. */
+    uint32_t free_place;  /* Position in the heap of free slots. */
+    /* Retained events with this queue number, including those of earlier queues in this slot. */
+    uint32_t events;
 };
 
 struct queue_table {
     struct pages records;      /* struct queue */
-    struct hash_index by_name; /* lookup only */
+    struct hash_index by_name; /* For lookups only, never iterated. */
     struct name_order names;
     struct chunks side;           /* struct queue_side */
-    struct timer_heap free_slots; /* the lowest first */
+    struct timer_heap free_slots; /* Lowest slot first. */
     uint32_t lapsed_count;
 };
 
-/* All numbers lie below: each lapsed queue has an event. */
+/* The upper bound on queue numbers. Each expired queue needs at least one retained event. */
 #define QUEUE_SLOTS_MAX (KTH_QUEUES_MAX + KTH_EVENTS_MAX)
 
 _Static_assert(sizeof(struct kth_queue_settings) == 80,
                "programs of users and the words of a queue have it in them: it stays as it is");
 _Static_assert(OFFSET_AFTER(struct queue, name) == QUEUE_WORDS * 8, "a new field goes to the end");
 
-/* What a queue counts for in the size of the state. */
+/* A queue's contribution to the state size. */
 #define QUEUE_COST 768u
 
 void queue_table_init(struct queue_table *table, struct cow *cow);
-/* Frees the blobs as well. Requires: no snapshot is open. */
+/* Frees the table and the queues' blobs. No snapshot may be open. */
 void queue_table_release(struct queue_table *table, struct cow *cow);
 
-/* The slot of the queue called @name; SLOT_NONE: there is none. */
+/* Returns the slot of the queue called @name, or SLOT_NONE. */
 uint32_t queue_table_find(const struct queue_table *table, struct slice name);
 
-/* The same, and it may have lapsed. */
+/* Like queue_table_find(), but also finds expired queues. */
 uint32_t queue_table_find_any(const struct queue_table *table, struct slice name);
 
-/* Requires: there is none of that name, lapsed or not, which has 1 to KTH_QUEUE_NAME_MAX bytes. */
+/* Adds a queue and returns its slot. @name must have 1 to KTH_QUEUE_NAME_MAX bytes and must not be
+ * in use, even by an expired queue. */
 uint32_t queue_table_add(struct queue_table *table, struct slice name);
 
-/* The same at @slot, for a restore. Requires: no slot at or above it was ever in use. */
+/* Adds a queue at @slot during a restore. @slot and all higher slots must never have been used. */
 void queue_table_add_at(struct queue_table *table, uint32_t slot, struct slice name);
 
-/* Takes note of the free slots below @slot_count, for a restore. */
+/* Extends the table to @slot_count slots during a restore, and marks the new slots as free. */
 void queue_table_reach(struct queue_table *table, uint32_t slot_count);
 
-/* The queue lapses, or a lapsed one is a new queue again. Requires: it has no jobs and no note of a pause, is in no heap and
- * not woken. */
+/* Mark a queue as expired, or turn an expired queue into a new one. The queue must have no jobs and
+ * no pause note, and must not be in a heap or in the wake list. */
 void queue_table_expire(struct queue_table *table, uint32_t slot);
 void queue_table_renew(struct queue_table *table, uint32_t slot);
 
-/* Requires the same. The queue may have lapsed. */
+/* Removes a queue, which may be expired. The preconditions of queue_table_expire() apply. */
 void queue_table_remove(struct queue_table *table, uint32_t slot);
 
-/* How many queues there are, lapsed ones left out. */
+/* Returns the number of queues, excluding expired ones. */
 static inline uint32_t queue_table_count(const struct queue_table *table)
 {
     return table->records.used - table->lapsed_count;
 }
 
-/* True if @slot is that of a queue, and of a lapsed one. */
+/* Return true if @slot holds a live queue or an expired queue, respectively. */
 bool queue_table_has(const struct queue_table *table, uint32_t slot);
 bool queue_table_has_expired(const struct queue_table *table, uint32_t slot);
 
@@ -141,11 +145,11 @@ static inline bool queue_side_has_jobs(const struct queue_side *side)
 
 struct slice queue_name(const struct queue_table *table, uint32_t slot);
 
-/* The place of the first queue whose name is after @after, for queue_table_next(). */
+/* Returns an iterator for queue_table_next() that starts at the first name after @after. */
 struct name_place queue_table_after(const struct queue_table *table, struct slice after);
 uint32_t queue_table_next(const struct queue_table *table, struct name_place *place);
 
-/* A hash of all that is true about the queue. */
+/* Returns a hash of the queue's replicated data. */
 uint64_t queue_hash(const struct queue *queue, uint32_t slot);
 
 #endif

@@ -1,8 +1,9 @@
-/* rate.h - how many claims a queue's rate limit allows now: a token bucket in whole numbers.
+/* rate.h - A queue's rate limit, implemented as an integer token bucket.
  *
- * The bucket holds count * period parts; each ms adds count of them, and a claim takes period. It
- * begins full, so that at most 2 * count claims fall into any one period, and count in the long run.
- * Time is the lease clock, which neither jumps nor stands still. Pure functions. */
+ * The bucket holds count * period units. Each millisecond adds count units, and claiming a job
+ * takes period units. The bucket starts full, so one period can contain up to 2 * count claims, but
+ * the long-term rate is count per period. Times are on the lease clock, which does not jump. All
+ * functions are pure. */
 #ifndef KTH_RAFT_FSM_QUEUE_RATE_H
 #define KTH_RAFT_FSM_QUEUE_RATE_H
 
@@ -12,27 +13,28 @@
 #include "raft_fsm/command/queue_settings.h"
 
 struct rate {
-    uint64_t level; /* parts in the bucket at at_ms; 0 without a limit */
+    uint64_t level; /* Units in the bucket at at_ms, or 0 if there is no limit. */
     uint64_t at_ms;
 };
 
-/* A full bucket; empty if @settings have no limit. */
+/* Initializes a full bucket, or a zeroed one if @settings has no rate limit. */
 void rate_init(struct rate *rate, const struct kth_queue_settings *settings, uint64_t now_ms);
 
-/* Claims that may be made at @now_ms; UINT32_MAX: there is no limit. */
+/* Returns how many jobs may be claimed at @now_ms, or UINT32_MAX if there is no limit. */
 uint32_t rate_left(const struct rate *rate, const struct kth_queue_settings *settings,
                    uint64_t now_ms);
 
-/* Takes one. Requires: rate_left() is not 0; there is a limit. */
+/* Consumes one claim. The queue must have a rate limit, and rate_left() must not be 0. */
 void rate_take(struct rate *rate, const struct kth_queue_settings *settings, uint64_t now_ms);
 
-/* Brings the bucket up to @now_ms. */
+/* Refills the bucket for the time up to @now_ms. */
 void rate_fill(struct rate *rate, const struct kth_queue_settings *settings, uint64_t now_ms);
 
-/* When there will be one to take; UINT64_MAX: there is one in the bucket as it stands, or no limit. */
+/* Returns when the next claim becomes possible. Returns UINT64_MAX if the stored level already
+ * allows a claim or if there is no limit. */
 uint64_t rate_due_ms(const struct rate *rate, const struct kth_queue_settings *settings);
 
-/* False: the bucket cannot be one of @settings. */
+/* Returns true if the bucket is consistent with @settings. */
 bool rate_is_valid(const struct rate *rate, const struct kth_queue_settings *settings);
 
 #endif

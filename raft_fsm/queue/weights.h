@@ -1,11 +1,12 @@
-/* weights.h - whose turn it is among queues of a weighted claim. Pure functions.
+/* weights.h - Stride scheduling between the queues of a weighted claim.
  *
- * Each queue carries a number `served` in its record: a job taken under weight w adds SCALE / w to it,
- * and the queue with the lowest one is next. Shares follow the weights, whoever claims, and however
- * short-lived the claiming sessions are. No two of the queues that compete stay further apart than
- * one job of the least weight is worth: a queue that was empty for long, or that others were served
- * before, has the next turns, but never takes over, and none starves. `served` wraps without harm,
- * for only differences count. */
+ * Each queue's record has a virtual time, `served`. Claiming a job at weight w adds WEIGHT_SCALE /
+ * w, and the queue with the lowest value is served next. The value belongs to the queue, so the
+ * weights are respected across all sessions, even short-lived ones.
+ *
+ * The gap between competing queues is capped at the cost of one job at the lowest weight. A queue
+ * that was empty for a long time is therefore served first, but cannot starve the others. `served`
+ * may wrap around, because only differences matter. The functions are pure. */
 #ifndef KTH_RAFT_FSM_QUEUE_WEIGHTS_H
 #define KTH_RAFT_FSM_QUEUE_WEIGHTS_H
 
@@ -13,13 +14,14 @@
 
 #define WEIGHT_SCALE 1000000u
 
-struct turn { /* of a queue that has a job to give; weight is not 0 */
+struct turn { /* A queue that has a claimable job and a nonzero weight. */
     uint16_t weight;
     uint64_t served;
 };
 
-/* Picks one of @turns, the first of those that are equal, and counts its job; draws in those that
- * are too far ahead. Returns its place. Requires: @count is not 0. */
+/* Picks the least-served queue, or the first such queue in a tie, and returns its index. Charges
+ * that queue for one job, and caps the values of queues that are too far ahead. @count must not be
+ * 0. */
 uint32_t weights_pick(struct turn *turns, uint32_t count);
 
 #endif

@@ -6,8 +6,7 @@
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/command.h"
 
-#define SCHEDULE_COST \
-    876u /* bytes that its record and its place in the calendar took in release 0.1.0 */
+#define SCHEDULE_COST 876u /* Bytes of the record and its timer in release 0.1.0. */
 
 void schedule_table_init(struct schedule_table *table, struct cow *cow)
 {

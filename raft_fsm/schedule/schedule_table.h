@@ -1,6 +1,6 @@
-/* schedule_table.h - all schedules: by slot, and in the order of their names.
+/* schedule_table.h - The table of all cron schedules, indexed by slot and sorted by name.
  *
- * A schedule's number is a log-ordered counter, and never given again. One thread. */
+ * Schedule numbers increase in log order and are never reused. Not thread-safe. */
 #ifndef KTH_RAFT_FSM_SCHEDULE_SCHEDULE_TABLE_H
 #define KTH_RAFT_FSM_SCHEDULE_SCHEDULE_TABLE_H
 
@@ -15,18 +15,20 @@
 #include "raft_fsm/base/word_hash.h"
 #include "raft_fsm/command/types/schedule_commands.h"
 
-#define SCHEDULE_WORDS 108u /* see base/word_hash.h */
+#define SCHEDULE_WORDS 108u /* See base/word_hash.h. */
 
 struct schedule {
-    uint64_t number;   /* 0: the slot is not in use */
-    uint64_t revision; /* new with each change of what it does; from the counter of numbers */
+    uint64_t number;   /* 0 for an unused slot. */
+    uint64_t revision; /* Changes on each edit. Uses the same counter as `number`. */
     uint64_t created_ms;
-    uint64_t changed_ms; /* what is due is due after this */
-    uint64_t due_ms;     /* 0: the leader has to plan it; SCHEDULE_NEVER */
-    uint64_t look_ms;    /* when the leader has to look: due_ms, or later if it was deferred */
-    uint64_t jobs;       /* made so far */
+    uint64_t changed_ms; /* Only occurrences after this time count. */
+    uint64_t due_ms;     /* The next occurrence, SCHEDULE_NEVER, or 0 if not planned yet. */
+    /* When the leader next evaluates the schedule: due_ms, or later if the occurrence was
+     * deferred. */
+    uint64_t look_ms;
+    uint64_t jobs; /* Number of jobs created so far. */
     uint64_t text_hash;
-    struct kth_id last_job; /* zero: none */
+    struct kth_id last_job; /* Zero if there is none. */
     uint16_t cron_size;
     uint16_t zone_size;
     uint8_t missed; /* enum schedule_missed */
@@ -35,10 +37,10 @@ struct schedule {
     uint8_t past_count;
     uint8_t name_size;
     uint8_t zero[7];
-    uint8_t name[KTH_QUEUE_NAME_MAX];                 /* zeroed behind its end */
-    struct schedule_past past[KTH_SCHEDULE_PAST_MAX]; /* oldest first; zeroed behind its end */
+    uint8_t name[KTH_QUEUE_NAME_MAX];                 /* Zero-padded. */
+    struct schedule_past past[KTH_SCHEDULE_PAST_MAX]; /* Oldest first, zero-padded. */
 
-    struct blob *text; /* cron, zone, job */
+    struct blob *text; /* The cron expression, the time zone and the job template. */
 };
 
 _Static_assert(sizeof(struct schedule_past) == 40, "the words of a schedule have it in them");
@@ -57,19 +59,19 @@ struct schedule_table {
 
 void schedule_table_init(struct schedule_table *table, struct cow *cow);
 
-/* Frees the blobs as well. Requires: no snapshot is open. */
+/* Frees the table and the schedules' blobs. No snapshot may be open. */
 void schedule_table_release(struct schedule_table *table, struct cow *cow);
 
-/* The slot of the schedule called @name; SLOT_NONE: there is none. */
+/* Returns the slot of the schedule called @name, or SLOT_NONE. */
 uint32_t schedule_table_find(const struct schedule_table *table, struct slice name);
 
-/* The place, in the order of names, of the first one after @after; for name_order_next(). */
+/* Returns an iterator for name_order_next() that starts at the first name after @after. */
 struct name_place schedule_table_after(const struct schedule_table *table, struct slice after);
 
-/* Adds @schedule, whose blob it takes over. Requires: no other has its name. */
+/* Adds @schedule, whose name must be new, takes ownership of its blob, and returns its slot. */
 uint32_t schedule_table_add(struct schedule_table *table, const struct schedule *schedule);
 
-/* Forgets it and frees its blob. Requires: it is in no heap. */
+/* Removes the schedule and frees its blob. The schedule must not be in a heap. */
 void schedule_table_remove(struct schedule_table *table, struct cow *cow, uint32_t slot);
 
 static inline const struct schedule *schedule_at(const struct schedule_table *table, uint32_t slot)
@@ -82,23 +84,25 @@ struct slice schedule_cron(const struct schedule *schedule);
 struct slice schedule_zone(const struct schedule *schedule);
 struct slice schedule_job(const struct schedule *schedule);
 
-/* Replaces cron, zone and job. */
+/* Replaces the cron expression, the time zone and the job template. */
 void schedule_set_text(struct schedule *schedule, struct cow *cow,
                        const struct command_schedule_set *set);
 
-/* Notes what became of an occurrence; the oldest note goes if there are KTH_SCHEDULE_PAST_MAX. */
+/* Records the outcome of an occurrence. Drops the oldest outcome if the schedule already has
+ * KTH_SCHEDULE_PAST_MAX. */
 void schedule_note(struct schedule *schedule, const struct schedule_past *past);
 
-/* A hash of all that is true about the schedule; of its text only the stored hash is looked at. */
+/* Returns a hash of the schedule's replicated data. Uses text_hash instead of rehashing the
+ * text. */
 uint64_t schedule_hash(const struct schedule *schedule);
 uint64_t schedule_text_hash(struct slice text);
 
-/* What it counts for in the size of the state. The second is for one that is not there yet, with so many
- * bytes of text. */
+/* Returns the schedule's contribution to the state size. schedule_cost_of() computes the same value
+ * for a new schedule with @text_size bytes of text. */
 uint64_t schedule_cost(const struct schedule *schedule);
 uint64_t schedule_cost_of(size_t text_size);
 
-/* What is wrong with the fields by themselves, as fixed text; NULL: nothing. */
+/* Validates the record on its own. Returns a static description of the first problem, or NULL. */
 const char *schedule_invalid_reason(const struct schedule *schedule);
 
 #endif

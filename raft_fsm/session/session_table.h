@@ -1,7 +1,7 @@
-/* session_table.h - worker processes that may hold jobs: by slot, by id, in the order of numbers.
+/* session_table.h - The table of worker sessions, indexed by slot and by id, and ordered by number.
  *
- * A session's number is a log-ordered counter: what histories and lists name it by, for an id may be
- * opened again after its session ended. One thread. */
+ * Session numbers increase in log order. Job histories and lists refer to a session by number,
+ * because an id can be reused after its session has ended. Not thread-safe. */
 #ifndef KTH_RAFT_FSM_SESSION_SESSION_TABLE_H
 #define KTH_RAFT_FSM_SESSION_SESSION_TABLE_H
 
@@ -15,25 +15,25 @@
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/base/word_hash.h"
 
-#define SESSION_WORDS 25u /* see base/word_hash.h */
+#define SESSION_WORDS 25u /* See base/word_hash.h. */
 
 struct session {
     struct kth_id id;
-    uint64_t number; /* 0: the slot is not in use */
+    uint64_t number; /* 0 for an unused slot. */
     uint64_t opened_ms;
-    uint64_t deadline_ms; /* on the lease clock: it ends here without a sign of life */
-    uint64_t claim_last;  /* highest claim number that gave jobs; 0: none */
-    uint64_t claim_bits;  /* bit i: claim_last - i gave jobs */
+    uint64_t deadline_ms; /* Lease-clock time at which the session expires unless renewed. */
+    uint64_t claim_last;  /* The highest claim number that received jobs, or 0. */
+    uint64_t claim_bits;  /* Bit i is set if claim number claim_last - i received jobs. */
     uint32_t pid;
     uint32_t ttl_ms;
     uint8_t name_size;
     uint8_t host_size;
     uint8_t zero[6];
-    uint8_t name[KTH_SESSION_NAME_MAX]; /* zeroed behind its end */
+    uint8_t name[KTH_SESSION_NAME_MAX]; /* Zero-padded. */
     uint8_t host[KTH_SESSION_NAME_MAX];
-    /* From feature level 2 on. */
-    uint8_t renewed; /* 1: while it holds jobs, its time begins anew when it is over */
-    uint8_t wish;    /* enum session_wish */
+    /* Since feature level 2. */
+    uint8_t renewed; /* 1 if the session renews automatically while it holds jobs. */
+    uint8_t wish;    /* The operator's control request (enum session_wish). */
     uint8_t later[6];
 };
 
@@ -41,7 +41,7 @@ _Static_assert(OFFSET_AFTER(struct session, host) == SESSION_WORDS * 8,
                "a new field goes to the end");
 
 struct session_side {
-    struct slot_list jobs; /* that it holds, by token */
+    struct slot_list jobs; /* The jobs that the session holds, ordered by lease token. */
     uint32_t job_count;
     uint32_t timer_place;
     struct slot_link by_number;
@@ -49,24 +49,24 @@ struct session_side {
 
 struct session_table {
     struct pages records;    /* struct session */
-    struct hash_index by_id; /* lookup only */
+    struct hash_index by_id; /* For lookups only, never iterated. */
     struct slot_list by_number;
     struct chunks side; /* struct session_side */
 };
 
-/* What a session counts for in the size of the state. */
+/* A session's contribution to the state size. */
 #define SESSION_COST 384u
 
 void session_table_init(struct session_table *table, struct cow *cow);
 void session_table_release(struct session_table *table);
 
-/* The slot of the session with that id; SLOT_NONE: there is none. */
+/* Returns the slot of the session with @id, or SLOT_NONE. */
 uint32_t session_table_find(const struct session_table *table, const struct kth_id *id);
 
-/* Adds @session, whose number is above all others. Requires: its id is not there. */
+/* Adds @session and returns its slot. Its id must be new, and its number must be the highest. */
 uint32_t session_table_add(struct session_table *table, const struct session *session);
 
-/* Requires: it holds no job and is in no heap. */
+/* Removes the session, which must hold no jobs and must not be in a heap. */
 void session_table_remove(struct session_table *table, uint32_t slot);
 
 static inline const struct session *session_at(const struct session_table *table, uint32_t slot)
@@ -84,19 +84,19 @@ static inline struct slot_links session_number_links(const struct session_table 
     return (struct slot_links){&table->side, offsetof(struct session_side, by_number)};
 }
 
-/* A hash of all that is true about the session. */
+/* Returns a hash of the session's replicated data. */
 uint64_t session_hash(const struct session *session);
 
-/* What is known of a claim number. */
+/* The status of a claim number within a session. */
 enum claim_seen {
-    CLAIM_NEW,     /* it gave no jobs yet */
-    CLAIM_GIVEN,   /* it gave jobs */
-    CLAIM_TOO_OLD, /* KTH_CLAIM_WINDOW or more below the highest that gave jobs */
+    CLAIM_NEW,     /* The number has not received jobs. */
+    CLAIM_GIVEN,   /* The number has already received jobs. */
+    CLAIM_TOO_OLD, /* At least KTH_CLAIM_WINDOW below the highest number that received jobs. */
 };
 
 enum claim_seen session_claim_seen(const struct session *session, uint64_t claim_no);
 
-/* Notes that @claim_no, which is CLAIM_NEW, gave jobs. */
+/* Records that @claim_no, which must be CLAIM_NEW, received jobs. */
 void session_claim_mark(struct session *session, uint64_t claim_no);
 
 #endif

@@ -11,8 +11,9 @@
 enum { AT_VERSION = 4, AT_KIND = 5, AT_ZERO = 6, AT_NUMBER = 8, AT_RAW = 12, AT_STORED = 16 };
 #define AT_CHECK 20u
 
-/* Packing is most of what a snapshot costs the processor. LZ4 passes sooner over what it finds no match for: a fifth
- * fewer instructions for jobs with JSON, whose file grows by a sixteenth. 1 is its default. */
+/* Compression accounts for most of a snapshot's CPU time. Compared with LZ4's default of 1, this
+ * acceleration uses a fifth fewer instructions on jobs with JSON args, and makes the file a
+ * sixteenth larger. */
 #define ACCELERATION 4
 
 static uint64_t chunk_check(const uint8_t *header, const uint8_t *stored, size_t size)
@@ -20,7 +21,7 @@ static uint64_t chunk_check(const uint8_t *header, const uint8_t *stored, size_t
     return XXH3_64bits_withSeed(stored, size, XXH3_64bits(header, AT_CHECK));
 }
 
-/* --- writing --- */
+/* --- Writing --- */
 
 enum kth_status chunk_writer_init(struct chunk_writer *writer, fsm_snapshot_sink sink,
                                   void *context)
@@ -89,7 +90,7 @@ enum kth_status chunk_write_end(struct chunk_writer *writer)
     return writer->status;
 }
 
-/* --- reading --- */
+/* --- Reading --- */
 
 void chunk_reader_init(struct chunk_reader *reader)
 {
@@ -104,7 +105,7 @@ void chunk_reader_release(struct chunk_reader *reader)
     buffer_release(&reader->stream);
 }
 
-/* What a chunk's header says, checked against the limits: how many bytes follow it. */
+/* Validates a chunk header, and sets *@stored_out to the number of bytes that follow it. */
 static enum kth_status header_check(const struct chunk_reader *reader, const uint8_t *header,
                                     size_t *stored_out)
 {
@@ -122,7 +123,7 @@ static enum kth_status header_check(const struct chunk_reader *reader, const uin
     return KTH_OK;
 }
 
-/* Appends a whole chunk's bytes to the stream. */
+/* Verifies and decompresses a complete chunk, and appends its bytes to the stream. */
 static enum kth_status chunk_open(struct chunk_reader *reader, const uint8_t *header, size_t stored)
 {
     const uint8_t *body = header + CHUNK_HEADER_BYTES;
@@ -134,7 +135,7 @@ static enum kth_status chunk_open(struct chunk_reader *reader, const uint8_t *he
         return KTH_OK;
     }
     uint8_t *to = buffer_grow(&reader->stream, raw);
-    if (to == NULL) return KTH_ERR_FORMAT; /* a record that never ends */
+    if (to == NULL) return KTH_ERR_FORMAT; /* An oversized record. */
     if (stored == raw) {
         memcpy(to, body, raw);
         return KTH_OK;
@@ -157,7 +158,8 @@ static enum kth_status stream_take(struct chunk_reader *reader, chunk_take take,
     return status;
 }
 
-/* Moves bytes from @piece until `in` has @size of them; true if it has. */
+/* Moves bytes from @piece to reader->in, up to a total of @size. Returns true once @size is
+ * reached. */
 static bool gather(struct chunk_reader *reader, struct slice *piece, size_t size)
 {
     size_t part = size - reader->in.size;
@@ -171,7 +173,7 @@ enum kth_status chunk_read(struct chunk_reader *reader, struct slice piece, chun
                            void *context)
 {
     while (piece.size > 0) {
-        if (reader->ended) return KTH_ERR_FORMAT; /* bytes behind the end */
+        if (reader->ended) return KTH_ERR_FORMAT; /* Data after the end chunk. */
         size_t stored = 0;
         if (reader->in.size < CHUNK_HEADER_BYTES && !gather(reader, &piece, CHUNK_HEADER_BYTES)) {
             return KTH_OK;

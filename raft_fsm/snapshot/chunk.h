@@ -1,6 +1,6 @@
-/* chunk.h - cuts a stream of bytes into compressed, checksummed chunks, and puts it together again.
+/* chunk.h - Splits a byte stream into compressed, checksummed chunks, and reassembles it.
  *
- * No shared state: a writer or reader belongs to whoever made it. */
+ * There is no shared state, so each writer or reader can be used on any one thread. */
 #ifndef KTH_RAFT_FSM_SNAPSHOT_CHUNK_H
 #define KTH_RAFT_FSM_SNAPSHOT_CHUNK_H
 
@@ -10,27 +10,27 @@
 struct chunk_writer {
     fsm_snapshot_sink sink;
     void *context;
-    uint8_t *raw; /* gathers CHUNK_RAW_MAX bytes */
+    uint8_t *raw; /* Buffers up to CHUNK_RAW_MAX bytes. */
     size_t raw_size;
-    uint8_t *stored; /* one chunk, header included */
+    uint8_t *stored; /* One encoded chunk, including its header. */
     uint32_t number;
-    enum kth_status status; /* the first one from the sink that was not KTH_OK */
+    enum kth_status status; /* The first error from the sink, or KTH_OK. */
 };
 
-/* KTH_ERR_NOMEM: nothing to release then. */
+/* Initializes @writer. Returns KTH_ERR_NOMEM on failure, and then nothing needs to be released. */
 enum kth_status chunk_writer_init(struct chunk_writer *writer, fsm_snapshot_sink sink,
                                   void *context);
 void chunk_writer_release(struct chunk_writer *writer);
 
-/* Does nothing once the status is not KTH_OK. */
+/* Appends bytes to the stream. Does nothing after the sink has returned an error. */
 void chunk_write(struct chunk_writer *writer, const void *data, size_t size);
 
-/* Writes what is left and the end mark; returns the status. */
+/* Flushes the buffered bytes, writes the end chunk, and returns the writer's status. */
 enum kth_status chunk_write_end(struct chunk_writer *writer);
 
 struct chunk_reader {
-    struct buffer in;     /* the beginning of a chunk that is not there as a whole */
-    struct buffer stream; /* what was put together and not yet taken */
+    struct buffer in;     /* An incomplete chunk. */
+    struct buffer stream; /* Decoded bytes that have not been consumed yet. */
     uint32_t number;
     bool ended;
 };
@@ -38,9 +38,11 @@ struct chunk_reader {
 void chunk_reader_init(struct chunk_reader *reader);
 void chunk_reader_release(struct chunk_reader *reader);
 
-/* Takes @piece, however it is cut, and calls @take with the stream that is there; it returns in
- * *@taken_out how much of it it used. KTH_ERR_FORMAT, KTH_ERR_VERSION, KTH_ERR_CORRUPT, or what
- * @take returned; the reader is of no use then. */
+/* Reads @piece, which need not end at a chunk boundary. After each complete chunk, calls @take with
+ * the unconsumed stream. @take sets *@taken_out to the number of bytes that it consumed.
+ *
+ * Returns KTH_OK, KTH_ERR_FORMAT, KTH_ERR_VERSION, KTH_ERR_CORRUPT, or an error from @take. The
+ * reader is unusable after an error. */
 typedef enum kth_status (*chunk_take)(void *context, struct slice stream, size_t *taken_out);
 enum kth_status chunk_read(struct chunk_reader *reader, struct slice piece, chunk_take take,
                            void *context);

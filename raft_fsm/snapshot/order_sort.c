@@ -3,7 +3,7 @@
 #define DIGIT_BITS 11u
 #define DIGITS     (1u << DIGIT_BITS)
 
-/* One pass by the digit at @shift, from @from to @to. */
+/* Runs one counting-sort pass on the digit at @shift, from @from into @to. */
 static void pass(const struct ordered *from, struct ordered *to, uint32_t count, uint32_t shift)
 {
     uint32_t place[DIGITS] = {0};
@@ -23,7 +23,7 @@ static void pass(const struct ordered *from, struct ordered *to, uint32_t count,
 
 struct ordered *order_sort(struct ordered *items, struct ordered *spare, uint32_t count)
 {
-    uint64_t used = 0; /* bits in which some key has a one */
+    uint64_t used = 0; /* The bitwise OR of all keys. */
     for (uint32_t i = 0; i < count; i++) {
         used |= items[i].key;
     }

@@ -1,5 +1,5 @@
-/* order_sort.h - sorts slots by a 64-bit key: a radix sort, which is stable, takes no comparison
- * function and the same steps on each machine. */
+/* order_sort.h - A stable radix sort of slots by a 64-bit key. Unlike qsort(), it behaves the same
+ * on every platform. */
 #ifndef KTH_RAFT_FSM_SNAPSHOT_ORDER_SORT_H
 #define KTH_RAFT_FSM_SNAPSHOT_ORDER_SORT_H
 
@@ -10,8 +10,8 @@ struct ordered {
     uint32_t slot;
 };
 
-/* Sorts @items by rising key; @spare is room for as many. Returns where the result is: one of the
- * two. */
+/* Sorts @items by ascending key, using @spare as scratch space for @count items. Returns the array
+ * that holds the result, either @items or @spare. */
 struct ordered *order_sort(struct ordered *items, struct ordered *spare, uint32_t count);
 
 #endif

@@ -5,7 +5,7 @@
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/job_options.h"
 
-/* True if some state can have these bounds. */
+/* Returns true if all limits in @bounds are within their valid ranges. */
 static bool bounds_sound(const struct fsm_options *bounds)
 {
     struct fsm_options bounded = *bounds;
@@ -46,7 +46,7 @@ enum kth_status head_decode(struct slice fields, uint64_t level_max, struct head
     return KTH_OK;
 }
 
-/* Of a lapsed queue nothing is left but its name. */
+/* Returns true unless an expired queue has data other than its name. */
 static bool lapse_sound(const struct queue *queue)
 {
     if (queue->lapsed == 0) return true;
@@ -90,7 +90,8 @@ static bool session_sound(const struct session *session)
     }
     if (session->deadline_ms > KTH_TIME_MS_MAX + KTH_SESSION_TTL_MS_MAX) return false;
     if (session->opened_ms > KTH_TIME_MS_MAX) return false;
-    /* The highest claim number gave jobs, and no bit stands for a number below 1. */
+    /* The bit for the highest claim number must be set, and no bit may refer to a number below
+     * 1. */
     if ((session->claim_bits & 1) != (session->claim_last != 0)) return false;
     if (session->claim_last < KTH_CLAIM_WINDOW && session->claim_bits >> session->claim_last != 0) {
         return false;
@@ -119,7 +120,7 @@ enum kth_status session_decode(struct slice fields, struct session *session_out)
     return KTH_OK;
 }
 
-/* --- jobs --- */
+/* --- Jobs --- */
 
 struct job_blobs {
     struct slice payload;
@@ -149,7 +150,7 @@ static bool payload_sound(const struct job *job, struct slice payload)
     return text_is_printable_utf8(parts.worker);
 }
 
-/* Event @index of @history; later fields are zero. */
+/* Decodes event @index of @history. Fields that are not in the snapshot format are zero. */
 static struct job_event event_at(struct slice history, uint32_t index)
 {
     struct job_event event = {.at_ms = 0};
@@ -237,7 +238,7 @@ enum kth_status job_decode(struct slice fields, struct cow *cow, struct job *job
     return KTH_OK;
 }
 
-/* --- schedules --- */
+/* --- Schedules --- */
 
 static bool schedule_text_sound(const struct schedule *schedule, struct slice text)
 {
@@ -279,7 +280,7 @@ enum kth_status schedule_decode(struct slice fields, struct cow *cow, struct sch
     return KTH_OK;
 }
 
-/* --- batches --- */
+/* --- Batches --- */
 
 enum kth_status batch_decode_record(struct slice fields, uint64_t level, struct cow *cow,
                                     struct batch *batch_out)

@@ -1,7 +1,7 @@
-/* record_decode.h - one record of a snapshot back into what it was; trusts no byte.
+/* record_decode.h - Decodes and validates individual snapshot records, which are untrusted input.
  *
- * KTH_ERR_FORMAT: the bytes do not have the shape of the record. KTH_ERR_CORRUPT: they have, but say
- * what cannot be. On an error nothing is allocated. */
+ * The functions return KTH_ERR_FORMAT if a record is malformed, and KTH_ERR_CORRUPT if it is well
+ * formed but has impossible values. They allocate nothing on error. */
 #ifndef KTH_RAFT_FSM_SNAPSHOT_RECORD_DECODE_H
 #define KTH_RAFT_FSM_SNAPSHOT_RECORD_DECODE_H
 
@@ -14,25 +14,27 @@ struct head {
     struct snapshot_sums sums;
 };
 
-/* KTH_ERR_VERSION: the state has a feature level above @level_max, and nothing else of it is judged. */
+/* Decodes the head record. Returns KTH_ERR_VERSION, before checking any other value, if the feature
+ * level is above @level_max. */
 enum kth_status head_decode(struct slice fields, uint64_t level_max, struct head *head_out);
 
-/* @level is that of the head. @queue_out has all but the name, which is a slice of @fields. */
+/* Decodes a queue. @level is the feature level from the head record. The name is not copied into
+ * @queue_out. Instead, *@name_out points into @fields. */
 enum kth_status queue_decode(struct slice fields, uint64_t level, struct queue *queue_out,
                              uint32_t *slot_out, struct slice *name_out);
 
 enum kth_status session_decode(struct slice fields, struct session *session_out);
 
-/* The schedule's text is made in @cow; the caller owns it. */
+/* Decodes a schedule. Allocates its text in @cow, and the caller owns the blob. */
 enum kth_status schedule_decode(struct slice fields, struct cow *cow,
                                 struct schedule *schedule_out);
 
-/* The batch's text is made in @cow; the caller owns it. */
+/* Decodes a batch. Allocates its text in @cow, and the caller owns the blob. */
 enum kth_status batch_decode_record(struct slice fields, uint64_t level, struct cow *cow,
                                     struct batch *batch_out);
 
-/* The job's blobs are made in @cow; the caller owns them. References to queue and session are not
- * looked at. */
+/* Decodes a job. Allocates its blobs in @cow, and the caller owns them. Does not check the
+ * references to the queue and the session. */
 enum kth_status job_decode(struct slice fields, struct cow *cow, struct job *job_out);
 
 #endif

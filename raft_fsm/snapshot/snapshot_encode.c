@@ -1,7 +1,7 @@
-/* snapshot_encode.c - freezes the state in O(pages), and writes the frozen state out.
+/* snapshot_encode.c - Freezes the state in O(pages) and encodes the frozen state.
  *
- * The frozen tables and the blobs that their records point to do not change until the snapshot ends
- * (see base/cow.h); nothing else of the state is read by fsm_snapshot_write(). */
+ * The frozen tables and their blobs do not change until the snapshot is closed (see cow.h).
+ * fsm_snapshot_write() reads no other part of the state. */
 #include <stdlib.h>
 
 #include "raft_fsm/command/types/session_commands.h"
@@ -10,7 +10,7 @@
 #include "raft_fsm/snapshot/user_record.h"
 #include "raft_fsm/state/state.h"
 
-#define TIDY_PIECES 2048u /* a fraction of a millisecond */
+#define TIDY_PIECES 2048u /* Freeing this many takes a fraction of a millisecond. */
 
 struct fsm_snapshot {
     struct fsm_core core;
@@ -39,7 +39,7 @@ struct fsm_snapshot *fsm_snapshot_begin(struct fsm *fsm)
         !pages_freeze(&fsm->events.records, &snapshot->events) ||
         !pages_freeze(&fsm->users.records, &snapshot->users) ||
         !record_queue_freeze(&fsm->tombstones.records, &snapshot->tombstones)) {
-        free(snapshot->queues.page); /* the tables only: the pages are still the state's alone */
+        free(snapshot->queues.page); /* Free only the page tables. The state owns the pages. */
         free(snapshot->sessions.page);
         free(snapshot->jobs.page);
         free(snapshot->schedules.page);
@@ -93,7 +93,7 @@ uint64_t fsm_snapshot_digest(const struct fsm_snapshot *snapshot)
     return snapshot->sums.digest;
 }
 
-/* --- records --- */
+/* --- Records --- */
 
 static uint8_t *next_u8(uint8_t *at, uint8_t v)
 {
@@ -119,12 +119,13 @@ static uint8_t *next_u64(uint8_t *at, uint64_t v)
     return at + 8;
 }
 
-/* Writes the frame of a record with @fixed and then @tail_size bytes that the caller writes. */
+/* Writes a record's frame and the @size bytes at @fixed. The caller must then write another
+ * @tail_size bytes. */
 static void put_record(struct chunk_writer *writer, uint8_t type, const uint8_t *fixed, size_t size,
                        size_t tail_size)
 {
     uint8_t frame[RECORD_FRAME_BYTES];
-    KTH_ASSERT(1 + size + tail_size <= RECORD_BYTES_MAX); /* nobody could read it */
+    KTH_ASSERT(1 + size + tail_size <= RECORD_BYTES_MAX); /* A restore would reject the record. */
     put_u32(frame, (uint32_t)(1 + size + tail_size));
     frame[4] = type;
     chunk_write(writer, frame, sizeof(frame));
@@ -283,7 +284,7 @@ static void put_batch(struct chunk_writer *writer, uint64_t level, const struct 
     chunk_write(writer, later, later_size);
 }
 
-/* From the oldest to the newest, wherever in the ring they lie. */
+/* Writes the events from oldest to newest. */
 static void put_events(struct chunk_writer *writer, const struct fsm_snapshot *snapshot)
 {
     uint32_t length = snapshot->options.events_max;
@@ -303,7 +304,7 @@ static void put_events(struct chunk_writer *writer, const struct fsm_snapshot *s
     }
 }
 
-/* In the order of their removal. */
+/* Writes the tombstones in order of removal. */
 static void put_tombstones(struct chunk_writer *writer, const struct record_queue *tombstones)
 {
     uint32_t at = 0;

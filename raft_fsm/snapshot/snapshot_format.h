@@ -1,7 +1,8 @@
-/* snapshot_format.h - what a snapshot looks like: see README.md beside this file.
+/* snapshot_format.h - The snapshot format. README.md in this directory describes it in full.
  *
- * A stream of records, each {u32 bytes that follow, u8 type, fields}, cut into chunks without regard
- * to their borders. The lists of fields below are used by the encoder and the decoder alike. */
+ * A snapshot is a stream of records, each {u32 size of the rest, u8 type, fields}. The stream is
+ * split into chunks regardless of record boundaries. The encoder and the decoder share the field
+ * lists below. */
 #ifndef KTH_RAFT_FSM_SNAPSHOT_SNAPSHOT_FORMAT_H
 #define KTH_RAFT_FSM_SNAPSHOT_SNAPSHOT_FORMAT_H
 
@@ -15,13 +16,14 @@
 
 #define SNAPSHOT_VERSION 1u
 
-/* Chunk: {4 bytes magic, u8 version, u8 kind, u16 zero, u32 number, u32 raw bytes, u32 stored bytes,
- * u64 XXH3-64 of the stored bytes, seeded with that of the 20 bytes before it}. If both sizes are the
- * same the bytes are stored as they are, else as one LZ4 block. */
+/* A chunk header is {4-byte magic, u8 version, u8 kind, u16 zero, u32 number, u32 raw size, u32
+ * stored size, u64 checksum}. The checksum is the XXH3-64 of the stored bytes, seeded with the
+ * XXH3-64 of the first 20 header bytes. If the two sizes are equal, the data is uncompressed.
+ * Otherwise the data is one LZ4 block. */
 #define CHUNK_HEADER_BYTES 28u
 #define CHUNK_RAW_MAX      (248u * 1024)
 #define CHUNK_DATA         1u
-#define CHUNK_END          2u /* no bytes; its number says how many chunks came before */
+#define CHUNK_END          2u /* Has no data. Its number equals the number of data chunks. */
 
 _Static_assert(CHUNK_HEADER_BYTES + CHUNK_RAW_MAX + CHUNK_RAW_MAX / 255 + 16 <=
                    FSM_SNAPSHOT_PIECE_MAX,
@@ -29,44 +31,44 @@ _Static_assert(CHUNK_HEADER_BYTES + CHUNK_RAW_MAX + CHUNK_RAW_MAX / 255 + 16 <=
 
 static const uint8_t snapshot_magic[4] = {'K', 'S', 'N', 'P'};
 
-/* Types of records, in the order in which they come. */
-#define RECORD_HEAD    1u /* once */
-#define RECORD_QUEUE   2u /* by rising numbers */
+/* Record types. README.md gives their order in the stream. */
+#define RECORD_HEAD    1u /* Exactly one, first. */
+#define RECORD_QUEUE   2u /* In ascending order of queue numbers. */
 #define RECORD_SESSION 3u
 #define RECORD_JOB     4u
 
-/* Right behind a session of which more is true than at feature level 1: {u8 renewed, u8 wish}. */
+/* Follows a session record if either field is nonzero: {u8 renewed, u8 wish}. */
 #define RECORD_STEERED       44u
 #define RECORD_STEERED_BYTES 2u
 
-/* Right behind a queue that somebody paused: an encoded pause_result. */
+/* Follows the record of a queue that has a pause note: an encoded pause_result. */
 #define RECORD_PAUSE 45u
 
 #define RECORD_SCHEDULE 40u
-#define RECORD_EVENTS   41u /* up to EVENTS_PER_RECORD of them, in order */
+#define RECORD_EVENTS   41u /* Up to EVENTS_PER_RECORD events, oldest first. */
 
-#define RECORD_BATCH 50u /* between schedules and events */
+#define RECORD_BATCH 50u /* After the schedules and before the events. */
 
-/* Behind the events: up to TOMBSTONES_PER_RECORD in each, the first removed first. */
+/* Follows the events. Each record holds up to TOMBSTONES_PER_RECORD tombstones, oldest first. */
 #define RECORD_TOMBSTONES 42u
 
-/* Right behind the head, if the cluster has agreed on a bound for the size of the state: {u64 bytes}. */
+/* Follows the head record if the cluster has set a state size limit: {u64 bytes}. */
 #define RECORD_ROOM       43u
 #define RECORD_ROOM_BYTES 8u
 
-/* Behind all else: one for each user (user_record.h). */
+/* One record per user, at the end of the stream. See user_record.h. */
 #define RECORD_USER 60u
 
 #define EVENTS_PER_RECORD 256u
-#define EVENT_BYTES       (EVENT_WORDS * 8)     /* its words */
-#define JOB_EVENT_BYTES   (JOB_EVENT_WORDS * 8) /* likewise */
+#define EVENT_BYTES       (EVENT_WORDS * 8)
+#define JOB_EVENT_BYTES   (JOB_EVENT_WORDS * 8)
 
 #define TOMBSTONES_PER_RECORD 256u
 #define TOMBSTONE_BYTES       (TOMBSTONE_WORDS * 8)
 
-#define RECORD_FRAME_BYTES 5u /* u32 size (of type and fields), u8 type */
+#define RECORD_FRAME_BYTES 5u /* u32 size of the type and fields, then u8 type. */
 
-/* X(width, name). */
+/* Each field list calls X(width, name). */
 #define HEAD_CORE_FIELDS(X) \
     X(u64, index)           \
     X(u64, wall_ms)         \
@@ -101,12 +103,13 @@ static const uint8_t snapshot_magic[4] = {'K', 'S', 'N', 'P'};
     X(u64, state_bytes)    \
     X(u64, digest)
 
-/* A queue: u32 number, the fields of KTH_QUEUE_FIELDS, u64 level and u64 at_ms of its bucket, u64
- * served; from level 2 on u64 lapse_ms and u8 lapsed; then the name. */
+/* A queue record has a u32 number, the KTH_QUEUE_FIELDS, the token bucket's u64 level and u64
+ * at_ms, and u64 served. Since feature level 2, u64 lapse_ms and a u8 expired flag follow. The name
+ * comes last. */
 #define QUEUE_FIXED_BYTES (4u + KTH_QUEUE_FIELDS_BYTES + 24u)
 #define QUEUE_LATER_BYTES 9u
 
-/* After the id; then the two texts. */
+/* A session record has the id, these fields, the name and the host. */
 #define SESSION_FIELDS(X) \
     X(u64, number)        \
     X(u64, opened_ms)     \
@@ -118,8 +121,8 @@ static const uint8_t snapshot_magic[4] = {'K', 'S', 'N', 'P'};
     X(u8, name_size)      \
     X(u8, host_size)
 
-/* After the id; then the blobs, of which each is {u32 size, bytes}: payload, history, errors,
- * result. */
+/* A job record has the id, these fields, and four blobs of the form {u32 size, bytes}: payload,
+ * history, errors and result. */
 #define JOB_FIELDS(X)      \
     X(u64, seq)            \
     X(u64, order)          \
@@ -147,8 +150,9 @@ static const uint8_t snapshot_magic[4] = {'K', 'S', 'N', 'P'};
     X(u8, end)             \
     X(u8, error_count)
 
-/* Then the name, past_count entries of SCHEDULE_PAST_FIELDS with the job's id behind them, and the text
- * {u32 size, bytes}: cron, zone, job. */
+/* A schedule record has these fields, the last job's id, the name, and past_count outcomes. Each
+ * outcome is SCHEDULE_PAST_FIELDS and a job id. The text comes last: {u32 size, cron expression,
+ * time zone, job}. */
 #define SCHEDULE_FIELDS(X) \
     X(u64, number)         \
     X(u64, revision)       \
@@ -176,8 +180,9 @@ static const uint8_t snapshot_magic[4] = {'K', 'S', 'N', 'P'};
 #define SCHEDULE_FIXED_BYTES \
     (73u + 16u + KTH_QUEUE_NAME_MAX + KTH_SCHEDULE_PAST_MAX * SCHEDULE_PAST_BYTES)
 
-/* After the two ids; then failed_count entries {id, u8 state}, and the text {u32 size, bytes}:
- * description, completion job; from level 3 on u64 patient, u64 lost and u64 owned. */
+/* A batch record has the two ids, BATCH_FIELDS, failed_count entries of {id, u8 state}, and the
+ * text: {u32 size, description, callback job or owner}. Since level 3, u64 patient, u64 lost and
+ * u64 owned follow. */
 #define BATCH_LATER_BYTES 24u
 #define BATCH_FIELDS(X) \
     X(u64, number)      \
@@ -201,14 +206,14 @@ static const uint8_t snapshot_magic[4] = {'K', 'S', 'N', 'P'};
 
 #define JOB_FIXED_BYTES 152u
 
-/* The largest record: a job with everything at its limit. What is written never passes it, and what is read
- * is refused beyond. */
+/* The size of the largest record, a job with every field at its limit. The encoder never exceeds
+ * this size, and the decoder rejects larger records. */
 #define RECORD_BYTES_MAX                                                                    \
     (1u + JOB_FIXED_BYTES + 4u * 4u + JOB_PAYLOAD_MAX + KTH_HISTORY_MAX * JOB_EVENT_BYTES + \
      KTH_ERRORS_MAX * (JOB_ERROR_BYTES + KTH_REASON_MAX) + KTH_RESULT_MAX)
 
-struct snapshot_sums { /* of the head record */
-    uint32_t jobs;     /* tombstones included */
+struct snapshot_sums { /* Totals in the head record. */
+    uint32_t jobs;     /* Includes JOB_GONE records. */
     uint32_t queues;
     uint32_t sessions;
     uint32_t schedules;

@@ -1,5 +1,6 @@
-/* snapshot_restore.c - builds a state from a snapshot, aside, and hands it over only if all of it is
- * sound: chunk checksums, bounds, references, unique ids and stamps, counts, and the digest. */
+/* snapshot_restore.c - Builds a new state machine from a snapshot. The restore succeeds only if the
+ * checksums, limits, references, counts and digest are valid, and all ids and order stamps are
+ * unique. */
 #include <stdlib.h>
 
 #include "raft_fsm/base/memory.h"
@@ -21,12 +22,12 @@
 struct fsm_restore {
     struct fsm *fsm;
     struct chunk_reader reader;
-    enum kth_status status; /* the first failure; then nothing more is read */
+    enum kth_status status; /* The first error. No input is read after an error. */
     bool has_head;
     struct head head;
-    struct session *sessions; /* as they came; added in the order of numbers once all are there */
+    struct session *sessions; /* Buffered until all are read, then added in order of number. */
     uint32_t session_count;
-    uint64_t event_last; /* the newest that came; 0: none yet */
+    uint64_t event_last; /* The seq of the last event read, or 0. */
     bool sessions_added;
 };
 
@@ -52,16 +53,16 @@ void fsm_restore_abort(struct fsm_restore *restore)
     free(restore);
 }
 
-/* --- records --- */
+/* --- Records --- */
 
-/* Bounds decide what a replica refuses and removes. So they belong to the state like all that is in it,
- * whatever a state that this program begins would have. */
+/* Adopts the snapshot's limits instead of this release's defaults. The limits are replicated state,
+ * because they decide what a replica rejects and removes. */
 static void take_bounds(struct fsm *fsm, const struct fsm_options *bounds)
 {
 #define X(width, name) fsm->options.name = bounds->name;
     HEAD_OPTION_FIELDS(X)
 #undef X
-    event_ring_init(&fsm->events, &fsm->cow, bounds->events_max); /* nothing is in it yet */
+    event_ring_init(&fsm->events, &fsm->cow, bounds->events_max); /* The ring is still empty. */
 }
 
 static enum kth_status take_head(struct fsm_restore *restore, struct slice fields)
@@ -75,7 +76,8 @@ static enum kth_status take_head(struct fsm_restore *restore, struct slice field
     fsm->core = head->core;
     restore->sessions = calloc((size_t)head->sums.sessions + 1, sizeof(struct session));
     if (restore->sessions == NULL) return KTH_ERR_NOMEM;
-    /* The index grows by itself: a file that only says so takes no more than a full state of ours. */
+    /* The job count is untrusted, so preallocate for at most the local jobs_max. The index grows on
+     * demand beyond that. */
     uint32_t jobs_max = fsm->options.jobs_max;
     hash_index_reserve(&fsm->jobs.by_id, head->sums.jobs < jobs_max ? head->sums.jobs : jobs_max);
     take_bounds(fsm, &head->options);
@@ -110,7 +112,7 @@ static enum kth_status take_queue(struct fsm_restore *restore, struct slice fiel
     return KTH_OK;
 }
 
-/* Of the queue that came just before. */
+/* Restores the pause note of the preceding queue record. */
 static enum kth_status take_pause(struct fsm_restore *restore, struct slice fields)
 {
     struct fsm *fsm = restore->fsm;
@@ -136,7 +138,7 @@ static enum kth_status take_session(struct fsm_restore *restore, struct slice fi
     return status;
 }
 
-/* Of the session that came just before. */
+/* Restores the renewal flag and the control request of the preceding session record. */
 static enum kth_status take_steered(struct fsm_restore *restore, struct slice fields)
 {
     if (restore->sessions_added || restore->session_count == 0) return KTH_ERR_FORMAT;
@@ -151,7 +153,7 @@ static enum kth_status take_steered(struct fsm_restore *restore, struct slice fi
     return sound ? KTH_OK : KTH_ERR_CORRUPT;
 }
 
-/* Adds the sessions in the order of their numbers, so that slot n is the n-th of them. */
+/* Adds the sessions in order of number, so that their slots are sorted by number too. */
 static enum kth_status add_sessions(struct fsm_restore *restore)
 {
     struct fsm *fsm = restore->fsm;
@@ -179,7 +181,7 @@ static enum kth_status add_sessions(struct fsm_restore *restore)
     return status;
 }
 
-/* The slot of the session with that number, by bisection; SLOT_NONE: there is none. */
+/* Returns the slot of the session with @number, or SLOT_NONE. Uses binary search. */
 static uint32_t session_slot(const struct fsm *fsm, uint64_t number)
 {
     uint32_t low = 0;
@@ -196,7 +198,7 @@ static uint32_t session_slot(const struct fsm *fsm, uint64_t number)
     return session_at(&fsm->sessions, low)->number == number ? low : SLOT_NONE;
 }
 
-/* What a job says about the rest of the state is true. */
+/* Returns true if the job's references, counters and times are consistent with the state. */
 static bool job_fits(const struct fsm *fsm, const struct job *job)
 {
     if (job->state == JOB_GONE ? job->queue != 0 : !queue_table_has(&fsm->queues, job->queue)) {
@@ -286,7 +288,7 @@ static enum kth_status take_events(struct fsm_restore *restore, struct slice byt
             return KTH_ERR_CORRUPT;
         }
         restore->event_last = event.seq;
-        queue_table_reach(&fsm->queues, event.queue + 1); /* its queue may have been deleted */
+        queue_table_reach(&fsm->queues, event.queue + 1); /* The queue may have been deleted. */
         transition_event_put(fsm, &event);
     }
     return KTH_OK;
@@ -331,7 +333,7 @@ static enum kth_status take_record(struct fsm_restore *restore, uint8_t type, st
     }
 }
 
-/* Takes the whole records at the beginning of @stream. */
+/* Restores all complete records at the start of @stream. */
 static enum kth_status take_stream(void *context, struct slice stream, size_t *taken_out)
 {
     struct fsm_restore *restore = context;
@@ -358,16 +360,16 @@ enum kth_status fsm_restore_piece(struct fsm_restore *restore, struct slice piec
     return restore->status;
 }
 
-/* --- the end: lists, heaps, digest --- */
+/* --- Rebuilding the derived data and verifying the digest --- */
 
-/* Sorts the jobs' slots by @key_of; KTH_ERR_CORRUPT if two have the same. @items and @spare have room
- * for all. */
+/* Sorts the jobs' slots by @key_of. Returns KTH_ERR_CORRUPT if two jobs have the same key. @items
+ * and @spare must each have space for all jobs. */
 static enum kth_status sort_jobs(const struct fsm *fsm, uint64_t (*key_of)(const struct job *),
                                  struct ordered *items, struct ordered *spare,
                                  const struct ordered **sorted_out)
 {
     uint32_t count = fsm->jobs.records.used;
-    for (uint32_t slot = 0; slot < count; slot++) { /* nothing was removed: slots are dense */
+    for (uint32_t slot = 0; slot < count; slot++) { /* Slots have no gaps after a restore. */
         items[slot] = (struct ordered){.key = key_of(job_at(&fsm->jobs, slot)), .slot = slot};
     }
     const struct ordered *sorted = order_sort(items, spare, count);
@@ -388,14 +390,14 @@ static uint64_t key_order(const struct job *job)
     return job->order;
 }
 
-/* Puts the jobs into lists and heaps, in the order of their stamps: each list is then in order. */
+/* Adds the jobs to their lists and heaps in order-stamp order, which leaves every list sorted. */
 static enum kth_status index_jobs(struct fsm *fsm, const struct ordered *sorted)
 {
     uint64_t token = 0;
     for (uint32_t i = 0; i < fsm->jobs.records.used; i++) {
         uint32_t slot = sorted[i].slot;
         const struct job *job = job_at(&fsm->jobs, slot);
-        if (job->state == KTH_JOB_EXECUTING) { /* a claim gives both at once */
+        if (job->state == KTH_JOB_EXECUTING) { /* Tokens increase with order stamps. */
             if (job->token <= token) return KTH_ERR_CORRUPT;
             token = job->token;
             uint32_t session = job_side_at(&fsm->jobs, slot)->session_slot;
@@ -408,7 +410,7 @@ static enum kth_status index_jobs(struct fsm *fsm, const struct ordered *sorted)
     return KTH_OK;
 }
 
-/* Links the batches in the order of their numbers. Nothing was removed: slots are dense. */
+/* Links the batches in order of number. Slots have no gaps after a restore. */
 static enum kth_status index_batches(struct fsm *fsm)
 {
     uint32_t count = fsm->batches.records.used;
@@ -433,7 +435,7 @@ static enum kth_status index_batches(struct fsm *fsm)
     return status;
 }
 
-/* Finds those that jobs wait for, and the members of batches; @sorted: by seq. */
+/* Rebuilds the dependency graph and the batches' member lists. @sorted is ordered by seq. */
 static enum kth_status index_relations(struct fsm *fsm, const struct ordered *sorted)
 {
     for (uint32_t i = 0; i < fsm->jobs.records.used; i++) {
@@ -446,7 +448,7 @@ static enum kth_status index_relations(struct fsm *fsm, const struct ordered *so
     return KTH_OK;
 }
 
-/* Nothing is left of a lapsed queue without its events. */
+/* Returns true if every expired queue still has at least one event. */
 static bool lapsed_have_events(const struct fsm *fsm)
 {
     uint32_t count = 0;
@@ -486,7 +488,8 @@ static enum kth_status finish(struct fsm_restore *restore)
     free(items);
     free(spare);
     if (status != KTH_OK) return status;
-    /* The size was counted anew. If it was wrong in the old state, that is no reason to lose all of it. */
+    /* The state size was recomputed and is deliberately not compared. An accounting bug in the old
+     * state should not make the whole snapshot unusable. */
     return fsm_state_digest(fsm) == restore->head.sums.digest ? KTH_OK : KTH_ERR_CORRUPT;
 }
 

@@ -21,7 +21,7 @@ size_t user_record_encode(const struct user *user, uint8_t to[USER_RECORD_BYTES_
     return (size_t)(at - to);
 }
 
-/* True if the rest of the state allows for it. */
+/* Returns true if @user is consistent with the rest of the state. */
 static bool user_fits(const struct fsm *fsm, const struct user *user)
 {
     uint32_t token;

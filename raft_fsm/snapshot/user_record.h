@@ -1,5 +1,8 @@
-/* user_record.h - a user in a snapshot: {u8 name bytes, u8 rights, u8 tokens, u16 rights bytes}, the name, the
- * rights, each token {u64 created, u64 expires, 32 bytes hash}. */
+/* user_record.h - The snapshot record of a user.
+ *
+ * The record starts with {u8 name size, u8 permission count, u8 token count, u16 permissions size}.
+ * The name and the permissions follow, and then each access token as {u64 created, u64 expires,
+ * 32-byte hash}. */
 #ifndef KTH_RAFT_FSM_SNAPSHOT_USER_RECORD_H
 #define KTH_RAFT_FSM_SNAPSHOT_USER_RECORD_H
 
@@ -9,10 +12,11 @@
 #define USER_RECORD_BYTES_MAX \
     (5u + KTH_USER_NAME_MAX + KTH_RIGHTS_MAX * USER_RIGHT_SIZE + KTH_TOKENS_MAX * USER_TOKEN_BYTES)
 
-/* Returns how many bytes it wrote. */
+/* Encodes @user into @to and returns the number of bytes written. */
 size_t user_record_encode(const struct user *user, uint8_t to[USER_RECORD_BYTES_MAX]);
 
-/* Adds the user that @fields tell to @fsm, whose head was read; trusts no byte. */
+/* Validates the untrusted record in @fields and adds the user to @fsm. The head record must already
+ * be restored. Returns KTH_OK, KTH_ERR_FORMAT or KTH_ERR_CORRUPT. */
 enum kth_status user_record_restore(struct fsm *fsm, struct slice fields);
 
 #endif

@@ -7,7 +7,7 @@ struct kth_id generated_ids_free(const struct fsm *fsm, const struct kth_id *id)
 {
     struct kth_id own = *id;
     uint8_t text[KTH_ID_BYTES + 16];
-    while (id_is_known(fsm, &own)) { /* it ends with the first guess that is wrong */
+    while (id_is_known(fsm, &own)) { /* Repeats only if a client guessed this id too. */
         memcpy(text, own.bytes, KTH_ID_BYTES);
         put_u64(text + KTH_ID_BYTES, fsm->core.seq);
         put_u64(text + KTH_ID_BYTES + 8, fsm->core.event);

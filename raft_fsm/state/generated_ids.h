@@ -1,14 +1,16 @@
-/* generated_ids.h - ids of the jobs that the cluster makes by itself. They follow from what is known to many, so that anybody
- * can work them out, and use them first: from feature level 2 on that keeps no such job from being made. */
+/* generated_ids.h - Ids of the jobs that the cluster creates for schedules and batches.
+ *
+ * These ids are predictable, so a client could enqueue a job with such an id first. Since feature
+ * level 2, that no longer prevents the cluster from creating its job. */
 #ifndef KTH_RAFT_FSM_STATE_GENERATED_IDS_H
 #define KTH_RAFT_FSM_STATE_GENERATED_IDS_H
 
 #include "raft_fsm/state/state.h"
 
-/* *@id if no job has it, else one that nobody could foresee. */
+/* Returns *@id if it is unused, otherwise an unused id that is hard to predict. */
 struct kth_id generated_ids_free(const struct fsm *fsm, const struct kth_id *id);
 
-/* True if a batch that runs keeps @id for its completion job. */
+/* Returns true if an unfinished batch has reserved @id for its callback job. */
 bool generated_ids_is_kept(const struct fsm *fsm, const struct kth_id *id);
 
 #endif

@@ -1,29 +1,31 @@
-/* idle_queues.h - queues that nobody uses, and when they lapse: names that came and went keep no room.
+/* idle_queues.h - Expires idle queues, so that short-lived queue names do not accumulate.
  *
- * A queue is idle if it has no jobs and all its settings are the default ones. While there are more queues
- * than queues_kept, ticks have idle ones lapse, each a day after its last job was removed; from feature level 2
- * on. The heap is kept at each level, so that nothing is to be looked for when the level rises. Owner's thread. */
+ * A queue is idle if it has no jobs and only default settings. While there are more than
+ * queues_kept queues, ticks expire each idle queue one day after its last job was removed. Expiry
+ * starts at feature level 2, but the heap is maintained at every level so that an upgrade needs no
+ * scan. Owner thread only. */
 #ifndef KTH_RAFT_FSM_STATE_IDLE_QUEUES_H
 #define KTH_RAFT_FSM_STATE_IDLE_QUEUES_H
 
 #include "raft_fsm/state/state.h"
 
-/* When the queue may lapse; UINT64_MAX: it is in use. */
+/* Returns the wall time at which the queue may expire, or UINT64_MAX if the queue is in use. */
 uint64_t idle_queue_expiry_ms(const struct fsm *fsm, uint32_t slot);
 
-/* The queue has other settings, or comes out of a snapshot. */
+/* Updates the queue's idle timer. Call after changing its settings or restoring it. */
 void idle_queue_changed(struct fsm *fsm, uint32_t slot);
 
-/* The queue is new, or a job left it for good: if it has none, its day begins now. */
+/* Starts the idle period if the queue is empty. Call after creating the queue, and after a job was
+ * removed from it or moved to another queue. */
 void idle_queue_job_removed(struct fsm *fsm, uint32_t slot);
 
-/* A job came into the queue. */
+/* Cancels the idle timer. Call when a job enters the queue. */
 static inline void idle_queue_job_added(struct fsm *fsm, uint32_t slot)
 {
     if (queue_side_at(&fsm->queues, slot)->idle_place != 0) timer_heap_remove(&fsm->idle, slot);
 }
 
-/* When the first of all queues is to lapse; UINT64_MAX: none, as things are. */
+/* Returns when the next queue expires, or UINT64_MAX if none currently will. */
 uint64_t idle_queue_due(const struct fsm *fsm);
 
 #endif

@@ -20,7 +20,7 @@ void gate_wake(struct fsm *fsm, uint32_t slot)
     slot_list_append(&fsm->woken, queue_woken_links(&fsm->queues), slot);
 }
 
-/* Wakes the claims that wait for a queue which may have been closed. */
+/* Wakes the claims blocked on a queue that may just have opened, if it has claimable jobs. */
 static void opened(struct fsm *fsm, uint32_t slot)
 {
     if (queue_side_at(&fsm->queues, slot)->claimable.count > 0) gate_wake(fsm, slot);

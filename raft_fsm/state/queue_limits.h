@@ -1,34 +1,36 @@
-/* queue_limits.h - what a queue's settings let out: pause, executing_max and rate limit, and when a queue
- * that they closed is to be looked at again.
+/* queue_limits.h - Enforces a queue's pause flag, concurrency limit and rate limit, and wakes
+ * blocked claims when the queue opens.
  *
- * A queue is open if it is not paused, has fewer than executing_max jobs executing, and its bucket
- * has a claim left. Owner's thread. */
+ * A queue is open if it is not paused, has fewer than executing_max executing jobs, and its token
+ * bucket allows a claim. Owner thread only. */
 #ifndef KTH_RAFT_FSM_STATE_QUEUE_LIMITS_H
 #define KTH_RAFT_FSM_STATE_QUEUE_LIMITS_H
 
 #include "raft_fsm/state/state.h"
 
-/* True if a job of the queue @slot may be claimed now, if there is one. */
+/* Returns true if the queue at @slot is open. The queue may still be empty. */
 bool gate_is_open(const struct fsm *fsm, uint32_t slot);
 
-/* Notes that a job of the queue became claimable, or that the queue opened. */
+/* Adds the queue to the wake list, because a job became claimable or the queue opened. */
 void gate_wake(struct fsm *fsm, uint32_t slot);
 
-/* A job of the queue is claimed: takes one from its bucket. */
+/* Charges the queue's rate limit for one claimed job. */
 void gate_claimed(struct fsm *fsm, uint32_t slot);
 
-/* A job of the queue no longer executes; its counters say so already. */
+/* Wakes the queue if it just dropped below its concurrency limit. Call after a job has stopped
+ * executing and the counters are updated. */
 void gate_left(struct fsm *fsm, uint32_t slot);
 
-/* The record of the queue, with digest in step: change it between the two. Settings may be changed;
- * the heaps of the queue are set anew. */
+/* Wrap a change to the queue's record, including its settings, in these two calls. They update the
+ * digest and the rate-limit timer. */
 struct queue *gate_change_begin(struct fsm *fsm, uint32_t slot);
 void gate_change_end(struct fsm *fsm, uint32_t slot);
 
-/* The first queue that waits for its bucket has its claim again. Requires: it is due. */
+/* Refills the bucket of the first queue in the rate-limit heap, and wakes the queue. The queue's
+ * timer must be due. */
 void gate_refill(struct fsm *fsm);
 
-/* Puts a restored queue into the heaps. */
+/* Sets the rate-limit timer of a restored queue. */
 void gate_index(struct fsm *fsm, uint32_t slot);
 
 #endif

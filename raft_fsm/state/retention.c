@@ -2,7 +2,7 @@
 
 struct keep {
     uint64_t ms;
-    uint32_t count; /* 0: any number */
+    uint32_t count; /* 0 for no limit. */
 };
 
 static struct keep keep_of(const struct fsm *fsm, uint32_t slot, uint8_t state)
@@ -55,15 +55,15 @@ void retention_changed(struct fsm *fsm, uint32_t slot)
     side->spare_since = spare_since;
 }
 
-/* Half of @whole; @most: three quarters. */
+/* Returns half of @whole, or three quarters if the flag is set. */
 static uint64_t share(uint64_t whole, bool most)
 {
     uint64_t half = whole / 2;
     return most ? half + half / 2 : half;
 }
 
-/* True if more than that share of the places or of the bytes is taken. Remembered ids take no place: removing more
- * jobs would only make more of them. */
+/* Returns true if the job count or the state size exceeds that fraction of its limit. Tombstones do
+ * not count as jobs here, because evicting jobs would only create more tombstones. */
 static bool is_crowded(const struct fsm *fsm, bool most)
 {
     uint64_t jobs = fsm->jobs.records.used - fsm->jobs_gone;

@@ -1,27 +1,30 @@
-/* retention.h - for how long finished jobs are kept.
+/* retention.h - Decides when finished jobs are removed.
  *
- * Each queue says how long and how many, for each of the three states. Whatever it says, history does not
- * stand in the way of work: while jobs take more than half of the room there is, the oldest completed ones
- * go earlier. They stay for a minute, so that whoever waits for a result gets it; and for a second once three
- * quarters are taken. Owner's thread. */
+ * Each queue sets a retention time and a maximum count for each of the three finished states. In
+ * addition, the oldest completed jobs are evicted early while the state uses more than half of its
+ * capacity, so that history does not block new work. A job is evicted no sooner than one minute
+ * after it completed, which lets a waiting client read the result. Above three quarters of the
+ * capacity, that delay drops to one second. Owner thread only. */
 #ifndef KTH_RAFT_FSM_STATE_RETENTION_H
 #define KTH_RAFT_FSM_STATE_RETENTION_H
 
 #include "raft_fsm/state/state.h"
 
-/* When the queue's next finished job is to be removed; UINT64_MAX: never. *@state_out is its state. */
+/* Returns when the queue's next finished job is due for removal, and sets *@state_out to that job's
+ * state. Returns UINT64_MAX if the queue has no finished jobs. */
 uint64_t retention_due(const struct fsm *fsm, uint32_t slot, uint8_t *state_out);
 
-/* When the queue's oldest completed job ended; UINT64_MAX: there is none. */
+/* Returns when the queue's oldest completed job finished, or UINT64_MAX if there is none. */
 uint64_t retention_oldest_completed(const struct fsm *fsm, uint32_t slot);
 
-/* A list of finished jobs of the queue changed. */
+/* Updates the queue's retention and eviction timers after its finished jobs or settings changed. */
 void retention_changed(struct fsm *fsm, uint32_t slot);
 
-/* More than three quarters are taken: every removal is needed. */
+/* Returns true if the state uses more than three quarters of its capacity. */
 bool retention_memory_is_low(const struct fsm *fsm);
 
-/* When the next completed job of all queues is to be removed for want of room; UINT64_MAX: there is room. */
+/* Returns the time of the next eviction of a completed job, or UINT64_MAX if there is enough
+ * capacity or nothing to evict. */
 uint64_t retention_eviction_due(const struct fsm *fsm);
 
 #endif

@@ -5,7 +5,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-/* What stands here is what the log of a cluster without a snapshot is replayed under: see fsm.h. */
+/* A node without a snapshot replays the log with these values, so they must never change. */
 void fsm_options_init(struct fsm_options *options)
 {
     *options = (struct fsm_options){

@@ -12,7 +12,7 @@
 #include "raft_fsm/state/transition_keys.h"
 #include "raft_fsm/state/transition_tombstone.h"
 
-/* --- the job's record, with digest and size in step --- */
+/* --- Record changes that update the digest and the state size --- */
 
 static struct job *change_begin(struct fsm *fsm, uint32_t slot)
 {
@@ -28,9 +28,9 @@ static void change_end(struct fsm *fsm, const struct job *job)
     fsm->state_bytes += job_cost(job);
 }
 
-/* --- lists, heaps, counters --- */
+/* --- Lists, heaps and counters --- */
 
-/* True if the removal of finished jobs of the queue depends on how many there are. */
+/* Returns true if the queue limits the number of finished jobs that it retains. */
 static bool keeps_by_count(const struct fsm *fsm, uint32_t queue)
 {
     const struct kth_queue_settings *settings = &queue_at(&fsm->queues, queue)->settings;
@@ -118,9 +118,10 @@ void transition_index(struct fsm *fsm, uint32_t slot)
     fsm->state_bytes += job_cost(job);
 }
 
-/* --- a move from state to state --- */
+/* --- State transitions --- */
 
-/* Takes the job out of its place. Between leave() and enter() the caller sets the new state. */
+/* Unlinks the job from its lists and heap, and returns its writable record. The caller sets the new
+ * state and then calls enter(). */
 static struct job *leave(struct fsm *fsm, uint32_t slot)
 {
     struct job *job = change_begin(fsm, slot);
@@ -128,14 +129,15 @@ static struct job *leave(struct fsm *fsm, uint32_t slot)
     return job;
 }
 
-/* It has ended or is gone: tells who waits for that. */
+/* Notifies the dependents and the batch of a job that has finished or was removed. */
 static void ended(struct fsm *fsm, uint32_t slot, const struct job *job)
 {
     if (!chain_table_empty(&fsm->chains)) transition_chain_moved(fsm, slot);
     if ((job->flags & JOB_FLAG_MEMBER) != 0) transition_batch_ended(fsm, slot);
 }
 
-/* Puts it at the end of its new place: one rule for all that comes back, whatever the reason. */
+/* Links the job at the end of the list for its new state. A requeued job always goes to the back,
+ * regardless of why it was requeued. */
 static void enter(struct fsm *fsm, uint32_t slot, struct job *job)
 {
     if ((job->flags & JOB_FLAG_KEY) != 0) keys_settle(fsm, slot, job);
@@ -164,7 +166,8 @@ static void tell(const struct fsm *fsm, const struct job *job, uint8_t what, uin
     fsm->see(fsm->see_context, &move);
 }
 
-/* Tells whoever keeps figures, before the job's own times change. @error: why an attempt failed, or empty. */
+/* Reports a transition to the metrics observer. Call before changing the job's timestamps. @error
+ * is the error of a failed attempt, otherwise empty. */
 static inline void observe(const struct fsm *fsm, const struct job *job, uint8_t what, uint8_t to,
                            struct slice error)
 {
@@ -185,14 +188,14 @@ static void record(struct fsm *fsm, struct job *job, uint8_t what, uint8_t to, u
     job->state = to;
 }
 
-/* Inline, for each job comes by here several times. */
+/* Reports and records a state change. Inlined because it runs several times for every job. */
 static inline void note(struct fsm *fsm, struct job *job, uint8_t what, uint8_t to, uint64_t who)
 {
     observe(fsm, job, what, to, slice_of(NULL, 0));
     record(fsm, job, what, to, who);
 }
 
-/* Sets the flags of the job's state; whether it holds its unique key is another matter. */
+/* Replaces the state-specific flags, and preserves JOB_FLAGS_KEPT. */
 static void flags_set(struct job *job, uint8_t flags)
 {
     job->flags = (uint8_t)((job->flags & JOB_FLAGS_KEPT) | flags);
@@ -205,7 +208,8 @@ static void lease_clear(struct fsm *fsm, uint32_t slot, struct job *job, enum jo
     job->session = 0;
     job->held_lease_ms = 0;
     flags_set(job, 0);
-    if (job->result != NULL) job_set_result(job, &fsm->cow, slice_of(NULL, 0)); /* its progress */
+    /* Clear the progress. */
+    if (job->result != NULL) job_set_result(job, &fsm->cow, slice_of(NULL, 0));
     job->end = (uint8_t)end;
     job_side_at(&fsm->jobs, slot)->session_slot = SLOT_NONE;
 }
@@ -347,7 +351,8 @@ void transition_fail(struct fsm *fsm, uint32_t slot, const struct failure *failu
     enter(fsm, slot, job);
 }
 
-/* Ends an attempt without counting it; a requested cancel comes first. */
+/* Ends an attempt without counting it. If a cancel was requested, the job is cancelled instead of
+ * moving to @to. */
 static struct job *give_up(struct fsm *fsm, uint32_t slot, uint8_t event, uint8_t to,
                            enum job_end end)
 {
@@ -452,7 +457,7 @@ void transition_change(struct fsm *fsm, uint32_t slot, const struct job_change *
     job->queue = change->queue;
     if (change->has_schedule && (job->flags & JOB_FLAG_WAITS) != 0) {
         job->scheduled_ms = change->schedule_ms > now ? change->schedule_ms : 0;
-        job->available_ms = job->scheduled_ms; /* and not before the others are completed */
+        job->available_ms = job->scheduled_ms; /* The job still waits for its dependencies. */
     } else if (change->has_schedule) {
         bool later = change->schedule_ms > now;
         job->scheduled_ms = later ? change->schedule_ms : now;
@@ -497,7 +502,7 @@ void transition_progress(struct fsm *fsm, uint32_t slot, struct slice progress)
     change_end(fsm, job);
 }
 
-/* What is left of a removed job: see transition_tombstone.h. */
+/* Replaces a removed job with a tombstone. See transition_tombstone.h. */
 static void bury(struct fsm *fsm, uint32_t slot, struct job *job)
 {
     if (fsm_has(fsm, FEATURE_TOMBSTONES) && !transition_chain_has(fsm, slot)) {
@@ -511,7 +516,7 @@ static void bury(struct fsm *fsm, uint32_t slot, struct job *job)
     job->error_count = 0;
     job->history_total = 0;
     job->errors_dropped = 0;
-    job->queue = 0; /* which may be deleted before the id is forgotten */
+    job->queue = 0; /* The queue may be deleted before the tombstone expires. */
     enter(fsm, slot, job);
 }
 

@@ -1,91 +1,98 @@
-/* transition.h - the only place that changes a job: it keeps lists, heaps, counters, history, digest and
- * the size of the state in step, as transition_*.h do for all else.
+/* transition.h - Job state transitions.
  *
- * Nothing here refuses: the caller has checked that the move is allowed. Owner's thread. */
+ * Every change to a job goes through these functions, which update the lists, heaps, counters,
+ * history, digest and state size. The transition_*.h modules do the same for the other record
+ * types.
+ *
+ * These functions cannot fail, so the caller must check that the transition is allowed. Owner
+ * thread only. */
 #ifndef KTH_RAFT_FSM_STATE_TRANSITION_H
 #define KTH_RAFT_FSM_STATE_TRANSITION_H
 
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/state/state.h"
 
-/* Stores a new job, scheduled or available, in @queue; returns its slot. Requires: the id is new. */
+/* Stores a new scheduled or available job in @queue and returns its slot. The id must be new. */
 uint32_t transition_enqueue(struct fsm *fsm, const struct job_spec *spec, uint64_t content_hash,
                             uint32_t queue);
 
-/* What enqueueing @spec adds to the size of the state. */
+/* Returns how many bytes enqueueing @spec adds to the state size. */
 uint64_t transition_enqueue_cost(const struct job_spec *spec);
 
-/* claimable -> executing, under a new token. */
+/* Moves a claimable job to executing, with a new lease token. */
 struct claim {
-    uint32_t session; /* slot */
+    uint32_t session; /* The session's slot. */
     uint64_t claim_no;
-    uint32_t lease_ms; /* 0: the job's own */
+    uint32_t lease_ms; /* 0 to use the job's lease length. */
 };
 void transition_claim(struct fsm *fsm, uint32_t slot, const struct claim *claim);
 
-/* executing -> completed, also if a cancel was requested. */
+/* Moves an executing job to completed, even if a cancel was requested. */
 void transition_complete(struct fsm *fsm, uint32_t slot, struct slice result);
 
-/* executing -> retryable, discarded, or cancelled if that was requested. Counts as an attempt. */
+/* Moves an executing job to retryable or discarded, or to cancelled if a cancel was requested.
+ * Counts an attempt. */
 struct failure {
     uint8_t event; /* KTH_EVENT_FAILED, _LEASE_EXPIRED or _SESSION_LOST */
     bool permanent;
-    bool has_delay; /* delay_ms holds instead of the backoff */
+    bool has_delay; /* Use delay_ms instead of the backoff. */
     uint64_t delay_ms;
     struct slice reason;
 };
 void transition_fail(struct fsm *fsm, uint32_t slot, const struct failure *failure);
 
-/* executing -> cancelled: its worker stopped because it was asked to. No attempt is counted, as in
- * the two below. */
+/* Moves an executing job to cancelled after its worker confirmed the cancel request. Like snooze
+ * and release, this does not count an attempt. */
 void transition_confirm_cancel(struct fsm *fsm, uint32_t slot);
 
-/* executing -> scheduled, or cancelled if that was requested. */
+/* Moves an executing job to scheduled, or to cancelled if a cancel was requested. */
 void transition_snooze(struct fsm *fsm, uint32_t slot, uint64_t delay_ms);
 
-/* executing -> available, or cancelled if that was requested. @end is JOB_END_RELEASE or _LOST. */
+/* Moves an executing job to available, or to cancelled if a cancel was requested. @end is
+ * JOB_END_RELEASE or JOB_END_LOST. */
 void transition_release(struct fsm *fsm, uint32_t slot, enum job_end end);
 
-/* scheduled -> available; retryable becomes claimable. */
+/* Moves a scheduled job to available, or makes a retryable job claimable. */
 void transition_due(struct fsm *fsm, uint32_t slot);
 
-/* scheduled behind others: the one at @place in its list no longer keeps it waiting. After the last of
- * them it is available, or scheduled if its time has not come. */
+/* Marks the dependency at index @place as satisfied. After the last dependency, the job becomes
+ * available, or stays scheduled if its run time is still in the future. */
 void transition_unwait(struct fsm *fsm, uint32_t slot, uint32_t place);
 
-/* scheduled, available or retryable -> cancelled. */
+/* Moves a scheduled, available or retryable job to cancelled. */
 void transition_cancel(struct fsm *fsm, uint32_t slot);
 
-/* retryable, discarded or cancelled -> available. A job that had finished counts its attempts anew
- * unless @keep_attempts. */
+/* Moves a retryable, discarded or cancelled job to available. Resets the attempt count of a
+ * finished job unless @keep_attempts is set. */
 void transition_retry(struct fsm *fsm, uint32_t slot, bool keep_attempts);
 
-/* scheduled, available or retryable: another place to wait, at its end. */
+/* Changes the queue, priority or run time of a scheduled, available or retryable job. The job goes
+ * to the end of its new list. */
 struct job_change {
-    uint32_t queue; /* slot */
+    uint32_t queue; /* The queue's slot. */
     uint16_t priority;
     bool has_schedule;
-    uint64_t schedule_ms; /* at or before now: claimable at once */
+    uint64_t schedule_ms; /* A time at or before now makes the job due immediately. */
 };
 void transition_change(struct fsm *fsm, uint32_t slot, const struct job_change *change);
 
-/* executing: notes the request for its worker. */
+/* Records a cancel request for an executing job. */
 void transition_request_cancel(struct fsm *fsm, uint32_t slot);
 
-/* executing: the lease is @lease_ms long and begins anew. */
+/* Renews the lease of an executing job so that it expires @lease_ms from now. */
 void transition_extend(struct fsm *fsm, uint32_t slot, uint32_t lease_ms);
 
-/* executing: @progress is {u8 percent, note}; it goes when the job leaves that state. */
+/* Stores @progress, {u8 percent, note}, until the job stops executing. */
 void transition_progress(struct fsm *fsm, uint32_t slot, struct slice progress);
 
-/* finished -> gone: the id is remembered. From level 2 on @slot is free, unless others wait for the job. */
+/* Removes a finished job and leaves a tombstone. Since level 2, this frees @slot unless the job has
+ * waiting dependents. */
 void transition_remove(struct fsm *fsm, uint32_t slot);
 
-/* gone -> nothing. */
+/* Deletes a JOB_GONE record. */
 void transition_forget(struct fsm *fsm, uint32_t slot);
 
-/* Puts a job whose record is complete into all lists and heaps, and counts it. For a restore, in the
- * order of the stamps; else called by the functions above. */
+/* Adds a restored job to the lists, heaps, counters and digest. Call in order-stamp order. */
 void transition_index(struct fsm *fsm, uint32_t slot);
 
 #endif

@@ -28,7 +28,7 @@ static struct batch *change_begin(struct fsm *fsm, uint32_t slot)
     return batch;
 }
 
-/* --- the end --- */
+/* --- Finishing a batch --- */
 
 static void retire_later(struct fsm *fsm, uint32_t slot)
 {
@@ -41,7 +41,8 @@ static void retire_later(struct fsm *fsm, uint32_t slot)
     timer_heap_add(&fsm->ended, &timer);
 }
 
-/* Its room was kept, so that no limit stands in the way. */
+/* Creates the callback job if the outcome calls for it. Capacity was reserved when the batch was
+ * opened, so no limit is checked. */
 static void make_job(struct fsm *fsm, const struct batch *batch)
 {
     struct job_spec spec;
@@ -49,7 +50,8 @@ static void make_job(struct fsm *fsm, const struct batch *batch)
     if (!batch_makes_job(batch->when, batch->state == BATCH_SUCCEEDED)) return;
     schedule_job_decode(batch_job(batch), &spec);
     spec.id = batch_job_id(&batch->id);
-    /* Nobody else gets it while the batch runs, but at level 1 somebody may have. */
+    /* The id is reserved while the batch is unfinished, but a client may have taken it at level
+     * 1. */
     if (fsm_has(fsm, FEATURE_BATCH_JOB_IDS)) spec.id = generated_ids_free(fsm, &spec.id);
     if (job_table_find(&fsm->jobs, &spec.id) != SLOT_NONE) return;
     uint32_t queue = queue_table_find(&fsm->queues, spec.queue);
@@ -69,8 +71,9 @@ static void judge(struct fsm *fsm, uint32_t slot)
     make_job(fsm, batch_at(&fsm->batches, slot));
 }
 
-/* Judges the batch if it waits for nothing more, and then those around it: KTH_BATCH_DEPTH_MAX at
- * most. A completion job joins the outer batch before the inner one counts as ended there. */
+/* Finishes the batch if it is closed and its outcome is final, then does the same for each
+ * enclosing batch (at most KTH_BATCH_DEPTH_MAX). The callback job joins the outer batch before the
+ * inner batch is counted as finished there. */
 static void settle(struct fsm *fsm, uint32_t slot)
 {
     const struct batch *batch = batch_at(&fsm->batches, slot);
@@ -79,17 +82,17 @@ static void settle(struct fsm *fsm, uint32_t slot)
         const struct batch *inner = batch_at(&fsm->batches, slot);
         if (kth_id_is_zero(&inner->outer)) return;
         slot = batch_table_find(&fsm->batches, &inner->outer);
-        KTH_ASSERT(slot != SLOT_NONE); /* it cannot end, and so not go, before its members */
+        KTH_ASSERT(slot != SLOT_NONE); /* The outer batch cannot finish before its members. */
         struct batch *outer = change_begin(fsm, slot);
         bool completed = inner->state == BATCH_SUCCEEDED;
         batch_count(outer, &inner->id, completed ? KTH_JOB_COMPLETED : KTH_JOB_DISCARDED);
-        if (!completed && outer->patient != 0) outer->lost++; /* it never comes back */
+        if (!completed && outer->patient != 0) outer->lost++; /* A batch cannot be retried. */
         add(fsm, outer);
         batch = outer;
     }
 }
 
-/* --- members --- */
+/* --- Members --- */
 
 uint32_t transition_batch_with(const struct fsm *fsm, const struct job *job)
 {
@@ -171,9 +174,10 @@ void transition_batch_back(struct fsm *fsm, uint32_t job)
     add(fsm, batch);
 }
 
-/* --- batches --- */
+/* --- Batches --- */
 
-/* The side of the batch in which @batch is, if that is still kept: a later one may have its id. */
+/* Returns the derived data of the batch that encloses @batch, or NULL if there is none or it was
+ * removed. A newer batch that reuses the outer id does not count. */
 static struct batch_side *outer_side(const struct fsm *fsm, const struct batch *batch)
 {
     if (kth_id_is_zero(&batch->outer)) return NULL;
@@ -241,7 +245,7 @@ void transition_batch_cancel(struct fsm *fsm, uint32_t slot)
     if (batch->state == BATCH_OPEN) {
         transition_batch_close(fsm, slot);
     } else {
-        settle(fsm, slot); /* it may have waited for retries alone */
+        settle(fsm, slot); /* The batch may have been waiting only for retries. */
     }
 }
 

@@ -1,44 +1,49 @@
-/* transition_batch.h - the only place that changes a batch: it keeps heap, digest, the size of the
- * state and the room for completion jobs in step, and judges a batch when its last member has ended.
+/* transition_batch.h - Batch state transitions.
  *
- * Nothing here refuses. Owner's thread. */
+ * Every change to a batch goes through these functions. They update the timer heap, the digest, the
+ * state size and the reservations for callback jobs. They also decide a batch's outcome when its
+ * last member finishes. The rules in transition.h apply. */
 #ifndef KTH_RAFT_FSM_STATE_TRANSITION_BATCH_H
 #define KTH_RAFT_FSM_STATE_TRANSITION_BATCH_H
 
 #include "raft_fsm/state/state.h"
 
-/* A new batch, which joins @outer (slot; SLOT_NONE: none). Requires: its id is not there. */
+/* Opens a batch and returns its slot. The id must be new. The batch becomes a member of the batch
+ * in slot @outer, unless @outer is SLOT_NONE. */
 uint32_t transition_batch_open(struct fsm *fsm, const struct command_batch_open *open,
                                uint32_t outer);
 
-/* A whole record, for a restore; takes over its blob. Once all are there, transition_batch_index() by
- * rising numbers. */
+/* Adds a restored record, takes ownership of its blob, and returns its slot. After restoring all
+ * batches, call transition_batch_index() on each, in ascending order of batch numbers. */
 uint32_t transition_batch_restore(struct fsm *fsm, const struct batch *batch);
 void transition_batch_index(struct fsm *fsm, uint32_t slot);
 
-/* Requires: it is open. It may end by this. */
+/* Closes an open batch, which may finish it. */
 void transition_batch_close(struct fsm *fsm, uint32_t slot);
 
-/* Requires: it has not ended. It may end by this, as one that failed and makes no job. */
+/* Cancels an unfinished batch. The batch fails as soon as no member is pending, and creates no
+ * callback job. */
 void transition_batch_cancel(struct fsm *fsm, uint32_t slot);
 
-/* Requires: it has ended. */
+/* Removes a finished batch. */
 void transition_batch_remove(struct fsm *fsm, uint32_t slot);
 
-/* The batch that counts @job, which names one; SLOT_NONE: it is gone, or has ended. The second: also after its end. */
+/* Return the slot of the batch of @job, whose options must name one, or SLOT_NONE if the batch was
+ * removed. transition_batch_of() also returns SLOT_NONE if the batch has finished. */
 uint32_t transition_batch_of(const struct fsm *fsm, const struct job *job);
 uint32_t transition_batch_with(const struct fsm *fsm, const struct job *job);
 
-/* Puts a restored job that names a batch into its list, by rising seq. */
+/* Adds a restored member job to its batch's list. Call in ascending seq order. */
 void transition_batch_list(struct fsm *fsm, uint32_t job);
 
-/* Takes one that is removed out of it. Returns the batch that can fail by this, for transition_batch_settle() once the job
- * is gone; SLOT_NONE: none can. */
+/* Unlinks a member job that is being removed. Returns the slot of its batch if the removal may make
+ * the batch fail, otherwise SLOT_NONE. Pass that slot to transition_batch_settle() after removing
+ * the job. */
 uint32_t transition_batch_unlist(struct fsm *fsm, uint32_t job);
 void transition_batch_settle(struct fsm *fsm, uint32_t slot);
 
-/* A job that names a batch is new; has ended, in the state that it is in; is about to leave that state
- * by a retry. The end may end batches, and so make jobs. */
+/* Update the batch when a member job is enqueued, has finished, or is about to be retried after
+ * finishing. A finished member may finish batches, which creates their callback jobs. */
 void transition_batch_join(struct fsm *fsm, uint32_t job);
 void transition_batch_ended(struct fsm *fsm, uint32_t job);
 void transition_batch_back(struct fsm *fsm, uint32_t job);

@@ -2,7 +2,7 @@
 
 #include "raft_fsm/state/transition.h"
 
-/* What a job means for those that wait for it. */
+/* The outcome of an upstream job, as its dependents see it. */
 enum verdict { VERDICT_NONE, VERDICT_DONE, VERDICT_FAILED, VERDICT_GONE };
 
 static enum verdict verdict_of(const struct job *job)
@@ -10,7 +10,7 @@ static enum verdict verdict_of(const struct job *job)
     if (job->state == KTH_JOB_COMPLETED) return VERDICT_DONE;
     if (job_is_finished(job)) return VERDICT_FAILED;
     if (job->state != JOB_GONE) return VERDICT_NONE;
-    /* What ended its last lease is all that is remembered, and enough: only completed jobs have that. */
+    /* A JOB_GONE record has no final state, but only a completed job has JOB_END_COMPLETE. */
     return job->end == JOB_END_COMPLETE ? VERDICT_DONE : VERDICT_GONE;
 }
 
@@ -32,14 +32,14 @@ uint64_t transition_chain_pending(const struct fsm *fsm, struct slice options)
     return pending;
 }
 
-/* Says whether those that wait for the job at @first have something to do. */
+/* Updates whether the dependents of the job in slot @first are ready to be processed. */
 static void refresh(struct fsm *fsm, uint32_t first, uint32_t group)
 {
     const struct chain_group *waiting = chain_group_at(&fsm->chains, group);
     const struct job *job = job_at(&fsm->jobs, first);
     enum verdict verdict = verdict_of(job);
-    bool ready = verdict != VERDICT_NONE &&
-                 (waiting->count[0] > 0 || verdict != VERDICT_FAILED); /* patient ones stay */
+    /* After a failure, the dependents in list[1] keep waiting for a retry. */
+    bool ready = verdict != VERDICT_NONE && (waiting->count[0] > 0 || verdict != VERDICT_FAILED);
     chain_table_ready(&fsm->chains, group, job->seq, ready);
 }
 
@@ -87,7 +87,7 @@ void transition_chain_moved(struct fsm *fsm, uint32_t slot)
     if (group != SLOT_NONE) refresh(fsm, slot, group);
 }
 
-/* Goes on with one job that waits for the job of @group. */
+/* Releases or cancels the next dependent in @group. */
 static void go_on(struct fsm *fsm, uint32_t group)
 {
     const struct chain_group *waiting = chain_group_at(&fsm->chains, group);
@@ -99,7 +99,7 @@ static void go_on(struct fsm *fsm, uint32_t group)
     bool names = job_after_find(job_payload(job_at(&fsm->jobs, edge.second)).options, &after);
     KTH_ASSERT(names);
     if (verdict != VERDICT_DONE && after.failed != JOB_AFTER_RUN) {
-        transition_cancel(fsm, edge.second); /* takes all its edges away */
+        transition_cancel(fsm, edge.second); /* Also removes all of the dependent's edges. */
         return;
     }
     chain_table_remove(&fsm->chains, slot);

@@ -1,31 +1,32 @@
-/* transition_chain.h - jobs that wait for others: what becomes of them when those end.
+/* transition_chain.h - Job dependencies: releases or cancels dependents when an upstream job
+ * finishes.
  *
- * A job that ends only notes that there is something to do. It is done by transition_chain_work(), a
- * bounded number of jobs at a time, so that no end of a job costs more for what waits for it, and no chain
- * of cancelled jobs recurses. Owner's thread. */
+ * Finishing a job only marks its dependents as ready. transition_chain_work() then processes a
+ * bounded number of them per call. The cost of finishing a job therefore does not depend on the
+ * number of dependents, and cascading cancellations need no recursion. Owner thread only. */
 #ifndef KTH_RAFT_FSM_STATE_TRANSITION_CHAIN_H
 #define KTH_RAFT_FSM_STATE_TRANSITION_CHAIN_H
 
 #include "raft_fsm/state/state.h"
 
-/* Which of the jobs that @options name have not been completed: bit i is the i-th of them. Those that are
- * gone, and failed ones if the job is to run anyway, do not count. */
+/* Returns a bit mask of the dependencies in @options that the job must wait for. Excludes completed
+ * and removed jobs, and excludes failed jobs under JOB_AFTER_RUN. */
 uint64_t transition_chain_pending(const struct fsm *fsm, struct slice options);
 
-/* A job that waits for others is there: finds them. False: one of them is not. */
+/* Adds the edges of a waiting job. Returns false if one of its upstream jobs does not exist. */
 bool transition_chain_index(struct fsm *fsm, uint32_t slot);
 
-/* A job no longer waits for others, for whatever reason. */
+/* Removes all edges of a job that no longer waits for its dependencies. */
 void transition_chain_leave(struct fsm *fsm, uint32_t slot);
 
-/* True if jobs wait for the one at @slot. */
+/* Returns true if the job at @slot has waiting dependents. */
 bool transition_chain_has(const struct fsm *fsm, uint32_t slot);
 
-/* A job has ended, is gone, or is back: for those that wait for it. */
+/* Updates the dependents' readiness after the job at @slot finished, was removed or was retried. */
 void transition_chain_moved(struct fsm *fsm, uint32_t slot);
 
-/* Goes on with at most @work jobs whose turn has come, by the seq of the job that they waited for and then
- * by their own; returns how many. */
+/* Processes up to @work ready dependents, ordered by the upstream job's seq and then by their own.
+ * Returns the number processed. */
 uint32_t transition_chain_work(struct fsm *fsm, uint32_t work);
 
 #endif

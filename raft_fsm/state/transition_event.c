@@ -2,7 +2,7 @@
 
 #include "raft_fsm/state/transition_queue.h"
 
-/* The ring is full, and the oldest event gave way: it was of queue @slot. */
+/* Accounts for an event of queue @slot that was overwritten in the ring. */
 static void forget(struct fsm *fsm, uint32_t slot)
 {
     struct queue_side *side = queue_side_at(&fsm->queues, slot);

@@ -9,7 +9,8 @@ static bool unique_of(const struct job *job, struct job_unique *unique_out)
     return job_unique_find(job_payload(job).options, unique_out);
 }
 
-/* The job that has @key in the index, in @space, whether its time span is over or not. */
+/* Returns the slot of the job indexed under @key in namespace @space, even if its time span has
+ * expired. Returns SLOT_NONE if there is none. */
 static uint32_t find(const struct fsm *fsm, struct slice key, struct slice space,
                      struct job_unique *unique_out)
 {
@@ -25,7 +26,8 @@ static uint32_t find(const struct fsm *fsm, struct slice key, struct slice space
     return SLOT_NONE;
 }
 
-/* The job in the common space, and in a queue that the space of @wanted means, which has its key; as above. */
+/* Like find(), but looks for the key in the shared namespace. Returns the job only if its queue
+ * matches the namespace pattern of @wanted. */
 static uint32_t find_common(const struct fsm *fsm, const struct job_unique *wanted,
                             struct job_unique *unique_out)
 {
@@ -35,7 +37,7 @@ static uint32_t find_common(const struct fsm *fsm, const struct job_unique *want
     return text_matches_pattern(wanted->space, queue) ? slot : SLOT_NONE;
 }
 
-/* SLOT_NONE in place of a job whose time span is over. */
+/* Returns @slot, or SLOT_NONE if the job's time span has expired. */
 static uint32_t still(const struct fsm *fsm, uint32_t slot, const struct job_unique *unique)
 {
     if (slot == SLOT_NONE || unique->until != KTH_UNIQUE_SPAN) return slot;

@@ -64,7 +64,7 @@ void transition_queue_set(struct fsm *fsm, uint32_t slot, const struct kth_queue
     }
 }
 
-/* An encoded pause_result. */
+/* Returns a sealed blob with the encoded @pause. */
 static struct blob *note_new(const struct cow *cow, const struct pause_result *pause)
 {
     uint8_t head[10];
@@ -95,7 +95,7 @@ void transition_queue_served(struct fsm *fsm, uint32_t slot, uint64_t served)
     gate_change_end(fsm, slot);
 }
 
-/* Takes the queue out of lists and heaps. */
+/* Removes the queue from the wake list and the timer heaps. */
 static void unlink_all(struct fsm *fsm, uint32_t slot)
 {
     struct queue_side *side = queue_side_at(&fsm->queues, slot);

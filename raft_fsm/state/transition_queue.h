@@ -1,31 +1,32 @@
-/* transition_queue.h - the only place that changes a queue. Rules as in transition.h. */
+/* transition_queue.h - Queue state transitions. The rules in transition.h apply. */
 #ifndef KTH_RAFT_FSM_STATE_TRANSITION_QUEUE_H
 #define KTH_RAFT_FSM_STATE_TRANSITION_QUEUE_H
 
 #include "raft_fsm/command/types/queue_commands.h"
 #include "raft_fsm/state/state.h"
 
-/* A new queue; returns its slot. Requires: there is none of that name. */
+/* Creates a queue and returns its slot. No live queue may have the same name. */
 uint32_t transition_queue_add(struct fsm *fsm, struct slice name);
 
-/* A queue of a snapshot at its slot; of @queue the name is not looked at. */
+/* Adds a queue from a snapshot at @slot. Uses @name and ignores the name in @queue. */
 void transition_queue_restore(struct fsm *fsm, uint32_t slot, struct slice name,
                               const struct queue *queue);
 
-/* Gives the queue other settings. A new rate limit begins with a full bucket. */
+/* Replaces the queue's settings. A changed rate limit starts with a full bucket. */
 void transition_queue_set(struct fsm *fsm, uint32_t slot,
                           const struct kth_queue_settings *settings);
 
-/* Notes who paused the queue, and why; NULL: forgets it. Requires: it is paused, or NULL. */
+/* Records who paused the queue and why. The queue must be paused, unless @pause is NULL, which
+ * clears the note. */
 void transition_queue_note(struct fsm *fsm, uint32_t slot, const struct pause_result *pause);
 
-/* How far weighted claims have served the queue. */
+/* Sets the queue's virtual time for weighted claims. */
 void transition_queue_served(struct fsm *fsm, uint32_t slot, uint64_t served);
 
-/* Deletes the queue, which has no jobs, or what is left of a lapsed one. */
+/* Deletes an empty or expired queue. */
 void transition_queue_remove(struct fsm *fsm, uint32_t slot);
 
-/* Removes the queue, which is idle. Events with its number keep its name as long as they are there. */
+/* Expires an empty queue. The queue's name is kept while events still refer to its number. */
 void transition_queue_expire(struct fsm *fsm, uint32_t slot);
 
 #endif

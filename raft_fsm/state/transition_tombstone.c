@@ -14,7 +14,8 @@ bool tombstone_find(const struct fsm *fsm, const struct kth_id *id, struct tombs
         .id = job->id,
         .content_hash = job->content_hash,
         .token = job->token,
-        .state = job->end == JOB_END_COMPLETE ? KTH_JOB_COMPLETED : 0, /* no more is remembered */
+        /* Other states are not kept. */
+        .state = job->end == JOB_END_COMPLETE ? KTH_JOB_COMPLETED : 0,
         .end = job->end,
     };
     return true;

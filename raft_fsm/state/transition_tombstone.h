@@ -1,37 +1,40 @@
-/* transition_tombstone.h - what is remembered of removed jobs: that their ids were used, and how they ended.
+/* transition_tombstone.h - Tombstones, which record the ids and outcomes of removed jobs.
  *
- * From feature level 2 on that lies in a small table of its own and takes no job's place. Two kinds of
- * removed jobs keep theirs until they are forgotten, as records without blobs (JOB_GONE): those of level 1,
- * and those that others waited for, who find them there. Owner's thread. */
+ * Since feature level 2, tombstones are stored in a compact separate table. Two kinds of removed
+ * jobs instead stay in the job table as JOB_GONE records: jobs removed at level 1, and jobs that
+ * still had waiting dependents. Owner thread only. */
 #ifndef KTH_RAFT_FSM_STATE_TRANSITION_TOMBSTONE_H
 #define KTH_RAFT_FSM_STATE_TRANSITION_TOMBSTONE_H
 
 #include "raft_fsm/state/state.h"
 
-/* What is remembered under @id, wherever it lies. False: nothing, or the job is there. */
+/* Finds the tombstone for @id in either table. Returns false if there is none. */
 bool tombstone_find(const struct fsm *fsm, const struct kth_id *id, struct tombstone *found_out);
 
-/* What lease_find() says of a job that is not there, and the state that it was in when it was removed; 0: nothing is
- * known of it. At level 1 nothing is told of removed jobs. */
+/* tombstone_lease() returns the lease_find() status for a job that does not exist.
+ * tombstone_state() returns the final state of a removed job, or 0 if it is unknown. At level 1,
+ * both ignore tombstones. */
 enum kth_status tombstone_lease(const struct fsm *fsm, const struct kth_id *id, uint64_t token,
                                 enum job_end verb);
 uint8_t tombstone_state(const struct fsm *fsm, const struct kth_id *id);
 
-/* True if a job has that id, or had it and it is remembered. */
+/* Returns true if a job or a tombstone has @id. */
 bool id_is_known(const struct fsm *fsm, const struct kth_id *id);
 
-/* Remembers @job, which is removed now and leaves its place. */
+/* Adds a tombstone for @job, whose record is about to be freed. */
 void transition_tombstone_add(struct fsm *fsm, const struct job *job);
 
-/* When the next id is to be forgotten; UINT64_MAX: none is remembered here. */
+/* Returns the lease-clock time at which the oldest tombstone expires, or UINT64_MAX if the
+ * tombstone table is empty. */
 uint64_t tombstones_due(const struct fsm *fsm);
 
 void transition_tombstone_forget(struct fsm *fsm);
 
-/* What in @tombstone cannot be, by itself or beside the rest of the state, as fixed text; NULL: nothing. */
+/* Validates @tombstone, on its own and against the rest of the state. Returns a static description
+ * of the first problem, or NULL. */
 const char *tombstone_fault(const struct fsm *fsm, const struct tombstone *tombstone);
 
-/* For a restore, in the order of their removal. */
+/* Adds a restored tombstone. Call in order of removal. */
 void transition_tombstone_restore(struct fsm *fsm, const struct tombstone *tombstone);
 
 #endif

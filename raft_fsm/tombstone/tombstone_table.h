@@ -1,7 +1,7 @@
-/* tombstone_table.h - what is remembered of removed jobs, by id and in the order of their removal.
+/* tombstone_table.h - Tombstones of removed jobs, indexed by id and ordered by removal time.
  *
- * The oldest is forgotten first, so that neither a heap nor a list is needed. One thread; the frozen queue
- * of records may be read by another. */
+ * The oldest tombstone always expires first, so a FIFO queue is enough. Not thread-safe, but
+ * another thread may read a frozen copy of the queue. */
 #ifndef KTH_RAFT_FSM_TOMBSTONE_TOMBSTONE_TABLE_H
 #define KTH_RAFT_FSM_TOMBSTONE_TOMBSTONE_TABLE_H
 
@@ -10,50 +10,51 @@
 #include "raft_fsm/base/job_id.h"
 #include "raft_fsm/base/word_hash.h"
 
-#define TOMBSTONE_WORDS 6u /* see base/word_hash.h */
+#define TOMBSTONE_WORDS 6u /* See base/word_hash.h. */
 
 struct tombstone {
     struct kth_id id;
-    uint64_t content_hash; /* tells a repeated enqueue from another one */
-    uint64_t token;        /* of the last lease; 0: it was never claimed */
-    uint64_t removed_ms;   /* on the lease clock, which never jumps */
-    uint8_t state;         /* that it ended in */
-    uint8_t end;           /* what ended the last lease: enum job_end */
+    uint64_t content_hash; /* Used to recognize a repeated enqueue. */
+    uint64_t token;        /* The last lease token, or 0 if the job was never claimed. */
+    uint64_t removed_ms;   /* On the lease clock, which never jumps. */
+    uint8_t state;         /* The job's final state. */
+    uint8_t end;           /* What ended the last lease (enum job_end). */
     uint8_t zero[6];
 };
 
 _Static_assert(OFFSET_AFTER(struct tombstone, zero) == TOMBSTONE_WORDS * 8,
                "a new field goes to the end");
 
-/* What each counts for in the size of the state: the record, and its part of the index. */
+/* A tombstone's contribution to the state size, including its index entry. */
 #define TOMBSTONE_COST 64u
 
 struct tombstone_table {
     struct record_queue records; /* struct tombstone */
-    struct hash_index by_id;     /* their places */
+    struct hash_index by_id;     /* Maps an id to a position in `records`. */
 };
 
 void tombstone_table_init(struct tombstone_table *table, struct cow *cow);
 
-/* Requires: no snapshot is open. */
+/* Frees the table. No snapshot may be open. */
 void tombstone_table_release(struct tombstone_table *table);
 
-/* NULL: the id is not known. Valid until the next change of the table. */
+/* Returns the tombstone for @id, or NULL. The pointer is valid until the table changes. */
 const struct tombstone *tombstone_table_find(const struct tombstone_table *table,
                                              const struct kth_id *id);
 
-/* Requires: the id is not there, and nothing in the table was removed later. */
+/* Appends @tombstone. Its id must be new, and no other tombstone may have a later removal time. */
 void tombstone_table_add(struct tombstone_table *table, const struct tombstone *tombstone);
 
-/* The one that was removed first; NULL: there is none. */
+/* Returns the oldest tombstone, or NULL if the table is empty. */
 const struct tombstone *tombstone_table_first(const struct tombstone_table *table);
 
-/* Forgets the first. Requires: there is one. */
+/* Removes the oldest tombstone. The table must not be empty. */
 void tombstone_table_drop(struct tombstone_table *table);
 
 uint64_t tombstone_hash(const struct tombstone *tombstone);
 
-/* What cannot be in one by itself, as fixed text; NULL: nothing. */
+/* Validates the tombstone on its own. Returns a static description of the first problem, or
+ * NULL. */
 const char *tombstone_invalid_reason(const struct tombstone *tombstone);
 
 #endif

@@ -29,7 +29,7 @@ struct slice user_rights(const struct user *user)
     return slice_of(user->rights, user->rights_size);
 }
 
-/* --- by name --- */
+/* --- Lookup by name --- */
 
 static struct slice name_of(const void *context, uint32_t slot)
 {
@@ -47,15 +47,16 @@ uint32_t user_table_after(const struct user_table *table, struct slice after)
     return name_order_next(&table->names, &place);
 }
 
-/* --- by token --- */
+/* --- Lookup by access token --- */
 
-/* The index looks at the upper half alone: the token's id, which no two tokens of a user share. */
+/* Returns the index key for an access token. The index uses only the upper 32 bits, which hold the
+ * token's id. Token ids are unique within a user. */
 static uint64_t index_key(const uint8_t hash[KTH_TOKEN_HASH_BYTES])
 {
     return (uint64_t)user_token_id(hash) << 32;
 }
 
-/* Takes as long wherever they differ. */
+/* Compares two hashes in constant time. */
 static bool hashes_equal(const uint8_t *a, const uint8_t *b)
 {
     uint8_t difference = 0;
@@ -81,7 +82,7 @@ uint32_t user_table_by_token(const struct user_table *table,
     return SLOT_NONE;
 }
 
-/* --- changes --- */
+/* --- Changes --- */
 
 void user_table_add(struct user_table *table, const struct user *user)
 {
@@ -132,7 +133,7 @@ void user_drop_token(struct user *user, uint32_t token)
     user->tokens[user->token_count] = (struct user_token){.created_ms = 0};
 }
 
-/* --- the whole record --- */
+/* --- Hashing and validation --- */
 
 uint64_t user_hash(const struct user *user)
 {

@@ -1,6 +1,8 @@
-/* user_table.h - all users: by slot, in the order of their names, and by their tokens.
+/* user_table.h - The table of all users, indexed by slot and by access token, and sorted by
+ * name.
  *
- * A record has a fixed size, so that no right and no token lies elsewhere. One thread. */
+ * A record has a fixed size and stores the user's permissions and tokens inline. Not
+ * thread-safe. */
 #ifndef KTH_RAFT_FSM_USER_USER_TABLE_H
 #define KTH_RAFT_FSM_USER_USER_TABLE_H
 
@@ -14,25 +16,25 @@
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/base/word_hash.h"
 
-#define USER_COST       4500u /* bytes that a user counts for in the size of the state */
-#define USER_WORDS      553u  /* see base/word_hash.h */
+#define USER_COST       4500u /* A user's contribution to the state size. */
+#define USER_WORDS      553u  /* See base/word_hash.h. */
 #define USER_RIGHT_SIZE (2u + KTH_PATTERN_MAX)
 
 struct user_token {
     uint64_t created_ms;
-    uint64_t expires_ms; /* 0: never */
+    uint64_t expires_ms; /* 0 if the token never expires. */
     uint8_t hash[KTH_TOKEN_HASH_BYTES];
 };
 
 struct user {
-    uint8_t name_size; /* 0: the slot is not in use */
+    uint8_t name_size; /* 0 for an unused slot. */
     uint8_t right_count;
     uint8_t token_count;
     uint8_t zero;
     uint32_t rights_size;
-    uint8_t name[KTH_USER_NAME_MAX];          /* zeroed behind its end, as all that follows */
-    struct user_token tokens[KTH_TOKENS_MAX]; /* the oldest first */
-    uint8_t rights[KTH_RIGHTS_MAX * USER_RIGHT_SIZE]; /* see user_right_next() */
+    uint8_t name[KTH_USER_NAME_MAX];                  /* Zero-padded, like the arrays below. */
+    struct user_token tokens[KTH_TOKENS_MAX];         /* Oldest first. */
+    uint8_t rights[KTH_RIGHTS_MAX * USER_RIGHT_SIZE]; /* See user_right_next(). */
 };
 
 _Static_assert(OFFSET_AFTER(struct user, rights) == USER_WORDS * 8, "a new field goes to the end");
@@ -45,20 +47,21 @@ struct user_table {
 
 void user_table_init(struct user_table *table, struct cow *cow);
 
-/* Requires: no snapshot is open. */
+/* Frees the table. No snapshot may be open. */
 void user_table_release(struct user_table *table);
 
-/* The slot of the user called @name; SLOT_NONE: there is none. */
+/* Returns the slot of the user called @name, or SLOT_NONE. */
 uint32_t user_table_find(const struct user_table *table, struct slice name);
 
-/* The slot of the user that has the token, and which of its tokens it is; SLOT_NONE: nobody has it. */
+/* Returns the slot of the user with this access token, or SLOT_NONE. Sets *@token_out to the
+ * token's index in the user's record. */
 uint32_t user_table_by_token(const struct user_table *table,
                              const uint8_t hash[KTH_TOKEN_HASH_BYTES], uint32_t *token_out);
 
-/* The first one after @after in the order of names; SLOT_NONE: the end. */
+/* Returns the slot of the first user whose name sorts after @after, or SLOT_NONE. */
 uint32_t user_table_after(const struct user_table *table, struct slice after);
 
-/* Requires: no other has its name, or one of its tokens. */
+/* Adds @user. No other user may have the same name or any of the same tokens. */
 void user_table_add(struct user_table *table, const struct user *user);
 void user_table_remove(struct user_table *table, uint32_t slot);
 
@@ -70,18 +73,18 @@ static inline const struct user *user_at(const struct user_table *table, uint32_
 struct slice user_name(const struct user *user);
 struct slice user_rights(const struct user *user);
 
-/* Which of its tokens has that id. */
+/* user_token_find() returns the index of the token with @id, or USER_NO_TOKEN. */
 #define USER_NO_TOKEN KTH_TOKENS_MAX
 uint32_t user_token_find(const struct user *user, uint32_t id);
 
-/* These two keep what is behind the end zeroed. */
+/* Both functions keep the unused part of the record zeroed. */
 void user_set_rights(struct user *user, struct slice rights, uint8_t count);
 void user_drop_token(struct user *user, uint32_t token);
 
-/* A hash of all that is true about the user. */
+/* Returns a hash of the user's replicated data. */
 uint64_t user_hash(const struct user *user);
 
-/* What is wrong with the fields by themselves, as fixed text; NULL: nothing. */
+/* Validates the record on its own. Returns a static description of the first problem, or NULL. */
 const char *user_invalid_reason(const struct user *user);
 
 #endif

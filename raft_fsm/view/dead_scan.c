@@ -3,11 +3,11 @@
 #include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/view/visibility.h"
 
-#define CURSOR_VERSION 1u    /* has the id of the last job passed */
-#define CURSOR_SEEN    2u    /* has its slot, since not all that were passed may be seen */
-#define SEARCH_UNIT    1024u /* comparisons that count as much as a job */
+#define CURSOR_VERSION 1u    /* The cursor holds the id of the last scanned job. */
+#define CURSOR_SEEN    2u    /* The cursor holds the job's slot, because its id may be hidden. */
+#define SEARCH_UNIT    1024u /* This many byte comparisons cost as much as one job. */
 
-/* The slot of the job that @cursor names; SLOT_NONE: it is gone. */
+/* Returns the slot of the job that @cursor refers to, or SLOT_NONE if the job no longer exists. */
 static uint32_t anchor_of(const struct dead_scan *scan, struct slice cursor)
 {
     struct kth_id id;

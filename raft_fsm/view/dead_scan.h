@@ -1,10 +1,11 @@
-/* dead_scan.h - goes through the discarded jobs of one queue, or of all, in the order in which they
- * were discarded, and stops at those that match.
+/* dead_scan.h - Iterates over the dead-letter jobs that match a filter, in one queue or in all
+ * queues, in the order in which they were discarded.
  *
- * Its cursor names the last job passed that is still there, and the stamp up to which jobs were
- * passed. If that job has gone since, the scan looks from the start for the first stamp above, and
- * remembers how far that look went. A job that stays discarded is never left out and never comes
- * twice. Work is bounded by a budget; reads the state only. Owner's thread. */
+ * The cursor holds the highest order stamp scanned, and an anchor: the last scanned job that is
+ * still in the list. If the anchor has left the list, the next scan starts at the head and skips
+ * the stamps already scanned. A job that stays discarded is returned exactly once.
+ *
+ * A budget limits the work of each scan. A scan only reads the state. Owner thread only. */
 #ifndef KTH_RAFT_FSM_VIEW_DEAD_SCAN_H
 #define KTH_RAFT_FSM_VIEW_DEAD_SCAN_H
 
@@ -14,23 +15,24 @@
 #define DEAD_CURSOR_BYTES 25u
 
 struct dead_scan {
-    const struct fsm *fsm; /* these four are the caller's to set */
+    const struct fsm *fsm; /* The caller sets the first four fields. */
     const struct dead_filter *filter;
-    const struct fsm_visibility *visible; /* NULL: all may be seen */
-    uint32_t budget;              /* jobs looked at; those whose error is searched count for more */
-    const struct slot_list *list; /* NULL: the queue does not exist */
+    const struct fsm_visibility *visible; /* NULL if everything is visible. */
+    uint32_t budget;              /* Jobs left to scan. Searching an error text costs extra. */
+    const struct slot_list *list; /* NULL if the queue does not exist. */
     struct slot_links links;
-    uint64_t order_max; /* later ones are left alone */
-    uint64_t order;     /* up to here jobs were passed */
-    uint32_t at;        /* the last one passed that is still in the list; SLOT_NONE: the start */
-    bool ended;         /* there is no further job */
+    uint64_t order_max; /* The scan stops at jobs with a later order stamp. */
+    uint64_t order;     /* The highest order stamp scanned. */
+    uint32_t at;        /* The anchor's slot, or SLOT_NONE to start at the head. */
+    bool ended;         /* The scan has reached the end. */
 };
 
-/* False: @cursor is not one that a scan has given which saw as much. */
+/* Starts a scan at @cursor. Returns false if the cursor is invalid, or if only one of this scan and
+ * the cursor's scan is restricted by visibility. */
 bool dead_scan_begin(struct dead_scan *scan, struct slice cursor);
 
-/* The next job that matches; SLOT_NONE: the end, or the budget is used up. Before the next call the
- * job has either left the list or dead_scan_pass() is told. */
+/* Returns the next matching job, or SLOT_NONE at the end or when the budget is exhausted. Before
+ * the next call, either remove the job from the list or call dead_scan_pass(). */
 uint32_t dead_scan_next(struct dead_scan *scan);
 void dead_scan_pass(struct dead_scan *scan, uint32_t slot);
 

@@ -12,7 +12,7 @@ static bool is_hex(uint8_t c)
     return is_digit(c) || ((c | 0x20) >= 'a' && (c | 0x20) <= 'f');
 }
 
-/* Also the bytes of a longer character: what stands beside one is part of a word. */
+/* Returns true for word characters, which include all bytes of multi-byte UTF-8 characters. */
 static bool is_word(uint8_t c)
 {
     return is_digit(c) || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || c == '_' || c >= 0x80;
@@ -33,8 +33,8 @@ static bool next_line(struct slice *rest, struct slice *line_out)
     return true;
 }
 
-/* Python tells the calls first, in lines with blanks in front, and then the error; and of several errors the last one is what came
- * out. From there on, or all of @reason. */
+/* Skips Python tracebacks, which list indented stack frames before the error message. Returns the
+ * text from the last exception's message onward, or all of @reason if there is no traceback. */
 static struct slice behind_calls(struct slice reason)
 {
     static const char calls[] = "Traceback (most recent call last):";
@@ -66,8 +66,10 @@ struct slice error_line(struct slice reason)
     return line;
 }
 
-/* How many bytes from @at on, where a word begins, are one hex string, with 0x in front or with dashes inside; 0: none. It has
- * a digit, for "dead" is a word. *@end_out: how far it looked; if there is none, none begins before that. */
+/* Returns the length of the hex string that starts at the word boundary @at, or 0 if there is none.
+ * A hex string may have a 0x prefix and inner dashes. It must contain a digit, so that words like
+ * "dead" do not match. Sets *@end_out to where the scan stopped. If the result is 0, no hex string
+ * starts before that position. */
 static size_t hex_string(struct slice line, size_t at, size_t *end_out)
 {
     bool has_digit = false;
@@ -108,7 +110,8 @@ size_t error_kind(struct slice reason, uint8_t to[KTH_ERROR_KIND_MAX])
         size_t used = folded > 0 || whole == 0 ? 1 : whole;
         if (size + used > KTH_ERROR_KIND_MAX) break;
         memcpy(to + size, folded > 0 ? (const uint8_t *)"#" : line.data + at, used);
-        if (whole == 0) to[size] = '?'; /* no UTF-8: it would not come back as it went */
+        /* Invalid UTF-8 would not survive a round trip to a client. */
+        if (whole == 0) to[size] = '?';
         size += used;
         at += folded > 0 ? folded : used;
     }

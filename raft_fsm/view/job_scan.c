@@ -16,11 +16,11 @@
 #define CURSOR_VERSION 1u
 #define STEPS_MAX      20000u
 #define BYTES_MAX      (8u * 1024 * 1024)
-#define BYTES_A_STEP   512u /* searching so many takes about as long as to follow a link */
+#define BYTES_A_STEP   512u /* Searching this many bytes costs about as much as following a link. */
 
-/* ---- Its place ---- */
+/* --- Position --- */
 
-/* The beginning of a list. */
+/* Returns the position at the start of a list. */
 static struct job_place place_new(const struct job_scan *scan, bool waiting, uint16_t priority)
 {
     return (struct job_place){
@@ -67,7 +67,7 @@ bool job_scan_place(struct job_scan *scan, uint8_t state, struct slice cursor)
     return true;
 }
 
-/* The list at the scan's place, or at the next one that exists; NULL: there is none. */
+/* Returns the list at the scan's position or the next existing list, or NULL if none is left. */
 static const struct slot_list *list_at(struct job_scan *scan)
 {
     const struct queue_side *side = queue_side_at(&scan->fsm->queues, scan->queue);
@@ -88,7 +88,7 @@ static const struct slot_list *list_at(struct job_scan *scan)
     return &side->in_state[state];
 }
 
-/* Moves to the list after the scan's place; false: that was the last one. */
+/* Advances to the next list. Returns false if there is none. */
 static bool list_next(struct job_scan *scan)
 {
     struct job_place *place = &scan->place;
@@ -101,7 +101,8 @@ static bool list_next(struct job_scan *scan)
     return scan->query->state == KTH_JOB_RETRYABLE;
 }
 
-/* Where to begin in @list: behind the job that the cursor names, if it is still in it. */
+/* Returns the first job to scan in @list. This is the job after the cursor's anchor if the anchor
+ * is still in the list. */
 static uint32_t list_begin(const struct job_scan *scan, const struct slot_list *list)
 {
     const struct fsm *fsm = scan->fsm;
@@ -116,12 +117,12 @@ static uint32_t list_begin(const struct job_scan *scan, const struct slot_list *
     return same ? next_of(scan, slot) : first;
 }
 
-/* ---- What matches ---- */
+/* --- Filters --- */
 
-/* True if @part is in @bytes, whose size counts. */
+/* Returns true if @bytes contains @part, and charges the size of @bytes to the scan's budget. */
 static bool holds(struct job_scan *scan, struct slice bytes, struct slice part)
 {
-    uint32_t cost = (uint32_t)bytes.size; /* at most KTH_ARGS_MAX */
+    uint32_t cost = (uint32_t)bytes.size; /* At most KTH_ARGS_MAX. */
     scan->bytes_left = cost < scan->bytes_left ? scan->bytes_left - cost : 0;
     fsm_step(scan->fsm, cost / BYTES_A_STEP);
     return scan->query->broad_match ? text_contains_nocase(bytes, part)
@@ -134,7 +135,8 @@ static uint8_t *room(struct job_scan *scan)
     return scan->unpacked;
 }
 
-/* The same for what may be JSON, where one sender writes a letter and another its escape: people see no difference. */
+/* Searches text that may be JSON. Also searches the unescaped text, because some encoders write
+ * non-ASCII letters as escape sequences. */
 static bool json_holds(struct job_scan *scan, struct slice bytes, struct slice part)
 {
     if (holds(scan, bytes, part)) return true;
@@ -150,7 +152,7 @@ static bool args_hold(struct job_scan *scan, const struct job_payload *payload, 
            json_holds(scan, slice_of(scan->unpacked, payload->args_raw), part);
 }
 
-/* True if @part is some of its digits, as people copy them from a list. */
+/* Returns true if @part occurs in the id's hex form and has at least KTH_FIND_ID_MIN digits. */
 static bool id_holds(const struct kth_id *id, struct slice part)
 {
     uint8_t text[2 * KTH_ID_BYTES];
@@ -187,7 +189,7 @@ static bool has_kind(const struct job *job, struct slice kind)
     return slice_equal(slice_of(bytes, size), kind);
 }
 
-/* When something last happened to it: since then it has been in its state. */
+/* Returns the time of the job's last event. */
 static uint64_t moved_ms(const struct job *job)
 {
     uint32_t count = job_history_count(job);
@@ -201,7 +203,7 @@ static bool in_time(const struct query_search *query, const struct job *job)
     return at_ms >= query->since_ms && (query->until_ms == 0 || at_ms < query->until_ms);
 }
 
-/* As transition_batch_of(), also after its end. */
+/* Returns true if @job is a member of @batch, even if the batch has finished. */
 static bool is_member(const struct batch *batch, const struct job *job)
 {
     struct kth_id id;
@@ -245,7 +247,7 @@ struct slice job_scan_args(struct job_scan *scan, const struct job *job, size_t 
     return slice_of(args.data, text_cut(args, size));
 }
 
-/* ---- The scan ---- */
+/* --- Scanning --- */
 
 enum kth_status job_scan_begin(struct job_scan *scan, const struct fsm *fsm,
                                const struct query_search *query)
@@ -274,7 +276,7 @@ static bool may_go_on(const struct job_scan *scan)
     return scan->steps_left > 0 && scan->bytes_left > 0;
 }
 
-/* The next job of the list at hand; SLOT_NONE: its end, or enough was looked at. */
+/* Returns the next match in the current list, or SLOT_NONE at the end of the list or budget. */
 static uint32_t next_in_list(struct job_scan *scan)
 {
     const struct job_table *jobs = &scan->fsm->jobs;
@@ -306,7 +308,7 @@ uint32_t job_scan_next(struct job_scan *scan)
         uint32_t slot = next_in_list(scan);
         if (slot != SLOT_NONE) return slot;
         if (scan->at != SLOT_NONE) break;
-        if (scan->steps_left > 0) scan->steps_left--; /* an empty list is a step too */
+        if (scan->steps_left > 0) scan->steps_left--; /* An empty list also costs a step. */
         scan->open = false;
         scan->ended = !list_next(scan);
     }

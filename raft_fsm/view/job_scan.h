@@ -1,10 +1,14 @@
-/* job_scan.h - goes through the jobs of one queue and state, in the order of their lists or from their ends, and stops at those that match.
+/* job_scan.h - Iterates over the jobs of one queue and state that match a filter, forward or in
+ * reverse.
  *
- * Its cursor names the last job passed: its list (priority, or the jobs that wait), its order stamp, its id. The next scan
- * goes on behind that job if it is still there. If not, it looks from the start of the list for the first stamp above, and
- * if that takes too long, it ends early and its cursor remembers how far the look went. Jobs are therefore never repeated,
- * and one that stays where it is is never left out, whatever changes in between. Work is bounded, in jobs and in bytes that
- * are searched; reads the state only. Owner's thread. */
+ * The cursor identifies the last scanned job by its list, order stamp and id. If that job (the
+ * anchor) is still in the list, the next scan resumes after it. Otherwise the scan starts at the
+ * head of the list and skips the stamps already scanned. If the budget runs out while skipping, the
+ * cursor records the progress. A job that stays in its list is therefore returned exactly once,
+ * even if other jobs change between pages.
+ *
+ * The budget limits both the jobs visited and the bytes searched. A scan only reads the state.
+ * Owner thread only. */
 #ifndef KTH_RAFT_FSM_VIEW_JOB_SCAN_H
 #define KTH_RAFT_FSM_VIEW_JOB_SCAN_H
 
@@ -14,50 +18,56 @@
 #define JOB_CURSOR_BYTES 29u
 
 struct job_place {
-    bool waiting;      /* the list of those that wait; else the claimable ones of a priority */
-    uint16_t priority; /* unless waiting */
-    uint64_t order;    /* what comes has a stamp above it */
+    bool waiting;      /* True for the list of unclaimable jobs, false for a priority bucket. */
+    uint16_t priority; /* The bucket's priority. Unused if `waiting` is set. */
+    uint64_t order;    /* The order stamp of the last scanned job. */
     struct kth_id anchor;
 };
 
 struct job_scan {
     const struct fsm *fsm;
     const struct query_search *query;
-    const struct batch *batch; /* only its members; NULL: any */
+    const struct batch *batch; /* If not NULL, only members of this batch match. */
     uint32_t queue;
     struct job_place place;
-    uint32_t at; /* the next one to look at, if the list is open */
-    bool open;   /* a list is being gone through */
-    bool full;   /* set by the caller: what comes next is only wanted to know that there is more */
-    bool ended;  /* there is no further job */
-    uint32_t steps_left; /* links to follow */
-    uint32_t bytes_left; /* to search */
-    uint8_t *unpacked;   /* KTH_ARGS_MAX bytes, for args as people read them; NULL: none yet */
+    uint32_t at; /* The next job to visit. Valid while `open` is set. */
+    bool open;   /* The scan is inside a list. */
+    /* Set by the caller when the page is full. The scan then only checks whether more jobs
+     * exist. */
+    bool full;
+    bool ended;          /* The scan has reached the end. */
+    uint32_t steps_left; /* Budget of links to follow. */
+    uint32_t bytes_left; /* Budget of bytes to search. */
+    uint8_t *unpacked;   /* Scratch buffer of KTH_ARGS_MAX bytes, allocated on demand. */
 };
 
-/* KTH_ERR_INVALID, KTH_ERR_NOT_FOUND: the cursor is none of such a scan; there is no such queue. @query outlives it. */
+/* Starts a scan. @query must outlive the scan. Returns KTH_ERR_INVALID for an invalid cursor, or
+ * KTH_ERR_NOT_FOUND if the queue does not exist. */
 enum kth_status job_scan_begin(struct job_scan *scan, const struct fsm *fsm,
                                const struct query_search *query);
 
-/* The next job that matches; SLOT_NONE: the end, or so much was looked at. Before the next call job_scan_pass() is told of
- * the job; without that the cursor stays in front of it. */
+/* Returns the next matching job, or SLOT_NONE at the end or when the budget is exhausted. Call
+ * job_scan_pass() to advance. Otherwise the cursor stays in front of the job. */
 uint32_t job_scan_next(struct job_scan *scan);
 void job_scan_pass(struct job_scan *scan);
 
-/* The same for a job that will be moved once the scan has ended: the next one cannot go on behind it. */
+/* Like job_scan_pass(), but does not make the job the anchor. Use this for a job that will leave
+ * its list after the scan. */
 void job_scan_leave(struct job_scan *scan);
 
-/* The first @size bytes of the job's args, as people read them. Valid until the next call. */
+/* Returns up to @size bytes of the job's decompressed args, valid until the next call. */
 struct slice job_scan_args(struct job_scan *scan, const struct job *job, size_t size);
 
-/* For scans of more than one list (member_scan.h). False: @cursor is none of jobs in that state; empty: the beginning. */
+/* Set and encode the position, for scans that cover several queues or states (member_scan.h). An
+ * empty @cursor means the start. job_scan_place() returns false if @cursor is invalid for
+ * @state. */
 bool job_scan_place(struct job_scan *scan, uint8_t state, struct slice cursor);
 void job_scan_cursor(const struct job_scan *scan, uint8_t to[JOB_CURSOR_BYTES]);
 
-/* Ends it. Appends its cursor to @out, empty if there is no further job. */
+/* Ends the scan and appends its cursor to @out. The cursor is empty if no jobs are left. */
 void job_scan_end(struct job_scan *scan, struct buffer *out);
 
-/* The refusal of a query of @type that did not begin. */
+/* Writes the error result for a query of @type whose scan could not start. */
 void job_scan_refuse(uint16_t type, enum kth_status status, struct buffer *out);
 
 #endif

@@ -29,7 +29,7 @@ bool member_cursor_is_at_finished(struct slice cursor)
     return cursor.size == MEMBER_CURSOR_BYTES && cursor.data[4] >= KTH_JOB_COMPLETED;
 }
 
-/* If the queue at hand has jobs that may be shown. */
+/* Returns true if the current queue exists, has jobs and is visible. */
 static bool is_worth_a_look(const struct member_scan *scan)
 {
     const struct queue_table *queues = &scan->jobs.fsm->queues;

@@ -1,5 +1,7 @@
-/* member_scan.h - goes through the members of a batch that are still kept, queue by queue and state by state. Its cursor is
- * {u32 queue, u8 state, cursor of job_scan.h}. Reads the state only. Owner's thread. */
+/* member_scan.h - Iterates over the retained members of a batch, by queue and then by state.
+ *
+ * The cursor is {u32 queue, u8 state, job_scan.h cursor}. A scan only reads the state. Owner thread
+ * only. */
 #ifndef KTH_RAFT_FSM_VIEW_MEMBER_SCAN_H
 #define KTH_RAFT_FSM_VIEW_MEMBER_SCAN_H
 
@@ -8,20 +10,20 @@
 #define MEMBER_CURSOR_BYTES (5u + JOB_CURSOR_BYTES)
 
 struct member_scan {
-    struct job_scan jobs; /* its `full`, steps and passing are those of this scan */
+    struct job_scan jobs; /* Use this for `full`, the step budget and job_scan_pass(). */
     struct query_search query;
-    const struct fsm_visibility *visible; /* members of other queues are left out; NULL: none is */
-    uint8_t state_max;                    /* that members may be in */
+    const struct fsm_visibility *visible; /* Hides members in other queues. May be NULL. */
+    uint8_t state_max;                    /* The last job state to scan. */
 };
 
-/* Looks at @steps jobs at most. False: @cursor is not one that such a scan gave. */
+/* Starts a scan that visits at most @steps jobs. Returns false if @cursor is invalid. */
 bool member_scan_begin(struct member_scan *scan, const struct fsm *fsm, const struct batch *batch,
                        uint32_t steps, struct slice cursor);
 
-/* As job_scan_next(). */
+/* Returns the next member, like job_scan_next(). */
 uint32_t member_scan_next(struct member_scan *scan);
 
-/* Returns the size of the cursor; 0: there is no further member. */
+/* Writes the cursor and returns its size, or returns 0 if no members are left. */
 size_t member_scan_end(struct member_scan *scan, uint8_t cursor[MEMBER_CURSOR_BYTES]);
 
 #endif

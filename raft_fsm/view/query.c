@@ -1,4 +1,4 @@
-/* query.c - a query in, one result out. */
+/* query.c - Decodes a query and dispatches it to its view function. */
 #include "raft_fsm/fsm.h"
 #include "raft_fsm/view/view.h"
 #include "raft_fsm/view/visibility.h"

@@ -1,6 +1,9 @@
-/* view.h - answers to queries: read the state, never change it. For each line of QUERY_TABLE there is a view_NAME(), which
- * gets the body of the query and appends exactly one result. Where rows are of several queues it leaves out what the asker
- * does not see; all else has been settled by visibility_narrow() (visibility.h). Owner's thread. */
+/* view.h - Read-only queries of the state.
+ *
+ * Each line of QUERY_TABLE has a function view_NAME(), which takes the query's body and appends
+ * exactly one result. A view that lists rows from several queues must omit the rows that the client
+ * may not see. visibility_narrow() has already handled all other visibility checks. Owner thread
+ * only. */
 #ifndef KTH_RAFT_FSM_VIEW_VIEW_H
 #define KTH_RAFT_FSM_VIEW_VIEW_H
 
@@ -8,19 +11,19 @@
 #include "raft_fsm/command/result.h"
 #include "raft_fsm/state/state.h"
 
-/* The job at @slot as the outside sees it; it points into the state. */
+/* Fills @view_out with the public form of the job at @slot. The result points into the state. */
 void view_job_fill(const struct fsm *fsm, uint32_t slot, struct kth_job *view_out);
 
-/* The body of QUERY_QUEUE and QUEUE_SET for the queue at @slot. */
+/* Writes the result body of QUERY_QUEUE and COMMAND_QUEUE_SET for the queue at @slot. */
 void view_queue_put(const struct fsm *fsm, uint32_t slot, struct buffer *out);
 
-/* The row of the batch at @slot: the body of QUERY_BATCH. */
+/* Writes the result body of QUERY_BATCH for the batch at @slot. */
 void view_batch_put(const struct fsm *fsm, uint32_t slot, struct buffer *out);
 
-/* A row of a page of jobs: {u32 size, record without args}. @traces: see TRACED_TABLE. */
+/* Writes one row of a job listing: {u32 size, job without args}. For @traces, see TRACED_TABLE. */
 void view_job_row_put(const struct fsm *fsm, uint32_t slot, bool traces, struct buffer *out);
 
-/* The same with these args, which are a part of the job's. */
+/* Like view_job_row_put(), but includes @args, a prefix of the job's args, and omits the result. */
 void view_job_found_put(const struct fsm *fsm, uint32_t slot, struct slice args,
                         struct buffer *out);
 

@@ -1,9 +1,9 @@
-/* view_batches.c - batches with their counts; the youngest first, for those are asked for. */
+/* view_batches.c - Queries for batches and their counts. Listings show the newest batch first. */
 #include "raft_fsm/view/view.h"
 #include "raft_fsm/view/visibility.h"
 
-#define PAGE_BYTES   (4u * 1024 * 1024) /* a page ends early here, but has one row */
-#define CURSOR_BYTES 12u /* u64 number of the last one, u32 slot: where to look for it first */
+#define PAGE_BYTES   (4u * 1024 * 1024) /* A page ends after this size, but has at least one row. */
+#define CURSOR_BYTES 12u /* The last batch's u64 number, and its u32 slot as a lookup hint. */
 
 static void put_row(const struct batch *batch, struct slice job, struct buffer *out)
 {
@@ -30,7 +30,7 @@ static void put_row(const struct batch *batch, struct slice job, struct buffer *
     batch_row_encode(out, &row);
 }
 
-/* The job without its arguments. */
+/* Writes the batch's row without the callback job's args. */
 static void put_short_row(const struct batch *batch, struct buffer *scratch, struct buffer *out)
 {
     struct job_spec spec;
@@ -54,7 +54,7 @@ void view_batch_put(const struct fsm *fsm, uint32_t slot, struct buffer *out)
 void view_batch(const struct fsm *fsm, const struct query_batch *query,
                 const struct fsm_visibility *visible, struct buffer *out)
 {
-    (void)visible; /* one that may not be seen was replaced by none */
+    (void)visible; /* visibility_narrow() has already replaced the id of a hidden batch. */
     uint32_t slot = batch_table_find(&fsm->batches, &query->id);
     if (slot == SLOT_NONE) {
         result_encode_status(out, QUERY_BATCH, KTH_ERR_NOT_FOUND, "no batch has that id");
@@ -65,12 +65,13 @@ void view_batch(const struct fsm *fsm, const struct query_batch *query,
     result_end(out, begin);
 }
 
-/* The youngest batch that is older than @number; @hint is where that one may lie. */
+/* Returns the newest batch older than batch @number, or SLOT_NONE. @hint is the likely slot of
+ * batch @number. */
 static uint32_t batch_before(const struct fsm *fsm, uint64_t number, uint32_t hint)
 {
     const struct batch_table *table = &fsm->batches;
     struct slot_links links = batch_number_links(table);
-    if (number != 0 && hint < table->records.slot_count) { /* a free slot has the number 0 */
+    if (number != 0 && hint < table->records.slot_count) { /* A free slot has number 0. */
         const struct batch *batch = pages_peek(&table->records, hint);
         if (batch != NULL && batch->number == number) return slot_link_at(links, hint)->prev;
     }

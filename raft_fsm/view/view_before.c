@@ -1,11 +1,12 @@
-/* view_before.c - what came before a job: the members of the batch that it follows, or the jobs that it waited for. */
+/* view_before.c - Lists a job's upstream results: the members of the batch for a callback job, or
+ * else the job's dependencies. */
 #include "raft_fsm/command/job_options.h"
 #include "raft_fsm/state/transition_batch.h"
 #include "raft_fsm/view/view.h"
 #include "raft_fsm/view/visibility.h"
 
-#define PAGE_BYTES   (4u * 1024 * 1024) /* a page ends early here, but has one row */
-#define CURSOR_BYTES 20u /* u64 place of the last one, u32 its slot, u64 rows given */
+#define PAGE_BYTES   (4u * 1024 * 1024) /* A page ends after this size, but has at least one row. */
+#define CURSOR_BYTES 20u /* u64 position and u32 slot of the last job, then u64 rows returned. */
 #define RERUNS_MAX   16u
 
 struct before_page {
@@ -13,16 +14,17 @@ struct before_page {
     const struct batch_members *query;
     const struct fsm_visibility *visible;
     struct buffer *out;
-    size_t begin; /* of the rows */
+    size_t begin; /* Offset of the rows in `out`. */
     uint16_t rows;
     uint32_t looked;
-    uint64_t given; /* rows, also of the pages before */
-    uint64_t place; /* of the last one looked at: a member's seq; the number of an id, from 1 */
+    uint64_t given; /* Rows returned, including earlier pages. */
+    /* Position of the last visited job: a member's seq, or a dependency's index starting at 1. */
+    uint64_t place;
     uint32_t slot;
     bool more;
 };
 
-/* False: the page is full, and the job is for the next one. */
+/* Adds a job to the page, unless it is missing or hidden. Returns false if the page is full. */
 static bool put(struct before_page *page, uint64_t place, uint32_t slot)
 {
     const struct fsm *fsm = page->fsm;
@@ -44,7 +46,7 @@ static bool put(struct before_page *page, uint64_t place, uint32_t slot)
     return true;
 }
 
-/* The member behind the last one of the page before. That may have been removed since. */
+/* Returns the member after the previous page's last member, even if that member was removed. */
 static uint32_t member_after(const struct fsm *fsm, uint32_t batch, uint64_t seq, uint32_t slot)
 {
     struct slot_links links = batch_job_links(&fsm->batches);
@@ -61,7 +63,7 @@ static uint32_t member_after(const struct fsm *fsm, uint32_t batch, uint64_t seq
     return at;
 }
 
-/* What a cursor says may be made up. */
+/* Subtracts without underflow, because a cursor is untrusted input. */
 static uint64_t without(uint64_t all, uint64_t part)
 {
     return all > part ? all - part : 0;
@@ -94,7 +96,8 @@ static uint64_t put_first(struct before_page *page, const struct job_after *afte
     return page->more ? removed : without(after->count, page->given);
 }
 
-/* A rerun has the place of the job that it repeats. *@id becomes that one's. */
+/* Returns the job's options. For a rerun, returns the original job's options instead, and sets *@id
+ * to the original's id. */
 static struct slice options_of(const struct fsm *fsm, uint32_t slot, struct kth_id *id)
 {
     struct slice options = job_payload(job_at(&fsm->jobs, slot)).options;
@@ -109,7 +112,8 @@ static struct slice options_of(const struct fsm *fsm, uint32_t slot, struct kth_
     return options;
 }
 
-/* The batch that made the job @id when it ended; SLOT_NONE: none did, or it is gone. */
+/* Returns the slot of the batch that created the callback job @id, or SLOT_NONE if there is none or
+ * it was removed. */
 static uint32_t batch_before(const struct fsm *fsm, const struct kth_id *id)
 {
     uint32_t slot = batch_table_find_job(&fsm->batches, id);
@@ -120,8 +124,9 @@ static uint32_t batch_before(const struct fsm *fsm, const struct kth_id *id)
     return made ? slot : SLOT_NONE;
 }
 
-/* Returns true if the caller may see the record of @batch, with its note and the arguments of its completion job. The job in the
- * query may be in another queue than that job was: it can be a rerun, or have moved. */
+/* Returns true if the client may see the record of @batch, which includes its description and its
+ * callback job's args. The queried job may be in a different queue than the callback job was,
+ * because it can be a rerun or may have been moved. */
 static bool may_see_batch(const struct fsm *fsm, const struct fsm_visibility *visible,
                           uint32_t batch)
 {

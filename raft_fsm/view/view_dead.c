@@ -1,9 +1,9 @@
-/* view_dead.c - pages of the dead-letter set. */
+/* view_dead.c - Lists the dead-letter set, page by page. */
 #include "raft_fsm/view/dead_scan.h"
 #include "raft_fsm/view/view.h"
 
 #define SCAN_MAX   20000u
-#define PAGE_BYTES (4u * 1024 * 1024) /* a page ends early here, but has one row */
+#define PAGE_BYTES (4u * 1024 * 1024) /* A page ends after this size, but has at least one row. */
 
 void view_dead(const struct fsm *fsm, const struct query_dead *query,
                const struct fsm_visibility *visible, struct buffer *out)

@@ -1,4 +1,4 @@
-/* view_errors.c - thousands of failures are a few errors: jobs that match, grouped by worker and kind of error. */
+/* view_errors.c - Groups the errors of matching jobs by task name and normalized error message. */
 #include <stdlib.h>
 
 #include "raft_fsm/base/containers/key_hash.h"
@@ -9,23 +9,23 @@
 #include "raft_fsm/view/job_scan.h"
 #include "raft_fsm/view/view.h"
 
-#define PLACES 512u /* a power of two, more than twice the groups */
+#define PLACES 512u /* Hash table size: a power of two, over twice the group limit. */
 
 struct group {
     struct error_row row;
     uint64_t hash;
-    uint8_t kind[KTH_ERROR_KIND_MAX]; /* row.error lies here */
+    uint8_t kind[KTH_ERROR_KIND_MAX]; /* Storage for row.error. */
 };
 
 struct groups {
     uint32_t count;
-    uint16_t places[PLACES]; /* by hash: number of the group from 1; 0: free */
+    uint16_t places[PLACES]; /* Hash table of group indexes plus 1. 0 marks a free entry. */
     struct group group[KTH_ERROR_GROUPS_MAX];
 };
 
 _Static_assert(KTH_ERROR_GROUPS_MAX * 2 < PLACES, "a place is found soon");
 
-/* The group of such errors, which may be new; NULL: there are too many. */
+/* Finds or creates the group for this task name and error. Returns NULL at the group limit. */
 static struct group *group_of(struct groups *groups, struct slice worker, struct slice kind)
 {
     uint64_t hash = key_hash_text(worker) * 31 + key_hash_text(kind);
@@ -50,7 +50,7 @@ static struct group *group_of(struct groups *groups, struct slice worker, struct
     return group;
 }
 
-/* False: there is no room for another kind of error. */
+/* Counts the job's last error in its group. Returns false at the group limit. */
 static bool add(struct groups *groups, const struct job *job)
 {
     uint8_t kind[KTH_ERROR_KIND_MAX];
@@ -72,7 +72,7 @@ static bool add(struct groups *groups, const struct job *job)
 void view_errors(const struct fsm *fsm, const struct query_search *query,
                  const struct fsm_visibility *visible, struct buffer *out)
 {
-    (void)visible; /* all rows are of the queue that is asked for */
+    (void)visible; /* All rows belong to the requested queue. */
     struct job_scan scan;
     enum kth_status status = job_scan_begin(&scan, fsm, query);
     if (status != KTH_OK) {

@@ -1,26 +1,25 @@
-/* view_events.c - pages of events, and whether a query has to wait.
+/* view_events.c - Lists events, and decides whether a long poll must wait.
  *
- * One look goes over SCAN_MAX events at most: what it did not reach is for the next page, which the
- * cursor leads to, so that a filter that fits little costs no more than one that fits all. */
+ * One query scans at most SCAN_MAX events, and the cursor lets the next page continue from there. A
+ * selective filter therefore costs no more than one that matches everything. */
 #include "raft_fsm/view/view.h"
 #include "raft_fsm/view/visibility.h"
 
-#define SCAN_MAX 65536u /* VISIBILITY_ROWS_MAX if not all may be seen */
-#define STEP_EVENTS \
-    16u /* they lie in a row: so many cost as much as one job, which lies anywhere */
+#define SCAN_MAX    65536u /* A client with limited visibility gets VISIBILITY_ROWS_MAX instead. */
+#define STEP_EVENTS 16u    /* Events are contiguous, so this many cost as much as one job. */
 
 struct scan {
     const struct fsm *fsm;
     const struct query_events *query;
     const struct fsm_visibility *visible;
-    uint32_t queue; /* slot; SLOT_NONE: any */
-    bool nothing;   /* the queue that is asked for is not there */
+    uint32_t queue; /* The queue's slot, or SLOT_NONE for any queue. */
+    bool nothing;   /* The requested queue does not exist. */
     uint64_t begin;
-    uint64_t seq; /* the last one looked at */
+    uint64_t seq; /* The last event scanned. */
     uint64_t end;
 };
 
-/* False: events after the cursor are gone. */
+/* Starts a scan. Returns false if events after the cursor have already been overwritten. */
 static bool scan_begin(const struct fsm *fsm, const struct query_events *query,
                        const struct fsm_visibility *visible, struct scan *scan_out)
 {
@@ -51,7 +50,7 @@ static bool scan_begin(const struct fsm *fsm, const struct query_events *query,
     return true;
 }
 
-/* The next event that fits; NULL: none up to the end, which seq is then. */
+/* Returns the next matching event, or NULL once scan->seq has reached scan->end. */
 static const struct event *scan_next(struct scan *scan)
 {
     const struct query_events *query = scan->query;
@@ -71,7 +70,8 @@ static void scan_count(const struct scan *scan)
 {
     uint64_t count = scan->seq - scan->begin;
     fsm_step(scan->fsm,
-             scan->visible == NULL ? count / STEP_EVENTS : count); /* a queue lies anywhere */
+             /* Each visibility check reads a queue. */
+             scan->visible == NULL ? count / STEP_EVENTS : count);
 }
 
 static void put_event(const struct fsm *fsm, const struct event *event, struct buffer *out)
@@ -126,7 +126,7 @@ void view_wait(const struct fsm *fsm, const struct query_wait *query,
 {
     struct query_job job = {.id = query->id, .traces = query->traces};
     view_job(fsm, &job, visible, out);
-    /* The answer is to be known as one to this query. */
+    /* Change the result's type from QUERY_JOB to QUERY_WAIT. */
     if (!out->failed) put_u16(out->data + 4, QUERY_WAIT);
 }
 

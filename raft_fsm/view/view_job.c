@@ -1,4 +1,4 @@
-/* view_job.c - one job with its history, and the numbers of the whole state. */
+/* view_job.c - Queries for one job with its history, and for cluster-wide totals. */
 #include "raft_fsm/command/job_options.h"
 #include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/job/job_history.h"
@@ -78,7 +78,7 @@ void view_job_row_put(const struct fsm *fsm, uint32_t slot, bool traces, struct 
     put_row(&view, slice_of(NULL, 0), out);
 }
 
-/* People look at many of them at a time: their results are asked for one by one. */
+/* Omits the result, because users browse many jobs at once and fetch results individually. */
 void view_job_found_put(const struct fsm *fsm, uint32_t slot, struct slice args, struct buffer *out)
 {
     struct kth_job view;
@@ -87,7 +87,8 @@ void view_job_found_put(const struct fsm *fsm, uint32_t slot, struct slice args,
     put_row(&view, args, out);
 }
 
-/* Who may only enqueue waits for the end and the result. What was put in is for who may look at jobs, or work on them. */
+/* Hides the args and options unless the client may inspect or claim from the job's queue. A client
+ * that may only enqueue can still wait for the job and read its result. */
 static void leave_out(struct kth_job *view, const struct fsm_visibility *visible)
 {
     struct slice queue = slice_of(view->queue.data, view->queue.size);

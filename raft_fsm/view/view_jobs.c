@@ -1,8 +1,8 @@
-/* view_jobs.c - pages of jobs: of one queue and state, and of one batch. */
+/* view_jobs.c - Lists and searches the jobs of one queue and state, and the members of a batch. */
 #include "raft_fsm/view/member_scan.h"
 #include "raft_fsm/view/view.h"
 
-#define PAGE_BYTES (4u * 1024 * 1024) /* a page ends early here, but has one row */
+#define PAGE_BYTES (4u * 1024 * 1024) /* A page ends after this size, but has at least one row. */
 
 _Static_assert(PAGE_BYTES + KTH_RESULT_MAX + KTH_ERRORS_MAX * (KTH_REASON_MAX + 32u) + 4096u <
                    KTH_RESULT_BYTES_MAX,
@@ -32,7 +32,7 @@ static void put_page(const struct fsm *fsm, uint16_t type, const struct query_se
     result_end(out, begin);
 }
 
-/* All rows are of the queue that is asked for, so that sight changes nothing. */
+/* All rows belong to the requested queue, so they need no visibility check. */
 void view_jobs(const struct fsm *fsm, const struct query_jobs *query,
                const struct fsm_visibility *visible, struct buffer *out)
 {

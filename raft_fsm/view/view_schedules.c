@@ -1,9 +1,9 @@
-/* view_schedules.c - schedules by name, and what became of their last occurrences. */
+/* view_schedules.c - Queries for schedules and the outcomes of their recent occurrences. */
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/view/view.h"
 #include "raft_fsm/view/visibility.h"
 
-#define PAGE_BYTES (4u * 1024 * 1024) /* a page ends early here, but has one row */
+#define PAGE_BYTES (4u * 1024 * 1024) /* A page ends after this size, but has at least one row. */
 
 static void put_row(const struct schedule *schedule, struct slice job, struct buffer *out)
 {
@@ -26,7 +26,8 @@ static void put_row(const struct schedule *schedule, struct slice job, struct bu
     schedule_row_encode(out, &row);
 }
 
-/* The job as every release can read it: without the space of its unique key. With @is_short without its arguments, too. */
+/* Writes a row that every release can decode, by omitting the namespace of the job's unique key.
+ * With @is_short, also omits the job's args. */
 static void put_plain_row(const struct schedule *schedule, bool is_short, struct buffer *scratch,
                           struct buffer *out)
 {

@@ -1,15 +1,16 @@
-/* view_tables.c - pages of queues by name and of sessions by number. */
+/* view_tables.c - Lists queues by name and sessions by number. */
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #include "raft_fsm/view/view.h"
 #include "raft_fsm/view/visibility.h"
 
-#define SESSION_CURSOR_BYTES 12u /* u64 number, u32 slot: where to look for it first */
+#define SESSION_CURSOR_BYTES 12u /* u64 session number, and u32 slot as a lookup hint. */
 #define OLDEST_BUCKETS_MAX   64u
 
-/* Since when the job waits that has waited longest at the head of one of the priorities; with more
- * than OLDEST_BUCKETS_MAX priorities only the lowest are looked at, for those wait longest. */
+/* Returns the earliest time at which a job at the head of a priority bucket became claimable, or 0
+ * if there is none. Checks only the OLDEST_BUCKETS_MAX lowest priorities, because their jobs wait
+ * the longest. */
 static uint64_t oldest_available(const struct fsm *fsm, uint32_t queue)
 {
     const struct claimable *claimable = &queue_side_at(&fsm->queues, queue)->claimable;
@@ -60,7 +61,7 @@ void view_queue_put(const struct fsm *fsm, uint32_t slot, struct buffer *out)
 void view_queue(const struct fsm *fsm, const struct command_queue_name *query,
                 const struct fsm_visibility *visible, struct buffer *out)
 {
-    (void)visible; /* the queue that is asked for is seen, or was replaced by none */
+    (void)visible; /* visibility_narrow() has already replaced the name of a hidden queue. */
     uint32_t slot = queue_table_find(&fsm->queues, query->queue);
     if (slot == SLOT_NONE) {
         result_encode_status(out, QUERY_QUEUE, KTH_ERR_NOT_FOUND, "no queue has that name");
@@ -90,8 +91,9 @@ void view_pause(const struct fsm *fsm, const struct command_queue_name *query,
     result_end(out, begin);
 }
 
-/* A page that ends at a queue which its asker may not see must not name it. Its cursor is {u8 0, u32 slot, u16 of the
- * name's hash} and the last name that he has seen: there it goes on if the queue has gone since. */
+/* If a page ends at a hidden queue, the cursor must not reveal that queue's name. The cursor is
+ * then {u8 0, u32 slot, u16 hash of the name}, followed by the last visible name. If the hidden
+ * queue has been deleted, the next page resumes after the visible name. */
 #define UNNAMED_BYTES 7u
 
 static uint16_t name_mark(struct slice name)
@@ -120,7 +122,7 @@ static struct name_place place_after(const struct fsm *fsm, struct slice cursor)
     return queue_table_after(&fsm->queues, name);
 }
 
-/* @passed is the last name that was looked at. */
+/* Writes the cursor. @passed is the last name scanned, and @seen is the last visible name. */
 static void put_cursor(uint32_t slot, struct slice passed, struct slice seen, struct buffer *out)
 {
     if (slice_equal(passed, seen)) {
@@ -189,7 +191,8 @@ static void put_session(const struct fsm *fsm, uint16_t type, uint32_t slot, str
     }
 }
 
-/* The first session whose number is above @number; @hint is where that one may lie. */
+/* Returns the first session after session @number, or SLOT_NONE. @hint is the likely slot of
+ * session @number. */
 static uint32_t session_after(const struct fsm *fsm, uint64_t number, uint32_t hint)
 {
     const struct session_table *table = &fsm->sessions;
@@ -208,7 +211,7 @@ static uint32_t session_after(const struct fsm *fsm, uint64_t number, uint32_t h
     return slot;
 }
 
-/* The answer to QUERY_SESSIONS or QUERY_WORKERS, whose rows differ. */
+/* Writes the result of QUERY_SESSIONS or QUERY_WORKERS, which differ only in their row format. */
 static void list_sessions(const struct fsm *fsm, uint16_t type, const struct query_page *query,
                           struct buffer *out)
 {
@@ -249,7 +252,7 @@ static void list_sessions(const struct fsm *fsm, uint16_t type, const struct que
 void view_sessions(const struct fsm *fsm, const struct query_page *query,
                    const struct fsm_visibility *visible, struct buffer *out)
 {
-    (void)visible; /* workers are of no queue */
+    (void)visible; /* Workers do not belong to a queue. */
     list_sessions(fsm, QUERY_SESSIONS, query, out);
 }
 

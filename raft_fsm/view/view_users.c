@@ -1,7 +1,7 @@
-/* view_users.c - users by name, and who has a token. */
+/* view_users.c - Looks up users by name or access token, and lists them. */
 #include "raft_fsm/view/view.h"
 
-/* Who shows no token may do everything until somebody sets what he may. */
+/* The anonymous user has all permissions until an administrator restricts it. */
 static const uint8_t open_rights[] = {COMMAND_VERB_CLUSTER, 0};
 
 static struct fsm_user open_door(void)
@@ -85,7 +85,8 @@ static void put_user(const struct fsm *fsm, struct slice name, struct buffer *ou
     user_row_encode(out, &row);
 }
 
-/* The name after @name; empty: there is none. "anonymous" is among them with and without a record. */
+/* Returns the next user name after @name, or an empty slice at the end. Includes "anonymous" even
+ * if that user has no record. */
 static struct slice next_name(const struct fsm *fsm, struct slice name)
 {
     struct slice anonymous = slice_text(USER_ANONYMOUS);

@@ -2,7 +2,7 @@
 
 #include "raft_fsm/state/transition_batch.h"
 
-/* A name that no queue and no schedule can have. */
+/* A name that is invalid for both queues and schedules. */
 static const struct slice nobodys_name = {(const uint8_t *)"*", 1};
 
 static bool sees_all(const struct fsm_visibility *visible, uint8_t verbs)
@@ -10,8 +10,9 @@ static bool sees_all(const struct fsm_visibility *visible, uint8_t verbs)
     return visible->sees(visible, slice_of(NULL, 0), verbs);
 }
 
-/* The queue of the job that @batch makes when it ends. If it makes none, the pattern of its owner: whoever may do something
- * in queues of that, or of a wider one, may do it there; or empty. */
+/* Returns the name that permission checks use for @batch. This is the callback job's queue, or else
+ * the owner pattern, which may be empty. A permission for the owner pattern or a wider pattern
+ * applies to the batch. */
 static struct slice queue_of(const struct batch *batch)
 {
     struct job_spec spec;
@@ -46,7 +47,7 @@ bool fsm_batch_queue(const struct fsm *fsm, const struct kth_id *batch, struct s
     return true;
 }
 
-/* --- what a query asks for --- */
+/* --- The object of a query --- */
 
 struct narrowing {
     const struct fsm_visibility *visible;
@@ -69,7 +70,7 @@ static bool narrow_job(const struct narrowing *by, struct kth_id *id)
     return true;
 }
 
-/* One without job and owner is of no queue: whoever knows its id sees it. */
+/* A batch with no callback job and no owner is visible to any client that knows its id. */
 static bool narrow_batch(const struct narrowing *by, struct kth_id *id)
 {
     struct slice queue;
@@ -78,7 +79,7 @@ static bool narrow_batch(const struct narrowing *by, struct kth_id *id)
     return true;
 }
 
-/* One for each word of the column `object` in command_table.h. */
+/* One macro for each value of the `object` column in command_table.h. */
 #define NARROW_NOTHING(body, field)  true
 #define NARROW_TOTALS(body, field)   sees_all(visible, by.verbs)
 #define NARROW_JOB(body, field)      narrow_job(&by, &query->body.field)
@@ -100,7 +101,7 @@ bool visibility_narrow(const struct fsm_visibility *visible, const struct fsm *f
     }
 }
 
-/* --- rows --- */
+/* --- Rows --- */
 
 bool visibility_finds_queue(const struct fsm_visibility *visible, const struct fsm *fsm,
                             uint32_t slot)
@@ -115,7 +116,8 @@ bool visibility_has_schedule(const struct fsm_visibility *visible, struct slice 
     return visible == NULL || visible->sees(visible, name, COMMAND_VERB_INSPECT);
 }
 
-/* The name of one without job and owner is empty, which asks for all queues. */
+/* A batch with no callback job and no owner has an empty name, so listing it requires permission
+ * for all queues. */
 bool visibility_has_batch(const struct fsm_visibility *visible, const struct batch *batch)
 {
     return visible == NULL || visible->sees(visible, queue_of(batch), COMMAND_VERB_INSPECT);

@@ -1,8 +1,9 @@
-/* visibility.h - what the asker of a query may see (struct fsm_visibility), in one place. NULL is one who sees everything.
+/* visibility.h - Restricts queries to what the client may see (struct fsm_visibility). A NULL
+ * visibility allows everything.
  *
- * What a query asks for is hidden before its view looks for it, which then finds nothing, as for what is not
- * there. Views whose rows are of several queues ask for each of them, and look at VISIBILITY_ROWS_MAX for a page at most.
- * Owner's thread. */
+ * If a query names a hidden object, the name or id is replaced before the view runs. The view then
+ * responds exactly as it does for a missing object. Views that list rows from several queues check
+ * each row, and scan at most VISIBILITY_ROWS_MAX rows per page. Owner thread only. */
 #ifndef KTH_RAFT_FSM_VIEW_VISIBILITY_H
 #define KTH_RAFT_FSM_VIEW_VISIBILITY_H
 
@@ -11,18 +12,19 @@
 
 #define VISIBILITY_ROWS_MAX 20000u
 
-/* Puts what nobody has in the place of a job, queue, schedule or batch that @query asks for and may not see. False: it
- * asks for totals, and those are for who sees all queues. */
+/* Replaces a hidden job, queue, schedule or batch in @query with an id or name that cannot exist.
+ * Returns false if @query requests cluster-wide totals and the client may not see all queues. */
 bool visibility_narrow(const struct fsm_visibility *visible, const struct fsm *fsm,
                        struct command *query);
 
-/* What a list shows: rows of the queue at @slot (any), a schedule, a batch. */
+/* Return true if a listing may show the queue at @slot, the schedule, or the batch. @slot may be
+ * unused. */
 bool visibility_finds_queue(const struct fsm_visibility *visible, const struct fsm *fsm,
                             uint32_t slot);
 bool visibility_has_schedule(const struct fsm_visibility *visible, struct slice name);
 bool visibility_has_batch(const struct fsm_visibility *visible, const struct batch *batch);
 
-/* Asked for each of thousands of rows, mostly by who sees everything. */
+/* Like visibility_finds_queue(), with an inline fast path for unrestricted clients. */
 static inline bool visibility_has_queue(const struct fsm_visibility *visible, const struct fsm *fsm,
                                         uint32_t slot)
 {
