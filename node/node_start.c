@@ -91,7 +91,7 @@ static void on_hello_changed(void *context)
     if (node->peers != NULL) peers_hello_changed(node->peers);
 }
 
-static void on_move(void *context, const struct fsm_move *move)
+static void on_move(void *context, const struct fsm_transition *move)
 {
     struct node *node = context;
     history_see(node->figures.history, move);

@@ -49,19 +49,19 @@ static uint64_t earlier(uint64_t a, uint64_t b)
 }
 
 /* Returns when a removal that is due at @due needs a tick. See FSM_REMOVALS_LATE_MS. */
-static uint64_t late(const struct fsm *fsm, uint64_t due)
+static uint64_t removal_due(const struct fsm *fsm, uint64_t due)
 {
     return due == UINT64_MAX || retention_memory_is_low(fsm) ? due : due + FSM_REMOVALS_LATE_MS;
 }
 
 uint64_t fsm_due_wall_ms(const struct fsm *fsm)
 {
-    uint64_t removal = timer_heap_due(&fsm->keeps);
+    uint64_t removal = timer_heap_due(&fsm->retention);
     removal = earlier(removal, retention_eviction_due(fsm));
     removal = earlier(removal, idle_queue_due(fsm));
     removal = earlier(removal, timer_heap_due(&fsm->ended));
-    removal = earlier(removal, timer_heap_due(&fsm->retire));
-    uint64_t due = earlier(late(fsm, removal), timer_heap_due(&fsm->due));
+    removal = earlier(removal, timer_heap_due(&fsm->gone_timers));
+    uint64_t due = earlier(removal_due(fsm, removal), timer_heap_due(&fsm->due));
     return earlier(due, timer_heap_due(&fsm->chains.ready)); /* Due immediately. */
 }
 
@@ -70,7 +70,7 @@ uint64_t fsm_due_lease_ms(const struct fsm *fsm)
     uint64_t due = timer_heap_due(&fsm->leases);
     due = earlier(due, timer_heap_due(&fsm->rates));
     due = earlier(due, timer_heap_due(&fsm->lifetimes));
-    return earlier(due, late(fsm, tombstones_due(fsm)));
+    return earlier(due, removal_due(fsm, tombstones_due(fsm)));
 }
 
 uint64_t fsm_event_last(const struct fsm *fsm)
@@ -78,18 +78,19 @@ uint64_t fsm_event_last(const struct fsm *fsm)
     return fsm->core.event;
 }
 
-void fsm_listen(struct fsm *fsm, void (*hear)(void *context, const struct fsm_news *news),
+void fsm_listen(struct fsm *fsm,
+                void (*listener)(void *context, const struct fsm_notification *notification),
                 void *context)
 {
-    fsm->hear = hear;
-    fsm->hear_context = context;
+    fsm->listener = listener;
+    fsm->listener_context = context;
 }
 
-void fsm_observe(struct fsm *fsm, void (*see)(void *context, const struct fsm_move *move),
-                 void *context)
+void fsm_observe(struct fsm *fsm,
+                 void (*observer)(void *context, const struct fsm_transition *move), void *context)
 {
-    fsm->see = see;
-    fsm->see_context = context;
+    fsm->observer = observer;
+    fsm->observer_context = context;
 }
 
 uint64_t fsm_steps(const struct fsm *fsm)
@@ -137,13 +138,13 @@ bool fsm_has_claimable(const struct fsm *fsm, struct slice queue)
 {
     uint32_t slot = queue_table_find(&fsm->queues, queue);
     if (slot == SLOT_NONE || queue_side_at(&fsm->queues, slot)->claimable.count == 0) return false;
-    return gate_is_open(fsm, slot);
+    return queue_limits_is_open(fsm, slot);
 }
 
 bool fsm_queue_is_open(const struct fsm *fsm, struct slice queue)
 {
     uint32_t slot = queue_table_find(&fsm->queues, queue);
-    return slot == SLOT_NONE || gate_is_open(fsm, slot);
+    return slot == SLOT_NONE || queue_limits_is_open(fsm, slot);
 }
 
 bool fsm_claim_is_settled(const struct fsm *fsm, const struct kth_id *session, uint64_t claim_no)

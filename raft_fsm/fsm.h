@@ -67,7 +67,7 @@ void fsm_free(struct fsm *fsm);
  *
  * Returns KTH_ERR_FORMAT or KTH_ERR_VERSION if the entry itself cannot be decoded. In that case
  * only the applied index changes, on every node. */
-enum kth_status fsm_apply(struct fsm *fsm, uint64_t index, struct slice batch,
+enum kth_status fsm_apply(struct fsm *fsm, uint64_t index, struct slice entry,
                           struct buffer *results);
 
 /* Describes what the client that sent a query may see. A NULL pointer means everything. Lists omit
@@ -114,7 +114,7 @@ struct fsm_schedule {
 
 /* Returns true if @query is a long poll (QUERY_WAIT, QUERY_BATCH or QUERY_EVENTS with wait_ms) that
  * has nothing to report yet. For events, sets *@cursor_out to the last event scanned, which may not
- * be the newest. Advance the query to that cursor with query_events_set_cursor() before the next call. */
+ * be the newest. Pass that cursor to query_events_set_cursor() before the next call. */
 bool fsm_query_waits(const struct fsm *fsm, const struct command *query,
                      const struct fsm_visibility *visible, uint64_t *cursor_out);
 
@@ -165,7 +165,7 @@ bool fsm_batch_queue(const struct fsm *fsm, const struct kth_id *batch, struct s
 uint64_t fsm_event_last(const struct fsm *fsm);
 
 /* A notification for long polls: a job had an event, or a batch finished. */
-struct fsm_news {
+struct fsm_notification {
     struct kth_id id;   /* The id of the job or batch. */
     struct slice queue; /* The job's queue, or empty for a batch. */
     uint64_t seq;       /* The event's sequence number. */
@@ -174,11 +174,12 @@ struct fsm_news {
 
 /* Registers a callback that fsm_apply() calls for each notification, in order. The callback must
  * not call the state machine. Pass NULL to unregister. The registration is not replicated. */
-void fsm_listen(struct fsm *fsm, void (*hear)(void *context, const struct fsm_news *news),
+void fsm_listen(struct fsm *fsm,
+                void (*listener)(void *context, const struct fsm_notification *news),
                 void *context);
 
 /* A job's state transition, with the details that the node's metrics need. */
-struct fsm_move {
+struct fsm_transition {
     struct slice queue;
     struct slice worker;
     struct slice error; /* The error of a failed attempt, otherwise empty. */
@@ -192,8 +193,8 @@ struct fsm_move {
 
 /* Registers a callback that fsm_apply() calls for each transition, in order. The rules of
  * fsm_listen() apply. */
-void fsm_observe(struct fsm *fsm, void (*see)(void *context, const struct fsm_move *move),
-                 void *context);
+void fsm_observe(struct fsm *fsm,
+                 void (*observer)(void *context, const struct fsm_transition *move), void *context);
 
 /* Returns a counter of the work done by commands and queries. Visiting a record counts 1, and a job
  * transition counts 8. The node uses this counter to limit the work in one event-loop iteration.
@@ -264,7 +265,7 @@ void fsm_snapshot_end(struct fsm *fsm, struct fsm_snapshot *snapshot); /* Owner 
 
 /* Frees some of the memory left over from a closed snapshot. fsm_apply() does this too, so only an
  * idle node needs to call this function. */
-void fsm_tidy(struct fsm *fsm);
+void fsm_reclaim_memory(struct fsm *fsm);
 
 uint64_t fsm_snapshot_index(const struct fsm_snapshot *snapshot);
 uint64_t fsm_snapshot_digest(const struct fsm_snapshot *snapshot);

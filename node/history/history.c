@@ -41,7 +41,7 @@ struct addition {
     uint32_t took;
 };
 
-static struct addition addition_of(const struct fsm_move *move)
+static struct addition addition_of(const struct fsm_transition *move)
 {
     static const uint8_t ends[KTH_JOB_STATE_COUNT] = {
         [KTH_JOB_COMPLETED] = 1u << HISTORY_COMPLETED,
@@ -77,7 +77,7 @@ static void count(struct series *series, const struct addition *addition)
     if (addition->took < HISTORY_BUCKETS) sample->took[addition->took]++;
 }
 
-static void keep_error(struct named *named, const struct fsm_move *move)
+static void keep_error(struct named *named, const struct fsm_transition *move)
 {
     struct slice line = error_line(move->error);
     if (named == NULL) return;
@@ -87,7 +87,7 @@ static void keep_error(struct named *named, const struct fsm_move *move)
     if (line.size > 0) memcpy(named->error, line.data, line.size);
 }
 
-void history_see(struct history *history, const struct fsm_move *move)
+void history_see(struct history *history, const struct fsm_transition *move)
 {
     if (move->event == KTH_EVENT_DUE || move->event == KTH_EVENT_CHANGED) return;
     struct named *queue = names_count(&history->queues, move->queue);

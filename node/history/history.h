@@ -44,7 +44,7 @@ struct history *history_new(void);
 void history_free(struct history *history);
 
 /* Counts a job state transition. This is the callback for fsm_observe(). */
-void history_see(struct history *history, const struct fsm_move *move);
+void history_see(struct history *history, const struct fsm_transition *move);
 
 /* These functions record one scan of the queues. Call history_look_begin(), then
  * history_look_queue() for each queue, then history_look_end(). */

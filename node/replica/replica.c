@@ -217,7 +217,7 @@ static void upkeep(struct replica *r)
     snapshot_receive_check(r);
     background_free_check(r);
     if (r->results.capacity > RESULTS_KEPT) buffer_release(&r->results);
-    fsm_tidy(r->fsm);
+    fsm_reclaim_memory(r->fsm);
 }
 
 /* Woken twice at one moment, with nothing done in between. */

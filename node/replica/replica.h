@@ -72,7 +72,7 @@ struct replica_options {
     /* Node @from says how it is; @vitals is valid until the return. NULL: nobody wants to know. */
     void (*on_vitals)(void *context, uint64_t from, struct slice vitals);
     /* A job moved: see fsm_observe(). NULL: nobody observes. */
-    void (*on_move)(void *context, const struct fsm_move *move);
+    void (*on_move)(void *context, const struct fsm_transition *move);
 };
 
 void replica_options_init(struct replica_options *options);

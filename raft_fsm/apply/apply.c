@@ -4,11 +4,11 @@
 #include "raft_fsm/command/layout.h"
 #include "raft_fsm/state/transition_chain.h"
 
-#define DRAIN_PER_BATCH   64u /* Allocations of a closed snapshot to free per log entry. */
+#define DRAIN_PER_ENTRY   64u /* Allocations of a closed snapshot to free per log entry. */
 #define DRAIN_PER_COMMAND 2u
 
 /* Returns true if @stream holds exactly @count complete commands. */
-static bool batch_is_whole(struct reader stream, uint32_t count)
+static bool entry_is_complete(struct reader stream, uint32_t count)
 {
     struct slice command;
     for (uint32_t i = 0; i < count; i++) {
@@ -50,7 +50,7 @@ static void apply_one(struct fsm *fsm, struct slice bytes, struct buffer *out)
     }
 }
 
-enum kth_status fsm_apply(struct fsm *fsm, uint64_t index, struct slice batch,
+enum kth_status fsm_apply(struct fsm *fsm, uint64_t index, struct slice entry,
                           struct buffer *results)
 {
     KTH_ASSERT(index > fsm->core.index);
@@ -58,9 +58,9 @@ enum kth_status fsm_apply(struct fsm *fsm, uint64_t index, struct slice batch,
 
     struct entry_header header;
     struct reader stream;
-    enum kth_status status = entry_decode(batch, &header, &stream);
+    enum kth_status status = entry_decode(entry, &header, &stream);
     if (status != KTH_OK) return status;
-    if (!batch_is_whole(stream, header.count)) return KTH_ERR_FORMAT;
+    if (!entry_is_complete(stream, header.count)) return KTH_ERR_FORMAT;
 
     clock_advance(&fsm->core.wall_ms, header.wall_ms);
     clock_advance(&fsm->core.lease_ms, header.lease_ms);
@@ -72,6 +72,6 @@ enum kth_status fsm_apply(struct fsm *fsm, uint64_t index, struct slice batch,
         apply_one(fsm, command, out);
         if (fsm->chains.ready.count > 0) (void)transition_chain_work(fsm, KTH_CHAIN_WORK_MAX);
     }
-    cow_drain(&fsm->cow, DRAIN_PER_BATCH + DRAIN_PER_COMMAND * header.count);
+    cow_drain(&fsm->cow, DRAIN_PER_ENTRY + DRAIN_PER_COMMAND * header.count);
     return KTH_OK;
 }

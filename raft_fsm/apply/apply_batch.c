@@ -70,15 +70,15 @@ static bool is_same(const struct fsm *fsm, const struct batch *batch,
 
 /* Checks that the batch and its callback job can be stored. Returns KTH_OK, or an error with a
  * message in *@why. */
-static enum kth_status room_check(const struct fsm *fsm, const struct command_batch_open *open,
-                                  const char **why)
+static enum kth_status check_capacity(const struct fsm *fsm, const struct command_batch_open *open,
+                                      const char **why)
 {
     if (fsm->batches.records.used >= KTH_BATCHES_MAX) {
         *why = "there are 100000 batches already";
         return KTH_ERR_BATCHES;
     }
     uint64_t cost = batch_cost_of(open->note.size + open->owner.size, open->job.size, true);
-    *why = room_fault(fsm, cost);
+    *why = state_size_error(fsm, cost);
     if (*why != NULL) return KTH_ERR_MEMORY;
     if (open->job.size == 0) return KTH_OK;
     struct kth_id job = batch_job_id(&open->id);
@@ -86,7 +86,7 @@ static enum kth_status room_check(const struct fsm *fsm, const struct command_ba
         *why = "id was used before: the completion job of that batch is still known";
         return KTH_ERR_CONFLICT;
     }
-    *why = job_room_fault(fsm);
+    *why = job_count_error(fsm);
     if (*why != NULL) return KTH_ERR_LIMIT;
     if (queue_table_count(&fsm->queues) + fsm->reserved >= KTH_QUEUES_MAX) {
         *why = "there are 1000000 queues already";
@@ -110,7 +110,7 @@ void apply_batch_open(struct fsm *fsm, const struct command *command, struct buf
         }
         return;
     }
-    enum kth_status status = room_check(fsm, open, &why);
+    enum kth_status status = check_capacity(fsm, open, &why);
     if (status == KTH_OK && !kth_id_is_zero(&open->outer)) {
         status =
             batch_admits(fsm, &open->outer, batch_of_member_lease(fsm, &open->member_lease), &why);
@@ -163,7 +163,7 @@ static size_t cancel_members(struct fsm *fsm, uint32_t slot, uint32_t limit, str
     scan.state_max = KTH_JOB_RETRYABLE;
     for (uint32_t job; (job = member_scan_next(&scan)) != SLOT_NONE && !scan.jobs.full;) {
         found[count++] = job;
-        job_scan_leave(&scan.jobs);
+        job_scan_advance_unanchored(&scan.jobs);
         scan.jobs.full = count == limit;
     }
     size_t size = member_scan_end(&scan, cursor);

@@ -60,7 +60,7 @@ static void claim_repeated(const struct fsm *fsm, uint32_t session,
 }
 
 /* The state for choosing among the queues of one claim. Each queue is looked up only once. */
-struct contest {
+struct queue_picker {
     const struct command_claim *claim;
     uint16_t queue_count;
     uint32_t slot[KTH_CLAIM_QUEUES_MAX]; /* SLOT_NONE if the queue does not exist. */
@@ -69,73 +69,73 @@ struct contest {
     uint32_t count;       /* Number of queues competing by weight, or 0 to use strict order. */
     uint32_t next;        /* Index of the queue chosen by weight. */
     uint32_t queues[KTH_CLAIM_QUEUES_MAX];
-    struct turn turns[KTH_CLAIM_QUEUES_MAX];
+    struct weighted_queue candidates[KTH_CLAIM_QUEUES_MAX];
 };
 
 /* Initializes only the array entries in use, because zeroing the arrays would cost more than the
  * claim itself. */
-static void contest_init(const struct fsm *fsm, const struct command_claim *claim,
-                         struct contest *contest)
+static void picker_init(const struct fsm *fsm, const struct command_claim *claim,
+                        struct queue_picker *picker)
 {
-    contest->claim = claim;
-    contest->queue_count = claim->queue_count;
-    contest->weighted = false;
-    contest->strict_from = 0;
-    contest->count = 0;
-    contest->next = 0;
-    for (uint16_t i = 0; i < contest->queue_count; i++) {
-        contest->slot[i] = queue_table_find(&fsm->queues, claim->queues[i]);
-        if (claim->weights[i] != 0) contest->weighted = true;
+    picker->claim = claim;
+    picker->queue_count = claim->queue_count;
+    picker->weighted = false;
+    picker->strict_from = 0;
+    picker->count = 0;
+    picker->next = 0;
+    for (uint16_t i = 0; i < picker->queue_count; i++) {
+        picker->slot[i] = queue_table_find(&fsm->queues, claim->queues[i]);
+        if (claim->weights[i] != 0) picker->weighted = true;
     }
 }
 
-static bool can_give(const struct fsm *fsm, uint32_t queue)
+static bool can_claim_from(const struct fsm *fsm, uint32_t queue)
 {
     return queue != SLOT_NONE && queue_side_at(&fsm->queues, queue)->claimable.count > 0 &&
-           gate_is_open(fsm, queue);
+           queue_limits_is_open(fsm, queue);
 }
 
 /* Collects the open queues that have a weight and a claimable job. */
-static void gather(const struct fsm *fsm, struct contest *contest)
+static void collect_weighted(const struct fsm *fsm, struct queue_picker *picker)
 {
-    contest->count = 0;
-    if (contest->weighted) fsm_step(fsm, contest->queue_count);
-    for (uint16_t i = 0; contest->weighted && i < contest->queue_count; i++) {
-        uint32_t queue = contest->slot[i];
-        if (contest->claim->weights[i] == 0 || !can_give(fsm, queue)) continue;
-        contest->queues[contest->count] = queue;
-        contest->turns[contest->count++] = (struct turn){
-            .weight = contest->claim->weights[i],
+    picker->count = 0;
+    if (picker->weighted) fsm_step(fsm, picker->queue_count);
+    for (uint16_t i = 0; picker->weighted && i < picker->queue_count; i++) {
+        uint32_t queue = picker->slot[i];
+        if (picker->claim->weights[i] == 0 || !can_claim_from(fsm, queue)) continue;
+        picker->queues[picker->count] = queue;
+        picker->candidates[picker->count++] = (struct weighted_queue){
+            .weight = picker->claim->weights[i],
             .served = queue_at(&fsm->queues, queue)->served,
         };
     }
 }
 
 /* Returns the queue to claim from next, or SLOT_NONE if no queue has a job. Changes no queue. */
-static uint32_t contest_next(const struct fsm *fsm, struct contest *contest)
+static uint32_t picker_next(const struct fsm *fsm, struct queue_picker *picker)
 {
-    gather(fsm, contest);
-    if (contest->count > 0) {
-        contest->next = weights_pick(contest->turns, contest->count);
-        return contest->queues[contest->next];
+    collect_weighted(fsm, picker);
+    if (picker->count > 0) {
+        picker->next = weights_pick(picker->candidates, picker->count);
+        return picker->queues[picker->next];
     }
-    for (; contest->strict_from < contest->queue_count; contest->strict_from++) {
-        uint32_t queue = contest->slot[contest->strict_from];
-        if (can_give(fsm, queue)) return queue;
+    for (; picker->strict_from < picker->queue_count; picker->strict_from++) {
+        uint32_t queue = picker->slot[picker->strict_from];
+        if (can_claim_from(fsm, queue)) return queue;
     }
     return SLOT_NONE;
 }
 
 /* Stores the queues' new virtual times once the job is claimed. The chosen queue is written last,
  * in case the claim lists it twice. */
-static void contest_count(struct fsm *fsm, const struct contest *contest)
+static void picker_commit(struct fsm *fsm, const struct queue_picker *picker)
 {
-    if (contest->count == 0) return;
-    for (uint32_t i = 0; i < contest->count; i++) {
-        transition_queue_served(fsm, contest->queues[i], contest->turns[i].served);
+    if (picker->count == 0) return;
+    for (uint32_t i = 0; i < picker->count; i++) {
+        transition_queue_served(fsm, picker->queues[i], picker->candidates[i].served);
     }
-    transition_queue_served(fsm, contest->queues[contest->next],
-                            contest->turns[contest->next].served);
+    transition_queue_served(fsm, picker->queues[picker->next],
+                            picker->candidates[picker->next].served);
 }
 
 /* Returns how many bytes the next job of @queue adds to the claim's result. */
@@ -160,17 +160,17 @@ static void claim_new(struct fsm *fsm, uint32_t session, const struct command_cl
         .claim_no = claim->claim_no,
         .lease_ms = claim->lease_ms,
     };
-    struct contest contest;
-    contest_init(fsm, claim, &contest);
+    struct queue_picker picker;
+    picker_init(fsm, claim, &picker);
     uint32_t count = 0;
     uint64_t bytes = 0;
     while (count < count_max) {
-        uint32_t queue = contest_next(fsm, &contest);
+        uint32_t queue = picker_next(fsm, &picker);
         if (queue == SLOT_NONE) break;
         bytes += claimed_bytes(fsm, queue);
         if (count > 0 && bytes > KTH_CLAIM_BYTES_MAX) break;
         uint32_t slot = fsm_claimable_first(fsm, queue);
-        contest_count(fsm, &contest);
+        picker_commit(fsm, &picker);
         transition_claim(fsm, slot, &grant);
         put_claimed(fsm, slot, claim->traces, out);
         count++;

@@ -14,10 +14,11 @@ void apply_level(struct fsm *fsm, const struct command *command, struct buffer *
 
 uint64_t fsm_state_max(const struct fsm *fsm)
 {
-    return fsm->core.room_bytes != 0 ? fsm->core.room_bytes : fsm->options.state_bytes_max;
+    return fsm->core.state_max_bytes != 0 ? fsm->core.state_max_bytes
+                                          : fsm->options.state_bytes_max;
 }
 
-const char *room_fault(const struct fsm *fsm, uint64_t cost)
+const char *state_size_error(const struct fsm *fsm, uint64_t cost)
 {
     uint64_t most = fsm_state_max(fsm);
     bool fits = fsm->state_bytes < most && cost <= most - fsm->state_bytes;
@@ -30,6 +31,6 @@ void apply_room(struct fsm *fsm, const struct command *command, struct buffer *o
         result_encode_status(out, command->type, KTH_ERR_VERSION, "the feature level is below 2");
         return;
     }
-    fsm->core.room_bytes = command->state_max.bytes;
+    fsm->core.state_max_bytes = command->state_max.bytes;
     result_encode_status(out, command->type, KTH_OK, NULL);
 }

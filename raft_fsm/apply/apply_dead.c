@@ -24,8 +24,8 @@ void apply_dead(struct fsm *fsm, const struct command *command, struct buffer *o
         uint32_t slot = dead_scan_next(&scan);
         if (slot == SLOT_NONE) break;
         if (dead->action == DEAD_RETRY) {
-            if (keys_rival(fsm, job_at(&fsm->jobs, slot)) != SLOT_NONE) {
-                dead_scan_pass(&scan, slot); /* Another job holds its unique key. */
+            if (keys_retry_blocker(fsm, job_at(&fsm->jobs, slot)) != SLOT_NONE) {
+                dead_scan_advance(&scan, slot); /* Another job holds its unique key. */
                 continue;
             }
             transition_retry(fsm, slot, dead->keep_attempts != 0);

@@ -10,7 +10,7 @@
 
 /* Returns the outcome for an id that is already in use: a repeat if @is_same, otherwise a conflict.
  * @state is 0 if the existing job was removed. */
-static struct outcome known(bool is_same, uint8_t state)
+static struct outcome known_id_outcome(bool is_same, uint8_t state)
 {
     if (!is_same) {
         return (struct outcome){.status = KTH_ERR_CONFLICT,
@@ -26,15 +26,16 @@ static struct outcome known(bool is_same, uint8_t state)
 
 static struct outcome known_job(const struct job *job, uint64_t content_hash)
 {
-    return known(job->content_hash == content_hash, job->state == JOB_GONE ? 0 : job->state);
+    return known_id_outcome(job->content_hash == content_hash,
+                            job->state == JOB_GONE ? 0 : job->state);
 }
 
-static struct outcome refusal(enum kth_status status, const char *why)
+static struct outcome rejection(enum kth_status status, const char *why)
 {
     return (struct outcome){.status = status, .why = why};
 }
 
-struct outcome key_is_held(const struct fsm *fsm, uint32_t slot)
+struct outcome duplicate_key_outcome(const struct fsm *fsm, uint32_t slot)
 {
     const struct job *holder = job_at(&fsm->jobs, slot);
     return (struct outcome){
@@ -48,22 +49,22 @@ struct outcome key_is_held(const struct fsm *fsm, uint32_t slot)
 /* Returns the slot of the job that holds the unique key of @spec, or SLOT_NONE. Sets *@replace_out
  * if @spec requests a replacement and the holder can be replaced. The holder must never have been
  * claimed and, since level 2, must be in the same queue. */
-static uint32_t rival_of(const struct fsm *fsm, const struct job_spec *spec, bool *replace_out)
+static uint32_t key_holder_of(const struct fsm *fsm, const struct job_spec *spec, bool *replace_out)
 {
     struct job_unique unique;
     *replace_out = false;
     if (spec->options.size == 0 || !job_unique_find(spec->options, &unique)) return SLOT_NONE;
-    uint32_t rival = keys_holder(fsm, &unique);
-    if (rival == SLOT_NONE || unique.replace == 0) return rival;
-    const struct job *job = job_at(&fsm->jobs, rival);
+    uint32_t key_holder = keys_holder(fsm, &unique);
+    if (key_holder == SLOT_NONE || unique.replace == 0) return key_holder;
+    const struct job *job = job_at(&fsm->jobs, key_holder);
     bool waits = job->state == KTH_JOB_SCHEDULED || job->state == KTH_JOB_AVAILABLE;
     bool is_near = !fsm_has(fsm, FEATURE_NEAR_REPLACE) ||
                    slice_equal(queue_name(&fsm->queues, job->queue), spec->queue);
     *replace_out = job->token == 0 && waits && is_near;
-    return rival;
+    return key_holder;
 }
 
-const char *job_room_fault(const struct fsm *fsm)
+const char *job_count_error(const struct fsm *fsm)
 {
     uint64_t used = (uint64_t)fsm->jobs.records.used + fsm->reserved;
     return used >= fsm->options.jobs_max ? "jobs_max is reached" : NULL;
@@ -81,7 +82,8 @@ static enum kth_status batch_check(const struct fsm *fsm, const struct job_spec 
 
 /* Returns true if a dependency on the removed job @id is already satisfied. Level 1 does not accept
  * dependencies on removed jobs. */
-static bool has_passed(const struct fsm *fsm, const struct kth_id *id, uint8_t failed)
+static bool removed_dependency_is_met(const struct fsm *fsm, const struct kth_id *id,
+                                      uint8_t failed)
 {
     struct tombstone first;
     if (!fsm_has(fsm, FEATURE_AFTER_REMOVED) || !tombstone_find(fsm, id, &first)) return false;
@@ -90,7 +92,7 @@ static bool has_passed(const struct fsm *fsm, const struct kth_id *id, uint8_t f
 
 /* Returns true if each dependency exists or is already satisfied. A job can therefore depend only
  * on older jobs, which rules out cycles. */
-static bool after_is_there(const struct fsm *fsm, const struct job_spec *spec)
+static bool dependencies_exist(const struct fsm *fsm, const struct job_spec *spec)
 {
     struct job_after after;
     if (spec->options.size == 0 || !job_after_find(spec->options, &after)) return true;
@@ -98,7 +100,7 @@ static bool after_is_there(const struct fsm *fsm, const struct job_spec *spec)
         struct kth_id id = job_after_at(&after, i);
         uint32_t slot = job_table_find(&fsm->jobs, &id);
         bool is_there = slot != SLOT_NONE && job_at(&fsm->jobs, slot)->state != JOB_GONE;
-        if (!is_there && !has_passed(fsm, &id, after.failed)) return false;
+        if (!is_there && !removed_dependency_is_met(fsm, &id, after.failed)) return false;
     }
     return true;
 }
@@ -118,39 +120,39 @@ static struct outcome store(struct fsm *fsm, const struct job_spec *spec, uint64
                             uint32_t inside)
 {
     if (spec->schedule_at_ms == 0 && spec->schedule_in_ms > KTH_TIME_MS_MAX - fsm->core.wall_ms) {
-        return refusal(KTH_ERR_INVALID, "schedule_in_ms ends after the year 9999");
+        return rejection(KTH_ERR_INVALID, "schedule_in_ms ends after the year 9999");
     }
     const char *why = NULL;
     enum kth_status status = batch_check(fsm, spec, inside, &why);
-    if (status != KTH_OK) return refusal(status, why);
-    if (!after_is_there(fsm, spec)) {
-        return refusal(KTH_ERR_NOT_FOUND,
-                       "a job to wait for is not there: it never was, or was removed");
+    if (status != KTH_OK) return rejection(status, why);
+    if (!dependencies_exist(fsm, spec)) {
+        return rejection(KTH_ERR_NOT_FOUND,
+                         "a job to wait for is not there: it never was, or was removed");
     }
     bool replace;
-    uint32_t rival = rival_of(fsm, spec, &replace);
-    if (rival != SLOT_NONE && !replace) return key_is_held(fsm, rival);
-    if (rival != SLOT_NONE && waits_for(spec, &job_at(&fsm->jobs, rival)->id)) {
-        return refusal(KTH_ERR_INVALID, "a job cannot wait for the one that it replaces");
+    uint32_t key_holder = key_holder_of(fsm, spec, &replace);
+    if (key_holder != SLOT_NONE && !replace) return duplicate_key_outcome(fsm, key_holder);
+    if (key_holder != SLOT_NONE && waits_for(spec, &job_at(&fsm->jobs, key_holder)->id)) {
+        return rejection(KTH_ERR_INVALID, "a job cannot wait for the one that it replaces");
     }
     uint32_t queue = queue_table_find(&fsm->queues, spec->queue);
     uint64_t cost = transition_enqueue_cost(spec) + (queue == SLOT_NONE ? QUEUE_COST : 0);
-    why = job_room_fault(fsm);
-    if (why != NULL) return refusal(KTH_ERR_LIMIT, why);
-    why = room_fault(fsm, cost);
-    if (why != NULL) return refusal(KTH_ERR_MEMORY, why);
+    why = job_count_error(fsm);
+    if (why != NULL) return rejection(KTH_ERR_LIMIT, why);
+    why = state_size_error(fsm, cost);
+    if (why != NULL) return rejection(KTH_ERR_MEMORY, why);
     if (queue == SLOT_NONE) {
         if (queue_table_count(&fsm->queues) + fsm->reserved >= KTH_QUEUES_MAX) {
-            return refusal(KTH_ERR_QUEUES, "there are 1000000 queues already");
+            return rejection(KTH_ERR_QUEUES, "there are 1000000 queues already");
         }
         queue = transition_queue_add(fsm, spec->queue);
     }
-    if (rival != SLOT_NONE) {
-        transition_cancel(fsm, rival);
+    if (key_holder != SLOT_NONE) {
+        transition_cancel(fsm, key_holder);
         /* The cancel may have finished a batch and created a callback job with this very id. */
         uint32_t taken = job_table_find(&fsm->jobs, &spec->id);
         if (taken != SLOT_NONE) return known_job(job_at(&fsm->jobs, taken), content_hash);
-        keys_lose(fsm, rival);
+        keys_revoke(fsm, key_holder);
     }
     uint32_t slot = transition_enqueue(fsm, spec, content_hash, queue);
     return (struct outcome){.status = KTH_OK, .state = job_at(&fsm->jobs, slot)->state};
@@ -162,9 +164,9 @@ struct outcome enqueue_job(struct fsm *fsm, const struct job_spec *spec, uint64_
     uint32_t slot = job_table_find(&fsm->jobs, &spec->id);
     if (slot != SLOT_NONE) return known_job(job_at(&fsm->jobs, slot), content_hash);
     const struct tombstone *removed = tombstone_table_find(&fsm->tombstones, &spec->id);
-    if (removed != NULL) return known(removed->content_hash == content_hash, 0);
-    if (fsm_has(fsm, FEATURE_BATCH_JOB_IDS) && generated_ids_is_kept(fsm, &spec->id)) {
-        return refusal(KTH_ERR_CONFLICT, "the id is that of the completion job of a batch");
+    if (removed != NULL) return known_id_outcome(removed->content_hash == content_hash, 0);
+    if (fsm_has(fsm, FEATURE_BATCH_JOB_IDS) && generated_ids_is_reserved(fsm, &spec->id)) {
+        return rejection(KTH_ERR_CONFLICT, "the id is that of the completion job of a batch");
     }
     return store(fsm, spec, content_hash, inside);
 }
@@ -222,7 +224,7 @@ static void enqueue_all(struct fsm *fsm, struct command_enqueue jobs, uint32_t i
     const char *why = NULL;
     buffer_put_u16(out, jobs.count);
     while (enqueue_next(&jobs, &spec, &content, &status, &why)) {
-        struct outcome outcome = refusal(status, why);
+        struct outcome outcome = rejection(status, why);
         if (spec.traced) content = without_trace(content, &memory);
         if (status == KTH_OK) outcome = enqueue_item(fsm, &spec, content, inside);
         if (spec.traced) buffer_release(&memory);

@@ -22,7 +22,7 @@ enum kth_status lease_find(const struct fsm *fsm, const struct kth_id *id, uint6
     return KTH_ERR_FENCED;
 }
 
-const char *lease_refusal(enum kth_status status)
+const char *lease_error_message(enum kth_status status)
 {
     return status == KTH_ERR_NOT_FOUND ? "no job has that id"
                                        : "token is not that of the job's current lease";
@@ -62,7 +62,7 @@ void apply_complete(struct fsm *fsm, const struct command *command, struct buffe
         uint8_t state = 0;
         if (status == KTH_OK) {
             status = lease_find(fsm, &item.id, item.token, JOB_END_COMPLETE, &slot);
-            why = lease_refusal(status);
+            why = lease_error_message(status);
         }
         if (status == KTH_OK) {
             touch_holder(fsm, slot);
@@ -101,7 +101,7 @@ static bool begin_move(struct fsm *fsm, const struct move *move, struct buffer *
     } else if (status == KTH_ERR_EXISTS) {
         moved_result(fsm, move->type, slot, out);
     } else {
-        result_encode_status(out, move->type, status, lease_refusal(status));
+        result_encode_status(out, move->type, status, lease_error_message(status));
     }
     return false;
 }
@@ -180,7 +180,7 @@ void apply_progress(struct fsm *fsm, const struct command *command, struct buffe
 }
 
 /* Returns the reason why a job in @state cannot be cancelled, or NULL if it can. */
-static const char *cancel_refusal(uint8_t state)
+static const char *cancel_error(uint8_t state)
 {
     switch (state) {
     case KTH_JOB_COMPLETED: return "the job is completed";
@@ -193,10 +193,10 @@ static const char *cancel_refusal(uint8_t state)
 void apply_cancel(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     const struct command_cancel *cancel = &command->cancel;
-    uint32_t slot = job_wanted(fsm, &cancel->id, COMMAND_CANCEL, out);
+    uint32_t slot = job_find_or_reject(fsm, &cancel->id, COMMAND_CANCEL, out);
     if (slot == SLOT_NONE) return;
     const struct job *job = job_at(&fsm->jobs, slot);
-    const char *why = cancel_refusal(job->state);
+    const char *why = cancel_error(job->state);
     if (why != NULL) {
         result_encode_status(out, COMMAND_CANCEL, KTH_ERR_STATE, why);
         return;

@@ -4,8 +4,8 @@
 #include "raft_fsm/state/transition_keys.h"
 #include "raft_fsm/state/transition_queue.h"
 
-uint32_t job_wanted(const struct fsm *fsm, const struct kth_id *id, uint16_t type,
-                    struct buffer *out)
+uint32_t job_find_or_reject(const struct fsm *fsm, const struct kth_id *id, uint16_t type,
+                            struct buffer *out)
 {
     uint32_t slot = job_table_find(&fsm->jobs, id);
     if (slot != SLOT_NONE && job_at(&fsm->jobs, slot)->state != JOB_GONE) return slot;
@@ -13,7 +13,7 @@ uint32_t job_wanted(const struct fsm *fsm, const struct kth_id *id, uint16_t typ
     return SLOT_NONE;
 }
 
-void refuse_key(uint16_t type, const struct kth_id *holder, struct buffer *out)
+void reject_duplicate_key(uint16_t type, const struct kth_id *holder, struct buffer *out)
 {
     static const char tail[] = " holds its unique key now";
     char why[4 + KTH_ID_TEXT_SIZE + sizeof(tail)] = "job ";
@@ -25,7 +25,7 @@ void refuse_key(uint16_t type, const struct kth_id *holder, struct buffer *out)
 /* Retries a job. Retrying an available job succeeds and changes nothing. */
 void apply_retry(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
-    uint32_t slot = job_wanted(fsm, &command->retry.id, COMMAND_RETRY, out);
+    uint32_t slot = job_find_or_reject(fsm, &command->retry.id, COMMAND_RETRY, out);
     if (slot == SLOT_NONE) return;
     uint32_t rival = SLOT_NONE;
     switch (job_at(&fsm->jobs, slot)->state) {
@@ -33,9 +33,9 @@ void apply_retry(struct fsm *fsm, const struct command *command, struct buffer *
     case KTH_JOB_RETRYABLE:
     case KTH_JOB_DISCARDED:
     case KTH_JOB_CANCELLED:
-        rival = keys_rival(fsm, job_at(&fsm->jobs, slot));
+        rival = keys_retry_blocker(fsm, job_at(&fsm->jobs, slot));
         if (rival != SLOT_NONE) {
-            refuse_key(COMMAND_RETRY, &job_at(&fsm->jobs, rival)->id, out);
+            reject_duplicate_key(COMMAND_RETRY, &job_at(&fsm->jobs, rival)->id, out);
             return;
         }
         transition_retry(fsm, slot, (command->retry.flags & RETRY_KEEP_ATTEMPTS) != 0);
@@ -57,7 +57,7 @@ void apply_retry(struct fsm *fsm, const struct command *command, struct buffer *
 
 void apply_delete(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
-    uint32_t slot = job_wanted(fsm, &command->delete.id, COMMAND_DELETE, out);
+    uint32_t slot = job_find_or_reject(fsm, &command->delete.id, COMMAND_DELETE, out);
     if (slot == SLOT_NONE) return;
     const struct job *job = job_at(&fsm->jobs, slot);
     if (job->state == KTH_JOB_EXECUTING) {
@@ -82,7 +82,7 @@ static bool target_queue(struct fsm *fsm, struct slice name, uint32_t *queue_out
     uint32_t queue = queue_table_find(&fsm->queues, name);
     if (queue == SLOT_NONE) {
         const char *why = NULL;
-        enum kth_status status = queue_room(fsm, &why);
+        enum kth_status status = queue_check_capacity(fsm, &why);
         if (status != KTH_OK) {
             result_encode_status(out, COMMAND_CHANGE, status, why);
             return false;
@@ -94,7 +94,8 @@ static bool target_queue(struct fsm *fsm, struct slice name, uint32_t *queue_out
 }
 
 /* Returns true if the job already matches @to, so that a repeated change does not move the job. */
-static bool is_changed(const struct fsm *fsm, const struct job *job, const struct job_change *to)
+static bool already_matches(const struct fsm *fsm, const struct job *job,
+                            const struct job_change *to)
 {
     if (job->priority != to->priority || job->queue != to->queue) return false;
     if (!to->has_schedule) return true;
@@ -108,7 +109,7 @@ static bool is_changed(const struct fsm *fsm, const struct job *job, const struc
 void apply_change(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     const struct command_change *change = &command->change;
-    uint32_t slot = job_wanted(fsm, &change->id, COMMAND_CHANGE, out);
+    uint32_t slot = job_find_or_reject(fsm, &change->id, COMMAND_CHANGE, out);
     if (slot == SLOT_NONE) return;
     const struct job *job = job_at(&fsm->jobs, slot);
     if (job->state == KTH_JOB_EXECUTING) {
@@ -128,6 +129,6 @@ void apply_change(struct fsm *fsm, const struct command *command, struct buffer 
     if ((change->mask & CHANGE_QUEUE) != 0 && !target_queue(fsm, change->queue, &to.queue, out)) {
         return;
     }
-    if (!is_changed(fsm, job_at(&fsm->jobs, slot), &to)) transition_change(fsm, slot, &to);
+    if (!already_matches(fsm, job_at(&fsm->jobs, slot), &to)) transition_change(fsm, slot, &to);
     moved_result(fsm, COMMAND_CHANGE, slot, out);
 }

@@ -6,24 +6,25 @@
 
 static const char no_queue[] = "no queue has that name";
 
-enum kth_status queue_room(const struct fsm *fsm, const char **why_out)
+enum kth_status queue_check_capacity(const struct fsm *fsm, const char **why_out)
 {
     if (queue_table_count(&fsm->queues) + fsm->reserved >= KTH_QUEUES_MAX) {
         *why_out = "there are 1000000 queues already";
         return KTH_ERR_QUEUES;
     }
-    *why_out = room_fault(fsm, QUEUE_COST);
+    *why_out = state_size_error(fsm, QUEUE_COST);
     return *why_out == NULL ? KTH_OK : KTH_ERR_MEMORY;
 }
 
 /* Finds or creates a queue and returns its slot. If a limit is reached, writes an error result and
  * returns SLOT_NONE. */
-static uint32_t find_or_make(struct fsm *fsm, uint16_t type, struct slice name, struct buffer *out)
+static uint32_t find_or_create(struct fsm *fsm, uint16_t type, struct slice name,
+                               struct buffer *out)
 {
     uint32_t slot = queue_table_find(&fsm->queues, name);
     if (slot != SLOT_NONE) return slot;
     const char *why = NULL;
-    enum kth_status status = queue_room(fsm, &why);
+    enum kth_status status = queue_check_capacity(fsm, &why);
     if (status == KTH_OK) return transition_queue_add(fsm, name);
     result_encode_status(out, type, status, why);
     return SLOT_NONE;
@@ -32,12 +33,12 @@ static uint32_t find_or_make(struct fsm *fsm, uint16_t type, struct slice name, 
 void apply_queue_set(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     const struct command_queue_set *set = &command->queue_set;
-    uint32_t slot = find_or_make(fsm, COMMAND_QUEUE_SET, set->queue, out);
+    uint32_t slot = find_or_create(fsm, COMMAND_QUEUE_SET, set->queue, out);
     if (slot == SLOT_NONE) return;
     struct kth_queue_settings settings = queue_at(&fsm->queues, slot)->settings;
     queue_settings_copy(&settings, &set->settings, set->mask);
     transition_queue_set(fsm, slot, &settings);
-    if (settings.paused == 0) transition_queue_note(fsm, slot, NULL);
+    if (settings.paused == 0) transition_queue_set_pause_note(fsm, slot, NULL);
     size_t begin = result_begin(out, COMMAND_QUEUE_SET);
     view_queue_put(fsm, slot, out);
     result_end(out, begin);
@@ -45,7 +46,7 @@ void apply_queue_set(struct fsm *fsm, const struct command *command, struct buff
 
 /* Returns true if the queue already has this pause note. A repeated request keeps the original
  * pause time. */
-static bool is_noted(const struct queue *queue, const struct command_queue_pause *pause)
+static bool has_same_pause_note(const struct queue *queue, const struct command_queue_pause *pause)
 {
     struct pause_result noted;
     return queue->pause != NULL &&
@@ -60,14 +61,15 @@ void apply_queue_pause(struct fsm *fsm, const struct command *command, struct bu
         result_encode_status(out, COMMAND_QUEUE_PAUSE, KTH_ERR_VERSION, WHY_LEVEL);
         return;
     }
-    uint32_t slot = find_or_make(fsm, COMMAND_QUEUE_PAUSE, pause->queue, out);
+    uint32_t slot = find_or_create(fsm, COMMAND_QUEUE_PAUSE, pause->queue, out);
     if (slot == SLOT_NONE) return;
     struct kth_queue_settings settings = queue_at(&fsm->queues, slot)->settings;
     settings.paused = 1;
     transition_queue_set(fsm, slot, &settings);
     const struct pause_result note = {
         .since_ms = fsm->core.wall_ms, .reason = pause->reason, .by = pause->by};
-    if (!is_noted(queue_at(&fsm->queues, slot), pause)) transition_queue_note(fsm, slot, &note);
+    if (!has_same_pause_note(queue_at(&fsm->queues, slot), pause))
+        transition_queue_set_pause_note(fsm, slot, &note);
     size_t begin = result_begin(out, COMMAND_QUEUE_PAUSE);
     view_queue_put(fsm, slot, out);
     result_end(out, begin);

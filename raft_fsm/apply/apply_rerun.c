@@ -46,7 +46,7 @@ static struct outcome make_copy(struct fsm *fsm, const struct job *old, const st
 void apply_rerun(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     const struct command_rerun *rerun = &command->rerun;
-    uint32_t slot = job_wanted(fsm, &rerun->of, COMMAND_RERUN, out);
+    uint32_t slot = job_find_or_reject(fsm, &rerun->of, COMMAND_RERUN, out);
     if (slot == SLOT_NONE) return;
     const struct job *old = job_at(&fsm->jobs, slot);
     if (!job_is_finished(old)) {
@@ -57,7 +57,7 @@ void apply_rerun(struct fsm *fsm, const struct command *command, struct buffer *
     }
     struct outcome outcome = make_copy(fsm, old, &rerun->id);
     if (outcome.status == KTH_ERR_DUPLICATE) {
-        refuse_key(COMMAND_RERUN, &outcome.holder, out);
+        reject_duplicate_key(COMMAND_RERUN, &outcome.holder, out);
         return;
     }
     if (outcome.status != KTH_OK && outcome.status != KTH_ERR_EXISTS) {

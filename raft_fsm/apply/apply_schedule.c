@@ -48,7 +48,7 @@ void apply_schedule_set(struct fsm *fsm, const struct command *command, struct b
         return;
     }
     uint64_t cost = schedule_cost_of(set->cron.size + set->zone.size + set->job.size);
-    const char *why = room_fault(fsm, cost);
+    const char *why = state_size_error(fsm, cost);
     if (why != NULL) {
         result_encode_status(out, command->type, KTH_ERR_MEMORY, why);
         return;
@@ -152,7 +152,8 @@ void apply_schedule_run(struct fsm *fsm, const struct command *command, struct b
     }
     if (outcome.status == KTH_OK) {
         struct schedule_past past = {.job = run->id, .outcome = SCHEDULE_OUTCOME_BY_HAND};
-        transition_schedule_note(fsm, slot, &past, kth_id_is_zero(&running) ? &run->id : &running);
+        transition_schedule_add_outcome(fsm, slot, &past,
+                                        kth_id_is_zero(&running) ? &run->id : &running);
     }
     struct moved_result moved = {.state = outcome.state};
     uint32_t job = job_table_find(&fsm->jobs, &run->id);
@@ -167,9 +168,9 @@ static void fire_run(struct fsm *fsm, uint32_t slot, const struct command_schedu
     const struct schedule *schedule = schedule_at(&fsm->schedules, slot);
     struct schedule_past past = {.occurrence_ms = fire->run_ms};
     struct kth_id id = schedule_job_id(fire->name, fire->run_ms);
-    /* This occurrence has not fired yet (see fire_fault()), so any job with this id is
+    /* This occurrence has not fired yet (see fire_error()), so any job with this id is
      * unrelated. */
-    if (fsm_has(fsm, FEATURE_OCCURRENCE_IDS)) id = generated_ids_free(fsm, &id);
+    if (fsm_has(fsm, FEATURE_OCCURRENCE_IDS)) id = generated_ids_find_unused(fsm, &id);
     struct kth_id running = {.bytes = {0}};
     if (schedule->overlap == SCHEDULE_OVERLAP_SKIP) running = running_job(fsm, schedule);
     if (!kth_id_is_zero(&running)) {
@@ -181,14 +182,14 @@ static void fire_run(struct fsm *fsm, uint32_t slot, const struct command_schedu
         past.outcome = made ? SCHEDULE_OUTCOME_RAN : SCHEDULE_OUTCOME_REFUSED;
         if (made) past.job = id;
     }
-    transition_schedule_note(fsm, slot, &past,
-                             past.outcome == SCHEDULE_OUTCOME_REFUSED ? NULL : &id);
+    transition_schedule_add_outcome(fsm, slot, &past,
+                                    past.outcome == SCHEDULE_OUTCOME_REFUSED ? NULL : &id);
 }
 
 /* Returns the reason why @fire cannot be applied, or NULL if it can. Occurrences must be later than
  * the schedule's last change, and the decoder checks that they increase. Each occurrence therefore
  * fires only once, regardless of its job's id. */
-static const char *fire_fault(const struct fsm *fsm, uint32_t slot,
+static const char *fire_error(const struct fsm *fsm, uint32_t slot,
                               const struct command_schedule_fire *fire)
 {
     if (slot == SLOT_NONE) return WHY_NONE;
@@ -208,7 +209,7 @@ void apply_schedule_fire(struct fsm *fsm, const struct command *command, struct 
 {
     const struct command_schedule_fire *fire = &command->schedule_fire;
     uint32_t slot = schedule_table_find(&fsm->schedules, fire->name);
-    const char *why = fire_fault(fsm, slot, fire);
+    const char *why = fire_error(fsm, slot, fire);
     if (why != NULL) {
         result_encode_status(out, command->type, KTH_ERR_STATE, why);
         return;
@@ -219,7 +220,7 @@ void apply_schedule_fire(struct fsm *fsm, const struct command *command, struct 
             .missed = fire->missed,
             .outcome = SCHEDULE_OUTCOME_MISSED,
         };
-        transition_schedule_note(fsm, slot, &past, NULL);
+        transition_schedule_add_outcome(fsm, slot, &past, NULL);
     }
     if (fire->what == SCHEDULE_FIRE_RUN) fire_run(fsm, slot, fire);
     if (fire->what == SCHEDULE_FIRE_DEFER) {
@@ -227,9 +228,9 @@ void apply_schedule_fire(struct fsm *fsm, const struct command *command, struct 
             .occurrence_ms = fire->due_ms,
             .outcome = SCHEDULE_OUTCOME_DEFERRED,
         };
-        transition_schedule_note(fsm, slot, &past, NULL);
-        uint64_t look_ms = fire->next_ms > fire->due_ms ? fire->next_ms : fire->due_ms;
-        transition_schedule_plan(fsm, slot, fire->due_ms, look_ms);
+        transition_schedule_add_outcome(fsm, slot, &past, NULL);
+        uint64_t evaluate_ms = fire->next_ms > fire->due_ms ? fire->next_ms : fire->due_ms;
+        transition_schedule_plan(fsm, slot, fire->due_ms, evaluate_ms);
     } else {
         uint64_t due_ms = fire->next_ms == 0 ? SCHEDULE_NEVER : fire->next_ms;
         transition_schedule_plan(fsm, slot, due_ms, due_ms);

@@ -20,7 +20,7 @@ void apply_session_open(struct fsm *fsm, const struct command *command, struct b
         bool renewed = open->end == SESSION_END_UNCHANGED ? session->renewed != 0
                                                           : open->end == SESSION_END_RENEWED;
         transition_session_touch(fsm, slot);
-        transition_session_steer(fsm, slot, renewed, session_at(&fsm->sessions, slot)->wish);
+        transition_session_set_control(fsm, slot, renewed, session_at(&fsm->sessions, slot)->wish);
         put_opened(session_at(&fsm->sessions, slot), open->version, out);
         return;
     }
@@ -60,7 +60,7 @@ void apply_session_wish(struct fsm *fsm, const struct command *command, struct b
     }
     const struct session *session = session_at(&fsm->sessions, slot);
     if (wish->wish > session->wish) {
-        transition_session_steer(fsm, slot, session->renewed != 0, wish->wish);
+        transition_session_set_control(fsm, slot, session->renewed != 0, wish->wish);
     }
     size_t begin = result_begin(out, COMMAND_SESSION_WISH);
     buffer_put_u8(out, session_at(&fsm->sessions, slot)->wish);

@@ -14,7 +14,7 @@
 #include "raft_fsm/state/transition_session.h"
 #include "raft_fsm/state/transition_tombstone.h"
 
-static void lose(struct fsm *fsm, uint32_t slot, uint8_t event)
+static void fail_lost_job(struct fsm *fsm, uint32_t slot, uint8_t event)
 {
     struct failure failure = {.event = event};
     failure.reason = slice_text(kth_job_event_text(event));
@@ -25,7 +25,7 @@ static uint32_t expire_leases(struct fsm *fsm, uint32_t work)
 {
     uint32_t moved = 0;
     while (moved < work && timer_heap_due(&fsm->leases) <= fsm->core.lease_ms) {
-        lose(fsm, timer_heap_first(&fsm->leases)->slot, KTH_EVENT_LEASE_EXPIRED);
+        fail_lost_job(fsm, timer_heap_first(&fsm->leases)->slot, KTH_EVENT_LEASE_EXPIRED);
         moved++;
     }
     return moved;
@@ -46,7 +46,7 @@ static uint32_t expire_sessions(struct fsm *fsm, uint32_t work)
             continue;
         }
         while (side->jobs.first != SLOT_NONE) {
-            lose(fsm, side->jobs.first, KTH_EVENT_SESSION_LOST);
+            fail_lost_job(fsm, side->jobs.first, KTH_EVENT_SESSION_LOST);
             moved++;
         }
         transition_session_remove(fsm, session);
@@ -70,11 +70,11 @@ static uint32_t finished_due(const struct fsm *fsm)
 {
     uint8_t state = KTH_JOB_COMPLETED;
     uint32_t queue;
-    if (timer_heap_due(&fsm->keeps) <= fsm->core.wall_ms) {
-        queue = timer_heap_first(&fsm->keeps)->slot;
+    if (timer_heap_due(&fsm->retention) <= fsm->core.wall_ms) {
+        queue = timer_heap_first(&fsm->retention)->slot;
         (void)retention_due(fsm, queue, &state);
     } else if (retention_eviction_due(fsm) <= fsm->core.wall_ms) {
-        queue = timer_heap_first(&fsm->spare)->slot;
+        queue = timer_heap_first(&fsm->eviction)->slot;
     } else {
         return SLOT_NONE;
     }
@@ -108,17 +108,17 @@ static uint32_t refill(struct fsm *fsm, uint32_t work)
 {
     uint32_t moved = 0;
     while (moved < work && timer_heap_due(&fsm->rates) <= fsm->core.lease_ms) {
-        gate_refill(fsm);
+        queue_limits_refill(fsm);
         moved++;
     }
     return moved;
 }
 
-static uint32_t retire(struct fsm *fsm, uint32_t work)
+static uint32_t expire_tombstones(struct fsm *fsm, uint32_t work)
 {
     uint32_t moved = 0;
-    while (moved < work && timer_heap_due(&fsm->retire) <= fsm->core.wall_ms) {
-        transition_forget(fsm, timer_heap_first(&fsm->retire)->slot);
+    while (moved < work && timer_heap_due(&fsm->gone_timers) <= fsm->core.wall_ms) {
+        transition_forget(fsm, timer_heap_first(&fsm->gone_timers)->slot);
         moved++;
     }
     while (moved < work && tombstones_due(fsm) <= fsm->core.lease_ms) {
@@ -134,7 +134,7 @@ static uint32_t drop_idle(struct fsm *fsm, uint32_t work)
     while (moved < work && idle_queue_due(fsm) <= fsm->core.wall_ms) {
         uint32_t slot = timer_heap_first(&fsm->idle)->slot;
         fsm_step(fsm, 1);
-        if (queue_at(&fsm->queues, slot)->lapse_ms != 0) {
+        if (queue_at(&fsm->queues, slot)->expiry_ms != 0) {
             transition_queue_expire(fsm, slot);
         } else {
             /* The queue became idle at level 1, so its idle period starts now. */
@@ -156,7 +156,7 @@ void apply_tick(struct fsm *fsm, const struct command *command, struct buffer *o
     if (moved < work) moved += refill(fsm, work - moved);
     if (moved < work) moved += drop_finished(fsm, work - moved);
     if (moved < work) moved += drop_batches(fsm, work - moved);
-    if (moved < work) moved += retire(fsm, work - moved);
+    if (moved < work) moved += expire_tombstones(fsm, work - moved);
     if (moved < work) moved += drop_idle(fsm, work - moved);
     size_t begin = result_begin(out, COMMAND_TICK);
     buffer_put_u32(out, moved);

@@ -9,7 +9,7 @@
 #define WHY_NONE "no user has that name"
 
 /* If the feature level is too low for users, writes an error result and returns true. */
-static bool is_too_early(const struct fsm *fsm, uint16_t type, struct buffer *out)
+static bool reject_if_level_too_low(const struct fsm *fsm, uint16_t type, struct buffer *out)
 {
     if (fsm_has(fsm, FEATURE_USERS)) return false;
     result_encode_status(out, type, KTH_ERR_VERSION,
@@ -81,7 +81,7 @@ static enum kth_status set_user(const struct fsm *fsm, struct user *user, uint32
 void apply_user_set(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     const struct command_user_set *set = &command->user_set;
-    if (is_too_early(fsm, command->type, out)) return;
+    if (reject_if_level_too_low(fsm, command->type, out)) return;
     struct user user = {.name_size = 0};
     uint32_t slot = user_table_find(&fsm->users, set->name);
     if (slot != SLOT_NONE) user = *user_at(&fsm->users, slot);
@@ -120,7 +120,7 @@ static void delete_token(struct fsm *fsm, uint32_t slot, uint32_t id, struct buf
 void apply_user_delete(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     const struct command_user_delete *delete = &command->user_delete;
-    if (is_too_early(fsm, command->type, out)) return;
+    if (reject_if_level_too_low(fsm, command->type, out)) return;
     uint32_t slot = user_table_find(&fsm->users, delete->name);
     if (slot == SLOT_NONE) {
         result_encode_status(out, command->type, KTH_ERR_NOT_FOUND, WHY_NONE);

@@ -35,10 +35,10 @@ struct outcome enqueue_job(struct fsm *fsm, const struct job_spec *spec, uint64_
 
 /* Returns an error message if @cost more bytes would exceed the state size limit, otherwise NULL.
  * Commands that create records call this function. Commands that finish work never do. */
-const char *room_fault(const struct fsm *fsm, uint64_t cost);
+const char *state_size_error(const struct fsm *fsm, uint64_t cost);
 
 /* Returns an error message if the limit on the number of jobs is reached, otherwise NULL. */
-const char *job_room_fault(const struct fsm *fsm);
+const char *job_count_error(const struct fsm *fsm);
 
 /* Returns the slot of the unfinished batch that contains the leased job. Returns SLOT_NONE if the
  * lease is invalid or the job is in no such batch. */
@@ -52,13 +52,13 @@ enum kth_status batch_admits(const struct fsm *fsm, const struct kth_id *id, uin
                              const char **why_out);
 
 /* Returns KTH_OK if another queue can be created, or an error with a message in *@why_out. */
-enum kth_status queue_room(const struct fsm *fsm, const char **why_out);
+enum kth_status queue_check_capacity(const struct fsm *fsm, const char **why_out);
 
 /* Writes a KTH_ERR_DUPLICATE result whose message names the job that holds the unique key. */
-void refuse_key(uint16_t type, const struct kth_id *holder, struct buffer *out);
+void reject_duplicate_key(uint16_t type, const struct kth_id *holder, struct buffer *out);
 
 /* Returns the KTH_ERR_DUPLICATE outcome for a unique key held by the job at @slot. */
-struct outcome key_is_held(const struct fsm *fsm, uint32_t slot);
+struct outcome duplicate_key_outcome(const struct fsm *fsm, uint32_t slot);
 
 /* Looks up the lease identified by job @id and @token. Returns:
  *
@@ -71,12 +71,12 @@ enum kth_status lease_find(const struct fsm *fsm, const struct kth_id *id, uint6
                            enum job_end verb, uint32_t *slot_out);
 
 /* Returns the error message for a failed lease_find(). */
-const char *lease_refusal(enum kth_status status);
+const char *lease_error_message(enum kth_status status);
 
 /* Returns the slot of job @id. If the job does not exist or was removed, writes an error result and
  * returns SLOT_NONE. */
-uint32_t job_wanted(const struct fsm *fsm, const struct kth_id *id, uint16_t type,
-                    struct buffer *out);
+uint32_t job_find_or_reject(const struct fsm *fsm, const struct kth_id *id, uint16_t type,
+                            struct buffer *out);
 
 /* Writes the result of a single-job command: the job's current state and available time. */
 void moved_result(const struct fsm *fsm, uint16_t type, uint32_t slot, struct buffer *out);

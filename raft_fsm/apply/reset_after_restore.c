@@ -8,7 +8,7 @@
 
 /* More lease tokens than a cluster issues in years. Tokens still fit exactly in a JSON number after
  * a few thousand restores. */
-#define TOKENS_APART (1ull << 40)
+#define TOKEN_GAP (1ull << 40)
 
 void fsm_reset_after_restore(struct fsm *fsm)
 {
@@ -20,5 +20,5 @@ void fsm_reset_after_restore(struct fsm *fsm)
         }
         transition_session_remove(fsm, session);
     }
-    fsm->core.token += TOKENS_APART;
+    fsm->core.token += TOKEN_GAP;
 }

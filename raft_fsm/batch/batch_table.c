@@ -192,7 +192,7 @@ bool batch_has_succeeded(const struct batch *batch)
     return batch->completed >= needed(batch);
 }
 
-bool batch_is_decided(const struct batch *batch)
+bool batch_outcome_is_final(const struct batch *batch)
 {
     if (batch_pending(batch) > 0) return false;
     bool may_succeed = batch->members - batch->lost >= needed(batch);
@@ -222,7 +222,7 @@ uint64_t batch_cost_of(size_t note_size, size_t job_size, bool runs)
     return runs && job_size > 0 ? cost + RESERVE_COST + job_size : cost;
 }
 
-static bool failures_sound(const struct batch *batch)
+static bool failures_are_valid(const struct batch *batch)
 {
     static const struct kth_id none;
     if (batch->failed_count > KTH_BATCH_FAILED_MAX) return false;
@@ -238,7 +238,7 @@ static bool failures_sound(const struct batch *batch)
 }
 
 /* Checks the fields added in feature level 3. Returns a description of the problem, or NULL. */
-static const char *later_unsound(const struct batch *batch)
+static const char *level3_fields_error(const struct batch *batch)
 {
     if (batch->owned > 1) return "it is unknown if a batch has an owner";
     if (batch->patient > 1 || batch->lost > batch->cancelled + batch->discarded ||
@@ -261,9 +261,9 @@ const char *batch_invalid_reason(const struct batch *batch)
         return "the state of a batch is unknown";
     }
     if (batch_has_ended(batch) && left > 0) return "a batch ended before its members";
-    const char *fault = later_unsound(batch);
+    const char *fault = level3_fields_error(batch);
     if (fault != NULL) return fault;
-    if (batch->state == BATCH_CLOSED && batch_is_decided(batch)) {
+    if (batch->state == BATCH_CLOSED && batch_outcome_is_final(batch)) {
         return "a batch has nothing left to wait for";
     }
     if (batch->opened_ms > KTH_TIME_MS_MAX || batch->closed_ms > KTH_TIME_MS_MAX ||
@@ -272,5 +272,5 @@ const char *batch_invalid_reason(const struct batch *batch)
     }
     if (batch->when > BATCH_WHEN_FAILED) return "a batch makes its job at an unknown time";
     if (batch->depth < 1 || batch->depth > KTH_BATCH_DEPTH_MAX) return "a batch lies too deep";
-    return failures_sound(batch) ? NULL : "the failures of a batch are unsound";
+    return failures_are_valid(batch) ? NULL : "the failures of a batch are unsound";
 }

@@ -138,7 +138,7 @@ bool batch_has_succeeded(const struct batch *batch); /* Based on the current cou
 
 /* Returns true if the batch's outcome is final once the batch is closed. No member is pending, and
  * the batch is not waiting for a retry. */
-bool batch_is_decided(const struct batch *batch);
+bool batch_outcome_is_final(const struct batch *batch);
 
 /* Returns true if capacity is reserved for the batch's callback job. */
 static inline bool batch_reserves(const struct batch *batch)

@@ -10,16 +10,16 @@ void chain_table_init(struct chain_table *table)
     pages_init(&table->groups, &table->own, sizeof(struct chain_group));
     chunks_init(&table->edge_links, sizeof(struct slot_link));
     chunks_init(&table->group_side, sizeof(uint32_t));
-    hash_index_init(&table->by_first);
-    hash_index_init(&table->by_second);
+    hash_index_init(&table->by_upstream);
+    hash_index_init(&table->by_dependent);
     timer_heap_init(&table->ready, &table->group_side, 0);
 }
 
 void chain_table_release(struct chain_table *table)
 {
     timer_heap_release(&table->ready);
-    hash_index_release(&table->by_first);
-    hash_index_release(&table->by_second);
+    hash_index_release(&table->by_upstream);
+    hash_index_release(&table->by_dependent);
     chunks_release(&table->edge_links);
     chunks_release(&table->group_side);
     pages_release(&table->edges);
@@ -32,51 +32,51 @@ static uint64_t slot_hash(uint32_t slot)
     return XXH3_64bits(&slot, sizeof(slot));
 }
 
-uint32_t chain_table_group(const struct chain_table *table, uint32_t first)
+uint32_t chain_table_group(const struct chain_table *table, uint32_t upstream)
 {
     struct hash_probe probe;
-    uint32_t group = hash_index_first(&table->by_first, slot_hash(first), &probe);
-    while (group != SLOT_NONE && chain_group_at(table, group)->first != first + 1) {
-        group = hash_index_next(&table->by_first, &probe);
+    uint32_t group = hash_index_first(&table->by_upstream, slot_hash(upstream), &probe);
+    while (group != SLOT_NONE && chain_group_at(table, group)->upstream != upstream + 1) {
+        group = hash_index_next(&table->by_upstream, &probe);
     }
     return group;
 }
 
-uint32_t chain_table_edge(const struct chain_table *table, uint32_t second)
+uint32_t chain_table_edge(const struct chain_table *table, uint32_t dependent)
 {
     struct hash_probe probe;
-    uint32_t edge = hash_index_first(&table->by_second, slot_hash(second), &probe);
-    while (edge != SLOT_NONE && chain_edge_at(table, edge)->second != second) {
-        edge = hash_index_next(&table->by_second, &probe);
+    uint32_t edge = hash_index_first(&table->by_dependent, slot_hash(dependent), &probe);
+    while (edge != SLOT_NONE && chain_edge_at(table, edge)->dependent != dependent) {
+        edge = hash_index_next(&table->by_dependent, &probe);
     }
     return edge;
 }
 
-static uint32_t group_make(struct chain_table *table, uint32_t first)
+static uint32_t group_make(struct chain_table *table, uint32_t upstream)
 {
     uint32_t slot = pages_take_slot(&table->groups);
     struct chain_group *group = pages_edit(&table->groups, slot);
-    group->first = first;
+    group->upstream = upstream;
     slot_list_init(&group->list[0]);
     slot_list_init(&group->list[1]);
     chunks_ensure(&table->group_side, slot);
-    hash_index_insert(&table->by_first, slot_hash(first - 1), slot);
+    hash_index_insert(&table->by_upstream, slot_hash(upstream - 1), slot);
     return slot;
 }
 
 void chain_table_add(struct chain_table *table, const struct chain_edge *edge)
 {
-    uint32_t at = chain_table_group(table, edge->first - 1);
-    if (at == SLOT_NONE) at = group_make(table, edge->first);
+    uint32_t at = chain_table_group(table, edge->upstream - 1);
+    if (at == SLOT_NONE) at = group_make(table, edge->upstream);
     uint32_t slot = pages_take_slot(&table->edges);
     struct chain_edge *record = pages_edit(&table->edges, slot);
     *record = *edge;
     record->group = at;
     chunks_ensure(&table->edge_links, slot);
     struct chain_group *group = pages_edit(&table->groups, at);
-    slot_list_append(&group->list[edge->patient], chain_edge_links(table), slot);
-    group->count[edge->patient]++;
-    hash_index_insert(&table->by_second, slot_hash(edge->second), slot);
+    slot_list_append(&group->list[edge->awaits_retry], chain_edge_links(table), slot);
+    group->count[edge->awaits_retry]++;
+    hash_index_insert(&table->by_dependent, slot_hash(edge->dependent), slot);
 }
 
 void chain_table_remove(struct chain_table *table, uint32_t slot)
@@ -84,13 +84,13 @@ void chain_table_remove(struct chain_table *table, uint32_t slot)
     const struct chain_edge *edge = chain_edge_at(table, slot);
     uint32_t at = edge->group;
     struct chain_group *group = pages_edit(&table->groups, at);
-    slot_list_remove(&group->list[edge->patient], chain_edge_links(table), slot);
-    group->count[edge->patient]--;
-    hash_index_remove(&table->by_second, slot_hash(edge->second), slot);
+    slot_list_remove(&group->list[edge->awaits_retry], chain_edge_links(table), slot);
+    group->count[edge->awaits_retry]--;
+    hash_index_remove(&table->by_dependent, slot_hash(edge->dependent), slot);
     pages_free_slot(&table->edges, slot);
     if (group->count[0] + group->count[1] > 0) return;
     chain_table_ready(table, at, 0, false);
-    hash_index_remove(&table->by_first, slot_hash(group->first - 1), at);
+    hash_index_remove(&table->by_upstream, slot_hash(group->upstream - 1), at);
     pages_free_slot(&table->groups, at);
 }
 

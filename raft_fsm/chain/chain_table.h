@@ -15,17 +15,17 @@
 #include "raft_fsm/base/containers/timer_heap.h"
 
 struct chain_edge {
-    uint32_t first;  /* The upstream job's slot plus 1, or 0 for an unused edge. */
-    uint32_t second; /* The dependent job's slot. */
+    uint32_t upstream;  /* The upstream job's slot plus 1, or 0 for an unused edge. */
+    uint32_t dependent; /* The dependent job's slot. */
     uint32_t group;
-    uint8_t place; /* Index of the upstream job in the dependent's list of dependencies. */
-    bool patient;  /* The dependent keeps waiting if the upstream job fails. */
+    uint8_t place;     /* Index of the upstream job in the dependent's list of dependencies. */
+    bool awaits_retry; /* The dependent keeps waiting if the upstream job fails. */
     uint8_t zero[2];
 };
 
 /* The dependents of one upstream job. */
 struct chain_group {
-    uint32_t first;           /* The upstream job's slot plus 1. */
+    uint32_t upstream;        /* The upstream job's slot plus 1. */
     uint32_t zero;            /* Pads the record to a multiple of 8 bytes. */
     uint32_t count[2];        /* The lengths of the two lists. */
     struct slot_list list[2]; /* Edges. [1] holds dependents that wait for a retry. */
@@ -35,11 +35,11 @@ struct chain_table {
     struct cow own; /* Separate, because snapshots do not read these pages. */
     struct pages edges;
     struct pages groups;
-    struct chunks edge_links;    /* struct slot_link */
-    struct chunks group_side;    /* uint32_t position in the `ready` heap. */
-    struct hash_index by_first;  /* Groups, by upstream job. */
-    struct hash_index by_second; /* Edges, by dependent job. */
-    struct timer_heap ready;     /* Groups with dependents to process, by the upstream job's seq. */
+    struct chunks edge_links;       /* struct slot_link */
+    struct chunks group_side;       /* uint32_t position in the `ready` heap. */
+    struct hash_index by_upstream;  /* Groups, by upstream job. */
+    struct hash_index by_dependent; /* Edges, by dependent job. */
+    struct timer_heap ready; /* Groups with dependents to process, by the upstream job's seq. */
 };
 
 void chain_table_init(struct chain_table *table);
@@ -57,11 +57,11 @@ void chain_table_add(struct chain_table *table, const struct chain_edge *edge);
 /* Removes an edge, and also its group if the group becomes empty. */
 void chain_table_remove(struct chain_table *table, uint32_t slot);
 
-/* Returns the group of the upstream job in slot @first, or SLOT_NONE if it has no dependents. */
-uint32_t chain_table_group(const struct chain_table *table, uint32_t first);
+/* Returns the group of the upstream job in slot @upstream, or SLOT_NONE if it has no dependents. */
+uint32_t chain_table_group(const struct chain_table *table, uint32_t upstream);
 
-/* Returns any one edge of the dependent job in slot @second, or SLOT_NONE if it has none. */
-uint32_t chain_table_edge(const struct chain_table *table, uint32_t second);
+/* Returns any one edge of the dependent job in slot @dependent, or SLOT_NONE if it has none. */
+uint32_t chain_table_edge(const struct chain_table *table, uint32_t dependent);
 
 /* Adds the group to the `ready` heap or removes it, depending on @ready. */
 void chain_table_ready(struct chain_table *table, uint32_t group, uint64_t seq, bool ready);

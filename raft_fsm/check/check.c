@@ -17,9 +17,9 @@ struct recount {
     uint64_t jobs;
     uint64_t keys;
     uint64_t due; /* Expected sizes of the heaps. */
-    uint64_t retire;
-    uint64_t keeps;
-    uint64_t spare;
+    uint64_t gone_timers;
+    uint64_t retention;
+    uint64_t eviction;
     uint64_t rates;
     uint64_t idle;
     uint64_t leases;
@@ -30,8 +30,8 @@ struct recount {
 static const char *check_timer(const struct fsm *fsm, uint32_t slot, const struct job *job,
                                struct recount *sum)
 {
-    const struct timer_heap *heap = &fsm->retire;
-    uint64_t *members = &sum->retire;
+    const struct timer_heap *heap = &fsm->gone_timers;
+    uint64_t *members = &sum->gone_timers;
     bool waits = (job->flags & JOB_FLAG_WAITS) != 0; /* Blocked by dependencies. */
     if (job_is_claimable(job) || job_is_finished(job) || waits) {
         return job_side_at(&fsm->jobs, slot)->timer_place == 0 ? NULL
@@ -112,7 +112,7 @@ static const char *check_jobs(const struct fsm *fsm, struct recount *sum)
     if (sum->keys != fsm->jobs.by_key.count) return "the index of keys has another number of jobs";
     if (sum->gone != fsm->jobs_gone) return "the number of removed jobs is wrong";
     if (sum->due != fsm->due.count) return "the heap of due jobs has strangers";
-    if (sum->retire != fsm->retire.count) return "the heap of removed jobs has strangers";
+    if (sum->gone_timers != fsm->gone_timers.count) return "the heap of removed jobs has strangers";
     if (sum->leases != fsm->leases.count) return "the heap of leases has strangers";
     for (uint32_t state = 1; state < KTH_JOB_STATE_COUNT; state++) {
         if (sum->counts[state] != fsm->counts[state]) return "a counter of a state is wrong";
@@ -170,7 +170,8 @@ static const char *check_claimable(const struct fsm *fsm, uint32_t queue,
     return NULL;
 }
 
-static const char *check_gate(const struct fsm *fsm, uint32_t slot, struct recount *sum)
+static const char *check_queue_settings_and_timers(const struct fsm *fsm, uint32_t slot,
+                                                   struct recount *sum)
 {
     const struct queue *queue = queue_at(&fsm->queues, slot);
     const struct queue_side *side = queue_side_at(&fsm->queues, slot);
@@ -184,14 +185,16 @@ static const char *check_gate(const struct fsm *fsm, uint32_t slot, struct recou
     struct timer timer = {.due = retention_due(fsm, slot, &state), .seq = slot, .slot = slot};
     if (timer.due != side->retention_due) return "a queue with finished jobs has another time";
     if (timer.due != UINT64_MAX) {
-        sum->keeps++;
-        if (!timer_heap_contains(&fsm->keeps, &timer)) return "a queue is not in the heap of keeps";
+        sum->retention++;
+        if (!timer_heap_contains(&fsm->retention, &timer))
+            return "a queue is not in the heap of keeps";
     }
     timer.due = retention_oldest_completed(fsm, slot);
-    if (timer.due != side->spare_since) return "a queue with completed jobs has another time";
+    if (timer.due != side->oldest_completed_ms)
+        return "a queue with completed jobs has another time";
     if (timer.due != UINT64_MAX) {
-        sum->spare++;
-        if (!timer_heap_contains(&fsm->spare, &timer))
+        sum->eviction++;
+        if (!timer_heap_contains(&fsm->eviction, &timer))
             return "a queue is not in the heap of spares";
     }
     timer.due = idle_queue_expiry_ms(fsm, slot);
@@ -224,7 +227,7 @@ static const char *check_queue(const struct fsm *fsm, uint32_t queue, struct rec
     }
     sum->hash_sum += queue_hash(queue_at(&fsm->queues, queue), queue);
     sum->state_bytes += QUEUE_COST + blob_cost(queue_at(&fsm->queues, queue)->pause);
-    return check_gate(fsm, queue, sum);
+    return check_queue_settings_and_timers(fsm, queue, sum);
 }
 
 static const char *check_queues(const struct fsm *fsm, struct recount *sum)
@@ -243,11 +246,11 @@ static const char *check_queues(const struct fsm *fsm, struct recount *sum)
         count++;
     }
     if (count != queue_table_count(&fsm->queues)) return "the number of queues is wrong";
-    if (sum->keeps != fsm->keeps.count) return "the heap of keeps has strangers";
-    if (sum->spare != fsm->spare.count) return "the heap of spares has strangers";
+    if (sum->retention != fsm->retention.count) return "the heap of keeps has strangers";
+    if (sum->eviction != fsm->eviction.count) return "the heap of spares has strangers";
     if (sum->rates != fsm->rates.count) return "the heap of rates has strangers";
     if (sum->idle != fsm->idle.count) return "the heap of idle queues has strangers";
-    count += fsm->queues.lapsed_count;
+    count += fsm->queues.expired_count;
     if (count + fsm->queues.free_slots.count != fsm->queues.records.slot_count) {
         return "a free slot of a queue is lost";
     }
@@ -336,7 +339,7 @@ bool fsm_check(const struct fsm *fsm, const char **why_out)
     if (why == NULL) why = check_events(fsm, &sum.hash_sum);
     if (why == NULL) why = check_tombstones(fsm, &sum.hash_sum, &sum.state_bytes);
     if (why == NULL) why = check_users(fsm, &sum.hash_sum, &sum.state_bytes);
-    if (why == NULL) why = check_lapsed(fsm, &sum.hash_sum, &sum.state_bytes);
+    if (why == NULL) why = check_expired_queues(fsm, &sum.hash_sum, &sum.state_bytes);
     if (why == NULL && sum.hash_sum != fsm->hash_sum) why = "the digest is wrong";
     if (why == NULL && sum.state_bytes != fsm->state_bytes) why = "the size of the state is wrong";
     if (why == NULL) return true;

@@ -54,7 +54,7 @@ static const char *check_list(const struct fsm *fsm, uint32_t slot, uint32_t *li
     uint32_t count = 0;
     for (uint32_t at = side->jobs.first; at != SLOT_NONE; at = slot_list_next(links, at)) {
         const struct job *job = job_at(&fsm->jobs, at);
-        if ((job->flags & JOB_FLAG_MEMBER) == 0 || transition_batch_with(fsm, job) != slot) {
+        if ((job->flags & JOB_FLAG_MEMBER) == 0 || transition_batch_of_any(fsm, job) != slot) {
             return "a batch lists a job that is no member";
         }
         if (job->seq <= seq) return "the members of a batch are out of order";
@@ -71,7 +71,7 @@ static const char *count_pending(const struct fsm *fsm, uint64_t *pending, uint3
     for (uint32_t slot = 0; slot < fsm->jobs.records.slot_count; slot++) {
         const struct job *job = pages_peek(&fsm->jobs.records, slot);
         if (job == NULL || (job->flags & JOB_FLAG_MEMBER) == 0) continue;
-        if (transition_batch_with(fsm, job) != SLOT_NONE) (*members)++;
+        if (transition_batch_of_any(fsm, job) != SLOT_NONE) (*members)++;
         if (job_is_finished(job)) continue;
         uint32_t batch = transition_batch_of(fsm, job);
         if (batch != SLOT_NONE) pending[batch]++;

@@ -16,44 +16,47 @@ static const char *check_waiting(const struct fsm *fsm, const struct job *job, u
 }
 
 /* Checks that a list's edges belong to the group's upstream job and are in enqueue order. */
-static const char *check_list(const struct fsm *fsm, const struct chain_group *group, bool patient,
-                              uint64_t *edges)
+static const char *check_list(const struct fsm *fsm, const struct chain_group *group,
+                              bool awaits_retry, uint64_t *edges)
 {
     struct slot_links links = chain_edge_links(&fsm->chains);
-    const struct kth_id *first = &job_at(&fsm->jobs, group->first - 1)->id;
+    const struct kth_id *upstream = &job_at(&fsm->jobs, group->upstream - 1)->id;
     uint32_t count = 0;
     uint64_t seq = 0;
-    uint32_t at = group->list[patient].first;
+    uint32_t at = group->list[awaits_retry].first;
     for (; at != SLOT_NONE; at = slot_list_next(links, at)) {
         const struct chain_edge *edge = chain_edge_at(&fsm->chains, at);
-        const struct job *second = job_at(&fsm->jobs, edge->second);
+        const struct job *dependent = job_at(&fsm->jobs, edge->dependent);
         struct job_after after;
-        if ((second->flags & JOB_FLAG_WAITS) == 0 || (second->waits_for >> edge->place & 1) == 0 ||
-            !job_after_find(job_payload(second).options, &after)) {
+        if ((dependent->flags & JOB_FLAG_WAITS) == 0 ||
+            (dependent->waits_for >> edge->place & 1) == 0 ||
+            !job_after_find(job_payload(dependent).options, &after)) {
             return "a job is waited for by one that does not";
         }
         struct kth_id id = job_after_at(&after, edge->place);
-        if (!kth_id_equal(&id, first) || (after.failed == JOB_AFTER_WAIT) != patient) {
+        if (!kth_id_equal(&id, upstream) || (after.failed == JOB_AFTER_WAIT) != awaits_retry) {
             return "a job is waited for by one that names another";
         }
-        if (second->seq < seq) return "those that wait for a job are out of order";
-        if (count++ > group->count[patient]) return "the list of those that wait runs in circles";
-        seq = second->seq;
+        if (dependent->seq < seq) return "those that wait for a job are out of order";
+        if (count++ > group->count[awaits_retry])
+            return "the list of those that wait runs in circles";
+        seq = dependent->seq;
     }
     *edges += count;
-    return count == group->count[patient] ? NULL : "the number of those that wait is wrong";
+    return count == group->count[awaits_retry] ? NULL : "the number of those that wait is wrong";
 }
 
 static const char *check_group(const struct fsm *fsm, uint32_t slot, uint64_t *edges)
 {
     const struct chain_group *group = chain_group_at(&fsm->chains, slot);
-    const struct job *job = job_at(&fsm->jobs, group->first - 1);
+    const struct job *job = job_at(&fsm->jobs, group->upstream - 1);
     const uint32_t *place = chunks_at(&fsm->chains.group_side, slot);
     bool ended = job_is_finished(job) || job->state == JOB_GONE;
     bool failed = ended && job->state != KTH_JOB_COMPLETED && job->state != JOB_GONE;
     bool ready = ended && (!failed || group->count[0] > 0);
     if (group->count[0] + group->count[1] == 0) return "nobody waits, and it is kept";
-    if (chain_table_group(&fsm->chains, group->first - 1) != slot) return "who waits is not found";
+    if (chain_table_group(&fsm->chains, group->upstream - 1) != slot)
+        return "who waits is not found";
     if (ready != (*place != 0)) return "the turn of those that wait is missed";
     const char *why = check_list(fsm, group, false, edges);
     return why != NULL ? why : check_list(fsm, group, true, edges);
@@ -71,7 +74,7 @@ const char *check_chains(const struct fsm *fsm)
     }
     for (uint32_t slot = 0; slot < fsm->chains.groups.slot_count && why == NULL; slot++) {
         const struct chain_group *group = pages_peek(&fsm->chains.groups, slot);
-        if (group != NULL && group->first != 0) why = check_group(fsm, slot, &edges);
+        if (group != NULL && group->upstream != 0) why = check_group(fsm, slot, &edges);
     }
     if (why != NULL) return why;
     if (pairs != edges || edges != fsm->chains.edges.used) return "a job that waits is not found";

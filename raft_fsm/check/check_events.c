@@ -23,12 +23,12 @@ const char *check_events(const struct fsm *fsm, uint64_t *hash_sum)
 }
 
 static const char *check_number(const struct fsm *fsm, uint32_t slot, uint32_t events,
-                                uint32_t *lapsed)
+                                uint32_t *expired)
 {
     const struct queue_side *side = queue_side_at(&fsm->queues, slot);
     if (side->events != events) return "a queue has another number of events";
     if (!queue_table_has_expired(&fsm->queues, slot)) return NULL;
-    (*lapsed)++;
+    (*expired)++;
     if (events == 0) return "a lapsed queue is kept without need";
     if (queue_side_has_jobs(side)) return "a lapsed queue has jobs";
     if (queue_table_find_any(&fsm->queues, queue_name(&fsm->queues, slot)) != slot) {
@@ -37,7 +37,7 @@ static const char *check_number(const struct fsm *fsm, uint32_t slot, uint32_t e
     return NULL;
 }
 
-const char *check_lapsed(const struct fsm *fsm, uint64_t *hash_sum, uint64_t *state_bytes)
+const char *check_expired_queues(const struct fsm *fsm, uint64_t *hash_sum, uint64_t *state_bytes)
 {
     uint32_t count = fsm->queues.records.slot_count;
     uint32_t *events = memory_alloc_zeroed((size_t)count + 1, sizeof(*events));
@@ -47,14 +47,14 @@ const char *check_lapsed(const struct fsm *fsm, uint64_t *hash_sum, uint64_t *st
         events[queue < count ? queue : count]++;
     }
     const char *why = events[count] == 0 ? NULL : "an event has a number that no queue had";
-    uint32_t lapsed = 0;
+    uint32_t expired = 0;
     for (uint32_t slot = 0; slot < count && why == NULL; slot++) {
-        why = check_number(fsm, slot, events[slot], &lapsed);
+        why = check_number(fsm, slot, events[slot], &expired);
         if (!queue_table_has_expired(&fsm->queues, slot)) continue;
         *hash_sum += queue_hash(queue_at(&fsm->queues, slot), slot);
         *state_bytes += QUEUE_COST;
     }
     free(events);
     if (why != NULL) return why;
-    return lapsed == fsm->queues.lapsed_count ? NULL : "the number of lapsed queues is wrong";
+    return expired == fsm->queues.expired_count ? NULL : "the number of lapsed queues is wrong";
 }

@@ -16,10 +16,10 @@ static const char *check_schedule(const struct fsm *fsm, uint32_t slot)
     if (schedule_table_find(&fsm->schedules, schedule_name(schedule)) != slot) {
         return "a schedule is not found by its name";
     }
-    if (schedule->paused != 0 || schedule->look_ms == SCHEDULE_NEVER) {
+    if (schedule->paused != 0 || schedule->evaluate_ms == SCHEDULE_NEVER) {
         return side->timer_place == 0 ? NULL : "a schedule that rests has a timer";
     }
-    struct timer timer = {.due = schedule->look_ms, .seq = schedule->number, .slot = slot};
+    struct timer timer = {.due = schedule->evaluate_ms, .seq = schedule->number, .slot = slot};
     return timer_heap_contains(&fsm->calendar, &timer) ? NULL : "a schedule is not in the calendar";
 }
 

@@ -8,7 +8,7 @@ const char *check_tombstones(const struct fsm *fsm, uint64_t *hash_sum, uint64_t
     uint64_t removed_ms = 0;
     for (uint32_t i = 0; i < records->count; i++) {
         const struct tombstone *tombstone = record_queue_nth(records, i);
-        const char *why = tombstone_fault(fsm, tombstone);
+        const char *why = tombstone_state_error(fsm, tombstone);
         if (why != NULL) return why;
         if (tombstone_table_find(&fsm->tombstones, &tombstone->id) != tombstone) {
             return "a removed job is not found by its id";

@@ -3,16 +3,16 @@
 #include "raft_fsm/base/assert.h"
 
 /* The capacity grows by this many events, so a blob's size depends only on the event count. */
-#define ROOM_STEP 4u
+#define CAPACITY_STEP 4u
 
-static uint32_t room_for(uint32_t count)
+static uint32_t capacity_for(uint32_t count)
 {
-    return (count + ROOM_STEP - 1) / ROOM_STEP * ROOM_STEP;
+    return (count + CAPACITY_STEP - 1) / CAPACITY_STEP * CAPACITY_STEP;
 }
 
-static uint32_t room_bytes(uint32_t room)
+static uint32_t history_bytes(uint32_t capacity)
 {
-    return (uint32_t)(sizeof(struct job_history) + room * sizeof(struct job_event));
+    return (uint32_t)(sizeof(struct job_history) + capacity * sizeof(struct job_event));
 }
 
 static uint64_t event_hash(const struct job_event *event)
@@ -26,15 +26,15 @@ uint32_t job_history_count(const struct job *job)
     return job->history_total < KTH_HISTORY_MAX ? job->history_total : KTH_HISTORY_MAX;
 }
 
-/* Returns the job's history in a writable blob with capacity for the given number of events. Copies
+/* Returns the job's history in a writable blob with space for @capacity events. Copies
  * the blob if it is too small or shared with a snapshot. */
-static struct job_history *own(struct job *job, struct cow *cow, uint32_t room)
+static struct job_history *history_edit(struct job *job, struct cow *cow, uint32_t capacity)
 {
     struct blob *old = job->history;
-    bool fits = old != NULL && old->size >= room_bytes(room);
+    bool fits = old != NULL && old->size >= history_bytes(capacity);
     if (fits && !cow_shared(cow, old->epoch)) return blob_data(old);
 
-    struct blob *blob = blob_new(cow, room_bytes(room));
+    struct blob *blob = blob_new(cow, history_bytes(capacity));
     memset(blob->data, 0, blob->size);
     if (old != NULL) memcpy(blob->data, old->data, old->size < blob->size ? old->size : blob->size);
     blob_free(cow, old);
@@ -46,7 +46,7 @@ void job_history_add(struct job *job, struct cow *cow, const struct job_event *e
 {
     uint32_t count = job_history_count(job);
     bool full = count == KTH_HISTORY_MAX;
-    struct job_history *history = own(job, cow, room_for(full ? count : count + 1));
+    struct job_history *history = history_edit(job, cow, capacity_for(full ? count : count + 1));
     if (full) {
         history->sum -= event_hash(&history->event[0]);
         memmove(&history->event[0], &history->event[1], (count - 1) * sizeof(*event));
@@ -68,7 +68,7 @@ void job_history_set(struct job *job, struct cow *cow, const struct job_event *e
                      uint32_t count)
 {
     KTH_ASSERT(count >= 1 && count <= KTH_HISTORY_MAX);
-    struct job_history *history = own(job, cow, room_for(count));
+    struct job_history *history = history_edit(job, cow, capacity_for(count));
     history->sum = 0;
     for (uint32_t i = 0; i < count; i++) {
         history->event[i] = events[i];
@@ -85,7 +85,7 @@ bool job_history_is_valid(const struct job *job)
     for (uint32_t i = 0; i < count; i++) {
         sum += event_hash(&history->event[i]);
     }
-    return job->history->size == room_bytes(room_for(count)) && sum == history->sum;
+    return job->history->size == history_bytes(capacity_for(count)) && sum == history->sum;
 }
 
 void job_history_view(const struct job *job, struct kth_job *view)

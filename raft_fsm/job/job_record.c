@@ -92,8 +92,8 @@ struct job_payload job_payload(const struct job *job)
 {
     struct job_payload payload = {.args_raw = 0};
     if (job->payload == NULL) return payload;
-    bool sound = job_payload_read(blob_slice(job->payload), &payload);
-    KTH_ASSERT(sound);
+    bool valid = job_payload_read(blob_slice(job->payload), &payload);
+    KTH_ASSERT(valid);
     return payload;
 }
 
@@ -133,7 +133,7 @@ uint64_t job_hash(const struct job *job)
     return word_hash_added(hash, job, OFFSET_AFTER(struct job, result), sizeof(*job));
 }
 
-static bool lease_sound(const struct job *job)
+static bool lease_is_valid(const struct job *job)
 {
     if (job->state != KTH_JOB_EXECUTING) {
         bool waits = (job->flags & JOB_FLAG_WAITS) != 0;
@@ -146,7 +146,7 @@ static bool lease_sound(const struct job *job)
 }
 
 /* Returns true if JOB_FLAG_KEY is consistent with the job's state and unique-key option. */
-static bool key_sound(const struct job *job)
+static bool key_is_valid(const struct job *job)
 {
     struct job_unique unique;
     bool holds = (job->flags & JOB_FLAG_KEY) != 0;
@@ -156,7 +156,7 @@ static bool key_sound(const struct job *job)
            job->state == KTH_JOB_AVAILABLE;
 }
 
-static bool flags_sound(const struct job *job)
+static bool flags_are_valid(const struct job *job)
 {
     uint8_t allowed = job->state == JOB_GONE ? 0 : JOB_FLAGS_KEPT;
     if (job->state == KTH_JOB_EXECUTING) allowed |= JOB_FLAG_CANCEL_REQUEST;
@@ -165,7 +165,7 @@ static bool flags_sound(const struct job *job)
     return (job->flags & ~allowed) == 0;
 }
 
-static bool times_sound(const struct job *job)
+static bool times_are_valid(const struct job *job)
 {
     const uint64_t max = KTH_TIME_MS_MAX + KTH_DELAY_MS_MAX;
     if (job->inserted_ms > max || job->scheduled_ms > max || job->available_ms > max) return false;
@@ -173,7 +173,7 @@ static bool times_sound(const struct job *job)
     return true;
 }
 
-static const char *numbers_unsound(const struct job *job)
+static const char *numbers_error(const struct job *job)
 {
     if (job->seq == 0 || job->order == 0) return "a job has no place in the order";
     if (job->max_attempts == 0) return "max_attempts of a job is 0";
@@ -187,7 +187,7 @@ static const char *numbers_unsound(const struct job *job)
     return NULL;
 }
 
-static const char *blobs_unsound(const struct job *job)
+static const char *blobs_error(const struct job *job)
 {
     if (job->error_count > KTH_ERRORS_MAX) return "a job has too many errors";
     if ((job->payload == NULL) != (job->state == JOB_GONE)) return "a job has no payload";
@@ -209,11 +209,11 @@ const char *job_invalid_reason(const struct job *job)
 {
     if (job->state == 0 || job->state > JOB_GONE) return "the state of a job is unknown";
     if (kth_id_is_zero(&job->id)) return "the id of a job is zero";
-    if (!lease_sound(job)) return "the lease of a job does not fit its state";
-    if (!flags_sound(job)) return "the flags of a job do not fit its state";
-    if (!times_sound(job)) return "a time of a job is out of range";
-    const char *why = numbers_unsound(job);
-    if (why == NULL) why = blobs_unsound(job);
-    if (why == NULL && !key_sound(job)) why = "a job holds a unique key against its option";
+    if (!lease_is_valid(job)) return "the lease of a job does not fit its state";
+    if (!flags_are_valid(job)) return "the flags of a job do not fit its state";
+    if (!times_are_valid(job)) return "a time of a job is out of range";
+    const char *why = numbers_error(job);
+    if (why == NULL) why = blobs_error(job);
+    if (why == NULL && !key_is_valid(job)) why = "a job holds a unique key against its option";
     return why;
 }

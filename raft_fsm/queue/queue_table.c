@@ -57,14 +57,14 @@ uint32_t queue_table_find_any(const struct queue_table *table, struct slice name
 uint32_t queue_table_find(const struct queue_table *table, struct slice name)
 {
     uint32_t slot = find(table, name);
-    return slot != SLOT_NONE && queue_at(table, slot)->lapsed != 0 ? SLOT_NONE : slot;
+    return slot != SLOT_NONE && queue_at(table, slot)->expired != 0 ? SLOT_NONE : slot;
 }
 
 static void side_clear(struct queue_side *side)
 {
     *side = (struct queue_side){
         .retention_due = UINT64_MAX,
-        .spare_since = UINT64_MAX,
+        .oldest_completed_ms = UINT64_MAX,
         .events = side->events,
     };
 }
@@ -130,8 +130,8 @@ static void leave(struct queue_table *table, uint32_t slot)
 {
     struct queue_side *side = queue_side_at(table, slot);
     KTH_ASSERT(queue_at(table, slot)->pause == NULL);
-    KTH_ASSERT(!side->is_woken && side->rate_place == 0 && side->keep_place == 0);
-    KTH_ASSERT(side->spare_place == 0 && side->idle_place == 0);
+    KTH_ASSERT(!side->is_woken && side->rate_place == 0 && side->retention_place == 0);
+    KTH_ASSERT(side->eviction_place == 0 && side->idle_place == 0);
     claimable_release(&side->claimable);
     name_order_remove(&table->names, slot, name_of, table);
 }
@@ -140,25 +140,25 @@ void queue_table_expire(struct queue_table *table, uint32_t slot)
 {
     leave(table, slot);
     struct queue *queue = pages_edit(&table->records, slot);
-    struct queue rest = {.name_size = queue->name_size, .lapsed = 1};
+    struct queue rest = {.name_size = queue->name_size, .expired = 1};
     memcpy(rest.name, queue->name, sizeof(rest.name));
     *queue = rest;
-    table->lapsed_count++;
+    table->expired_count++;
 }
 
 void queue_table_renew(struct queue_table *table, uint32_t slot)
 {
     struct queue *queue = pages_edit(&table->records, slot);
-    KTH_ASSERT(queue->lapsed != 0);
-    queue->lapsed = 0;
-    table->lapsed_count--;
+    KTH_ASSERT(queue->expired != 0);
+    queue->expired = 0;
+    table->expired_count--;
     name_order_insert(&table->names, slot, name_of, table);
 }
 
 void queue_table_remove(struct queue_table *table, uint32_t slot)
 {
-    if (queue_at(table, slot)->lapsed != 0) {
-        table->lapsed_count--;
+    if (queue_at(table, slot)->expired != 0) {
+        table->expired_count--;
     } else {
         leave(table, slot);
     }
@@ -177,13 +177,13 @@ static const struct queue *queue_peek(const struct queue_table *table, uint32_t 
 bool queue_table_has(const struct queue_table *table, uint32_t slot)
 {
     const struct queue *queue = queue_peek(table, slot);
-    return queue != NULL && queue->lapsed == 0;
+    return queue != NULL && queue->expired == 0;
 }
 
 bool queue_table_has_expired(const struct queue_table *table, uint32_t slot)
 {
     const struct queue *queue = queue_peek(table, slot);
-    return queue != NULL && queue->lapsed != 0;
+    return queue != NULL && queue->expired != 0;
 }
 
 struct name_place queue_table_after(const struct queue_table *table, struct slice after)

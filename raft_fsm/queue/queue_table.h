@@ -35,8 +35,8 @@ struct queue {
     uint8_t name[KTH_QUEUE_NAME_MAX]; /* Zero-padded. */
 
     /* Since feature level 2. */
-    uint64_t lapse_ms; /* Wall time at which the queue may expire if idle, or 0 if unknown. */
-    uint64_t lapsed;   /* 1 if the queue has expired. All fields except the name are then zero. */
+    uint64_t expiry_ms; /* Wall time at which the queue may expire if idle, or 0 if unknown. */
+    uint64_t expired;   /* 1 if the queue has expired. All fields except the name are then zero. */
 
     /* Since feature level 3. */
     /* Who paused the queue and why, as an encoded pause_result in a sealed blob. May be NULL. */
@@ -49,15 +49,15 @@ struct queue_side {
     struct slot_list in_state[KTH_JOB_STATE_COUNT];
     struct claimable claimable;
     uint32_t counts[KTH_JOB_STATE_COUNT];
-    uint64_t retention_due; /* When the next finished job is removed, or UINT64_MAX. */
-    uint64_t spare_since;   /* When the oldest completed job finished, or UINT64_MAX. */
-    struct slot_link woken; /* Link in the list of queues to wake. See fsm_take_woken(). */
+    uint64_t retention_due;       /* When the next finished job is removed, or UINT64_MAX. */
+    uint64_t oldest_completed_ms; /* When the oldest completed job finished, or UINT64_MAX. */
+    struct slot_link woken;       /* Link in the list of queues to wake. See fsm_take_woken(). */
     bool is_woken;
-    uint32_t rate_place;  /* Position in the heap of rate-limited queues. */
-    uint32_t keep_place;  /* Position in the heap of queues with finished jobs. */
-    uint32_t spare_place; /* Position in the heap of queues with completed jobs. */
-    uint32_t idle_place;  /* Position in the heap of idle queues. */
-    uint32_t free_place;  /* Position in the heap of free slots. */
+    uint32_t rate_place;      /* Position in the heap of rate-limited queues. */
+    uint32_t retention_place; /* Position in the heap of queues with finished jobs. */
+    uint32_t eviction_place;  /* Position in the heap of queues with completed jobs. */
+    uint32_t idle_place;      /* Position in the heap of idle queues. */
+    uint32_t free_place;      /* Position in the heap of free slots. */
     /* Retained events with this queue number, including those of earlier queues in this slot. */
     uint32_t events;
 };
@@ -68,7 +68,7 @@ struct queue_table {
     struct name_order names;
     struct chunks side;           /* struct queue_side */
     struct timer_heap free_slots; /* Lowest slot first. */
-    uint32_t lapsed_count;
+    uint32_t expired_count;
 };
 
 /* The upper bound on queue numbers. Each expired queue needs at least one retained event. */
@@ -112,7 +112,7 @@ void queue_table_remove(struct queue_table *table, uint32_t slot);
 /* Returns the number of queues, excluding expired ones. */
 static inline uint32_t queue_table_count(const struct queue_table *table)
 {
-    return table->records.used - table->lapsed_count;
+    return table->records.used - table->expired_count;
 }
 
 /* Return true if @slot holds a live queue or an expired queue, respectively. */

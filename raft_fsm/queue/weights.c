@@ -2,24 +2,24 @@
 
 #include "raft_fsm/base/assert.h"
 
-static uint64_t worth(uint16_t weight)
+static uint64_t stride(uint16_t weight)
 {
     return WEIGHT_SCALE / weight;
 }
 
-uint32_t weights_pick(struct turn *turns, uint32_t count)
+uint32_t weights_pick(struct weighted_queue *candidates, uint32_t count)
 {
     KTH_ASSERT(count > 0);
     uint32_t next = 0;
-    uint64_t reach = 0; /* The cost of one job at the lowest weight. */
+    uint64_t gap_max = 0; /* The cost of one job at the lowest weight. */
     for (uint32_t i = 0; i < count; i++) {
-        if ((int64_t)(turns[i].served - turns[next].served) < 0) next = i;
-        if (worth(turns[i].weight) > reach) reach = worth(turns[i].weight);
+        if ((int64_t)(candidates[i].served - candidates[next].served) < 0) next = i;
+        if (stride(candidates[i].weight) > gap_max) gap_max = stride(candidates[i].weight);
     }
-    uint64_t low = turns[next].served;
+    uint64_t low = candidates[next].served;
     for (uint32_t i = 0; i < count; i++) {
-        if (turns[i].served - low > reach) turns[i].served = low + reach;
+        if (candidates[i].served - low > gap_max) candidates[i].served = low + gap_max;
     }
-    turns[next].served = low + worth(turns[next].weight);
+    candidates[next].served = low + stride(candidates[next].weight);
     return next;
 }

@@ -14,7 +14,7 @@
 
 #define WEIGHT_SCALE 1000000u
 
-struct turn { /* A queue that has a claimable job and a nonzero weight. */
+struct weighted_queue { /* A queue that has a claimable job and a nonzero weight. */
     uint16_t weight;
     uint64_t served;
 };
@@ -22,6 +22,6 @@ struct turn { /* A queue that has a claimable job and a nonzero weight. */
 /* Picks the least-served queue, or the first such queue in a tie, and returns its index. Charges
  * that queue for one job, and caps the values of queues that are too far ahead. @count must not be
  * 0. */
-uint32_t weights_pick(struct turn *turns, uint32_t count);
+uint32_t weights_pick(struct weighted_queue *candidates, uint32_t count);
 
 #endif

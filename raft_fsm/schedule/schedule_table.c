@@ -100,7 +100,7 @@ void schedule_set_text(struct schedule *schedule, struct cow *cow,
     schedule->zone_size = (uint16_t)set->zone.size;
 }
 
-void schedule_note(struct schedule *schedule, const struct schedule_past *past)
+void schedule_add_outcome(struct schedule *schedule, const struct schedule_past *past)
 {
     if (schedule->past_count == KTH_SCHEDULE_PAST_MAX) {
         memmove(&schedule->past[0], &schedule->past[1],
@@ -131,7 +131,7 @@ uint64_t schedule_cost_of(size_t text_size)
     return SCHEDULE_COST + 16 + text_size;
 }
 
-static bool past_is_sound(const struct schedule *schedule)
+static bool past_is_valid(const struct schedule *schedule)
 {
     static const struct schedule_past none = {.occurrence_ms = 0};
     static const uint8_t zero[3] = {0};
@@ -167,10 +167,10 @@ const char *schedule_invalid_reason(const struct schedule *schedule)
     }
     bool never = schedule->due_ms == SCHEDULE_NEVER;
     if (!never && schedule->due_ms > KTH_TIME_MS_MAX) return "a schedule is due after all time";
-    if (schedule->look_ms < schedule->due_ms) return "a schedule is looked at before it is due";
+    if (schedule->evaluate_ms < schedule->due_ms) return "a schedule is looked at before it is due";
     if (schedule->cron_size < 1 || schedule->cron_size > KTH_CRON_MAX ||
         schedule->zone_size > KTH_ZONE_MAX) {
         return "the text of a schedule is out of bounds";
     }
-    return past_is_sound(schedule) ? NULL : "the past of a schedule is unsound";
+    return past_is_valid(schedule) ? NULL : "the past of a schedule is unsound";
 }

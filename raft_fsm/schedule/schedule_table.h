@@ -25,7 +25,7 @@ struct schedule {
     uint64_t due_ms;     /* The next occurrence, SCHEDULE_NEVER, or 0 if not planned yet. */
     /* When the leader next evaluates the schedule: due_ms, or later if the occurrence was
      * deferred. */
-    uint64_t look_ms;
+    uint64_t evaluate_ms;
     uint64_t jobs; /* Number of jobs created so far. */
     uint64_t text_hash;
     struct kth_id last_job; /* Zero if there is none. */
@@ -90,7 +90,7 @@ void schedule_set_text(struct schedule *schedule, struct cow *cow,
 
 /* Records the outcome of an occurrence. Drops the oldest outcome if the schedule already has
  * KTH_SCHEDULE_PAST_MAX. */
-void schedule_note(struct schedule *schedule, const struct schedule_past *past);
+void schedule_add_outcome(struct schedule *schedule, const struct schedule_past *past);
 
 /* Returns a hash of the schedule's replicated data. Uses text_hash instead of rehashing the
  * text. */

@@ -6,7 +6,7 @@
 #include "raft_fsm/command/job_options.h"
 
 /* Returns true if all limits in @bounds are within their valid ranges. */
-static bool bounds_sound(const struct fsm_options *bounds)
+static bool bounds_are_valid(const struct fsm_options *bounds)
 {
     struct fsm_options bounded = *bounds;
     fsm_options_bound(&bounded);
@@ -34,7 +34,7 @@ enum kth_status head_decode(struct slice fields, uint64_t level_max, struct head
     if (!reader_done(&reader)) return KTH_ERR_FORMAT;
     if (head.core.level > level_max) return KTH_ERR_VERSION;
     if (head.core.wall_ms > KTH_TIME_MS_MAX || head.core.lease_ms > KTH_TIME_MS_MAX ||
-        !bounds_sound(&head.options)) {
+        !bounds_are_valid(&head.options)) {
         return KTH_ERR_CORRUPT;
     }
     if (head.sums.schedules > KTH_SCHEDULES_MAX || head.sums.batches > KTH_BATCHES_MAX ||
@@ -47,10 +47,10 @@ enum kth_status head_decode(struct slice fields, uint64_t level_max, struct head
 }
 
 /* Returns true unless an expired queue has data other than its name. */
-static bool lapse_sound(const struct queue *queue)
+static bool expiry_is_valid(const struct queue *queue)
 {
-    if (queue->lapsed == 0) return true;
-    return queue->lapsed == 1 && queue->lapse_ms == 0 && queue->served == 0 &&
+    if (queue->expired == 0) return true;
+    return queue->expired == 1 && queue->expiry_ms == 0 && queue->served == 0 &&
            queue_settings_are_default(&queue->settings);
 }
 
@@ -67,13 +67,13 @@ enum kth_status queue_decode(struct slice fields, uint64_t level, struct queue *
     queue.rate.at_ms = read_u64(&reader);
     queue.served = read_u64(&reader);
     if (feature_at(level, FEATURE_IDLE_QUEUES)) {
-        queue.lapse_ms = read_u64(&reader);
-        queue.lapsed = read_u8(&reader);
+        queue.expiry_ms = read_u64(&reader);
+        queue.expired = read_u8(&reader);
         if (reader.failed) return KTH_ERR_FORMAT;
     }
     struct slice name = read_slice(&reader, reader_left(&reader));
     if (!text_is_queue_name(name) || slot >= QUEUE_SLOTS_MAX) return KTH_ERR_CORRUPT;
-    if (!lapse_sound(&queue)) return KTH_ERR_CORRUPT;
+    if (!expiry_is_valid(&queue)) return KTH_ERR_CORRUPT;
     if (queue_settings_error(&queue.settings) != NULL) return KTH_ERR_CORRUPT;
     if (!rate_is_valid(&queue.rate, &queue.settings)) return KTH_ERR_CORRUPT;
     *queue_out = queue;
@@ -82,7 +82,7 @@ enum kth_status queue_decode(struct slice fields, uint64_t level, struct queue *
     return KTH_OK;
 }
 
-static bool session_sound(const struct session *session)
+static bool session_is_valid(const struct session *session)
 {
     if (kth_id_is_zero(&session->id) || session->number == 0) return false;
     if (session->ttl_ms < KTH_SESSION_TTL_MS_MIN || session->ttl_ms > KTH_SESSION_TTL_MS_MAX) {
@@ -115,7 +115,7 @@ enum kth_status session_decode(struct slice fields, struct session *session_out)
     read_copy(&reader, session.name, session.name_size);
     read_copy(&reader, session.host, session.host_size);
     if (!reader_done(&reader)) return KTH_ERR_FORMAT;
-    if (!session_sound(&session)) return KTH_ERR_CORRUPT;
+    if (!session_is_valid(&session)) return KTH_ERR_CORRUPT;
     *session_out = session;
     return KTH_OK;
 }
@@ -129,7 +129,7 @@ struct job_blobs {
     struct slice result;
 };
 
-static bool payload_sound(const struct job *job, struct slice payload)
+static bool payload_is_valid(const struct job *job, struct slice payload)
 {
     if (job->state == JOB_GONE) return payload.size == 0;
     struct job_payload parts;
@@ -158,7 +158,7 @@ static struct job_event event_at(struct slice history, uint32_t index)
     return event;
 }
 
-static bool history_sound(const struct job *job, struct slice history)
+static bool history_is_valid(const struct job *job, struct slice history)
 {
     uint32_t count = job_history_count(job);
     if (history.size != (size_t)count * JOB_EVENT_BYTES) return false;
@@ -173,7 +173,7 @@ static bool history_sound(const struct job *job, struct slice history)
     return true;
 }
 
-static bool errors_sound(const struct job *job, struct slice errors)
+static bool errors_are_valid(const struct job *job, struct slice errors)
 {
     struct reader entries;
     struct kth_job_error error;
@@ -225,8 +225,8 @@ enum kth_status job_decode(struct slice fields, struct cow *cow, struct job *job
     if (job.error_count > KTH_ERRORS_MAX || blobs.result.size > KTH_RESULT_MAX) {
         return KTH_ERR_CORRUPT;
     }
-    if (!payload_sound(&job, blobs.payload) || !history_sound(&job, blobs.history) ||
-        !errors_sound(&job, blobs.errors)) {
+    if (!payload_is_valid(&job, blobs.payload) || !history_is_valid(&job, blobs.history) ||
+        !errors_are_valid(&job, blobs.errors)) {
         return KTH_ERR_CORRUPT;
     }
     blobs_make(&job, cow, &blobs);
@@ -240,7 +240,7 @@ enum kth_status job_decode(struct slice fields, struct cow *cow, struct job *job
 
 /* --- Schedules --- */
 
-static bool schedule_text_sound(const struct schedule *schedule, struct slice text)
+static bool schedule_text_is_valid(const struct schedule *schedule, struct slice text)
 {
     const char *why = NULL;
     size_t before = (size_t)schedule->cron_size + schedule->zone_size;
@@ -272,7 +272,7 @@ enum kth_status schedule_decode(struct slice fields, struct cow *cow, struct sch
     }
     struct slice text = read_slice32(&reader);
     if (!reader_done(&reader)) return KTH_ERR_FORMAT;
-    if (schedule_invalid_reason(&schedule) != NULL || !schedule_text_sound(&schedule, text)) {
+    if (schedule_invalid_reason(&schedule) != NULL || !schedule_text_is_valid(&schedule, text)) {
         return KTH_ERR_CORRUPT;
     }
     schedule.text = blob_copy(cow, text);
@@ -308,10 +308,10 @@ enum kth_status batch_decode_record(struct slice fields, uint64_t level, struct 
     if (!reader_done(&reader) || text.size < batch.note_size) return KTH_ERR_FORMAT;
     struct slice note = slice_of(text.data, batch.note_size);
     struct slice more = slice_of(text.data + batch.note_size, text.size - batch.note_size);
-    bool is_sound = batch.owned != 0 ? user_pattern_is_valid(more)
+    bool is_valid = batch.owned != 0 ? user_pattern_is_valid(more)
                                      : batch_job_check(more, &batch.outer, &why) == KTH_OK;
     if (batch_invalid_reason(&batch) != NULL || batch_text_hash(text) != batch.text_hash ||
-        !text_is_printable_utf8(note) || !is_sound) {
+        !text_is_printable_utf8(note) || !is_valid) {
         return KTH_ERR_CORRUPT;
     }
     batch.text = blob_copy(cow, text);

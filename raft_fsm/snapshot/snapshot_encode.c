@@ -10,7 +10,7 @@
 #include "raft_fsm/snapshot/user_record.h"
 #include "raft_fsm/state/state.h"
 
-#define TIDY_PIECES 2048u /* Freeing this many takes a fraction of a millisecond. */
+#define RECLAIM_PIECES 2048u /* Freeing this many takes a fraction of a millisecond. */
 
 struct fsm_snapshot {
     struct fsm_core core;
@@ -78,9 +78,9 @@ void fsm_snapshot_end(struct fsm *fsm, struct fsm_snapshot *snapshot)
     free(snapshot);
 }
 
-void fsm_tidy(struct fsm *fsm)
+void fsm_reclaim_memory(struct fsm *fsm)
 {
-    cow_drain(&fsm->cow, TIDY_PIECES);
+    cow_drain(&fsm->cow, RECLAIM_PIECES);
 }
 
 uint64_t fsm_snapshot_index(const struct fsm_snapshot *snapshot)
@@ -148,12 +148,12 @@ static void put_head(struct chunk_writer *writer, const struct fsm_snapshot *sna
     put_record(writer, RECORD_HEAD, fixed, (size_t)(at - fixed), 0);
 }
 
-static void put_room(struct chunk_writer *writer, uint64_t room_bytes)
+static void put_state_max(struct chunk_writer *writer, uint64_t state_max_bytes)
 {
-    uint8_t fixed[RECORD_ROOM_BYTES];
-    if (room_bytes == 0) return;
-    put_u64(fixed, room_bytes);
-    put_record(writer, RECORD_ROOM, fixed, sizeof(fixed), 0);
+    uint8_t fixed[RECORD_STATE_MAX_BYTES];
+    if (state_max_bytes == 0) return;
+    put_u64(fixed, state_max_bytes);
+    put_record(writer, RECORD_STATE_MAX, fixed, sizeof(fixed), 0);
 }
 
 static void put_queue(struct chunk_writer *writer, uint64_t level, uint32_t slot,
@@ -169,8 +169,8 @@ static void put_queue(struct chunk_writer *writer, uint64_t level, uint32_t slot
     at = next_u64(at, queue->served);
     KTH_ASSERT(at == fixed + QUEUE_FIXED_BYTES);
     if (feature_at(level, FEATURE_IDLE_QUEUES)) {
-        at = next_u64(at, queue->lapse_ms);
-        at = next_u8(at, (uint8_t)queue->lapsed);
+        at = next_u64(at, queue->expiry_ms);
+        at = next_u8(at, (uint8_t)queue->expired);
     }
     put_record(writer, RECORD_QUEUE, fixed, (size_t)(at - fixed), queue->name_size);
     chunk_write(writer, queue->name, queue->name_size);
@@ -192,8 +192,8 @@ static void put_session(struct chunk_writer *writer, const struct session *sessi
     chunk_write(writer, session->name, session->name_size);
     chunk_write(writer, session->host, session->host_size);
     if (session->renewed == 0 && session->wish == SESSION_WISH_NONE) return;
-    const uint8_t steered[RECORD_STEERED_BYTES] = {session->renewed, session->wish};
-    put_record(writer, RECORD_STEERED, steered, sizeof(steered), 0);
+    const uint8_t control[RECORD_SESSION_CONTROL_BYTES] = {session->renewed, session->wish};
+    put_record(writer, RECORD_SESSION_CONTROL, control, sizeof(control), 0);
 }
 
 static void put_blob(struct chunk_writer *writer, struct slice bytes)
@@ -349,7 +349,7 @@ enum kth_status fsm_snapshot_write(const struct fsm_snapshot *snapshot, fsm_snap
     if (status != KTH_OK) return status;
 
     put_head(&writer, snapshot);
-    put_room(&writer, snapshot->core.room_bytes);
+    put_state_max(&writer, snapshot->core.state_max_bytes);
     for (uint32_t slot = 0; slot < snapshot->queues.slot_count; slot++) {
         const struct queue *queue = frozen_pages_at(&snapshot->queues, slot);
         if (queue != NULL && queue->name_size != 0) {

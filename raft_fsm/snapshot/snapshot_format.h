@@ -38,8 +38,8 @@ static const uint8_t snapshot_magic[4] = {'K', 'S', 'N', 'P'};
 #define RECORD_JOB     4u
 
 /* Follows a session record if either field is nonzero: {u8 renewed, u8 wish}. */
-#define RECORD_STEERED       44u
-#define RECORD_STEERED_BYTES 2u
+#define RECORD_SESSION_CONTROL       44u
+#define RECORD_SESSION_CONTROL_BYTES 2u
 
 /* Follows the record of a queue that has a pause note: an encoded pause_result. */
 #define RECORD_PAUSE 45u
@@ -53,8 +53,8 @@ static const uint8_t snapshot_magic[4] = {'K', 'S', 'N', 'P'};
 #define RECORD_TOMBSTONES 42u
 
 /* Follows the head record if the cluster has set a state size limit: {u64 bytes}. */
-#define RECORD_ROOM       43u
-#define RECORD_ROOM_BYTES 8u
+#define RECORD_STATE_MAX       43u
+#define RECORD_STATE_MAX_BYTES 8u
 
 /* One record per user, at the end of the stream. See user_record.h. */
 #define RECORD_USER 60u
@@ -104,7 +104,7 @@ static const uint8_t snapshot_magic[4] = {'K', 'S', 'N', 'P'};
     X(u64, digest)
 
 /* A queue record has a u32 number, the KTH_QUEUE_FIELDS, the token bucket's u64 level and u64
- * at_ms, and u64 served. Since feature level 2, u64 lapse_ms and a u8 expired flag follow. The name
+ * at_ms, and u64 served. Since feature level 2, u64 expiry_ms and u8 expired follow. The name
  * comes last. */
 #define QUEUE_FIXED_BYTES (4u + KTH_QUEUE_FIELDS_BYTES + 24u)
 #define QUEUE_LATER_BYTES 9u
@@ -159,7 +159,7 @@ static const uint8_t snapshot_magic[4] = {'K', 'S', 'N', 'P'};
     X(u64, created_ms)     \
     X(u64, changed_ms)     \
     X(u64, due_ms)         \
-    X(u64, look_ms)        \
+    X(u64, evaluate_ms)    \
     X(u64, jobs)           \
     X(u64, text_hash)      \
     X(u16, cron_size)      \

@@ -57,7 +57,7 @@ void fsm_restore_abort(struct fsm_restore *restore)
 
 /* Adopts the snapshot's limits instead of this release's defaults. The limits are replicated state,
  * because they decide what a replica rejects and removes. */
-static void take_bounds(struct fsm *fsm, const struct fsm_options *bounds)
+static void restore_limits(struct fsm *fsm, const struct fsm_options *bounds)
 {
 #define X(width, name) fsm->options.name = bounds->name;
     HEAD_OPTION_FIELDS(X)
@@ -65,7 +65,7 @@ static void take_bounds(struct fsm *fsm, const struct fsm_options *bounds)
     event_ring_init(&fsm->events, &fsm->cow, bounds->events_max); /* The ring is still empty. */
 }
 
-static enum kth_status take_head(struct fsm_restore *restore, struct slice fields)
+static enum kth_status restore_head(struct fsm_restore *restore, struct slice fields)
 {
     if (restore->has_head) return KTH_ERR_FORMAT;
     struct fsm *fsm = restore->fsm;
@@ -80,21 +80,23 @@ static enum kth_status take_head(struct fsm_restore *restore, struct slice field
      * demand beyond that. */
     uint32_t jobs_max = fsm->options.jobs_max;
     hash_index_reserve(&fsm->jobs.by_id, head->sums.jobs < jobs_max ? head->sums.jobs : jobs_max);
-    take_bounds(fsm, &head->options);
+    restore_limits(fsm, &head->options);
     return KTH_OK;
 }
 
-static enum kth_status take_room(struct fsm *fsm, struct slice fields)
+static enum kth_status restore_state_max(struct fsm *fsm, struct slice fields)
 {
-    if (fields.size != RECORD_ROOM_BYTES || fsm->queues.records.used > 0) return KTH_ERR_FORMAT;
-    if (fsm->core.room_bytes != 0) return KTH_ERR_CORRUPT;
-    uint64_t room_bytes = get_u64(fields.data);
-    if (room_bytes < KTH_STATE_MAX_MIN || !fsm_has(fsm, FEATURE_STATE_MAX)) return KTH_ERR_CORRUPT;
-    fsm->core.room_bytes = room_bytes;
+    if (fields.size != RECORD_STATE_MAX_BYTES || fsm->queues.records.used > 0)
+        return KTH_ERR_FORMAT;
+    if (fsm->core.state_max_bytes != 0) return KTH_ERR_CORRUPT;
+    uint64_t state_max_bytes = get_u64(fields.data);
+    if (state_max_bytes < KTH_STATE_MAX_MIN || !fsm_has(fsm, FEATURE_STATE_MAX))
+        return KTH_ERR_CORRUPT;
+    fsm->core.state_max_bytes = state_max_bytes;
     return KTH_OK;
 }
 
-static enum kth_status take_queue(struct fsm_restore *restore, struct slice fields)
+static enum kth_status restore_queue(struct fsm_restore *restore, struct slice fields)
 {
     struct fsm *fsm = restore->fsm;
     if (restore->session_count > 0 || fsm->jobs.records.used > 0) return KTH_ERR_FORMAT;
@@ -107,13 +109,13 @@ static enum kth_status take_queue(struct fsm_restore *restore, struct slice fiel
     if (slot < fsm->queues.records.slot_count) return KTH_ERR_CORRUPT;
     if (queue_table_find_any(&fsm->queues, name) != SLOT_NONE) return KTH_ERR_CORRUPT;
     if (queue.rate.at_ms > fsm->core.lease_ms) return KTH_ERR_CORRUPT;
-    if (queue.lapse_ms > fsm->core.wall_ms + fsm->options.queue_idle_ms) return KTH_ERR_CORRUPT;
+    if (queue.expiry_ms > fsm->core.wall_ms + fsm->options.queue_idle_ms) return KTH_ERR_CORRUPT;
     transition_queue_restore(fsm, slot, name, &queue);
     return KTH_OK;
 }
 
 /* Restores the pause note of the preceding queue record. */
-static enum kth_status take_pause(struct fsm_restore *restore, struct slice fields)
+static enum kth_status restore_pause(struct fsm_restore *restore, struct slice fields)
 {
     struct fsm *fsm = restore->fsm;
     struct pause_result pause;
@@ -122,14 +124,14 @@ static enum kth_status take_pause(struct fsm_restore *restore, struct slice fiel
     if (pause_result_decode(fields, &pause) != KTH_OK) return KTH_ERR_CORRUPT;
     uint32_t slot = fsm->queues.records.slot_count - 1;
     const struct queue *queue = queue_at(&fsm->queues, slot);
-    bool sound = queue->pause == NULL && queue->settings.paused != 0 &&
+    bool valid = queue->pause == NULL && queue->settings.paused != 0 &&
                  pause.since_ms <= fsm->core.wall_ms && fsm_has(fsm, FEATURE_PAUSE_NOTES);
-    if (!sound) return KTH_ERR_CORRUPT;
-    transition_queue_note(fsm, slot, &pause);
+    if (!valid) return KTH_ERR_CORRUPT;
+    transition_queue_set_pause_note(fsm, slot, &pause);
     return KTH_OK;
 }
 
-static enum kth_status take_session(struct fsm_restore *restore, struct slice fields)
+static enum kth_status restore_session(struct fsm_restore *restore, struct slice fields)
 {
     if (restore->sessions_added) return KTH_ERR_FORMAT;
     if (restore->session_count >= restore->head.sums.sessions) return KTH_ERR_CORRUPT;
@@ -139,18 +141,18 @@ static enum kth_status take_session(struct fsm_restore *restore, struct slice fi
 }
 
 /* Restores the renewal flag and the control request of the preceding session record. */
-static enum kth_status take_steered(struct fsm_restore *restore, struct slice fields)
+static enum kth_status restore_session_control(struct fsm_restore *restore, struct slice fields)
 {
     if (restore->sessions_added || restore->session_count == 0) return KTH_ERR_FORMAT;
-    if (fields.size != RECORD_STEERED_BYTES) return KTH_ERR_FORMAT;
+    if (fields.size != RECORD_SESSION_CONTROL_BYTES) return KTH_ERR_FORMAT;
     struct session *session = &restore->sessions[restore->session_count - 1];
     if (session->renewed != 0 || session->wish != SESSION_WISH_NONE) return KTH_ERR_CORRUPT;
     session->renewed = fields.data[0];
     session->wish = fields.data[1];
-    bool sound = session->renewed <= 1 && session->wish <= SESSION_WISH_STOP &&
+    bool valid = session->renewed <= 1 && session->wish <= SESSION_WISH_STOP &&
                  session->renewed + session->wish > 0 &&
                  fsm_has(restore->fsm, FEATURE_SESSION_CONTROL);
-    return sound ? KTH_OK : KTH_ERR_CORRUPT;
+    return valid ? KTH_OK : KTH_ERR_CORRUPT;
 }
 
 /* Adds the sessions in order of number, so that their slots are sorted by number too. */
@@ -215,7 +217,7 @@ static bool job_fits(const struct fsm *fsm, const struct job *job)
     return session_claim_seen(session_at(&fsm->sessions, session), job->claim_no) != CLAIM_NEW;
 }
 
-static enum kth_status take_job(struct fsm_restore *restore, struct slice fields)
+static enum kth_status restore_job(struct fsm_restore *restore, struct slice fields)
 {
     struct fsm *fsm = restore->fsm;
     enum kth_status status = add_sessions(restore);
@@ -240,7 +242,7 @@ static enum kth_status take_job(struct fsm_restore *restore, struct slice fields
     return KTH_OK;
 }
 
-static enum kth_status take_schedule(struct fsm_restore *restore, struct slice fields)
+static enum kth_status restore_schedule(struct fsm_restore *restore, struct slice fields)
 {
     struct fsm *fsm = restore->fsm;
     struct schedule schedule;
@@ -256,7 +258,7 @@ static enum kth_status take_schedule(struct fsm_restore *restore, struct slice f
     return KTH_OK;
 }
 
-static enum kth_status take_batch(struct fsm_restore *restore, struct slice fields)
+static enum kth_status restore_batch(struct fsm_restore *restore, struct slice fields)
 {
     struct fsm *fsm = restore->fsm;
     struct batch batch;
@@ -273,7 +275,7 @@ static enum kth_status take_batch(struct fsm_restore *restore, struct slice fiel
     return KTH_OK;
 }
 
-static enum kth_status take_events(struct fsm_restore *restore, struct slice bytes)
+static enum kth_status restore_events(struct fsm_restore *restore, struct slice bytes)
 {
     struct fsm *fsm = restore->fsm;
     if (bytes.size == 0 || bytes.size % EVENT_BYTES != 0) return KTH_ERR_FORMAT;
@@ -294,7 +296,7 @@ static enum kth_status take_events(struct fsm_restore *restore, struct slice byt
     return KTH_OK;
 }
 
-static enum kth_status take_tombstones(struct fsm *fsm, struct slice bytes)
+static enum kth_status restore_tombstones(struct fsm *fsm, struct slice bytes)
 {
     if (bytes.size == 0 || bytes.size % TOMBSTONE_BYTES != 0) return KTH_ERR_FORMAT;
     for (size_t at = 0; at < bytes.size; at += TOMBSTONE_BYTES) {
@@ -303,7 +305,7 @@ static enum kth_status take_tombstones(struct fsm *fsm, struct slice bytes)
             before->count == 0 ? NULL : record_queue_nth(before, before->count - 1);
         struct tombstone tombstone = {.token = 0};
         memcpy(&tombstone, bytes.data + at, TOMBSTONE_BYTES);
-        if (tombstone_fault(fsm, &tombstone) != NULL ||
+        if (tombstone_state_error(fsm, &tombstone) != NULL ||
             (last != NULL && last->removed_ms > tombstone.removed_ms) ||
             tombstone_table_find(&fsm->tombstones, &tombstone.id) != NULL) {
             return KTH_ERR_CORRUPT;
@@ -313,28 +315,29 @@ static enum kth_status take_tombstones(struct fsm *fsm, struct slice bytes)
     return KTH_OK;
 }
 
-static enum kth_status take_record(struct fsm_restore *restore, uint8_t type, struct slice fields)
+static enum kth_status restore_record(struct fsm_restore *restore, uint8_t type,
+                                      struct slice fields)
 {
     if (type != RECORD_HEAD && !restore->has_head) return KTH_ERR_FORMAT;
     switch (type) {
-    case RECORD_HEAD: return take_head(restore, fields);
-    case RECORD_ROOM: return take_room(restore->fsm, fields);
-    case RECORD_QUEUE: return take_queue(restore, fields);
-    case RECORD_PAUSE: return take_pause(restore, fields);
-    case RECORD_SESSION: return take_session(restore, fields);
-    case RECORD_STEERED: return take_steered(restore, fields);
-    case RECORD_JOB: return take_job(restore, fields);
-    case RECORD_SCHEDULE: return take_schedule(restore, fields);
-    case RECORD_BATCH: return take_batch(restore, fields);
-    case RECORD_EVENTS: return take_events(restore, fields);
-    case RECORD_TOMBSTONES: return take_tombstones(restore->fsm, fields);
+    case RECORD_HEAD: return restore_head(restore, fields);
+    case RECORD_STATE_MAX: return restore_state_max(restore->fsm, fields);
+    case RECORD_QUEUE: return restore_queue(restore, fields);
+    case RECORD_PAUSE: return restore_pause(restore, fields);
+    case RECORD_SESSION: return restore_session(restore, fields);
+    case RECORD_SESSION_CONTROL: return restore_session_control(restore, fields);
+    case RECORD_JOB: return restore_job(restore, fields);
+    case RECORD_SCHEDULE: return restore_schedule(restore, fields);
+    case RECORD_BATCH: return restore_batch(restore, fields);
+    case RECORD_EVENTS: return restore_events(restore, fields);
+    case RECORD_TOMBSTONES: return restore_tombstones(restore->fsm, fields);
     case RECORD_USER: return user_record_restore(restore->fsm, fields);
     default: return KTH_ERR_FORMAT;
     }
 }
 
 /* Restores all complete records at the start of @stream. */
-static enum kth_status take_stream(void *context, struct slice stream, size_t *taken_out)
+static enum kth_status restore_stream(void *context, struct slice stream, size_t *taken_out)
 {
     struct fsm_restore *restore = context;
     size_t at = 0;
@@ -344,7 +347,7 @@ static enum kth_status take_stream(void *context, struct slice stream, size_t *t
         if (size > stream.size - at - 4) break;
         const uint8_t *fields = stream.data + at + RECORD_FRAME_BYTES;
         enum kth_status status =
-            take_record(restore, stream.data[at + 4], slice_of(fields, size - 1));
+            restore_record(restore, stream.data[at + 4], slice_of(fields, size - 1));
         if (status != KTH_OK) return status;
         at += 4 + size;
     }
@@ -355,7 +358,7 @@ static enum kth_status take_stream(void *context, struct slice stream, size_t *t
 enum kth_status fsm_restore_piece(struct fsm_restore *restore, struct slice piece)
 {
     if (restore->status == KTH_OK) {
-        restore->status = chunk_read(&restore->reader, piece, take_stream, restore);
+        restore->status = chunk_read(&restore->reader, piece, restore_stream, restore);
     }
     return restore->status;
 }
@@ -449,14 +452,14 @@ static enum kth_status index_relations(struct fsm *fsm, const struct ordered *so
 }
 
 /* Returns true if every expired queue still has at least one event. */
-static bool lapsed_have_events(const struct fsm *fsm)
+static bool expired_queues_have_events(const struct fsm *fsm)
 {
     uint32_t count = 0;
     for (uint32_t slot = 0; slot < fsm->queues.records.slot_count; slot++) {
         if (!queue_table_has_expired(&fsm->queues, slot)) continue;
         if (queue_side_at(&fsm->queues, slot)->events > 0) count++;
     }
-    return count == fsm->queues.lapsed_count;
+    return count == fsm->queues.expired_count;
 }
 
 static enum kth_status finish(struct fsm_restore *restore)
@@ -474,7 +477,7 @@ static enum kth_status finish(struct fsm_restore *restore)
     if (fsm->schedules.records.used != restore->head.sums.schedules) return KTH_ERR_CORRUPT;
     if (fsm->batches.records.used != restore->head.sums.batches) return KTH_ERR_CORRUPT;
     if (restore->event_last != fsm->core.event) return KTH_ERR_CORRUPT;
-    if (!lapsed_have_events(fsm)) return KTH_ERR_CORRUPT;
+    if (!expired_queues_have_events(fsm)) return KTH_ERR_CORRUPT;
     status = index_batches(fsm);
     if (status != KTH_OK) return status;
 

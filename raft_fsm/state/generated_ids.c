@@ -3,7 +3,7 @@
 #include "raft_fsm/base/hashed_id.h"
 #include "raft_fsm/state/transition_tombstone.h"
 
-struct kth_id generated_ids_free(const struct fsm *fsm, const struct kth_id *id)
+struct kth_id generated_ids_find_unused(const struct fsm *fsm, const struct kth_id *id)
 {
     struct kth_id own = *id;
     uint8_t text[KTH_ID_BYTES + 16];
@@ -16,7 +16,7 @@ struct kth_id generated_ids_free(const struct fsm *fsm, const struct kth_id *id)
     return own;
 }
 
-bool generated_ids_is_kept(const struct fsm *fsm, const struct kth_id *id)
+bool generated_ids_is_reserved(const struct fsm *fsm, const struct kth_id *id)
 {
     if (!hashed_id_is_v8(id)) return false;
     uint32_t slot = batch_table_find_job(&fsm->batches, id);

@@ -8,9 +8,9 @@
 #include "raft_fsm/state/state.h"
 
 /* Returns *@id if it is unused, otherwise an unused id that is hard to predict. */
-struct kth_id generated_ids_free(const struct fsm *fsm, const struct kth_id *id);
+struct kth_id generated_ids_find_unused(const struct fsm *fsm, const struct kth_id *id);
 
 /* Returns true if an unfinished batch has reserved @id for its callback job. */
-bool generated_ids_is_kept(const struct fsm *fsm, const struct kth_id *id);
+bool generated_ids_is_reserved(const struct fsm *fsm, const struct kth_id *id);
 
 #endif

@@ -7,7 +7,7 @@ uint64_t idle_queue_expiry_ms(const struct fsm *fsm, uint32_t slot)
 {
     const struct queue *queue = queue_at(&fsm->queues, slot);
     if (queue_side_has_jobs(queue_side_at(&fsm->queues, slot))) return UINT64_MAX;
-    return queue_settings_are_default(&queue->settings) ? queue->lapse_ms : UINT64_MAX;
+    return queue_settings_are_default(&queue->settings) ? queue->expiry_ms : UINT64_MAX;
 }
 
 void idle_queue_changed(struct fsm *fsm, uint32_t slot)
@@ -19,8 +19,9 @@ void idle_queue_job_removed(struct fsm *fsm, uint32_t slot)
 {
     if (queue_side_has_jobs(queue_side_at(&fsm->queues, slot))) return;
     if (fsm_has(fsm, FEATURE_IDLE_QUEUES)) {
-        gate_change_begin(fsm, slot)->lapse_ms = fsm->core.wall_ms + fsm->options.queue_idle_ms;
-        gate_change_end(fsm, slot);
+        queue_limits_change_begin(fsm, slot)->expiry_ms =
+            fsm->core.wall_ms + fsm->options.queue_idle_ms;
+        queue_limits_change_end(fsm, slot);
     }
     idle_queue_changed(fsm, slot);
 }

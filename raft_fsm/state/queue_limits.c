@@ -1,6 +1,6 @@
 #include "raft_fsm/state/queue_limits.h"
 
-bool gate_is_open(const struct fsm *fsm, uint32_t slot)
+bool queue_limits_is_open(const struct fsm *fsm, uint32_t slot)
 {
     const struct queue *queue = queue_at(&fsm->queues, slot);
     const struct kth_queue_settings *settings = &queue->settings;
@@ -12,7 +12,7 @@ bool gate_is_open(const struct fsm *fsm, uint32_t slot)
     return rate_left(&queue->rate, settings, fsm->core.lease_ms) > 0;
 }
 
-void gate_wake(struct fsm *fsm, uint32_t slot)
+void queue_limits_wake(struct fsm *fsm, uint32_t slot)
 {
     struct queue_side *side = queue_side_at(&fsm->queues, slot);
     if (side->is_woken) return;
@@ -21,9 +21,9 @@ void gate_wake(struct fsm *fsm, uint32_t slot)
 }
 
 /* Wakes the claims blocked on a queue that may just have opened, if it has claimable jobs. */
-static void opened(struct fsm *fsm, uint32_t slot)
+static void wake_if_claimable(struct fsm *fsm, uint32_t slot)
 {
-    if (queue_side_at(&fsm->queues, slot)->claimable.count > 0) gate_wake(fsm, slot);
+    if (queue_side_at(&fsm->queues, slot)->claimable.count > 0) queue_limits_wake(fsm, slot);
 }
 
 static void rate_heap_set(struct fsm *fsm, uint32_t slot)
@@ -32,45 +32,45 @@ static void rate_heap_set(struct fsm *fsm, uint32_t slot)
     timer_heap_set(&fsm->rates, slot, rate_due_ms(&queue->rate, &queue->settings));
 }
 
-struct queue *gate_change_begin(struct fsm *fsm, uint32_t slot)
+struct queue *queue_limits_change_begin(struct fsm *fsm, uint32_t slot)
 {
     struct queue *queue = pages_edit(&fsm->queues.records, slot);
     fsm->hash_sum -= queue_hash(queue, slot);
     return queue;
 }
 
-void gate_change_end(struct fsm *fsm, uint32_t slot)
+void queue_limits_change_end(struct fsm *fsm, uint32_t slot)
 {
     fsm->hash_sum += queue_hash(queue_at(&fsm->queues, slot), slot);
     rate_heap_set(fsm, slot);
 }
 
-void gate_claimed(struct fsm *fsm, uint32_t slot)
+void queue_limits_on_claim(struct fsm *fsm, uint32_t slot)
 {
     if (queue_at(&fsm->queues, slot)->settings.rate_count == 0) return;
-    struct queue *queue = gate_change_begin(fsm, slot);
+    struct queue *queue = queue_limits_change_begin(fsm, slot);
     rate_take(&queue->rate, &queue->settings, fsm->core.lease_ms);
-    gate_change_end(fsm, slot);
+    queue_limits_change_end(fsm, slot);
 }
 
-void gate_left(struct fsm *fsm, uint32_t slot)
+void queue_limits_on_lease_end(struct fsm *fsm, uint32_t slot)
 {
     uint32_t most = queue_at(&fsm->queues, slot)->settings.executing_max;
     if (most == 0) return;
     const struct queue_side *side = queue_side_at(&fsm->queues, slot);
-    if (side->counts[KTH_JOB_EXECUTING] + 1 == most) opened(fsm, slot);
+    if (side->counts[KTH_JOB_EXECUTING] + 1 == most) wake_if_claimable(fsm, slot);
 }
 
-void gate_refill(struct fsm *fsm)
+void queue_limits_refill(struct fsm *fsm)
 {
     uint32_t slot = timer_heap_first(&fsm->rates)->slot;
-    struct queue *queue = gate_change_begin(fsm, slot);
+    struct queue *queue = queue_limits_change_begin(fsm, slot);
     rate_fill(&queue->rate, &queue->settings, fsm->core.lease_ms);
-    gate_change_end(fsm, slot);
-    opened(fsm, slot);
+    queue_limits_change_end(fsm, slot);
+    wake_if_claimable(fsm, slot);
 }
 
-void gate_index(struct fsm *fsm, uint32_t slot)
+void queue_limits_restore(struct fsm *fsm, uint32_t slot)
 {
     rate_heap_set(fsm, slot);
 }

@@ -9,28 +9,28 @@
 #include "raft_fsm/state/state.h"
 
 /* Returns true if the queue at @slot is open. The queue may still be empty. */
-bool gate_is_open(const struct fsm *fsm, uint32_t slot);
+bool queue_limits_is_open(const struct fsm *fsm, uint32_t slot);
 
 /* Adds the queue to the wake list, because a job became claimable or the queue opened. */
-void gate_wake(struct fsm *fsm, uint32_t slot);
+void queue_limits_wake(struct fsm *fsm, uint32_t slot);
 
 /* Charges the queue's rate limit for one claimed job. */
-void gate_claimed(struct fsm *fsm, uint32_t slot);
+void queue_limits_on_claim(struct fsm *fsm, uint32_t slot);
 
 /* Wakes the queue if it just dropped below its concurrency limit. Call after a job has stopped
  * executing and the counters are updated. */
-void gate_left(struct fsm *fsm, uint32_t slot);
+void queue_limits_on_lease_end(struct fsm *fsm, uint32_t slot);
 
 /* Wrap a change to the queue's record, including its settings, in these two calls. They update the
  * digest and the rate-limit timer. */
-struct queue *gate_change_begin(struct fsm *fsm, uint32_t slot);
-void gate_change_end(struct fsm *fsm, uint32_t slot);
+struct queue *queue_limits_change_begin(struct fsm *fsm, uint32_t slot);
+void queue_limits_change_end(struct fsm *fsm, uint32_t slot);
 
 /* Refills the bucket of the first queue in the rate-limit heap, and wakes the queue. The queue's
  * timer must be due. */
-void gate_refill(struct fsm *fsm);
+void queue_limits_refill(struct fsm *fsm);
 
 /* Sets the rate-limit timer of a restored queue. */
-void gate_index(struct fsm *fsm, uint32_t slot);
+void queue_limits_restore(struct fsm *fsm, uint32_t slot);
 
 #endif

@@ -1,21 +1,21 @@
 #include "raft_fsm/state/retention.h"
 
-struct keep {
+struct retention_policy {
     uint64_t ms;
     uint32_t count; /* 0 for no limit. */
 };
 
-static struct keep keep_of(const struct fsm *fsm, uint32_t slot, uint8_t state)
+static struct retention_policy policy_of(const struct fsm *fsm, uint32_t slot, uint8_t state)
 {
     const struct kth_queue_settings *settings = &queue_at(&fsm->queues, slot)->settings;
-    struct keep keep = {settings->completed_ms, settings->completed_count};
+    struct retention_policy policy = {settings->completed_ms, settings->completed_count};
     if (state == KTH_JOB_CANCELLED) {
-        keep = (struct keep){settings->cancelled_ms, settings->cancelled_count};
+        policy = (struct retention_policy){settings->cancelled_ms, settings->cancelled_count};
     } else if (state == KTH_JOB_DISCARDED) {
-        keep = (struct keep){settings->discarded_ms, settings->discarded_count};
+        policy = (struct retention_policy){settings->discarded_ms, settings->discarded_count};
     }
-    if (keep.ms == 0) keep.ms = fsm->options.retention_ms;
-    return keep;
+    if (policy.ms == 0) policy.ms = fsm->options.retention_ms;
+    return policy;
 }
 
 uint64_t retention_due(const struct fsm *fsm, uint32_t slot, uint8_t *state_out)
@@ -26,9 +26,9 @@ uint64_t retention_due(const struct fsm *fsm, uint32_t slot, uint8_t *state_out)
     for (uint32_t i = 0; i < 3; i++) {
         uint32_t first = side->in_state[states[i]].first;
         if (first == SLOT_NONE) continue;
-        struct keep keep = keep_of(fsm, slot, states[i]);
-        uint64_t at = job_at(&fsm->jobs, first)->finished_ms + keep.ms;
-        if (keep.count != 0 && side->counts[states[i]] > keep.count) at = 0;
+        struct retention_policy policy = policy_of(fsm, slot, states[i]);
+        uint64_t at = job_at(&fsm->jobs, first)->finished_ms + policy.ms;
+        if (policy.count != 0 && side->counts[states[i]] > policy.count) at = 0;
         if (at >= due) continue;
         due = at;
         *state_out = states[i];
@@ -48,43 +48,44 @@ void retention_changed(struct fsm *fsm, uint32_t slot)
     uint8_t state;
     struct queue_side *side = queue_side_at(&fsm->queues, slot);
     uint64_t due = retention_due(fsm, slot, &state);
-    uint64_t spare_since = retention_oldest_completed(fsm, slot);
-    if (due != side->retention_due) timer_heap_set(&fsm->keeps, slot, due);
-    if (spare_since != side->spare_since) timer_heap_set(&fsm->spare, slot, spare_since);
+    uint64_t oldest_completed_ms = retention_oldest_completed(fsm, slot);
+    if (due != side->retention_due) timer_heap_set(&fsm->retention, slot, due);
+    if (oldest_completed_ms != side->oldest_completed_ms)
+        timer_heap_set(&fsm->eviction, slot, oldest_completed_ms);
     side->retention_due = due;
-    side->spare_since = spare_since;
+    side->oldest_completed_ms = oldest_completed_ms;
 }
 
-/* Returns half of @whole, or three quarters if the flag is set. */
-static uint64_t share(uint64_t whole, bool most)
+/* Returns half of @whole, or three quarters of it if @three_quarters is set. */
+static uint64_t threshold(uint64_t whole, bool three_quarters)
 {
     uint64_t half = whole / 2;
-    return most ? half + half / 2 : half;
+    return three_quarters ? half + half / 2 : half;
 }
 
 /* Returns true if the job count or the state size exceeds that fraction of its limit. Tombstones do
  * not count as jobs here, because evicting jobs would only create more tombstones. */
-static bool is_crowded(const struct fsm *fsm, bool most)
+static bool usage_exceeds(const struct fsm *fsm, bool three_quarters)
 {
     uint64_t jobs = fsm->jobs.records.used - fsm->jobs_gone;
-    return jobs > share(fsm->options.jobs_max, most) ||
-           fsm->state_bytes > share(fsm_state_max(fsm), most);
+    return jobs > threshold(fsm->options.jobs_max, three_quarters) ||
+           fsm->state_bytes > threshold(fsm_state_max(fsm), three_quarters);
 }
 
 bool retention_memory_is_low(const struct fsm *fsm)
 {
-    return is_crowded(fsm, true);
+    return usage_exceeds(fsm, true);
 }
 
 uint64_t retention_eviction_due(const struct fsm *fsm)
 {
-    uint64_t since = timer_heap_due(&fsm->spare);
-    uint64_t stays = fsm->options.dedup_window_ms;
-    if (since == UINT64_MAX || !is_crowded(fsm, false)) return UINT64_MAX;
+    uint64_t since = timer_heap_due(&fsm->eviction);
+    uint64_t min_age_ms = fsm->options.dedup_window_ms;
+    if (since == UINT64_MAX || !usage_exceeds(fsm, false)) return UINT64_MAX;
     if (fsm_has(fsm, FEATURE_SHORT_RETENTION)) {
         uint64_t least =
             retention_memory_is_low(fsm) ? KTH_COMPLETED_MS_LOW_MEMORY : KTH_COMPLETED_MS_MIN;
-        if (stays > least) stays = least;
+        if (min_age_ms > least) min_age_ms = least;
     }
-    return since + stays;
+    return since + min_age_ms;
 }

@@ -58,12 +58,13 @@ struct fsm *fsm_state_new(const struct fsm_options *options)
 
     uint32_t place = offsetof(struct job_side, timer_place);
     timer_heap_init(&fsm->due, &fsm->jobs.side, place);
-    timer_heap_init(&fsm->retire, &fsm->jobs.side, place);
+    timer_heap_init(&fsm->gone_timers, &fsm->jobs.side, place);
     timer_heap_init(&fsm->leases, &fsm->jobs.side, place);
     timer_heap_init(&fsm->lifetimes, &fsm->sessions.side,
                     offsetof(struct session_side, timer_place));
-    timer_heap_init(&fsm->keeps, &fsm->queues.side, offsetof(struct queue_side, keep_place));
-    timer_heap_init(&fsm->spare, &fsm->queues.side, offsetof(struct queue_side, spare_place));
+    timer_heap_init(&fsm->retention, &fsm->queues.side,
+                    offsetof(struct queue_side, retention_place));
+    timer_heap_init(&fsm->eviction, &fsm->queues.side, offsetof(struct queue_side, eviction_place));
     timer_heap_init(&fsm->idle, &fsm->queues.side, offsetof(struct queue_side, idle_place));
     timer_heap_init(&fsm->rates, &fsm->queues.side, offsetof(struct queue_side, rate_place));
     timer_heap_init(&fsm->calendar, &fsm->schedules.side,
@@ -80,11 +81,11 @@ void fsm_state_free(struct fsm *fsm)
 {
     if (fsm == NULL) return;
     timer_heap_release(&fsm->due);
-    timer_heap_release(&fsm->retire);
+    timer_heap_release(&fsm->gone_timers);
     timer_heap_release(&fsm->leases);
     timer_heap_release(&fsm->lifetimes);
-    timer_heap_release(&fsm->keeps);
-    timer_heap_release(&fsm->spare);
+    timer_heap_release(&fsm->retention);
+    timer_heap_release(&fsm->eviction);
     timer_heap_release(&fsm->idle);
     timer_heap_release(&fsm->rates);
     timer_heap_release(&fsm->calendar);
@@ -125,7 +126,7 @@ struct timer_heap *fsm_heap_of(struct fsm *fsm, const struct job *job)
     if ((job->flags & JOB_FLAG_WAITS) != 0) return NULL;
     if (job->state == KTH_JOB_EXECUTING) return &fsm->leases;
     if (job->state == KTH_JOB_SCHEDULED || job->state == KTH_JOB_RETRYABLE) return &fsm->due;
-    return &fsm->retire;
+    return &fsm->gone_timers;
 }
 
 uint64_t fsm_job_due(const struct fsm *fsm, const struct job *job)

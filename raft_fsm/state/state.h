@@ -41,8 +41,8 @@ struct fsm_core {
     uint64_t completed;
     uint64_t failed; /* Attempts that failed, or whose lease or session expired. */
     uint64_t expired;
-    uint64_t level;      /* The feature level. See fsm_level(). */
-    uint64_t room_bytes; /* See fsm_state_max(). 0 if never set, as at level 1. */
+    uint64_t level;           /* The feature level. See fsm_level(). */
+    uint64_t state_max_bytes; /* See fsm_state_max(). 0 if never set, as at level 1. */
 };
 
 _Static_assert(OFFSET_AFTER(struct fsm_core, level) == CORE_WORDS * 8,
@@ -62,16 +62,16 @@ struct fsm {
     struct tombstone_table tombstones; /* Excludes JOB_GONE records, which are in `jobs`. */
     struct user_table users;
 
-    struct timer_heap due;       /* Wall clock: scheduled jobs and retry backoffs. */
-    struct timer_heap keeps;     /* Wall clock: queues with finished jobs. */
-    struct timer_heap spare;     /* Wall clock: queues with completed jobs. */
-    struct timer_heap retire;    /* Wall clock: JOB_GONE records. */
-    struct timer_heap ended;     /* Wall clock: finished batches. */
-    struct timer_heap leases;    /* Lease clock: executing jobs. */
-    struct timer_heap lifetimes; /* Lease clock: sessions. */
-    struct timer_heap idle;      /* Wall clock: idle queues. */
-    struct timer_heap rates;     /* Lease clock: queues that have reached their rate limit. */
-    struct timer_heap calendar;  /* Wall clock: schedules, by next evaluation time. */
+    struct timer_heap due;         /* Wall clock: scheduled jobs and retry backoffs. */
+    struct timer_heap retention;   /* Wall clock: queues with finished jobs. */
+    struct timer_heap eviction;    /* Wall clock: queues with completed jobs. */
+    struct timer_heap gone_timers; /* Wall clock: JOB_GONE records. */
+    struct timer_heap ended;       /* Wall clock: finished batches. */
+    struct timer_heap leases;      /* Lease clock: executing jobs. */
+    struct timer_heap lifetimes;   /* Lease clock: sessions. */
+    struct timer_heap idle;        /* Wall clock: idle queues. */
+    struct timer_heap rates;       /* Lease clock: queues that have reached their rate limit. */
+    struct timer_heap calendar;    /* Wall clock: schedules, by next evaluation time. */
 
     uint64_t counts[KTH_JOB_STATE_COUNT];
     uint64_t jobs_gone;   /* Number of JOB_GONE records. */
@@ -86,10 +86,10 @@ struct fsm {
     struct slot_list woken; /* Queues whose blocked claims should be woken. */
     struct buffer discard;  /* A sink for unwanted results. Stores nothing. */
 
-    void (*hear)(void *context, const struct fsm_news *news); /* May be NULL. */
-    void *hear_context;
-    void (*see)(void *context, const struct fsm_move *move); /* May be NULL. */
-    void *see_context;
+    void (*listener)(void *context, const struct fsm_notification *news); /* May be NULL. */
+    void *listener_context;
+    void (*observer)(void *context, const struct fsm_transition *move); /* May be NULL. */
+    void *observer_context;
     uint64_t steps_taken;
     /* Points to steps_taken, so that functions with a const fsm can count steps. */
     uint64_t *steps;

@@ -31,7 +31,7 @@ static void change_end(struct fsm *fsm, const struct job *job)
 /* --- Lists, heaps and counters --- */
 
 /* Returns true if the queue limits the number of finished jobs that it retains. */
-static bool keeps_by_count(const struct fsm *fsm, uint32_t queue)
+static bool retention_has_count_limit(const struct fsm *fsm, uint32_t queue)
 {
     const struct kth_queue_settings *settings = &queue_at(&fsm->queues, queue)->settings;
     return (settings->completed_count | settings->cancelled_count | settings->discarded_count) != 0;
@@ -55,7 +55,7 @@ static void index_add(struct fsm *fsm, uint32_t slot, const struct job *job)
             slot_list_append(&queue->in_state[job->state], links, slot);
         }
         bool first = queue->in_state[job->state].first == slot;
-        if (job_is_finished(job) && (first || keeps_by_count(fsm, job->queue))) {
+        if (job_is_finished(job) && (first || retention_has_count_limit(fsm, job->queue))) {
             retention_changed(fsm, job->queue);
         }
         if (job->state == KTH_JOB_DISCARDED) {
@@ -92,10 +92,10 @@ static void index_remove(struct fsm *fsm, uint32_t slot, const struct job *job)
         } else {
             slot_list_remove(&queue->in_state[job->state], links, slot);
         }
-        if (job_is_finished(job) && (first || keeps_by_count(fsm, job->queue))) {
+        if (job_is_finished(job) && (first || retention_has_count_limit(fsm, job->queue))) {
             retention_changed(fsm, job->queue);
         }
-        if (job->state == KTH_JOB_EXECUTING) gate_left(fsm, job->queue);
+        if (job->state == KTH_JOB_EXECUTING) queue_limits_on_lease_end(fsm, job->queue);
         if (job->state == KTH_JOB_DISCARDED) {
             slot_list_remove(&fsm->dead, job_session_links(&fsm->jobs), slot);
         }
@@ -130,7 +130,7 @@ static struct job *leave(struct fsm *fsm, uint32_t slot)
 }
 
 /* Notifies the dependents and the batch of a job that has finished or was removed. */
-static void ended(struct fsm *fsm, uint32_t slot, const struct job *job)
+static void notify_finished(struct fsm *fsm, uint32_t slot, const struct job *job)
 {
     if (!chain_table_empty(&fsm->chains)) transition_chain_moved(fsm, slot);
     if ((job->flags & JOB_FLAG_MEMBER) != 0) transition_batch_ended(fsm, slot);
@@ -140,19 +140,19 @@ static void ended(struct fsm *fsm, uint32_t slot, const struct job *job)
  * regardless of why it was requeued. */
 static void enter(struct fsm *fsm, uint32_t slot, struct job *job)
 {
-    if ((job->flags & JOB_FLAG_KEY) != 0) keys_settle(fsm, slot, job);
+    if ((job->flags & JOB_FLAG_KEY) != 0) keys_on_state_change(fsm, slot, job);
     job->order = ++fsm->core.order;
     index_add(fsm, slot, job);
     change_end(fsm, job);
-    if (job_is_claimable(job)) gate_wake(fsm, job->queue);
-    if (job->state >= KTH_JOB_COMPLETED) ended(fsm, slot, job);
+    if (job_is_claimable(job)) queue_limits_wake(fsm, job->queue);
+    if (job->state >= KTH_JOB_COMPLETED) notify_finished(fsm, slot, job);
 }
 
-static void tell(const struct fsm *fsm, const struct job *job, uint8_t what, uint8_t to,
-                 struct slice error)
+static void notify_observer(const struct fsm *fsm, const struct job *job, uint8_t what, uint8_t to,
+                            struct slice error)
 {
     bool attempt_ends = job->state == KTH_JOB_EXECUTING && to != KTH_JOB_EXECUTING;
-    const struct fsm_move move = {
+    const struct fsm_transition move = {
         .queue = queue_name(&fsm->queues, job->queue),
         .worker = job_worker(job),
         .error = error,
@@ -163,7 +163,7 @@ static void tell(const struct fsm *fsm, const struct job *job, uint8_t what, uin
         .event = what,
         .state = to,
     };
-    fsm->see(fsm->see_context, &move);
+    fsm->observer(fsm->observer_context, &move);
 }
 
 /* Reports a transition to the metrics observer. Call before changing the job's timestamps. @error
@@ -171,7 +171,7 @@ static void tell(const struct fsm *fsm, const struct job *job, uint8_t what, uin
 static inline void observe(const struct fsm *fsm, const struct job *job, uint8_t what, uint8_t to,
                            struct slice error)
 {
-    if (fsm->see != NULL) tell(fsm, job, what, to, error);
+    if (fsm->observer != NULL) notify_observer(fsm, job, what, to, error);
 }
 
 static void record(struct fsm *fsm, struct job *job, uint8_t what, uint8_t to, uint64_t who)
@@ -189,7 +189,8 @@ static void record(struct fsm *fsm, struct job *job, uint8_t what, uint8_t to, u
 }
 
 /* Reports and records a state change. Inlined because it runs several times for every job. */
-static inline void note(struct fsm *fsm, struct job *job, uint8_t what, uint8_t to, uint64_t who)
+static inline void set_state(struct fsm *fsm, struct job *job, uint8_t what, uint8_t to,
+                             uint64_t who)
 {
     observe(fsm, job, what, to, slice_of(NULL, 0));
     record(fsm, job, what, to, who);
@@ -294,7 +295,7 @@ void transition_claim(struct fsm *fsm, uint32_t slot, const struct claim *claim)
 {
     uint64_t number = session_at(&fsm->sessions, claim->session)->number;
     struct job *job = leave(fsm, slot);
-    note(fsm, job, KTH_EVENT_CLAIMED, KTH_JOB_EXECUTING, number);
+    set_state(fsm, job, KTH_EVENT_CLAIMED, KTH_JOB_EXECUTING, number);
     job->started_ms = fsm->core.wall_ms;
     job->token = ++fsm->core.token;
     job->claim_no = claim->claim_no;
@@ -305,13 +306,13 @@ void transition_claim(struct fsm *fsm, uint32_t slot, const struct claim *claim)
     job->end = JOB_END_NONE;
     job_side_at(&fsm->jobs, slot)->session_slot = claim->session;
     enter(fsm, slot, job);
-    gate_claimed(fsm, job->queue);
+    queue_limits_on_claim(fsm, job->queue);
 }
 
 void transition_complete(struct fsm *fsm, uint32_t slot, struct slice result)
 {
     struct job *job = leave(fsm, slot);
-    note(fsm, job, KTH_EVENT_COMPLETED, KTH_JOB_COMPLETED, job->session);
+    set_state(fsm, job, KTH_EVENT_COMPLETED, KTH_JOB_COMPLETED, job->session);
     lease_clear(fsm, slot, job, JOB_END_COMPLETE);
     job->attempts++;
     job_set_result(job, &fsm->cow, result);
@@ -353,12 +354,12 @@ void transition_fail(struct fsm *fsm, uint32_t slot, const struct failure *failu
 
 /* Ends an attempt without counting it. If a cancel was requested, the job is cancelled instead of
  * moving to @to. */
-static struct job *give_up(struct fsm *fsm, uint32_t slot, uint8_t event, uint8_t to,
-                           enum job_end end)
+static struct job *end_attempt_uncounted(struct fsm *fsm, uint32_t slot, uint8_t event, uint8_t to,
+                                         enum job_end end)
 {
     struct job *job = leave(fsm, slot);
     if ((job->flags & JOB_FLAG_CANCEL_REQUEST) != 0) to = KTH_JOB_CANCELLED;
-    note(fsm, job, event, to, job->session);
+    set_state(fsm, job, event, to, job->session);
     lease_clear(fsm, slot, job, end);
     if (to == KTH_JOB_CANCELLED) finish(fsm, job);
     return job;
@@ -366,13 +367,15 @@ static struct job *give_up(struct fsm *fsm, uint32_t slot, uint8_t event, uint8_
 
 void transition_confirm_cancel(struct fsm *fsm, uint32_t slot)
 {
-    struct job *job = give_up(fsm, slot, KTH_EVENT_CANCELLED, KTH_JOB_CANCELLED, JOB_END_FAIL);
+    struct job *job =
+        end_attempt_uncounted(fsm, slot, KTH_EVENT_CANCELLED, KTH_JOB_CANCELLED, JOB_END_FAIL);
     enter(fsm, slot, job);
 }
 
 void transition_snooze(struct fsm *fsm, uint32_t slot, uint64_t delay_ms)
 {
-    struct job *job = give_up(fsm, slot, KTH_EVENT_SNOOZED, KTH_JOB_SCHEDULED, JOB_END_SNOOZE);
+    struct job *job =
+        end_attempt_uncounted(fsm, slot, KTH_EVENT_SNOOZED, KTH_JOB_SCHEDULED, JOB_END_SNOOZE);
     if (job->state == KTH_JOB_SCHEDULED) {
         job->scheduled_ms = fsm->core.wall_ms + delay_ms;
         job->available_ms = job->scheduled_ms;
@@ -382,7 +385,7 @@ void transition_snooze(struct fsm *fsm, uint32_t slot, uint64_t delay_ms)
 
 void transition_release(struct fsm *fsm, uint32_t slot, enum job_end end)
 {
-    struct job *job = give_up(fsm, slot, KTH_EVENT_RELEASED, KTH_JOB_AVAILABLE, end);
+    struct job *job = end_attempt_uncounted(fsm, slot, KTH_EVENT_RELEASED, KTH_JOB_AVAILABLE, end);
     if (job->state == KTH_JOB_AVAILABLE) job->available_ms = fsm->core.wall_ms;
     enter(fsm, slot, job);
 }
@@ -391,7 +394,7 @@ void transition_due(struct fsm *fsm, uint32_t slot)
 {
     struct job *job = leave(fsm, slot);
     if (job->state == KTH_JOB_SCHEDULED) {
-        note(fsm, job, KTH_EVENT_DUE, KTH_JOB_AVAILABLE, 0);
+        set_state(fsm, job, KTH_EVENT_DUE, KTH_JOB_AVAILABLE, 0);
         job->available_ms = fsm->core.wall_ms;
     } else {
         flags_set(job, JOB_FLAG_DUE);
@@ -399,7 +402,7 @@ void transition_due(struct fsm *fsm, uint32_t slot)
     enter(fsm, slot, job);
 }
 
-void transition_unwait(struct fsm *fsm, uint32_t slot, uint32_t place)
+void transition_dependency_met(struct fsm *fsm, uint32_t slot, uint32_t place)
 {
     uint64_t left = job_at(&fsm->jobs, slot)->waits_for & ~((uint64_t)1 << place);
     if (left != 0) {
@@ -412,7 +415,7 @@ void transition_unwait(struct fsm *fsm, uint32_t slot, uint32_t place)
     job->waits_for = 0;
     flags_set(job, 0);
     if (job->available_ms <= fsm->core.wall_ms) {
-        note(fsm, job, KTH_EVENT_DUE, KTH_JOB_AVAILABLE, 0);
+        set_state(fsm, job, KTH_EVENT_DUE, KTH_JOB_AVAILABLE, 0);
         job->available_ms = fsm->core.wall_ms;
     }
     enter(fsm, slot, job);
@@ -424,7 +427,7 @@ void transition_cancel(struct fsm *fsm, uint32_t slot)
     if (waits) transition_chain_leave(fsm, slot);
     struct job *job = leave(fsm, slot);
     if (waits) job->waits_for = 0;
-    note(fsm, job, KTH_EVENT_CANCELLED, KTH_JOB_CANCELLED, 0);
+    set_state(fsm, job, KTH_EVENT_CANCELLED, KTH_JOB_CANCELLED, 0);
     finish(fsm, job);
     enter(fsm, slot, job);
 }
@@ -433,13 +436,13 @@ void transition_retry(struct fsm *fsm, uint32_t slot, bool keep_attempts)
 {
     const struct job *now = job_at(&fsm->jobs, slot);
     bool is_member = (now->flags & JOB_FLAG_MEMBER) != 0;
-    if (is_member && job_is_finished(now)) transition_batch_back(fsm, slot);
+    if (is_member && job_is_finished(now)) transition_batch_retried(fsm, slot);
     struct job *job = leave(fsm, slot);
     if (job_is_finished(job)) {
         if (!keep_attempts) job->attempts = 0;
         keys_take(fsm, slot, job, true);
     }
-    note(fsm, job, KTH_EVENT_RETRIED, KTH_JOB_AVAILABLE, 0);
+    set_state(fsm, job, KTH_EVENT_RETRIED, KTH_JOB_AVAILABLE, 0);
     flags_set(job, 0);
     job->finished_ms = 0;
     job->available_ms = fsm->core.wall_ms;
@@ -468,7 +471,7 @@ void transition_change(struct fsm *fsm, uint32_t slot, const struct job_change *
             to = later ? KTH_JOB_SCHEDULED : KTH_JOB_AVAILABLE;
         }
     }
-    note(fsm, job, KTH_EVENT_CHANGED, to, 0);
+    set_state(fsm, job, KTH_EVENT_CHANGED, to, 0);
     enter(fsm, slot, job);
     if (from != job->queue) idle_queue_job_removed(fsm, from);
 }
@@ -476,7 +479,7 @@ void transition_change(struct fsm *fsm, uint32_t slot, const struct job_change *
 void transition_request_cancel(struct fsm *fsm, uint32_t slot)
 {
     struct job *job = change_begin(fsm, slot);
-    note(fsm, job, KTH_EVENT_CANCEL_REQUESTED, KTH_JOB_EXECUTING, 0);
+    set_state(fsm, job, KTH_EVENT_CANCEL_REQUESTED, KTH_JOB_EXECUTING, 0);
     job->flags |= JOB_FLAG_CANCEL_REQUEST;
     change_end(fsm, job);
 }
@@ -503,7 +506,7 @@ void transition_progress(struct fsm *fsm, uint32_t slot, struct slice progress)
 }
 
 /* Replaces a removed job with a tombstone. See transition_tombstone.h. */
-static void bury(struct fsm *fsm, uint32_t slot, struct job *job)
+static void leave_tombstone(struct fsm *fsm, uint32_t slot, struct job *job)
 {
     if (fsm_has(fsm, FEATURE_TOMBSTONES) && !transition_chain_has(fsm, slot)) {
         transition_tombstone_add(fsm, job);
@@ -528,7 +531,7 @@ void transition_remove(struct fsm *fsm, uint32_t slot)
     if ((job->flags & JOB_FLAG_KEY) != 0) keys_drop(fsm, slot, job);
     if ((job->flags & JOB_FLAG_MEMBER) != 0) batch = transition_batch_unlist(fsm, slot);
     job_free_blobs(job, &fsm->cow);
-    bury(fsm, slot, job);
+    leave_tombstone(fsm, slot, job);
     if (batch != SLOT_NONE) transition_batch_settle(fsm, batch);
 }
 

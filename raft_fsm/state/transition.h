@@ -57,7 +57,7 @@ void transition_due(struct fsm *fsm, uint32_t slot);
 
 /* Marks the dependency at index @place as satisfied. After the last dependency, the job becomes
  * available, or stays scheduled if its run time is still in the future. */
-void transition_unwait(struct fsm *fsm, uint32_t slot, uint32_t place);
+void transition_dependency_met(struct fsm *fsm, uint32_t slot, uint32_t place);
 
 /* Moves a scheduled, available or retryable job to cancelled. */
 void transition_cancel(struct fsm *fsm, uint32_t slot);

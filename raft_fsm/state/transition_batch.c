@@ -30,7 +30,7 @@ static struct batch *change_begin(struct fsm *fsm, uint32_t slot)
 
 /* --- Finishing a batch --- */
 
-static void retire_later(struct fsm *fsm, uint32_t slot)
+static void schedule_removal(struct fsm *fsm, uint32_t slot)
 {
     const struct batch *batch = batch_at(&fsm->batches, slot);
     struct timer timer = {
@@ -43,7 +43,7 @@ static void retire_later(struct fsm *fsm, uint32_t slot)
 
 /* Creates the callback job if the outcome calls for it. Capacity was reserved when the batch was
  * opened, so no limit is checked. */
-static void make_job(struct fsm *fsm, const struct batch *batch)
+static void create_callback_job(struct fsm *fsm, const struct batch *batch)
 {
     struct job_spec spec;
     if (batch_job(batch).size == 0) return;
@@ -52,23 +52,24 @@ static void make_job(struct fsm *fsm, const struct batch *batch)
     spec.id = batch_job_id(&batch->id);
     /* The id is reserved while the batch is unfinished, but a client may have taken it at level
      * 1. */
-    if (fsm_has(fsm, FEATURE_BATCH_JOB_IDS)) spec.id = generated_ids_free(fsm, &spec.id);
+    if (fsm_has(fsm, FEATURE_BATCH_JOB_IDS)) spec.id = generated_ids_find_unused(fsm, &spec.id);
     if (job_table_find(&fsm->jobs, &spec.id) != SLOT_NONE) return;
     uint32_t queue = queue_table_find(&fsm->queues, spec.queue);
     if (queue == SLOT_NONE) queue = transition_queue_add(fsm, spec.queue);
     (void)transition_enqueue(fsm, &spec, XXH3_64bits(batch->id.bytes, KTH_ID_BYTES), queue);
 }
 
-static void judge(struct fsm *fsm, uint32_t slot)
+static void finish_batch(struct fsm *fsm, uint32_t slot)
 {
     struct batch *batch = change_begin(fsm, slot);
     batch->state = batch_has_succeeded(batch) ? BATCH_SUCCEEDED : BATCH_FAILED;
     batch->ended_ms = fsm->core.wall_ms;
     add(fsm, batch);
     fsm->core.batch++;
-    if (fsm->hear != NULL) fsm->hear(fsm->hear_context, &(struct fsm_news){.id = batch->id});
-    retire_later(fsm, slot);
-    make_job(fsm, batch_at(&fsm->batches, slot));
+    if (fsm->listener != NULL)
+        fsm->listener(fsm->listener_context, &(struct fsm_notification){.id = batch->id});
+    schedule_removal(fsm, slot);
+    create_callback_job(fsm, batch_at(&fsm->batches, slot));
 }
 
 /* Finishes the batch if it is closed and its outcome is final, then does the same for each
@@ -77,8 +78,8 @@ static void judge(struct fsm *fsm, uint32_t slot)
 static void settle(struct fsm *fsm, uint32_t slot)
 {
     const struct batch *batch = batch_at(&fsm->batches, slot);
-    while (batch->state == BATCH_CLOSED && batch_is_decided(batch)) {
-        judge(fsm, slot);
+    while (batch->state == BATCH_CLOSED && batch_outcome_is_final(batch)) {
+        finish_batch(fsm, slot);
         const struct batch *inner = batch_at(&fsm->batches, slot);
         if (kth_id_is_zero(&inner->outer)) return;
         slot = batch_table_find(&fsm->batches, &inner->outer);
@@ -94,7 +95,7 @@ static void settle(struct fsm *fsm, uint32_t slot)
 
 /* --- Members --- */
 
-uint32_t transition_batch_with(const struct fsm *fsm, const struct job *job)
+uint32_t transition_batch_of_any(const struct fsm *fsm, const struct job *job)
 {
     struct kth_id id;
     bool names = job_batch_find(job_payload(job).options, &id);
@@ -106,21 +107,21 @@ uint32_t transition_batch_with(const struct fsm *fsm, const struct job *job)
 
 uint32_t transition_batch_of(const struct fsm *fsm, const struct job *job)
 {
-    uint32_t slot = transition_batch_with(fsm, job);
+    uint32_t slot = transition_batch_of_any(fsm, job);
     if (slot == SLOT_NONE || batch_has_ended(batch_at(&fsm->batches, slot))) return SLOT_NONE;
     return slot;
 }
 
 void transition_batch_list(struct fsm *fsm, uint32_t job)
 {
-    uint32_t slot = transition_batch_with(fsm, job_at(&fsm->jobs, job));
+    uint32_t slot = transition_batch_of_any(fsm, job_at(&fsm->jobs, job));
     if (slot != SLOT_NONE) batch_table_list(&fsm->batches, slot, job);
 }
 
 uint32_t transition_batch_unlist(struct fsm *fsm, uint32_t job)
 {
     const struct job *member = job_at(&fsm->jobs, job);
-    uint32_t slot = transition_batch_with(fsm, member);
+    uint32_t slot = transition_batch_of_any(fsm, member);
     if (slot == SLOT_NONE) return SLOT_NONE;
     batch_table_unlist(&fsm->batches, slot, job);
     const struct batch *now = batch_at(&fsm->batches, slot);
@@ -164,7 +165,7 @@ void transition_batch_ended(struct fsm *fsm, uint32_t job)
     settle(fsm, slot);
 }
 
-void transition_batch_back(struct fsm *fsm, uint32_t job)
+void transition_batch_retried(struct fsm *fsm, uint32_t job)
 {
     const struct job *member = job_at(&fsm->jobs, job);
     uint32_t slot = transition_batch_of(fsm, member);
@@ -224,7 +225,7 @@ void transition_batch_index(struct fsm *fsm, uint32_t slot)
     struct batch_side *outer = outer_side(fsm, batch_at(&fsm->batches, slot));
     if (outer != NULL) outer->batch_count++;
     batch_table_link(&fsm->batches, slot);
-    if (batch_has_ended(batch_at(&fsm->batches, slot))) retire_later(fsm, slot);
+    if (batch_has_ended(batch_at(&fsm->batches, slot))) schedule_removal(fsm, slot);
 }
 
 void transition_batch_close(struct fsm *fsm, uint32_t slot)

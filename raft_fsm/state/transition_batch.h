@@ -31,7 +31,7 @@ void transition_batch_remove(struct fsm *fsm, uint32_t slot);
 /* Return the slot of the batch of @job, whose options must name one, or SLOT_NONE if the batch was
  * removed. transition_batch_of() also returns SLOT_NONE if the batch has finished. */
 uint32_t transition_batch_of(const struct fsm *fsm, const struct job *job);
-uint32_t transition_batch_with(const struct fsm *fsm, const struct job *job);
+uint32_t transition_batch_of_any(const struct fsm *fsm, const struct job *job);
 
 /* Adds a restored member job to its batch's list. Call in ascending seq order. */
 void transition_batch_list(struct fsm *fsm, uint32_t job);
@@ -46,6 +46,6 @@ void transition_batch_settle(struct fsm *fsm, uint32_t slot);
  * finishing. A finished member may finish batches, which creates their callback jobs. */
 void transition_batch_join(struct fsm *fsm, uint32_t job);
 void transition_batch_ended(struct fsm *fsm, uint32_t job);
-void transition_batch_back(struct fsm *fsm, uint32_t job);
+void transition_batch_retried(struct fsm *fsm, uint32_t job);
 
 #endif

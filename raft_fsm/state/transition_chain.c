@@ -32,11 +32,11 @@ uint64_t transition_chain_pending(const struct fsm *fsm, struct slice options)
     return pending;
 }
 
-/* Updates whether the dependents of the job in slot @first are ready to be processed. */
-static void refresh(struct fsm *fsm, uint32_t first, uint32_t group)
+/* Updates whether the dependents of the job in slot @upstream are ready to be processed. */
+static void refresh(struct fsm *fsm, uint32_t upstream, uint32_t group)
 {
     const struct chain_group *waiting = chain_group_at(&fsm->chains, group);
-    const struct job *job = job_at(&fsm->jobs, first);
+    const struct job *job = job_at(&fsm->jobs, upstream);
     enum verdict verdict = verdict_of(job);
     /* After a failure, the dependents in list[1] keep waiting for a retry. */
     bool ready = verdict != VERDICT_NONE && (waiting->count[0] > 0 || verdict != VERDICT_FAILED);
@@ -52,16 +52,16 @@ bool transition_chain_index(struct fsm *fsm, uint32_t slot)
     for (uint32_t i = 0; i < after.count; i++) {
         if ((job->waits_for >> i & 1) == 0) continue;
         struct kth_id id = job_after_at(&after, i);
-        uint32_t first = job_table_find(&fsm->jobs, &id);
-        if (first == SLOT_NONE) return false;
+        uint32_t upstream = job_table_find(&fsm->jobs, &id);
+        if (upstream == SLOT_NONE) return false;
         struct chain_edge edge = {
-            .first = first + 1,
-            .second = slot,
+            .upstream = upstream + 1,
+            .dependent = slot,
             .place = (uint8_t)i,
-            .patient = after.failed == JOB_AFTER_WAIT,
+            .awaits_retry = after.failed == JOB_AFTER_WAIT,
         };
         chain_table_add(&fsm->chains, &edge);
-        refresh(fsm, first, chain_table_group(&fsm->chains, first));
+        refresh(fsm, upstream, chain_table_group(&fsm->chains, upstream));
     }
     return true;
 }
@@ -70,9 +70,9 @@ void transition_chain_leave(struct fsm *fsm, uint32_t slot)
 {
     uint32_t edge;
     while ((edge = chain_table_edge(&fsm->chains, slot)) != SLOT_NONE) {
-        uint32_t first = chain_edge_at(&fsm->chains, edge)->first - 1;
+        uint32_t upstream = chain_edge_at(&fsm->chains, edge)->upstream - 1;
         chain_table_remove(&fsm->chains, edge);
-        transition_chain_moved(fsm, first);
+        transition_chain_moved(fsm, upstream);
     }
 }
 
@@ -88,30 +88,30 @@ void transition_chain_moved(struct fsm *fsm, uint32_t slot)
 }
 
 /* Releases or cancels the next dependent in @group. */
-static void go_on(struct fsm *fsm, uint32_t group)
+static void process_next_dependent(struct fsm *fsm, uint32_t group)
 {
     const struct chain_group *waiting = chain_group_at(&fsm->chains, group);
-    uint32_t first = waiting->first - 1;
-    enum verdict verdict = verdict_of(job_at(&fsm->jobs, first));
+    uint32_t upstream = waiting->upstream - 1;
+    enum verdict verdict = verdict_of(job_at(&fsm->jobs, upstream));
     uint32_t slot = waiting->list[waiting->count[0] > 0 ? 0 : 1].first;
     const struct chain_edge edge = *chain_edge_at(&fsm->chains, slot);
     struct job_after after;
-    bool names = job_after_find(job_payload(job_at(&fsm->jobs, edge.second)).options, &after);
+    bool names = job_after_find(job_payload(job_at(&fsm->jobs, edge.dependent)).options, &after);
     KTH_ASSERT(names);
     if (verdict != VERDICT_DONE && after.failed != JOB_AFTER_RUN) {
-        transition_cancel(fsm, edge.second); /* Also removes all of the dependent's edges. */
+        transition_cancel(fsm, edge.dependent); /* Also removes all of the dependent's edges. */
         return;
     }
     chain_table_remove(&fsm->chains, slot);
-    transition_chain_moved(fsm, first);
-    transition_unwait(fsm, edge.second, edge.place);
+    transition_chain_moved(fsm, upstream);
+    transition_dependency_met(fsm, edge.dependent, edge.place);
 }
 
 uint32_t transition_chain_work(struct fsm *fsm, uint32_t work)
 {
     uint32_t moved = 0;
     while (moved < work && fsm->chains.ready.count > 0) {
-        go_on(fsm, timer_heap_first(&fsm->chains.ready)->slot);
+        process_next_dependent(fsm, timer_heap_first(&fsm->chains.ready)->slot);
         moved++;
     }
     return moved;

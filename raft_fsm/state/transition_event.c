@@ -3,7 +3,7 @@
 #include "raft_fsm/state/transition_queue.h"
 
 /* Accounts for an event of queue @slot that was overwritten in the ring. */
-static void forget(struct fsm *fsm, uint32_t slot)
+static void on_overwritten(struct fsm *fsm, uint32_t slot)
 {
     struct queue_side *side = queue_side_at(&fsm->queues, slot);
     KTH_ASSERT(side->events > 0);
@@ -18,7 +18,7 @@ static inline void put(struct fsm *fsm, const struct event *event)
     uint32_t before = SLOT_NONE;
     fsm->hash_sum += event_ring_put(&fsm->events, event, &before);
     queue_side_at(&fsm->queues, event->queue)->events++;
-    if (before != SLOT_NONE) forget(fsm, before);
+    if (before != SLOT_NONE) on_overwritten(fsm, before);
 }
 
 void transition_event_put(struct fsm *fsm, const struct event *event)
@@ -39,12 +39,12 @@ void transition_event(struct fsm *fsm, const struct job *job, uint8_t what, uint
         .to = to,
     };
     put(fsm, &event);
-    if (fsm->hear == NULL) return;
-    struct fsm_news news = {
+    if (fsm->listener == NULL) return;
+    struct fsm_notification notification = {
         .id = job->id,
         .queue = queue_name(&fsm->queues, job->queue),
         .seq = event.seq,
         .state = to,
     };
-    fsm->hear(fsm->hear_context, &news);
+    fsm->listener(fsm->listener_context, &notification);
 }

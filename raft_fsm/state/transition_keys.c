@@ -28,7 +28,7 @@ static uint32_t find(const struct fsm *fsm, struct slice key, struct slice space
 
 /* Like find(), but looks for the key in the shared namespace. Returns the job only if its queue
  * matches the namespace pattern of @wanted. */
-static uint32_t find_common(const struct fsm *fsm, const struct job_unique *wanted,
+static uint32_t find_shared(const struct fsm *fsm, const struct job_unique *wanted,
                             struct job_unique *unique_out)
 {
     uint32_t slot = find(fsm, wanted->key, slice_of(NULL, 0), unique_out);
@@ -38,7 +38,8 @@ static uint32_t find_common(const struct fsm *fsm, const struct job_unique *want
 }
 
 /* Returns @slot, or SLOT_NONE if the job's time span has expired. */
-static uint32_t still(const struct fsm *fsm, uint32_t slot, const struct job_unique *unique)
+static uint32_t unless_expired(const struct fsm *fsm, uint32_t slot,
+                               const struct job_unique *unique)
 {
     if (slot == SLOT_NONE || unique->until != KTH_UNIQUE_SPAN) return slot;
     uint64_t age_ms = fsm->core.wall_ms - job_at(&fsm->jobs, slot)->inserted_ms;
@@ -49,20 +50,20 @@ uint32_t keys_holder(const struct fsm *fsm, const struct job_unique *wanted)
 {
     struct job_unique unique;
     uint32_t slot = find(fsm, wanted->key, wanted->space, &unique);
-    slot = still(fsm, slot, &unique);
+    slot = unless_expired(fsm, slot, &unique);
     if (slot != SLOT_NONE || wanted->space.size == 0) return slot;
-    slot = find_common(fsm, wanted, &unique);
-    return still(fsm, slot, &unique);
+    slot = find_shared(fsm, wanted, &unique);
+    return unless_expired(fsm, slot, &unique);
 }
 
-uint32_t keys_rival(const struct fsm *fsm, const struct job *job)
+uint32_t keys_retry_blocker(const struct fsm *fsm, const struct job *job)
 {
     struct job_unique unique;
     if (!job_is_finished(job) || !unique_of(job, &unique)) return SLOT_NONE;
     return unique.until == KTH_UNIQUE_SPAN ? SLOT_NONE : keys_holder(fsm, &unique);
 }
 
-void keys_lose(struct fsm *fsm, uint32_t slot)
+void keys_revoke(struct fsm *fsm, uint32_t slot)
 {
     if ((job_at(&fsm->jobs, slot)->flags & JOB_FLAG_KEY) == 0) return;
     struct job *loser = pages_edit(&fsm->jobs.records, slot);
@@ -77,12 +78,12 @@ void keys_take(struct fsm *fsm, uint32_t slot, struct job *job, bool is_retry)
     struct job_unique other;
     if (!unique_of(job, &unique) || (is_retry && unique.until == KTH_UNIQUE_SPAN)) return;
     uint32_t before = find(fsm, unique.key, unique.space, &other);
-    if (before != SLOT_NONE) keys_lose(fsm, before);
+    if (before != SLOT_NONE) keys_revoke(fsm, before);
     job->flags |= JOB_FLAG_KEY;
     hash_index_insert(&fsm->jobs.by_key, key_hash_text(unique.key), slot);
 }
 
-void keys_settle(struct fsm *fsm, uint32_t slot, struct job *job)
+void keys_on_state_change(struct fsm *fsm, uint32_t slot, struct job *job)
 {
     struct job_unique unique;
     bool has = unique_of(job, &unique);

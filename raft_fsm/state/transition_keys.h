@@ -18,11 +18,11 @@
 uint32_t keys_holder(const struct fsm *fsm, const struct job_unique *wanted);
 
 /* Releases the key of a job that is being replaced, regardless of how long it was to be held. */
-void keys_lose(struct fsm *fsm, uint32_t slot);
+void keys_revoke(struct fsm *fsm, uint32_t slot);
 
 /* Returns the slot of the job whose unique key blocks a retry of @job, or SLOT_NONE. A time span
  * starts at the enqueue, so a retry does not reacquire such a key. */
-uint32_t keys_rival(const struct fsm *fsm, const struct job *job);
+uint32_t keys_retry_blocker(const struct fsm *fsm, const struct job *job);
 
 /* Acquires the unique key, if any, for a new job or (with @is_retry) a finished job. Takes the key
  * from any previous holder. This function and the next two run in the middle of a transition, so
@@ -30,7 +30,7 @@ uint32_t keys_rival(const struct fsm *fsm, const struct job *job);
 void keys_take(struct fsm *fsm, uint32_t slot, struct job *job, bool is_retry);
 
 /* Releases the key that the job holds if the job's new state requires it. */
-void keys_settle(struct fsm *fsm, uint32_t slot, struct job *job);
+void keys_on_state_change(struct fsm *fsm, uint32_t slot, struct job *job);
 
 /* Releases the key that the job holds. */
 void keys_drop(struct fsm *fsm, uint32_t slot, struct job *job);

@@ -34,7 +34,7 @@ void transition_queue_restore(struct fsm *fsm, uint32_t slot, struct slice name,
                               const struct queue *queue)
 {
     queue_table_add_at(&fsm->queues, slot, name);
-    if (queue->lapsed != 0) {
+    if (queue->expired != 0) {
         queue_table_expire(&fsm->queues, slot);
         count_in(fsm, slot);
         return;
@@ -43,24 +43,24 @@ void transition_queue_restore(struct fsm *fsm, uint32_t slot, struct slice name,
     record->settings = queue->settings;
     record->rate = queue->rate;
     record->served = queue->served;
-    record->lapse_ms = queue->lapse_ms;
+    record->expiry_ms = queue->expiry_ms;
     count_in(fsm, slot);
-    gate_index(fsm, slot);
+    queue_limits_restore(fsm, slot);
     idle_queue_changed(fsm, slot);
 }
 
 void transition_queue_set(struct fsm *fsm, uint32_t slot, const struct kth_queue_settings *settings)
 {
-    struct queue *queue = gate_change_begin(fsm, slot);
+    struct queue *queue = queue_limits_change_begin(fsm, slot);
     bool other_rate = queue->settings.rate_count != settings->rate_count ||
                       queue->settings.rate_period_ms != settings->rate_period_ms;
     queue->settings = *settings;
     if (other_rate) rate_init(&queue->rate, settings, fsm->core.lease_ms);
-    gate_change_end(fsm, slot);
+    queue_limits_change_end(fsm, slot);
     retention_changed(fsm, slot);
     idle_queue_changed(fsm, slot);
-    if (gate_is_open(fsm, slot) && queue_side_at(&fsm->queues, slot)->claimable.count > 0) {
-        gate_wake(fsm, slot);
+    if (queue_limits_is_open(fsm, slot) && queue_side_at(&fsm->queues, slot)->claimable.count > 0) {
+        queue_limits_wake(fsm, slot);
     }
 }
 
@@ -77,7 +77,8 @@ static struct blob *note_new(const struct cow *cow, const struct pause_result *p
     return blob_new_sealed(cow, parts, 4);
 }
 
-void transition_queue_note(struct fsm *fsm, uint32_t slot, const struct pause_result *pause)
+void transition_queue_set_pause_note(struct fsm *fsm, uint32_t slot,
+                                     const struct pause_result *pause)
 {
     struct blob *before = queue_at(&fsm->queues, slot)->pause;
     if (before == NULL && pause == NULL) return;
@@ -91,8 +92,8 @@ void transition_queue_note(struct fsm *fsm, uint32_t slot, const struct pause_re
 void transition_queue_served(struct fsm *fsm, uint32_t slot, uint64_t served)
 {
     if (queue_at(&fsm->queues, slot)->served == served) return;
-    gate_change_begin(fsm, slot)->served = served;
-    gate_change_end(fsm, slot);
+    queue_limits_change_begin(fsm, slot)->served = served;
+    queue_limits_change_end(fsm, slot);
 }
 
 /* Removes the queue from the wake list and the timer heaps. */
@@ -108,7 +109,7 @@ static void unlink_all(struct fsm *fsm, uint32_t slot)
 void transition_queue_remove(struct fsm *fsm, uint32_t slot)
 {
     unlink_all(fsm, slot);
-    transition_queue_note(fsm, slot, NULL);
+    transition_queue_set_pause_note(fsm, slot, NULL);
     count_out(fsm, slot);
     queue_table_remove(&fsm->queues, slot);
 }
@@ -120,7 +121,7 @@ void transition_queue_expire(struct fsm *fsm, uint32_t slot)
         return;
     }
     unlink_all(fsm, slot);
-    transition_queue_note(fsm, slot, NULL);
+    transition_queue_set_pause_note(fsm, slot, NULL);
     count_out(fsm, slot);
     queue_table_expire(&fsm->queues, slot);
     count_in(fsm, slot);

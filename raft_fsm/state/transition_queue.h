@@ -18,7 +18,8 @@ void transition_queue_set(struct fsm *fsm, uint32_t slot,
 
 /* Records who paused the queue and why. The queue must be paused, unless @pause is NULL, which
  * clears the note. */
-void transition_queue_note(struct fsm *fsm, uint32_t slot, const struct pause_result *pause);
+void transition_queue_set_pause_note(struct fsm *fsm, uint32_t slot,
+                                     const struct pause_result *pause);
 
 /* Sets the queue's virtual time for weighted claims. */
 void transition_queue_served(struct fsm *fsm, uint32_t slot, uint64_t served);

@@ -4,8 +4,8 @@ static void enter(struct fsm *fsm, uint32_t slot, const struct schedule *schedul
 {
     fsm->hash_sum += schedule_hash(schedule);
     fsm->state_bytes += schedule_cost(schedule);
-    if (schedule->paused != 0 || schedule->look_ms == SCHEDULE_NEVER) return;
-    struct timer timer = {.due = schedule->look_ms, .seq = schedule->number, .slot = slot};
+    if (schedule->paused != 0 || schedule->evaluate_ms == SCHEDULE_NEVER) return;
+    struct timer timer = {.due = schedule->evaluate_ms, .seq = schedule->number, .slot = slot};
     timer_heap_add(&fsm->calendar, &timer);
 }
 
@@ -56,7 +56,7 @@ void transition_schedule_change(struct fsm *fsm, uint32_t slot,
     if (other_times) {
         schedule->changed_ms = fsm->core.wall_ms;
         schedule->due_ms = 0;
-        schedule->look_ms = 0;
+        schedule->evaluate_ms = 0;
     }
     enter(fsm, slot, schedule);
 }
@@ -67,7 +67,7 @@ void transition_schedule_pause(struct fsm *fsm, uint32_t slot, bool paused)
     schedule->revision = ++fsm->core.schedule;
     schedule->paused = paused ? 1 : 0;
     schedule->due_ms = 0;
-    schedule->look_ms = 0;
+    schedule->evaluate_ms = 0;
     schedule->changed_ms = fsm->core.wall_ms;
     enter(fsm, slot, schedule);
 }
@@ -78,21 +78,21 @@ void transition_schedule_remove(struct fsm *fsm, uint32_t slot)
     schedule_table_remove(&fsm->schedules, &fsm->cow, slot);
 }
 
-void transition_schedule_plan(struct fsm *fsm, uint32_t slot, uint64_t due_ms, uint64_t look_ms)
+void transition_schedule_plan(struct fsm *fsm, uint32_t slot, uint64_t due_ms, uint64_t evaluate_ms)
 {
     struct schedule *schedule = leave(fsm, slot);
     schedule->due_ms = due_ms;
-    schedule->look_ms = look_ms;
+    schedule->evaluate_ms = evaluate_ms;
     enter(fsm, slot, schedule);
 }
 
-void transition_schedule_note(struct fsm *fsm, uint32_t slot, const struct schedule_past *past,
-                              const struct kth_id *last)
+void transition_schedule_add_outcome(struct fsm *fsm, uint32_t slot,
+                                     const struct schedule_past *past, const struct kth_id *last)
 {
     struct schedule_past note = *past;
     struct schedule *schedule = leave(fsm, slot);
     note.at_ms = fsm->core.wall_ms;
-    schedule_note(schedule, &note);
+    schedule_add_outcome(schedule, &note);
     if (last != NULL) schedule->last_job = *last;
     if (!kth_id_is_zero(&note.job)) schedule->jobs++;
     enter(fsm, slot, schedule);

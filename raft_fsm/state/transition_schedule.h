@@ -20,11 +20,12 @@ void transition_schedule_pause(struct fsm *fsm, uint32_t slot, bool paused);
 void transition_schedule_remove(struct fsm *fsm, uint32_t slot);
 
 /* Sets the next occurrence and the time at which the leader next evaluates the schedule. */
-void transition_schedule_plan(struct fsm *fsm, uint32_t slot, uint64_t due_ms, uint64_t look_ms);
+void transition_schedule_plan(struct fsm *fsm, uint32_t slot, uint64_t due_ms,
+                              uint64_t evaluate_ms);
 
 /* Records an outcome with the current time as at_ms. @last is the job that blocks later occurrences
  * if overlap is not allowed. Pass NULL to keep the previous job. */
-void transition_schedule_note(struct fsm *fsm, uint32_t slot, const struct schedule_past *past,
-                              const struct kth_id *last);
+void transition_schedule_add_outcome(struct fsm *fsm, uint32_t slot,
+                                     const struct schedule_past *past, const struct kth_id *last);
 
 #endif

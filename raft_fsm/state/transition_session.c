@@ -35,7 +35,7 @@ void transition_session_claimed(struct fsm *fsm, uint32_t slot, uint64_t claim_n
     fsm->hash_sum += session_hash(session);
 }
 
-void transition_session_steer(struct fsm *fsm, uint32_t slot, bool renewed, uint8_t wish)
+void transition_session_set_control(struct fsm *fsm, uint32_t slot, bool renewed, uint8_t wish)
 {
     const struct session *now = session_at(&fsm->sessions, slot);
     if (now->renewed == renewed && now->wish == wish) return;

@@ -14,7 +14,7 @@ void transition_session_touch(struct fsm *fsm, uint32_t slot);
 void transition_session_claimed(struct fsm *fsm, uint32_t slot, uint64_t claim_no);
 
 /* Sets the session's automatic renewal flag and the operator's control request. */
-void transition_session_steer(struct fsm *fsm, uint32_t slot, bool renewed, uint8_t wish);
+void transition_session_set_control(struct fsm *fsm, uint32_t slot, bool renewed, uint8_t wish);
 
 /* Removes the session, which must hold no jobs. */
 void transition_session_remove(struct fsm *fsm, uint32_t slot);

@@ -44,7 +44,7 @@ bool id_is_known(const struct fsm *fsm, const struct kth_id *id)
            tombstone_table_find(&fsm->tombstones, id) != NULL;
 }
 
-const char *tombstone_fault(const struct fsm *fsm, const struct tombstone *tombstone)
+const char *tombstone_state_error(const struct fsm *fsm, const struct tombstone *tombstone)
 {
     const char *why = tombstone_invalid_reason(tombstone);
     if (why != NULL) return why;

@@ -32,7 +32,7 @@ void transition_tombstone_forget(struct fsm *fsm);
 
 /* Validates @tombstone, on its own and against the rest of the state. Returns a static description
  * of the first problem, or NULL. */
-const char *tombstone_fault(const struct fsm *fsm, const struct tombstone *tombstone);
+const char *tombstone_state_error(const struct fsm *fsm, const struct tombstone *tombstone);
 
 /* Adds a restored tombstone. Call in order of removal. */
 void transition_tombstone_restore(struct fsm *fsm, const struct tombstone *tombstone);

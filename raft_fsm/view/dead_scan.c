@@ -101,7 +101,7 @@ uint32_t dead_scan_next(struct dead_scan *scan)
     return SLOT_NONE;
 }
 
-void dead_scan_pass(struct dead_scan *scan, uint32_t slot)
+void dead_scan_advance(struct dead_scan *scan, uint32_t slot)
 {
     scan->at = slot;
 }

@@ -32,9 +32,9 @@ struct dead_scan {
 bool dead_scan_begin(struct dead_scan *scan, struct slice cursor);
 
 /* Returns the next matching job, or SLOT_NONE at the end or when the budget is exhausted. Before
- * the next call, either remove the job from the list or call dead_scan_pass(). */
+ * the next call, either remove the job from the list or call dead_scan_advance(). */
 uint32_t dead_scan_next(struct dead_scan *scan);
-void dead_scan_pass(struct dead_scan *scan, uint32_t slot);
+void dead_scan_advance(struct dead_scan *scan, uint32_t slot);
 
 void dead_scan_cursor(const struct dead_scan *scan, uint8_t to[DEAD_CURSOR_BYTES]);
 

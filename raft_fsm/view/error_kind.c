@@ -18,7 +18,7 @@ static bool is_word(uint8_t c)
     return is_digit(c) || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || c == '_' || c >= 0x80;
 }
 
-static bool is_blank(uint8_t c)
+static bool is_space(uint8_t c)
 {
     return c == ' ' || c == '\t' || c == '\r' || c == '\n';
 }
@@ -35,7 +35,7 @@ static bool next_line(struct slice *rest, struct slice *line_out)
 
 /* Skips Python tracebacks, which list indented stack frames before the error message. Returns the
  * text from the last exception's message onward, or all of @reason if there is no traceback. */
-static struct slice behind_calls(struct slice reason)
+static struct slice skip_traceback(struct slice reason)
 {
     static const char calls[] = "Traceback (most recent call last):";
     struct slice rest = reason;
@@ -44,7 +44,7 @@ static struct slice behind_calls(struct slice reason)
     struct slice found = reason;
     while (next_line(&rest, &line)) {
         bool begins = slice_contains(line, slice_text(calls));
-        bool is_error = is_call && !begins && line.size > 0 && !is_blank(line.data[0]);
+        bool is_error = is_call && !begins && line.size > 0 && !is_space(line.data[0]);
         if (is_error) found = slice_of(line.data, reason.size - (size_t)(line.data - reason.data));
         is_call = begins || (is_call && !is_error);
     }
@@ -53,13 +53,13 @@ static struct slice behind_calls(struct slice reason)
 
 struct slice error_line(struct slice reason)
 {
-    struct slice rest = behind_calls(reason);
+    struct slice rest = skip_traceback(reason);
     struct slice line = {NULL, 0};
     while (line.size == 0 && next_line(&rest, &line)) {
-        while (line.size > 0 && is_blank(line.data[0])) {
+        while (line.size > 0 && is_space(line.data[0])) {
             line = slice_of(line.data + 1, line.size - 1);
         }
-        while (line.size > 0 && is_blank(line.data[line.size - 1])) {
+        while (line.size > 0 && is_space(line.data[line.size - 1])) {
             line.size--;
         }
     }

@@ -16,14 +16,15 @@
 #define CURSOR_VERSION 1u
 #define STEPS_MAX      20000u
 #define BYTES_MAX      (8u * 1024 * 1024)
-#define BYTES_A_STEP   512u /* Searching this many bytes costs about as much as following a link. */
+#define BYTES_PER_STEP 512u /* Searching this many bytes costs about as much as following a link. */
 
 /* --- Position --- */
 
 /* Returns the position at the start of a list. */
-static struct job_place place_new(const struct job_scan *scan, bool waiting, uint16_t priority)
+static struct job_scan_position place_new(const struct job_scan *scan, bool waiting,
+                                          uint16_t priority)
 {
-    return (struct job_place){
+    return (struct job_scan_position){
         .waiting = waiting, .priority = priority, .order = scan->query->newest ? UINT64_MAX : 0};
 }
 
@@ -40,7 +41,7 @@ static uint32_t next_of(const struct job_scan *scan, uint32_t slot)
 
 void job_scan_cursor(const struct job_scan *scan, uint8_t to[JOB_CURSOR_BYTES])
 {
-    const struct job_place *place = &scan->place;
+    const struct job_scan_position *place = &scan->place;
     to[0] = CURSOR_VERSION;
     to[1] = scan->query->newest ? 1 : 0;
     to[2] = place->waiting ? 1 : 0;
@@ -49,10 +50,10 @@ void job_scan_cursor(const struct job_scan *scan, uint8_t to[JOB_CURSOR_BYTES])
     memcpy(to + 13, place->anchor.bytes, KTH_ID_BYTES);
 }
 
-bool job_scan_place(struct job_scan *scan, uint8_t state, struct slice cursor)
+bool job_scan_seek(struct job_scan *scan, uint8_t state, struct slice cursor)
 {
     bool by_priority = state == KTH_JOB_AVAILABLE || state == KTH_JOB_RETRYABLE;
-    struct job_place place = place_new(scan, !by_priority, KTH_PRIORITY_MAX);
+    struct job_scan_position place = place_new(scan, !by_priority, KTH_PRIORITY_MAX);
     if (cursor.size != 0) {
         if (cursor.size != JOB_CURSOR_BYTES || cursor.data[0] != CURSOR_VERSION) return false;
         if (cursor.data[1] != (scan->query->newest ? 1 : 0) || cursor.data[2] > 1) return false;
@@ -72,7 +73,7 @@ static const struct slot_list *list_at(struct job_scan *scan)
 {
     const struct queue_side *side = queue_side_at(&scan->fsm->queues, scan->queue);
     uint8_t state = scan->query->state;
-    struct job_place *place = &scan->place;
+    struct job_scan_position *place = &scan->place;
     uint32_t at;
     if (!place->waiting && claimable_find(&side->claimable, place->priority, &at)) {
         const struct bucket *bucket = &side->claimable.bucket[at];
@@ -91,7 +92,7 @@ static const struct slot_list *list_at(struct job_scan *scan)
 /* Advances to the next list. Returns false if there is none. */
 static bool list_next(struct job_scan *scan)
 {
-    struct job_place *place = &scan->place;
+    struct job_scan_position *place = &scan->place;
     if (place->waiting) return false;
     if (place->priority > 0) {
         *place = place_new(scan, false, (uint16_t)(place->priority - 1));
@@ -106,7 +107,7 @@ static bool list_next(struct job_scan *scan)
 static uint32_t list_begin(const struct job_scan *scan, const struct slot_list *list)
 {
     const struct fsm *fsm = scan->fsm;
-    const struct job_place *place = &scan->place;
+    const struct job_scan_position *place = &scan->place;
     uint32_t slot = job_table_find(&fsm->jobs, &place->anchor);
     uint32_t first = scan->query->newest ? list->last : list->first;
     if (slot == SLOT_NONE) return first;
@@ -120,16 +121,16 @@ static uint32_t list_begin(const struct job_scan *scan, const struct slot_list *
 /* --- Filters --- */
 
 /* Returns true if @bytes contains @part, and charges the size of @bytes to the scan's budget. */
-static bool holds(struct job_scan *scan, struct slice bytes, struct slice part)
+static bool contains(struct job_scan *scan, struct slice bytes, struct slice part)
 {
     uint32_t cost = (uint32_t)bytes.size; /* At most KTH_ARGS_MAX. */
     scan->bytes_left = cost < scan->bytes_left ? scan->bytes_left - cost : 0;
-    fsm_step(scan->fsm, cost / BYTES_A_STEP);
+    fsm_step(scan->fsm, cost / BYTES_PER_STEP);
     return scan->query->broad_match ? text_contains_nocase(bytes, part)
                                     : slice_contains(bytes, part);
 }
 
-static uint8_t *room(struct job_scan *scan)
+static uint8_t *scratch_buffer(struct job_scan *scan)
 {
     if (scan->unpacked == NULL) scan->unpacked = memory_alloc(KTH_ARGS_MAX);
     return scan->unpacked;
@@ -137,23 +138,24 @@ static uint8_t *room(struct job_scan *scan)
 
 /* Searches text that may be JSON. Also searches the unescaped text, because some encoders write
  * non-ASCII letters as escape sequences. */
-static bool json_holds(struct job_scan *scan, struct slice bytes, struct slice part)
+static bool json_contains(struct job_scan *scan, struct slice bytes, struct slice part)
 {
-    if (holds(scan, bytes, part)) return true;
+    if (contains(scan, bytes, part)) return true;
     if (bytes.size == 0 || memchr(bytes.data, '\\', bytes.size) == NULL) return false;
-    uint8_t *plain = room(scan);
-    return holds(scan, slice_of(plain, json_unescape(bytes, plain)), part);
+    uint8_t *plain = scratch_buffer(scan);
+    return contains(scan, slice_of(plain, json_unescape(bytes, plain)), part);
 }
 
-static bool args_hold(struct job_scan *scan, const struct job_payload *payload, struct slice part)
+static bool args_contain(struct job_scan *scan, const struct job_payload *payload,
+                         struct slice part)
 {
-    if (payload->args_raw == 0) return json_holds(scan, payload->args, part);
-    return unpack(payload->args, room(scan), payload->args_raw) &&
-           json_holds(scan, slice_of(scan->unpacked, payload->args_raw), part);
+    if (payload->args_raw == 0) return json_contains(scan, payload->args, part);
+    return unpack(payload->args, scratch_buffer(scan), payload->args_raw) &&
+           json_contains(scan, slice_of(scan->unpacked, payload->args_raw), part);
 }
 
 /* Returns true if @part occurs in the id's hex form and has at least KTH_FIND_ID_MIN digits. */
-static bool id_holds(const struct kth_id *id, struct slice part)
+static bool id_contains(const struct kth_id *id, struct slice part)
 {
     uint8_t text[2 * KTH_ID_BYTES];
     for (size_t i = 0; i < sizeof(text); i++) {
@@ -165,20 +167,21 @@ static bool id_holds(const struct kth_id *id, struct slice part)
 static bool is_named(struct job_scan *scan, const struct job *job, struct slice part)
 {
     struct job_payload payload = job_payload(job);
-    return id_holds(&job->id, part) || holds(scan, payload.worker, part) ||
-           holds(scan, payload.options, part);
+    return id_contains(&job->id, part) || contains(scan, payload.worker, part) ||
+           contains(scan, payload.options, part);
 }
 
-static bool text_is_there(struct job_scan *scan, const struct job *job, struct slice part)
+static bool text_matches(struct job_scan *scan, const struct job *job, struct slice part)
 {
     struct job_payload payload = job_payload(job);
     struct slice meta = {NULL, 0};
     if (scan->query->broad_match && is_named(scan, job, part)) return true;
-    if (holds(scan, job_errors_last(job).reason, part)) return true;
-    if (job_option_find(payload.options, JOB_OPTION_META, &meta) && json_holds(scan, meta, part)) {
+    if (contains(scan, job_errors_last(job).reason, part)) return true;
+    if (job_option_find(payload.options, JOB_OPTION_META, &meta) &&
+        json_contains(scan, meta, part)) {
         return true;
     }
-    return args_hold(scan, &payload, part);
+    return args_contain(scan, &payload, part);
 }
 
 static bool has_kind(const struct job *job, struct slice kind)
@@ -230,7 +233,7 @@ static bool matches(struct job_scan *scan, const struct job *job)
     }
     if (!in_time(query, job)) return false;
     if (query->error.size > 0 && !has_kind(job, query->error)) return false;
-    return query->text.size == 0 || text_is_there(scan, job, query->text);
+    return query->text.size == 0 || text_matches(scan, job, query->text);
 }
 
 struct slice job_scan_args(struct job_scan *scan, const struct job *job, size_t size)
@@ -240,8 +243,8 @@ struct slice job_scan_args(struct job_scan *scan, const struct job *job, size_t 
     if (payload.args_raw > 0) {
         uint32_t cost = payload.args_raw;
         scan->bytes_left = cost < scan->bytes_left ? scan->bytes_left - cost : 0;
-        fsm_step(scan->fsm, cost / BYTES_A_STEP);
-        bool good = unpack(args, room(scan), payload.args_raw);
+        fsm_step(scan->fsm, cost / BYTES_PER_STEP);
+        bool good = unpack(args, scratch_buffer(scan), payload.args_raw);
         args = slice_of(scan->unpacked, good ? payload.args_raw : 0);
     }
     return slice_of(args.data, text_cut(args, size));
@@ -259,11 +262,11 @@ enum kth_status job_scan_begin(struct job_scan *scan, const struct fsm *fsm,
         .steps_left = STEPS_MAX,
         .bytes_left = BYTES_MAX,
     };
-    if (!job_scan_place(scan, query->state, query->cursor)) return KTH_ERR_INVALID;
+    if (!job_scan_seek(scan, query->state, query->cursor)) return KTH_ERR_INVALID;
     return scan->queue == SLOT_NONE ? KTH_ERR_NOT_FOUND : KTH_OK;
 }
 
-void job_scan_refuse(uint16_t type, enum kth_status status, struct buffer *out)
+void job_scan_reject(uint16_t type, enum kth_status status, struct buffer *out)
 {
     result_encode_status(out, type, status,
                          status == KTH_ERR_INVALID
@@ -271,7 +274,7 @@ void job_scan_refuse(uint16_t type, enum kth_status status, struct buffer *out)
                              : "no queue has that name");
 }
 
-static bool may_go_on(const struct job_scan *scan)
+static bool has_budget(const struct job_scan *scan)
 {
     return scan->steps_left > 0 && scan->bytes_left > 0;
 }
@@ -280,7 +283,7 @@ static bool may_go_on(const struct job_scan *scan)
 static uint32_t next_in_list(struct job_scan *scan)
 {
     const struct job_table *jobs = &scan->fsm->jobs;
-    while (scan->at != SLOT_NONE && may_go_on(scan)) {
+    while (scan->at != SLOT_NONE && has_budget(scan)) {
         const struct job *job = job_at(jobs, scan->at);
         scan->steps_left--;
         if (is_passed(scan, job)) {
@@ -289,7 +292,7 @@ static uint32_t next_in_list(struct job_scan *scan)
         } else if (scan->full || matches(scan, job)) {
             return scan->at;
         } else {
-            job_scan_pass(scan);
+            job_scan_advance(scan);
         }
     }
     return SLOT_NONE;
@@ -301,7 +304,7 @@ uint32_t job_scan_next(struct job_scan *scan)
         if (!scan->open) {
             const struct slot_list *list = list_at(scan);
             scan->ended = list == NULL;
-            if (list == NULL || !may_go_on(scan)) break;
+            if (list == NULL || !has_budget(scan)) break;
             scan->at = list_begin(scan, list);
             scan->open = true;
         }
@@ -315,16 +318,16 @@ uint32_t job_scan_next(struct job_scan *scan)
     return SLOT_NONE;
 }
 
-void job_scan_leave(struct job_scan *scan)
+void job_scan_advance_unanchored(struct job_scan *scan)
 {
     scan->place.order = job_at(&scan->fsm->jobs, scan->at)->order;
     scan->at = next_of(scan, scan->at);
 }
 
-void job_scan_pass(struct job_scan *scan)
+void job_scan_advance(struct job_scan *scan)
 {
     scan->place.anchor = job_at(&scan->fsm->jobs, scan->at)->id;
-    job_scan_leave(scan);
+    job_scan_advance_unanchored(scan);
 }
 
 void job_scan_end(struct job_scan *scan, struct buffer *out)

@@ -17,7 +17,7 @@
 
 #define JOB_CURSOR_BYTES 29u
 
-struct job_place {
+struct job_scan_position {
     bool waiting;      /* True for the list of unclaimable jobs, false for a priority bucket. */
     uint16_t priority; /* The bucket's priority. Unused if `waiting` is set. */
     uint64_t order;    /* The order stamp of the last scanned job. */
@@ -29,7 +29,7 @@ struct job_scan {
     const struct query_search *query;
     const struct batch *batch; /* If not NULL, only members of this batch match. */
     uint32_t queue;
-    struct job_place place;
+    struct job_scan_position place;
     uint32_t at; /* The next job to visit. Valid while `open` is set. */
     bool open;   /* The scan is inside a list. */
     /* Set by the caller when the page is full. The scan then only checks whether more jobs
@@ -47,27 +47,27 @@ enum kth_status job_scan_begin(struct job_scan *scan, const struct fsm *fsm,
                                const struct query_search *query);
 
 /* Returns the next matching job, or SLOT_NONE at the end or when the budget is exhausted. Call
- * job_scan_pass() to advance. Otherwise the cursor stays in front of the job. */
+ * job_scan_advance() to advance. Otherwise the cursor stays in front of the job. */
 uint32_t job_scan_next(struct job_scan *scan);
-void job_scan_pass(struct job_scan *scan);
+void job_scan_advance(struct job_scan *scan);
 
-/* Like job_scan_pass(), but does not make the job the anchor. Use this for a job that will leave
+/* Like job_scan_advance(), but does not make the job the anchor. Use this for a job that will leave
  * its list after the scan. */
-void job_scan_leave(struct job_scan *scan);
+void job_scan_advance_unanchored(struct job_scan *scan);
 
 /* Returns up to @size bytes of the job's decompressed args, valid until the next call. */
 struct slice job_scan_args(struct job_scan *scan, const struct job *job, size_t size);
 
 /* Set and encode the position, for scans that cover several queues or states (member_scan.h). An
- * empty @cursor means the start. job_scan_place() returns false if @cursor is invalid for
+ * empty @cursor means the start. job_scan_seek() returns false if @cursor is invalid for
  * @state. */
-bool job_scan_place(struct job_scan *scan, uint8_t state, struct slice cursor);
+bool job_scan_seek(struct job_scan *scan, uint8_t state, struct slice cursor);
 void job_scan_cursor(const struct job_scan *scan, uint8_t to[JOB_CURSOR_BYTES]);
 
 /* Ends the scan and appends its cursor to @out. The cursor is empty if no jobs are left. */
 void job_scan_end(struct job_scan *scan, struct buffer *out);
 
 /* Writes the error result for a query of @type whose scan could not start. */
-void job_scan_refuse(uint16_t type, enum kth_status status, struct buffer *out);
+void job_scan_reject(uint16_t type, enum kth_status status, struct buffer *out);
 
 #endif

@@ -21,7 +21,7 @@ bool member_scan_begin(struct member_scan *scan, const struct fsm *fsm, const st
         }
         place = slice_of(cursor.data + 5, JOB_CURSOR_BYTES);
     }
-    return job_scan_place(&scan->jobs, scan->query.state, place);
+    return job_scan_seek(&scan->jobs, scan->query.state, place);
 }
 
 bool member_cursor_is_at_finished(struct slice cursor)
@@ -30,7 +30,7 @@ bool member_cursor_is_at_finished(struct slice cursor)
 }
 
 /* Returns true if the current queue exists, has jobs and is visible. */
-static bool is_worth_a_look(const struct member_scan *scan)
+static bool should_scan_queue(const struct member_scan *scan)
 {
     const struct queue_table *queues = &scan->jobs.fsm->queues;
     uint32_t queue = scan->jobs.queue;
@@ -38,14 +38,14 @@ static bool is_worth_a_look(const struct member_scan *scan)
            visibility_has_queue(scan->visible, scan->jobs.fsm, queue);
 }
 
-static void move_on(struct member_scan *scan, bool to_next_queue)
+static void next_state_or_queue(struct member_scan *scan, bool to_next_queue)
 {
     scan->query.state++;
     if (to_next_queue || scan->query.state > scan->state_max) {
         scan->query.state = KTH_JOB_SCHEDULED;
         scan->jobs.queue++;
     }
-    (void)job_scan_place(&scan->jobs, scan->query.state, slice_of(NULL, 0));
+    (void)job_scan_seek(&scan->jobs, scan->query.state, slice_of(NULL, 0));
 }
 
 static bool has_queue(const struct member_scan *scan)
@@ -56,12 +56,12 @@ static bool has_queue(const struct member_scan *scan)
 uint32_t member_scan_next(struct member_scan *scan)
 {
     while (has_queue(scan) && scan->jobs.steps_left > 0) {
-        bool looks = is_worth_a_look(scan);
-        uint32_t slot = looks ? job_scan_next(&scan->jobs) : SLOT_NONE;
+        bool scans = should_scan_queue(scan);
+        uint32_t slot = scans ? job_scan_next(&scan->jobs) : SLOT_NONE;
         if (slot != SLOT_NONE) return slot;
-        if (looks && !scan->jobs.ended) break;
-        if (!looks) scan->jobs.steps_left--;
-        move_on(scan, !looks);
+        if (scans && !scan->jobs.ended) break;
+        if (!scans) scan->jobs.steps_left--;
+        next_state_or_queue(scan, !scans);
     }
     return SLOT_NONE;
 }

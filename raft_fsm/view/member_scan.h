@@ -10,7 +10,7 @@
 #define MEMBER_CURSOR_BYTES (5u + JOB_CURSOR_BYTES)
 
 struct member_scan {
-    struct job_scan jobs; /* Use this for `full`, the step budget and job_scan_pass(). */
+    struct job_scan jobs; /* Use this for `full`, the step budget and job_scan_advance(). */
     struct query_search query;
     const struct fsm_visibility *visible; /* Hides members in other queues. May be NULL. */
     uint8_t state_max;                    /* The last job state to scan. */

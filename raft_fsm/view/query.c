@@ -13,7 +13,7 @@ void fsm_query(const struct fsm *fsm, struct slice query, const struct fsm_visib
         result_encode_status(result, command_type_peek(query), status, why);
         return;
     }
-    if (!visibility_narrow(visible, fsm, &command)) {
+    if (!visibility_restrict(visible, fsm, &command)) {
         result_encode_status(result, command.type, KTH_ERR_REFUSED,
                              "totals and workers are for who may inspect all queues");
         return;

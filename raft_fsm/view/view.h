@@ -2,7 +2,7 @@
  *
  * Each line of QUERY_TABLE has a function view_NAME(), which takes the query's body and appends
  * exactly one result. A view that lists rows from several queues must omit the rows that the client
- * may not see. visibility_narrow() has already handled all other visibility checks. Owner thread
+ * may not see. visibility_restrict() has already handled all other visibility checks. Owner thread
  * only. */
 #ifndef KTH_RAFT_FSM_VIEW_VIEW_H
 #define KTH_RAFT_FSM_VIEW_VIEW_H

@@ -54,7 +54,7 @@ void view_batch_put(const struct fsm *fsm, uint32_t slot, struct buffer *out)
 void view_batch(const struct fsm *fsm, const struct query_batch *query,
                 const struct fsm_visibility *visible, struct buffer *out)
 {
-    (void)visible; /* visibility_narrow() has already replaced the id of a hidden batch. */
+    (void)visible; /* visibility_restrict() has already replaced the id of a hidden batch. */
     uint32_t slot = batch_table_find(&fsm->batches, &query->id);
     if (slot == SLOT_NONE) {
         result_encode_status(out, QUERY_BATCH, KTH_ERR_NOT_FOUND, "no batch has that id");

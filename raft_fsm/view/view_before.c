@@ -55,7 +55,7 @@ static uint32_t member_after(const struct fsm *fsm, uint32_t batch, uint64_t seq
     const struct job *last =
         slot < fsm->jobs.records.slot_count ? pages_peek(&fsm->jobs.records, slot) : NULL;
     bool is_there = last != NULL && last->seq == seq && (last->flags & JOB_FLAG_MEMBER) != 0 &&
-                    transition_batch_with(fsm, last) == batch;
+                    transition_batch_of_any(fsm, last) == batch;
     if (is_there) return slot_list_next(links, slot);
     for (; at != SLOT_NONE && job_at(&fsm->jobs, at)->seq <= seq; at = slot_list_next(links, at)) {
         fsm_step(fsm, 1);
@@ -64,7 +64,7 @@ static uint32_t member_after(const struct fsm *fsm, uint32_t batch, uint64_t seq
 }
 
 /* Subtracts without underflow, because a cursor is untrusted input. */
-static uint64_t without(uint64_t all, uint64_t part)
+static uint64_t saturating_sub(uint64_t all, uint64_t part)
 {
     return all > part ? all - part : 0;
 }
@@ -78,10 +78,10 @@ static uint64_t put_members(struct before_page *page, uint32_t batch)
         slot = slot_list_next(batch_job_links(&fsm->batches), slot);
     }
     uint64_t jobs = batch_at(&fsm->batches, batch)->members - side->batch_count;
-    return without(jobs, page->more ? side->job_count : page->given);
+    return saturating_sub(jobs, page->more ? side->job_count : page->given);
 }
 
-static uint64_t put_first(struct before_page *page, const struct job_after *after)
+static uint64_t put_dependencies(struct before_page *page, const struct job_after *after)
 {
     const struct fsm *fsm = page->fsm;
     uint64_t from = page->place;
@@ -93,7 +93,7 @@ static uint64_t put_first(struct before_page *page, const struct job_after *afte
         if (slot == SLOT_NONE) removed++;
         if (i >= from && !page->more) (void)put(page, (uint64_t)i + 1, slot);
     }
-    return page->more ? removed : without(after->count, page->given);
+    return page->more ? removed : saturating_sub(after->count, page->given);
 }
 
 /* Returns the job's options. For a rerun, returns the original job's options instead, and sets *@id
@@ -183,7 +183,8 @@ void view_before(const struct fsm *fsm, const struct batch_members *query,
     if (kind == BEFORE_BATCH) view_batch_put(fsm, batch, out);
     page.begin = out->size;
     buffer_put_u16(out, 0);
-    uint64_t gone = batch != SLOT_NONE ? put_members(&page, batch) : put_first(&page, &after);
+    uint64_t gone =
+        batch != SLOT_NONE ? put_members(&page, batch) : put_dependencies(&page, &after);
     put_cursor(&page);
     fsm_step(fsm, page.looked);
     if (!out->failed) put_u64(out->data + gone_at, gone);

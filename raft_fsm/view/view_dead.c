@@ -23,7 +23,7 @@ void view_dead(const struct fsm *fsm, const struct query_dead *query,
         uint32_t slot = dead_scan_next(&scan);
         if (slot == SLOT_NONE) break;
         view_job_row_put(fsm, slot, query->traces, out);
-        dead_scan_pass(&scan, slot);
+        dead_scan_advance(&scan, slot);
         rows++;
     }
     uint8_t cursor[DEAD_CURSOR_BYTES];

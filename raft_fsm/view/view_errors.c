@@ -76,14 +76,14 @@ void view_errors(const struct fsm *fsm, const struct query_search *query,
     struct job_scan scan;
     enum kth_status status = job_scan_begin(&scan, fsm, query);
     if (status != KTH_OK) {
-        job_scan_refuse(QUERY_ERRORS, status, out);
+        job_scan_reject(QUERY_ERRORS, status, out);
         return;
     }
     struct groups *groups = memory_alloc_zeroed(1, sizeof(*groups));
     for (uint32_t slot; (slot = job_scan_next(&scan)) != SLOT_NONE;) {
         const struct job *job = job_at(&fsm->jobs, slot);
         if (job->error_count > 0 && !add(groups, job)) break;
-        job_scan_pass(&scan);
+        job_scan_advance(&scan);
     }
     size_t begin = result_begin(out, QUERY_ERRORS);
     buffer_put_u16(out, (uint16_t)groups->count);

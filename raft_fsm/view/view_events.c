@@ -165,7 +165,7 @@ bool fsm_query_waits(const struct fsm *fsm, const struct command *query,
     struct command seen;
     if (visible != NULL) {
         seen = *query;
-        if (!visibility_narrow(visible, fsm, &seen)) return false;
+        if (!visibility_restrict(visible, fsm, &seen)) return false;
         query = &seen;
     }
     switch (query->type) {

@@ -89,7 +89,7 @@ void view_job_found_put(const struct fsm *fsm, uint32_t slot, struct slice args,
 
 /* Hides the args and options unless the client may inspect or claim from the job's queue. A client
  * that may only enqueue can still wait for the job and read its result. */
-static void leave_out(struct kth_job *view, const struct fsm_visibility *visible)
+static void hide_inputs(struct kth_job *view, const struct fsm_visibility *visible)
 {
     struct slice queue = slice_of(view->queue.data, view->queue.size);
     if (visible == NULL || visible->sees(visible, queue, COMMAND_VERB_INSPECT_OR_CLAIM)) return;
@@ -108,7 +108,7 @@ void view_job(const struct fsm *fsm, const struct query_job *query,
     struct kth_job view;
     view_job_fill(fsm, slot, &view);
     if (!query->traces) cut_trace(&view);
-    leave_out(&view, visible);
+    hide_inputs(&view, visible);
     size_t begin = result_begin(out, QUERY_JOB);
     size_t size = kth_job_encoded_size(&view);
     uint8_t *at = buffer_grow(out, size);

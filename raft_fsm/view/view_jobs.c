@@ -15,7 +15,7 @@ static void put_page(const struct fsm *fsm, uint16_t type, const struct query_se
     uint32_t rows = 0;
     enum kth_status status = job_scan_begin(&scan, fsm, query);
     if (status != KTH_OK) {
-        job_scan_refuse(type, status, out);
+        job_scan_reject(type, status, out);
         return;
     }
     size_t begin = result_begin(out, type);
@@ -23,7 +23,7 @@ static void put_page(const struct fsm *fsm, uint16_t type, const struct query_se
     buffer_put_u16(out, 0);
     for (uint32_t slot; (slot = job_scan_next(&scan)) != SLOT_NONE && !scan.full;) {
         view_job_row_put(fsm, slot, query->traces, out);
-        job_scan_pass(&scan);
+        job_scan_advance(&scan);
         rows++;
         scan.full = rows == query->limit || out->size - count_at > PAGE_BYTES;
     }
@@ -66,7 +66,7 @@ void view_find(const struct fsm *fsm, const struct query_find *query,
     search.broad_match = true;
     enum kth_status status = job_scan_begin(&scan, fsm, &search);
     if (status != KTH_OK) {
-        job_scan_refuse(QUERY_FIND, status, out);
+        job_scan_reject(QUERY_FIND, status, out);
         return;
     }
     size_t begin = result_begin(out, QUERY_FIND);
@@ -77,7 +77,7 @@ void view_find(const struct fsm *fsm, const struct query_find *query,
             struct slice args = job_scan_args(&scan, job_at(&fsm->jobs, slot), KTH_FIND_ARGS_MAX);
             view_job_found_put(fsm, slot, args, out);
         }
-        job_scan_pass(&scan);
+        job_scan_advance(&scan);
         scan.full = found + 1 == search.limit || out->size - count_at > PAGE_BYTES;
     }
     if (!out->failed && search.limit > 0) put_u16(out->data + count_at, (uint16_t)found);
@@ -100,7 +100,7 @@ void view_members(const struct fsm *fsm, const struct batch_members *query,
     }
     if (!member_scan_begin(&scan, fsm, batch_at(&fsm->batches, batch), MEMBER_STEPS_MAX,
                            query->cursor)) {
-        job_scan_refuse(QUERY_MEMBERS, KTH_ERR_INVALID, out);
+        job_scan_reject(QUERY_MEMBERS, KTH_ERR_INVALID, out);
         return;
     }
     scan.visible = visible;
@@ -109,7 +109,7 @@ void view_members(const struct fsm *fsm, const struct batch_members *query,
     buffer_put_u16(out, 0);
     for (uint32_t slot; (slot = member_scan_next(&scan)) != SLOT_NONE && !scan.jobs.full;) {
         view_job_row_put(fsm, slot, query->traces, out);
-        job_scan_pass(&scan.jobs);
+        job_scan_advance(&scan.jobs);
         rows++;
         scan.jobs.full = rows == query->limit || out->size - count_at > PAGE_BYTES;
     }

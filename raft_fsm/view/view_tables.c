@@ -61,7 +61,7 @@ void view_queue_put(const struct fsm *fsm, uint32_t slot, struct buffer *out)
 void view_queue(const struct fsm *fsm, const struct command_queue_name *query,
                 const struct fsm_visibility *visible, struct buffer *out)
 {
-    (void)visible; /* visibility_narrow() has already replaced the name of a hidden queue. */
+    (void)visible; /* visibility_restrict() has already replaced the name of a hidden queue. */
     uint32_t slot = queue_table_find(&fsm->queues, query->queue);
     if (slot == SLOT_NONE) {
         result_encode_status(out, QUERY_QUEUE, KTH_ERR_NOT_FOUND, "no queue has that name");

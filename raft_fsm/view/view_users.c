@@ -4,7 +4,7 @@
 /* The anonymous user has all permissions until an administrator restricts it. */
 static const uint8_t open_rights[] = {COMMAND_VERB_CLUSTER, 0};
 
-static struct fsm_user open_door(void)
+static struct fsm_user default_anonymous_user(void)
 {
     return (struct fsm_user){
         .name = slice_text(USER_ANONYMOUS),
@@ -22,7 +22,7 @@ bool fsm_user_find(const struct fsm *fsm, struct slice name, struct fsm_user *us
 {
     uint32_t slot = user_table_find(&fsm->users, name);
     if (slot == SLOT_NONE) {
-        struct fsm_user anonymous = open_door();
+        struct fsm_user anonymous = default_anonymous_user();
         if (!slice_equal(name, anonymous.name)) return false;
         *user_out = anonymous;
         return true;

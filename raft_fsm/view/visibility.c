@@ -3,7 +3,7 @@
 #include "raft_fsm/state/transition_batch.h"
 
 /* A name that is invalid for both queues and schedules. */
-static const struct slice nobodys_name = {(const uint8_t *)"*", 1};
+static const struct slice invalid_name = {(const uint8_t *)"*", 1};
 
 static bool sees_all(const struct fsm_visibility *visible, uint8_t verbs)
 {
@@ -49,20 +49,20 @@ bool fsm_batch_queue(const struct fsm *fsm, const struct kth_id *batch, struct s
 
 /* --- The object of a query --- */
 
-struct narrowing {
+struct restriction {
     const struct fsm_visibility *visible;
     const struct fsm *fsm;
     uint8_t verbs;
 };
 
-static bool narrow_name(const struct narrowing *by, struct slice *name)
+static bool restrict_name(const struct restriction *by, struct slice *name)
 {
     bool is_hidden = name->size > 0 && !by->visible->sees(by->visible, *name, by->verbs);
-    if (is_hidden) *name = nobodys_name;
+    if (is_hidden) *name = invalid_name;
     return true;
 }
 
-static bool narrow_job(const struct narrowing *by, struct kth_id *id)
+static bool restrict_job(const struct restriction *by, struct kth_id *id)
 {
     struct slice queue;
     bool is_there = fsm_job_queue(by->fsm, id, &queue);
@@ -71,7 +71,7 @@ static bool narrow_job(const struct narrowing *by, struct kth_id *id)
 }
 
 /* A batch with no callback job and no owner is visible to any client that knows its id. */
-static bool narrow_batch(const struct narrowing *by, struct kth_id *id)
+static bool restrict_batch(const struct restriction *by, struct kth_id *id)
 {
     struct slice queue;
     bool has_queue = fsm_batch_queue(by->fsm, id, &queue) && queue.size > 0;
@@ -80,21 +80,21 @@ static bool narrow_batch(const struct narrowing *by, struct kth_id *id)
 }
 
 /* One macro for each value of the `object` column in command_table.h. */
-#define NARROW_NOTHING(body, field)  true
-#define NARROW_TOTALS(body, field)   sees_all(visible, by.verbs)
-#define NARROW_JOB(body, field)      narrow_job(&by, &query->body.field)
-#define NARROW_BATCH(body, field)    narrow_batch(&by, &query->body.field)
-#define NARROW_QUEUE(body, field)    narrow_name(&by, &query->body.field)
-#define NARROW_SCHEDULE(body, field) narrow_name(&by, &query->body.field)
+#define RESTRICT_NOTHING(body, field)  true
+#define RESTRICT_TOTALS(body, field)   sees_all(visible, by.verbs)
+#define RESTRICT_JOB(body, field)      restrict_job(&by, &query->body.field)
+#define RESTRICT_BATCH(body, field)    restrict_batch(&by, &query->body.field)
+#define RESTRICT_QUEUE(body, field)    restrict_name(&by, &query->body.field)
+#define RESTRICT_SCHEDULE(body, field) restrict_name(&by, &query->body.field)
 
-bool visibility_narrow(const struct fsm_visibility *visible, const struct fsm *fsm,
-                       struct command *query)
+bool visibility_restrict(const struct fsm_visibility *visible, const struct fsm *fsm,
+                         struct command *query)
 {
     if (visible == NULL) return true;
-    struct narrowing by = {visible, fsm, (uint8_t)command_info(query->type)->verb};
+    struct restriction by = {visible, fsm, (uint8_t)command_info(query->type)->verb};
     switch (query->type) {
 #define X(type, number, name, body, since, kind, verb, object, field) \
-    case type: return NARROW_##object(body, field);
+    case type: return RESTRICT_##object(body, field);
         QUERY_TABLE(X)
 #undef X
     default: return true;

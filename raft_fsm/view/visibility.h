@@ -14,8 +14,8 @@
 
 /* Replaces a hidden job, queue, schedule or batch in @query with an id or name that cannot exist.
  * Returns false if @query requests cluster-wide totals and the client may not see all queues. */
-bool visibility_narrow(const struct fsm_visibility *visible, const struct fsm *fsm,
-                       struct command *query);
+bool visibility_restrict(const struct fsm_visibility *visible, const struct fsm *fsm,
+                         struct command *query);
 
 /* Return true if a listing may show the queue at @slot, the schedule, or the batch. @slot may be
  * unused. */

@@ -52,7 +52,7 @@ struct model_queue {
     uint64_t parts; /* of the rate limit's bucket, at parts_at_ms on the lease clock */
     uint64_t parts_at_ms;
     uint64_t served;
-    uint64_t lapse_ms;         /* when it may lapse if nobody uses it; 0: not known */
+    uint64_t expiry_ms;        /* when it may lapse if nobody uses it; 0: not known */
     struct pause_result pause; /* since_ms 0: nobody has said who paused it */
     struct slice lapsed_name; /* it lapsed; the place stays its own while events with it are kept */
 };

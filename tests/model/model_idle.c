@@ -27,7 +27,7 @@ struct model_queue *model_queue_place(const struct model *model, struct slice na
 void model_queue_left(struct model *model, struct slice name)
 {
     if (model->level < 2 || model_queue_jobs(model, name, 0) > 0) return;
-    model_queue_find(model, name)->lapse_ms = model->wall_ms + model->options.queue_idle_ms;
+    model_queue_find(model, name)->expiry_ms = model->wall_ms + model->options.queue_idle_ms;
 }
 
 static bool is_idle(const struct model *model, const struct model_queue *queue)
@@ -47,9 +47,9 @@ struct model_queue *model_queue_idle(const struct model *model, uint64_t *due_ou
     for (unsigned i = 0; i < model->queue_count; i++) {
         struct model_queue *queue = &model->queues[i];
         count += queue->name.size > 0;
-        if (!is_idle(model, queue) || queue->lapse_ms >= *due_out) continue;
+        if (!is_idle(model, queue) || queue->expiry_ms >= *due_out) continue;
         first = queue;
-        *due_out = queue->lapse_ms;
+        *due_out = queue->expiry_ms;
     }
     if (model->level >= 2 && count > model->options.queues_kept) return first;
     *due_out = UINT64_MAX;
@@ -68,7 +68,7 @@ void model_unwake(struct model *model, const struct model_queue *queue)
 
 void model_queue_lapse(struct model *model, struct model_queue *queue)
 {
-    if (queue->lapse_ms == 0) { /* it was idle before the level rose */
+    if (queue->expiry_ms == 0) { /* it was idle before the level rose */
         model_queue_left(model, queue->name);
         return;
     }

@@ -90,7 +90,7 @@ static void wake(struct watchers *watchers, struct watch watch, uint64_t seq)
     watchers_wake(watchers, &watch, seq);
 }
 
-static void hear(void *context, const struct fsm_news *news)
+static void hear(void *context, const struct fsm_notification *news)
 {
     struct watchers *watchers = context;
     struct slice any = slice_of(NULL, 0);

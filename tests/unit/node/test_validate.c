@@ -14,7 +14,7 @@ static enum kth_status check_members(uint16_t type, uint8_t job_state, struct er
     uint8_t cursor[MEMBER_CURSOR_BYTES];
     const struct query_search query = {.state = job_state};
     struct job_scan scan = {.query = &query};
-    assert_true(job_scan_place(&scan, job_state, slice_of(NULL, 0)));
+    assert_true(job_scan_seek(&scan, job_state, slice_of(NULL, 0)));
     put_u32(cursor, 0);
     cursor[4] = job_state;
     job_scan_cursor(&scan, cursor + 5);

@@ -31,9 +31,9 @@ static bool waits(struct fixture *fx, uint64_t n)
     return fsm_query_waits(fx->fsm, &query, NULL, &cursor);
 }
 
-static void hear(void *context, const struct fsm_news *news)
+static void hear(void *context, const struct fsm_notification *news)
 {
-    *(struct fsm_news *)context = *news;
+    *(struct fsm_notification *)context = *news;
 }
 
 TEST(a_query_waits_until_the_batch_has_ended)
@@ -43,7 +43,7 @@ TEST(a_query_waits_until_the_batch_has_ended)
     (void)open_batch(fx, 1);
     assert_true(waits(fx, 1));
     uint64_t events = fsm_event_last(fx->fsm);
-    struct fsm_news news = {.seq = 1};
+    struct fsm_notification news = {.seq = 1};
     struct kth_id id = fx_id(1);
     fsm_listen(fx->fsm, hear, &news);
     assert_int_equal(tell(fx, COMMAND_BATCH_CLOSE, 1), KTH_OK);

@@ -172,7 +172,8 @@ TEST(faults_in_heaps_are_found)
     chunks_ensure(&fsm->leases.timers, fsm->leases.count);
     FAULT(fsm->leases.count, fsm->leases.count + 1, "the heap of leases has strangers");
     FAULT(fsm->due.count, fsm->due.count + 1, "the heap of due jobs has strangers");
-    FAULT(fsm->retire.count, fsm->retire.count + 1, "the heap of removed jobs has strangers");
+    FAULT(fsm->gone_timers.count, fsm->gone_timers.count + 1,
+          "the heap of removed jobs has strangers");
     FAULT(fsm->lifetimes.count, fsm->lifetimes.count + 1, "the heap of sessions has strangers");
     /* Two leases the wrong way round, each at the place that its job knows. */
     struct timer *other = chunks_at(&fsm->leases.timers, 1);
@@ -214,8 +215,8 @@ TEST(faults_in_queues_are_found)
     FAULT(queue->rate.level, 1, "the bucket of a queue is wrong");
     struct queue_side *side = queue_side_at(&fx->fsm->queues, 0);
     FAULT(side->retention_due, 5, "a queue with finished jobs has another time");
-    FAULT(side->keep_place, 0, "a queue is not in the heap of keeps");
-    FAULT(fx->fsm->keeps.count, 2, "the heap of keeps has strangers");
+    FAULT(side->retention_place, 0, "a queue is not in the heap of keeps");
+    FAULT(fx->fsm->retention.count, 2, "the heap of keeps has strangers");
     FAULT(fx->fsm->rates.count, 1, "the heap of rates has strangers");
     FAULT(fx->fsm->queues.free_slots.count, 1, "a free slot of a queue is lost");
 }

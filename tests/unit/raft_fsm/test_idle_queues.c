@@ -176,12 +176,12 @@ TEST(events_keep_the_name_of_a_queue_that_lapsed)
     go(fx, 1);
     fx_pass(fx, DAY);
     (void)fx_tick(fx);
-    assert_int_equal(fx->fsm->queues.lapsed_count, 3);
+    assert_int_equal(fx->fsm->queues.expired_count, 3);
     for (uint64_t n = 1000; n < 1100; n++) {
         struct job_spec spec = fx_spec(n);
         assert_int_equal(fx_enqueue_spec(fx, &spec), KTH_OK);
     }
-    assert_int_equal(fx->fsm->queues.lapsed_count,
+    assert_int_equal(fx->fsm->queues.expired_count,
                      0); /* with the last of its events the name went, too */
     assert_int_equal(events_of(fx, 1), 0);
     fx_reload(fx);
@@ -232,15 +232,15 @@ TEST(a_snapshot_of_what_cannot_have_lapsed_is_refused)
     assert_true(queue_table_has(&fsm->queues, 1));
     struct queue lie = *queue_at(&fsm->queues, 0);
     assert_int_equal(judge(fx, 0, &lie), KTH_OK);
-    lie.lapsed = 2;
+    lie.expired = 2;
     assert_int_equal(judge(fx, 0, &lie), KTH_ERR_CORRUPT);
-    lie.lapsed = 1;
+    lie.expired = 1;
     lie.served = 1;
     assert_int_equal(judge(fx, 0, &lie), KTH_ERR_CORRUPT);
     lie = *queue_at(&fsm->queues, 1);
-    lie.lapse_ms = fx->wall_ms + DAY;
+    lie.expiry_ms = fx->wall_ms + DAY;
     assert_int_equal(judge(fx, 1, &lie), KTH_OK);
-    lie.lapse_ms++;
+    lie.expiry_ms++;
     assert_int_equal(judge(fx, 1, &lie), KTH_ERR_CORRUPT);
 
     static const uint32_t numbers[] = {1,

@@ -450,7 +450,7 @@ TEST(a_room_that_no_cluster_agrees_on_is_refused)
     struct fsm_core *core = &fx->fsm->core;
     struct buffer raw;
     struct slice records[RECORDS_MAX]; /* 0 head, 1 room, 2 queue */
-    core->room_bytes = KTH_STATE_MAX_MIN;
+    core->state_max_bytes = KTH_STATE_MAX_MIN;
     assert_int_equal(fx_judge(fx->fsm), KTH_ERR_CORRUPT); /* at level 1 there is none */
     core->level = 2;
     assert_int_equal(fx_judge(fx->fsm), KTH_OK);
@@ -460,7 +460,7 @@ TEST(a_room_that_no_cluster_agrees_on_is_refused)
     assert_int_equal(judge_order(records, (const uint8_t[]){0, 1, 1}, 3), KTH_ERR_CORRUPT);
     assert_int_equal(judge_order(records, (const uint8_t[]){0, 2, 1}, 3), KTH_ERR_FORMAT);
     buffer_release(&raw);
-    core->room_bytes = KTH_STATE_MAX_MIN - 1;
+    core->state_max_bytes = KTH_STATE_MAX_MIN - 1;
     assert_int_equal(fx_judge(fx->fsm), KTH_ERR_CORRUPT);
 }
 

@@ -307,11 +307,11 @@ TEST(a_page_has_two_hundred_errors_and_the_next_one_goes_on)
 
 struct seen {
     uint32_t count;
-    struct fsm_move last;
+    struct fsm_transition last;
     char error[32];
 };
 
-static void see(void *context, const struct fsm_move *move)
+static void see(void *context, const struct fsm_transition *move)
 {
     struct seen *seen = context;
     seen->count++;

@@ -21,18 +21,18 @@ static int teardown(void **state)
     return 0;
 }
 
-static struct fsm_move move(const char *queue, uint8_t event, uint8_t to, uint64_t at_ms)
+static struct fsm_transition move(const char *queue, uint8_t event, uint8_t to, uint64_t at_ms)
 {
-    return (struct fsm_move){.queue = slice_text(queue),
-                             .worker = slice_text("send"),
-                             .at_ms = at_ms,
-                             .event = event,
-                             .state = to};
+    return (struct fsm_transition){.queue = slice_text(queue),
+                                   .worker = slice_text("send"),
+                                   .at_ms = at_ms,
+                                   .event = event,
+                                   .state = to};
 }
 
 static void enqueue(struct history *history, const char *queue, uint64_t at_ms, uint32_t count)
 {
-    const struct fsm_move one = move(queue, KTH_EVENT_ENQUEUED, KTH_JOB_AVAILABLE, at_ms);
+    const struct fsm_transition one = move(queue, KTH_EVENT_ENQUEUED, KTH_JOB_AVAILABLE, at_ms);
     for (uint32_t i = 0; i < count; i++) {
         history_see(history, &one);
     }
@@ -128,7 +128,7 @@ TEST(moves_count_in_their_step_of_time)
 TEST(attempts_are_counted_by_how_they_end_and_how_long_they_took)
 {
     struct history *history = *state;
-    struct fsm_move one = move("mail", KTH_EVENT_CLAIMED, KTH_JOB_EXECUTING, START_MS);
+    struct fsm_transition one = move("mail", KTH_EVENT_CLAIMED, KTH_JOB_EXECUTING, START_MS);
     one.since_ms = START_MS - 5;
     history_see(history, &one);
     one = move("mail", KTH_EVENT_FAILED, KTH_JOB_DISCARDED, START_MS + 1000);
@@ -180,7 +180,7 @@ TEST(who_sees_one_queue_has_its_figures_for_all)
 {
     struct history *history = *state;
     const struct fsm_visibility visible = {.sees = sees_mail};
-    struct fsm_move one = move("mail", KTH_EVENT_FAILED, KTH_JOB_RETRYABLE, START_MS);
+    struct fsm_transition one = move("mail", KTH_EVENT_FAILED, KTH_JOB_RETRYABLE, START_MS);
     one.error = slice_text("451");
     enqueue(history, "bill", START_MS, 5);
     enqueue(history, "mail", START_MS, 2);
@@ -269,7 +269,7 @@ static void see_some(void *context)
 {
     static const char *const queues[] = {"mail", "bill"};
     for (uint32_t i = 0; i < MOVES; i++) {
-        struct fsm_move one =
+        struct fsm_transition one =
             move(queues[i % 2], KTH_EVENT_COMPLETED, KTH_JOB_COMPLETED, START_MS + i);
         one.since_ms = START_MS;
         history_see(context, &one);

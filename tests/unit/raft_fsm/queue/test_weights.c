@@ -8,11 +8,11 @@
 TEST(c39_weights_hold_within_five_percent_over_ten_thousand_jobs)
 {
     static const uint16_t weights[COUNT] = {5, 2, 1, 1000};
-    struct turn turns[COUNT];
+    struct weighted_queue turns[COUNT];
     uint64_t given[COUNT] = {0};
     uint64_t sum = 0;
     for (uint32_t i = 0; i < COUNT; i++) {
-        turns[i] = (struct turn){.weight = weights[i], .served = i * 77};
+        turns[i] = (struct weighted_queue){.weight = weights[i], .served = i * 77};
         sum += weights[i];
     }
     for (uint32_t i = 0; i < 100800; i++) {
@@ -31,13 +31,15 @@ TEST(a_queue_that_was_idle_neither_waits_nor_takes_over)
 {
     static const uint64_t far[] = {0, 5, 1000000, 1ull << 40, 1ull << 62};
     for (uint32_t f = 0; f < sizeof far / sizeof far[0]; f++) {
-        struct turn turns[2] = {{.weight = 3, .served = far[f]}, {.weight = 1, .served = 0}};
+        struct weighted_queue turns[2] = {{.weight = 3, .served = far[f]},
+                                          {.weight = 1, .served = 0}};
         uint32_t row = 0;
         while (weights_pick(turns, 2) == 1) {
             row++;
         }
         assert_true(row <= 2);
-        struct turn other[2] = {{.weight = 3, .served = 0}, {.weight = 1, .served = far[f]}};
+        struct weighted_queue other[2] = {{.weight = 3, .served = 0},
+                                          {.weight = 1, .served = far[f]}};
         row = 0;
         while (weights_pick(other, 2) == 0) {
             row++;
@@ -48,8 +50,8 @@ TEST(a_queue_that_was_idle_neither_waits_nor_takes_over)
 
 TEST(nothing_changes_when_the_numbers_wrap)
 {
-    struct turn turns[2] = {{.weight = 1, .served = UINT64_MAX - 1500000},
-                            {.weight = 1, .served = UINT64_MAX - 1500001}};
+    struct weighted_queue turns[2] = {{.weight = 1, .served = UINT64_MAX - 1500000},
+                                      {.weight = 1, .served = UINT64_MAX - 1500001}};
     uint32_t given[2] = {0};
     for (uint32_t i = 0; i < 1000; i++) {
         given[weights_pick(turns, 2)]++;
