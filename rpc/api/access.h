@@ -1,5 +1,6 @@
-/* access.h - who may use the HTTP port as a client. It must not open what is closed elsewhere: the client port may be on
- * this machine alone, or want certificates. Pure. */
+/* access.h - Decides which clients may use the HTTP port. The HTTP port must not bypass the
+ * restrictions of the client port, which may listen only on loopback or require client
+ * certificates. */
 #ifndef KTH_RPC_API_ACCESS_H
 #define KTH_RPC_API_ACCESS_H
 
@@ -8,13 +9,14 @@
 #include "rpc/api/routes.h"
 
 struct http_access {
-    bool clients_only; /* clients show a certificate: tls_clients */
-    bool local_only;   /* the client port is on this machine alone */
-    bool encrypted;    /* the HTTP port is */
+    bool clients_only; /* Client certificates are required (tls_clients). */
+    bool local_only;   /* The client port listens only on loopback. */
+    bool encrypted;    /* The HTTP port uses TLS. */
 };
 
-/* What keeps a caller from a route of that kind, in words; NULL: nothing. @is_client: he showed a client's certificate.
- * @is_local: he connected to an address that only this machine reaches. */
+/* Checks whether a client may use a route of kind @body. Returns NULL if so, or an error message
+ * otherwise. @is_client means that the client presented a trusted certificate. @is_local means that
+ * the client connected to a loopback address. */
 const char *access_closed(const struct http_access *access, enum route_body body, bool is_client,
                           bool is_local);
 

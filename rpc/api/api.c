@@ -23,7 +23,7 @@
 
 static void stop_now(struct api *api);
 
-/* ---- Refusals that only HTTP knows ---- */
+/* ---- Errors without a kth_status ---- */
 
 static void refuse(struct exchange *exchange, unsigned code, const char *type, const char *title,
                    const char *detail)
@@ -67,7 +67,7 @@ static void on_body(struct exchange *exchange, struct slice body)
     request->route->handler(request);
 }
 
-/* The names in the path, without their percent signs. */
+/* Percent-decodes the path parameters. Returns false if allocation fails. */
 static bool take_names(struct api_request *request, const struct route_match *match)
 {
     size_t size = 0;
@@ -124,7 +124,8 @@ static void on_over(struct exchange *exchange)
     if (api->stopping && ring_is_empty(&api->requests)) stop_now(api);
 }
 
-/* What every route takes from the query string, and that there is nothing else in it. */
+/* Reads the common query parameters and checks for unknown ones. Returns true if the request was
+ * rejected. */
 static bool arguments_fault(struct api_request *request)
 {
     struct field_error fault = {.status = KTH_OK};
@@ -152,7 +153,7 @@ static bool type_is(const char *type, const char *wanted)
            (type[size] == '\0' || type[size] == ';' || type[size] == ' ');
 }
 
-/* False: it was refused. */
+/* Applies the port's access rules. Returns false if the request was rejected. */
 static bool may_ask(struct api *api, struct exchange *exchange, const struct route *route)
 {
     const struct http_access access = {.clients_only = api->options.clients_only,
@@ -165,7 +166,7 @@ static bool may_ask(struct api *api, struct exchange *exchange, const struct rou
     return false;
 }
 
-/* False: a page of another site sent the browser here, and was refused. */
+/* Checks the Host and Origin headers. Returns false if the request was rejected. */
 static bool is_invited(struct api *api, struct exchange *exchange, const struct route *route)
 {
     char why[ORIGIN_WHY_SIZE];
@@ -181,7 +182,7 @@ static bool is_invited(struct api *api, struct exchange *exchange, const struct 
     return false;
 }
 
-/* Hands it to its route, with the body if that is JSON. */
+/* Calls the route's handler, after reading the body if the route takes JSON. */
 static void take(struct api_request *request)
 {
     struct exchange *exchange = request->exchange;
@@ -307,7 +308,7 @@ static void on_visitors_closed(struct api_clients *api_clients)
     uv_close((uv_handle_t *)&api->grace, on_grace_closed);
 }
 
-/* No request is left, but claims that were abandoned may be. */
+/* Continues the shutdown. All requests have ended, but abandoned claims may remain. */
 static void on_http_stopped(void *context)
 {
     struct api *api = context;
@@ -326,7 +327,7 @@ static void on_grace(uv_timer_t *timer)
     http_stop(http, on_http_stopped, api);
 }
 
-/* From the loop, since this may be the end of a request. */
+/* Stops the server from a timer, because the caller may be inside a server callback. */
 static void stop_now(struct api *api)
 {
     if (api->http != NULL) (void)uv_timer_start(&api->grace, on_grace, 0, 0);

@@ -1,6 +1,8 @@
-/* api.h - the HTTP port: JSON for every language, metrics and probes. README.md says how it is built.
+/* api.h - The HTTP port, which serves the JSON API, metrics and probes. README.md describes the
+ * design.
  *
- * It runs on a loop of its own, in whatever thread that is, and knows the node only as a client does. */
+ * The API runs on a dedicated event loop, which can be on any thread. It talks to the node only
+ * through the client protocol. */
 #ifndef KTH_RPC_API_API_H
 #define KTH_RPC_API_API_H
 
@@ -11,29 +13,33 @@ struct api;
 
 struct api_options {
     uv_loop_t *loop;
-    const char *listen;    /* as address_resolve(), port 0: any */
-    const struct tls *tls; /* outlives it; NULL: plain */
-    /* Who may be a client must show a certificate: with TLS everybody but probes has to; a plain port then
-     * answers metrics and probes alone. */
+    const char *listen;    /* Parsed by address_resolve(); port 0 picks a free port. */
+    const struct tls *tls; /* Must outlive the API. NULL means plain HTTP. */
+    /* Requires client certificates. With TLS, every request except a probe needs a certificate.
+     * Without TLS, the port serves only metrics and probes. */
     bool clients_only;
-    /* The client port is on this machine alone: so others get metrics and probes, and nothing else. */
+    /* The client port listens only on loopback, so remote clients get only metrics and probes. */
     bool local_only;
-    const char *hosts; /* names beside those that it knows: "a.example,b.example". Outlives it */
-    struct token pass; /* the node's own, to ask for itself, or for a user whom it knows */
-    int (*open_fd)(void *context); /* see node_conn.h */
+    /* Additional accepted host names, such as "a.example,b.example". Must outlive the API. */
+    const char *hosts;
+    /* The local admin token, used for the node's own requests and for users identified by a
+     * certificate. */
+    struct token pass;
+    int (*open_fd)(void *context); /* See node_conn.h. */
     void *context;
-    bool names_each; /* see calls.h */
+    bool names_each; /* Sends the HTTP client's address with every call; see calls.h. */
     struct http_limits limits;
-    uint32_t hsts_s; /* see http.h */
+    uint32_t hsts_s; /* See http.h. */
 };
 
-/* Errors as server_start(). */
+/* Opens the HTTP port. Returns the same errors as server_start(). */
 enum kth_status api_start(const struct api_options *options, struct api **api_out,
                           struct error *err);
 uint16_t api_port(const struct api *api);
 
-/* Takes no new connections, answers what waits for jobs with none, and ends when all that is open was answered or
- * @grace_ms have passed. @stopped comes once from the loop; then the memory is gone. */
+/* Shuts down gracefully. Stops accepting connections and ends waiting claims with an empty result.
+ * The API stops when all open requests have finished or after @grace_ms. @stopped is called once
+ * from the event loop, after the API has been freed. */
 void api_stop(struct api *api, uint32_t grace_ms, void (*stopped)(void *context), void *context);
 
 #endif

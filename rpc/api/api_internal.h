@@ -1,4 +1,4 @@
-/* api_internal.h - what the files of this folder share. */
+/* api_internal.h - Declarations shared by the files of the HTTP API. */
 #ifndef KTH_RPC_API_API_INTERNAL_H
 #define KTH_RPC_API_API_INTERNAL_H
 
@@ -12,16 +12,18 @@ struct api {
     struct api_options options;
     struct http *http;
     struct api_clients api_clients;
-    struct api_client *node; /* itself, for probes; NULL: there was none yet */
-    struct ring claims;      /* on their way, those of requests that are over too */
-    struct ring requests;    /* all that are not over */
+    struct api_client *node; /* The node's own client, for probes; NULL until first used. */
+    struct ring claims;      /* Claims in flight, including those whose request has ended. */
+    struct ring requests;    /* All open requests. */
     bool stopping;
-    uv_timer_t grace; /* until open requests are cut */
+    uv_timer_t grace; /* Cuts the open requests when the grace period ends. */
     void (*stopped)(void *context);
     void *stopped_context;
 };
 
-/* An EventSource that is refused never comes again (HTML standard, 9.2.2). True: @request is one, and was told to. */
+/* Tells a Server-Sent Events client to reconnect later, instead of sending an error status. An
+ * EventSource never reconnects after an error status (HTML standard, section 9.2.2). Returns false,
+ * without responding, if @request is not for an event stream. */
 bool events_put_off(struct api_request *request, struct slice words);
 
 #endif

@@ -38,7 +38,8 @@ bool sign_in_begin(struct api_request *request)
     return api_keep(request, halves.page, sizeof halves.page);
 }
 
-/* An open page asks again by itself, which keeps nobody signed in: it says if a person did something. */
+/* Extends the session cookie, but only after a user action. The dashboard's automatic polling must
+ * not keep a session alive. */
 static void keep(struct api_request *request)
 {
     const struct credentials_head head = head_of(request->exchange);
@@ -52,12 +53,12 @@ void sign_in_forget(struct api_request *request)
     set_cookie(request, slice_of(NULL, 0));
 }
 
-/* ---- Who is not signed in ---- */
+/* ---- Unauthenticated requests ---- */
 
 void sign_in_ask(struct api_request *request, struct slice words)
 {
     problem_write_http(401, "not_signed_in", "a token is wanted", words, api_out(request)->to);
-    /* Not Basic, which is taken too: browsers would ask for a password by themselves. */
+    /* Basic is accepted but not advertised, because browsers would show a password dialog. */
     exchange_add_header(request->exchange, "WWW-Authenticate", "Bearer realm=\"kathikon\"");
     if (request->by_cookie) sign_in_forget(request);
     api_answer_problem(request, 401);
@@ -67,13 +68,13 @@ bool sign_in_is_wanted(const struct api_request *request, enum kth_status status
 {
     const struct api_client *api_client = request->api_client;
     if (status != KTH_ERR_REFUSED || api_client == NULL) return false;
-    /* A change of the members may be refused for what it is. */
+    /* A membership change can be rejected for reasons unrelated to permissions. */
     uint16_t type = command_type_peek(buffer_slice(&request->asked.call.command));
     return !node_conn_is_open(&api_client->node_conn) ||
            (api_client_is_anonymous(api_client) && type != QUERY_CHANGE);
 }
 
-/* ---- The way in ---- */
+/* ---- Authentication ---- */
 
 static void go_on(struct api_request *request)
 {
@@ -97,19 +98,20 @@ void sign_in_with(struct api_request *request, const struct token *token,
         api_refuse(request, KTH_ERR_OVERLOADED, NULL, "too many users ask this node at once");
         return;
     }
-    /* What monitoring systems ask is one question: its answer tells as well. */
+    /* A metrics request is a single query, whose result also shows whether the token is valid. */
     if (node_conn_is_open(&request->api_client->node_conn) ||
         request->route->body == ROUTE_METRICS) {
         go_on(request);
         return;
     }
-    /* Whoever was let in may ask this, and the node answers at once. */
+    /* Test the access token with a fast query that every authenticated user may send. */
     request->sees_refusals = true;
     command_encode_query_plain(api_command(request), QUERY_CLUSTER);
     api_ask(request, on_answer);
 }
 
-/* He stays, so that a crowd of others does not make the node look ill. */
+/* The node's own client is never evicted, so that probes still succeed when many other clients are
+ * connected. */
 void sign_in_as_node(struct api_request *request, void (*then)(struct api_request *request))
 {
     struct api *api = request->api;
@@ -124,9 +126,9 @@ void sign_in_as_node(struct api_request *request, void (*then)(struct api_reques
     then(request);
 }
 
-/* ---- Who shows a certificate, and no token ---- */
+/* ---- Clients with a certificate but no access token ---- */
 
-/* The node speaks for the user of that name. */
+/* Authenticates with the local admin token on behalf of the user @name. */
 static void sign_in_named(struct api_request *request, const char *name)
 {
     struct token token = request->api->options.pass;
@@ -141,7 +143,7 @@ static void on_named(struct api_request *request)
 {
     char name[TLS_USER_SIZE];
     const struct call *call = &request->asked.call;
-    /* A cluster of the first release has no users. */
+    /* A cluster that runs the first release has no users. */
     bool knows_none = call->status == KTH_ERR_VERSION || call->status == KTH_ERR_FORMAT;
     struct user_row row;
     bool is_there = call->status == KTH_OK && exchange_client_user(request->exchange, name) &&
@@ -162,7 +164,7 @@ static void ask_name(struct api_request *request)
     bool is_stale = request->stale;
     (void)exchange_client_user(request->exchange, name);
     request->sees_refusals = true;
-    request->stale = true; /* the node lets in by what it knows */
+    request->stale = true; /* Authentication uses the node's local state. */
     user_encode_find(slice_text(name), api_command(request));
     api_ask(request, on_named);
     request->stale = is_stale;

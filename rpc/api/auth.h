@@ -1,32 +1,34 @@
-/* auth.h - who a request is from. The node looks at his token before anything of the body is read, so that whoever may not
- * come in is told so at once and as a whole. */
+/* auth.h - Authenticates HTTP requests. The node checks the access token before the body is read,
+ * so an unauthenticated request is rejected immediately and has no partial effect. */
 #ifndef KTH_RPC_API_AUTH_H
 #define KTH_RPC_API_AUTH_H
 
 #include "rpc/api/request.h"
 #include "rpc/client/values/token.h"
 
-/* Goes on with @then once request->visitor is who the request says, and was let in; else the request is refused. */
+/* Authenticates @request, sets request->api_client and calls @then. Rejects the request if
+ * authentication fails. */
 void sign_in(struct api_request *request, void (*then)(struct api_request *request));
 
-/* The same for who shows @token, whatever the request has in its head. */
+/* Works like sign_in(), but uses @token and ignores the request's headers. */
 void sign_in_with(struct api_request *request, const struct token *token,
                   void (*then)(struct api_request *request));
 
-/* The same for the node itself, which is always let in. */
+/* Works like sign_in(), but acts as the node itself, which is always authorized. */
 void sign_in_as_node(struct api_request *request, void (*then)(struct api_request *request));
 
-/* Has the browser keep one half of request->visitor's token, for half an hour from the last act of a person on; the other half,
- * a text for the page, is request->own. False: the request was refused. */
+/* Starts a browser session by splitting the client's access token into two halves. One half goes
+ * into a cookie that expires 30 minutes after the user's last action. The other half is stored in
+ * request->own as a string for the page. Returns false if the request was rejected. */
 bool sign_in_begin(struct api_request *request);
-/* Has it forget that. */
+/* Deletes the session cookie. */
 void sign_in_forget(struct api_request *request);
 
-/* True if a refusal of this status means that one has to sign in first: nobody in particular asked, or his token is no
- * longer good. */
+/* Returns true if @status should be reported as 401, because the request is anonymous or its access
+ * token is no longer valid. */
 bool sign_in_is_wanted(const struct api_request *request, enum kth_status status);
 
-/* Answers 401. @words: for people */
+/* Responds with 401. @words is the human-readable detail. */
 void sign_in_ask(struct api_request *request, struct slice words);
 
 #endif

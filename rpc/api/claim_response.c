@@ -4,11 +4,11 @@
 #include "raft_fsm/command/result.h"
 #include "rpc/json/job_json.h"
 
-#define END_BYTES 3u /* "]}" and a line feed */
+#define END_BYTES 3u /* "]}" and a newline. */
 
 enum fate { GIVEN, NO_ROOM, DAMAGED };
 
-/* Nothing stays of a job that is not given. */
+/* Writes one job. If the job does not fit or is corrupt, rolls back the partial output. */
 static enum fate put_job(struct json_out *out, const struct claimed_job *job, bool text_only,
                          struct buffer *unpacked)
 {
@@ -29,7 +29,8 @@ static void release(const struct claimed_job *job, struct buffer *back)
     command_encode_release(back, &(struct command_release){.id = job->id, .token = job->token});
 }
 
-/* As libkathikon does: released, it would come again and again. */
+/* Fails a corrupt job permanently, as libkathikon does. A released job would be claimed again
+ * forever. */
 static void fail(const struct claimed_job *job, struct buffer *back)
 {
     const struct command_fail command = {

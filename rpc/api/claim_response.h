@@ -1,4 +1,5 @@
-/* claim_response.h - the answer to a claim. A job that the caller does not get by it must not stay leased to nobody. */
+/* claim_response.h - Builds the response to a claim. A claimed job that does not reach the client
+ * must be released, or it would stay leased without a worker. */
 #ifndef KTH_RPC_API_CLAIM_RESPONSE_H
 #define KTH_RPC_API_CLAIM_RESPONSE_H
 
@@ -6,13 +7,14 @@
 
 #include "raft_fsm/base/buffer.h"
 
-/* Writes the jobs of @claimed, the node's answer, as JSON as far as @answer has room: their arguments came packed, and are
- * much longer there. Appends to @back the commands that release the others, and those that fail jobs whose arguments are
- * damaged. False: there was no memory for any job. */
+/* Writes the jobs in @claimed, the node's result, to @answer as JSON. Some jobs may not fit,
+ * because their arguments arrive compressed and can be much larger as JSON. Appends commands to
+ * @back that release the jobs that do not fit and fail the jobs with corrupt arguments. Returns
+ * false if there was not enough memory for any job. */
 bool claim_answer_write(struct slice claimed, bool text_only, struct buffer *answer,
                         struct buffer *back);
 
-/* Appends to @back the commands that release all of them. */
+/* Appends commands to @back that release all the jobs in @claimed. */
 void claim_answer_refuse(struct slice claimed, struct buffer *back);
 
 #endif

@@ -6,8 +6,8 @@
 #include "rpc/api/claim_response.h"
 #include "rpc/client/os.h"
 
-#define TRIES_MAX  4u     /* with other sessions, or the same one opened again */
-#define FULL_MS    60000u /* a session that holds as many jobs as it may is left alone for so long */
+#define TRIES_MAX  4u     /* Retries with another session or a reopened one. */
+#define FULL_MS    60000u /* How long to skip a session that has reached its lease limit. */
 #define RELEASE_MS 30000u
 
 void claim_drop(struct claim *claim)
@@ -23,7 +23,7 @@ void claim_drop(struct claim *claim)
     free(claim);
 }
 
-/* ---- Jobs that nobody wants any more ---- */
+/* ---- Releasing undelivered jobs ---- */
 
 static void release_next(struct claim *claim);
 
@@ -31,7 +31,7 @@ static void on_released(struct call *call)
 {
     struct claim *claim = call->owner;
     node_conn_answered(&claim->asked);
-    release_next(claim); /* a lease that could not be released runs out */
+    release_next(claim); /* If the release failed, the lease will expire. */
 }
 
 static void release_next(struct claim *claim)
@@ -57,7 +57,7 @@ static void give_back(struct claim *claim)
     release_next(claim);
 }
 
-/* ---- Jobs for who asked ---- */
+/* ---- Delivering jobs ---- */
 
 static void give(struct claim *claim)
 {
@@ -73,7 +73,7 @@ static void give(struct claim *claim)
     give_back(claim);
 }
 
-/* ---- The way there ---- */
+/* ---- Sending the claim ---- */
 
 static void refuse(struct claim *claim)
 {
@@ -87,7 +87,7 @@ static void refuse(struct claim *claim)
     claim_drop(claim);
 }
 
-/* True: it is asked again, with a session that is open and has room. */
+/* Recovers from an expired or full pooled session. Returns true if the claim should be retried. */
 static bool try_other_session(struct claim *claim, enum kth_status status)
 {
     if (claim->session == NULL || ++claim->tries > TRIES_MAX) return false;
@@ -129,7 +129,7 @@ static void on_answer(struct call *call)
     }
 }
 
-/* Each sending says what is left of the wait. */
+/* Encodes the claim with the remaining wait time before each attempt. */
 static bool prepare(struct call *call, uint64_t now_ms)
 {
     struct claim *claim = call->context;
@@ -175,7 +175,7 @@ void claim_abandon(struct claim *claim)
 {
     claim->request = NULL;
     if (claim->session == NULL) {
-        claim_drop(claim); /* its worker asks again under its number */
+        claim_drop(claim); /* The worker will retry with the same claim number. */
     } else {
         claim_hurry(claim);
     }

@@ -1,5 +1,8 @@
-/* pending_claim.h - a claim on its way, which outlives its request: who hangs up while it waits must not leave a job with
- * nobody. Then it is asked once more under its number, without waiting, and what that brings is released. */
+/* pending_claim.h - A claim in flight, which can outlive its HTTP request.
+ *
+ * If the client disconnects while the claim is waiting, no job may stay leased without a worker.
+ * The API therefore repeats the claim with the same claim number and no wait, and releases any jobs
+ * that the node returns. */
 #ifndef KTH_RPC_API_PENDING_CLAIM_H
 #define KTH_RPC_API_PENDING_CLAIM_H
 
@@ -8,31 +11,32 @@
 #include "rpc/api/upstream/session_pool.h"
 
 struct claim {
-    struct ring link; /* in api->claims */
+    struct ring link; /* In api->claims. */
     struct api_client *api_client;
-    struct api_request *request; /* NULL: it hung up */
+    struct api_request *request; /* NULL once the request has ended. */
     struct command_claim command;
-    struct buffer names;           /* of its queues */
-    struct lease_session *session; /* NULL: the caller has one */
+    struct buffer names;           /* Storage for the queue names. */
+    struct lease_session *session; /* NULL if the client supplied a session. */
     struct node_call asked;
     uint64_t deadline_ms;
     uint64_t wait_until_ms;
-    bool opening; /* the session comes first */
+    bool opening; /* The session must be opened before claiming. */
     uint32_t tries;
-    struct buffer releases; /* commands, for jobs that nobody wants any more */
-    struct reader left;     /* of them */
+    struct buffer releases; /* Commands that give back undelivered jobs. */
+    struct reader left;     /* The unsent part of `releases`. */
 };
 
-/* Sends it. @claim->request is answered, or gone, in the end; then the claim frees itself. */
+/* Sends the claim. The claim frees itself after claim->request has been responded to or has
+ * ended. */
 void claim_ask(struct claim *claim);
 
-/* The request is over. */
+/* Detaches the claim from its request, which has ended. */
 void claim_abandon(struct claim *claim);
 
-/* Does not wait any longer. */
+/* Stops waiting for jobs, so that the claim completes immediately. */
 void claim_hurry(struct claim *claim);
 
-/* Drops it as it is: the port is closed. */
+/* Frees the claim without releasing its jobs, for example when the port has closed. */
 void claim_drop(struct claim *claim);
 
 #endif

@@ -1,4 +1,5 @@
-/* problem.h - what a caller over HTTP is told of a refusal: RFC 9457, from one table of all statuses. */
+/* problem.h - Formats errors as RFC 9457 problem details, and maps each kth_status to an HTTP
+ * status. */
 #ifndef KTH_RPC_API_PROBLEM_H
 #define KTH_RPC_API_PROBLEM_H
 
@@ -13,20 +14,23 @@
 
 struct problem {
     enum kth_status status;
-    const char *field;           /* of the request, that is wrong; NULL or "": none of them */
-    struct slice detail;         /* for people */
-    const struct kth_id *job;    /* of many, that it is about; NULL: the only one, or none */
-    const struct kth_id *holder; /* of the unique key; NULL: it is not about one */
+    const char *field;           /* The invalid request field; NULL or "" if none. */
+    struct slice detail;         /* Human-readable message. */
+    const struct kth_id *job;    /* The affected job of a bulk request, or NULL. */
+    const struct kth_id *holder; /* The job that holds the unique key, or NULL. */
 };
 
-/* The code of HTTP. From 503 on the same request may be sent again after a while. */
+/* Returns the HTTP status for @status. After a status of 503 or higher, the client may retry
+ * later. */
 unsigned problem_code(enum kth_status status);
 
-/* Appends it as JSON; the members alone, for an object of the caller's. */
+/* Appends @problem as JSON. problem_write() writes a complete object. problem_put() writes only the
+ * members, into an object that the caller has opened. */
 void problem_write(const struct problem *problem, struct buffer *to);
 void problem_put(const struct problem *problem, struct json_out *out);
 
-/* The same for what only HTTP knows: 405, 415, 421, ... @type: "method", ... */
+/* Appends a problem that has no kth_status, such as 405, 415 or 421. @type is the last part of the
+ * type URN, such as "method". */
 void problem_write_http(unsigned code, const char *type, const char *title, struct slice detail,
                         struct buffer *to);
 

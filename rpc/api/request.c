@@ -19,7 +19,7 @@
 #define JSON_TYPE     "application/json"
 #define LIMIT_DEFAULT 100u
 
-/* ---- Answers ---- */
+/* ---- Responses ---- */
 
 struct json_out *api_out(struct api_request *request)
 {
@@ -42,9 +42,9 @@ void api_answer_object(struct api_request *request, unsigned code)
 
 void api_answer(struct api_request *request, unsigned code)
 {
-    buffer_put_u8(&request->answer, '\n'); /* for who reads it in a terminal */
+    buffer_put_u8(&request->answer, '\n'); /* For readability in a terminal. */
     exchange_answer(request->exchange, code, JSON_TYPE, &request->answer);
-    if (request->asked.line == NULL) call_reset(&request->asked.call); /* it may be large */
+    if (request->asked.line == NULL) call_reset(&request->asked.call); /* Frees a large result. */
 }
 
 void api_answer_read(struct api_request *request, unsigned code, bool good)
@@ -116,7 +116,7 @@ void api_broken(struct api_request *request)
     api_refuse(request, KTH_ERR_CORRUPT, NULL, "the node's answer cannot be read");
 }
 
-/* ---- Asking the node ---- */
+/* ---- Calling the node ---- */
 
 void *api_own(struct api_request *request, size_t size, void (*free_own)(void *own))
 {
@@ -198,7 +198,7 @@ static bool prepare(struct call *call, uint64_t now_ms)
     return !call->command.failed;
 }
 
-/* The port closes. */
+/* Ends a long poll early because the port is closing. */
 static void stop_waiting(struct api_request *request)
 {
     request->wait_until_ms = 0;
@@ -240,7 +240,7 @@ void api_ask_held(struct api_request *request, uint32_t wait_ms,
     submit(request, wait_ms > 0);
 }
 
-/* ---- What was asked ---- */
+/* ---- Request parameters ---- */
 
 struct slice api_text(const struct api_request *request, const char *name)
 {
@@ -337,7 +337,7 @@ struct kth_id api_new_id(const struct api_request *request, uint64_t row, struct
 {
     struct kth_id id;
     const char *header = exchange_header(request->exchange, "Idempotency-Key");
-    /* Blanks at its end are no part of a header's value (RFC 9110, 5.5). */
+    /* Surrounding whitespace is not part of a header's value (RFC 9110, section 5.5). */
     struct slice key = user_input_bare(slice_text(header == NULL ? "" : header));
     if (key.size > 0 && key.size <= KEY_BYTES_MAX) return key_id(key, row);
     if (key.size > 0) {

@@ -6,7 +6,7 @@ void user_encode_find(struct slice name, struct buffer *to)
 {
     uint8_t before[KTH_USER_NAME_MAX + 1];
     KTH_ASSERT(name.size > 0 && name.size <= KTH_USER_NAME_MAX);
-    /* Behind all names that come before this one: none has a byte like the last. */
+    /* Build a cursor that sorts just before @name. No valid name contains the byte 0xff. */
     memcpy(before, name.data, name.size);
     before[name.size - 1]--;
     before[name.size] = UINT8_MAX;

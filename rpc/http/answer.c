@@ -1,4 +1,4 @@
-/* answer.c - hands an exchange's answer to libmicrohttpd. */
+/* answer.c - Passes an exchange's response to libmicrohttpd. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -7,10 +7,10 @@
 #include "raft_fsm/base/assert.h"
 #include "rpc/http/connection.h"
 
-#define BLOCK_SIZE (32u * 1024) /* of a stream, handed over at a time */
+#define BLOCK_SIZE (32u * 1024) /* Stream bytes passed to libmicrohttpd at a time. */
 
-/* What an answer has unless its owner says otherwise. No browser may keep it, take it for another type, show it inside
- * another site's page, or run anything that stands in it. */
+/* Default response headers, which the application can override. They stop browsers from caching the
+ * response, guessing its type, embedding it in another site, or running scripts in it. */
 static const struct {
     const char *name;
     const char *value;
@@ -24,14 +24,15 @@ static const struct {
 
 /* ---- Streams ---- */
 
-/* Asks the owner for the next bytes. False: there is nothing now, or never will be: see answer.state. */
+/* Requests the next chunk from the application. Returns false if there is no data, and answer.state
+ * then gives the reason. */
 static bool fetch_more(struct exchange *exchange)
 {
     struct buffer *bytes = &exchange->answer.bytes;
     if (exchange->answer.state == EXCHANGE_END) return false;
-    /* After a WAIT that came with bytes nobody is asked before exchange_resume(). */
+    /* If the last chunk came with EXCHANGE_WAIT, wait for exchange_resume(). */
     if (exchange->answer.state == EXCHANGE_WAIT && !exchange->is_woken) return false;
-    buffer_release(bytes); /* who waits holds nothing */
+    buffer_release(bytes); /* A waiting stream holds no memory. */
     exchange->answer.sent = 0;
     exchange->is_woken = false;
     exchange->answer.state = exchange->answer.more(exchange, bytes);
@@ -40,7 +41,7 @@ static bool fetch_more(struct exchange *exchange)
     return bytes->size > 0 && exchange->answer.state != EXCHANGE_CUT;
 }
 
-/* NOLINTNEXTLINE(readability-non-const-parameter): libmicrohttpd's signature */
+/* NOLINTNEXTLINE(readability-non-const-parameter): libmicrohttpd defines the signature */
 static ssize_t on_read(void *context, uint64_t position, char *to, size_t room)
 {
     struct exchange *exchange = context;
@@ -56,9 +57,9 @@ static ssize_t on_read(void *context, uint64_t position, char *to, size_t room)
             connection_abort(exchange->connection);
             return MHD_CONTENT_READER_END_WITH_ERROR;
         }
-        /* Who had nothing but has more is asked again in the next turn. */
+        /* If the chunk was empty but more data follows, retry in the next iteration. */
         if (state == EXCHANGE_MORE) exchange->is_woken = true;
-        exchange_hold(exchange); /* to return 0 without this would turn at full speed */
+        exchange_hold(exchange); /* Returning 0 without suspending would busy-loop. */
         return 0;
     }
     size_t size = bytes->size - exchange->answer.sent;
@@ -68,7 +69,7 @@ static ssize_t on_read(void *context, uint64_t position, char *to, size_t room)
     return (ssize_t)size;
 }
 
-/* ---- All answers ---- */
+/* ---- All responses ---- */
 
 static struct MHD_Response *response_new(struct exchange *exchange)
 {
@@ -80,19 +81,20 @@ static struct MHD_Response *response_new(struct exchange *exchange)
         if (response == NULL || strcmp(exchange->method, MHD_HTTP_METHOD_HEAD) != 0) {
             return response;
         }
-        /* Before 1.0 libmicrohttpd sends the last chunk of a body that HEAD does not have, unless it may not send chunks:
-         * then the head is all, and ends the connection. */
+        /* Before version 1.0, libmicrohttpd sends a terminating chunk even in response to HEAD.
+         * Avoid this by disabling chunked encoding, which also closes the connection after the
+         * head. */
         (void)MHD_set_response_options(response, MHD_RF_HTTP_1_0_SERVER, MHD_RO_END);
         exchange->is_last = true;
         return response;
     }
-    /* It stays where it is until the exchange is over. */
+    /* The buffer stays valid until the exchange ends. */
     return MHD_create_response_from_buffer(exchange->answer.bytes.size, exchange->answer.bytes.data,
                                            MHD_RESPMEM_PERSISTENT);
 }
 
-/* Whether the connection is kept, and for how long at least: a little less than it is, so that a client that goes by it does
- * not send its next request into the end. */
+/* Adds the Connection or Keep-Alive header. The advertised timeout is 90% of the real one, so that
+ * a client does not send a request just as the server closes the connection. */
 static bool add_keeping(const struct exchange *exchange, struct MHD_Response *response)
 {
     const struct http *http = exchange->connection->http;
@@ -107,7 +109,7 @@ static bool add_keeping(const struct exchange *exchange, struct MHD_Response *re
     return MHD_add_response_header(response, "Keep-Alive", value) == MHD_YES;
 }
 
-/* RFC 6797, 7.2: never over plain HTTP. */
+/* Adds the HSTS header, but never over plain HTTP (RFC 6797, section 7.2). */
 static bool add_hsts(const struct exchange *exchange, struct MHD_Response *response)
 {
     const struct http_options *options = &exchange->connection->http->options;
@@ -142,11 +144,11 @@ enum MHD_Result answer_give(struct exchange *exchange)
     if (response == NULL) return MHD_NO;
     enum MHD_Result result = MHD_NO;
     if (add_headers(exchange, response)) {
-        /* Given before the body, it is the last thing that libmicrohttpd does with this connection. */
+        /* libmicrohttpd closes the connection after a response that precedes the request body. */
         bool has_body = exchange->stage == STAGE_ASKED && exchange->body.size > 0;
         if (exchange->stage == STAGE_HEAD || has_body) connection->has_unread = true;
         exchange->stage = STAGE_ANSWER;
-        connection->pace = (struct pace){0}; /* other bytes count from now on */
+        connection->pace = (struct pace){0}; /* Start measuring the response. */
         result = MHD_queue_response(connection->base, exchange->answer.status, response);
     }
     MHD_destroy_response(response);

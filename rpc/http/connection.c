@@ -10,9 +10,9 @@
 
 #define STUCK_MS 1000u
 
-/* ---- Handshakes ---- */
+/* ---- TLS handshakes ---- */
 
-/* Something has come, or the client has gone. */
+/* Resumes a handshake after data has arrived or the client has disconnected. */
 static void handshake_go_on(struct watch *watch)
 {
     struct http_connection *connection = RING_OWNER(watch, struct http_connection, watch);
@@ -22,8 +22,9 @@ static void handshake_go_on(struct watch *watch)
     http_run_soon(connection->http);
 }
 
-/* libmicrohttpd takes a socket for readable until it has read from it in vain, and does not count what GnuTLS reads for the
- * handshake: it would turn at full speed until the client says something. */
+/* Suspends the connection until more handshake data arrives. libmicrohttpd treats a socket as
+ * readable until one of its own reads would block, and does not see the reads that GnuTLS makes
+ * during the handshake. Without the suspension, libmicrohttpd would busy-loop. */
 static void handshake_wait(struct tls_source *source)
 {
     struct http_connection *connection = RING_OWNER(source, struct http_connection, source);
@@ -35,7 +36,7 @@ static void handshake_wait(struct tls_source *source)
     MHD_suspend_connection(connection->base);
 }
 
-/* ---- Ends ---- */
+/* ---- Cutting connections ---- */
 
 void connection_cut(struct http_connection *connection)
 {
@@ -45,13 +46,13 @@ void connection_cut(struct http_connection *connection)
 
 void connection_abort(struct http_connection *connection)
 {
-    /* To connect nowhere takes a TCP socket back to its beginning, and sends a reset: tcp(7), connect(2). */
+    /* Connecting to AF_UNSPEC disconnects a TCP socket and sends a reset; see connect(2). */
     const struct sockaddr nowhere = {.sa_family = AF_UNSPEC};
     if (!connection->is_cut) (void)connect(connection->fd, &nowhere, sizeof(nowhere));
     connection->is_cut = true;
 }
 
-/* The oldest idle one that is not on its way out; NULL: all are busy. */
+/* Returns the oldest idle connection that has not been cut, or NULL if there is none. */
 static struct http_connection *find_idle(const struct http *http)
 {
     for (struct ring *link = http->idle.next; link != &http->idle; link = link->next) {
@@ -80,7 +81,7 @@ void connections_go_on(struct http *http)
     }
 }
 
-/* True if nothing of its answer was taken for a while. */
+/* Returns true if the client has read none of its response for STUCK_MS. */
 static bool is_stuck(const struct http_connection *connection)
 {
     const struct pace *pace = &connection->pace;
@@ -94,8 +95,9 @@ static struct http_connection *larger(struct http_connection *one, struct http_c
     return other->exchange->answer_bytes > one->exchange->answer_bytes ? other : one;
 }
 
-/* False: nobody has to go. An answer that is being taken may hold jobs under leases, which nobody else would get for a
- * while: it is cut only if the memory is at its end. */
+/* Cuts at most one connection to free memory, and returns true if it did. A client that is still
+ * reading is cut only when the memory limit is exceeded. Its response may contain leased jobs,
+ * which no other worker could claim until the leases expire. */
 static bool relieve_once(struct http *http)
 {
     uint64_t memory_max = http->options.limits.memory_bytes;
@@ -105,7 +107,7 @@ static bool relieve_once(struct http *http)
     struct http_connection *stuck = NULL;
     for (struct ring *link = http->busy.next; link != &http->busy; link = link->next) {
         struct http_connection *connection = RING_OWNER(link, struct http_connection, link);
-        if (connection->is_cut) continue; /* it has given up its part already */
+        if (connection->is_cut) continue; /* Its memory is about to be freed. */
         memory += connection->exchange->memory_bytes;
         answers += connection->exchange->answer_bytes;
         largest = larger(largest, connection);
@@ -124,14 +126,14 @@ void connections_relieve(struct http *http)
     }
 }
 
-/* ---- Begin and end ---- */
+/* ---- Opening and closing ---- */
 
 struct http_connection *connection_of(struct MHD_Connection *base)
 {
     return MHD_get_connection_info(base, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
 }
 
-/* Without memory for it there is none, and its requests are refused. */
+/* Creates the state for a new connection. Returns NULL if allocation fails. */
 static struct http_connection *connection_new(struct http *http, struct MHD_Connection *base)
 {
     int fd = MHD_get_connection_info(base, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
@@ -206,7 +208,7 @@ void connection_set_busy(struct http_connection *connection, struct exchange *ex
     connection->pace = (struct pace){0};
 }
 
-/* ---- Time ---- */
+/* ---- Timeouts ---- */
 
 void connection_set_idle(struct http_connection *connection)
 {
@@ -231,7 +233,7 @@ static void look_at_idle(struct http_connection *connection, uint64_t now_ms)
     if (now_ms - pace->since_ms >= allowed_ms) connection_cut(connection);
 }
 
-/* A body has a pace to keep; of an answer something must be taken now and then. */
+/* Cuts the connection if an upload is too slow or the client has stopped reading the response. */
 static void look_at_pace(struct http_connection *connection, uint64_t now_ms)
 {
     const struct http_limits *limits = &connection->http->options.limits;
@@ -244,7 +246,7 @@ static void look_at_pace(struct http_connection *connection, uint64_t now_ms)
     if (is_slow) connection_cut(connection);
 }
 
-/* What is held waits for the owner, who has a deadline if there is no answer yet. */
+/* Enforces the response deadline of a suspended exchange. */
 static void look_at_held(struct exchange *exchange, uint64_t now_ms)
 {
     if (exchange->answer.status != 0 || now_ms < exchange->deadline_ms) return;

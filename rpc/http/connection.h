@@ -1,37 +1,40 @@
-/* connection.h - the sockets of the server: how many there are, and how long each may take for what.
+/* connection.h - Tracks the server's connections and enforces their limits and timeouts.
  *
- * Nothing is closed here: a connection that is cut has its socket shut, which libmicrohttpd notices. */
+ * This module never closes a socket. To cut a connection, it shuts the socket down. libmicrohttpd
+ * then notices the shutdown and closes the socket. */
 #ifndef KTH_RPC_HTTP_CONNECTION_H
 #define KTH_RPC_HTTP_CONNECTION_H
 
 #include "rpc/http/http_internal.h"
 
-/* libmicrohttpd's callback: a connection begins, or is closed. @context: the http. */
+/* Handles libmicrohttpd's notification that a connection was opened or closed. @context is the
+ * struct http. */
 void connection_on_change(void *context, struct MHD_Connection *base, void **place,
                           enum MHD_ConnectionNotificationCode code);
 
 struct http_connection *connection_of(struct MHD_Connection *base);
 
-/* A request has come, or is over. */
+/* Marks @connection as busy when a request arrives, and as idle when the request ends. */
 void connection_set_busy(struct http_connection *connection, struct exchange *exchange);
 void connection_set_idle(struct http_connection *connection);
 
 void connection_cut(struct http_connection *connection);
 
-/* The same, and the client is told that it was no good end (RST). */
+/* Cuts @connection with a TCP reset, so that the client can tell that the response failed. */
 void connection_abort(struct http_connection *connection);
 
-/* Ends who took too long, and answers requests that nobody did in time. */
+/* Cuts connections that exceeded a timeout, and responds to requests whose deadline has passed. */
 void connections_sweep(struct http *http);
 
-/* Answers that are not taken have half of the memory: cuts clients that take nothing, the largest answer first; and if all
- * of the memory is taken, others too. */
+/* Frees memory when unsent responses use more than half of the memory limit. Cuts stalled clients,
+ * starting with the largest response. If the whole limit is exceeded, also cuts clients that are
+ * still reading. */
 void connections_relieve(struct http *http);
 
-/* Lets all held exchanges go on: with the server on its way out they end. */
+/* Resumes all suspended connections, so that they can end while the server is stopping. */
 void connections_go_on(struct http *http);
 
-/* Cuts those that have nothing to say. */
+/* Cuts the idle connections on which no new request has started. */
 void connections_cut_idle(struct http *http);
 
 #endif

@@ -8,11 +8,11 @@
 #include "rpc/http/http_internal.h"
 #include "rpc/http/target.h"
 
-#define HEADERS_MAX (8u * 1024) /* of one answer: libmicrohttpd has room for about as many */
-#define STREAM_MAX  (64u * 1024 * 1024) /* of what `more` appends at a time */
-#define WORDS_MAX   (64u * 1024)        /* of a refusal's body */
+#define HEADERS_MAX (8u * 1024)         /* Per response; roughly what libmicrohttpd can hold. */
+#define STREAM_MAX  (64u * 1024 * 1024) /* Bytes that `more` may append per call. */
+#define WORDS_MAX   (64u * 1024)        /* Body size of an error response. */
 
-/* ---- Begin and end ---- */
+/* ---- Lifecycle ---- */
 
 struct exchange *exchange_new(struct http_connection *connection, const char *method)
 {
@@ -74,9 +74,10 @@ void exchange_end(struct exchange *exchange)
     free(exchange);
 }
 
-/* ---- Waiting ---- */
+/* ---- Suspending ---- */
 
-/* The client of a held exchange is gone, or was cut. What libmicrohttpd asks next ends it. */
+/* Handles a hangup or cut on a suspended connection. The next callback from libmicrohttpd ends the
+ * exchange. */
 static void on_hangup(struct watch *watch)
 {
     struct http_connection *connection = RING_OWNER(watch, struct http_connection, watch);
@@ -260,7 +261,7 @@ void exchange_stream_body(struct exchange *exchange,
     exchange_resume(exchange);
 }
 
-/* ---- The answer ---- */
+/* ---- The response ---- */
 
 static void put_header(struct exchange *exchange, const char *name, const char *value)
 {
@@ -285,7 +286,7 @@ static void set_answer(struct exchange *exchange, unsigned status, const char *t
     KTH_ASSERT(exchange->answer.status == 0 && status >= 200);
     if (type != NULL) put_header(exchange, MHD_HTTP_HEADER_CONTENT_TYPE, type);
     exchange->answer.status = status;
-    /* libmicrohttpd takes an answer before the body or behind it, never amid it. */
+    /* libmicrohttpd accepts a response before or after the request body, but not during it. */
     if (exchange->stage == STAGE_BODY) exchange->body.use = BODY_WASTE;
     exchange_count_memory(exchange);
     exchange_resume(exchange);

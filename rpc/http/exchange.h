@@ -1,12 +1,13 @@
-/* exchange.h - one HTTP request and its answer.
+/* exchange.h - One HTTP request and its response.
  *
- * An exchange begins with http_events.on_request, when the head of a request is there and found sound. Its
- * owner answers it, takes its body, or does neither: then it waits until one of these is done, while other
- * requests go on. It ends with on_over, exactly once, answered or not; after that it may not be touched.
+ * An exchange starts with http_events.on_request, once the request head has been received and
+ * validated. The application can then respond, read the body, or defer both. A deferred exchange is
+ * suspended and does not block other requests. Every exchange ends with exactly one call to
+ * on_over, with or without a response, and must not be used afterwards.
  *
- * Everything that is asked of an exchange (path, headers, arguments) is valid until on_over. Whatever is
- * called here may be called from any callback of the exchange or from a later turn of the loop; callbacks come
- * from the loop, never from inside these functions. Loop thread only. */
+ * The path, headers and query parameters stay valid until on_over. These functions may be called
+ * from any callback of the exchange or from a later event-loop iteration. Callbacks run from the
+ * event loop, never from inside these functions. Use this module only on the event-loop thread. */
 #ifndef KTH_RPC_HTTP_EXCHANGE_H
 #define KTH_RPC_HTTP_EXCHANGE_H
 
@@ -22,96 +23,105 @@
 
 struct exchange;
 
-/* The owner's own. */
+/* Gets and sets the application's pointer for this exchange. */
 void *exchange_data(const struct exchange *exchange);
 void exchange_set_data(struct exchange *exchange, void *data);
 
-/* ---- The head of the request ---- */
+/* ---- Request head ---- */
 
-const char *exchange_method(const struct exchange *exchange); /* "GET"; case matters */
+const char *exchange_method(const struct exchange *exchange); /* Such as "GET"; case-sensitive. */
 
-/* As it came, percent-encoded, without the query: split it, then decode each segment (target.h). */
+/* Returns the percent-encoded path without the query string. Split the path first, then decode each
+ * segment (target.h). */
 const char *exchange_path(const struct exchange *exchange);
 
-/* The first of that name, in any case; NULL: none. */
+/* Returns the first header called @name, ignoring case, or NULL if there is none. */
 const char *exchange_header(const struct exchange *exchange, const char *name);
 
-/* The first argument of that name in the query string, decoded; it may hold zero bytes. False: none. */
+/* Finds the first query parameter called @name. The decoded value may contain zero bytes. Returns
+ * false if there is no such parameter. */
 bool exchange_argument(const struct exchange *exchange, const char *name, struct slice *value_out);
 
-/* All arguments in their order: @at begins as 0. False: there is no further one. */
+/* Iterates over the query parameters in order. Start with *@at set to 0. Returns false after the
+ * last parameter. */
 bool exchange_next_argument(const struct exchange *exchange, size_t *at, struct slice *name_out,
                             struct slice *value_out);
 
-/* What origin_check() wants to know of it. */
+/* Returns the parts of the request that origin_check() needs. */
 struct origin exchange_origin(const struct exchange *exchange);
 
-/* Writes where the client is, as address_show(). */
+/* Formats the client's address into @text with address_show(), and returns @text. */
 const char *exchange_client(const struct exchange *exchange, char text[ADDRESS_SHOW_MAX]);
 
-/* The address of this machine that the client connected to. */
+/* Returns the local address that the client connected to. */
 const struct sockaddr *exchange_address(const struct exchange *exchange);
 
 bool exchange_is_encrypted(const struct exchange *exchange);
 
-/* True if the client showed a certificate of the cluster's authority. */
+/* Returns true if the client presented a certificate signed by the cluster's CA. */
 bool exchange_client_is_known(const struct exchange *exchange);
 
-/* The one common name of that certificate. False: it has none or several, or he showed none. */
+/* Copies the common name of the client's certificate. Returns false if there is no trusted
+ * certificate, or if the certificate does not have exactly one common name. */
 bool exchange_client_user(const struct exchange *exchange, char name_out[TLS_USER_SIZE]);
 
-/* ---- Its body: one of the two. It is thrown away if the answer comes first ---- */
+/* ---- Request body: buffered or streamed, and discarded after an early response ---- */
 
-/* Gathers the whole body, then calls @on_body once, with nothing if there is none. @body is valid until the
- * exchange is over. A body of more than @bytes_max is answered 413 by the server; @on_body is not called. */
+/* Buffers the whole body, then calls @on_body once. @body is empty if the request has no body, and
+ * stays valid until the exchange ends. If the body exceeds @bytes_max, the server responds with 413
+ * and does not call @on_body. */
 void exchange_take_body(struct exchange *exchange, size_t bytes_max,
                         void (*on_body)(struct exchange *exchange, struct slice body));
 
-/* Hands over the body piece by piece, of any length; an empty piece is its end. When @on_piece returns false,
- * which takes the piece all the same, no more is read from the client until exchange_resume(). */
+/* Streams a body of any length to @on_piece in chunks. An empty chunk marks the end. If @on_piece
+ * returns false, the chunk still counts as consumed, but the server stops reading until
+ * exchange_resume(). */
 void exchange_stream_body(struct exchange *exchange,
                           bool (*on_piece)(struct exchange *exchange, struct slice piece));
 
-/* Goes on with a body or an answer that was held. Does nothing if none is. */
+/* Resumes a paused request body or response stream. Does nothing if neither is paused. */
 void exchange_resume(struct exchange *exchange);
 
-/* ---- The answer: once ---- */
+/* ---- Response: at most one per exchange ---- */
 
-/* Adds a header to the answer that follows. Control characters in @value become blanks, so that text of users
- * cannot end the header. What every answer has (http.h) is added by the server. */
+/* Adds a response header. Control characters in @value are replaced with spaces to prevent header
+ * injection. The server adds the default headers itself. */
 void exchange_add_header(struct exchange *exchange, const char *name, const char *value);
 
-/* Answers with @body, which is taken over and empty afterwards; NULL or failed: see below. @type: of its content,
- * NULL if there is none. If the body of the request is still coming the rest of it is thrown away first.
- * A @body that failed for want of memory or room is answered 500 in its stead. */
+/* Sends a response. Takes ownership of the contents of @body and leaves the buffer empty. @body may
+ * be NULL. @type is the content type, or NULL for none. If the request body is still arriving, the
+ * rest of it is discarded first. If @body is marked as failed (out of memory or too large), the
+ * server sends 500 instead. */
 void exchange_answer(struct exchange *exchange, unsigned status, const char *type,
                      struct buffer *body);
 
 enum exchange_more {
-    EXCHANGE_MORE, /* there is more at once: asked again when the client has taken this */
-    EXCHANGE_WAIT, /* nothing further now: asked again after exchange_resume() */
-    EXCHANGE_END,  /* that was all */
-    EXCHANGE_CUT,  /* it failed: the connection is cut, so that nobody takes it for whole */
+    EXCHANGE_MORE, /* Call again as soon as the client has read this data. */
+    EXCHANGE_WAIT, /* No more data for now; call again after exchange_resume(). */
+    EXCHANGE_END,  /* The response is complete. */
+    EXCHANGE_CUT,  /* Failure: reset the connection so the client sees the truncation. */
 };
 
-/* For @more: all of @from, whose memory goes along. */
+/* Moves the contents of @from to @to without copying. Intended for the @more callback. */
 void exchange_put(struct buffer *to, struct buffer *from);
 
-/* Declares the size of the stream that follows. Without it, an HTTP/1.0 client cannot tell a cut connection from the end. */
+/* Declares the size of the stream that follows. Without a length, an HTTP/1.0 client cannot tell a
+ * cut connection from the end of the stream. */
 void exchange_set_length(struct exchange *exchange, uint64_t bytes);
 
-/* An answer that comes bit by bit. @more appends to @to, some ten KiB at a time, and is called when the client
- * can take more. */
+/* Starts a streamed response. The server calls @more whenever the client can accept more data.
+ * @more should append a few tens of KiB to @to per call. */
 void exchange_answer_stream(struct exchange *exchange, unsigned status, const char *type,
                             enum exchange_more (*more)(struct exchange *exchange,
                                                        struct buffer *to));
 
-/* It may stay for long, as one that waits for something to happen does. False: http_limits.waiting others do, and it is
- * to be refused. */
+/* Reserves a slot for a long-lived request, such as a long poll. Returns false if all
+ * http_limits.waiting slots are in use, in which case the caller should reject the request. */
 bool exchange_wait(struct exchange *exchange);
 
-/* While it is not answered: after @ms, counted from now, @on_late is called, which answers; NULL: the server
- * answers 504. Each exchange begins with http_limits.wait_ms. */
+/* Sets the response deadline to @ms from now. If there is no response by then, the server calls
+ * @on_late, which should respond. If @on_late is NULL, the server responds with 504. The default
+ * deadline is http_limits.wait_ms. */
 void exchange_set_deadline(struct exchange *exchange, uint32_t ms,
                            void (*on_late)(struct exchange *exchange));
 

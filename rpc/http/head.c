@@ -4,7 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-/* Headers that may stand there once. */
+/* Headers that may appear only once. */
 static const char *const single[] = {
     "Host",         "Content-Length", "Transfer-Encoding", "Authorization",
     "Content-Type", "Origin",         "Sec-Fetch-Site",
@@ -12,12 +12,12 @@ static const char *const single[] = {
 #define SINGLE_COUNT (sizeof(single) / sizeof(single[0]))
 
 struct reading {
-    const char *why;                  /* the first fault; NULL: none yet */
-    const char *values[SINGLE_COUNT]; /* of `single` */
-    const char *next;                 /* where the next header has to begin; NULL: not known */
+    const char *why;                  /* The first error, or NULL. */
+    const char *values[SINGLE_COUNT]; /* Values of the headers in `single`. */
+    const char *next;                 /* Expected address of the next header, or NULL if unknown. */
 };
 
-/* RFC 9110, section 5.6.2. */
+/* Returns true if @text is a token as defined in RFC 9110, section 5.6.2. */
 static bool is_token(const char *text)
 {
     static const char marks[] = "!#$%&'*+-.^_`|~";
@@ -39,7 +39,8 @@ static bool has_control(const char *text)
     return false;
 }
 
-/* Where the next line has to begin: behind the two bytes that CR and LF became. What returns else is no such place. */
+/* Returns the address where the next line must start, which is after the two zero bytes that
+ * replaced CR and LF. If those bytes are missing, returns an address where no line can start. */
 static const char *behind_line(const char *last)
 {
     const char *end = last + strlen(last);
@@ -69,9 +70,11 @@ static enum MHD_Result on_header(void *context, enum MHD_ValueKind kind, const c
     return reading->why == NULL ? MHD_YES : MHD_NO;
 }
 
-/* Before 1.0 libmicrohttpd ends a line at a bare LF, a value at a zero byte, and mistakes a line that goes on for a part of
- * the name before it. It reads the head where it lies, and puts zero bytes in the place of line ends: so each part has to
- * begin two bytes behind the end of the one before it. Later releases refuse all this when they are asked to be strict. */
+/* Returns true for libmicrohttpd versions before 1.0. Those versions end a line at a bare LF, end a
+ * value at a zero byte, and treat a folded line as part of the previous header's name. They also
+ * parse the head in place and overwrite line endings with zero bytes. The server can therefore
+ * detect all three cases by checking that each line starts two bytes after the previous line ends.
+ * Later versions reject these cases themselves in strict mode. */
 static bool is_read_in_place(void)
 {
     return MHD_get_version()[0] == '0';
@@ -110,7 +113,7 @@ static const char *find_fault(struct MHD_Connection *base, const struct head *he
     return reading->why;
 }
 
-/* Without the port that is meant where none stands (RFC 9110, section 4.2.3). */
+/* Returns @authority without the default port @port (RFC 9110, section 4.2.3). */
 static struct slice without_port(struct slice authority, const char *port)
 {
     size_t size = strlen(port);
@@ -156,9 +159,11 @@ struct head_verdict head_judge(struct MHD_Connection *base, const struct head *h
     } else {
         verdict.status = 0;
         if (coding != NULL) verdict.body_size = UINT64_MAX;
-        if (length != NULL) verdict.body_size = strtoull(length, NULL, 10); /* digits alone */
+        /* Contains only digits. */
+        if (length != NULL) verdict.body_size = strtoull(length, NULL, 10);
     }
-    if (length != NULL && verdict.body_size > INT64_MAX) { /* a few above it mean chunks inside */
+    /* Some larger values mean "chunked" internally. */
+    if (length != NULL && verdict.body_size > INT64_MAX) {
         verdict.status = 413;
         verdict.why = "the body is too long";
     }

@@ -1,7 +1,8 @@
-/* head.h - whether the head of a request is sound, beyond what libmicrohttpd asks of it.
+/* head.h - Validates request heads more strictly than libmicrohttpd, to prevent request smuggling.
  *
- * A request that two programs read in two ways (a proxy, and this server behind it) can hide a second one. So whatever
- * is not written as RFC 9112 has it, or leaves a doubt where the request ends, is refused. The list stands in README.md. */
+ * If a proxy and this server parse a request differently, the request can hide a second one. The
+ * server therefore rejects any head that violates RFC 9112 or makes the end of the request
+ * ambiguous. README.md lists the rejected forms. */
 #ifndef KTH_RPC_HTTP_HEAD_H
 #define KTH_RPC_HTTP_HEAD_H
 
@@ -14,20 +15,20 @@
 
 struct head {
     const char *method;
-    struct target target;     /* split where it lies */
-    const char *target_place; /* where it was in libmicrohttpd's memory */
+    struct target target;     /* Split in place. */
+    const char *target_place; /* The target's address in libmicrohttpd's buffer. */
     size_t target_size;
     const char *version;
     size_t bytes_max;
 };
 
 struct head_verdict {
-    unsigned status;    /* 0: it is sound */
-    const char *why;    /* for people */
-    uint64_t body_size; /* UINT64_MAX: it comes in chunks */
+    unsigned status;    /* HTTP error status, or 0 if the head is valid. */
+    const char *why;    /* Human-readable reason for the error. */
+    uint64_t body_size; /* UINT64_MAX if the body is chunked. */
 };
 
-/* What MHD_OPTION_STRICT_FOR_CLIENT is to be. */
+/* Returns the value to use for MHD_OPTION_STRICT_FOR_CLIENT. */
 int head_strictness(void);
 
 struct head_verdict head_judge(struct MHD_Connection *base, const struct head *head);

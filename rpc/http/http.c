@@ -9,18 +9,17 @@
 #include "rpc/http/head.h"
 #include "rpc/http/linger.h"
 
-#define ROOM \
-    64u /* connections that libmicrohttpd may have above ours: cut ones take a turn to go */
-#define ANSWER_ROOM \
-    (8u * 1024) /* for the head of an answer, and to read a body into, beside the head */
-#define SWEEP_MS 250u
+/* Spare connections for libmicrohttpd, because a cut connection takes an iteration to close. */
+#define ROOM        64u
+#define ANSWER_ROOM (8u * 1024) /* Buffer space for the response head and for reading the body. */
+#define SWEEP_MS    250u
 
-/* ---- The loop ---- */
+/* ---- Event loop ---- */
 
 static void on_soon(uv_idle_t *idle);
 
-/* An idle handle runs once in each turn of the loop. A timer of 0 ms that is started again by its own callback would
- * keep libuv 1.44 in that turn for ever. */
+/* Uses an idle handle, which runs once per event-loop iteration. In libuv 1.44, a 0 ms timer that
+ * restarts itself from its callback would keep the iteration from ever ending. */
 void http_run_soon(struct http *http)
 {
     http->has_resumed = true;
@@ -28,8 +27,9 @@ void http_run_soon(struct http *http)
     KTH_ASSERT(code == 0);
 }
 
-/* Before 1.0 libmicrohttpd does not count a resumed connection among what is to be done: not in its descriptor, nor in
- * MHD_get_timeout(), which else says 0 or nothing, as it has no time-outs here. */
+/* Runs libmicrohttpd once, and schedules another run if work remains. Before version 1.0, neither
+ * libmicrohttpd's descriptor nor MHD_get_timeout() reports a resumed connection as pending work.
+ * The server configures no libmicrohttpd timeouts, so any timeout reported here is 0. */
 static void run(struct http *http)
 {
     MHD_UNSIGNED_LONG_LONG wait_ms = 0;
@@ -81,7 +81,8 @@ static void fill_limits(struct http_limits *limits)
     if (limits->memory_bytes == 0) limits->memory_bytes = 256u * 1024 * 1024;
 }
 
-/* libmicrohttpd wants to have certificates of its own; each connection gets ours before it would ask.
+/* Placeholder for the certificate callback that libmicrohttpd requires. Each connection gets its
+ * certificate before the callback could run.
  * NOLINTBEGIN(readability-function-size,readability-non-const-parameter): GnuTLS's signature */
 static int no_certificate(gnutls_session_t session, const gnutls_datum_t *authorities, int count,
                           const gnutls_pk_algorithm_t *algorithms, int algorithm_count,
@@ -117,7 +118,8 @@ static enum kth_status daemon_start(struct http *http, struct error *err)
     return error_set(err, KTH_ERR_NOMEM, "cannot start the HTTP server");
 }
 
-/* libmicrohttpd listens on one socket at most. It closes @fd by itself if it does not take it. */
+/* Passes an accepted socket to libmicrohttpd, which can listen on only one socket itself.
+ * libmicrohttpd closes @fd if it cannot take the connection. */
 static void on_connection(void *context, int fd)
 {
     struct http *http = context;
@@ -140,10 +142,10 @@ static void handles_open(struct http *http)
     if (code == 0) code = uv_idle_init(loop, &http->soon);
     if (code == 0) code = uv_timer_init(loop, &http->sweep);
     http->poll.data = http->soon.data = http->sweep.data = http;
-    http->handles = 5; /* with those of watcher and acceptor */
+    http->handles = 5; /* Includes the watcher and the acceptor. */
     if (code == 0) code = uv_poll_start(&http->poll, UV_READABLE, on_ready);
     if (code == 0) code = uv_timer_start(&http->sweep, on_sweep, SWEEP_MS, SWEEP_MS);
-    KTH_ASSERT(code == 0); /* an epoll descriptor can always be polled */
+    KTH_ASSERT(code == 0); /* An epoll descriptor can always be polled. */
 }
 
 enum kth_status http_start(const struct http_options *options, struct http **http_out,
@@ -217,11 +219,12 @@ void http_stop(struct http *http, void (*stopped)(void *context), void *context)
     http->stopped = stopped;
     http->stopped_context = context;
     http->stopping = true;
-    /* libmicrohttpd must not be stopped while a connection is suspended. In one more run all of them end. */
+    /* libmicrohttpd must not be stopped while a connection is suspended. Resume all connections,
+     * and let one more run end them. */
     connections_go_on(http);
     (void)MHD_run(http->daemon);
     KTH_ASSERT(http->held_count == 0);
-    (void)uv_poll_stop(&http->poll); /* before the descriptor is closed */
+    (void)uv_poll_stop(&http->poll); /* Must happen before the descriptor is closed. */
     acceptor_close(&http->acceptor, on_port_closed);
     MHD_stop_daemon(http->daemon);
     linger_sweep(http, true);

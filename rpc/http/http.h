@@ -1,8 +1,10 @@
-/* http.h - an HTTP/1.1 server on somebody's loop. It knows no routes and no JSON.
+/* http.h - An HTTP/1.1 server that runs on the caller's libuv loop. It has no routing or JSON code.
  *
- * It reads requests, judges their heads, and hands each to the owner as an exchange (exchange.h), who answers
- * at once, later, or bit by bit. Connections are kept, and their requests answered in order. Whoever is slow,
- * idle or greedy meets a limit. Loop thread only. */
+ * The server reads and validates each request head, then passes the request to the application as
+ * an exchange (exchange.h). The application can respond immediately, later, or with a stream.
+ * Connections are persistent, and pipelined requests get their responses in order. Limits protect
+ * the server from slow, idle and memory-hungry clients. Use this module only on the event-loop
+ * thread. */
 #ifndef KTH_RPC_HTTP_HTTP_H
 #define KTH_RPC_HTTP_HTTP_H
 
@@ -15,58 +17,67 @@
 struct http;
 
 struct http_events {
-    /* The head of a request is there and sound. Answer it or take its body before this returns; who does
-     * neither answers in a later turn of the loop. */
+    /* Called when a valid request head has arrived. The application can respond or start reading
+     * the body before returning, or do so in a later event-loop iteration. */
     void (*on_request)(void *context, struct exchange *exchange);
 
-    /* The exchange is over: answered, or the client hung up or was too slow, or the server stops. Exactly once
-     * for each exchange of on_request; it may not be touched after this. */
+    /* Called when the exchange ends: the response was sent, the client disconnected or timed out,
+     * or the server is stopping. Called exactly once for each on_request. The exchange must not be
+     * used afterwards. */
     void (*on_over)(struct exchange *exchange);
 
-    /* True for a request that is never refused for the sake of others: a part of connections and memory is kept for
-     * such. Asked when a limit is met, before on_request or after it. NULL: there are none. */
+    /* Returns true if the request may use the connections and memory reserved for urgent requests.
+     * Called when a limit is reached, either before or after on_request. If NULL, no request is
+     * urgent. */
     bool (*is_urgent)(void *context, const struct exchange *exchange);
 
-    /* Words an answer that the server gives by itself (400, 413, 431, 503, 504): writes its body and returns the
-     * type of that. @why is a sentence for people. NULL: the sentence as plain text. */
+    /* Formats an error that the server itself generates (400, 413, 431, 500, 503, 504). Writes the
+     * response body and returns its content type. @why is a human-readable message. If this
+     * callback is NULL, the server sends the message as plain text. */
     const char *(*word)(void *context, unsigned status, const char *why, struct buffer *body);
 };
 
-/* What is beyond them stands in README.md. A field that is 0 has the default beside it. */
+/* A field that is 0 gets the default shown in its comment. README.md describes what happens when
+ * each limit is exceeded. */
 struct http_limits {
-    uint32_t connections; /* 4096 */
-    uint32_t waiting;     /* three quarters of them: exchange_wait() */
-    uint32_t head_bytes;  /* 16 KiB */
-    uint32_t head_ms;     /* 60 s, from the connect or the first byte to the end of a head */
-    uint32_t idle_ms;     /* 75 s between two requests: load balancers keep connections for 60 */
-    uint32_t pace_bytes;  /* 1 KiB of a body each second... */
-    uint32_t pace_ms;     /* ...measured over 10 s */
-    uint32_t stall_ms;    /* 30 s in which a client takes nothing of its answer */
-    uint32_t wait_ms;     /* 11 minutes for an answer, where exchange_set_deadline() says nothing */
-    uint64_t memory_bytes; /* 256 MiB for the bodies and answers of all requests */
+    uint32_t connections;  /* 4096. */
+    uint32_t waiting;      /* Slots for exchange_wait(); three quarters of the connections. */
+    uint32_t head_bytes;   /* 16 KiB. */
+    uint32_t head_ms;      /* 60 s from the connect, or the first byte, to the end of the head. */
+    uint32_t idle_ms;      /* 75 s between requests; load balancers keep connections for 60 s. */
+    uint32_t pace_bytes;   /* Minimum upload rate; 1 KiB per second. */
+    uint32_t pace_ms;      /* Window over which the upload rate is measured; 10 s. */
+    uint32_t stall_ms;     /* 30 s during which the client reads none of the response. */
+    uint32_t wait_ms;      /* 11 minutes to respond, unless exchange_set_deadline() is called. */
+    uint64_t memory_bytes; /* 256 MiB for all request bodies and responses together. */
 };
 
 struct http_options {
     uv_loop_t *loop;
-    const char *listen;    /* as address_resolve(), port 0: any */
-    const struct tls *tls; /* outlives it; NULL: plain. Clients may show a certificate */
+    const char *listen; /* Parsed by address_resolve(); port 0 picks a free port. */
+    /* Must outlive the server. NULL means plain HTTP. Client certificates are optional. */
+    const struct tls *tls;
     struct http_limits limits;
-    /* So long browsers ask this host over TLS alone, at each of its ports; 0: they are not told. */
+    /* The max-age of the Strict-Transport-Security header, or 0 to omit the header. Browsers apply
+     * the header to every port of the host. */
     uint32_t hsts_s;
-    const struct http_events *events; /* outlive it */
-    void *context;                    /* of the events */
+    const struct http_events *events; /* Must outlive the server. */
+    void *context;                    /* Passed to the event callbacks. */
 };
 
-/* Opens the port. KTH_ERR_INVALID, KTH_ERR_BUSY, KTH_ERR_IO or KTH_ERR_NOMEM, with words. */
+/* Starts listening. On failure, sets @err and returns KTH_ERR_INVALID, KTH_ERR_BUSY, KTH_ERR_IO or
+ * KTH_ERR_NOMEM. */
 enum kth_status http_start(const struct http_options *options, struct http **http_out,
                            struct error *err);
 uint16_t http_port(const struct http *http);
 
-/* Takes no new connections; each answer from now on ends its connection, and idle ones are closed. */
+/* Stops accepting connections and closes the idle ones. Every remaining connection is closed after
+ * its next response. */
 void http_drain(struct http *http);
 
-/* Ends all exchanges and connections at once: on_over is called for each before this returns. Not from inside a callback.
- * @stopped is called once from the loop, then the memory is gone. */
+/* Ends all exchanges and connections immediately, and calls on_over for each exchange before
+ * returning. Must not be called from a server callback. @stopped is called once from the event
+ * loop, after the server has been freed. */
 void http_stop(struct http *http, void (*stopped)(void *context), void *context);
 
 #endif

@@ -1,8 +1,8 @@
-/* http_internal.h - what the files of this folder know of each other.
+/* http_internal.h - Declarations shared by the files of the HTTP server.
  *
- * A `connection` is one socket, from its accept to its close. An `exchange` is one request on it: there is none
- * between two requests, and never more than one. Both belong to libmicrohttpd's objects of the same meaning, which
- * are called `base` here. Loop thread. */
+ * A connection is one socket, from accept to close. An exchange is one request on a connection. A
+ * connection has at most one exchange at a time, and none between requests. Each connection wraps a
+ * libmicrohttpd connection, which is called `base`. Everything runs on the event-loop thread. */
 #ifndef KTH_RPC_HTTP_HTTP_INTERNAL_H
 #define KTH_RPC_HTTP_HTTP_INTERNAL_H
 
@@ -14,28 +14,29 @@
 #include "rpc/net/acceptor.h"
 #include "rpc/net/ring.h"
 
-/* Such a part of all connections, and as much memory again, is kept for urgent requests. */
+/* Urgent requests get a reserve of 1/16 of the connections, and may exceed the memory limit by
+ * 1/16. */
 #define HTTP_KEPT_PART 16u
 
 struct http {
-    struct http_options options; /* with all limits filled in */
+    struct http_options options; /* With defaults applied to the limits. */
     struct MHD_Daemon *daemon;
     struct acceptor acceptor;
-    uv_poll_t poll;         /* libmicrohttpd's descriptors */
-    uv_idle_t soon;         /* active: libmicrohttpd runs once more without waiting */
-    uv_timer_t sweep;       /* looks at all deadlines */
-    struct watcher watcher; /* the sockets that libmicrohttpd does not look at */
-    bool has_resumed;       /* an exchange was, since libmicrohttpd ran last */
-    struct ring idle;       /* connections without an exchange, the longest idle first */
-    struct ring busy;       /* the others */
-    struct ring lingering;  /* sockets that are only read away, the oldest first: linger.h */
+    uv_poll_t poll;         /* Polls libmicrohttpd's epoll descriptor. */
+    uv_idle_t soon;         /* While active, runs libmicrohttpd on every iteration. */
+    uv_timer_t sweep;       /* Checks all deadlines. */
+    struct watcher watcher; /* Watches the sockets that libmicrohttpd does not poll. */
+    bool has_resumed;       /* An exchange was resumed since libmicrohttpd last ran. */
+    struct ring idle;       /* Connections without an exchange, longest idle first. */
+    struct ring busy;       /* Connections with an exchange. */
+    struct ring lingering;  /* Sockets in a lingering close, oldest first (linger.h). */
     uint32_t linger_count;
     uint32_t connection_count;
-    uint32_t busy_count;   /* of them, those with an exchange */
-    uint32_t held_count;   /* exchanges that wait for the owner */
-    uint32_t wait_count;   /* exchanges that may stay for long: exchange_wait() */
-    uint64_t memory_bytes; /* of the bodies and answers of all exchanges */
-    uint64_t answer_bytes; /* of the answers alone */
+    uint32_t busy_count;   /* Connections with an exchange. */
+    uint32_t held_count;   /* Exchanges that are waiting for the application. */
+    uint32_t wait_count;   /* Exchanges that hold a slot from exchange_wait(). */
+    uint64_t memory_bytes; /* Memory used by all request bodies and responses. */
+    uint64_t answer_bytes; /* Memory used by responses only. */
     bool draining;
     bool stopping;
     uint32_t handles;
@@ -46,57 +47,58 @@ struct http {
 struct http_connection {
     struct http *http;
     struct MHD_Connection *base;
-    struct ring link; /* in http->idle or http->busy */
+    struct ring link; /* In http->idle or http->busy. */
     struct watch watch;
-    struct exchange *exchange; /* NULL: idle */
+    struct exchange *exchange; /* NULL if the connection is idle. */
     int fd;
-    struct sockaddr_storage address; /* on our side; AF_UNSPEC: it was gone at once */
-    struct tls_keys *keys;           /* NULL: plain */
-    struct tls_source source;        /* of its bytes, with TLS */
-    bool is_shaking;                 /* the handshake waits for the client; suspended and watched */
-    struct buffer target;            /* of the request, as it came; ends with a zero byte */
-    const char *target_place;        /* where it was in libmicrohttpd's memory */
-    bool has_begun;   /* idle: the head of a request is on its way, or due after the connect */
-    bool has_unread;  /* closed before the client had sent everything */
-    bool is_cut;      /* the socket is shut: whatever still happens ends it */
-    struct pace pace; /* of what is coming or going; idle: since when it is, and what had come */
+    struct sockaddr_storage address; /* Local address; AF_UNSPEC if unavailable. */
+    struct tls_keys *keys;           /* NULL for plain HTTP. */
+    struct tls_source source;        /* Where TLS reads its bytes from. */
+    bool is_shaking;                 /* Suspended until more TLS handshake data arrives. */
+    struct buffer target;            /* Raw request target, zero-terminated. */
+    const char *target_place;        /* The target's address in libmicrohttpd's buffer. */
+    bool has_begun;  /* A request head is arriving, or the first one is still expected. */
+    bool has_unread; /* Closed before the client had sent the whole request. */
+    bool is_cut;     /* The socket was shut down; the next event ends the connection. */
+    /* Transfer progress. When idle: the start time and the bytes received until then. */
+    struct pace pace;
 };
 
 enum exchange_stage {
-    STAGE_HEAD,   /* the head is there, nobody has looked at it */
-    STAGE_ASK,    /* it is sound and without a body; on_request follows */
-    STAGE_ASKED,  /* the owner has it. A body waits for the owner's word */
-    STAGE_BODY,   /* the body is coming */
-    STAGE_WHOLE,  /* everything is there but the answer */
-    STAGE_ANSWER, /* libmicrohttpd has the answer, or asks for its pieces */
+    STAGE_HEAD,   /* The head has arrived but is not validated yet. */
+    STAGE_ASK,    /* The head is valid and there is no body; on_request is next. */
+    STAGE_ASKED,  /* The application has the request but has not asked for the body. */
+    STAGE_BODY,   /* The body is being received. */
+    STAGE_WHOLE,  /* The request is complete and is waiting for its response. */
+    STAGE_ANSWER, /* libmicrohttpd is sending the response. */
 };
 
 enum body_use {
-    BODY_UNUSED, /* the owner has said nothing yet */
+    BODY_UNUSED, /* The application has not decided yet. */
     BODY_TAKE,
     BODY_STREAM,
-    BODY_WASTE, /* read away, so that the answer can follow */
+    BODY_WASTE, /* Read and discarded, so that the response can follow. */
 };
 
-#define BODY_UNKNOWN UINT64_MAX /* it comes in chunks */
+#define BODY_UNKNOWN UINT64_MAX /* The size of a chunked body. */
 
 struct exchange {
     struct http_connection *connection;
     void *data;
     const char *method;
-    const char *path;        /* in the connection's target */
-    struct buffer arguments; /* of the query, decoded */
+    const char *path;        /* Points into the connection's target. */
+    struct buffer arguments; /* Decoded query parameters. */
     enum exchange_stage stage;
-    bool is_told;    /* on_request was called: so on_over will be */
-    bool is_held;    /* suspended in libmicrohttpd */
-    bool is_watched; /* and its socket watched, since it has been held for a while */
-    bool is_woken;   /* exchange_resume() or an answer came before it was held */
-    bool is_refused; /* the server has answered by itself: what the owner says is dropped */
-    bool is_last;    /* the request ends its connection */
-    bool waits;      /* exchange_wait() */
+    bool is_told;    /* on_request was called, so on_over must be called too. */
+    bool is_held;    /* Suspended in libmicrohttpd. */
+    bool is_watched; /* Suspended long enough that its socket is watched for a hangup. */
+    bool is_woken;   /* Was resumed or got a response before it could be suspended. */
+    bool is_refused; /* The server sent an error, so the application's response is ignored. */
+    bool is_last;    /* The connection closes after this request. */
+    bool waits;      /* Holds a slot from exchange_wait(). */
 
     struct {
-        uint64_t size; /* 0: none. BODY_UNKNOWN */
+        uint64_t size; /* 0 if there is no body, BODY_UNKNOWN if it is chunked. */
         enum body_use use;
         struct buffer bytes;
         uint64_t wasted;
@@ -105,60 +107,62 @@ struct exchange {
     } body;
 
     struct {
-        unsigned status;       /* 0: none yet */
-        struct buffer headers; /* name, zero, value, zero, ... */
+        unsigned status;       /* 0 until there is a response. */
+        struct buffer headers; /* Alternating zero-terminated names and values. */
         struct buffer bytes;
-        size_t sent;     /* of a stream's bytes */
-        uint64_t length; /* of a whole stream; 0: not known */
+        size_t sent;     /* For a stream: how much of `bytes` has been sent. */
+        uint64_t length; /* Total length of a stream, or 0 if unknown. */
         enum exchange_more state;
         enum exchange_more (*more)(struct exchange *exchange, struct buffer *to);
     } answer;
 
-    uint64_t deadline_ms; /* while it is held without an answer */
+    uint64_t deadline_ms; /* Applies while the exchange is suspended without a response. */
     void (*on_late)(struct exchange *exchange);
-    uint64_t memory_bytes; /* its parts of http->memory_bytes and http->answer_bytes */
+    uint64_t memory_bytes; /* This exchange's share of the two counters in struct http. */
     uint64_t answer_bytes;
 };
 
 /* ---- http.c ---- */
 
-/* Has libmicrohttpd run in the next turn of the loop. */
+/* Schedules libmicrohttpd to run in the next event-loop iteration. */
 void http_run_soon(struct http *http);
 
 /* ---- exchange.c ---- */
 
-/* The connection has its target. NULL: no memory. */
+/* Creates an exchange for @connection, whose target must already be set. Returns NULL if allocation
+ * fails. */
 struct exchange *exchange_new(struct http_connection *connection, const char *method);
 
-/* Tells the owner, if it knows of it, and frees. */
+/* Calls on_over if the application has seen the exchange, then frees the exchange. */
 void exchange_end(struct exchange *exchange);
 
-/* Waits: libmicrohttpd leaves it alone until exchange_resume(), which may have come already. Only from libmicrohttpd's
- * callbacks. */
+/* Suspends the exchange until exchange_resume(), which may already have been called. Call this only
+ * from a libmicrohttpd callback. */
 void exchange_hold(struct exchange *exchange);
 
-/* It has been held for a while: whether its client is still there is worth a look. Most are answered before. */
+/* Starts watching a suspended exchange's socket for a hangup. Only the periodic sweep calls this,
+ * because most exchanges get their response before the next sweep. */
 void exchange_watch(struct exchange *exchange);
 
-/* True if it may have what is kept for urgent requests. */
+/* Returns true if the exchange may use the capacity reserved for urgent requests. */
 bool exchange_is_urgent(const struct exchange *exchange);
 
-/* True if it may take @bytes more. */
+/* Returns true if the memory limit allows the exchange to allocate @bytes more. */
 bool exchange_has_room(const struct exchange *exchange, uint64_t bytes);
 
-/* An answer by the server itself. The owner is not asked any more. */
+/* Sends an error generated by the server. The application gets no more body callbacks. */
 void exchange_refuse(struct exchange *exchange, unsigned status, const char *why);
 
-/* Tells the server how much memory it has now. */
+/* Updates the server's memory counters with the exchange's current usage. */
 void exchange_count_memory(struct exchange *exchange);
 
 /* ---- answer.c ---- */
 
-/* Hands the answer to libmicrohttpd, with the headers that every answer has: once, from request_on_call(). MHD_NO: no
- * memory; the connection has to end. */
+/* Queues the response in libmicrohttpd, with the default headers added. Call this once, from within
+ * request_on_call(). Returns MHD_NO if allocation fails, and the connection must then be closed. */
 enum MHD_Result answer_give(struct exchange *exchange);
 
-/* ---- request.c: the callbacks of libmicrohttpd, whose @context is the http ---- */
+/* ---- request.c: libmicrohttpd callbacks, whose @context is the struct http ---- */
 
 void *request_on_target(void *context, const char *target, struct MHD_Connection *base);
 enum MHD_Result request_on_call(void *context, struct MHD_Connection *base, const char *path,

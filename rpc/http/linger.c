@@ -6,7 +6,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define READ_MAX (1024u * 1024) /* thrown away in one turn */
+#define READ_MAX (1024u * 1024) /* Bytes discarded per event-loop iteration. */
 
 struct linger_socket {
     struct http *http;
@@ -28,7 +28,7 @@ static void linger_end(struct linger_socket *lingering)
 static void on_event(struct watch *watch)
 {
     struct linger_socket *lingering = RING_OWNER(watch, struct linger_socket, watch);
-    /* With MSG_TRUNC a TCP socket throws away what it would have given: tcp(7). */
+    /* MSG_TRUNC makes a TCP socket discard the received data; see tcp(7). */
     if (recv(lingering->fd, NULL, READ_MAX, MSG_TRUNC | MSG_DONTWAIT) <= 0) linger_end(lingering);
 }
 
@@ -50,7 +50,7 @@ void linger_begin(const struct http_connection *connection)
         free(lingering);
         return;
     }
-    (void)shutdown(lingering->fd, SHUT_WR); /* the client sees the end of the answer */
+    (void)shutdown(lingering->fd, SHUT_WR); /* Signals the end of the response. */
     ring_add(&http->lingering, &lingering->link);
     http->linger_count++;
     if (http->linger_count > http->options.limits.connections / LINGER_PART + 1) {

@@ -1,20 +1,22 @@
-/* linger.h - closes a connection whose client is still sending.
+/* linger.h - Lingering close for connections whose client is still sending.
  *
- * An answer that refuses an upload goes out before all of that has come. If the socket were closed then, the kernel
- * would reset the connection at the next byte, and the client would lose the answer before it has read it. So the
- * socket stays for a while, and what comes is thrown away unread: nothing of it can become a request. */
+ * The server can reject an upload before the whole body has arrived. If the server then closed the
+ * socket, the kernel would reset the connection on the next incoming byte, and the client would
+ * lose the unread response. The server therefore keeps the socket open briefly and discards all
+ * input. Discarded bytes are never parsed as a request. */
 #ifndef KTH_RPC_HTTP_LINGER_H
 #define KTH_RPC_HTTP_LINGER_H
 
 #include "rpc/http/http_internal.h"
 
-#define LINGER_PART 16u   /* such a part of the connections; beyond, the oldest is closed */
-#define LINGER_MS   5000u /* each */
+#define LINGER_PART 16u   /* At most 1/16 of the connection limit; the oldest is closed first. */
+#define LINGER_MS   5000u /* How long each socket lingers. */
 
-/* When libmicrohttpd is about to close @connection. Does nothing if the client has sent all, or is gone. */
+/* Starts a lingering close just before libmicrohttpd closes @connection. Does nothing if the client
+ * has finished sending or has disconnected. */
 void linger_begin(const struct http_connection *connection);
 
-/* Closes those that had their time; @all: everyone. */
+/* Closes the lingering sockets that have timed out, or all of them if @all is set. */
 void linger_sweep(struct http *http, bool all);
 
 #endif

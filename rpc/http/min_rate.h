@@ -1,21 +1,23 @@
-/* min_rate.h - whether bytes move as fast as they have to. Pure: the caller knows the time and counts. */
+/* min_rate.h - Detects slow and stalled transfers. The caller supplies the time and the byte
+ * counts. */
 #ifndef KTH_RPC_HTTP_MIN_RATE_H
 #define KTH_RPC_HTTP_MIN_RATE_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* All zero: nothing has been measured yet. */
+/* A zeroed struct means that nothing has been measured yet. */
 struct pace {
     uint64_t since_ms;
-    uint64_t bytes; /* that had moved then, in all */
+    uint64_t bytes; /* Total bytes transferred as of since_ms. */
 };
 
-/* True if fewer than @bytes_per_s have moved in the last @window_ms. @bytes: moved in all, until now. */
+/* Returns true if the rate over the last @window_ms was below @bytes_per_s. @bytes is the total
+ * number of bytes transferred so far. */
 bool pace_is_slow(struct pace *pace, uint64_t now_ms, uint64_t bytes, uint32_t bytes_per_s,
                   uint32_t window_ms);
 
-/* True if none has moved for @ms. */
+/* Returns true if no bytes have been transferred for @ms. */
 bool pace_is_stuck(struct pace *pace, uint64_t now_ms, uint64_t bytes, uint32_t ms);
 
 #endif

@@ -8,12 +8,12 @@
 
 #include "rpc/net/address.h"
 
-#define HOST_MAX 254u /* the longest name of DNS, with its last dot */
+#define HOST_MAX 254u /* The longest DNS name, including the trailing dot. */
 
-/* "name:port", "192.0.2.1:port", "[v6]:port" or the same without a port. */
+/* A parsed "name:port", "192.0.2.1:port" or "[v6]:port". The port is optional. */
 struct authority {
-    char host[HOST_MAX + 1]; /* without brackets and last dot */
-    char port[6];            /* "": none */
+    char host[HOST_MAX + 1]; /* Without brackets or a trailing dot. */
+    char port[6];            /* Empty if there is no port. */
     bool is_v6;
 };
 
@@ -23,7 +23,7 @@ static bool is_number(const char *text)
     return size < sizeof(((struct authority *)NULL)->port) && text[size] == '\0';
 }
 
-/* False: it is none. */
+/* Parses a host with an optional port. Returns false if @text is malformed. */
 static bool authority_parse(const char *text, struct authority *authority_out)
 {
     struct authority authority = {.is_v6 = *text == '['};
@@ -38,13 +38,13 @@ static bool authority_parse(const char *text, struct authority *authority_out)
     } else if (*rest != '\0') {
         return false;
     }
-    if (from[size - 1] == '.') size--; /* "localhost." is the same name, written in full */
+    if (from[size - 1] == '.') size--; /* "localhost." is the same name as "localhost". */
     memcpy(authority.host, from, size);
     *authority_out = authority;
     return size > 0;
 }
 
-/* True if @host is a number, and that of @address. */
+/* Returns true if @host is an IP address and equals @address. */
 static bool is_address(const struct authority *host, const struct sockaddr_storage *address)
 {
     struct sockaddr_in v4 = {.sin_family = AF_INET};
@@ -58,8 +58,8 @@ static bool is_address(const struct authority *host, const struct sockaddr_stora
            address_same_host((const struct sockaddr *)&v4, own);
 }
 
-/* The next one that the operator has listed: "name", "name:port", an address with brackets or without, or the address of a
- * page. False: there is none, or it is nothing of these. */
+/* Parses one entry of http_hosts. An entry is "name", "name:port", an IP address with or without
+ * brackets, or a URL. Returns false if the entry is malformed. */
 static bool listed_read(const char *text, size_t size, struct authority *authority_out)
 {
     char copy[HOST_MAX + 16];
@@ -76,13 +76,14 @@ static bool listed_read(const char *text, size_t size, struct authority *authori
     return true;
 }
 
-/* The port that both mean who leave it out. */
+/* Compares two ports, treating an empty port as the default port @usual. */
 static bool is_port(const char *given, const char *wanted, const char *usual)
 {
     return strcmp(*given == '\0' ? usual : given, *wanted == '\0' ? usual : wanted) == 0;
 }
 
-/* True if @list has the host; with @usual, the usual port of a page, also that port. */
+/* Returns true if @list contains @host. If the default port @usual is not NULL, the ports must
+ * match too. */
 static bool is_listed(const struct authority *host, const char *usual, const char *list)
 {
     static const char between[] = ", \t";
@@ -105,8 +106,9 @@ static bool is_ours(const struct origin *origin, const struct authority *host, c
     return origin->tls != NULL && tls_has_name(origin->tls, host->host);
 }
 
-/* True if @origin, "https://host:port", is a page of @host, or of a name that the operator has listed: a proxy may send
- * another Host than the browser did. An encrypted node has no unencrypted pages. */
+/* Returns true if the Origin header ("https://host:port") names @host or a listed host. Listed
+ * hosts are accepted because a proxy may rewrite the Host header. A node that uses TLS accepts only
+ * https origins. */
 static bool is_own_page(const struct origin *origin, const struct authority *host,
                         const char *hosts)
 {

@@ -1,15 +1,18 @@
-/* origin.h - whether a browser was sent here by somebody else's page.
+/* origin.h - Protects against cross-site request forgery (CSRF) and DNS rebinding.
  *
- * A browser does for any page what it would do for its user: it asks 127.0.0.1, and it sends cookies and certificates
- * along. What gives such a request away is what no page can choose: the headers Host, Origin and Sec-Fetch-Site.
+ * Any web page can make a browser send a request to 127.0.0.1, with the user's cookies and
+ * certificates attached. The server recognizes such requests by three headers that a page cannot
+ * set: Host, Origin and Sec-Fetch-Site.
  *
- * - **Host** has to be a name of this node: the address that the client connected to, `localhost`, a name in the node's
- *   certificate, or one that the operator has listed. Else a page whose own name was made to lead here (DNS rebinding)
- *   could read everything. The port behind it says nothing: proxies and forwarded ports change it.
- * - Whatever is not GET or HEAD has to come from a page of this very host, or of a name that the operator has listed, or
- *   from no page at all.
+ * - Host must name this node. Accepted names are the address that the client connected to,
+ *   `localhost`, the names in the node's certificate, and the names that the operator has listed.
+ *   Without this check, a page whose domain resolves to this node (DNS rebinding) could read
+ *   everything. The port is ignored, because proxies and port forwarding change it.
+ * - A request other than GET or HEAD must come from a page on the same host, from a page on a
+ *   listed host, or from a client that is not a browser.
  *
- * Programs send neither Origin nor Sec-Fetch-Site and are not held up. Pure; any thread. */
+ * Clients other than browsers send neither Origin nor Sec-Fetch-Site, so they pass the second
+ * check. This module has no state and is thread-safe. */
 #ifndef KTH_RPC_HTTP_ORIGIN_H
 #define KTH_RPC_HTTP_ORIGIN_H
 
@@ -20,18 +23,21 @@
 
 struct origin {
     const char *method;
-    const char *host; /* the headers Host, Origin and Sec-Fetch-Site; NULL: there is none */
+    const char *host; /* The Host, Origin and Sec-Fetch-Site headers; NULL if absent. */
     const char *origin;
     const char *site;
-    struct sockaddr_storage address; /* that the client connected to */
-    const struct tls *tls;           /* whose names are the node's too; NULL: not encrypted */
+    struct sockaddr_storage address; /* The local address that the client connected to. */
+    const struct tls *tls;           /* Provides the certificate's names; NULL for plain HTTP. */
 };
 
 #define ORIGIN_WHY_SIZE 256u
 
-/* 0: it may ask. 421 or 403: answer that, with the words in @why. @hosts: the setting http_hosts, names and addresses
- * separated by commas or blanks; NULL or "": none. Where pages have another port than the usual one of http or https, it
- * stands behind the name. */
+/* Checks where a request comes from. Returns 0 if the request is allowed. Otherwise returns the
+ * HTTP status, 421 or 403, and writes an error message to @why.
+ *
+ * @hosts is the http_hosts setting: names and addresses separated by commas or whitespace. It
+ * may be NULL or empty. An entry needs a ":port" suffix if its pages are served on a non-default
+ * port. */
 unsigned origin_check(const struct origin *origin, const char *hosts, char why[ORIGIN_WHY_SIZE]);
 
 #endif

@@ -1,16 +1,18 @@
-/* request.c - libmicrohttpd's side of a request: from its first line to the moment when its answer can be given. */
+/* request.c - The libmicrohttpd callbacks that take a request from its first line to its
+ * response. */
 #include <string.h>
 
 #include "rpc/http/connection.h"
 #include "rpc/http/head.h"
 #include "rpc/http/target.h"
 
-/* An answer that comes before its body may go out at once, which ends the connection; or behind the body, which
- * is read away then. */
-#define WASTE_WILLINGLY (64u * 1024)        /* to keep the connection */
-#define WASTE_MAX       (64u * 1024 * 1024) /* when there is no other way: the body had begun */
+/* If the response is ready before the request body has arrived, the server has two options. It can
+ * respond immediately and close the connection, or discard the body first and then respond. */
+#define WASTE_WILLINGLY (64u * 1024) /* Limit for discarding a body to keep the connection. */
+/* Limit for discarding a body that has already started. */
+#define WASTE_MAX (64u * 1024 * 1024)
 
-/* ---- The first line ---- */
+/* ---- Request line ---- */
 
 void *request_on_target(void *context, const char *target, struct MHD_Connection *base)
 {
@@ -24,9 +26,10 @@ void *request_on_target(void *context, const char *target, struct MHD_Connection
     return NULL;
 }
 
-/* ---- The answer, if it can be given now ---- */
+/* ---- Sending the response ---- */
 
-/* The body stands between the owner's answer and its client. */
+/* Returns true if the server should discard a small unread body before responding, so that the
+ * connection can stay open. */
 static bool wants_waste(const struct exchange *exchange)
 {
     return exchange->stage == STAGE_ASKED && exchange->body.size > 0 &&
@@ -34,11 +37,12 @@ static bool wants_waste(const struct exchange *exchange)
            exchange_header(exchange, MHD_HTTP_HEADER_EXPECT) == NULL;
 }
 
-/* Does what the owner has said since it was asked last: answers, reads the body, or waits for a word. */
+/* Acts on the application's latest decision: sends the response, starts reading the body, or
+ * suspends the exchange until the application decides. */
 static enum MHD_Result settle(struct exchange *exchange)
 {
     bool has_body = exchange->stage == STAGE_ASKED && exchange->body.size > 0;
-    exchange->is_woken = false; /* all that was said until now is looked at here */
+    exchange->is_woken = false; /* Any earlier wakeup is handled below. */
     if (exchange->answer.status == 0 && has_body && exchange->body.use != BODY_UNUSED) {
         exchange->stage = STAGE_BODY;
         return MHD_YES;
@@ -75,7 +79,8 @@ static void judge(struct exchange *exchange, const char *version)
     };
     struct head_verdict verdict = head_judge(connection->base, &head);
     exchange->body.size = verdict.body_size;
-    /* Where the last chunk ends libmicrohttpd sees less strictly than others do, so nothing may follow it. */
+    /* Close the connection after a chunked body, because libmicrohttpd parses chunk endings less
+     * strictly than a proxy might. */
     exchange->is_last = verdict.status != 0 || verdict.body_size == BODY_UNKNOWN;
     if (verdict.status != 0) {
         exchange_refuse(exchange, verdict.status, verdict.why);
@@ -105,7 +110,8 @@ static void put_piece(struct exchange *exchange, struct slice piece)
     if (exchange->answer.status != 0) buffer_release(bytes);
 }
 
-/* libmicrohttpd may bring the next chunk although the last one was held: it stays where it is. */
+/* Consumes one chunk of the body. libmicrohttpd may deliver a chunk even though the exchange is
+ * suspended, and that chunk is left unconsumed. */
 static enum MHD_Result take_piece(struct exchange *exchange, struct slice piece, size_t *left)
 {
     if (exchange->is_held) return MHD_YES;
@@ -124,7 +130,7 @@ static enum MHD_Result take_piece(struct exchange *exchange, struct slice piece,
     return exchange->body.wasted <= WASTE_MAX ? MHD_YES : MHD_NO;
 }
 
-/* Once: the whole body is here, or there is none. */
+/* Signals the end of the body to the application. Called once, even if the body is empty. */
 static void end_body(struct exchange *exchange)
 {
     exchange->stage = STAGE_WHOLE;
@@ -136,7 +142,7 @@ static void end_body(struct exchange *exchange)
     }
 }
 
-/* ---- What libmicrohttpd calls ---- */
+/* ---- libmicrohttpd callbacks ---- */
 
 static void ask(struct exchange *exchange)
 {
@@ -151,8 +157,9 @@ static void ask(struct exchange *exchange)
     http->options.events->on_request(http->options.context, exchange);
 }
 
-/* It is called when the head is there; once more when the body is, be there one or not; and again whenever a held
- * exchange goes on. An answer to the first call ends the connection: without a body everything waits for the second. */
+/* Advances the exchange. libmicrohttpd calls back after the head, again after the body (even an
+ * empty one), and whenever a suspended exchange resumes. Responding during the first call would
+ * close the connection, so a request without a body is dispatched in the second call. */
 static enum MHD_Result go_on(struct exchange *exchange, const char *version)
 {
     switch (exchange->stage) {
@@ -176,7 +183,7 @@ static enum MHD_Result go_on(struct exchange *exchange, const char *version)
     return settle(exchange);
 }
 
-/* NOLINTNEXTLINE(readability-function-size): libmicrohttpd's signature */
+/* NOLINTNEXTLINE(readability-function-size): libmicrohttpd defines the signature */
 enum MHD_Result request_on_call(void *context, struct MHD_Connection *base, const char *path,
                                 const char *method, const char *version, const char *upload,
                                 size_t *upload_size, void **place)

@@ -25,7 +25,7 @@ struct target target_split(char *text)
     return target;
 }
 
-/* The digit's value; 16: it is none. */
+/* Returns the value of a hex digit, or 16 if @c is not a hex digit. */
 static unsigned hex_digit(uint8_t c)
 {
     if (c >= '0' && c <= '9') return c - (unsigned)'0';
@@ -72,9 +72,9 @@ void percent_decode(struct slice text, struct buffer *to)
     decode(text, false, to);
 }
 
-/* ---- The query ---- */
+/* ---- Query string ---- */
 
-/* The part of @text before the first @mark, which is taken away from it with the mark. */
+/* Returns the part of @text before the first @mark, and advances @text past the mark. */
 static struct slice take_until(struct slice *text, char mark)
 {
     const uint8_t *end = text->size == 0 ? NULL : memchr(text->data, mark, text->size);
@@ -85,7 +85,7 @@ static struct slice take_until(struct slice *text, char mark)
     return part;
 }
 
-/* The size as u32, then the bytes. */
+/* Appends the decoded @text, prefixed with its size as a u32. */
 static void put_decoded(struct slice text, struct buffer *to)
 {
     size_t at = to->size;

@@ -1,4 +1,4 @@
-/* target.h - what stands behind the method of a request: percent-encoding and the query string. Pure. */
+/* target.h - Parses the request target: its path, query string and percent-encoding. */
 #ifndef KTH_RPC_HTTP_TARGET_H
 #define KTH_RPC_HTTP_TARGET_H
 
@@ -6,29 +6,31 @@
 
 #include "raft_fsm/base/buffer.h"
 
-/* "/path?query", or the same behind "http://host:port", which a server has to take too. */
+/* A target is "/path?query", optionally prefixed with "http://host:port". Servers must accept both
+ * forms. */
 struct target {
-    struct slice authority; /* "host:port"; mostly empty */
-    bool is_https;          /* of the authority */
+    struct slice authority; /* "host:port"; usually empty. */
+    bool is_https;          /* The scheme in front of the authority is https. */
     const char *path;
-    const char *query; /* NULL: none */
+    const char *query; /* NULL if there is no query string. */
 };
 
-/* Splits @text where it lies. */
+/* Splits @text in place and returns its parts. */
 struct target target_split(char *text);
 
-/* True if each % is followed by two hex digits, and no blank or control character is in it. */
+/* Returns true if every % is followed by two hex digits and the target contains no spaces or
+ * control characters. */
 bool target_is_valid(const struct target *target);
 
-/* Appends @text with each %XX as the byte that it stands for. @text: a part of a sound target, such as one segment
- * of a path, which may decode to any bytes, '/' and zero among them. */
+/* Percent-decodes @text and appends the result to @to. @text must be part of a valid target, such
+ * as a path segment. The result may contain any bytes, including '/' and zero. */
 void percent_decode(struct slice text, struct buffer *to);
 
-/* Appends the arguments of a sound query string, "a=1&b=x+y", for query_next(). */
+/* Decodes a valid query string, such as "a=1&b=x+y", into the format that query_next() reads. */
 void query_decode(struct slice query, struct buffer *to);
 
-/* Gives the next argument of what query_decode() wrote; @at begins as 0. Without '=' the value is empty. False: there
- * is none. */
+/* Reads the next parameter from the output of query_decode(). Start with *@at set to 0. A parameter
+ * without '=' has an empty value. Returns false after the last parameter. */
 bool query_next(struct slice arguments, size_t *at, struct slice *name_out,
                 struct slice *value_out);
 

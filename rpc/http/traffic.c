@@ -1,6 +1,6 @@
 #include "rpc/http/traffic.h"
 
-#include <linux/tcp.h> /* glibc's own has not these fields, and the two do not go together */
+#include <linux/tcp.h> /* glibc's netinet/tcp.h lacks these fields and conflicts with it. */
 #include <netinet/in.h>
 #include <sys/socket.h>
 

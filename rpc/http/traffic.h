@@ -1,5 +1,5 @@
-/* traffic.h - what has passed a TCP socket since it was opened, as the kernel counts it: neither TLS nor a library that
- * reads and writes by itself hides any of it. */
+/* traffic.h - Reads the kernel's byte counters for a TCP socket. The counters include all traffic
+ * since the socket was opened, even when TLS or a library does the reading and writing. */
 #ifndef KTH_RPC_HTTP_TRAFFIC_H
 #define KTH_RPC_HTTP_TRAFFIC_H
 
@@ -7,7 +7,7 @@
 
 struct traffic {
     uint64_t received;
-    uint64_t taken; /* that the other machine has confirmed */
+    uint64_t taken; /* Sent bytes that the peer has acknowledged. */
 };
 
 struct traffic traffic_of(int fd);

@@ -5,7 +5,7 @@
 
 #include "raft_fsm/base/assert.h"
 
-#define EVENTS_MAX 64 /* in one turn; the others come in the next */
+#define EVENTS_MAX 64 /* Events handled per event-loop iteration. */
 
 static void on_ready(uv_poll_t *poll, int status, int events)
 {
@@ -27,7 +27,7 @@ bool watcher_open(struct watcher *watcher, uv_loop_t *loop)
     watcher->poll.data = watcher;
     int code = uv_poll_init(loop, &watcher->poll, watcher->fd);
     if (code == 0) code = uv_poll_start(&watcher->poll, UV_READABLE, on_ready);
-    KTH_ASSERT(code == 0); /* an epoll descriptor can always be polled */
+    KTH_ASSERT(code == 0); /* An epoll descriptor can always be polled. */
     return true;
 }
 
@@ -40,7 +40,7 @@ void watcher_close(struct watcher *watcher, uv_close_cb closed, void *data)
 
 bool watch_begin(struct watcher *watcher, struct watch *watch, int fd, bool for_reading)
 {
-    /* EPOLLHUP and EPOLLERR always come. */
+    /* EPOLLHUP and EPOLLERR are always reported. */
     struct epoll_event event = {.events = for_reading ? EPOLLIN : EPOLLRDHUP, .data.ptr = watch};
     return epoll_ctl(watcher->fd, EPOLL_CTL_ADD, fd, &event) == 0;
 }

@@ -1,7 +1,7 @@
-/* watch.h - sockets that libmicrohttpd does not look at, in an epoll set of our own.
+/* watch.h - A separate epoll set for the sockets that libmicrohttpd does not poll.
  *
- * A suspended connection is in no set of libmicrohttpd's: without this one nobody would notice that the client has
- * hung up. Loop thread. */
+ * libmicrohttpd stops polling a suspended connection, so the server needs this set to notice when
+ * the client disconnects. Use this module only on the event-loop thread. */
 #ifndef KTH_RPC_HTTP_WATCH_H
 #define KTH_RPC_HTTP_WATCH_H
 
@@ -10,7 +10,7 @@
 #include <uv.h>
 
 struct watch {
-    void (*on_event)(struct watch *watch); /* may end its own watch, no other one */
+    void (*on_event)(struct watch *watch); /* May end this watch, but no other. */
 };
 
 struct watcher {
@@ -18,17 +18,19 @@ struct watcher {
     uv_poll_t poll;
 };
 
-/* False: no descriptor is left. Then there is nothing to close. */
+/* Creates the epoll set. Returns false if no file descriptor is available, in which case the
+ * watcher must not be closed. */
 bool watcher_open(struct watcher *watcher, uv_loop_t *loop);
 
-/* The sockets are out of it before. The memory may go in @closed, whose handle has @data. */
+/* Closes the epoll set, which must be empty. @closed may free the watcher, and receives a handle
+ * whose data field is @data. */
 void watcher_close(struct watcher *watcher, uv_close_cb closed, void *data);
 
-/* Calls @watch when the other side of @fd has ended, or @for_reading when there is something to read; as long as that
- * is so. False: no memory. */
+/* Watches @fd for a hangup, or for readable data if @for_reading is set. The callback is
+ * level-triggered. Returns false if the kernel is out of memory. */
 bool watch_begin(struct watcher *watcher, struct watch *watch, int fd, bool for_reading);
 
-/* Before @fd is closed, or handed back to libmicrohttpd. */
+/* Stops watching @fd. Call this before closing @fd or handing it back to libmicrohttpd. */
 void watch_end(struct watcher *watcher, int fd);
 
 #endif

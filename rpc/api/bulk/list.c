@@ -54,7 +54,8 @@ void list_set_cursor(struct list *list, struct slice cursor)
     list->cursor = slice_of(list->cursor_bytes, cursor.size);
 }
 
-/* Payloads keep their bytes: what breaks a line between the parts of one becomes a blank. Strings hold no such byte. */
+/* Payloads are written verbatim, so JSON payloads may contain line breaks between tokens. Replacing
+ * those with spaces is safe, because JSON strings never contain a raw line break. */
 void list_row_end(struct list *list)
 {
     struct buffer *body = &list->body;
@@ -71,7 +72,7 @@ static void ask(struct list *list);
 
 static void give(struct list *list, bool good);
 
-/* ---- Piece by piece ---- */
+/* ---- Streaming ---- */
 
 static enum exchange_more on_more(struct exchange *exchange, struct buffer *to)
 {
@@ -84,7 +85,7 @@ static enum exchange_more on_more(struct exchange *exchange, struct buffer *to)
         return EXCHANGE_MORE;
     }
     if (list_export_has_more(list->whole)) {
-        request->deadline_ms = os_now_ms() + REQUEST_TIMEOUT_MS; /* for each piece */
+        request->deadline_ms = os_now_ms() + REQUEST_TIMEOUT_MS; /* Applies to each chunk. */
         list_export_run(list->whole, give);
         return EXCHANGE_WAIT;
     }
@@ -111,10 +112,10 @@ static void end_page(struct list *list)
     json_close_array(&list->out);
     api_put_cursor(&list->out, list->cursor);
     json_close_object(&list->out);
-    list->ended = true; /* the rest is for another request */
+    list->ended = true; /* The client requests the next page separately. */
 }
 
-/* Large rows come in pieces, as the client takes them. */
+/* Sends a page. A page with large rows is streamed in chunks as the client reads them. */
 static void give_page(struct list *list)
 {
     bool is_whole = !list_export_has_more(list->whole);
@@ -138,7 +139,7 @@ static void begin_page(struct list *list)
     json_add_array(&list->out, list->kind->name);
 }
 
-/* ---- Both ---- */
+/* ---- Common to streams and pages ---- */
 
 static void fail(struct list *list, const struct call *call)
 {
@@ -152,7 +153,7 @@ static void fail(struct list *list, const struct call *call)
     }
 }
 
-/* The rows are there. */
+/* Sends the rows that have been written, or the error if @good is false. */
 static void give(struct list *list, bool good)
 {
     if (!good) {
@@ -212,7 +213,7 @@ static void on_answer(struct api_request *request)
 static void ask(struct list *list)
 {
     struct api_request *request = list->request;
-    if (list->started) request->deadline_ms = os_now_ms() + REQUEST_TIMEOUT_MS; /* for each page */
+    if (list->started) request->deadline_ms = os_now_ms() + REQUEST_TIMEOUT_MS; /* Per page. */
     request->sees_refusals = true;
     encode(list, api_command(request));
     api_ask(request, on_answer);

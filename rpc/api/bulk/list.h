@@ -1,7 +1,9 @@
-/* list.h - lists over HTTP: a page with a cursor, or, for who accepts application/x-ndjson, all of it, a line for each
- * row, as fast as the client takes them.
+/* list.h - List responses. A list is either one page with a cursor or, if the client accepts
+ * application/x-ndjson, a stream with one row per line. The stream advances as fast as the client
+ * reads it.
  *
- * What differs from list to list is a list_kind: the query for the next rows, and how its answer reads. */
+ * Each resource provides a list_kind, which encodes the query for the next rows and decodes the
+ * result. */
 #ifndef KTH_RPC_API_BULK_LIST_H
 #define KTH_RPC_API_BULK_LIST_H
 
@@ -13,69 +15,73 @@ struct list;
 struct list_export;
 
 enum list_step {
-    LIST_PAGE,   /* the rows were put, and list_set_cursor() says where they end */
-    LIST_AGAIN,  /* another query first */
-    LIST_BROKEN, /* the answer cannot be read */
+    LIST_PAGE,   /* The rows were written, and list_set_cursor() was called. */
+    LIST_AGAIN,  /* Another query is needed first. */
+    LIST_BROKEN, /* The result could not be decoded. */
 };
 
 struct list_kind {
-    const char *name; /* of the rows in the answer: "jobs" */
-    /* Encodes the next query, from list->limit and list->cursor, and takes its answer. NULL: see `query`. */
+    const char *name; /* JSON key of the rows, such as "jobs". */
+    /* Encode the next query from list->limit and list->cursor, and decode its result. If NULL, the
+     * list uses `query` below. */
     void (*encode)(struct list *list, struct buffer *to);
     enum list_step (*decode)(struct list *list, const struct call *call);
-    /* For whole=true (list_export.h): the query for one row, and its answer as JSON. NULL: it is not taken. */
+    /* For whole=true (list_export.h): encode the query for one row, and write its result as JSON.
+     * NULL if the list does not support whole=true. */
     void (*encode_one)(struct slice key, struct buffer *to);
     bool (*put_one)(struct list *list, struct slice body);
-    /* Of a plain list: it is asked with a struct query_page, and for who does not know that with an older one (0: there is
-     * none). The answer is u16 rows, each of which `put_row` reads and puts (false: it cannot), and a slice16 cursor. */
+    /* A simple list sends `query` with a struct query_page. If the leader does not support that
+     * query, the list falls back to `older_query` (0 if there is none). The result is a u16 row
+     * count, the rows, and a slice16 cursor. `put_row` decodes and writes one row, and returns
+     * false if the row is malformed. */
     uint16_t query;
     uint16_t older_query;
     bool (*put_row)(struct list *list, struct reader *reader);
 };
 
 struct job_filter {
-    struct query_search by; /* its state may be 0, which is any; not its limit, cursor and order */
-    struct kth_id batch;    /* zero: in any or none */
-    bool any_case;          /* the text is looked for as people do: see struct query_find */
+    struct query_search by; /* State 0 matches any state. Limit, cursor and order are unused. */
+    struct kth_id batch;    /* Zero matches all jobs, in a batch or not. */
+    bool any_case;          /* Case-insensitive text search; see struct query_find. */
 };
 
 struct list {
     struct api_request *request;
     const struct list_kind *kind;
     uint32_t limit;
-    struct slice cursor; /* empty: from the start */
-    bool ended;          /* there is nothing behind it */
-    bool older;          /* the leader does not know the query */
+    struct slice cursor; /* Empty for the first page. */
+    bool ended;          /* There are no rows after the cursor. */
+    bool older;          /* The leader does not support the current query. */
     uint8_t cursor_bytes[CURSOR_BYTES_MAX];
-    struct list_export *whole; /* NULL: rows are as the list has them */
+    struct list_export *whole; /* NULL unless whole=true. */
     bool lines;
-    bool started; /* lines: the answer has begun */
+    bool started; /* The response stream has started. */
     bool failed;
     struct buffer body;
-    size_t row_begin; /* lines: of the row at hand, in the body */
+    size_t row_begin; /* For NDJSON: offset of the current row in `body`. */
     struct json_out out;
-    /* Of jobs. */
+    /* Used only by job lists. */
     struct job_filter jobs;
-    uint16_t queue_limit; /* how many queues to look at; 0: a page of them */
-    /* Whoever wants the jobs for himself: each is given to him, and then he is told that the page is over, or of a
-     * failure (request->asked.call.status). */
+    uint16_t queue_limit; /* Queues to fetch in the next query; 0 means a full page. */
+    /* For a caller that consumes the jobs instead of sending them. `take_job` receives each job.
+     * `on_page` then reports the end of the page or a failure (request->asked.call.status). */
     void (*take_job)(struct list *list, const struct kth_job *job);
-    /* Instead of jobs their errors, grouped for each page. */
+    /* Replaces `take_job` to receive the errors of each page, grouped by kind. */
     void (*take_error)(struct list *list, const struct error_row *row);
     void (*on_page)(struct list *list, bool good);
 };
 
-/* Begins a list, with limit and cursor from the query string. NULL: it was refused. Its kind is set next, then
- * list_run(). */
+/* Creates a list with the limit and cursor from the query string. Set list->kind, then call
+ * list_run(). Returns NULL if the request was rejected. */
 struct list *list_new(struct api_request *request);
 void list_run(struct list *list);
-/* All of it, for a list without filters. */
+/* Creates and runs a list that has no filters. */
 void list_show(struct api_request *request, const struct list_kind *kind);
 
-/* Around each row that a kind puts into list->out. */
+/* Ends a row. A list_kind calls this after writing each row to list->out. */
 void list_row_end(struct list *list);
 
-/* Where the next page begins; empty: this was the last. */
+/* Sets the start of the next page. An empty @cursor marks the last page. */
 void list_set_cursor(struct list *list, struct slice cursor);
 
 #endif

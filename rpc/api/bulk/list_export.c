@@ -6,10 +6,10 @@
 #include "raft_fsm/base/limits.h"
 #include "rpc/api/api_internal.h"
 
-#define KEY_MAX     KTH_QUEUE_NAME_MAX /* the longest of names and ids */
-#define LANES       8u                 /* rows that are asked for at a time, if they are small */
-#define SMALL_BYTES (16u * 1024)       /* of such a row */
-#define PIECE_BYTES (256u * 1024)      /* gathered before they are given to the client */
+#define KEY_MAX     KTH_QUEUE_NAME_MAX /* The longest name or id. */
+#define LANES       8u                 /* Concurrent fetches when rows are small. */
+#define SMALL_BYTES (16u * 1024)       /* The largest average size of small rows. */
+#define PIECE_BYTES (256u * 1024)      /* Bytes buffered before sending to the client. */
 
 struct key {
     uint8_t bytes[KEY_MAX];
@@ -24,13 +24,13 @@ struct lane {
 struct list_export {
     struct list *list;
     void (*done)(struct list *list, bool good);
-    struct key keys[LIST_EXPORT_ROWS_MAX]; /* of the page at hand */
+    struct key keys[LIST_EXPORT_ROWS_MAX]; /* Keys of the current page. */
     size_t count;
-    size_t next;                /* to be asked for */
-    size_t width;               /* as many are asked for at a time: a row may have a megabyte */
-    size_t asked;               /* lanes with a row */
-    size_t open;                /* of them, those without an answer */
-    const struct call *trouble; /* of the row that could not be had */
+    size_t next;                /* Index of the next key to fetch. */
+    size_t width;               /* Current concurrency; 1 for rows that may be large. */
+    size_t asked;               /* Calls in the current round. */
+    size_t open;                /* Calls still in flight. */
+    const struct call *trouble; /* The call that failed, or NULL. */
     struct lane lanes[LANES];
 };
 
@@ -61,7 +61,7 @@ void list_export_add(struct list_export *whole, struct slice key)
 {
     if (whole->next == whole->count) whole->next = whole->count = 0;
     if (whole->count == LIST_EXPORT_ROWS_MAX || key.size > KEY_MAX) {
-        whole->list->failed = true; /* more than was asked for */
+        whole->list->failed = true; /* The node returned more rows than requested. */
         return;
     }
     struct key *row = &whole->keys[whole->count++];
@@ -79,7 +79,7 @@ const struct call *list_export_error(const struct list_export *whole)
     return whole == NULL ? NULL : whole->trouble;
 }
 
-/* Puts the rows that were asked for, and gives their memory back. */
+/* Writes the fetched rows and frees their results. Returns false on failure. */
 static bool put_rows(struct list_export *whole)
 {
     struct list *list = whole->list;
@@ -141,7 +141,7 @@ static void ask(struct list_export *whole)
             call->status = KTH_ERR_NOMEM;
         }
     }
-    /* Nothing is left, or nothing could be asked. */
+    /* No rows are left, or no call could be sent. */
     if (whole->open == 0) whole->done(whole->list, put_rows(whole));
 }
 

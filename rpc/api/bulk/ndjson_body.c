@@ -21,23 +21,23 @@
 struct lines {
     struct line line;
     const struct lines_kind *kind;
-    struct buffer kept;    /* of a line that is not whole yet */
-    struct buffer waiting; /* whole pieces that came while all groups were on their way */
+    struct buffer kept;    /* The start of an incomplete line. */
+    struct buffer waiting; /* Input received while all groups were in flight. */
     struct lines_group groups[GROUPS];
-    struct lines_group *group; /* that is filled; NULL: all are on their way */
+    struct lines_group *group; /* The group being filled, or NULL. */
     uint32_t sent;
-    bool skipping; /* it is too long: to its end */
+    bool skipping; /* Discarding the rest of an oversized line. */
     bool ended;
-    bool over; /* it was answered */
+    bool over; /* The response has been sent. */
     uint64_t new_count;
     uint64_t exists_count;
     uint64_t refused_count;
-    uint64_t left_out; /* had ended in the cluster that they came from */
+    uint64_t left_out; /* Imported jobs that were skipped because they had already finished. */
     struct buffer errors;
     struct json_out errors_out;
     uint32_t error_count;
-    struct buffer cancelled; /* ids of jobs; empty: there is none */
-    uint64_t timeout_ms;     /* of each command */
+    struct buffer cancelled; /* Ids of the jobs imported as cancelled. */
+    uint64_t timeout_ms;     /* Applies to each command. */
 };
 
 static void lines_free(void *own)
@@ -56,7 +56,7 @@ static void lines_free(void *own)
     free(lines);
 }
 
-/* ---- The answer ---- */
+/* ---- Response ---- */
 
 void lines_refuse(struct lines *lines, uint64_t number, const struct problem *problem)
 {
@@ -100,7 +100,7 @@ static void answer(struct lines *lines)
     api_answer_object(lines->line.request, lines->refused_count > 0 ? 207 : 200);
 }
 
-/* What is left has no use: the cluster did not answer a whole command of lines, or there is no memory for them. */
+/* Aborts the whole request, because the cluster could not process a command or memory ran out. */
 static void give_up(struct lines *lines, enum kth_status status, const char *words)
 {
     char text[CALL_WORDS_SIZE + 160];
@@ -113,7 +113,7 @@ static void give_up(struct lines *lines, enum kth_status status, const char *wor
     api_refuse(lines->line.request, status, NULL, text);
 }
 
-/* A line that could not be kept must not be left out in silence. */
+/* Aborts the request if a buffer failed to grow, so that no line is dropped silently. */
 static void look_at_memory(struct lines *lines)
 {
     bool is_short = lines->kept.failed || lines->waiting.failed || lines->errors.failed ||
@@ -136,13 +136,13 @@ static struct lines_group *free_group(struct lines *lines)
     return NULL;
 }
 
-/* What one command was refused with is its lines' fault, not the cluster's. */
+/* Returns true if @status was caused by the command's lines rather than by the cluster. */
 static bool is_refusal(enum kth_status status)
 {
     return status != KTH_OK && problem_code(status) < 500;
 }
 
-/* True: the group has a further command. */
+/* Records the outcome of the group's lines. Returns true if the group has a follow-up command. */
 static bool take_answers(struct lines_group *group)
 {
     struct lines *lines = group->lines;
@@ -267,7 +267,7 @@ static void end_line(struct lines *lines, struct slice line)
     buffer_clear(&lines->kept);
 }
 
-/* Keeps what is not a whole line yet. */
+/* Buffers part of an incomplete line. */
 static void keep(struct lines *lines, struct slice bytes)
 {
     if (!lines->skipping && bytes.size > LINE_BYTES_MAX - lines->kept.size) {
@@ -278,7 +278,7 @@ static void keep(struct lines *lines, struct slice bytes)
     look_at_memory(lines);
 }
 
-/* Takes whole lines while there is a group for them; what is left waits. */
+/* Processes complete lines while a group is available, and buffers the remaining input. */
 static void take_lines(struct lines *lines, struct slice bytes)
 {
     while (bytes.size > 0 && !lines->over) {
@@ -303,7 +303,7 @@ static void take_lines(struct lines *lines, struct slice bytes)
     }
 }
 
-/* After the last line: sends what is there, and answers once nothing is on its way. */
+/* After the end of the body, sends the last group and responds once no command is in flight. */
 static void finish(struct lines *lines)
 {
     look_at_memory(lines);

@@ -1,53 +1,56 @@
-/* ndjson_body.h - bodies with a thing on each line: any number of them, with bounded memory.
+/* ndjson_body.h - Processes NDJSON request bodies of any length in bounded memory.
  *
- * Lines become commands, some of which are on their way at a time; then no more is read from the client. The answer comes
- * after the last line, with the first errors. A line that is refused does not keep the others from being stored, and the
- * same body may always be sent again. */
+ * Lines are grouped into commands, and several commands can be in flight at once. At that limit,
+ * the API stops reading from the client. The response follows the last line and lists the first
+ * 1,000 errors. A rejected line does not prevent other lines from being stored, and the client may
+ * resend the same body. */
 #ifndef KTH_RPC_API_BULK_NDJSON_BODY_H
 #define KTH_RPC_API_BULK_NDJSON_BODY_H
 
 #include "rpc/api/request.h"
 
-#define LINES_GROUP_MAX 1000u /* lines of one command */
+#define LINES_GROUP_MAX 1000u /* Maximum lines per command. */
 
 struct lines;
 
-/* The line at hand. */
+/* The line being processed. */
 struct line {
     struct api_request *request;
-    uint64_t number; /* from 1 */
+    uint64_t number; /* Starts at 1. */
     struct buffer texts;
     struct buffer memory;
-    bool goes_on; /* set by `add`: it wants a further command, and is the last of its group */
+    bool goes_on; /* Set by `add` if the line needs a follow-up command; ends the group. */
 };
 
 struct lines_group {
     struct node_call asked;
     struct lines *lines;
-    bool goes_on; /* its last line does */
+    bool goes_on; /* The last line needs a follow-up command. */
     uint32_t count;
-    uint64_t numbers[LINES_GROUP_MAX]; /* of the lines */
+    uint64_t numbers[LINES_GROUP_MAX]; /* Line numbers. */
 };
 
 struct lines_kind {
-    uint32_t group_max; /* lines of one command */
-    /* Adds what @value says, a sound JSON value, to the command, which is empty if it is the first of its group. False:
-     * nothing was added; @fault is KTH_OK if there is nothing to do. Its texts and memory have room for the line. */
+    uint32_t group_max; /* Maximum lines per command. */
+    /* Adds the valid JSON @value to @command, which is empty for the first line of a group.
+     * line->texts and line->memory have enough capacity for the line. Returns false if nothing was
+     * added. @fault then holds the error, or KTH_OK if the line was skipped. */
     bool (*add)(struct line *line, struct slice value, struct buffer *command,
                 struct field_error *fault);
-    /* Tells what came of each line of a command that was answered KTH_OK; NULL: each is new. True: a further command is in
-     * the place of that one, for the first `count` lines of the group. */
+    /* Reports the outcome of each line after a command succeeds. If NULL, every line counts as new.
+     * Returns true after replacing the group's command with a follow-up command, which covers the
+     * group's first `count` lines. */
     bool (*take)(struct lines *lines, struct lines_group *group);
 };
 
-/* Reads the body of @request. */
+/* Starts processing the body of @request. */
 void lines_begin(struct api_request *request, const struct lines_kind *kind);
 
-/* What came of a line. */
+/* Record the outcome of one line. */
 void lines_count(struct lines *lines, bool is_new);
 void lines_refuse(struct lines *lines, uint64_t number, const struct problem *problem);
 
-/* Names a job that was stored as a cancelled one. */
+/* Reports the id of a job that was imported as cancelled. */
 void lines_name_cancelled(struct lines *lines, const struct kth_id *id);
 
 #endif

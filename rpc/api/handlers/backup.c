@@ -1,5 +1,5 @@
-/* backup.c - GET /v1/cluster/backup: the whole state as one file, as it comes from this node. A failure cuts the
- * connection, so that nobody takes a part for the whole. */
+/* backup.c - GET /v1/cluster/backup, which streams this node's copy of the whole state as one file.
+ * A failure resets the connection, so the client cannot mistake a partial file for a backup. */
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/result.h"
 #include "rpc/api/api_internal.h"
@@ -8,16 +8,16 @@
 
 #include <stdlib.h>
 
-#define LOOK_MS 100u /* while the node takes the snapshot */
+#define LOOK_MS 100u /* Poll interval while the node takes the snapshot. */
 
 struct fetching {
     uv_timer_t timer;
     struct query_backup query;
     uint64_t file_bytes;
-    uint64_t timeout_ms;  /* the longest time without progress */
-    uint64_t progress;    /* the node's counter, while it takes the snapshot */
-    uint64_t progress_ms; /* when that counter last changed */
-    struct buffer piece;  /* not taken yet */
+    uint64_t timeout_ms;  /* The longest allowed time without progress. */
+    uint64_t progress;    /* The node's progress counter for the snapshot. */
+    uint64_t progress_ms; /* When that counter last changed. */
+    struct buffer piece;  /* Data not yet passed to the client. */
     bool started;
     bool failed;
 };
@@ -83,7 +83,7 @@ static void on_piece(struct api_request *request)
                    call->words);
         return;
     }
-    if (good && result.file_bytes == 0) { /* it is being taken */
+    if (good && result.file_bytes == 0) { /* The snapshot is not ready yet. */
         snapshot_wait(request, result.index);
         return;
     }
@@ -108,11 +108,11 @@ static void ask(struct api_request *request)
     struct fetching *fetching = request->own;
     request->sees_refusals = true;
     command_encode_query_backup(api_command(request), &fetching->query);
-    request->deadline_ms = os_now_ms() + fetching->timeout_ms; /* for each piece */
+    request->deadline_ms = os_now_ms() + fetching->timeout_ms; /* Applies to each chunk. */
     api_ask(request, on_piece);
 }
 
-/* The backup has all that was acknowledged before it was asked for. */
+/* Requests a backup that includes every write acknowledged before this request. */
 static void on_stats(struct api_request *request)
 {
     struct fetching *fetching = request->own;

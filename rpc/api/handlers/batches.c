@@ -1,4 +1,5 @@
-/* batches.c - jobs that belong together, and one that is made when all of them have ended. */
+/* batches.c - Routes for batches, which are groups of jobs with an optional callback job, and for
+ * upstream results. */
 #include <string.h>
 
 #include "raft_fsm/base/limits.h"
@@ -152,7 +153,8 @@ void batch_close(struct api_request *request)
     ask_about(request, COMMAND_BATCH_CLOSE, on_batch);
 }
 
-/* A command cancels 1,000 members at most. */
+/* Repeats the cancel command until all members are done. One command cancels at most 1,000
+ * members. */
 static void on_cancelled(struct api_request *request)
 {
     uint8_t bytes[CURSOR_BYTES_MAX];
@@ -186,7 +188,7 @@ void batch_delete(struct api_request *request)
     ask_about(request, COMMAND_BATCH_DELETE, api_deleted);
 }
 
-/* ---- What came before a job ---- */
+/* ---- Upstream results ---- */
 
 static bool put_rows(struct json_out *out, struct slice jobs, bool text_only)
 {

@@ -1,4 +1,4 @@
-/* claims.c - POST /v1/jobs/claim: jobs under leases. */
+/* claims.c - POST /v1/jobs/claim, which leases jobs to a worker. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,7 +16,7 @@ static const char *const keys[KEYS] = {
     [WAIT_MS] = "wait_ms", [SESSION] = "session", [NUMBER] = "number",
 };
 
-/* "critical=5": a queue and its weight. */
+/* Parses a queue name with an optional weight, such as "critical=5". */
 static void read_queue(struct fields *fields, struct slice text, struct claim *claim)
 {
     struct command_claim *command = &claim->command;

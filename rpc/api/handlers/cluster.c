@@ -1,4 +1,4 @@
-/* cluster.c - the cluster as a whole: counts and nodes, and what operators do to it. */
+/* cluster.c - Routes for cluster status, membership changes and other cluster operations. */
 #include <stdlib.h>
 
 #include "raft_fsm/base/limits.h"
@@ -10,24 +10,23 @@
 #include "rpc/json/json_read.h"
 #include "rpc/json/queue_json.h"
 
-#define LOOK_MS \
-    200u /* between two looks at a node that catches up, or a snapshot that is written */
+#define LOOK_MS 200u /* Poll interval while a node catches up or a snapshot is written. */
 
 /* ---- Show ---- */
 
-#define NODES_MAX 16u /* that are heard of */
+#define NODES_MAX 16u /* Maximum nodes with statistics. */
 
 struct known_vitals {
     uint64_t id;
     uint64_t age_ms;
-    struct vitals vitals; /* its version is in: */
+    struct vitals vitals; /* Its version string is copied to `version`. */
     char version[32];
 };
 
-/* What was asked for already. */
+/* Results of the earlier queries of this request. */
 struct known {
     struct stats_result stats;
-    struct vitals_row leader; /* without its version */
+    struct vitals_row leader; /* The version field is not valid. */
     uint32_t count;
     struct known_vitals nodes[NODES_MAX];
 };
@@ -97,7 +96,7 @@ static void put_stats(struct json_out *out, const struct stats_result *stats)
     json_add_u64(out, "level_known", stats->level_known);
 }
 
-/* One group replicates everything today; there may be more of them. */
+/* There is a single replication group. The response uses an array to allow for more. */
 static void put_groups(struct json_out *out, uint64_t leader)
 {
     json_add_array(out, "groups");
@@ -170,13 +169,13 @@ void cluster_show(struct api_request *request)
 
 /* ---- Changes ---- */
 
-/* Asks again after a while, with the command that stands in @change. */
+/* The state of a cluster change, which is polled until it completes. */
 struct changing {
     uv_timer_t timer;
     struct query_change change;
     bool changed;
-    bool votes;             /* it is a voter now */
-    uint64_t wait_until_ms; /* until it votes */
+    bool votes;             /* The node has become a voter. */
+    uint64_t wait_until_ms; /* How long to wait for the node to become a voter. */
 };
 
 static void on_timer_closed(uv_handle_t *handle)
@@ -258,7 +257,7 @@ static void on_change(struct api_request *request)
     }
 }
 
-/* The port closes: the next look is the last. */
+/* Makes the next poll the last one, because the port is closing. */
 static void on_stop(struct api_request *request)
 {
     struct changing *changing = request->own;
@@ -272,7 +271,8 @@ static void ask_change(struct api_request *request)
     api_ask(request, on_change);
 }
 
-/* @votes: it is to have a vote, for which the request may wait. */
+/* Starts a cluster change. @votes means that the node should become a voter, which the request can
+ * wait for. */
 static void change(struct api_request *request, const struct query_change *change, bool votes)
 {
     struct field_error fault = {.status = KTH_OK};
@@ -288,7 +288,7 @@ static void change(struct api_request *request, const struct query_change *chang
     ask_change(request);
 }
 
-/* The number of the node in the path; 0: it is none, and was refused. */
+/* Returns the node id in the path. If the id is invalid, rejects the request and returns 0. */
 static uint64_t node_of(struct api_request *request)
 {
     uint64_t id = 0;
@@ -370,7 +370,8 @@ static void on_level(struct api_request *request)
     api_answer_object(request, 200);
 }
 
-/* To the highest that this node knows; the leader refuses if another one does not. */
+/* Raises the feature level to the highest that this node supports. The leader rejects the command
+ * if another node does not support that level. */
 static void on_known(struct api_request *request)
 {
     struct stats_result stats;

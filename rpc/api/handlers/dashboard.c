@@ -1,5 +1,5 @@
-/* dashboard.c - the pages for people, as they stand in client/dashboard: plain files that are a part of the program.
- * They ask this same port for all that they show. */
+/* dashboard.c - Serves the dashboard. The static files in client/dashboard are embedded in the
+ * binary, and fetch all their data from this same port. */
 #include <stdio.h>
 #include <string.h>
 
@@ -13,7 +13,7 @@
 #define SCRIPT "text/javascript; charset=utf-8"
 #define SVG    "image/svg+xml"
 
-/* Each file has a line here. */
+/* Every dashboard file must be listed here. */
 #define PART_TABLE(PART)                    \
     PART(index, "index.html", HTML)         \
     PART(style, "style.css", CSS)           \
@@ -47,13 +47,15 @@
     PART(words, "words.js", SCRIPT)         \
     PART(workers, "workers.js", SCRIPT)
 
-/* The browser refuses all that is not a file of this port; the last two have it refuse HTML that is made of text. */
+/* The policy allows only resources from this origin. Its last two directives stop scripts from
+ * creating HTML from strings. */
 #define POLICY                                                                          \
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "         \
     "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; " \
     "require-trusted-types-for 'script'; trusted-types 'none'"
 
-/* As they stand, and compressed by make, which also has to know that the compiler reads them. */
+/* Embeds each file twice: as is, and compressed by make. The Makefile must list these files as
+ * dependencies. */
 #define BYTES(id, path)                                                                 \
     __asm__(".section .rodata\n"                                                        \
             ".balign 8\n"                                                               \
@@ -87,7 +89,7 @@ static const struct {
 #undef PART
 };
 
-/* A browser keeps the file, and asks each time whether it is still the same. */
+/* Serves a file with an ETag, so that browsers cache the file and revalidate it on each use. */
 static void answer_file(struct api_request *request, size_t file)
 {
     char tag[20];
@@ -104,7 +106,7 @@ static void answer_file(struct api_request *request, size_t file)
     if (is_zipped) exchange_add_header(exchange, "Content-Encoding", "gzip");
     exchange_add_header(exchange, "Cache-Control", "no-cache");
     exchange_add_header(exchange, "Content-Security-Policy", POLICY);
-    /* Without the file a 304 would say that its length is 0: only the length is sent. */
+    /* Pass the file even for a 304, or Content-Length would be 0. The body itself is not sent. */
     buffer_init(&body, REQUEST_ANSWER_MAX);
     buffer_put(&body, bytes->data, *bytes->size);
     bool is_known = known != NULL && (strcmp(known, "*") == 0 || strstr(known, tag) != NULL);

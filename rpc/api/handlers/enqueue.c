@@ -1,4 +1,4 @@
-/* enqueue.c - POST /v1/jobs with one job. */
+/* enqueue.c - POST /v1/jobs for a single job. */
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/result.h"
 #include "rpc/api/parse/new_job.h"

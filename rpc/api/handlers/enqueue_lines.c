@@ -1,4 +1,4 @@
-/* enqueue_lines.c - POST /v1/jobs with a job on each line. */
+/* enqueue_lines.c - POST /v1/jobs for bulk enqueue and import, with one job per NDJSON line. */
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/result.h"
@@ -7,7 +7,7 @@
 #include "rpc/api/routes.h"
 #include "rpc/json/imported_job.h"
 
-/* One job more for the enqueue that gathers in @command. */
+/* Appends a job to the enqueue command in @command, starting the command if necessary. */
 static void add_spec(struct buffer *command, const struct job_spec *spec)
 {
     if (command->size == 0) command_encode_enqueue(command, NULL, 0);
@@ -41,7 +41,8 @@ static bool add_imported(struct line *line, struct slice value, struct buffer *c
     return true;
 }
 
-/* The job whose last attempt was running. It may have been stored before, and retried since. */
+/* Looks up an imported job that was running its last attempt, before cancelling it. An earlier
+ * import may have stored the job already, and a user may have retried it since. */
 static void ask_for(struct lines_group *group, const struct kth_id *id)
 {
     struct buffer *command = &group->asked.call.command;

@@ -1,5 +1,6 @@
-/* events.c - GET /v1/events: what happened to jobs, page by page; or as it happens, for who accepts text/event-stream
- * (Server-Sent Events). The id of an event is the cursor behind it, so that a stream goes on at any node. */
+/* events.c - GET /v1/events, which returns job events as pages or, if the client accepts
+ * text/event-stream, as Server-Sent Events. An event's id is the cursor after that event, so a
+ * stream can resume on any node. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,18 +14,18 @@
 #include "rpc/json/json_read.h"
 
 #define STREAM    "text/event-stream"
-#define ALIVE_MS  15000u /* a stream without events says so often that it is there */
-#define ANSWER_MS 5000u  /* on top of that, for the cluster's answer */
-#define BEGIN_MS  200u   /* then a stream begins, although nobody has answered */
-#define RETRY_MS  5000u  /* after which a client comes again that was put off */
+#define ALIVE_MS  15000u /* Keep-alive interval of an idle stream. */
+#define ANSWER_MS 5000u  /* Additional time for the cluster to respond. */
+#define BEGIN_MS  200u   /* Start the stream after this long, even without a first result. */
+#define RETRY_MS  5000u  /* Reconnect delay for a client that could not be served. */
 #define PAGE      100u
 
 struct following {
     struct query_events query;
-    struct buffer queue; /* its name */
-    struct buffer body;  /* of a stream: not taken yet */
+    struct buffer queue; /* The queue name to filter by. */
+    struct buffer body;  /* Stream data not yet passed to the client. */
     bool started;
-    bool refused; /* there is nothing behind the body */
+    bool refused; /* The stream ends after `body`. */
     bool failed;
 };
 
@@ -91,7 +92,8 @@ static void put_stream_id(struct buffer *to, uint64_t cursor)
     put_line(to, "id: ", text);
 }
 
-/* The name of an event has no blanks, so that a program can listen for it. */
+/* Writes one event. Spaces in the event name become underscores, so clients can listen for the
+ * name. */
 static void put_streamed(struct buffer *to, const struct event_row *row)
 {
     struct json_out out;
@@ -124,8 +126,9 @@ static enum exchange_more on_more(struct exchange *exchange, struct buffer *to)
     return EXCHANGE_WAIT;
 }
 
-/* An id without data is no event, but clients keep it (HTML standard, 9.2.6): so who listens for what seldom happens
- * does not fall behind, and a stream that began now goes on from there although nothing came yet. */
+/* Writes the events in @body, followed by the cursor. An id without data does not fire an event,
+ * but the client remembers the id (HTML standard, section 9.2.6). This keeps the cursor current for
+ * a client whose filter rarely matches, or that has not received any event yet. */
 static void take_events(struct following *following, struct slice body)
 {
     struct reader reader;
@@ -147,7 +150,7 @@ static void take_events(struct following *following, struct slice body)
     put_line(to, "", "");
 }
 
-/* What no further question would change: his token was revoked, say. */
+/* Ends the stream with a permanent error, such as a revoked access token. */
 static void take_refusal(struct following *following, const struct call *call)
 {
     const struct problem problem = {.status = call->status, .detail = slice_text(call->words)};
@@ -162,11 +165,12 @@ static void begin_stream(struct api_request *request)
 {
     struct following *following = request->own;
     following->started = true;
-    exchange_add_header(request->exchange, "X-Accel-Buffering", "no"); /* nginx would gather them */
+    /* Disables nginx buffering. */
+    exchange_add_header(request->exchange, "X-Accel-Buffering", "no");
     exchange_answer_stream(request->exchange, 200, STREAM, on_more);
 }
 
-/* Nobody leads, say. */
+/* Starts the stream when the first result is late, for example because there is no leader. */
 static void on_late(struct exchange *exchange)
 {
     struct api_request *request = exchange_data(exchange);
@@ -185,11 +189,11 @@ static void on_events(struct api_request *request)
         api_refuse(request, call->status, NULL, call->words);
         return;
     } else if (call->status == KTH_ERR_OVERLOADED) {
-        following->failed = true; /* it could not even be asked */
+        following->failed = true; /* The query could not be sent. */
     } else if (problem_code(call->status) < 500) {
         take_refusal(following, call);
     } else {
-        put_line(&following->body, ":\n", ""); /* it goes on where it was */
+        put_line(&following->body, ":\n", ""); /* Retry from the same cursor. */
     }
     if (following->started) {
         exchange_resume(request->exchange);
@@ -205,7 +209,7 @@ static void encode(struct api_request *request, uint32_t wait_ms, struct buffer 
     command_encode_query_events(to, &following->query);
 }
 
-/* The first time it waits for nothing, so that the client knows at once that it is heard. */
+/* Requests the next events. The first query does not wait, so the stream starts immediately. */
 static void follow(struct api_request *request)
 {
     const struct following *following = request->own;
@@ -214,7 +218,7 @@ static void follow(struct api_request *request)
     api_ask_held(request, following->started ? ALIVE_MS : 0, encode, on_events);
 }
 
-/* ---- Both ---- */
+/* ---- Common to pages and streams ---- */
 
 static bool read_cursor(struct slice text, uint64_t *cursor_out)
 {

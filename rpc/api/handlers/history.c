@@ -1,4 +1,4 @@
-/* history.c - GET /v1/history: figures over time, as this node remembers them. */
+/* history.c - GET /v1/history, which returns the time series that this node has recorded. */
 #include <stdlib.h>
 
 #include "raft_fsm/command/command.h"
@@ -6,7 +6,7 @@
 #include "rpc/api/routes.h"
 
 #define SPAN_MS     3600000u
-#define SPAN_MS_MAX 172800000u /* two days */
+#define SPAN_MS_MAX 172800000u /* Two days. */
 
 static const char *const count_names[HISTORY_COUNTS] = {"enqueued", "started",   "completed",
                                                         "failed",   "cancelled", "discarded"};
@@ -16,9 +16,9 @@ struct samples {
     struct history_sample at[];
 };
 
-/* ---- Arrays, one for each figure ---- */
+/* ---- One array per metric ---- */
 
-/* The number that stands at @offset in each sample, times @factor. */
+/* Writes an array of the u32 at @offset in each sample, multiplied by @factor. */
 static void put_figures(struct json_out *out, const struct samples *samples, const char *name,
                         size_t offset, uint64_t factor)
 {
@@ -31,7 +31,7 @@ static void put_figures(struct json_out *out, const struct samples *samples, con
     json_close_array(out);
 }
 
-/* The time that @percent of those in @buckets were below, as if each bucket were evenly full. */
+/* Writes a percentile of the histogram @buckets, interpolating linearly within a bucket. */
 static void put_quantile(struct json_out *out, const uint32_t buckets[HISTORY_BUCKETS],
                          uint32_t percent)
 {
@@ -79,7 +79,7 @@ static void put_samples(struct json_out *out, const struct samples *samples)
     put_quantiles(out, samples, "took_p99_ms", false, 99);
 }
 
-/* ---- What stands beside them ---- */
+/* ---- Summaries by queue and task ---- */
 
 static void put_waiting(struct json_out *out, struct reader *reader)
 {
@@ -108,7 +108,7 @@ static void put_error(struct json_out *out, const struct history_recent *row)
     json_close_object(out);
 }
 
-/* @of: "queue" or "worker". */
+/* Writes the recent counts of each queue or task. @of is the name key, "queue" or "worker". */
 static void put_recent(struct json_out *out, struct reader *reader, const char *list,
                        const char *of)
 {

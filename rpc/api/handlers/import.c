@@ -1,4 +1,5 @@
-/* import.c - queues and schedules as another cluster shows them, a line each: `GET` with whole=true, sent back. */
+/* import.c - Imports queues and schedules from the NDJSON that another cluster exports with
+ * whole=true. */
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/command/command.h"
@@ -35,13 +36,13 @@ static bool add_schedule(struct line *line, struct slice value, struct buffer *c
     return true;
 }
 
-/* One that was paused there is paused here, too. */
+/* Pauses an imported schedule if it was paused in the source cluster. */
 static bool take_schedule(struct lines *lines, struct lines_group *group)
 {
     struct buffer *command = &group->asked.call.command;
     struct command set;
     enum kth_status status = command_decode(buffer_slice(command), &set, NULL);
-    KTH_ASSERT(status == KTH_OK); /* it was carried out */
+    KTH_ASSERT(status == KTH_OK); /* The node has just accepted this command. */
     if (!group->goes_on || set.type == COMMAND_SCHEDULE_PAUSE) {
         lines_count(lines, true);
         return false;

@@ -15,8 +15,8 @@
 #include "rpc/json/json_read.h"
 
 #define LANES      64u
-#define NEXT_MAX   16384u /* bytes of a place to go on from; its text has twice as many */
-#define OWN_MAX    (NEXT_MAX - CURSOR_BYTES_MAX - 64u) /* of them, what was first sent */
+#define NEXT_MAX   16384u /* Size of a continuation token before hex encoding. */
+#define OWN_MAX    (NEXT_MAX - CURSOR_BYTES_MAX - 64u) /* Limit for the first body. */
 #define REASON_MAX 200u
 
 struct run;
@@ -25,28 +25,28 @@ struct lane {
     struct node_call asked;
     struct run *run;
     struct kth_id job;
-    bool cancels; /* what is to be deleted and has not ended is cancelled first */
+    bool cancels; /* An unfinished job is cancelled before it is deleted. */
 };
 
 struct run {
     struct api_request *request;
-    struct api_client *asker; /* while the node itself asks in his place, else NULL */
+    struct api_client *asker; /* The user's client while acting as the node, or NULL. */
     const struct job_action *verb;
     bool dry;
-    bool purges;         /* deletes jobs that have not ended */
-    struct buffer own;   /* {"where": {...}} with what else the verb wants: as it was first sent */
-    struct buffer texts; /* of that, decoded; never moves */
-    struct buffer wants; /* what the verb wants alone: job_action_ask() reads it */
-    uint64_t mark_ms;    /* of the cluster's clock: jobs that came later are left alone */
+    bool purges;         /* The action deletes unfinished jobs. */
+    struct buffer own;   /* The first request's body: the filter and the action's fields. */
+    struct buffer texts; /* Decoded strings of that body; never reallocated. */
+    struct buffer wants; /* Only the action's fields, for job_action_ask(). */
+    uint64_t mark_ms;    /* Cluster time of the first request; later jobs are skipped. */
     uint64_t until_ms;
     uint64_t done;
     uint64_t refused;
-    enum kth_status trouble; /* why the page at hand has to be asked again; KTH_OK: it has not */
-    char why[REASON_MAX];    /* of the first refusal, or of the trouble */
+    enum kth_status trouble; /* The error that interrupted the current page, or KTH_OK. */
+    char why[REASON_MAX];    /* Message of that error, or of the first rejected job. */
     struct list list;
     uint8_t before_bytes[CURSOR_BYTES_MAX];
-    size_t before_size; /* where the page at hand begins */
-    size_t count;       /* of the page at hand */
+    size_t before_size; /* Size of the cursor that starts the current page. */
+    size_t count;       /* Jobs in the current page. */
     size_t next;
     size_t open;
     struct kth_id jobs[KTH_PAGE_MAX];
@@ -81,9 +81,10 @@ bool run_is_meant(struct slice body)
     return false;
 }
 
-/* ---- The answer ---- */
+/* ---- Response ---- */
 
-/* Hex of {u64 mark, slice16 verb, slice32 what was first sent, the list's cursor}. */
+/* Writes the continuation token, which is the hex encoding of {u64 cutoff time, slice16 action
+ * name, slice32 first request's body, list cursor}. */
 static void put_next(struct run *run, struct json_out *out)
 {
     struct buffer bytes;
@@ -96,7 +97,7 @@ static void put_next(struct run *run, struct json_out *out)
     buffer_put(&bytes, run->list.cursor.data, run->list.cursor.size);
     uint8_t *to = bytes.failed ? NULL : buffer_grow(&text, 2 * bytes.size);
     if (to != NULL) cursor_show(buffer_slice(&bytes), (char *)to);
-    if (to == NULL) out->to->failed = true; /* without it nobody could go on */
+    if (to == NULL) out->to->failed = true; /* The client cannot continue without the token. */
     json_add_text(out, "next", buffer_slice(&text));
     buffer_release(&text);
     buffer_release(&bytes);
@@ -114,7 +115,7 @@ static void answer(struct run *run)
     api_answer_object(run->request, 200);
 }
 
-/* ---- One page after the other ---- */
+/* ---- Processing pages ---- */
 
 static void page_ask(struct run *run)
 {
@@ -124,8 +125,9 @@ static void page_ask(struct run *run)
     list_run(&run->list);
 }
 
-/* The cluster does not answer: the page at hand is for the next request once more. Its jobs that are done have left the
- * state, or have changed since the mark, so that none is done twice. */
+/* Responds early because the cluster is unavailable. The next request repeats the current page. No
+ * job is processed twice, because a processed job has left the state or changed after the cutoff
+ * time. */
 static void stop_early(struct run *run)
 {
     if (run->done + run->refused == 0) {
@@ -154,7 +156,7 @@ static void note_why(struct run *run, const char *words)
     (void)snprintf(run->why, sizeof run->why, "%.*s", (int)sizeof run->why - 1, words);
 }
 
-/* No further job of the page is asked for. */
+/* Records a temporary error and skips the rest of the page. */
 static void note_trouble(struct run *run, enum kth_status status, const char *words)
 {
     run->next = run->count;
@@ -167,7 +169,7 @@ static void lane_go(struct lane *lane);
 
 static void on_done(struct call *call);
 
-/* Sends what stands in the lane's command. */
+/* Sends the command that has been encoded into @lane. */
 static void lane_send(struct lane *lane)
 {
     struct run *run = lane->run;
@@ -178,7 +180,7 @@ static void lane_send(struct lane *lane)
     }
 }
 
-/* @code: of HTTP. */
+/* Counts the outcome of one job. @code is its HTTP status. */
 static void count(struct run *run, unsigned code, const struct call *call)
 {
     if (code == 200) {
@@ -217,7 +219,7 @@ static void lane_go(struct lane *lane)
 {
     struct run *run = lane->run;
     struct api_request *request = run->request;
-    struct field_error ignored = {.status = KTH_OK}; /* the first look found none */
+    struct field_error ignored = {.status = KTH_OK}; /* The fields were validated earlier. */
     if (run->next == run->count) return;
     lane->job = run->jobs[run->next++];
     lane->cancels = run->purges;
@@ -232,8 +234,8 @@ static void lane_go(struct lane *lane)
     lane_send(lane);
 }
 
-/* The states that it can be done in, a bit each; 0: it is not for all that match, since it wants a token, or would be done
- * twice if the request is sent again. */
+/* Returns a bit mask of the job states that the action applies to. Returns 0 if the action does not
+ * support filters, because it needs a lease token or is not idempotent. */
 static unsigned states_of(const struct job_action *verb)
 {
     static const struct {
@@ -282,7 +284,7 @@ static void on_page(struct list *list, bool good)
     if (run->open == 0) page_over(run);
 }
 
-/* ---- The beginning ---- */
+/* ---- Parsing and starting ---- */
 
 static void read_where(struct run *run, struct slice where, struct field_error *fault)
 {
@@ -320,7 +322,7 @@ static void read_where(struct run *run, struct slice where, struct field_error *
 
 enum { WHERE, DRY, NEXT, JOBS, RUN_KEYS };
 
-/* What the verb wants for a job alone, as one of its rows has it. */
+/* Copies the action's fields into a JSON object, in the form of a single-job request. */
 static void put_wants(const struct fields *fields, struct buffer *to)
 {
     buffer_put_u8(to, '{');
@@ -336,7 +338,7 @@ static void put_wants(const struct fields *fields, struct buffer *to)
     buffer_put_u8(to, '}');
 }
 
-/* What was first sent, which stands in run->own. */
+/* Parses the first request's body, which is stored in run->own. */
 static void read_own(struct run *run, struct field_error *fault)
 {
     const char *keys[RUN_KEYS + VERB_KEYS_MAX] = {"where", "dry", "next", "jobs"};
@@ -351,7 +353,7 @@ static void read_own(struct run *run, struct field_error *fault)
         return;
     }
     for (size_t i = 1; run->verb->keys[i] != NULL; i++) {
-        keys[key_count++] = run->verb->keys[i]; /* all but that which names the job */
+        keys[key_count++] = run->verb->keys[i]; /* Skips the first key, which is the job id. */
     }
     fields_init(&fields, body, keys, key_count, &run->texts);
     field_need(&fields, WHERE);
@@ -412,7 +414,7 @@ static void ask_clock(struct api_request *request)
     api_ask(request, on_clock);
 }
 
-/* The port closes: the page at hand is the last. */
+/* Makes the current page the last one, because the port is closing. */
 static void on_stop(struct api_request *request)
 {
     struct run *run = request->own;
@@ -443,7 +445,7 @@ static struct run *run_new(struct api_request *request, const struct job_action 
     return run;
 }
 
-/* What the request sent, or what the first one did. */
+/* Parses the request's body, or the first request's body from the continuation token. */
 static void read_body(struct run *run, bool goes_on, struct field_error *fault)
 {
     static const char *const keys[] = {"next"};
@@ -480,7 +482,7 @@ void run_begin(struct api_request *request, const struct job_action *verb)
     }
     struct run *run = run_new(request, verb, &fault);
     if (run == NULL || api_field_error(request, &fault)) return;
-    (void)json_pick(request->body, keys, 1, &next, &err); /* twice is found by who reads it */
+    (void)json_pick(request->body, keys, 1, &next, &err); /* Duplicate keys are detected later. */
     bool goes_on = next.size > 0 && json_type(next) != JSON_NULL;
     read_body(run, goes_on, &fault);
     if (api_field_error(request, &fault)) return;
@@ -488,7 +490,8 @@ void run_begin(struct api_request *request, const struct job_action *verb)
         page_ask(run);
         return;
     }
-    /* The clock stands among totals, which are not for everybody who may manage a queue. */
+    /* Read the cluster time as the node. The time is part of the cluster statistics, which a user
+     * who manages only some queues may not read. */
     run->asker = request->api_client;
     request->api_client = NULL;
     sign_in_as_node(request, ask_clock);

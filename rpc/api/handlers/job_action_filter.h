@@ -1,14 +1,16 @@
-/* job_action_filter.h - a verb for all jobs that match: {"where": {...}}, bounded to two seconds a request, or to half of its timeout_ms.
+/* job_action_filter.h - Applies an action to all jobs that match a filter, {"where": {...}}.
  *
- * The answer has `next` as long as there is more, which goes on where it was: at any node, and after a fail-over. Jobs
- * that came into the state after the first request are left alone, so that each is done once, and none that nobody has
- * seen. `"dry": true` counts, and does nothing. */
+ * One request works for at most two seconds, or half of its timeout_ms if that is less. If jobs
+ * remain, the response contains a continuation token, `next`, which works on any node and after a
+ * failover. Jobs that entered the state after the first request are skipped. Each job is therefore
+ * processed once, and jobs that the user has not seen are unaffected. `"dry": true` only counts the
+ * jobs. */
 #ifndef KTH_RPC_API_HANDLERS_JOB_ACTION_FILTER_H
 #define KTH_RPC_API_HANDLERS_JOB_ACTION_FILTER_H
 
 #include "rpc/api/handlers/job_actions.h"
 
-/* True if @body asks for all that match, or to go on with that. */
+/* Returns true if @body contains a filter or a continuation token. */
 bool run_is_meant(struct slice body);
 
 void run_begin(struct api_request *request, const struct job_action *verb);

@@ -1,5 +1,5 @@
-/* job_action_routes.c - the verbs of job_actions.h over HTTP: for the job that the path names, and for up to 1,000 that the body
- * names, some of which are on their way at a time. */
+/* job_action_routes.c - Routes for the actions in job_actions.h. A request acts on the job in its
+ * path, or on up to 1,000 jobs in its body. A bulk request runs several commands concurrently. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,7 +15,7 @@
 #define ROWS_MAX 1000u
 #define LANES    32u
 
-/* ---- One ---- */
+/* ---- Single job ---- */
 
 static void on_one(struct api_request *request)
 {
@@ -30,7 +30,7 @@ static void on_one(struct api_request *request)
     }
 }
 
-/* The last segment of the route says which, or its method. */
+/* Returns the action named by the route's last segment, or by the method for PATCH and DELETE. */
 static const struct job_action *verb_of(const struct api_request *request)
 {
     const struct route *route = request->route;
@@ -57,7 +57,7 @@ void job_do(struct api_request *request)
     api_ask(request, on_one);
 }
 
-/* ---- Many ---- */
+/* ---- Bulk requests ---- */
 
 struct lane {
     struct node_call asked;
@@ -70,12 +70,12 @@ struct bulk_call {
     struct api_request *request;
     const struct job_action *verb;
     struct json_cursor rows;
-    size_t next; /* row to be asked */
+    size_t next; /* Index of the next row to send. */
     size_t count;
     size_t answered;
-    bool refused; /* one of them was */
+    bool refused; /* At least one row was rejected. */
     struct lane lanes[LANES];
-    struct buffer answers[ROWS_MAX]; /* of each row */
+    struct buffer answers[ROWS_MAX]; /* The JSON result of each row. */
 };
 
 static void many_free(void *own)
@@ -97,7 +97,7 @@ static void answer_many(struct bulk_call *many)
     json_add_array(out, "jobs");
     for (size_t i = 0; i < many->count; i++) {
         json_put_raw(out, buffer_slice(&many->answers[i]));
-        out->to->failed |= many->answers[i].failed; /* a part of a row is no answer */
+        out->to->failed |= many->answers[i].failed; /* Never send a truncated row. */
     }
     json_close_array(out);
     api_answer_object(many->request, many->refused ? 207 : 200);
@@ -116,7 +116,7 @@ static void on_lane(struct call *call)
     if (many->answered == many->count) answer_many(many);
 }
 
-/* Asks for the next row that can be asked. */
+/* Sends the next valid row, and records an error for each invalid row before it. */
 static void lane_go(struct lane *lane)
 {
     struct bulk_call *many = lane->many;
@@ -144,7 +144,7 @@ static void lane_go(struct lane *lane)
     }
 }
 
-/* The items of {"jobs": [...]}. */
+/* Counts the items of {"jobs": [...]}. Returns false if the request was rejected. */
 static bool read_rows(struct api_request *request, struct bulk_call *many)
 {
     static const char *const keys[] = {"jobs"};

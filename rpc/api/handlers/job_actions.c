@@ -7,7 +7,7 @@
 #include "raft_fsm/command/result.h"
 #include "rpc/client/os.h"
 
-/* ---- Those of a worker, with the token of its lease ---- */
+/* ---- Worker actions, which need a lease token ---- */
 
 static void complete(struct fields *fields, struct job_action_row *row, struct buffer *to)
 {
@@ -66,7 +66,7 @@ static void progress(struct fields *fields, struct job_action_row *row, struct b
     command_encode_progress(to, &command);
 }
 
-/* ---- Those of an operator ---- */
+/* ---- Operator actions ---- */
 
 static void cancel(struct fields *fields, struct job_action_row *row, struct buffer *to)
 {
@@ -160,7 +160,7 @@ void job_action_ask(const struct job_action *verb, struct slice object, struct j
     *fault_out = fields.fault;
 }
 
-/* ---- Answers ---- */
+/* ---- Results ---- */
 
 static void put_state(const struct kth_id *shown, const struct moved_result *moved,
                       struct buffer *to)

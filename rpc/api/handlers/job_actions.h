@@ -1,4 +1,4 @@
-/* job_actions.h - what can be done to a job: one line each, for one job and for many. */
+/* job_actions.h - The table of actions on a job, shared by the single-job and bulk routes. */
 #ifndef KTH_RPC_API_HANDLERS_JOB_ACTIONS_H
 #define KTH_RPC_API_HANDLERS_JOB_ACTIONS_H
 
@@ -6,30 +6,34 @@
 
 #define VERB_KEYS_MAX 8u
 
-/* One job of a request. */
+/* One job in a request. */
 struct job_action_row {
     struct api_request *request;
-    uint64_t number;     /* among those of the request, from 1; 0: it is the only one */
-    struct kth_id job;   /* to which it is done */
-    struct kth_id shown; /* of the answer: a new one, if the verb makes it */
+    uint64_t number;     /* 1-based position in a bulk request, or 0. */
+    struct kth_id job;   /* The job to act on. */
+    struct kth_id shown; /* The id for the response; a new id if the action creates a job. */
 };
 
 struct job_action {
-    const char *name; /* the last segment of the path */
-    /* Of the body. The first names the job, and stands in rows of many alone. NULL ends them. */
+    const char *name; /* The last segment of the path. */
+    /* The accepted body keys, NULL-terminated. The first key identifies the job and is allowed only
+     * in a bulk request. */
     const char *const keys[VERB_KEYS_MAX + 1];
-    /* Encodes one command, whose answer job_action_answer() can read. Faults stay in @fields. */
+    /* Encodes one command whose result job_action_answer() can decode. Records errors in
+     * @fields. */
     void (*encode)(struct fields *fields, struct job_action_row *row, struct buffer *to);
 };
 
-/* NULL: there is none of that name. */
+/* Returns the action called @name, or NULL. */
 const struct job_action *job_action_find(const char *name);
 
-/* Reads @object, which has the first key only if @row->job is zero, and encodes the command. */
+/* Parses @object and encodes the action's command. In a bulk request, @object must identify the
+ * job. Otherwise the caller sets @row->job. */
 void job_action_ask(const struct job_action *verb, struct slice object, struct job_action_row *row,
                     struct buffer *to, struct field_error *fault_out);
 
-/* What came of it, as JSON: the job and its state, or a problem. Returns the code of HTTP. */
+/* Writes the result of @call as JSON: the job's id and state, or a problem. Returns the HTTP
+ * status. */
 unsigned job_action_answer(const struct call *call, const struct kth_id *shown, struct buffer *to);
 
 #endif

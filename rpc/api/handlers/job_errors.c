@@ -1,5 +1,5 @@
-/* job_errors.c - GET /v1/jobs/errors: failures grouped by worker and kind of error. The state machine groups each page; here the
- * pages are added up, for two seconds at most. */
+/* job_errors.c - GET /v1/jobs/errors, which groups failures by task and kind of error. The state
+ * machine groups each page, and this handler merges pages for up to two seconds. */
 #include <stdlib.h>
 
 #include "raft_fsm/base/limits.h"
@@ -7,10 +7,10 @@
 #include "rpc/api/routes.h"
 #include "rpc/client/os.h"
 
-#define GROUPS_MAX 1000u /* another page is asked for only while all that it may bring have room */
+#define GROUPS_MAX 1000u /* Paging stops when another page might exceed this limit. */
 
 struct group {
-    struct error_row row; /* its texts lie in `bytes` */
+    struct error_row row; /* Its strings point into `bytes`. */
     uint8_t bytes[KTH_WORKER_NAME_MAX + KTH_ERROR_KIND_MAX + KTH_SEARCH_TEXT_MAX];
 };
 
@@ -36,7 +36,7 @@ static struct slice copy(uint8_t **at, struct slice bytes)
     return slice_of(to, bytes.size);
 }
 
-/* The row of the later error, with what both count. */
+/* Adds @row's count to @group, and keeps the details of the more recent error. */
 static void merge(struct group *group, const struct error_row *row)
 {
     struct error_row sum = row->last_ms >= group->row.last_ms ? *row : group->row;
@@ -67,14 +67,14 @@ static void take_error(struct list *list, const struct error_row *row)
         at++;
     }
     if (!fits || at == GROUPS_MAX) {
-        list->failed = true; /* no node answers so */
+        list->failed = true; /* A correct node never returns such a row. */
         return;
     }
     if (at == errors->count) errors->at[errors->count++].row = (struct error_row){.count = 0};
     merge(&errors->at[at], row);
 }
 
-/* The most frequent first; of those as many, the latest. */
+/* Sorts by descending count, then by most recent error. */
 static int compare(const void *a, const void *b)
 {
     const struct error_row *left = &(*(const struct group *const *)a)->row;

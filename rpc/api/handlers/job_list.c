@@ -1,4 +1,4 @@
-/* job_list.c - GET /v1/jobs: jobs of one state, in one queue or in all; or of one batch. */
+/* job_list.c - GET /v1/jobs, which lists the jobs in one state or the members of one batch. */
 #include "rpc/api/handlers/job_list.h"
 
 #include <string.h>
@@ -12,7 +12,8 @@
 #include "rpc/api/routes.h"
 #include "rpc/json/job_json.h"
 
-/* Of a batch the cluster gives all members: the rest of the filter is looked at here. */
+/* Returns true if @job matches @filter. Only batch members need this check, because the cluster
+ * returns them unfiltered. */
 static bool is_meant(const struct job_filter *filter, const struct kth_job *job)
 {
     const struct query_search *by = &filter->by;
@@ -39,14 +40,15 @@ static bool take_errors(struct list *list, struct slice body, struct slice *curs
     return reader_done(&reader);
 }
 
-/* QUERY_SEARCH has no such fields. */
+/* Returns true if the filter needs QUERY_FIND, because it uses fields that QUERY_SEARCH lacks. */
 static bool is_find(const struct job_filter *filter)
 {
     return kth_id_is_zero(&filter->batch) &&
            (filter->any_case || !kth_id_is_zero(&filter->by.session));
 }
 
-/* The rows of a page of jobs, or of their errors; *@cursor_out: behind them. */
+/* Processes a page of jobs or errors, and returns the next cursor in @cursor_out. Returns false if
+ * the page is malformed. */
 static bool put_rows(struct list *list, struct slice body, struct slice *cursor_out)
 {
     struct reader reader;
@@ -68,7 +70,7 @@ static bool put_rows(struct list *list, struct slice body, struct slice *cursor_
         (void)job_json(&list->out, &job, (struct job_json_form){.row = true}, NULL);
         list_row_end(list);
     }
-    if (is_find(&list->jobs)) (void)read_u32(&reader); /* how many they are */
+    if (is_find(&list->jobs)) (void)read_u32(&reader); /* Skips the match count. */
     *cursor_out = read_slice16(&reader);
     return reader_done(&reader);
 }
@@ -88,7 +90,8 @@ static bool put_one(struct list *list, struct slice body)
                     &list->request->unpacked);
 }
 
-/* What the list wants of one queue. Only what an older leader does not know has a query of its own. */
+/* Encodes the query for one queue. Uses the oldest query type that supports the filter, so that
+ * older leaders can serve it. */
 static void encode_jobs(const struct list *list, struct slice queue, struct slice cursor,
                         struct buffer *to)
 {
@@ -118,7 +121,7 @@ static void encode_jobs(const struct list *list, struct slice queue, struct slic
     }
 }
 
-/* Whether the list is that of all discarded jobs, which the cluster keeps over all queues. */
+/* Returns true if the cluster-wide dead-letter list of discarded jobs can serve this filter. */
 static bool is_dead(const struct list *list)
 {
     const struct query_search *by = &list->jobs.by;
@@ -159,11 +162,12 @@ static const struct list_kind of_one = {.name = "jobs",
                                         .encode_one = encode_one,
                                         .put_one = put_one};
 
-/* ---- All queues, one after the other ----
+/* ---- Listing across all queues ----
  *
- * The cursor: {slice16 where the list of queues goes on, slice16 name of the queue at hand, where its list goes on}.
- * Without a name the next queue that has such jobs is looked for: among a page of queues, and then up to that one, so
- * that the cursor behind it is known. */
+ * The cursor is {slice16 cursor in the queue list, slice16 current queue's name, cursor in that
+ * queue}. If the name is empty, the list searches a page of queues for the next queue with jobs in
+ * the requested state. It then repeats that query with a limit that ends at the queue, to get the
+ * cursor after the queue. */
 
 struct place {
     struct slice queues;
@@ -198,7 +202,7 @@ static void place_set(struct list *list, const struct place *place)
 static void encode_all(struct list *list, struct buffer *to)
 {
     struct place place;
-    (void)place_read(list->cursor, &place); /* jobs_list() has looked at it */
+    (void)place_read(list->cursor, &place); /* job_list_set() has validated the cursor. */
     if (place.name.size == 0) {
         const struct query_page page = {.limit = list->queue_limit > 0 ? list->queue_limit
                                                                        : KTH_PAGE_MAX,
@@ -209,13 +213,13 @@ static void encode_all(struct list *list, struct buffer *to)
     encode_jobs(list, place.name, place.jobs, to);
 }
 
-/* A page of queues: the first that has such jobs is the next one. */
+/* Finds the first queue in a page that has jobs in the requested state. */
 static enum list_step decode_queues(struct list *list, struct slice body)
 {
     struct reader reader;
     struct queue_row row;
     struct slice name = {NULL, 0};
-    uint16_t found = 0; /* its place in the page, from 1 */
+    uint16_t found = 0; /* 1-based position in the page. */
     reader_init(&reader, body);
     uint16_t count = read_u16(&reader);
     for (uint16_t i = 1; i <= count; i++) {
@@ -226,7 +230,7 @@ static enum list_step decode_queues(struct list *list, struct slice body)
     }
     struct slice next = read_slice16(&reader);
     if (!reader_done(&reader)) return LIST_BROKEN;
-    if (found > 0 && found < count) { /* the same again, but no further */
+    if (found > 0 && found < count) { /* Repeat the query, ending at that queue. */
         list->queue_limit = found;
         return LIST_AGAIN;
     }

@@ -1,20 +1,23 @@
-/* job_list.h - lists of jobs, for who shows them and for who does something to each. */
+/* job_list.h - Filtered job lists, used for listing jobs and for acting on all matching jobs. */
 #ifndef KTH_RPC_API_HANDLERS_JOB_LIST_H
 #define KTH_RPC_API_HANDLERS_JOB_LIST_H
 
 #include "rpc/api/bulk/list.h"
 
-/* The filter in the query string, without a batch. */
+/* Reads a filter from the query string, except for the `batch` parameter. */
 void job_filter_read(const struct api_request *request, struct job_filter *filter_out,
                      struct field_error *fault);
 
-/* The same with one, and a state is wanted if there is none. False: it was refused. */
+/* Reads a filter from the query string, which must give a state or a batch. Returns false if the
+ * request was rejected. */
 bool job_list_filter(struct api_request *request, struct job_filter *filter_out);
 
-/* A batch's members are looked for among all jobs, without what they hold. */
+/* Sets @fault if @filter combines a batch with a search by text, error, session or time. The query
+ * for batch members does not support those conditions. */
 void job_filter_check(const struct job_filter *filter, struct field_error *fault);
 
-/* Makes @list one of the jobs that @filter means. False: its cursor is none of such a list. */
+/* Configures @list to return the jobs that match @filter. Returns false if the list's cursor is
+ * invalid for this filter. */
 bool job_list_set(struct list *list, const struct job_filter *filter);
 
 #endif

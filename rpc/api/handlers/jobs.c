@@ -1,11 +1,9 @@
-/* jobs.c - GET /v1/jobs/{id}: a job as it is, or once it has ended. */
+/* jobs.c - GET /v1/jobs/{id}, which returns a job and can wait for it to finish. */
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/result.h"
 #include "rpc/api/routes.h"
 #include "rpc/json/job_json.h"
-
-/* ---- One ---- */
 
 static void on_job(struct api_request *request)
 {

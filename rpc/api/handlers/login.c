@@ -1,4 +1,4 @@
-/* login.c - who it is that asks, and browsers that sign in. */
+/* login.c - Routes for the current user (GET /v1/whoami) and for browser sessions. */
 #include "raft_fsm/command/command.h"
 #include "rpc/api/api_internal.h"
 #include "rpc/api/auth.h"
@@ -6,11 +6,11 @@
 #include "rpc/json/user_json.h"
 #include "rpc/net/secret.h"
 
-/* ---- Who asks ---- */
+/* ---- Current user ---- */
 
 struct self {
-    struct slice name; /* empty: whoever has the token @token */
-    uint32_t token;    /* 0: none was shown */
+    struct slice name; /* If empty, the user is identified by `token`. */
+    uint32_t token;    /* The access token's id, or 0 if there is none. */
 };
 
 static void tell(struct api_request *request, struct slice name, struct slice rights,
@@ -29,7 +29,8 @@ static void tell(struct api_request *request, struct slice name, struct slice ri
     api_answer_object(request, 200);
 }
 
-/* Who may do everything without standing in the list: everybody in a cluster that knows no users, and nodes. */
+/* Responds for an identity that has all permissions without being a stored user. That applies to
+ * nodes, and to every client of a cluster that does not support users. */
 static void tell_all(struct api_request *request, const char *name)
 {
     static const uint8_t all[] = {COMMAND_VERB_CLUSTER, 0};
@@ -42,7 +43,7 @@ static struct self self_of(const struct api_client *api_client)
     struct slice token = token_slice(&api_client->token);
     if (token.size == 0) return (struct self){.name = slice_text(USER_ANONYMOUS)};
     if (secret_hash(token, hash)) return (struct self){.token = user_token_id(hash)};
-    /* A node's pass, and the name for whom it speaks. */
+    /* This is the local admin token, optionally followed by the name of the user it acts for. */
     const uint8_t *blank = memchr(token.data, ' ', token.size);
     if (blank == NULL) return (struct self){.token = 0};
     return (struct self){.name =
@@ -59,7 +60,8 @@ static const struct user_token_row *find_token(const struct user_row *row, uint3
 
 static void ask(struct api_request *request, struct slice cursor);
 
-/* Who may not see all users gets himself alone; the others have to be looked through. */
+/* Searches a page of users for the current user. A user who may not list users gets a page with
+ * only their own record. */
 static void on_users(struct api_request *request)
 {
     const struct call *call = &request->asked.call;
@@ -68,7 +70,7 @@ static void on_users(struct api_request *request)
     struct user_row row;
     request->sees_refusals = false;
     if (call->status == KTH_ERR_VERSION || call->status == KTH_ERR_FORMAT) {
-        tell_all(request, USER_ANONYMOUS); /* the cluster is of the first release */
+        tell_all(request, USER_ANONYMOUS); /* The cluster runs the first release. */
         return;
     }
     if (api_refused(request)) return;
@@ -99,7 +101,8 @@ static void ask(struct api_request *request, struct slice cursor)
         api_broken(request);
         return;
     }
-    if (cursor.size > 0) memcpy(name, cursor.data, cursor.size); /* it lies in the last answer */
+    /* Points into the previous result. */
+    if (cursor.size > 0) memcpy(name, cursor.data, cursor.size);
     request->sees_refusals = true;
     command_encode_query_page(api_command(request), QUERY_USERS, &query);
     api_ask(request, on_users);
@@ -131,7 +134,7 @@ void login_begin(struct api_request *request)
                         "token: kth_ and 64 digits are wanted");
     }
     if (api_field_error(request, &fields.fault)) return;
-    request->stale = true; /* also when there is no leader */
+    request->stale = true; /* Signing in must work even if there is no leader. */
     sign_in_with(request, &token, on_let_in);
     token_wipe(&token);
 }

@@ -1,9 +1,9 @@
-/* openapi.c - GET /openapi.yaml: the document beside this file, which is a part of the program. */
+/* openapi.c - GET /openapi.yaml, which serves the OpenAPI document embedded in the binary. */
 #include "rpc/api/routes.h"
 
 #define YAML "application/yaml"
 
-/* The compiler does not tell make that it reads this file: the Makefile does. */
+/* The compiler does not report .incbin files as dependencies, so the Makefile lists this one. */
 __asm__(".section .rodata\n"
         ".balign 8\n"
         "openapi_size: .quad openapi_end - openapi_text\n"

@@ -1,4 +1,5 @@
-/* probes.c - what monitoring systems ask: /healthz, /readyz, /metrics, as they were before there was an API. */
+/* probes.c - Monitoring routes: /healthz, /readyz and /metrics. They return plain text, not
+ * JSON. */
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/result.h"
 #include "rpc/api/api_internal.h"
@@ -7,7 +8,7 @@
 
 #define TEXT       "text/plain; charset=utf-8"
 #define METRICS    "text/plain; version=0.0.4; charset=utf-8"
-#define LOOP_MS    1000u /* a node whose loop does not answer for so long is not well */
+#define LOOP_MS    1000u /* A node whose event loop stalls this long is unhealthy. */
 #define METRICS_MS 5000u
 
 static void answer(struct api_request *request, unsigned code, const char *type, struct slice text)
@@ -44,7 +45,8 @@ static void ask(struct api_request *request, enum node_about about, uint32_t wit
 
 void node_health(struct api_request *request)
 {
-    /* A node that stops takes no more requests, and must be left to end in peace. */
+    /* A stopping node accepts no queries. Report it as healthy so that it is not killed during a
+     * graceful shutdown. */
     if (request->api->stopping) {
         answer(request, 200, TEXT, slice_text("ok"));
     } else {

@@ -1,4 +1,4 @@
-/* queues.c - queues with their counts and settings. */
+/* queues.c - Routes for queues, their job counts and their settings. */
 #include <string.h>
 
 #include "raft_fsm/base/limits.h"
@@ -48,7 +48,7 @@ void queues_list(struct api_request *request)
     list_show(request, &queues);
 }
 
-/* ---- One ---- */
+/* ---- Single queue ---- */
 
 static void answer_queue(struct api_request *request, struct slice bytes,
                          const struct pause_result *pause)
@@ -65,13 +65,13 @@ static void on_queue(struct api_request *request)
     answer_queue(request, request->asked.call.body, NULL);
 }
 
-/* What is kept of a paused queue while it is asked who did it. */
+/* Holds a paused queue's record while a second query fetches the details of the pause. */
 struct kept {
     uint32_t size;
     uint8_t bytes[KTH_QUEUE_NAME_MAX + 256];
 };
 
-/* An earlier leader does not know. */
+/* Responds with the queue. Omits the pause details if the leader is too old to provide them. */
 static void on_pause(struct api_request *request)
 {
     const struct kept *kept = request->own;
@@ -152,7 +152,7 @@ static void set_paused(struct api_request *request, bool paused)
     api_ask(request, on_queue);
 }
 
-/* Below feature level 3, and by an earlier leader, the queue is paused without a word. */
+/* Falls back to pausing without a reason below feature level 3 or with an older leader. */
 static void on_noted(struct api_request *request)
 {
     const struct call *call = &request->asked.call;
@@ -168,7 +168,7 @@ void queue_pause(struct api_request *request)
 {
     static const char *const keys[] = {"reason"};
     struct fields fields;
-    /* Releases up to 0.2 passed over the whole body. */
+    /* Ignore unknown keys, because releases up to 0.2 ignored the whole body. */
     fields_init_shown(&fields, request->body, keys, 1, &request->texts);
     const struct command_queue_pause pause = {
         .queue = request->names[0], .reason = field_text(&fields, 0, KTH_PAUSE_REASON_MAX)};

@@ -1,5 +1,6 @@
-/* queues_pause.c - POST /v1/queues/pause and /resume: those that the body names, or all that there are. Some are on their
- * way at a time, and all of it ends within the request's time, or says how far it came. */
+/* queues_pause.c - POST /v1/queues/pause and /resume, for the listed queues or for all queues.
+ * Several commands run concurrently. If the request times out, the error reports how many queues
+ * were changed. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,13 +25,13 @@ struct lane {
 struct pausing {
     struct api_request *request;
     bool paused;
-    bool plain;          /* the leader knows no reasons: see queues.c */
-    struct slice reason; /* in `reason_bytes` */
+    bool plain;          /* The leader does not support pause reasons; see queues.c. */
+    struct slice reason; /* Points into `reason_bytes`. */
     uint32_t done;
-    uint32_t open;              /* lanes on their way */
-    const struct call *trouble; /* the first refusal: no further one is sent */
-    struct json_cursor left;    /* of the names in the body */
-    bool all;                   /* instead: every queue there is, page by page */
+    uint32_t open;              /* Calls in flight. */
+    const struct call *trouble; /* The first failed call; stops further calls. */
+    struct json_cursor left;    /* The remaining queue names in the body. */
+    bool all;                   /* Page through all queues instead. */
     struct buffer page;
     struct reader rows;
     uint16_t row_count;
@@ -49,7 +50,7 @@ static void pausing_free(void *own)
     free(pausing);
 }
 
-/* ---- Answers ---- */
+/* ---- Responses ---- */
 
 static void answer(const struct pausing *pausing)
 {
@@ -71,7 +72,7 @@ static void refuse(const struct pausing *pausing)
                is_late ? words : call->words);
 }
 
-/* ---- One after the other ---- */
+/* ---- Sending commands ---- */
 
 static bool next_name(struct pausing *pausing, struct slice *name_out)
 {
@@ -89,7 +90,7 @@ static bool next_name(struct pausing *pausing, struct slice *name_out)
     }
     if (!json_next_item(&pausing->left, &item)) return false;
     buffer_clear(&request->texts);
-    *name_out = field_item_text(&fields, 0, item); /* names_are_good() has seen it */
+    *name_out = field_item_text(&fields, 0, item); /* Validated by names_are_good(). */
     return true;
 }
 
@@ -180,7 +181,7 @@ static void ask_page(struct api_request *request, struct slice cursor)
     api_ask(request, on_page);
 }
 
-/* Nothing is on its way. */
+/* Fetches the next page or responds. No call may be in flight. */
 static void end_page(struct pausing *pausing)
 {
     if (pausing->trouble != NULL) {
@@ -197,9 +198,9 @@ static void end_page(struct pausing *pausing)
     }
 }
 
-/* ---- What is asked ---- */
+/* ---- Parsing ---- */
 
-/* Looked at before the first one is set. False: refused. */
+/* Validates all names before any queue is changed. Returns false if the request was rejected. */
 static bool names_are_good(struct api_request *request, struct json_cursor left)
 {
     static const char *const names[] = {"queues"};
@@ -236,7 +237,7 @@ static void pause_many(struct api_request *request, bool paused)
     enum { QUEUES, WHERE, REASON, NAMES };
     static const char *const names[NAMES] = {"queues", "where", "reason"};
     struct fields fields;
-    struct fields nothing; /* there is nothing to match yet: where is {} */
+    struct fields nothing; /* There are no filter keys, so `where` must be {}. */
     struct pausing *pausing = pausing_new(request, paused);
     if (pausing == NULL) return;
     fields_init(&fields, request->body, names, paused ? NAMES : REASON, &request->texts);

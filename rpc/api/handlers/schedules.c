@@ -1,4 +1,4 @@
-/* schedules.c - jobs that are made by the calendar. */
+/* schedules.c - Routes for cron schedules, which create recurring jobs. */
 #include <string.h>
 
 #include "raft_fsm/command/command.h"
@@ -105,7 +105,7 @@ void schedule_show(struct api_request *request)
     api_ask(request, on_schedule);
 }
 
-/* ---- Make and change ---- */
+/* ---- Create and update ---- */
 
 static void on_set(struct api_request *request)
 {
@@ -119,7 +119,7 @@ static void on_set(struct api_request *request)
     api_answer_object(request, result.what == SCHEDULE_CREATED ? 201 : 200);
 }
 
-/* What the cron text would do: nothing is stored. */
+/* Responds to a dry run with the next due times. Nothing is stored. */
 static void on_times(struct api_request *request)
 {
     struct node_result result;
@@ -167,7 +167,7 @@ void schedule_delete(struct api_request *request)
     api_ask(request, api_deleted);
 }
 
-/* ---- Now ---- */
+/* ---- Run now ---- */
 
 static void on_run(struct api_request *request)
 {

@@ -1,5 +1,6 @@
-/* search.c - GET /v1/jobs/search: jobs in any state and queue, by when something last happened to them. The state machine finds
- * those of one queue and state, from either end; here the first of them all are kept, for two seconds at most. */
+/* search.c - GET /v1/jobs/search, which finds jobs across states and queues, sorted by their last
+ * change. The state machine searches one queue and state at a time, in either direction. This
+ * handler merges the results for up to two seconds and keeps the first `limit` jobs. */
 #include <stdlib.h>
 
 #include "raft_fsm/base/limits.h"
@@ -21,27 +22,27 @@ struct job_pages {
 
 struct search {
     struct api_request *request;
-    struct job_filter filter; /* state 0: any */
+    struct job_filter filter; /* State 0 matches any state. */
     bool newest;
     bool counts;
     bool has_mark;
-    struct job_pages mark; /* the last row of the page before */
+    struct job_pages mark; /* The last row of the previous page. */
     uint64_t until_ms;
 
-    /* The place: a page of queues, one of them, one of its states. */
+    /* The scan position: a page of queues, the current queue, and the current state. */
     struct buffer page;
     struct reader rows;
     uint16_t left;
     struct queue_row queue;
     uint8_t state;
-    bool counting; /* its rows are there, and their number is wanted */
+    bool counting; /* The current list's rows are done; now counting its matches. */
     size_t cursor_size;
     uint8_t cursor[CURSOR_BYTES_MAX];
 
     uint64_t matches[KTH_JOB_STATE_COUNT];
     uint32_t limit;
     uint32_t count;
-    struct job_pages best[ROWS_MAX]; /* in their order */
+    struct job_pages best[ROWS_MAX]; /* In result order. */
 };
 
 static void search_free(void *own)
@@ -54,9 +55,9 @@ static void search_free(void *own)
     free(search);
 }
 
-/* ---- The rows that are kept ---- */
+/* ---- Merging results ---- */
 
-/* Whether @a comes before @b. Of the same time, the order in which they were enqueued tells. */
+/* Returns true if @a sorts before @b. Ties are broken by enqueue order. */
 static bool is_before(const struct search *search, const struct job_pages *a,
                       const struct job_pages *b)
 {
@@ -83,7 +84,8 @@ static void keep(struct search *search, const struct kth_job *job, struct slice 
     search->best[at] = one;
 }
 
-/* Nothing that comes behind a job of @at_ms in its list can be one of the first. */
+/* Returns true if the result is full and a job with time @at_ms sorts after its last row. The rest
+ * of that job's list can then be skipped. */
 static bool is_behind(const struct search *search, uint64_t at_ms)
 {
     if (search->count < search->limit) return false;
@@ -91,7 +93,7 @@ static bool is_behind(const struct search *search, uint64_t at_ms)
     return search->newest ? at_ms < last_ms : at_ms > last_ms;
 }
 
-/* ---- The answer ---- */
+/* ---- Response ---- */
 
 static void put_counts(const struct search *search, struct json_out *out)
 {
@@ -123,7 +125,7 @@ static void answer(struct search *search, bool is_whole)
         const struct slice record = buffer_slice(&search->best[i].record);
         if (search->best[i].record.failed ||
             kth_job_decode(record.data, record.size, &job) != KTH_OK) {
-            out->to->failed = true; /* no memory for it: it was read before */
+            out->to->failed = true; /* Out of memory; the record was valid earlier. */
             break;
         }
         (void)job_json(out, &job, (struct job_json_form){.row = true, .found = true}, NULL);
@@ -135,7 +137,7 @@ static void answer(struct search *search, bool is_whole)
     api_answer_object(search->request, 200);
 }
 
-/* ---- One list after the other ---- */
+/* ---- Scanning each queue and state ---- */
 
 static void go_on(struct search *search);
 
@@ -145,7 +147,8 @@ static void ask(struct search *search, void (*then)(struct api_request *request)
     api_ask(search->request, then);
 }
 
-/* Whether the counts of a queue are not those of what is looked for. */
+/* Returns true if the filter has conditions besides queue and state, so that a queue's totals
+ * cannot serve as match counts. */
 static bool is_narrow(const struct search *search)
 {
     const struct query_search *by = &search->filter.by;
@@ -153,7 +156,7 @@ static bool is_narrow(const struct search *search)
            by->since_ms + by->until_ms > 0 || !kth_id_is_zero(&by->session);
 }
 
-/* The list at hand is done with: its number next, or the next one. */
+/* Finishes the current list, then either counts its matches or moves to the next state. */
 static void end_list(struct search *search)
 {
     search->cursor_size = 0;
@@ -192,7 +195,7 @@ static void on_found(struct api_request *request)
     struct search *search = request->own;
     const struct call *call = &request->asked.call;
     if (call->status == KTH_ERR_NOT_FOUND) {
-        search->state = KTH_JOB_STATE_COUNT; /* the queue has just gone */
+        search->state = KTH_JOB_STATE_COUNT; /* The queue was just deleted. */
     } else if (call->status != KTH_OK) {
         api_refuse(request, call->status, NULL, call->words);
         return;
@@ -212,7 +215,7 @@ static void ask_list(struct search *search)
     query.search.queue = search->queue.name;
     query.search.cursor = slice_of(search->cursor, search->cursor_size);
     uint64_t mark_ms = search->mark.at_ms;
-    if (search->has_mark && !search->counting) { /* the rows of its time are compared here */
+    if (search->has_mark && !search->counting) { /* keep() resolves ties at the cursor's time. */
         uint64_t until_ms = query.search.until_ms;
         if (search->newest && (until_ms == 0 || mark_ms < until_ms)) {
             query.search.until_ms = mark_ms + 1;
@@ -235,7 +238,7 @@ static void on_queues(struct api_request *request)
     if (api_refused(request)) return;
     if (search->filter.by.queue.size == 0) {
         buffer_put(&search->page, call->body.data, call->body.size);
-    } else if (queue_result_decode(call->body, &one) == KTH_OK) { /* as a page of one */
+    } else if (queue_result_decode(call->body, &one) == KTH_OK) { /* As a one-row page. */
         buffer_put_u16(&search->page, 1);
         queue_row_encode(&search->page, &one.row);
         buffer_put_slice16(&search->page, slice_of(NULL, 0));
@@ -263,14 +266,14 @@ static void ask_queues(struct search *search, struct slice cursor)
     ask(search, on_queues);
 }
 
-/* Whether the rows of the list at hand are wanted, and not its number alone. */
+/* Returns true if the current list's rows are needed, rather than only their count. */
 static bool is_meant(const struct search *search)
 {
     uint8_t state = search->filter.by.state;
     return state == 0 || state == search->state;
 }
 
-/* Moves to the next list that has jobs. False: the page of queues has none. */
+/* Advances to the next non-empty list. Returns false at the end of the page of queues. */
 static bool next_list(struct search *search)
 {
     for (;;) {
@@ -297,7 +300,7 @@ static void go_on(struct search *search)
             ask_list(search);
             return;
         }
-        end_list(search); /* only its number is wanted */
+        end_list(search); /* Only the count is needed. */
     }
     struct slice cursor = read_slice16(&search->rows);
     if (!reader_done(&search->rows)) {
@@ -309,7 +312,7 @@ static void go_on(struct search *search)
     }
 }
 
-/* ---- What is asked ---- */
+/* ---- Parsing ---- */
 
 static void read_order(struct search *search, struct slice cursor, struct field_error *fault)
 {

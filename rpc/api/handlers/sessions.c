@@ -1,4 +1,4 @@
-/* sessions.c - sessions of workers that live longer than one claim. */
+/* sessions.c - Routes for the sessions of long-running workers. */
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/result.h"
@@ -46,7 +46,7 @@ void sessions_list(struct api_request *request)
     list_show(request, &sessions);
 }
 
-/* ---- One ---- */
+/* ---- Single session ---- */
 
 static void answer_number(struct api_request *request, const char *key, uint64_t number)
 {
@@ -62,7 +62,7 @@ static void on_open(struct api_request *request)
     struct session_opened opened;
     const struct call *call = &request->asked.call;
     uint8_t version = request->sees_refusals ? SESSION_OPEN_VERSION : 1;
-    if (call->status == KTH_ERR_VERSION) { /* feature level 1 knows no wishes */
+    if (call->status == KTH_ERR_VERSION) { /* Feature level 1 has no control requests. */
         ask_open(request, 1);
         return;
     }
@@ -144,7 +144,7 @@ void session_end(struct api_request *request)
     api_ask(request, on_end);
 }
 
-/* ---- Steering ---- */
+/* ---- Control requests ---- */
 
 static void on_wish(struct api_request *request)
 {

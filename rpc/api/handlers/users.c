@@ -1,4 +1,4 @@
-/* users.c - who may do what: users, their rights and their tokens. */
+/* users.c - Routes for users, their permissions and their access tokens. */
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/command/command.h"
 #include "rpc/api/bulk/list.h"
@@ -51,7 +51,7 @@ void user_show(struct api_request *request)
     api_ask(request, on_user);
 }
 
-/* ---- Make and change ---- */
+/* ---- Create and update ---- */
 
 static void on_set(struct api_request *request)
 {
@@ -114,7 +114,7 @@ void user_delete(struct api_request *request)
     api_ask(request, api_deleted);
 }
 
-/* ---- Tokens ---- */
+/* ---- Access tokens ---- */
 
 static void on_token(struct api_request *request)
 {
@@ -139,7 +139,7 @@ static void read_hash(struct fields *fields, size_t key, uint8_t hash[KTH_TOKEN_
                     (unsigned)HASH_DIGITS);
 }
 
-/* The token itself stays with who made it: only its hash comes here. */
+/* The client keeps the access token and sends only its hash. */
 void token_add(struct api_request *request)
 {
     enum { HASH, EXPIRES_AT, EXPIRES_IN, KEYS };
@@ -163,7 +163,7 @@ void token_add(struct api_request *request)
 
 void token_delete(struct api_request *request)
 {
-    uint8_t bytes[KTH_TOKEN_HASH_BYTES] = {0}; /* only the first four */
+    uint8_t bytes[KTH_TOKEN_HASH_BYTES] = {0}; /* Only the first four bytes are used. */
     struct slice text = request->names[1];
     if (text.size != ID_DIGITS || !cursor_read_into(text, bytes)) {
         api_refuse(request, KTH_ERR_INVALID, "id",

@@ -11,7 +11,8 @@
 
 #define COOKIE_S 1800u
 
-/* With __Host- browsers take it over TLS alone, and from no other host of the same domain. */
+/* Browsers accept a __Host- cookie only over TLS, and never from another host in the same
+ * domain. */
 static const char *cookie_name(bool is_encrypted)
 {
     return is_encrypted ? "__Host-kathikon" : "kathikon";
@@ -23,7 +24,7 @@ static bool take(struct slice text, struct token *token_out)
     return token_parse(text, "", token_out, &ignored) == KTH_OK;
 }
 
-/* Base64 of "name:token"; any name will do. */
+/* Parses Basic credentials, the base64 of "name:token". The name is ignored. */
 static bool take_basic(struct slice text, struct token *token_out)
 {
     struct buffer plain;
@@ -39,7 +40,8 @@ static bool take_basic(struct slice text, struct token *token_out)
     return good;
 }
 
-/* What stands behind the word @scheme and its blanks; NULL: it is another one. */
+/* Returns the credentials after @scheme and its spaces, or NULL if the header uses another
+ * scheme. */
 static const char *behind(const char *authorization, const char *scheme)
 {
     size_t size = strlen(scheme);
@@ -48,7 +50,7 @@ static const char *behind(const char *authorization, const char *scheme)
     return authorization + size + strspn(authorization + size, " ");
 }
 
-/* "a=1; kathikon=...; b=2" */
+/* Returns the value of cookie @name in a header such as "a=1; kathikon=...; b=2". */
 static struct slice find_cookie(const char *cookies, const char *name)
 {
     size_t name_size = strlen(name);
@@ -73,7 +75,8 @@ struct slice credentials_half(const struct credentials_head *head)
     return is_one ? half : slice_of(NULL, 0);
 }
 
-/* What is no token at all is not ours: on one machine programs share their cookies. */
+/* Rebuilds an access token from its halves. Returns false if the result is not a token. Such a
+ * cookie probably belongs to another program, because all ports of a host share cookies. */
 static bool join(struct slice half, const char *page, struct token *token_out)
 {
     uint8_t one[SECRET_RANDOM_MAX];

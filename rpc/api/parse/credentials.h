@@ -1,8 +1,9 @@
-/* credentials.h - what a request shows to say who asks: a token in its head, or the two halves of one that a browser has.
+/* credentials.h - Extracts the access token from an Authorization header or a browser session.
  *
- * Browsers show a cookie to all ports of a host, and so to other programs there. So it holds one half of the token, and the
- * page the other, which browsers give to nothing but this port. Neither tells anything of the token. Together they are good at
- * each node behind the same name, end with the token, and are kept nowhere but in the browser. */
+ * Browsers send a cookie to every port of a host, so other programs on the host can read it. The
+ * cookie therefore holds only one half of the token. The page holds the other half, in storage that
+ * only this origin can read. Neither half reveals anything about the token. The halves are stored
+ * only in the browser, work on every node behind the same host name, and expire with the token. */
 #ifndef KTH_RPC_API_PARSE_CREDENTIALS_H
 #define KTH_RPC_API_PARSE_CREDENTIALS_H
 
@@ -15,35 +16,38 @@ enum credentials {
     CREDENTIALS_NONE,
     CREDENTIALS_HEADER,
     CREDENTIALS_COOKIE,
-    CREDENTIALS_BAD, /* a header that holds no token */
+    CREDENTIALS_BAD, /* The Authorization header holds no valid token. */
 };
 
-/* Headers; NULL: there is none. */
+/* The relevant request headers. A missing header is NULL. */
 struct credentials_head {
-    /* Bearer TOKEN, or Basic with it as the password: goes before the others */
+    /* "Bearer TOKEN", or Basic with the token as the password. Takes precedence over the cookie. */
     const char *authorization;
     const char *cookie;
-    const char *page;  /* CREDENTIALS_PAGE: the other half */
-    bool is_encrypted; /* how the request came */
+    const char *page;  /* The CREDENTIALS_PAGE header, which holds the page's half. */
+    bool is_encrypted; /* The request arrived over TLS. */
 };
 #define CREDENTIALS_PAGE "Kathikon-Session"
 
-/* A cookie that holds a whole token is taken, too: releases up to 0.2.0 have set such. */
+/* Extracts the access token and returns where it was found. Also accepts a cookie that holds a
+ * whole token, as set by releases up to 0.2.0. */
 enum credentials credentials_read(const struct credentials_head *head, struct token *token_out);
 
-#define CREDENTIALS_HALF_SIZE (2 * SECRET_RANDOM_MAX + 1u) /* of digits, with a zero behind them */
+#define CREDENTIALS_HALF_SIZE (2 * SECRET_RANDOM_MAX + 1u) /* Hex digits and a zero byte. */
 struct credentials_halves {
     char cookie[CREDENTIALS_HALF_SIZE];
     char page[CREDENTIALS_HALF_SIZE];
 };
 
-/* False: the system has no random bytes, or @token is longer than any. */
+/* Splits @token into two random-looking halves. Returns false if the system provides no random
+ * bytes or @token is too long. */
 bool credentials_split(const struct token *token, struct credentials_halves *halves_out);
 
-/* The half that the request shows in its cookie; empty: none. */
+/* Returns the half in the request's cookie, or an empty slice if there is none. */
 struct slice credentials_half(const struct credentials_head *head);
 
-/* The header Set-Cookie that keeps @half for half an hour; an empty one: that removes it. */
+/* credentials_cookie() formats a Set-Cookie value that stores @half for 30 minutes. An empty @half
+ * deletes the cookie. */
 #define CREDENTIALS_COOKIE_SIZE (CREDENTIALS_HALF_SIZE + 128u)
 void credentials_cookie(struct slice half, bool is_encrypted, char text[CREDENTIALS_COOKIE_SIZE]);
 

@@ -86,7 +86,8 @@ uint64_t field_number(struct fields *fields, size_t key, uint64_t least, uint64_
     return otherwise;
 }
 
-/* What a JSON string means: where it stands if it has no escapes, else decoded. */
+/* Decodes a JSON string. A string without escapes is returned in place. Returns false on
+ * failure. */
 static bool text_of(struct fields *fields, struct slice value, struct slice *text_out)
 {
     if (json_type(value) != JSON_TEXT) return false;
@@ -149,7 +150,7 @@ struct slice field_item_text(struct fields *fields, size_t key, struct slice ite
 
 bool id_read(struct slice text, struct kth_id *id_out)
 {
-    char digits[40] = ""; /* a UUID has 36 */
+    char digits[40] = ""; /* A UUID has 36 characters. */
     if (text.size == 0 || text.size >= sizeof digits) return false;
     memcpy(digits, text.data, text.size);
     return strlen(digits) == text.size && kth_id_parse(digits, id_out) && !kth_id_is_zero(id_out);

@@ -1,13 +1,14 @@
-/* fields.h - the values of a JSON object that a caller sent, each inside its bounds.
+/* fields.h - Reads and validates the fields of a JSON object in a request.
  *
- * The first fault stays, and later ones do nothing: a route reads all that it knows and asks once at the end.
+ * Only the first error is kept, so a handler can read all its fields and check for an error once at
+ * the end:
  *
- *     enum { TOKEN, DELAY, KEYS };
- *     static const char *const keys[KEYS] = {"token", "delay_ms"};
- *     fields_init(&fields, object, keys, KEYS, texts);
- *     snooze.token = field_token(&fields, TOKEN);
- *     snooze.delay_ms = field_number(&fields, DELAY, 1, KTH_DELAY_MS_MAX, 0);
- *     if (fields.fault.status != KTH_OK) ... */
+ *      enum { TOKEN, DELAY, KEYS };
+ *      static const char *const keys[KEYS] = {"token", "delay_ms"};
+ *      fields_init(&fields, object, keys, KEYS, texts);
+ *      snooze.token = field_token(&fields, TOKEN);
+ *      snooze.delay_ms = field_number(&fields, DELAY, 1, KTH_DELAY_MS_MAX, 0);
+ *      if (fields.fault.status != KTH_OK) ... */
 #ifndef KTH_RPC_API_PARSE_FIELDS_H
 #define KTH_RPC_API_PARSE_FIELDS_H
 
@@ -21,64 +22,70 @@
 #define FIELDS_MAX      32u
 #define FAULT_TEXT_SIZE 256u
 
-/* What is wrong with a request, for a problem. */
+/* A validation error, which becomes a problem response. */
 struct field_error {
-    enum kth_status status; /* KTH_OK: nothing */
-    const char *field;      /* NULL: none */
+    enum kth_status status; /* KTH_OK if there is no error. */
+    const char *field;      /* The invalid field, or NULL. */
     char text[FAULT_TEXT_SIZE];
 };
 
-/* Sets it, unless there is one already. */
+/* Records an error, unless @fault already holds one. */
 void field_error_set(struct field_error *fault, enum kth_status status, const char *field,
                      const char *format, ...) __attribute__((format(printf, 4, 5)));
 
-/* Reads 32 hex digits or a UUID. False: it is neither, or zero. */
+/* Parses 32 hex digits or a UUID. Returns false if @text is malformed or the id is zero. */
 bool id_read(struct slice text, struct kth_id *id_out);
 
 struct fields {
     const char *const *keys;
     size_t count;
-    struct slice values[FIELDS_MAX]; /* as they stand in the object; of size 0: not given */
-    struct buffer *texts;            /* what has to be decoded; it never moves */
+    struct slice values[FIELDS_MAX]; /* Raw JSON values; empty if the key is missing. */
+    struct buffer *texts;            /* Decoded strings; never reallocated. */
     struct field_error fault;
 };
 
-/* @object: a sound JSON value, or nothing, which is taken for {}. Each of its keys must be one of @keys. @texts
- * must have room for as many bytes as the object has, beside what is in it. */
+/* Starts reading @object, which must be valid JSON or empty. An empty slice is treated as {}. A key
+ * that is not in @keys is an error. @texts must have spare capacity for at least the size of
+ * @object. */
 void fields_init(struct fields *fields, struct slice object, const char *const *keys, size_t count,
                  struct buffer *texts);
 
-/* The same for what an answer has shown: keys that are none of @keys are passed over. */
+/* Works like fields_init(), but ignores unknown keys. Use this for objects copied from a
+ * response. */
 void fields_init_shown(struct fields *fields, struct slice object, const char *const *keys,
                        size_t count, struct buffer *texts);
 
-/* True if it is there and not null. */
+/* Returns true if the field is present and not null. */
 bool field_is_given(const struct fields *fields, size_t key);
-/* A fault if it is not. */
+/* Records an error if the field is missing or null. */
 void field_need(struct fields *fields, size_t key);
 
-/* A whole number; @otherwise if it is not given. */
+/* Returns an integer field, or @otherwise if the field is missing or invalid. */
 uint64_t field_number(struct fields *fields, size_t key, uint64_t least, uint64_t most,
                       uint64_t otherwise);
-/* What may pass 2^53, as a string of digits; a number is taken as well. Needed. */
+/* Returns a required lease token. Tokens can exceed 2^53, so both a string of digits and a number
+ * are accepted. */
 uint64_t field_token(struct fields *fields, size_t key);
 bool field_bool(struct fields *fields, size_t key, bool otherwise);
-/* Returns at most @bytes_max bytes: a longer text is a fault and comes back empty, like one that is
- * not given. The bytes are valid as long as the object and @texts. */
+/* Returns a string field of at most @bytes_max bytes. A longer string is an error. The result is
+ * empty if the field is missing or too long, and stays valid as long as the object and @texts. */
 struct slice field_text(struct fields *fields, size_t key, size_t bytes_max);
-/* Zero if it is not given. */
+/* Returns an id field, or the zero id if the field is missing. */
 struct kth_id field_id(struct fields *fields, size_t key);
-/* The same for an item of the array that stands at @key. */
+/* Read @item, an element of the array at @key, as a string or an id. */
 struct slice field_item_text(struct fields *fields, size_t key, struct slice item);
 struct kth_id field_item_id(struct fields *fields, size_t key, struct slice item);
-/* The items of the array that stands at @key. False: there is a fault; what is none is one, with @wanted as its words. */
+/* Starts iterating over the array at @key. If the value is not an array, records an error with the
+ * message @wanted. Returns false if there is any error. */
 bool field_items(struct fields *fields, size_t key, const char *wanted,
                  struct json_cursor *items_out);
-/* The number of the word in @words, which NULL ends; @otherwise if it is not given. */
+/* Returns the index of the field's value in the NULL-terminated list @words, or @otherwise if the
+ * field is missing. */
 size_t field_word(struct fields *fields, size_t key, const char *const *words, size_t otherwise);
 
-/* One payload under three names (@json, the next key for text, the next for base64): any JSON value as it was
- * written, a text, or base64. False: none is given. A payload over @bytes_max is a fault and comes back empty. */
+/* Reads a payload from one of three consecutive keys, starting at @json. The keys hold a verbatim
+ * JSON value, a string, and base64 respectively. Returns false if none is present. A payload larger
+ * than @bytes_max is an error and is returned empty. */
 bool field_payload(struct fields *fields, size_t json, size_t bytes_max, struct slice *bytes_out);
 
 #endif

@@ -20,7 +20,7 @@ struct kth_id key_id(struct slice key, uint64_t line)
         size += (size_t)digits;
     }
     int code = gnutls_hash_fast(GNUTLS_DIG_SHA256, text, size, hash);
-    KTH_ASSERT(code == 0); /* SHA-256 is always there */
+    KTH_ASSERT(code == 0); /* SHA-256 is always available. */
     memcpy(id.bytes, hash, sizeof id.bytes);
     id.bytes[6] = (uint8_t)(0x80u | (id.bytes[6] & 0x0fu));
     id.bytes[8] = (uint8_t)(0x80u | (id.bytes[8] & 0x3fu));

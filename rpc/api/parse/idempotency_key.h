@@ -1,4 +1,5 @@
-/* idempotency_key.h - the id of what is made under an Idempotency-Key: who sends the request again names the same job. */
+/* idempotency_key.h - Derives an id from the Idempotency-Key header, so that a retried request
+ * refers to the same job. */
 #ifndef KTH_RPC_API_PARSE_IDEMPOTENCY_KEY_H
 #define KTH_RPC_API_PARSE_IDEMPOTENCY_KEY_H
 
@@ -7,8 +8,9 @@
 
 #define KEY_BYTES_MAX 255u
 
-/* The first 16 bytes of the SHA-256 of @key, marked as a UUID of version 8; anybody can work it out. @line: of a
- * stream, from 1; a zero byte and its digits follow the key then. 0: it is none. */
+/* Returns the first 16 bytes of the SHA-256 of @key, marked as a version 8 UUID. Clients can
+ * compute the same id. For a bulk request, @line is the 1-based line number, and a zero byte and
+ * the number's decimal digits are appended to the key. Otherwise @line is 0. */
 struct kth_id key_id(struct slice key, uint64_t line);
 
 #endif

@@ -23,7 +23,7 @@ static const char *const keys[SHOWN_KEYS] = {
 #define MAX_u32 UINT32_MAX
 #define MAX_u64 KTH_TIME_MS_MAX
 
-/* What is given for the setting @key; null is the default, which is 0. */
+/* Returns the value of the setting @key. JSON null selects the default, which is stored as 0. */
 static uint64_t setting(struct fields *fields, size_t key, uint64_t most)
 {
     static const char *const backoffs[] = {"quadratic", "exponential", "fixed", NULL};
@@ -32,7 +32,7 @@ static uint64_t setting(struct fields *fields, size_t key, uint64_t most)
     return field_number(fields, key, 0, most, 0);
 }
 
-/* Reads what is given over @settings. Returns the groups. */
+/* Overwrites @settings with the fields that are present. Returns the mask of their groups. */
 static uint32_t take_settings(struct fields *fields, struct kth_queue_settings *settings)
 {
     uint32_t mask = 0;

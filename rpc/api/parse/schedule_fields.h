@@ -1,17 +1,18 @@
-/* schedule_fields.h - a schedule, as callers write it. */
+/* schedule_fields.h - Parses a cron schedule from a request. */
 #ifndef KTH_RPC_API_PARSE_SCHEDULE_FIELDS_H
 #define KTH_RPC_API_PARSE_SCHEDULE_FIELDS_H
 
 #include "rpc/api/parse/fields.h"
 
-extern const char *const schedule_missed_words[]; /* by enum schedule_missed; ends with NULL */
+extern const char *const schedule_missed_words[]; /* Indexed by enum schedule_missed. */
 
-/* Encodes what @object says of the schedule @name into @command. True: it is dry, and the command asks only when it would
- * come due. */
+/* Parses @object and encodes the command that sets the schedule @name. Returns true for a dry run,
+ * in which case @command only queries the next due times. */
 bool schedule_read(struct slice object, struct slice name, struct buffer *texts,
                    struct buffer *command, struct field_error *fault);
 
-/* The same for a schedule as another cluster shows it, which may be paused there. False: @fault. */
+/* Works like schedule_read() for a schedule exported by another cluster, and reports whether the
+ * schedule was paused. Returns false and sets @fault on error. */
 bool schedule_read_shown(struct slice object, struct buffer *texts, struct buffer *command,
                          bool *paused_out, struct field_error *fault);
 

@@ -34,7 +34,7 @@ static void visitor_close(struct api_client *api_client)
     node_conn_close(&api_client->node_conn, on_uplink_closed);
 }
 
-/* True if nothing would be lost with him. */
+/* Returns true if the client has no references, connections or sessions, and can be freed. */
 static bool is_gone(const struct api_client *api_client)
 {
     return api_client->holders == 0 && !node_conn_is_open(&api_client->node_conn) &&
@@ -92,7 +92,8 @@ static uint32_t count_new(const struct api_clients *api_clients)
     return count;
 }
 
-/* False: all that are there are at something. Who was away for the longest time goes first. */
+/* Makes space for a new client, evicting the least recently used idle client if necessary. Returns
+ * false if all clients are in use or too many are waiting for authentication. */
 static bool make_room(struct api_clients *api_clients, bool urgent)
 {
     uint32_t kept = urgent ? api_clients->count_max / API_CLIENTS_KEPT_PART : 0;
@@ -125,7 +126,7 @@ static struct api_client *visitor_new(struct api_clients *api_clients, const str
     return api_client;
 }
 
-/* By a hash that nobody outside knows: how long it takes tells nothing of the tokens of others. */
+/* Compares randomly seeded hashes first, so the lookup time reveals nothing about other tokens. */
 struct api_client *api_clients_acquire(struct api_clients *api_clients, const struct token *token,
                                        bool urgent)
 {
@@ -153,7 +154,7 @@ void api_client_ref(struct api_client *api_client)
     api_client->holders++;
 }
 
-/* One who was not let in is forgotten at once, so that wrong tokens take nobody's place. */
+/* A client that failed authentication is freed immediately, so invalid tokens occupy no slots. */
 void api_client_unref(struct api_client *api_client)
 {
     KTH_ASSERT(api_client->holders > 0);

@@ -1,8 +1,12 @@
-/* api_clients.h - who asks over HTTP, one for each token: his connections to the node, which checks him there as it checks
- * everybody, and the sessions in which his jobs lie that have a lease alone. So nobody takes the share of another.
+/* api_clients.h - State for each HTTP access token: its connections to the node and its pooled
+ * sessions.
  *
- * A visitor is there while a request or a claim holds him, and after it as long as he has a connection (the node ends those
- * on which nothing came for a minute) or such a session. Loop thread only. */
+ * The node authenticates and limits these connections like any others, so one user cannot consume
+ * another user's capacity. The pooled sessions hold the leases of claims that supplied no session.
+ *
+ * A client exists while a request or claim references it, and for as long as it has a connection or
+ * a pooled session. The node closes a connection after one idle minute. Use this module only on the
+ * event-loop thread. */
 #ifndef KTH_RPC_API_UPSTREAM_API_CLIENTS_H
 #define KTH_RPC_API_UPSTREAM_API_CLIENTS_H
 
@@ -11,27 +15,29 @@
 #include "rpc/client/values/token.h"
 #include "rpc/net/ring.h"
 
-/* With one connection each, and another for what waits, they leave the client port three quarters of its own. */
+/* With two connections per client, one of them for long polls, HTTP clients use at most a quarter
+ * of the client port's connections. */
 #define API_CLIENTS_MAX 500u
 
-/* A tenth more is for requests that are never refused for the sake of others (route_is_urgent()). */
+/* Urgent requests (route_is_urgent()) may exceed the limit by one tenth. */
 #define API_CLIENTS_KEPT_PART 10u
 
-/* Half of them may wait for the node to let them in: a crowd with wrong tokens takes the places of no others. */
+/* At most half of the clients may be waiting for authentication, so a flood of invalid tokens
+ * cannot displace authenticated clients. */
 #define API_CLIENTS_NEW_PART 2u
 
 struct api_clients {
     uv_loop_t *loop;
-    int (*open_fd)(void *context); /* see node_conn.h */
+    int (*open_fd)(void *context); /* See node_conn.h. */
     bool names_each;
     void *context;
-    struct ring all; /* who came last is the last */
+    struct ring all; /* Least recently used first. */
     uint32_t count;
     uint32_t count_max;
-    uint32_t closing; /* further ones */
+    uint32_t closing; /* Clients being closed; not included in `count`. */
     uint64_t seed;
     uv_timer_t timer;
-    void (*closed)(struct api_clients *api_clients); /* NULL: they are open */
+    void (*closed)(struct api_clients *api_clients); /* NULL until api_clients_close(). */
 };
 
 struct api_client {
@@ -40,25 +46,28 @@ struct api_client {
     struct node_conn node_conn;
     struct session_pool leases;
     uint32_t holders;
-    uint64_t hash;      /* of the token */
-    struct token token; /* empty: nobody in particular */
+    uint64_t hash;      /* Hash of the access token. */
+    struct token token; /* Empty for the anonymous user. */
 };
 
-/* @count_max: API_CLIENTS_MAX, or fewer where descriptors are short: each has up to two connections, of two each. */
+/* Initializes the set. @count_max is API_CLIENTS_MAX, or less if file descriptors are scarce. A
+ * client normally has up to two connections, and each connection uses two descriptors. */
 void api_clients_init(struct api_clients *api_clients, uv_loop_t *loop,
                       int (*open_fd)(void *context), void *context, uint32_t count_max);
 
-/* Requires: nobody is held. @closed comes from the loop. */
+/* Closes all clients, none of which may still be referenced. @closed is called from the event
+ * loop. */
 void api_clients_close(struct api_clients *api_clients,
                        void (*closed)(struct api_clients *api_clients));
 
-/* Whoever shows @token, held until api_client_unref(). NULL: there are too many, or no memory. */
+/* Finds or creates the client for @token. Release it with api_client_unref(). Returns NULL at the
+ * client limit or if allocation fails. */
 struct api_client *api_clients_acquire(struct api_clients *api_clients, const struct token *token,
                                        bool urgent);
 void api_client_ref(struct api_client *api_client);
 void api_client_unref(struct api_client *api_client);
 
-/* True if he shows no token. */
+/* Returns true if the client has no access token. */
 static inline bool api_client_is_anonymous(const struct api_client *api_client)
 {
     return api_client->token.size == 0;

@@ -10,14 +10,14 @@
 #include "rpc/net/ring.h"
 
 #define CONNECT_MS 2000u
-#define PLAIN_MS   10000u /* an operator may raise the feature level meanwhile */
+#define PLAIN_MS   10000u /* Then try traces again, in case the feature level was raised. */
 
 struct node_conn_channel {
     struct node_conn *node_conn;
     struct calls calls;
     struct loop_driver pump;
     uint32_t held_count;
-    bool holds; /* for calls that are held */
+    bool holds; /* This channel carries long polls. */
 };
 
 void node_conn_init(struct node_conn *node_conn, uv_loop_t *loop, int (*open_fd)(void *context),
@@ -72,7 +72,8 @@ static struct node_conn_channel *line_open(struct node_conn *node_conn, bool hol
     return line;
 }
 
-/* The first line is for what is answered at once, the others for what is held. */
+/* Returns a channel with spare capacity, or NULL. Channel 0 carries ordinary calls, and the other
+ * channels carry long polls. */
 static struct node_conn_channel *line_for(struct node_conn *node_conn, bool held)
 {
     uint32_t first = held ? 1 : 0;

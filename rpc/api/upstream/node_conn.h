@@ -1,11 +1,14 @@
-/* node_conn.h - the way of one who asks to the node: calls of the client protocol (rpc/client) over sockets inside the
- * process, so that rights, limits, forwarding and deadlines are where they are for everybody.
+/* node_conn.h - One HTTP client's internal connections to the node.
  *
- * Jobs come with their traces (TRACED_TABLE in raft_fsm/command). A cluster that knows none gets the same without them,
- * and nobody here has to care.
+ * Calls use the client protocol (rpc/client) over in-process sockets. Permissions, limits,
+ * forwarding and deadlines therefore work as they do for any other client.
  *
- * Calls that may be held (claims, waiting for a job) have connections of their own, so that they never stand
- * before one that ends a job. All are opened when they are needed. Loop thread only. */
+ * Commands carry trace context (TRACED_TABLE in raft_fsm/command). If the cluster does not support
+ * traces, this module resends the command without them, transparently to the caller.
+ *
+ * Long polls, such as claims and waits, use separate connections so that they never delay a call
+ * that finishes a job. Connections are opened on demand. Use this module only on the event-loop
+ * thread. */
 #ifndef KTH_RPC_API_UPSTREAM_NODE_CONN_H
 #define KTH_RPC_API_UPSTREAM_NODE_CONN_H
 
@@ -13,55 +16,55 @@
 
 #include "rpc/client/calls.h"
 
-#define NODE_CONN_HELD_MAX     500u /* calls that are held on one connection */
-#define NODE_CONN_CHANNELS_MAX 10u  /* the first for calls that are answered at once */
+#define NODE_CONN_HELD_MAX     500u /* Long polls per channel. */
+#define NODE_CONN_CHANNELS_MAX 10u  /* Channel 0 carries the calls that do not wait. */
 
 struct node_conn_channel;
 
 struct node_conn {
     uv_loop_t *loop;
-    int (*open_fd)(
-        void *context); /* a connected socket to the node, which does not block; -1: none now */
+    int (*open_fd)(void *context); /* Returns a non-blocking socket connected to the node, or -1. */
     void *context;
     const struct token *token;
-    bool names_each;                                         /* see calls.h */
-    struct node_conn_channel *lines[NODE_CONN_CHANNELS_MAX]; /* NULL: not opened yet */
-    uint64_t plain_until_ms; /* the cluster knows no traces; asked again then */
-    uv_timer_t last;         /* closes last, from the loop, also if there was no line */
+    bool names_each;                                         /* See calls.h. */
+    struct node_conn_channel *lines[NODE_CONN_CHANNELS_MAX]; /* NULL until opened. */
+    uint64_t plain_until_ms; /* Omit traces until this time, because the cluster rejected them. */
+    uv_timer_t last;         /* Makes closing asynchronous even if no channel was opened. */
     uint32_t closing;
     void (*closed)(struct node_conn *node_conn);
 };
 
-/* A call, and the line that has it. */
+/* A call and the channel that carries it. */
 struct node_call {
     struct call call;
-    struct node_conn_channel *line; /* NULL: it is not on its way */
-    /* Those of the call, while the uplink has its own there. */
+    struct node_conn_channel *line; /* NULL unless the call is in flight. */
+    /* The caller's callbacks, saved while this module's wrappers replace them in `call`. */
     bool (*prepare)(struct call *call, uint64_t now_ms);
     void (*done)(struct call *call);
 };
 
-/* @token: who asks, told with each connection; empty: nobody in particular. Outlives it. */
+/* Initializes @node_conn. Each connection authenticates with @token, which must outlive @node_conn.
+ * An empty token means the anonymous user. */
 void node_conn_init(struct node_conn *node_conn, uv_loop_t *loop, int (*open_fd)(void *context),
                     void *context, const struct token *token);
 
-/* True while the node has let him in: at least one connection is open. */
+/* Returns true if at least one connection is open, which means that the node accepted the token. */
 bool node_conn_is_open(const struct node_conn *node_conn);
 
-/* Requires: no call is on its way. @closed comes from the loop. */
+/* Closes all connections. No call may be in flight. @closed is called from the event loop. */
 void node_conn_close(struct node_conn *node_conn, void (*closed)(struct node_conn *node_conn));
 
-/* Sends @asked->call, whose `done` is called from the loop, once. @held: it may be answered late. False: there
- * are too many that are held, or no memory. */
+/* Sends @asked->call. Its `done` callback is called once from the event loop. @held marks a long
+ * poll. Returns false if there are too many long polls or allocation fails. */
 bool node_conn_submit(struct node_conn *node_conn, struct node_call *asked, bool held);
 
-/* Forgets what was asked and what came of it: returns the command, which is empty. Requires: it is not on its way. */
+/* Resets a call that is not in flight, and returns its empty command buffer. */
 struct buffer *node_conn_renew(struct node_call *asked);
 
-/* Does nothing if it is not on its way. The node is told to forget it. */
+/* Cancels a call and tells the node to drop it. Does nothing if the call is not in flight. */
 void node_conn_withdraw(struct node_call *asked);
 
-/* `done` was called: it can be sent again. */
+/* Marks a call as finished, so that it can be sent again. Call this from the `done` callback. */
 void node_conn_answered(struct node_call *asked);
 
 #endif

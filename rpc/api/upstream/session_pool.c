@@ -38,13 +38,15 @@ static void on_renewed(struct call *call)
     struct lease_session *session = leases->renewed;
     node_conn_answered(&leases->renewal);
     leases->renewed = NULL;
-    /* What could not be reached is tried again with the next look; who may not claim any more has no use for it. */
+    /* A failed renewal is retried on the next tick. If the user has lost permission to claim, the
+     * session is dropped. */
     if (call->status == KTH_OK) session->opened_ms = os_now_ms();
     ring_add(&leases->free, &session->link);
     if (call->status == KTH_ERR_REFUSED) forget(leases, session);
 }
 
-/* The first one that the cluster has not heard of for an hour. */
+/* Returns the first session that has not been renewed for an hour, or NULL. Also drops the sessions
+ * that have been unused for a week. */
 static struct lease_session *find_due(struct session_pool *leases, uint64_t now_ms)
 {
     struct ring *next = NULL;
@@ -120,5 +122,5 @@ void session_pool_give_back(struct session_pool *leases, struct lease_session *s
 {
     session->used_ms = os_now_ms();
     ring_add(&leases->free, &session->link);
-    if (session->opened_ms == 0) forget(leases, session); /* the cluster knows of none */
+    if (session->opened_ms == 0) forget(leases, session); /* The cluster has no such session. */
 }

@@ -1,8 +1,9 @@
-/* session_pool.h - sessions for callers who want none: whoever claims with a lease alone gets it in one of these.
+/* session_pool.h - A pool of sessions that hold the leases of claims made without a session.
  *
- * A session serves one claim at a time, so that its claim numbers come one after the other, and many after each other.
- * It gets no heartbeat, so each lease runs by itself; it is opened again each hour, and never ended, so that a restart of
- * the node takes no job from anybody. After a week without a claim it is forgotten, and ends by itself a day later. */
+ * A pooled session serves one claim at a time, which keeps its claim numbers sequential, and is
+ * then reused. It gets no heartbeats, so each lease expires independently. The pool reopens each
+ * session every hour and never ends one, so restarting the node does not revoke any lease. After a
+ * week without a claim the pool drops the session, which then expires within a day. */
 #ifndef KTH_RPC_API_UPSTREAM_SESSION_POOL_H
 #define KTH_RPC_API_UPSTREAM_SESSION_POOL_H
 
@@ -15,33 +16,33 @@
 struct lease_session {
     struct ring link;
     struct kth_id id;
-    uint64_t number;    /* of its last claim that was answered */
-    uint64_t opened_ms; /* os_now_ms(), when the cluster last heard of it; 0: it has to be opened */
+    uint64_t number;    /* The number of the last successful claim. */
+    uint64_t opened_ms; /* os_now_ms() of the last renewal, or 0 if it must be opened. */
     uint64_t used_ms;
-    uint64_t full_until_ms; /* it holds as many jobs as it may */
+    uint64_t full_until_ms; /* Skipped until then, because it reached its lease limit. */
 };
 
 struct session_pool {
     struct node_conn *node_conn;
-    struct ring free; /* that serve no claim, the one that did last first */
+    struct ring free; /* Sessions that are not serving a claim, most recently used last. */
     uint32_t count;
     struct node_call renewal;
-    struct lease_session *renewed; /* by that */
+    struct lease_session *renewed; /* The session being renewed, or NULL. */
 };
 
 void session_pool_init(struct session_pool *leases, struct node_conn *node_conn);
 
-/* Requires: all were given back. */
+/* Frees the pool. All sessions must have been given back. */
 void session_pool_release(struct session_pool *leases);
 
-/* Each second: renews one that has to be. */
+/* Renews one session that is due. Call this once per second. */
 void session_pool_look(struct session_pool *leases);
 
-/* A session for one claim. NULL: there are too many, or no memory. */
+/* Takes a session for one claim. Returns NULL at the session limit or if allocation fails. */
 struct lease_session *session_pool_take(struct session_pool *leases);
 void session_pool_give_back(struct session_pool *leases, struct lease_session *session);
 
-/* The command that opens it, or says that it is still wanted. */
+/* Encodes the command that opens or renews @session. */
 void lease_session_encode_open(const struct lease_session *session, struct buffer *to);
 
 #endif
