@@ -9,58 +9,58 @@ static void on_idle(uv_idle_t *idle)
 
 static void on_pace(uv_timer_t *pace)
 {
-    struct coalesce *gather = pace->data;
-    gather->left_ns = 0;
+    struct coalesce *coalesce = pace->data;
+    coalesce->left_ns = 0;
 }
 
-void coalesce_init(struct coalesce *gather, uv_loop_t *loop)
+void coalesce_init(struct coalesce *coalesce, uv_loop_t *loop)
 {
-    *gather = (struct coalesce){.seen = 0};
-    int code = uv_idle_init(loop, &gather->idle);
+    *coalesce = (struct coalesce){.seen = 0};
+    int code = uv_idle_init(loop, &coalesce->idle);
     KTH_ASSERT(code == 0);
-    code = uv_timer_init(loop, &gather->pace);
+    code = uv_timer_init(loop, &coalesce->pace);
     KTH_ASSERT(code == 0);
-    gather->pace.data = gather;
+    coalesce->pace.data = coalesce;
 }
 
-void coalesce_close(struct coalesce *gather, void (*closed)(uv_handle_t *handle))
+void coalesce_close(struct coalesce *coalesce, void (*closed)(uv_handle_t *handle))
 {
-    uv_close((uv_handle_t *)&gather->idle, closed);
-    uv_close((uv_handle_t *)&gather->pace, closed);
+    uv_close((uv_handle_t *)&coalesce->idle, closed);
+    uv_close((uv_handle_t *)&coalesce->pace, closed);
 }
 
 /* Schedules another iteration and returns true if there was new activity in this iteration. */
-static bool look_again(struct coalesce *gather, uint64_t news)
+static bool poll_again(struct coalesce *coalesce, uint64_t activity)
 {
-    bool came = news != gather->seen;
-    gather->seen = news;
-    if (!came || gather->turns == COALESCE_TURNS) {
-        gather->turns = 0;
-        (void)uv_idle_stop(&gather->idle);
+    bool came = activity != coalesce->seen;
+    coalesce->seen = activity;
+    if (!came || coalesce->iterations == COALESCE_ITERATIONS_MAX) {
+        coalesce->iterations = 0;
+        (void)uv_idle_stop(&coalesce->idle);
         return false;
     }
-    gather->turns++;
-    (void)uv_idle_start(&gather->idle, on_idle);
+    coalesce->iterations++;
+    (void)uv_idle_start(&coalesce->idle, on_idle);
     return true;
 }
 
-static bool is_too_early(const struct coalesce *gather, const struct coalesce_turn *turn)
+static bool is_too_early(const struct coalesce *coalesce, const struct coalesce_input *input)
 {
-    return turn->on_its_way && turn->commands >= COALESCE_MANY &&
-           turn->now_ns < gather->left_ns + COALESCE_PACE_NS;
+    return input->has_in_flight && input->commands >= COALESCE_MANY &&
+           input->now_ns < coalesce->left_ns + COALESCE_PACE_NS;
 }
 
-bool coalesce_more(struct coalesce *gather, const struct coalesce_turn *turn)
+bool coalesce_should_wait(struct coalesce *coalesce, const struct coalesce_input *input)
 {
-    if (look_again(gather, turn->news)) return true;
-    if (!turn->is_ready) return false;
-    if (is_too_early(gather, turn)) {
-        if (uv_is_active((uv_handle_t *)&gather->pace)) return true;
-        uv_update_time(gather->pace.loop); /* The timer counts from the loop's cached time. */
-        (void)uv_timer_start(&gather->pace, on_pace, COALESCE_PACE_NS / 1000000, 0);
+    if (poll_again(coalesce, input->activity)) return true;
+    if (!input->is_ready) return false;
+    if (is_too_early(coalesce, input)) {
+        if (uv_is_active((uv_handle_t *)&coalesce->pace)) return true;
+        uv_update_time(coalesce->pace.loop); /* The timer counts from the loop's cached time. */
+        (void)uv_timer_start(&coalesce->pace, on_pace, COALESCE_PACE_NS / 1000000, 0);
         return true;
     }
-    gather->left_ns = turn->now_ns;
-    (void)uv_timer_stop(&gather->pace);
+    coalesce->left_ns = input->now_ns;
+    (void)uv_timer_stop(&coalesce->pace);
     return false;
 }

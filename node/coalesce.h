@@ -4,8 +4,9 @@
  * many small ones. Two rules delay the next entry:
  *
  * - If an event-loop iteration received requests, the loop polls again without blocking. This
- *   repeats until an iteration receives nothing, at most COALESCE_TURNS times. The loop also polls
- *   again after sending responses, because those clients often send a new request at once.
+ *   repeats until an iteration receives nothing, at most COALESCE_ITERATIONS_MAX times. The loop
+ *   also polls again after sending responses, because those clients often send a new request at
+ *   once.
  * - While an entry is in flight, the next entry waits until the first is applied, or for at most
  *   COALESCE_PACE_NS. If commits take longer than that, several entries are in flight at once. This
  *   rule does not apply with fewer than COALESCE_MANY outstanding commands.
@@ -18,32 +19,32 @@
 #include <stdint.h>
 #include <uv.h>
 
-#define COALESCE_TURNS   8u
-#define COALESCE_PACE_NS 1000000u /* The resolution of libuv's timers. */
-#define COALESCE_MANY    8u
+#define COALESCE_ITERATIONS_MAX 8u
+#define COALESCE_PACE_NS        1000000u /* The resolution of libuv's timers. */
+#define COALESCE_MANY           8u
 
 struct coalesce {
     uv_idle_t idle;  /* Keeps the loop from blocking while active. */
     uv_timer_t pace; /* Ends the wait for an entry in flight. */
     uint64_t seen;
     uint64_t left_ns; /* When the last entry was submitted, or 0 if the wait is over. */
-    uint32_t turns;
+    uint32_t iterations;
 };
 
 /* The node's state at the end of an event-loop iteration. */
-struct coalesce_turn {
-    uint64_t news;     /* Running total of received requests and finished entries. */
-    uint64_t commands; /* Commands that have no response yet. */
-    bool is_ready;     /* Some commands are ready to be submitted as an entry. */
-    bool on_its_way;   /* An earlier entry has not been applied yet. */
+struct coalesce_input {
+    uint64_t activity;  /* Running total of received requests and finished entries. */
+    uint64_t commands;  /* Commands that have no response yet. */
+    bool is_ready;      /* Some commands are ready to be submitted as an entry. */
+    bool has_in_flight; /* An earlier entry has not been applied yet. */
     uint64_t now_ns;
 };
 
-void coalesce_init(struct coalesce *gather, uv_loop_t *loop);
-void coalesce_close(struct coalesce *gather, void (*closed)(uv_handle_t *handle));
+void coalesce_init(struct coalesce *coalesce, uv_loop_t *loop);
+void coalesce_close(struct coalesce *coalesce, void (*closed)(uv_handle_t *handle));
 
 /* Returns true if the caller should delay the next entry, because more commands may arrive soon. In
  * that case, another event-loop iteration is already scheduled. */
-bool coalesce_more(struct coalesce *gather, const struct coalesce_turn *turn);
+bool coalesce_should_wait(struct coalesce *coalesce, const struct coalesce_input *input);
 
 #endif

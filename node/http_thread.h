@@ -10,36 +10,37 @@
 #include "node/config/config.h"
 #include "rpc/server/server.h"
 
-struct web;
+struct http_thread;
 
-struct web_options {
+struct http_thread_options {
     uv_loop_t *loop;
     const struct config *config;
     struct server *server; /* Receives the requests; must outlive the HTTP thread. */
     /* The node's local admin token, used on behalf of clients that authenticate with a
      * certificate. */
     const char *pass;
-    uint32_t connections; /* Maximum number of connections; see WEB_FDS. */
+    uint32_t connections; /* Maximum number of connections; see HTTP_THREAD_FDS. */
     bool local_only;      /* The client port listens on loopback only. */
 };
 
-#define WEB_CONNECTIONS 4096u
+#define HTTP_THREAD_CONNECTIONS 4096u
 
 /* File descriptors needed for @connections. Each connection has one socket. The rest cover internal
  * connections to the node and sockets that are being drained before they close. */
-#define WEB_FDS(connections) (2u * (connections))
+#define HTTP_THREAD_FDS(connections) (2u * (connections))
 
 /* Opens the configured HTTP port and starts the thread. With TLS, the thread loads a separate copy
  * of the certificates. Returns the same errors as server_start() and certificates_open(). */
-enum kth_status web_open(const struct web_options *options, struct web **web_out,
-                         struct error *err);
-uint16_t web_port(const struct web *web);
+enum kth_status http_thread_open(const struct http_thread_options *options,
+                                 struct http_thread **web_out, struct error *err);
+uint16_t http_thread_port(const struct http_thread *http);
 
 /* Tells the HTTP thread to reload its certificates. */
-void web_reload(struct web *web);
+void http_thread_reload(struct http_thread *http);
 
 /* Finishes pending requests for at most @grace_ms, then stops the thread. Calls @closed once, on
  * the node's loop thread. */
-void web_close(struct web *web, uint32_t grace_ms, void (*closed)(void *context), void *context);
+void http_thread_close(struct http_thread *http, uint32_t grace_ms, void (*closed)(void *context),
+                       void *context);
 
 #endif

@@ -97,7 +97,7 @@ int main(int argc, char **argv)
     case CONFIG_FORCE: return (int)rescue_force(&process.config);
     case CONFIG_RUN: break;
     }
-    heap_grow_in_steps();
+    heap_prefault_start();
     const uint64_t secret[2] = {process_seed(), process_seed()};
     key_hash_set_secret(secret);
     log_init(&process.log, STDERR_FILENO, process.config.log_level);

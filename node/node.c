@@ -35,22 +35,22 @@ static void on_timer(uv_timer_t *timer)
     if (node->replica != NULL) wake(node);
 }
 
-static bool gathers_more(struct node *node)
+static bool should_wait_for_commands(struct node *node)
 {
     struct replica_batches batches = replica_batches(node->replica);
-    struct coalesce_turn turn = {.news = node->service.requests + batches.over,
-                                 .commands = batches.commands,
-                                 .is_ready = batches.is_ready,
-                                 .on_its_way = batches.in_flight > 0,
-                                 .now_ns = uv_hrtime()};
-    return coalesce_more(&node->gather, &turn);
+    struct coalesce_input input = {.activity = node->service.requests + batches.over,
+                                   .commands = batches.commands,
+                                   .is_ready = batches.is_ready,
+                                   .has_in_flight = batches.in_flight > 0,
+                                   .now_ns = uv_hrtime()};
+    return coalesce_should_wait(&node->coalesce, &input);
 }
 
 /* Runs at the end of each event-loop iteration. Submits the pending commands and sets the timer. */
 static void on_prepare(uv_prepare_t *prepare)
 {
     struct node *node = prepare->data;
-    if (node->replica == NULL || gathers_more(node)) return;
+    if (node->replica == NULL || should_wait_for_commands(node)) return;
     struct replica_time now = node_time();
     replica_set_time(node->replica, now);
     first_admin_run(&node->first_admin, now.mono_ms);
@@ -65,7 +65,7 @@ static void on_prepare(uv_prepare_t *prepare)
         peers_hello_changed(node->peers);
     }
     backups_run(&node->service.backups, now.mono_ms);
-    history_sampler_run(&node->figures, &node->service, now);
+    history_sampler_run(&node->sampler, &node->service, now);
     vitals_run(&node->vitals, node->replica, node->disk, now.mono_ms);
     uint64_t wake_ms = replica_timeout_ms(node->replica);
     if (wake_ms == node->wake_ms) return;
@@ -101,7 +101,7 @@ static void reload(struct node *node)
                      (unsigned long long)(uv_hrtime() / 1000));
     node->on_reload();
     if (node->tls != NULL) reload_tls(node);
-    if (node->web != NULL) web_reload(node->web);
+    if (node->http != NULL) http_thread_reload(node->http);
     if (node->service.audit != NULL) reload_audit(node);
     (void)sd_notify(0, "READY=1");
 }
@@ -135,14 +135,14 @@ static void init(struct node *node, const struct node_options *options)
     first_admin_init(&node->first_admin, &node->service, options->config->first_admin);
     node->calendar = cron_calendar_new(ZONE_FOLDER);
     KTH_ASSERT(node->calendar != NULL); /* The node cannot start without memory. */
-    history_sampler_init(&node->figures);
+    history_sampler_init(&node->sampler);
     (void)signal(SIGPIPE, SIG_IGN);
     (void)signal(SIGXFSZ, SIG_IGN); /* Exceeding `ulimit -f` then fails the write with an error. */
     int code = uv_loop_init(&node->loop);
     KTH_ASSERT(code == 0);
     (void)uv_prepare_init(&node->loop, &node->prepare);
     (void)uv_timer_init(&node->loop, &node->timer);
-    coalesce_init(&node->gather, &node->loop);
+    coalesce_init(&node->coalesce, &node->loop);
     node->prepare.data = node;
     node->timer.data = node;
     for (size_t i = 0; i < NODE_SIGNALS; i++) {
@@ -177,7 +177,7 @@ enum node_exit node_run(const struct node_options *options)
     enum node_exit exit = node->exit;
     if (exit == NODE_EXIT_OK) log_write(node->log, LOG_LEVEL_INFO, "node", "event=stopped");
     first_admin_release(&node->first_admin);
-    history_sampler_release(&node->figures);
+    history_sampler_release(&node->sampler);
     free(node->calendar);
     tls_free(node->tls);
     free(node);

@@ -30,13 +30,13 @@ struct node {
     enum node_exit exit;
     uv_loop_t loop;
     uv_prepare_t prepare; /* Runs at the end of each event-loop iteration. */
-    struct coalesce gather;
+    struct coalesce coalesce;
     uv_timer_t timer; /* Fires at the replica's next timeout. */
     uv_signal_t signals[NODE_SIGNALS];
-    uint64_t wake_ms;         /* When the timer fires, or 0 if it is not set. */
-    uint64_t hello_ms;        /* When to send this node's clock to the peers again. */
-    uint64_t connections_max; /* The setting, reduced if file descriptors are scarce. */
-    uint32_t web_connections; /* The same limit for the HTTP port. */
+    uint64_t wake_ms;          /* When the timer fires, or 0 if it is not set. */
+    uint64_t hello_ms;         /* When to send this node's clock to the peers again. */
+    uint64_t connections_max;  /* The setting, reduced if file descriptors are scarce. */
+    uint32_t http_connections; /* The same limit for the HTTP port. */
     struct data_dir dir;
     uint32_t waited_ms; /* Time spent waiting for another process to release a lock or port. */
     bool dir_is_open;
@@ -50,10 +50,10 @@ struct node {
     struct first_admin first_admin;
     struct audit audit;
     struct server *server;
-    struct node_health about;
-    struct history_sampler figures;
+    struct node_health health;
+    struct history_sampler sampler;
     struct node_vitals vitals;
-    struct web *web; /* NULL if the HTTP port is not open. */
+    struct http_thread *http; /* NULL if the HTTP port is not open. */
 };
 
 /* Logs @event with the reason @why. @event must include the "event=" prefix, because a test

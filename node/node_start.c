@@ -12,9 +12,9 @@
 #include "raft_fsm/base/limits.h"
 #include "rpc/net/address.h"
 
-#define FDS_BESIDE_CLIENTS 256u  /* Reserved for files, peers and connections to the leader. */
-#define BUSY_MS            3000u /* Total time that startup waits for a busy lock or port. */
-#define BUSY_STEP_MS       20u
+#define FDS_RESERVED 256u  /* Reserved for files, peers and connections to the leader. */
+#define BUSY_MS      3000u /* Total time that startup waits for a busy lock or port. */
+#define BUSY_STEP_MS 20u
 
 /* Blocked queries may use 1/HELD_PART of the memory. Each query needs about HELD_BYTES, including
  * its request. */
@@ -23,7 +23,7 @@
 
 /* ---- Logging ---- */
 
-static void note(struct node *node, const char *part, int level, const char *text)
+static void log_component(struct node *node, const char *part, int level, const char *text)
 {
     enum log_level known = level < 0 ? LOG_LEVEL_ERROR : (enum log_level)level;
     log_write(node->log, known, part, "%s", text);
@@ -31,24 +31,24 @@ static void note(struct node *node, const char *part, int level, const char *tex
 
 static void on_peers_note(void *context, int level, const char *text)
 {
-    note(context, "peers", level, text);
+    log_component(context, "peers", level, text);
 }
 
 static void on_replica_note(void *context, int level, const char *text)
 {
-    note(context, "replica", level, text);
+    log_component(context, "replica", level, text);
 }
 
 static void on_server_note(void *context, int level, const char *text)
 {
-    note(context, "server", level, text);
+    log_component(context, "server", level, text);
 }
 
 /* ---- Replica callbacks ---- */
 
 /* Logs a warning if anonymous clients have full access and other machines can reach the client
  * port. */
-static void say_if_open(struct node *node)
+static void warn_if_open(struct node *node)
 {
     struct fsm_user anonymous;
     if (node->is_local || node->replica == NULL || replica_leads(node->replica) != KTH_OK) return;
@@ -69,7 +69,7 @@ static void leader_refresh(struct node *node)
 
 static void on_role(void *context)
 {
-    say_if_open(context);
+    warn_if_open(context);
     leader_refresh(context);
 }
 
@@ -94,13 +94,13 @@ static void on_hello_changed(void *context)
 static void on_move(void *context, const struct fsm_transition *move)
 {
     struct node *node = context;
-    history_see(node->figures.history, move);
+    history_record(node->sampler.history, move);
 }
 
 static void on_vitals(void *context, uint64_t from, struct slice vitals)
 {
     struct node *node = context;
-    vitals_hear(&node->vitals, from, vitals);
+    vitals_store(&node->vitals, from, vitals);
 }
 
 /* ---- Peer callbacks ---- */
@@ -148,7 +148,7 @@ static enum node_exit fail(struct node *node, const char *event, const struct er
 /* Sleeps briefly and returns true if @err is KTH_ERR_BUSY and another attempt is worthwhile. A
  * killed process keeps its locks and ports until its last thread exits, and an immediate restart
  * should still succeed. */
-static bool wait_for_last(struct node *node, const struct error *err)
+static bool wait_if_busy(struct node *node, const struct error *err)
 {
     if (err->status != KTH_ERR_BUSY || node->waited_ms >= BUSY_MS) return false;
     if (node->waited_ms == 0) node_log(node, LOG_LEVEL_INFO, "event=waiting", err->text);
@@ -159,7 +159,7 @@ static bool wait_for_last(struct node *node, const struct error *err)
 
 /* Logs @err and returns the exit code. A full disk gets NODE_EXIT_FATAL so that the service manager
  * retries, because space may become available. Retrying cannot fix a corrupt directory. */
-static enum node_exit refuse_folder(struct node *node, const struct error *err)
+static enum node_exit fail_data_dir(struct node *node, const struct error *err)
 {
     enum node_exit code = err->status == KTH_ERR_NOSPACE ? NODE_EXIT_FATAL : NODE_EXIT_DATA;
     return fail(node, "event=data_folder_refused", err, code);
@@ -186,8 +186,8 @@ static enum node_exit start_disk(struct node *node)
 {
     struct error err;
     while (data_dir_open(node->config->data, &node->dir, &err) != KTH_OK) {
-        if (wait_for_last(node, &err)) continue;
-        return refuse_folder(node, &err);
+        if (wait_if_busy(node, &err)) continue;
+        return fail_data_dir(node, &err);
     }
     node->dir_is_open = true;
     data_dir_read_ahead(&node->dir);
@@ -236,7 +236,7 @@ static enum node_exit start_peers(struct node *node)
     };
     if (config->listen_peer[0] == '\0') return NODE_EXIT_OK;
     while (peers_start(&options, &node->peers, &err) != KTH_OK) {
-        if (wait_for_last(node, &err)) continue;
+        if (wait_if_busy(node, &err)) continue;
         return fail(node, "event=peer_port_refused", &err, NODE_EXIT_PORT);
     }
     return NODE_EXIT_OK;
@@ -244,11 +244,11 @@ static enum node_exit start_peers(struct node *node)
 
 /* Logs an access event. Important events, which are changes to queues, schedules, users and nodes,
  * bypass the log's rate limit. */
-static void on_line(void *context, int level, bool weighs, const char *text)
+static void on_line(void *context, int level, bool important, const char *text)
 {
     struct node *node = context;
-    if (weighs) {
-        log_keep(node->log, (enum log_level)level, "access", text);
+    if (important) {
+        log_write_important(node->log, (enum log_level)level, "access", text);
     } else {
         log_write(node->log, (enum log_level)level, "access", "%s", text);
     }
@@ -256,10 +256,10 @@ static void on_line(void *context, int level, bool weighs, const char *text)
 
 /* Creates the local admin token. Failing to write its file is only a warning, because the node can
  * still use the token to forward requests. */
-static void draw_pass(struct node *node)
+static void generate_pass(struct node *node)
 {
     struct error err;
-    if (access_draw_pass(&node->service.access, node->dir.dir_fd, &err) == KTH_OK) return;
+    if (access_generate_pass(&node->service.access, node->dir.dir_fd, &err) == KTH_OK) return;
     node_log(node, LOG_LEVEL_WARNING, "event=no_pass", err.text);
 }
 
@@ -280,7 +280,7 @@ static enum node_exit start_replica(struct node *node)
     options.member_count = config->members.count;
     options.address = node->peers == NULL ? "" : NULL;
     options.disk = disk_uv_disk(node->disk);
-    options.net = node->peers != NULL ? peers_net(node->peers) : no_net();
+    options.net = node->peers != NULL ? peers_net(node->peers) : null_net();
     options.calendar = node->calendar;
     options.election_timeout_ms = (uint32_t)config->election_timeout;
     options.heartbeat_ms = (uint32_t)config->heartbeat;
@@ -294,18 +294,18 @@ static enum node_exit start_replica(struct node *node)
     uint64_t held_max = process_memory_max() / HELD_PART / HELD_BYTES;
     options.watchers_max = held_max < UINT32_MAX ? (uint32_t)held_max : UINT32_MAX;
     options.client_address = slice_text(config->advertise_client);
-    draw_pass(node);
+    generate_pass(node);
     options.has_pass = node->service.access.pass[0] != '\0';
-    options.pass = node->service.access.known_by;
+    options.pass = node->service.access.pass_hash;
     options.context = node;
     options.on_role = on_role;
     options.on_fatal = on_fatal;
     options.on_note = on_replica_note;
     options.on_hello_changed = on_hello_changed;
     options.on_vitals = on_vitals;
-    options.on_move = node->figures.history == NULL ? NULL : on_move;
+    options.on_move = node->sampler.history == NULL ? NULL : on_move;
     enum kth_status status = replica_start(&options, node_time(), &node->replica, &err);
-    if (status != KTH_OK) return refuse_folder(node, &err);
+    if (status != KTH_OK) return fail_data_dir(node, &err);
     node->service.replica = node->replica;
     node->service.on_line = on_line;
     node->service.context = node;
@@ -315,18 +315,18 @@ static enum node_exit start_replica(struct node *node)
     return NODE_EXIT_OK;
 }
 
-static void init_about(struct node *node)
+static void init_health(struct node *node)
 {
-    node->about.service = &node->service;
-    node->about.disk = node->disk;
-    node->about.calendar = node->calendar;
-    node->about.history = node->figures.history;
-    node->about.start_ms = node_time().wall_ms;
-    node->service.about = &node->about;
-    node->service.figures = &node->figures;
+    node->health.service = &node->service;
+    node->health.disk = node->disk;
+    node->health.calendar = node->calendar;
+    node->health.history = node->sampler.history;
+    node->health.start_ms = node_time().wall_ms;
+    node->service.health = &node->health;
+    node->service.sampler = &node->sampler;
     node->service.vitals = &node->vitals;
     node->vitals.id = node->config->node_id;
-    node->vitals.start_ms = node->about.start_ms;
+    node->vitals.start_ms = node->health.start_ms;
 }
 
 static enum node_exit start_server(struct node *node)
@@ -334,7 +334,7 @@ static enum node_exit start_server(struct node *node)
     const struct config *config = node->config;
     struct server_options options;
     struct error err;
-    init_about(node);
+    init_health(node);
     server_options_init(&options);
     options.loop = &node->loop;
     options.service = &node->service.service;
@@ -347,31 +347,31 @@ static enum node_exit start_server(struct node *node)
     options.context = node;
     options.on_note = on_server_note;
     while (server_start(&options, &node->server, &err) != KTH_OK) {
-        if (wait_for_last(node, &err)) continue;
+        if (wait_if_busy(node, &err)) continue;
         return fail(node, "event=client_port_refused", &err, NODE_EXIT_PORT);
     }
-    node->about.server = node->server;
+    node->health.server = node->server;
     return NODE_EXIT_OK;
 }
 
-static enum node_exit start_web(struct node *node)
+static enum node_exit start_http(struct node *node)
 {
     struct error err;
     if (node->config->listen_http[0] == '\0') return NODE_EXIT_OK;
-    const struct web_options options = {
+    const struct http_thread_options options = {
         .loop = &node->loop,
         .config = node->config,
         .server = node->server,
         .pass = node->service.access.pass,
-        .connections = node->web_connections,
+        .connections = node->http_connections,
         .local_only = node->is_local,
     };
-    while (web_open(&options, &node->web, &err) != KTH_OK) {
+    while (http_thread_open(&options, &node->http, &err) != KTH_OK) {
         if (node->config->http_is_default) {
             node_log(node, LOG_LEVEL_WARNING, "event=no_http_port", err.text);
             return NODE_EXIT_OK;
         }
-        if (wait_for_last(node, &err)) continue;
+        if (wait_if_busy(node, &err)) continue;
         return fail(node, "event=http_port_refused", &err, NODE_EXIT_PORT);
     }
     return NODE_EXIT_OK;
@@ -383,30 +383,31 @@ static enum node_exit start_web(struct node *node)
 static enum node_exit raise_limits(struct node *node)
 {
     uint64_t clients = node->config->connections_max;
-    uint64_t web = node->config->listen_http[0] == '\0' ? 0 : WEB_FDS(WEB_CONNECTIONS);
-    uint64_t wanted = clients + web + FDS_BESIDE_CLIENTS;
+    uint64_t http =
+        node->config->listen_http[0] == '\0' ? 0 : HTTP_THREAD_FDS(HTTP_THREAD_CONNECTIONS);
+    uint64_t wanted = clients + http + FDS_RESERVED;
     uint64_t limit = process_raise_fds(wanted);
     struct error err;
     node->connections_max = clients;
-    node->web_connections = WEB_CONNECTIONS;
+    node->http_connections = HTTP_THREAD_CONNECTIONS;
     if (limit == 0 || limit >= wanted) return NODE_EXIT_OK;
-    if (limit <= FDS_BESIDE_CLIENTS) {
+    if (limit <= FDS_RESERVED) {
         (void)error_set(&err, KTH_ERR_LIMIT,
                         "only %llu files may be open, and %u are wanted beside those of clients: "
                         "raise the limit (ulimit -n, LimitNOFILE)",
-                        (unsigned long long)limit, FDS_BESIDE_CLIENTS);
+                        (unsigned long long)limit, FDS_RESERVED);
         return fail(node, "event=few_descriptors", &err, NODE_EXIT_CONFIG);
     }
-    uint64_t left = limit - FDS_BESIDE_CLIENTS;
-    uint64_t most = left - (left / 4 < web ? left / 4 : web);
+    uint64_t left = limit - FDS_RESERVED;
+    uint64_t most = left - (left / 4 < http ? left / 4 : http);
     if (clients > most) node->connections_max = most;
-    uint64_t web_most = (left - node->connections_max) / WEB_FDS(1) + 1;
-    if (web_most < WEB_CONNECTIONS) node->web_connections = (uint32_t)web_most;
+    uint64_t http_max = (left - node->connections_max) / HTTP_THREAD_FDS(1) + 1;
+    if (http_max < HTTP_THREAD_CONNECTIONS) node->http_connections = (uint32_t)http_max;
     log_write(node->log, LOG_LEVEL_WARNING, "node",
               "event=few_descriptors limit=%llu wanted=%llu connections_max=%llu "
               "http_connections=%u",
               (unsigned long long)limit, (unsigned long long)wanted,
-              (unsigned long long)node->connections_max, web == 0 ? 0u : node->web_connections);
+              (unsigned long long)node->connections_max, http == 0 ? 0u : node->http_connections);
     return NODE_EXIT_OK;
 }
 
@@ -436,11 +437,11 @@ enum node_exit node_start(struct node *node)
     if (exit == NODE_EXIT_OK) exit = start_peers(node);
     if (exit == NODE_EXIT_OK) exit = start_replica(node);
     if (exit == NODE_EXIT_OK) exit = start_server(node);
-    if (exit == NODE_EXIT_OK) exit = start_web(node);
+    if (exit == NODE_EXIT_OK) exit = start_http(node);
     if (exit != NODE_EXIT_OK) return exit;
     log_write(node->log, LOG_LEVEL_INFO, "node",
               "event=ready listen_client=%s port=%u http_port=%u", config->listen_client,
-              server_port(node->server), node->web == NULL ? 0u : web_port(node->web));
+              server_port(node->server), node->http == NULL ? 0u : http_thread_port(node->http));
     (void)sd_notify(0, "READY=1\nSTATUS=serving clients");
     return NODE_EXIT_OK;
 }

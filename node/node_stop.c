@@ -16,7 +16,7 @@ static void close_handles(struct node *node)
     if (node->service.audit != NULL) audit_close(node->service.audit);
     uv_close((uv_handle_t *)&node->prepare, ignore_closed);
     uv_close((uv_handle_t *)&node->timer, ignore_closed);
-    coalesce_close(&node->gather, ignore_closed);
+    coalesce_close(&node->coalesce, ignore_closed);
     for (size_t i = 0; i < NODE_SIGNALS; i++) {
         uv_close((uv_handle_t *)&node->signals[i], ignore_closed);
     }
@@ -62,7 +62,7 @@ static void on_server_stopped(void *context)
 {
     struct node *node = context;
     node->server = NULL;
-    node->about.server = NULL;
+    node->health.server = NULL;
     node->service.replica = NULL;
     if (node->replica != NULL) {
         replica_set_time(node->replica, node_time());
@@ -75,7 +75,7 @@ static void on_server_stopped(void *context)
 static void stop_server(void *context)
 {
     struct node *node = context;
-    node->web = NULL;
+    node->http = NULL;
     if (node->server != NULL) {
         server_stop(node->server, on_server_stopped, node);
     } else {
@@ -85,8 +85,8 @@ static void stop_server(void *context)
 
 void node_stop_parts(struct node *node)
 {
-    if (node->web != NULL) {
-        web_close(node->web, 0, stop_server, node);
+    if (node->http != NULL) {
+        http_thread_close(node->http, 0, stop_server, node);
     } else {
         stop_server(node);
     }
@@ -100,21 +100,21 @@ static void on_drained(void *context)
 static void drain_server(void *context)
 {
     struct node *node = context;
-    node->web = NULL;
+    node->http = NULL;
     server_drain(node->server, (uint32_t)node->config->grace, on_drained, node);
 }
 
 /* Drains the HTTP port first, because its requests depend on the client port. */
 static void drain(struct node *node)
 {
-    if (node->web != NULL) {
-        web_close(node->web, (uint32_t)node->config->grace, drain_server, node);
+    if (node->http != NULL) {
+        http_thread_close(node->http, (uint32_t)node->config->grace, drain_server, node);
     } else {
         drain_server(node);
     }
 }
 
-static void on_handed_over(void *context, enum kth_status status)
+static void on_leadership_transferred(void *context, enum kth_status status)
 {
     struct node *node = context;
     log_write(node->log, LOG_LEVEL_INFO, "node", "event=handed_over result=%s",
@@ -125,11 +125,11 @@ static void on_handed_over(void *context, enum kth_status status)
 void node_stop(struct node *node)
 {
     node->phase = NODE_STOPPING;
-    node->about.stopping = true;
+    node->health.stopping = true;
     (void)sd_notify(0, "STOPPING=1\nSTATUS=handing over and answering what is open");
     if (node->peers != NULL) {
         replica_set_time(node->replica, node_time());
-        replica_hand_over(node->replica, on_handed_over, node);
+        replica_hand_over(node->replica, on_leadership_transferred, node);
     } else {
         drain(node);
     }

@@ -38,7 +38,7 @@ static const struct net_ops ops = {
     .queued_bytes = no_queued_bytes,
 };
 
-struct net *no_net(void)
+struct net *null_net(void)
 {
     static struct net none = {.ops = &ops};
     return &none;

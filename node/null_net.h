@@ -5,6 +5,6 @@
 #include "node/interfaces/net.h"
 
 /* Returns the stateless, process-wide instance. */
-struct net *no_net(void);
+struct net *null_net(void);
 
 #endif

@@ -37,10 +37,10 @@ static enum kth_status write_pass(const char *pass, int dir_fd, struct error *er
                      ACCESS_PASS_NAME);
 }
 
-enum kth_status access_draw_pass(struct access *access, int dir_fd, struct error *err)
+enum kth_status access_generate_pass(struct access *access, int dir_fd, struct error *err)
 {
     if (!secret_make(SECRET_PASS_START, access->pass) ||
-        !secret_sha256(slice_text(access->pass), access->known_by.hash)) {
+        !secret_sha256(slice_text(access->pass), access->pass_hash.hash)) {
         access->pass[0] = '\0';
         return error_set(err, KTH_ERR_IO, "the system has no random bytes for the node's pass");
     }
@@ -68,14 +68,14 @@ static uint64_t pass_owner(const struct access *access, const struct replica *re
     *sure_out = true;
     if (!secret_is(SECRET_PASS_START, pass) || !secret_sha256(pass, hash.hash)) return 0;
     bool own = access->pass[0] != '\0' &&
-               secret_equal(hash.hash, access->known_by.hash, sizeof(hash.hash));
+               secret_equal(hash.hash, access->pass_hash.hash, sizeof(hash.hash));
     if (own) return access->node_id;
     return replica == NULL ? 0 : replica_pass_owner(replica, &hash, sure_out);
 }
 
 /* ---- Login ---- */
 
-struct look { /* The inputs of one login. */
+struct login_context { /* The inputs of one login. */
     const struct access *access;
     const struct replica *replica;
     const struct fsm *fsm; /* NULL if there is no state yet. */
@@ -83,7 +83,7 @@ struct look { /* The inputs of one login. */
 };
 
 /* Returns the user name after the local admin token, as in "kthn_... mailer", or an empty slice. */
-static struct slice name_behind(struct slice token)
+static struct slice name_after_pass(struct slice token)
 {
     size_t size = SECRET_PASS_SIZE - 1;
     if (token.size <= size + 1 || token.data[size] != ' ') return slice_of(NULL, 0);
@@ -96,22 +96,22 @@ static bool begins_like_pass(struct slice token)
     return token.size >= size && memcmp(token.data, SECRET_PASS_START, size) == 0;
 }
 
-static enum kth_status by_pass(const struct look *look, struct slice token,
+static enum kth_status by_pass(const struct login_context *login, struct slice token,
                                struct caller **caller_out, struct error *err)
 {
-    struct slice name = name_behind(token);
+    struct slice name = name_after_pass(token);
     size_t size = name.size == 0 ? token.size : SECRET_PASS_SIZE - 1;
     bool sure;
-    uint64_t owner = pass_owner(look->access, look->replica, slice_of(token.data, size), &sure);
+    uint64_t owner = pass_owner(login->access, login->replica, slice_of(token.data, size), &sure);
     if (owner == 0) {
         return error_set(err, sure ? KTH_ERR_REFUSED : KTH_ERR_UNAVAILABLE,
                          "that is no node's pass: each start makes a new one");
     }
-    if (name.size == 0) return caller_with_all(owner, caller_out, err);
-    if (look->fsm == NULL) {
+    if (name.size == 0) return caller_new_superuser(owner, caller_out, err);
+    if (login->fsm == NULL) {
         return error_set(err, KTH_ERR_UNAVAILABLE, "this node has no users yet");
     }
-    enum kth_status status = caller_by_name(look->fsm, name, caller_out, err);
+    enum kth_status status = caller_by_name(login->fsm, name, caller_out, err);
     if (status == KTH_OK) (*caller_out)->is_vouched = true;
     if (status != KTH_ERR_NOT_FOUND) return status;
     err->status = KTH_ERR_REFUSED;
@@ -120,53 +120,56 @@ static enum kth_status by_pass(const struct look *look, struct slice token,
 
 /* Authenticates a client without an access token, as the user that its certificate names, or else
  * as `anonymous`. */
-static enum kth_status by_certificate(const struct look *look, struct slice name,
+static enum kth_status by_certificate(const struct login_context *login, struct slice name,
                                       struct caller **caller_out, struct error *err)
 {
     if (name.size > 0) {
-        enum kth_status status = caller_by_name(look->fsm, name, caller_out, err);
+        enum kth_status status = caller_by_name(login->fsm, name, caller_out, err);
         if (status != KTH_ERR_NOT_FOUND) return status;
     }
-    enum kth_status status = caller_by_name(look->fsm, slice_text(USER_ANONYMOUS), caller_out, err);
+    enum kth_status status =
+        caller_by_name(login->fsm, slice_text(USER_ANONYMOUS), caller_out, err);
     if (status != KTH_OK) return status;
     if (name.size > 0) memcpy((*caller_out)->certificate, name.data, name.size);
     return KTH_OK;
 }
 
-static enum kth_status find(const struct look *look, const struct service_login *shown,
-                            struct caller **caller_out, struct error *err)
+static enum kth_status find(const struct login_context *login,
+                            const struct service_login *credentials, struct caller **caller_out,
+                            struct error *err)
 {
-    if (begins_like_pass(shown->token)) return by_pass(look, shown->token, caller_out, err);
-    if (look->access->is_closed && (look->fsm == NULL || fsm_users_index(look->fsm) == 0)) {
+    if (begins_like_pass(credentials->token))
+        return by_pass(login, credentials->token, caller_out, err);
+    if (login->access->is_closed && (login->fsm == NULL || fsm_users_index(login->fsm) == 0)) {
         return error_set(err, KTH_ERR_UNAVAILABLE,
                          "this cluster has no administrator yet: its leader makes the one of the "
                          "setting first_admin");
     }
     /* There is no data to protect yet. */
-    if (look->fsm == NULL) return caller_with_all(0, caller_out, err);
-    if (shown->token.size == 0 || !feature_at(fsm_level(look->fsm), FEATURE_USERS)) {
-        return by_certificate(look, shown->certificate, caller_out, err);
+    if (login->fsm == NULL) return caller_new_superuser(0, caller_out, err);
+    if (credentials->token.size == 0 || !feature_at(fsm_level(login->fsm), FEATURE_USERS)) {
+        return by_certificate(login, credentials->certificate, caller_out, err);
     }
-    return caller_by_token(look->fsm, shown->token, look->now_ms, caller_out, err);
+    return caller_by_token(login->fsm, credentials->token, login->now_ms, caller_out, err);
 }
 
 enum kth_status access_login(struct access *access, const struct replica *replica,
-                             const struct service_login *shown, struct caller **caller_out,
+                             const struct service_login *credentials, struct caller **caller_out,
                              struct error *err)
 {
-    struct look look = {
+    struct login_context login = {
         .access = access,
         .replica = replica,
         .fsm = replica == NULL ? NULL : replica_state(replica),
         .now_ms = access->wall_ms,
     };
-    enum kth_status status = find(&look, shown, caller_out, err);
+    enum kth_status status = find(&login, credentials, caller_out, err);
     if (status == KTH_ERR_REFUSED && (replica == NULL || !replica_is_current(replica))) {
         return error_set(err, KTH_ERR_UNAVAILABLE,
                          "this node does not know the cluster's users yet, or no more");
     }
     if (status != KTH_OK) return status;
-    (void)snprintf((*caller_out)->client, sizeof((*caller_out)->client), "%s", shown->client);
+    (void)snprintf((*caller_out)->client, sizeof((*caller_out)->client), "%s", credentials->client);
     ring_add(&access->callers, &(*caller_out)->link);
     uint64_t end_ms = (*caller_out)->expires_ms;
     if (end_ms != 0 && end_ms < access->end_ms) access->end_ms = end_ms;
@@ -182,7 +185,7 @@ void access_logout(struct caller *caller)
 
 /* Returns the earliest future expiry of a caller's token. Callers whose tokens have already expired
  * are about to be disconnected. */
-static uint64_t first_end(const struct access *access, uint64_t wall_ms)
+static uint64_t next_expiry(const struct access *access, uint64_t wall_ms)
 {
     uint64_t first_ms = UINT64_MAX;
     for (struct ring *at = access->callers.next; at != &access->callers; at = at->next) {
@@ -192,13 +195,13 @@ static uint64_t first_end(const struct access *access, uint64_t wall_ms)
     return first_ms;
 }
 
-uint64_t access_round(struct access *access, uint64_t users_index, uint64_t wall_ms)
+uint64_t access_generation(struct access *access, uint64_t users_index, uint64_t wall_ms)
 {
     bool has_ended = access->end_ms <= wall_ms;
-    if (users_index == access->seen_index && !has_ended) return access->round;
+    if (users_index == access->seen_index && !has_ended) return access->generation;
     access->seen_index = users_index;
-    if (has_ended) access->end_ms = first_end(access, wall_ms);
-    return ++access->round;
+    if (has_ended) access->end_ms = next_expiry(access, wall_ms);
+    return ++access->generation;
 }
 
 void access_speak_for(struct caller *caller, bool inside, struct slice address)

@@ -18,33 +18,33 @@
 struct access {
     uint64_t node_id;
     char pass[SECRET_PASS_SIZE]; /* The local admin token, or "" if there is none. */
-    struct peer_pass known_by;   /* The token's hash, which is sent to the peers. */
+    struct peer_pass pass_hash;  /* The token's hash, which is sent to the peers. */
     struct ring callers;
     bool is_closed;   /* Until a user exists, accept only local admin tokens. See first_admin.h. */
     uint64_t wall_ms; /* Set before each login, to check token expiry. */
     /* Wall-clock time when the first connected caller's token expires, or UINT64_MAX. */
     uint64_t end_ms;
     uint64_t seen_index; /* fsm_users_index() when the callers were last checked. */
-    uint64_t round;      /* Incremented whenever the callers must be checked again. */
+    uint64_t generation; /* Incremented whenever the callers must be checked again. */
 };
 
 void access_init(struct access *access, uint64_t node_id);
 
 /* Generates a new local admin token and writes it to the directory @dir_fd, replacing the old
  * token. */
-enum kth_status access_draw_pass(struct access *access, int dir_fd, struct error *err);
+enum kth_status access_generate_pass(struct access *access, int dir_fd, struct error *err);
 
 /* Authenticates a client. See login() in struct service_ops. @replica may be NULL. */
 enum kth_status access_login(struct access *access, const struct replica *replica,
-                             const struct service_login *shown, struct caller **caller_out,
+                             const struct service_login *credentials, struct caller **caller_out,
                              struct error *err);
 void access_logout(struct caller *caller); /* Accepts NULL. */
 
 /* Returns a counter that changes whenever the users change or an access token expires. Every caller
- * must then be checked again with caller_is_same(). Called on every event-loop iteration. */
-uint64_t access_round(struct access *access, uint64_t users_index, uint64_t wall_ms);
+ * must then be checked again with caller_is_still_valid(). Called on every event-loop iteration. */
+uint64_t access_generation(struct access *access, uint64_t users_index, uint64_t wall_ms);
 
-/* Returns true if the cluster has ever had a user, as of the last access_round(). */
+/* Returns true if the cluster has ever had a user, as of the last access_generation(). */
 static inline bool access_has_users(const struct access *access)
 {
     return access->seen_index != 0;

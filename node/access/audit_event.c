@@ -8,7 +8,7 @@
 /* An audit event that is being formatted as text or JSON. */
 struct line {
     struct json_out *json; /* NULL for text output. */
-    bool weighs;
+    bool important;
     char *text; /* A buffer of AUDIT_EVENT_TEXT_SIZE bytes. */
     size_t size;
 };
@@ -17,13 +17,13 @@ static void put(struct line *line, const char *format, ...) __attribute__((forma
 
 static void put(struct line *line, const char *format, ...)
 {
-    size_t room = AUDIT_EVENT_TEXT_SIZE - line->size;
+    size_t capacity = AUDIT_EVENT_TEXT_SIZE - line->size;
     va_list args;
     va_start(args, format);
-    int size = vsnprintf(line->text + line->size, room, format, args);
+    int size = vsnprintf(line->text + line->size, capacity, format, args);
     va_end(args);
     if (size < 0) return;
-    line->size += (size_t)size < room ? (size_t)size : room - 1;
+    line->size += (size_t)size < capacity ? (size_t)size : capacity - 1;
 }
 
 static void put_name(struct line *line, const char *key, struct slice name)
@@ -59,7 +59,7 @@ static void put_id(struct line *line, const char *key, const struct kth_id *id)
 {
     char text[KTH_ID_TEXT_SIZE];
     kth_id_format(id, text);
-    line->weighs = false; /* There may be thousands of these events. */
+    line->important = false; /* There may be thousands of these events. */
     put_name(line, key, slice_text(text));
 }
 
@@ -99,37 +99,37 @@ static void list_id(struct json_out *json, const struct kth_id *id)
 }
 
 /* Adds the ids and queues of new jobs. Consecutive jobs in the same queue list that queue once. */
-static void list_made(struct json_out *json, const struct command_enqueue *made)
+static void list_new_jobs(struct json_out *json, const struct command_enqueue *made)
 {
     struct command_enqueue jobs = *made;
     struct job_spec spec;
     struct slice last = {.size = 0};
-    enum kth_status sound;
+    enum kth_status validity;
     const char *why;
     json_put_key(json, "jobs");
     json_open_array(json);
-    while (enqueue_next(&jobs, &spec, NULL, &sound, &why)) {
+    while (enqueue_next(&jobs, &spec, NULL, &validity, &why)) {
         list_id(json, &spec.id);
     }
     json_close_array(json);
     json_put_key(json, "queues");
     json_open_array(json);
-    for (jobs = *made; enqueue_next(&jobs, &spec, NULL, &sound, &why);) {
-        if (sound != KTH_OK || slice_equal(spec.queue, last)) continue;
+    for (jobs = *made; enqueue_next(&jobs, &spec, NULL, &validity, &why);) {
+        if (validity != KTH_OK || slice_equal(spec.queue, last)) continue;
         json_put_text(json, spec.queue);
         last = spec.queue;
     }
     json_close_array(json);
 }
 
-static void list_ended(struct json_out *json, struct command_complete items)
+static void list_finished_jobs(struct json_out *json, struct command_complete items)
 {
     struct finish_item item;
-    enum kth_status sound;
+    enum kth_status validity;
     const char *why;
     json_put_key(json, "jobs");
     json_open_array(json);
-    while (complete_next(&items, &item, &sound, &why)) {
+    while (complete_next(&items, &item, &validity, &why)) {
         list_id(json, &item.id);
     }
     json_close_array(json);
@@ -151,13 +151,13 @@ static void put_list(const struct line *line, const struct command *command)
     const char *why;
     if (line->json == NULL) return;
     switch (command->type) {
-    case COMMAND_ENQUEUE: list_made(line->json, &command->enqueue); break;
+    case COMMAND_ENQUEUE: list_new_jobs(line->json, &command->enqueue); break;
     case COMMAND_BATCH_ADD:
         if (command_decode_enqueue(command->batch_add.jobs, &made, &why) != KTH_OK) break;
-        list_made(line->json, &made);
+        list_new_jobs(line->json, &made);
         break;
     case COMMAND_CLAIM: list_claimed(line->json, &command->claim); break;
-    case COMMAND_COMPLETE: list_ended(line->json, command->complete); break;
+    case COMMAND_COMPLETE: list_finished_jobs(line->json, command->complete); break;
     default: break;
     }
 }
@@ -188,13 +188,13 @@ static void describe(struct line *line, const struct caller *caller, const struc
     }
 }
 
-void audit_event_describe(struct audit_event *deed, const struct caller *caller,
+void audit_event_describe(struct audit_event *event, const struct caller *caller,
                           const struct command *command)
 {
-    struct line line = {.weighs = true, .text = deed->text};
-    deed->text[0] = '\0';
+    struct line line = {.important = true, .text = event->text};
+    event->text[0] = '\0';
     describe(&line, caller, command);
-    deed->weighs = line.weighs;
+    event->important = line.important;
 }
 
 void audit_event_put_json(struct json_out *json, const struct caller *caller,

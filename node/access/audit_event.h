@@ -15,7 +15,7 @@
 struct audit_event {
     /* The event affects a queue, a schedule, a user or a node, so it bypasses the log's rate
      * limit. */
-    bool weighs;
+    bool important;
     /* "user=admin token=3cf2af67 client=... command=queue_purge queue=mail" */
     char text[AUDIT_EVENT_TEXT_SIZE];
 };
@@ -23,7 +23,7 @@ struct audit_event {
 /* Returns true if @command and its outcome belong in the process log. */
 bool audit_event_has_outcome(const struct command *command);
 
-void audit_event_describe(struct audit_event *deed, const struct caller *caller,
+void audit_event_describe(struct audit_event *event, const struct caller *caller,
                           const struct command *command);
 
 /* Adds the event's fields to an open JSON object. Unlike the text form, this includes every job of

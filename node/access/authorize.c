@@ -10,11 +10,11 @@
 #include "raft_fsm/base/features.h"
 
 /* Offset of a command's second id, which follows the id of its main object. */
-#define BESIDE_ID_AT (COMMAND_HEADER_BYTES + sizeof(struct kth_id))
+#define EXTRA_ID_AT (COMMAND_HEADER_BYTES + sizeof(struct kth_id))
 
 /* ---- Rejections ---- */
 
-static const char *deed_of(uint8_t verbs)
+static const char *verb_text(uint8_t verbs)
 {
     if ((verbs & COMMAND_VERB_INSPECT) != 0) return "inspect";
     if ((verbs & COMMAND_VERB_ENQUEUE) != 0) return "enqueue to";
@@ -24,15 +24,15 @@ static const char *deed_of(uint8_t verbs)
 
 /* Returns KTH_ERR_REFUSED with a message such as "user 'ci' may not claim from queue 'mail'". @kind
  * and @name identify the object. */
-static enum kth_status refuse(const struct authorization *a, uint8_t verbs, const char *kind,
+static enum kth_status reject(const struct authorization *a, uint8_t verbs, const char *kind,
                               struct slice name, struct error *err)
 {
     char who[KTH_USER_NAME_MAX + 16];
     bool anonymous = caller_is_anonymous(a->caller);
     (void)snprintf(who, sizeof(who), "user '%s'", a->caller->name);
     return error_set(err, KTH_ERR_REFUSED, "%s may not %s %s%s%.*s%s",
-                     anonymous ? "who shows no token (KATHIKON_TOKEN)" : who, deed_of(verbs), kind,
-                     name.size > 0 ? " '" : "", (int)name.size,
+                     anonymous ? "who shows no token (KATHIKON_TOKEN)" : who, verb_text(verbs),
+                     kind, name.size > 0 ? " '" : "", (int)name.size,
                      name.size > 0 ? (const char *)name.data : "", name.size > 0 ? "'" : "");
 }
 
@@ -42,13 +42,13 @@ static enum kth_status on_queue(const struct authorization *a, uint8_t verbs, st
                                 struct error *err)
 {
     if (rights_allow(&a->caller->rights, verbs, queue)) return KTH_OK;
-    return refuse(a, verbs, queue.size > 0 ? "queue" : "all queues", queue, err);
+    return reject(a, verbs, queue.size > 0 ? "queue" : "all queues", queue, err);
 }
 
 static enum kth_status on_any(const struct authorization *a, uint8_t verbs, struct error *err)
 {
     if ((a->caller->rights.somewhere & verbs) != 0) return KTH_OK;
-    return refuse(a, verbs, "any queue", slice_of(NULL, 0), err);
+    return reject(a, verbs, "any queue", slice_of(NULL, 0), err);
 }
 
 /* ---- Ids ---- */
@@ -143,7 +143,7 @@ static enum kth_status on_options(struct authorization *a, struct slice options,
 
 /* Returns true if the caller uses scoped ids. Users who may enqueue to all queues share one id
  * namespace instead. */
-static bool has_stand_ins(const struct authorization *a)
+static bool uses_scoped_ids(const struct authorization *a)
 {
     return (a->caller->rights.everywhere & COMMAND_VERB_ENQUEUE) == 0 &&
            feature_at(fsm_level(a->fsm), FEATURE_NAMESPACES);
@@ -155,10 +155,10 @@ static enum kth_status on_new_job(struct authorization *a, const struct job_spec
 {
     struct kth_id other;
     bool is_later = a->command->type != COMMAND_ENQUEUE && a->command->type != COMMAND_BATCH_ADD;
-    if (is_later || !has_stand_ins(a)) return KTH_OK; /* A job created later has no id yet. */
+    if (is_later || !uses_scoped_ids(a)) return KTH_OK; /* A job created later has no id yet. */
     enum kth_status status = scoped_id_of(a->caller, &spec->id, &other, err);
     if (status != KTH_OK) return status;
-    if (!scoped_id_is_wanted(a->caller, a->fsm, spec, content, &other)) return KTH_OK;
+    if (!scoped_id_is_needed(a->caller, a->fsm, spec, content, &other)) return KTH_OK;
     return put_id(a, offset_of(a, content.data) - KTH_ID_BYTES, &other, err);
 }
 
@@ -168,10 +168,10 @@ static enum kth_status on_jobs_of(struct authorization *a, struct command_enqueu
 {
     struct job_spec spec;
     struct slice content;
-    enum kth_status sound;
+    enum kth_status validity;
     const char *why;
-    while (enqueue_next(&jobs, &spec, &content, &sound, &why)) {
-        if (sound != KTH_OK) continue;
+    while (enqueue_next(&jobs, &spec, &content, &validity, &why)) {
+        if (validity != KTH_OK) continue;
         enum kth_status status = on_queue(a, COMMAND_VERB_ENQUEUE, spec.queue, err);
         if (status == KTH_OK) status = on_options(a, spec.options, err);
         if (status == KTH_OK) status = on_new_job(a, &spec, content, err);
@@ -195,7 +195,7 @@ static enum kth_status on_jobs_in(struct authorization *a, struct slice bytes, s
 /* Replaces the session id with a per-user id, because a repeated claim returns the session's jobs
  * regardless of the queues requested. Callers who may claim from or manage all queues keep the
  * original id, so that operators can end any worker's session. */
-static enum kth_status own_session(struct authorization *a, struct error *err)
+static enum kth_status scope_session(struct authorization *a, struct error *err)
 {
     uint8_t verbs = COMMAND_VERB_CLAIM | COMMAND_VERB_MANAGE;
     struct kth_id id = id_at(a, COMMAND_HEADER_BYTES);
@@ -221,7 +221,7 @@ static enum kth_status on_new_batch(struct authorization *a, const struct kth_id
     if (a->command->batch_open.owner.size > 0) {
         return error_set(err, KTH_ERR_REFUSED, "only the cluster says who owns a batch");
     }
-    if (!has_stand_ins(a)) return KTH_OK;
+    if (!uses_scoped_ids(a)) return KTH_OK;
     enum kth_status status = scoped_id_of(a->caller, id, &other, err);
     if (status != KTH_OK) return status;
     bool is_others = fsm_batch_queue(a->fsm, id, &queue) && queue.size > 0 &&
@@ -232,7 +232,7 @@ static enum kth_status on_new_batch(struct authorization *a, const struct kth_id
 
 /* Redirects a query to the caller's scoped id if the requested job or batch is not visible and the
  * scoped id exists. */
-static enum kth_status on_sought(struct authorization *a, uint8_t verbs, struct error *err)
+static enum kth_status on_query_target(struct authorization *a, uint8_t verbs, struct error *err)
 {
     const struct rights *rights = &a->caller->rights;
     struct kth_id id;
@@ -244,13 +244,13 @@ static enum kth_status on_sought(struct authorization *a, uint8_t verbs, struct 
     if ((!is_job && !is_batch) || (rights->everywhere & verbs) != 0) return KTH_OK;
     if (a->fsm == NULL) return KTH_OK; /* The query will fail because the node is starting. */
     id = id_at(a, COMMAND_HEADER_BYTES);
-    bool is_there =
+    bool exists =
         is_job ? fsm_job_queue(a->fsm, &id, &queue) : fsm_batch_queue(a->fsm, &id, &queue);
-    if (is_there && (queue.size == 0 || rights_allow(rights, verbs, queue))) return KTH_OK;
+    if (exists && (queue.size == 0 || rights_allow(rights, verbs, queue))) return KTH_OK;
     enum kth_status status = scoped_id_of(a->caller, &id, &other, err);
     if (status != KTH_OK) return status;
-    is_there = is_job ? fsm_job_is_known(a->fsm, &other) : has_batch(a, &other);
-    return is_there ? put_id(a, COMMAND_HEADER_BYTES, &other, err) : KTH_OK;
+    exists = is_job ? fsm_job_is_known(a->fsm, &other) : has_batch(a, &other);
+    return exists ? put_id(a, COMMAND_HEADER_BYTES, &other, err) : KTH_OK;
 }
 
 static enum kth_status on_finished(struct authorization *a, uint8_t verbs, struct error *err)
@@ -259,10 +259,10 @@ static enum kth_status on_finished(struct authorization *a, uint8_t verbs, struc
     size_t end = a->bytes.size; /* The items are at the end of the command. */
     struct finish_item item;
     enum kth_status status = KTH_OK;
-    enum kth_status sound;
+    enum kth_status validity;
     const char *why;
     size_t left = items.items.size;
-    while (status == KTH_OK && complete_next(&items, &item, &sound, &why)) {
+    while (status == KTH_OK && complete_next(&items, &item, &validity, &why)) {
         /* The id is the item's first field. */
         status = on_target(a, RESOLVE_JOB, verbs, end - left, err);
         left = items.items.size;
@@ -272,20 +272,20 @@ static enum kth_status on_finished(struct authorization *a, uint8_t verbs, struc
 
 /* ---- One function for each value of the `object` column in command_table.h ---- */
 
-static enum kth_status ask_job(struct authorization *a, uint8_t verbs, struct error *err)
+static enum kth_status check_job(struct authorization *a, uint8_t verbs, struct error *err)
 {
     enum kth_status status = on_any(a, verbs, err);
     if (status != KTH_OK) return status;
     return on_target(a, RESOLVE_JOB, verbs, COMMAND_HEADER_BYTES, err);
 }
 
-static enum kth_status ask_jobs(struct authorization *a, uint8_t verbs, struct error *err)
+static enum kth_status check_jobs(struct authorization *a, uint8_t verbs, struct error *err)
 {
     enum kth_status status = on_any(a, verbs, err);
     return status == KTH_OK ? on_finished(a, verbs, err) : status;
 }
 
-static enum kth_status ask_queues(struct authorization *a, uint8_t verbs, struct error *err)
+static enum kth_status check_queues(struct authorization *a, uint8_t verbs, struct error *err)
 {
     const struct command_claim *claim = &a->command->claim;
     if (a->command->type == COMMAND_ENQUEUE) return on_jobs_of(a, a->command->enqueue, err);
@@ -297,18 +297,18 @@ static enum kth_status ask_queues(struct authorization *a, uint8_t verbs, struct
         enum kth_status status = on_queue(a, verbs, claim->queues[i], err);
         if (status != KTH_OK) return status;
     }
-    return own_session(a, err);
+    return scope_session(a, err);
 }
 
-static enum kth_status ask_schedule(const struct authorization *a, uint8_t verbs, struct slice name,
-                                    struct error *err)
+static enum kth_status check_schedule(const struct authorization *a, uint8_t verbs,
+                                      struct slice name, struct error *err)
 {
     if (rights_allow(&a->caller->rights, verbs, name)) return KTH_OK;
-    return refuse(a, verbs, "schedule", name, err);
+    return reject(a, verbs, "schedule", name, err);
 }
 
-static enum kth_status ask_batch(struct authorization *a, uint8_t verbs, const struct kth_id *id,
-                                 struct error *err)
+static enum kth_status check_batch(struct authorization *a, uint8_t verbs, const struct kth_id *id,
+                                   struct error *err)
 {
     enum kth_status status = on_any(a, verbs, err);
     if (status != KTH_OK) return status;
@@ -316,74 +316,74 @@ static enum kth_status ask_batch(struct authorization *a, uint8_t verbs, const s
     return on_target(a, RESOLVE_BATCH, verbs, COMMAND_HEADER_BYTES, err);
 }
 
-static enum kth_status ask_session(struct authorization *a, uint8_t verbs, struct error *err)
+static enum kth_status check_session(struct authorization *a, uint8_t verbs, struct error *err)
 {
     if (a->command->type == COMMAND_SESSION_WISH) return on_queue(a, verbs, slice_of(NULL, 0), err);
     bool ends_others = a->command->type == COMMAND_SESSION_END &&
                        (a->caller->rights.everywhere & COMMAND_VERB_MANAGE) != 0;
     enum kth_status status = ends_others ? KTH_OK : on_any(a, verbs, err);
-    return status == KTH_OK ? own_session(a, err) : status;
+    return status == KTH_OK ? scope_session(a, err) : status;
 }
 
-static enum kth_status ask_cluster(const struct authorization *a, struct error *err)
+static enum kth_status reject_needs_cluster(const struct authorization *a, struct error *err)
 {
     return error_set(err, KTH_ERR_REFUSED, "user '%s' may not use %s: it takes the right 'cluster'",
                      a->caller->name, command_info(a->command->type)->name);
 }
 
-static enum kth_status beside_queue(const struct authorization *a, uint8_t verbs, struct slice name,
-                                    struct error *err)
+static enum kth_status extra_queue(const struct authorization *a, uint8_t verbs, struct slice name,
+                                   struct error *err)
 {
     return name.size == 0 ? KTH_OK : on_queue(a, verbs, name, err);
 }
 
-static enum kth_status beside_made(struct authorization *a, struct slice job, struct error *err)
+static enum kth_status extra_new_job(struct authorization *a, struct slice job, struct error *err)
 {
     return job.size == 0 ? KTH_OK : on_jobs_in(a, job, err);
 }
 
 /* Authorizes the command's secondary objects, which EXTRA_OBJECT_TABLE lists. */
-static enum kth_status ask_beside(struct authorization *a, struct error *err)
+static enum kth_status check_extra_objects(struct authorization *a, struct error *err)
 {
     const struct command *command = a->command;
     enum kth_status status = KTH_OK;
-#define BESIDE_QUEUE(name, verb) beside_queue(a, verb, name, err)
-#define BESIDE_MADE(job, verb)   beside_made(a, job, err)
-#define BESIDE_BATCH(id, verb)   on_reference(a, RESOLVE_BATCH_TO_JOIN, verb, BESIDE_ID_AT, err)
-#define BESIDE_NEW(id, verb)     KTH_OK
-#define BESIDE_INSIDER(id, verb) KTH_OK /* See resolve.c. */
-#define BESIDE_FILTER(id, verb)  KTH_OK
+#define EXTRA_QUEUE(name, verb) extra_queue(a, verb, name, err)
+#define EXTRA_MADE(job, verb)   extra_new_job(a, job, err)
+#define EXTRA_BATCH(id, verb)   on_reference(a, RESOLVE_BATCH_TO_JOIN, verb, EXTRA_ID_AT, err)
+#define EXTRA_NEW(id, verb)     KTH_OK
+#define EXTRA_INSIDER(id, verb) KTH_OK /* See resolve.c. */
+#define EXTRA_FILTER(id, verb)  KTH_OK
 #define X(of, body, field, object, verb)         \
     if (status == KTH_OK && command->type == of) \
-        status = BESIDE_##object(command->body.field, COMMAND_VERB_##verb);
+        status = EXTRA_##object(command->body.field, COMMAND_VERB_##verb);
     EXTRA_OBJECT_TABLE(X)
 #undef X
     return status;
 }
 
-static enum kth_status ask_object(struct authorization *a, uint8_t verbs, struct error *err)
+static enum kth_status check_object(struct authorization *a, uint8_t verbs, struct error *err)
 {
     const struct command *command = a->command;
     switch (command->type) {
-#define ASK_JOB(body, field)      ask_job(a, verbs, err)
-#define ASK_JOBS(body, field)     ask_jobs(a, verbs, err)
-#define ASK_QUEUE(body, field)    on_queue(a, verbs, command->body.field, err)
-#define ASK_QUEUES(body, field)   ask_queues(a, verbs, err)
-#define ASK_SCHEDULE(body, field) ask_schedule(a, verbs, command->body.field, err)
-#define ASK_BATCH(body, field)    ask_batch(a, verbs, &command->body.field, err)
-#define ASK_SESSION(body, field)  ask_session(a, verbs, err)
-#define ASK_NOTHING(body, field)  ask_cluster(a, err)
+#define CHECK_JOB(body, field)      check_job(a, verbs, err)
+#define CHECK_JOBS(body, field)     check_jobs(a, verbs, err)
+#define CHECK_QUEUE(body, field)    on_queue(a, verbs, command->body.field, err)
+#define CHECK_QUEUES(body, field)   check_queues(a, verbs, err)
+#define CHECK_SCHEDULE(body, field) check_schedule(a, verbs, command->body.field, err)
+#define CHECK_BATCH(body, field)    check_batch(a, verbs, &command->body.field, err)
+#define CHECK_SESSION(body, field)  check_session(a, verbs, err)
+#define CHECK_NOTHING(body, field)  reject_needs_cluster(a, err)
 #define X(type, number, name, body, since, kind, verb, object, field) \
-    case type: return ASK_##object(body, field);
+    case type: return CHECK_##object(body, field);
         COMMAND_TABLE(X)
 #undef X
-    default: return ask_cluster(a, err);
+    default: return reject_needs_cluster(a, err);
     }
 }
 
 /* Records the caller's name in a pause command. The node sets the name because a client could forge
  * it. */
-static enum kth_status sign(struct authorization *a, struct error *err)
+static enum kth_status set_paused_by(struct authorization *a, struct error *err)
 {
     struct command_queue_pause pause = a->command->queue_pause;
     bool is_known = !caller_is_anonymous(a->caller);
@@ -409,29 +409,29 @@ static enum kth_status check_permissions(struct authorization *a, struct error *
 {
     uint8_t verbs = (uint8_t)command_info(a->command->type)->verb;
     if (a->command->type == COMMAND_QUEUE_PAUSE) {
-        enum kth_status status = sign(a, err);
+        enum kth_status status = set_paused_by(a, err);
         if (status != KTH_OK) return status;
     }
     if (verbs == COMMAND_VERB_NOBODY) {
         return error_set(err, KTH_ERR_REFUSED, "only a leader proposes that");
     }
-    if (caller_may_all(a->caller) || verbs == COMMAND_VERB_ANYBODY) return KTH_OK;
-    if ((verbs & COMMAND_VERB_CLUSTER) != 0) return ask_cluster(a, err);
+    if (caller_is_superuser(a->caller) || verbs == COMMAND_VERB_ANYBODY) return KTH_OK;
+    if ((verbs & COMMAND_VERB_CLUSTER) != 0) return reject_needs_cluster(a, err);
     if (!command_is_query(a->command->type)) {
-        enum kth_status status = ask_object(a, verbs, err);
-        return status == KTH_OK ? ask_beside(a, err) : status;
+        enum kth_status status = check_object(a, verbs, err);
+        return status == KTH_OK ? check_extra_objects(a, err) : status;
     }
     /* Node information covers all queues. */
     if (a->command->type == QUERY_NODE) return on_queue(a, verbs, slice_of(NULL, 0), err);
     enum kth_status status = on_any(a, verbs, err);
-    return status == KTH_OK ? on_sought(a, verbs, err) : status;
+    return status == KTH_OK ? on_query_target(a, verbs, err) : status;
 }
 
 enum kth_status authorize(struct authorization *a, struct error *err)
 {
     enum kth_status status = check_permissions(a, err);
     if (status == KTH_OK) status = decode_rewritten(a, err);
-    if (status != KTH_OK || !spaces_are_needed(a)) return status;
+    if (status != KTH_OK || !namespaces_are_needed(a)) return status;
     status = namespaces_assign(a, err);
     return status == KTH_OK ? decode_rewritten(a, err) : status;
 }

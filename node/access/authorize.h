@@ -21,15 +21,15 @@ struct authorization {
 };
 
 /* Decides whether the caller may send the command, and rewrites the command if necessary. After
- * KTH_OK, admission_command() is valid. Otherwise returns KTH_ERR_REFUSED, KTH_ERR_NOMEM, or the
+ * KTH_OK, authorized_command() is valid. Otherwise returns KTH_ERR_REFUSED, KTH_ERR_NOMEM, or the
  * decoder's status if the rewritten command is invalid. Query results are filtered separately, by
  * the caller's visibility. */
-enum kth_status authorize(struct authorization *admission, struct error *err);
+enum kth_status authorize(struct authorization *auth, struct error *err);
 
 /* Returns the command to execute, which auth->bytes encodes. */
-static inline const struct command *admission_command(const struct authorization *admission)
+static inline const struct command *authorized_command(const struct authorization *auth)
 {
-    return admission->own.size > 0 ? &admission->rewritten : admission->command;
+    return auth->own.size > 0 ? &auth->rewritten : auth->command;
 }
 
 /* Only authorize() uses the next two functions. Unique keys, and batches without a callback job, do
@@ -39,10 +39,10 @@ static inline const struct command *admission_command(const struct authorization
 
 /* Returns true if the command creates such a key or batch and the cluster's feature level supports
  * namespaces. */
-bool spaces_are_needed(const struct authorization *admission);
+bool namespaces_are_needed(const struct authorization *auth);
 
 /* Writes the caller's namespaces into the command. Returns KTH_ERR_INVALID if the command becomes
  * too large. */
-enum kth_status namespaces_assign(struct authorization *admission, struct error *err);
+enum kth_status namespaces_assign(struct authorization *auth, struct error *err);
 
 #endif

@@ -76,7 +76,7 @@ enum kth_status caller_by_name(const struct fsm *fsm, struct slice name, struct 
                      (const char *)name.data);
 }
 
-enum kth_status caller_with_all(uint64_t id, struct caller **caller_out, struct error *err)
+enum kth_status caller_new_superuser(uint64_t id, struct caller **caller_out, struct error *err)
 {
     char name[KTH_USER_NAME_MAX + 1] = USER_ANONYMOUS;
     if (id != 0) (void)snprintf(name, sizeof(name), "node-%llu", (unsigned long long)id);
@@ -94,7 +94,7 @@ static bool has_same_rights(const struct caller *caller, struct slice list)
                        : slice_equal(caller->rights.list, list);
 }
 
-bool caller_is_same(const struct caller *caller, const struct fsm *fsm, uint64_t now_ms)
+bool caller_is_still_valid(const struct caller *caller, const struct fsm *fsm, uint64_t now_ms)
 {
     struct slice name = caller_name(caller);
     struct fsm_user user;

@@ -1,8 +1,8 @@
 /* caller.h - The authenticated identity and permissions of a connection.
  *
  * A caller holds a copy of its permissions, so requests and blocked queries need no lookup. The
- * connection is closed when the user's permissions change (see caller_is_same()). Loop thread
- * only. */
+ * connection is closed when the user's permissions change (see caller_is_still_valid()). Loop
+ * thread only. */
 #ifndef KTH_NODE_ACCESS_CALLER_H
 #define KTH_NODE_ACCESS_CALLER_H
 
@@ -42,14 +42,14 @@ enum kth_status caller_by_name(const struct fsm *fsm, struct slice name, struct 
 
 /* Creates a caller with all permissions, for the local admin token of node @id. If @id is 0, the
  * caller is an anonymous client of a node that has no state yet. */
-enum kth_status caller_with_all(uint64_t id, struct caller **caller_out, struct error *err);
+enum kth_status caller_new_superuser(uint64_t id, struct caller **caller_out, struct error *err);
 
 /* Returns false if @caller must authenticate again. That happens if its access token expired or was
  * revoked, its permissions changed, or its certificate now names a user. */
-bool caller_is_same(const struct caller *caller, const struct fsm *fsm, uint64_t now_ms);
+bool caller_is_still_valid(const struct caller *caller, const struct fsm *fsm, uint64_t now_ms);
 
 /* Returns true if @caller has the `cluster` permission, which makes further checks unnecessary. */
-static inline bool caller_may_all(const struct caller *caller)
+static inline bool caller_is_superuser(const struct caller *caller)
 {
     return (caller->rights.everywhere & COMMAND_VERB_CLUSTER) != 0;
 }

@@ -2,22 +2,22 @@
 
 #include "raft_fsm/base/features.h"
 
-struct own_spaces {
+struct caller_namespaces {
     struct key_namespaces base; /* Must be first. */
     const struct rights *rights;
 };
 
 static struct slice find(const struct key_namespaces *base, struct slice queue)
 {
-    const struct own_spaces *own = (const struct own_spaces *)(const void *)base;
-    return rights_space(own->rights, queue);
+    const struct caller_namespaces *own = (const struct caller_namespaces *)(const void *)base;
+    return rights_key_namespace(own->rights, queue);
 }
 
 /* Encodes a BATCH_OPEN with an owner, for a batch without a callback job. */
 static void put_batch(struct buffer *to, const struct authorization *a)
 {
-    struct command_batch_open open = admission_command(a)->batch_open;
-    open.owner = rights_home(&a->caller->rights);
+    struct command_batch_open open = authorized_command(a)->batch_open;
+    open.owner = rights_owner_pattern(&a->caller->rights);
     command_encode_batch_open_owned(to, &open);
 }
 
@@ -25,7 +25,7 @@ static void put_batch(struct buffer *to, const struct authorization *a)
 static void put_jobs(struct buffer *to, const struct authorization *a,
                      const struct key_namespaces *spaces)
 {
-    const struct command *command = admission_command(a);
+    const struct command *command = authorized_command(a);
     struct buffer job;
     if (command->type != COMMAND_SCHEDULE_SET) {
         bool is_inside = command->type == COMMAND_BATCH_ADD; /* Ends with an embedded ENQUEUE. */
@@ -47,33 +47,33 @@ static void put_jobs(struct buffer *to, const struct authorization *a,
 static bool is_owned(const struct authorization *a)
 {
     return a->command->type == COMMAND_BATCH_OPEN && a->command->batch_open.job.size == 0 &&
-           rights_home(&a->caller->rights).size > 0;
+           rights_owner_pattern(&a->caller->rights).size > 0;
 }
 
-bool spaces_are_needed(const struct authorization *a)
+bool namespaces_are_needed(const struct authorization *a)
 {
     return (is_owned(a) || a->asks_for_keys) && feature_at(fsm_level(a->fsm), FEATURE_NAMESPACES);
 }
 
 enum kth_status namespaces_assign(struct authorization *a, struct error *err)
 {
-    const struct own_spaces own = {{find}, &a->caller->rights};
-    struct buffer told;
-    buffer_init(&told, KTH_COMMAND_BYTES_MAX);
+    const struct caller_namespaces own = {{find}, &a->caller->rights};
+    struct buffer encoded;
+    buffer_init(&encoded, KTH_COMMAND_BYTES_MAX);
     if (is_owned(a)) {
-        put_batch(&told, a);
+        put_batch(&encoded, a);
     } else {
-        put_jobs(&told, a, &own.base);
+        put_jobs(&encoded, a, &own.base);
     }
-    if (told.failed) {
-        buffer_release(&told);
+    if (encoded.failed) {
+        buffer_release(&encoded);
         return error_set(err, KTH_ERR_INVALID,
                          "the jobs are too large together, with %u bytes for each unique key: send "
                          "fewer at once",
                          KTH_PATTERN_MAX);
     }
     buffer_release(&a->own);
-    a->own = told;
+    a->own = encoded;
     a->bytes = buffer_slice(&a->own);
     return KTH_OK;
 }

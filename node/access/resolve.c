@@ -5,14 +5,14 @@
 enum verdict { VERDICT_UNKNOWN, VERDICT_ALLOWED, VERDICT_DENIED };
 
 struct lookup {
-    const struct authorization *admission;
+    const struct authorization *auth;
     enum resolve_kind kind;
     uint8_t verbs;
     enum verdict if_unknown; /* The verdict for an id that does not exist. */
 };
 
 /* Returns true if the caller may work on a member of @batch. The state machine checks the lease. */
-static bool is_insider(const struct authorization *a, const struct kth_id *batch)
+static bool may_run_member(const struct authorization *a, const struct kth_id *batch)
 {
     const struct command *command = a->command;
     struct kth_id member = {{0}};
@@ -27,14 +27,14 @@ static bool is_insider(const struct authorization *a, const struct kth_id *batch
 
 static enum verdict verdict_on(const struct lookup *lookup, const struct kth_id *id)
 {
-    const struct authorization *a = lookup->admission;
+    const struct authorization *a = lookup->auth;
     struct slice queue;
     bool exists = lookup->kind == RESOLVE_JOB ? fsm_job_queue(a->fsm, id, &queue)
                                               : fsm_batch_queue(a->fsm, id, &queue);
     if (!exists) return VERDICT_UNKNOWN;
     bool is_allowed = queue.size == 0 || /* Any user may use a batch without an owner. */
                       rights_allow(&a->caller->rights, lookup->verbs, queue) ||
-                      (lookup->kind == RESOLVE_BATCH_TO_JOIN && is_insider(a, id));
+                      (lookup->kind == RESOLVE_BATCH_TO_JOIN && may_run_member(a, id));
     return is_allowed ? VERDICT_ALLOWED : VERDICT_DENIED;
 }
 
@@ -47,27 +47,27 @@ static bool may_use(const struct lookup *lookup, const struct kth_id *id)
 static enum kth_status resolve(const struct lookup *lookup, struct kth_id *id_inout,
                                struct error *err)
 {
-    const struct caller *caller = lookup->admission->caller;
+    const struct caller *caller = lookup->auth->caller;
     const struct kth_id given = *id_inout;
     if (may_use(lookup, &given)) return KTH_OK;
     enum kth_status status = scoped_id_of(caller, &given, id_inout, err);
     if (status != KTH_OK || may_use(lookup, id_inout)) return status;
-    status = stand_in_of_nobody(&given, id_inout, err);
+    status = scoped_id_unowned(&given, id_inout, err);
     if (status != KTH_OK || verdict_on(lookup, id_inout) != VERDICT_DENIED) return status;
     /* Only a user who computed this id on purpose can have taken it. */
     return error_set(err, KTH_ERR_REFUSED, "user '%s' has no permission for the %s with that id",
                      caller->name, lookup->kind == RESOLVE_JOB ? "job" : "batch");
 }
 
-enum kth_status resolve_target(const struct authorization *admission, enum resolve_kind kind,
+enum kth_status resolve_target(const struct authorization *auth, enum resolve_kind kind,
                                uint8_t verbs, struct kth_id *id_inout, struct error *err)
 {
-    if ((admission->caller->rights.everywhere & verbs) != 0) return KTH_OK;
-    return resolve(&(struct lookup){admission, kind, verbs, VERDICT_DENIED}, id_inout, err);
+    if ((auth->caller->rights.everywhere & verbs) != 0) return KTH_OK;
+    return resolve(&(struct lookup){auth, kind, verbs, VERDICT_DENIED}, id_inout, err);
 }
 
-enum kth_status resolve_reference(const struct authorization *admission, enum resolve_kind kind,
+enum kth_status resolve_reference(const struct authorization *auth, enum resolve_kind kind,
                                   uint8_t verbs, struct kth_id *id_inout, struct error *err)
 {
-    return resolve(&(struct lookup){admission, kind, verbs, VERDICT_ALLOWED}, id_inout, err);
+    return resolve(&(struct lookup){auth, kind, verbs, VERDICT_ALLOWED}, id_inout, err);
 }

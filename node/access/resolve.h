@@ -20,12 +20,12 @@ enum resolve_kind {
 
 /* Resolves the job or batch on which a command acts. An unknown id is replaced too, because another team could create it before
  * the command is applied. */
-enum kth_status resolve_target(const struct authorization *admission, enum resolve_kind kind,
+enum kth_status resolve_target(const struct authorization *auth, enum resolve_kind kind,
                                uint8_t verbs, struct kth_id *id_inout, struct error *err);
 
 /* Resolves a dependency or a batch to join. An unknown id is kept, so that a client can send
  * dependent jobs, or a batch and its members, without waiting for each response. */
-enum kth_status resolve_reference(const struct authorization *admission, enum resolve_kind kind,
+enum kth_status resolve_reference(const struct authorization *auth, enum resolve_kind kind,
                                   uint8_t verbs, struct kth_id *id_inout, struct error *err);
 
 #endif

@@ -5,7 +5,7 @@
 #include "raft_fsm/command/command.h"
 
 /* Returns @verbs plus the verbs that they imply. */
-static uint8_t whole(uint8_t verbs)
+static uint8_t with_implied(uint8_t verbs)
 {
     if ((verbs & COMMAND_VERB_CLUSTER) != 0) return rights_all().everywhere;
     if ((verbs & COMMAND_VERB_MANAGE) != 0) verbs |= COMMAND_VERB_INSPECT;
@@ -30,7 +30,7 @@ struct rights rights_of(struct slice list)
     struct rights rights = {.list = list};
     struct user_right right;
     while (user_right_next(&list, &right)) {
-        uint8_t verbs = whole(right.verbs);
+        uint8_t verbs = with_implied(right.verbs);
         rights.somewhere |= verbs;
         if (is_for_all(&right)) rights.everywhere |= verbs;
     }
@@ -44,7 +44,7 @@ bool rights_allow(const struct rights *rights, uint8_t verbs, struct slice queue
     if ((rights->everywhere & verbs) != 0) return true;
     if ((rights->somewhere & verbs) == 0) return false;
     while (user_right_next(&list, &right)) {
-        if ((whole(right.verbs) & verbs) != 0 && text_matches_pattern(right.pattern, queue))
+        if ((with_implied(right.verbs) & verbs) != 0 && text_matches_pattern(right.pattern, queue))
             return true;
     }
     return false;
@@ -58,7 +58,7 @@ static size_t narrowness(struct slice pattern)
     return is_name ? pattern.size + KTH_PATTERN_MAX : pattern.size;
 }
 
-struct slice rights_space(const struct rights *rights, struct slice queue)
+struct slice rights_key_namespace(const struct rights *rights, struct slice queue)
 {
     struct slice list = rights->list;
     struct slice widest = slice_of(NULL, 0);
@@ -74,7 +74,7 @@ struct slice rights_space(const struct rights *rights, struct slice queue)
     return widest;
 }
 
-struct slice rights_home(const struct rights *rights)
+struct slice rights_owner_pattern(const struct rights *rights)
 {
     struct slice list = rights->list;
     struct slice home = slice_of(NULL, 0);

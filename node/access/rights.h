@@ -23,7 +23,7 @@ struct rights rights_of(struct slice list);
 /* Returns the pattern that owns the user's objects that belong to no queue. This is the first
  * pattern with the enqueue verb, or else the first pattern. Returns an empty slice if the user may
  * enqueue to all queues or has no permissions. */
-struct slice rights_home(const struct rights *rights);
+struct slice rights_owner_pattern(const struct rights *rights);
 
 /* Returns all permissions. The list is empty. */
 struct rights rights_all(void);
@@ -34,6 +34,6 @@ bool rights_allow(const struct rights *rights, uint8_t verbs, struct slice queue
 /* Returns the namespace for the user's unique keys in @queue, which is the widest pattern that
  * allows enqueueing to @queue. Returns an empty slice, the shared namespace, if the user may
  * enqueue to all queues. The user must be allowed to enqueue to @queue. */
-struct slice rights_space(const struct rights *rights, struct slice queue);
+struct slice rights_key_namespace(const struct rights *rights, struct slice queue);
 
 #endif

@@ -19,8 +19,8 @@ static enum kth_status hash_of(struct slice owner, const struct kth_id *id,
     return error_set(err, KTH_ERR_NOMEM, "no memory for a hash");
 }
 
-static enum kth_status stand_in_under(struct slice pattern, const struct kth_id *id,
-                                      struct kth_id *id_out, struct error *err)
+static enum kth_status scoped_id_under(struct slice pattern, const struct kth_id *id,
+                                       struct kth_id *id_out, struct error *err)
 {
     uint8_t hash[SECRET_HASH_BYTES];
     enum kth_status status = hash_of(pattern, id, hash, err);
@@ -33,13 +33,12 @@ static enum kth_status stand_in_under(struct slice pattern, const struct kth_id 
 enum kth_status scoped_id_of(const struct caller *caller, const struct kth_id *id,
                              struct kth_id *id_out, struct error *err)
 {
-    return stand_in_under(rights_home(&caller->rights), id, id_out, err);
+    return scoped_id_under(rights_owner_pattern(&caller->rights), id, id_out, err);
 }
 
-enum kth_status stand_in_of_nobody(const struct kth_id *id, struct kth_id *id_out,
-                                   struct error *err)
+enum kth_status scoped_id_unowned(const struct kth_id *id, struct kth_id *id_out, struct error *err)
 {
-    return stand_in_under(slice_of(NULL, 0), id, id_out, err);
+    return scoped_id_under(slice_of(NULL, 0), id, id_out, err);
 }
 
 enum kth_status scoped_id_of_session(const struct caller *caller, const struct kth_id *id,
@@ -51,15 +50,15 @@ enum kth_status scoped_id_of_session(const struct caller *caller, const struct k
     return status;
 }
 
-bool scoped_id_is_wanted(const struct caller *caller, const struct fsm *fsm,
+bool scoped_id_is_needed(const struct caller *caller, const struct fsm *fsm,
                          const struct job_spec *spec, struct slice content,
-                         const struct kth_id *stand_in)
+                         const struct kth_id *scoped_id)
 {
     struct slice queue;
     if (fsm_job_is_same(fsm, spec, content)) return false; /* The request is a retry. */
     if (fsm_job_queue(fsm, &spec->id, &queue)) {
         return !rights_allow(&caller->rights, COMMAND_VERB_SOME, queue);
     }
-    return fsm_job_is_known(fsm, stand_in) || fsm_job_is_known(fsm, &spec->id) ||
+    return fsm_job_is_known(fsm, scoped_id) || fsm_job_is_known(fsm, &spec->id) ||
            memcmp(spec->id.bytes, mark, sizeof(mark)) == 0;
 }

@@ -8,15 +8,15 @@
 
 #include "node/access/caller.h"
 
-/* Computes the caller's scoped id for @id. Users with the same rights_home() pattern get the same
+/* Computes the caller's scoped id for @id. Users with the same rights_owner_pattern() get the same
  * result. Returns KTH_OK or KTH_ERR_NOMEM. */
 enum kth_status scoped_id_of(const struct caller *caller, const struct kth_id *id,
                              struct kth_id *id_out, struct error *err);
 
 /* Computes the scoped id for @id under the empty pattern. No team's job or batch is ever stored
  * under that id. */
-enum kth_status stand_in_of_nobody(const struct kth_id *id, struct kth_id *id_out,
-                                   struct error *err);
+enum kth_status scoped_id_unowned(const struct kth_id *id, struct kth_id *id_out,
+                                  struct error *err);
 
 /* Computes the scoped id of a session. Each user gets a different result. */
 enum kth_status scoped_id_of_session(const struct caller *caller, const struct kth_id *id,
@@ -29,8 +29,8 @@ enum kth_status scoped_id_of_session(const struct caller *caller, const struct k
  * - The original id belonged to a removed job with different content.
  * - The job was already stored under the scoped id.
  * - The original id has the reserved prefix of scoped ids. */
-bool scoped_id_is_wanted(const struct caller *caller, const struct fsm *fsm,
+bool scoped_id_is_needed(const struct caller *caller, const struct fsm *fsm,
                          const struct job_spec *spec, struct slice content,
-                         const struct kth_id *stand_in);
+                         const struct kth_id *scoped_id);
 
 #endif

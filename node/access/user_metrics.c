@@ -5,7 +5,7 @@
 #include "raft_fsm/command/result.h"
 
 /* Returns the index of @name in the sorted @rows, or the index at which to insert it. */
-static uint32_t place_of(const struct metric_user *rows, uint32_t count, const char *name)
+static uint32_t index_of(const struct metric_user *rows, uint32_t count, const char *name)
 {
     uint32_t low = 0;
     while (low < count) {
@@ -25,7 +25,7 @@ uint32_t user_metrics_collect(const struct access *access, struct metric_user *r
     uint32_t count = 0;
     for (struct ring *at = access->callers.next; at != &access->callers; at = at->next) {
         const char *name = RING_OWNER(at, struct caller, link)->name;
-        uint32_t place = place_of(rows_out, count, name);
+        uint32_t place = index_of(rows_out, count, name);
         if (place < count && strcmp(rows_out[place].name, name) == 0) {
             rows_out[place].connections++;
             continue;
@@ -41,8 +41,8 @@ uint32_t user_metrics_collect(const struct access *access, struct metric_user *r
 }
 
 /* Scans one page of users and updates *@first_ms. Returns false after the last page. */
-static bool look_at_page(const struct fsm *fsm, struct buffer *cursor, uint64_t now_ms,
-                         uint64_t *first_ms)
+static bool scan_page(const struct fsm *fsm, struct buffer *cursor, uint64_t now_ms,
+                      uint64_t *first_ms)
 {
     struct query_page page = {.limit = KTH_PAGE_MAX, .cursor = buffer_slice(cursor)};
     struct buffer query;
@@ -72,17 +72,17 @@ static bool look_at_page(const struct fsm *fsm, struct buffer *cursor, uint64_t 
     return cursor->size > 0 && !cursor->failed;
 }
 
-uint64_t user_metrics_first_expiry_ms(struct token_expiry_cache *kept, const struct fsm *fsm,
+uint64_t user_metrics_first_expiry_ms(struct token_expiry_cache *cache, const struct fsm *fsm,
                                       uint64_t now_ms)
 {
     uint64_t index = fsm_users_index(fsm);
     struct buffer cursor;
-    bool is_over = kept->first_ms != 0 && kept->first_ms <= now_ms;
-    if (index == kept->users_index && !is_over) return kept->first_ms;
-    *kept = (struct token_expiry_cache){.users_index = index};
+    bool is_over = cache->first_ms != 0 && cache->first_ms <= now_ms;
+    if (index == cache->users_index && !is_over) return cache->first_ms;
+    *cache = (struct token_expiry_cache){.users_index = index};
     buffer_init(&cursor, 4096);
-    while (look_at_page(fsm, &cursor, now_ms, &kept->first_ms)) {
+    while (scan_page(fsm, &cursor, now_ms, &cache->first_ms)) {
     }
     buffer_release(&cursor);
-    return kept->first_ms;
+    return cache->first_ms;
 }

@@ -18,7 +18,7 @@ struct token_expiry_cache { /* Avoids scanning thousands of users on every scrap
 
 /* Returns the time when the next access token expires, or 0 if no valid token has an expiry
  * time. */
-uint64_t user_metrics_first_expiry_ms(struct token_expiry_cache *kept, const struct fsm *fsm,
+uint64_t user_metrics_first_expiry_ms(struct token_expiry_cache *cache, const struct fsm *fsm,
                                       uint64_t now_ms);
 
 #endif

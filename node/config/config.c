@@ -176,7 +176,7 @@ struct file_reader {
 };
 
 /* Records the first error. Returns 0, which is how an inih handler reports failure. */
-static int file_fault(struct file_reader *reader, const char *text)
+static int file_error(struct file_reader *reader, const char *text)
 {
     if (reader->status != KTH_OK) return 0;
     reader->status = error_set(reader->err, KTH_ERR_INVALID, "%.150s:%u: %s", reader->config->file,
@@ -195,14 +195,14 @@ static char *read_line(char *to, int size, void *stream)
     while (used < size - 1 && (c = getc(reader->file)) != EOF) {
         if (c == '\0' || (c < ' ' && c != '\t' && c != '\n' && c != '\r')) {
             reader->line++;
-            (void)file_fault(reader, c == '\0'
+            (void)file_error(reader, c == '\0'
                                          ? "the file is UTF-16, or none of text: save it as UTF-8"
                                          : "a control character is not allowed");
             return NULL;
         }
         if (used > 0 && to[used - 1] == '\r' && c != '\r' && c != '\n') {
             reader->line++;
-            (void)file_fault(reader,
+            (void)file_error(reader,
                              "a line ends in a carriage return alone: save the file with other "
                              "line ends");
             return NULL;
@@ -214,17 +214,17 @@ static char *read_line(char *to, int size, void *stream)
     to[used] = '\0';
     reader->line++;
     if (c != '\n' && c != EOF) {
-        (void)file_fault(reader, "the line is too long");
+        (void)file_error(reader, "the line is too long");
         return NULL;
     }
     reader->hides_items = config_value_hides_items(to);
     return to;
 }
 
-#define MEANT_MAX 64u
+#define HINT_MAX 64u
 
 /* Writes ", did you mean KEY?" to @text, or "" if no key is similar. Returns @text. */
-static const char *key_nearest(struct slice name, const char *before, char text[MEANT_MAX])
+static const char *key_nearest(struct slice name, const char *before, char text[HINT_MAX])
 {
     struct suggest nearest;
     suggest_init(&nearest, name);
@@ -233,11 +233,11 @@ static const char *key_nearest(struct slice name, const char *before, char text[
     }
     text[0] = '\0';
     if (nearest.name == NULL) return text;
-    (void)snprintf(text, MEANT_MAX, ", did you mean %s%s?", before, nearest.name);
+    (void)snprintf(text, HINT_MAX, ", did you mean %s%s?", before, nearest.name);
     return text;
 }
 
-static bool is_of_tool(const char *name)
+static bool is_cli_setting(const char *name)
 {
     return strcmp(name, "nodes") == 0 || strcmp(name, "timeout") == 0 || strcmp(name, "color") == 0;
 }
@@ -247,32 +247,32 @@ static int on_setting(void *user, const char *section, const char *name, const c
     struct file_reader *reader = user;
     char text[192];
     if (reader->status != KTH_OK) return 0;
-    if (section[0] != '\0') return file_fault(reader, "the file has no sections");
+    if (section[0] != '\0') return file_error(reader, "the file has no sections");
     if (strstr(value, " #") != NULL || strstr(value, "\t#") != NULL) {
-        return file_fault(
+        return file_error(
             reader, "a comment needs a line of its own: behind a value it would be part of it");
     }
     const struct config_key *key = strchr(name, '-') == NULL ? key_find(name, strlen(name)) : NULL;
-    if (key == NULL && is_of_tool(name)) {
+    if (key == NULL && is_cli_setting(name)) {
         if (reader->shared) return 1;
         (void)snprintf(text, sizeof(text), "%s is a setting of the tool kathikon, and of no node",
                        name);
-        return file_fault(reader, text);
+        return file_error(reader, text);
     }
     if (key == NULL) {
-        char meant[MEANT_MAX];
+        char hint[HINT_MAX];
         (void)snprintf(text, sizeof(text), "unknown key '%.60s'%s (kathikond --help lists all)",
-                       name, key_nearest(slice_text(name), "", meant));
-        return file_fault(reader, text);
+                       name, key_nearest(slice_text(name), "", hint));
+        return file_error(reader, text);
     }
     unsigned *line = &reader->lines_of[key - keys];
     if (*line != 0) {
         (void)snprintf(text, sizeof(text), "%s was given in line %u already", key->name, *line);
-        return file_fault(reader, text);
+        return file_error(reader, text);
     }
     *line = reader->line;
     if (reader->hides_items && config_value_is_list(key)) {
-        return file_fault(reader,
+        return file_error(reader,
                           "a ; behind a blank begins a comment: put commas between the items");
     }
     char where[CONFIG_PATH_MAX + 32];
@@ -290,15 +290,15 @@ static enum kth_status read_file(struct config *config, bool shared, struct erro
     ini_allow_multiline = false;
     ini_max_line = FILE_LINE_MAX;
     ini_initial_alloc = FILE_LINE_MAX;
-    int fault_line = ini_parse_stream(read_line, &reader, on_setting, &reader);
+    int error_line = ini_parse_stream(read_line, &reader, on_setting, &reader);
     bool failed = ferror(reader.file) != 0;
     (void)fclose(reader.file);
     if (reader.status != KTH_OK) return reader.status;
     if (failed) return error_set(err, KTH_ERR_IO, "cannot read '%.150s'", config->file);
-    if (fault_line < 0) return error_set(err, KTH_ERR_NOMEM, "no memory to read the file");
-    if (fault_line > 0) {
-        reader.line = (unsigned)fault_line;
-        (void)file_fault(&reader, "the line is neither 'key = value' nor a comment (# ...)");
+    if (error_line < 0) return error_set(err, KTH_ERR_NOMEM, "no memory to read the file");
+    if (error_line > 0) {
+        reader.line = (unsigned)error_line;
+        (void)file_error(&reader, "the line is neither 'key = value' nor a comment (# ...)");
     }
     return reader.status;
 }
@@ -347,17 +347,17 @@ static bool option_is(const struct option *option, const char *name)
 }
 
 /* An option that takes no value and selects the program's mode. */
-struct plain {
+struct mode_option {
     const char *name;
     enum config_mode mode;
 };
 
-static const struct plain *plain_find(const struct option *option)
+static const struct mode_option *mode_option_find(const struct option *option)
 {
-    static const struct plain plains[] = {{"help", CONFIG_HELP},
-                                          {"version", CONFIG_VERSION},
-                                          {"check-config", CONFIG_CHECK},
-                                          {"rejoin", CONFIG_REJOIN}};
+    static const struct mode_option plains[] = {{"help", CONFIG_HELP},
+                                                {"version", CONFIG_VERSION},
+                                                {"check-config", CONFIG_CHECK},
+                                                {"rejoin", CONFIG_REJOIN}};
     for (size_t i = 0; i < sizeof(plains) / sizeof(plains[0]); i++) {
         if (option_is(option, plains[i].name)) return &plains[i];
     }
@@ -375,7 +375,7 @@ static enum kth_status option_next(int argc, char *const *argv, int *at, struct 
     }
     struct option option = {.name = text + 2, .name_size = strcspn(text + 2, "=")};
     *at += 1;
-    bool plain = plain_find(&option) != NULL;
+    bool plain = mode_option_find(&option) != NULL;
     if (option.name[option.name_size] == '=') {
         if (plain) return error_set(err, KTH_ERR_MISUSE, "'%.100s' takes no value", text);
         option.value = option.name + option.name_size + 1;
@@ -426,7 +426,7 @@ static enum kth_status option_apply(struct config *config, const struct option *
 {
     char where[96];
     enum kth_status status = KTH_OK;
-    const struct plain *plain = plain_find(option);
+    const struct mode_option *plain = mode_option_find(option);
     if (plain != NULL) {
         if (plain->mode > config->mode) config->mode = plain->mode;
         return KTH_OK;
@@ -434,11 +434,11 @@ static enum kth_status option_apply(struct config *config, const struct option *
     if (special_apply(config, option, err, &status)) return status;
     const struct config_key *key = key_find(option->name, option->name_size);
     if (key == NULL) {
-        char meant[MEANT_MAX];
+        char hint[HINT_MAX];
         return error_set(err, KTH_ERR_MISUSE,
                          "unknown option '--%.*s'%s (kathikond --help lists all)",
                          option->name_size > 60 ? 60 : (int)option->name_size, option->name,
-                         key_nearest(slice_of(option->name, option->name_size), "--", meant));
+                         key_nearest(slice_of(option->name, option->name_size), "--", hint));
     }
     if (option->value == NULL) {
         return error_set(err, KTH_ERR_MISUSE, "--%.*s needs a value", (int)option->name_size,

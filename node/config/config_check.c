@@ -5,9 +5,9 @@
 
 #include "raft_fsm/base/assert.h"
 
-#define PAGE_BYTES      4096u
-#define HTTP_PORT_AFTER 80u /* Added to the client port. */
-#define PORT_TEXT_MAX   6u  /* ":65535" */
+#define PAGE_BYTES       4096u
+#define HTTP_PORT_OFFSET 80u /* Added to the client port. */
+#define PORT_TEXT_MAX    6u  /* ":65535" */
 
 static const struct config_member *self_of(const struct config *config)
 {
@@ -44,7 +44,7 @@ static bool is_local(const char *text)
 }
 
 /* Finds the first non-loopback address in @list. Returns false if there is none. */
-static bool find_open(const char *list, char found_out[ADDRESS_TEXT_MAX + 2])
+static bool find_remote(const char *list, char found_out[ADDRESS_TEXT_MAX + 2])
 {
     while (address_next(&list, found_out)) {
         if (!is_local(found_out)) return true;
@@ -57,7 +57,7 @@ static bool find_open(const char *list, char found_out[ADDRESS_TEXT_MAX + 2])
 static void choose_address(const char *list, char chosen_out[ADDRESS_TEXT_MAX + 1])
 {
     char one[ADDRESS_TEXT_MAX + 2];
-    if (!find_open(list, one)) {
+    if (!find_remote(list, one)) {
         bool any = address_next(&list, one);
         KTH_ASSERT(any);
     }
@@ -105,7 +105,7 @@ static enum kth_status check_members(struct config *config, struct error *err)
 
 /* Makes this node the only member of a single-node cluster. Without a peer port, no nodes can be
  * added, and the member address in the log is only informational. */
-static enum kth_status found_alone(struct config *config, struct error *err)
+static enum kth_status set_single_member(struct config *config, struct error *err)
 {
     if (config->join) return KTH_OK;
     struct config_member self = {.id = config->node_id};
@@ -143,7 +143,8 @@ static enum kth_status check_client(struct config *config, struct error *err)
                          config->advertise_client);
     }
     char open[ADDRESS_TEXT_MAX + 2];
-    if (!config->insecure && config->tls_ca[0] == '\0' && find_open(config->listen_client, open)) {
+    if (!config->insecure && config->tls_ca[0] == '\0' &&
+        find_remote(config->listen_client, open)) {
         return error_set(
             err, KTH_ERR_INVALID,
             "listen_client = %s lets other machines in without encryption: set tls_ca, "
@@ -166,8 +167,8 @@ static void default_http(struct config *config)
         struct address client;
         struct error err;
         if (!is_local(one) || address_parse(one, &client, &err) != KTH_OK) continue;
-        if (client.port > UINT16_MAX - HTTP_PORT_AFTER) continue;
-        unsigned port = client.port == 0 ? 0 : client.port + HTTP_PORT_AFTER;
+        if (client.port > UINT16_MAX - HTTP_PORT_OFFSET) continue;
+        unsigned port = client.port == 0 ? 0 : client.port + HTTP_PORT_OFFSET;
         size_t host = (size_t)(strrchr(one, ':') - one);
         if (host + PORT_TEXT_MAX > ADDRESS_TEXT_MAX) continue;
         used += (size_t)snprintf(config->listen_http + used, sizeof(config->listen_http) - used,
@@ -179,7 +180,7 @@ static void default_http(struct config *config)
 static enum kth_status check_http(const struct config *config, struct error *err)
 {
     char open[ADDRESS_TEXT_MAX + 2];
-    if (config->insecure || config->http_tls || !find_open(config->listen_http, open)) {
+    if (config->insecure || config->http_tls || !find_remote(config->listen_http, open)) {
         return KTH_OK;
     }
     return error_set(err, KTH_ERR_INVALID,
@@ -202,7 +203,7 @@ static enum kth_status check_peers(const struct config *config, struct error *er
             config->members.at[i].address);
     }
     char open[ADDRESS_TEXT_MAX + 2];
-    if (find_open(config->listen_peer, open)) {
+    if (find_remote(config->listen_peer, open)) {
         return error_set(err, KTH_ERR_INVALID,
                          "listen_peer = %s lets other machines in: set tls_ca, tls_cert and "
                          "tls_key, or insecure = yes if everyone on that network is trusted",
@@ -255,6 +256,6 @@ enum kth_status config_complete(struct config *config, struct error *err)
         status = check_http(config, err);
     }
     if (status == KTH_OK) status = check_peers(config, err);
-    if (status == KTH_OK && config->members.count == 0) status = found_alone(config, err);
+    if (status == KTH_OK && config->members.count == 0) status = set_single_member(config, err);
     return status;
 }

@@ -81,7 +81,7 @@ void config_value_range(const struct config_key *key, char text[CONFIG_RANGE_TEX
 }
 
 /* Returns KTH_ERR_INVALID with a message that describes the valid values of @key. */
-static enum kth_status refuse(struct error *err, const struct config_key *key)
+static enum kth_status reject(struct error *err, const struct config_key *key)
 {
     char range[CONFIG_RANGE_TEXT];
     config_value_range(key, range);
@@ -96,8 +96,8 @@ static enum kth_status number_set(const struct config_key *key, const char *text
     bool good = rest != NULL && *rest == '\0';
     if (rest != NULL && key->type == CONFIG_SIZE) good = unit_apply(rest, &number);
     if (!good && key->type == CONFIG_MS) good = user_input_span(text, &number);
-    if (!good) return refuse(err, key);
-    if (number < key->min || number > key->max) return refuse(err, key);
+    if (!good) return reject(err, key);
+    if (number < key->min || number > key->max) return reject(err, key);
     memcpy(field, &number, sizeof(number));
     return KTH_OK;
 }
@@ -127,7 +127,7 @@ static enum kth_status addresses_set(const struct config_key *key, const char *t
         if (status != KTH_OK) return status;
         used += (size_t)snprintf(all + used, sizeof(all) - used, "%s%s", used > 0 ? "," : "", one);
     }
-    if (count == 0 && key->default_text[0] != '\0') return refuse(err, key);
+    if (count == 0 && key->default_text[0] != '\0') return reject(err, key);
     memcpy(field, all, used + 1);
     return KTH_OK;
 }
@@ -190,7 +190,7 @@ static enum kth_status text_set(const struct config_key *key, const char *text, 
                                 struct error *err)
 {
     size_t size = strlen(text);
-    if (size == 0 || size >= CONFIG_PATH_MAX) return refuse(err, key);
+    if (size == 0 || size >= CONFIG_PATH_MAX) return reject(err, key);
     memcpy(field, text, size + 1);
     return KTH_OK;
 }
@@ -205,7 +205,7 @@ static enum kth_status bool_set(const struct config_key *key, const char *text, 
         memcpy(field, &yes, sizeof(yes));
         return KTH_OK;
     }
-    return refuse(err, key);
+    return reject(err, key);
 }
 
 bool config_value_is_list(const struct config_key *key)
@@ -253,7 +253,8 @@ bool config_value_hides_items(const char *line)
 
 /* Strips quotes and whitespace from @given, unless it is the path of an existing file. In lists,
  * replaces semicolons with commas. */
-static void tidy(const struct config_key *key, const char *given, char text_out[CONFIG_VALUE_MAX])
+static void normalize(const struct config_key *key, const char *given,
+                      char text_out[CONFIG_VALUE_MAX])
 {
     struct slice plain = user_input_plain(slice_text(given));
     if (key->type == CONFIG_TEXT && access(given, F_OK) == 0) plain = slice_text(given);
@@ -268,7 +269,7 @@ enum kth_status config_value_set(struct config *config, const struct config_key 
                                  const char *given, struct error *err)
 {
     char text[CONFIG_VALUE_MAX];
-    tidy(key, given, text);
+    normalize(key, given, text);
     if (text[0] == '~' && (text[1] == '/' || text[1] == '\0') && access(text, F_OK) != 0) {
         return error_set(err, KTH_ERR_INVALID,
                          "write the whole path: only a shell knows what ~ stands for");
@@ -291,7 +292,7 @@ enum kth_status config_value_set(struct config *config, const struct config_key 
         for (char *at = text; *at != '\0'; at++) {
             *at = (char)tolower((unsigned char)*at);
         }
-        if (!log_level_parse(text, &level)) return refuse(err, key);
+        if (!log_level_parse(text, &level)) return reject(err, key);
         memcpy(field, &level, sizeof(level));
         return KTH_OK;
     case CONFIG_MEMBERS_LIST: return members_set(text, (struct config_members *)(void *)field, err);

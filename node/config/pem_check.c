@@ -40,7 +40,7 @@ static bool has(const struct pem *pem, const char *words)
 
 /* Returns true if @chain has several certificates and the first is a CA certificate from
  * @authority. */
-static bool begins_with_authority(const struct pem *chain, const struct pem *authority)
+static bool begins_with_ca(const struct pem *chain, const struct pem *authority)
 {
     const char *first = find(chain, chain->text, CERTIFICATE);
     const char *next = first == NULL ? NULL : find(chain, first, BEGIN CERTIFICATE);
@@ -87,7 +87,7 @@ enum kth_status pem_check(const struct config *config, struct error *err)
     if (config->tls_ca[0] == '\0') return KTH_OK;
     pem_read(config->tls_ca, &authority);
     pem_read(config->tls_cert, &chain);
-    if (begins_with_authority(&chain, &authority)) {
+    if (begins_with_ca(&chain, &authority)) {
         return error_set(err, KTH_ERR_INVALID,
                          "tls_cert: '%.100s' begins with the authority's certificate: this node's "
                          "own comes first",

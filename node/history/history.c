@@ -6,22 +6,22 @@
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/view/error_kind.h"
 
-#define FADE_MS 300000u
+#define DECAY_MS 300000u
 
 struct history *history_new(void)
 {
     struct history *history = calloc(1, sizeof(*history));
     if (history == NULL) return NULL;
-    names_init(&history->queues, HISTORY_QUEUES);
-    names_init(&history->workers, HISTORY_WORKERS);
+    top_names_init(&history->queues, HISTORY_QUEUES);
+    top_names_init(&history->workers, HISTORY_WORKERS);
     return history;
 }
 
 void history_free(struct history *history)
 {
     if (history == NULL) return;
-    names_release(&history->queues);
-    names_release(&history->workers);
+    top_names_release(&history->queues);
+    top_names_release(&history->workers);
     free(history);
 }
 
@@ -77,21 +77,21 @@ static void count(struct series *series, const struct addition *addition)
     if (addition->took < HISTORY_BUCKETS) sample->took[addition->took]++;
 }
 
-static void keep_error(struct named *named, const struct fsm_transition *move)
+static void keep_error(struct top_name *named, const struct fsm_transition *move)
 {
     struct slice line = error_line(move->error);
     if (named == NULL) return;
-    line.size = text_cut(line, NAMES_ERROR_MAX);
+    line.size = text_cut(line, TOP_NAMES_ERROR_MAX);
     named->error_at_ms = move->at_ms;
     named->error_size = (uint16_t)line.size;
     if (line.size > 0) memcpy(named->error, line.data, line.size);
 }
 
-void history_see(struct history *history, const struct fsm_transition *move)
+void history_record(struct history *history, const struct fsm_transition *move)
 {
     if (move->event == KTH_EVENT_DUE || move->event == KTH_EVENT_CHANGED) return;
-    struct named *queue = names_count(&history->queues, move->queue);
-    struct named *worker = names_count(&history->workers, move->worker);
+    struct top_name *queue = top_names_count(&history->queues, move->queue);
+    struct top_name *worker = top_names_count(&history->workers, move->worker);
     const struct addition addition = addition_of(move);
     count(&history->all, &addition);
     if (queue != NULL && queue->series != NULL) count(queue->series, &addition);
@@ -103,30 +103,30 @@ void history_see(struct history *history, const struct fsm_transition *move)
 
 /* ---- Queue scans ---- */
 
-static uint32_t cut(uint64_t number)
+static uint32_t clamp_u32(uint64_t number)
 {
     return number < UINT32_MAX ? (uint32_t)number : UINT32_MAX;
 }
 
 static uint32_t age_s(uint64_t since_ms, uint64_t wall_ms)
 {
-    return since_ms == 0 || since_ms > wall_ms ? 0 : cut((wall_ms - since_ms) / 1000);
+    return since_ms == 0 || since_ms > wall_ms ? 0 : clamp_u32((wall_ms - since_ms) / 1000);
 }
 
-static void move_on(struct names *names, uint64_t wall_ms)
+static void advance_all(struct top_names *names, uint64_t wall_ms)
 {
     for (uint32_t i = 0; i < names->series_count; i++) {
         (void)series_at(names->at[i].series, wall_ms / SERIES_STEP_MS);
     }
 }
 
-void history_look_begin(struct history *history, uint64_t wall_ms, const struct stats_result *stats)
+void history_scan_begin(struct history *history, uint64_t wall_ms, const struct stats_result *stats)
 {
     struct history_sample *all = series_at(&history->all, wall_ms / SERIES_STEP_MS);
-    all->available = cut(stats->counts[KTH_JOB_AVAILABLE]);
-    all->executing = cut(stats->counts[KTH_JOB_EXECUTING]);
-    move_on(&history->queues, wall_ms);
-    move_on(&history->workers, wall_ms);
+    all->available = clamp_u32(stats->counts[KTH_JOB_AVAILABLE]);
+    all->executing = clamp_u32(stats->counts[KTH_JOB_EXECUTING]);
+    advance_all(&history->queues, wall_ms);
+    advance_all(&history->workers, wall_ms);
     history->next.count = 0;
 }
 
@@ -147,28 +147,28 @@ static void top_add(struct history_top *top, const struct queue_row *row)
     memcpy(queue->name, row->name.data, row->name.size);
 }
 
-void history_look_queue(struct history *history, uint64_t wall_ms, const struct queue_row *row)
+void history_scan_queue(struct history *history, uint64_t wall_ms, const struct queue_row *row)
 {
     if (row->oldest_available_ms != 0) top_add(&history->next, row);
-    struct named *queue = names_find(&history->queues, row->name);
+    struct top_name *queue = top_names_find(&history->queues, row->name);
     if (queue == NULL || queue->series == NULL) return;
     struct history_sample *sample = series_at(queue->series, wall_ms / SERIES_STEP_MS);
-    sample->available = cut(row->counts[KTH_JOB_AVAILABLE]);
-    sample->executing = cut(row->counts[KTH_JOB_EXECUTING]);
+    sample->available = clamp_u32(row->counts[KTH_JOB_AVAILABLE]);
+    sample->executing = clamp_u32(row->counts[KTH_JOB_EXECUTING]);
     sample->oldest_s = age_s(row->oldest_available_ms, wall_ms);
 }
 
-void history_look_end(struct history *history, uint64_t wall_ms)
+void history_scan_end(struct history *history, uint64_t wall_ms)
 {
     struct history_sample *all = series_at(&history->all, wall_ms / SERIES_STEP_MS);
     history->top = history->next;
     all->oldest_s = history->top.count == 0 ? 0 : age_s(history->top.at[0].since_ms, wall_ms);
-    names_promote(&history->queues);
-    names_promote(&history->workers);
-    if (wall_ms < history->faded_ms + FADE_MS) return;
-    history->faded_ms = wall_ms;
-    names_fade(&history->queues);
-    names_fade(&history->workers);
+    top_names_promote(&history->queues);
+    top_names_promote(&history->workers);
+    if (wall_ms < history->decayed_ms + DECAY_MS) return;
+    history->decayed_ms = wall_ms;
+    top_names_decay(&history->queues);
+    top_names_decay(&history->workers);
 }
 
 /* ---- Query results ---- */
@@ -202,15 +202,15 @@ static void put_waiting(const struct history_top *top, const struct fsm_visibili
     end_rows(to, count_at, rows);
 }
 
-static void put_recent(const struct names *names, const struct fsm_visibility *visible,
+static void put_recent(const struct top_names *names, const struct fsm_visibility *visible,
                        struct buffer *to)
 {
     uint32_t rows = 0;
     size_t count_at = to->size;
     buffer_put_u16(to, 0);
     for (uint32_t i = 0; i < names->series_count; i++) {
-        const struct named *named = &names->at[i];
-        struct history_recent row = {.name = named_text(named),
+        const struct top_name *named = &names->at[i];
+        struct history_recent row = {.name = top_name_text(named),
                                      .error_at_ms = named->error_at_ms,
                                      .error = slice_of(named->error, named->error_size)};
         if (!sees(visible, row.name)) continue;
@@ -222,10 +222,10 @@ static void put_recent(const struct names *names, const struct fsm_visibility *v
 }
 
 /* Returns the sum of the series of all visible queues. */
-static const struct series *series_seen(struct history *history,
-                                        const struct fsm_visibility *visible)
+static const struct series *series_of_visible(struct history *history,
+                                              const struct fsm_visibility *visible)
 {
-    const struct names *queues = &history->queues;
+    const struct top_names *queues = &history->queues;
     uint64_t step =
         0; /* Use the latest step, because the cluster's clock may be ahead of this node's clock. */
     for (uint32_t i = 0; i < queues->series_count; i++) {
@@ -233,8 +233,8 @@ static const struct series *series_seen(struct history *history,
     }
     memset(&history->seen, 0, sizeof(history->seen));
     for (uint32_t i = 0; i < queues->series_count; i++) {
-        const struct named *queue = &queues->at[i];
-        if (!sees(visible, named_text(queue))) continue;
+        const struct top_name *queue = &queues->at[i];
+        if (!sees(visible, top_name_text(queue))) continue;
         (void)series_at(queue->series, step);
         series_add(&history->seen, queue->series);
     }
@@ -242,9 +242,9 @@ static const struct series *series_seen(struct history *history,
 }
 
 /* Returns the series of a queue or task, advanced to @step, or NULL if @name is not tracked. */
-static struct series *series_of(struct names *names, struct slice name, uint64_t step)
+static struct series *series_of(struct top_names *names, struct slice name, uint64_t step)
 {
-    const struct named *named = names_find(names, name);
+    const struct top_name *named = top_names_find(names, name);
     if (named == NULL || named->series == NULL) return NULL;
     (void)series_at(named->series, step);
     return named->series;
@@ -258,16 +258,17 @@ void history_put(struct history *history, uint16_t type, const struct query_hist
     uint64_t step = wall_ms / SERIES_STEP_MS;
     bool of_queue = type == QUERY_QUEUE_HISTORY;
     if (of_queue || query->name.size > 0) {
-        struct names *names = of_queue ? &history->queues : &history->workers;
+        struct top_names *names = of_queue ? &history->queues : &history->workers;
         series_put(series_of(names, query->name, step), query->span_ms, &head, to);
         buffer_put(to, "\0\0\0\0\0", 6); /* Three empty lists. */
         return;
     }
     const bool sees_all = sees(visible, slice_of(NULL, 0));
     (void)series_at(&history->all, step);
-    move_on(&history->queues, wall_ms);
-    move_on(&history->workers, wall_ms);
-    series_put(sees_all ? &history->all : series_seen(history, visible), query->span_ms, &head, to);
+    advance_all(&history->queues, wall_ms);
+    advance_all(&history->workers, wall_ms);
+    series_put(sees_all ? &history->all : series_of_visible(history, visible), query->span_ms,
+               &head, to);
     put_waiting(&history->top, visible, to);
     put_recent(&history->queues, visible, to);
     if (sees_all) {

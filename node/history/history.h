@@ -31,11 +31,11 @@ struct history_top {
 
 struct history {
     struct series all;
-    struct names queues;
-    struct names workers;
+    struct top_names queues;
+    struct top_names workers;
     struct history_top top;  /* Result of the last complete scan. */
     struct history_top next; /* Result of the scan in progress. */
-    uint64_t faded_ms;
+    uint64_t decayed_ms;
     struct series seen; /* Scratch space for the sum of the queues that a caller may see. */
 };
 
@@ -44,14 +44,14 @@ struct history *history_new(void);
 void history_free(struct history *history);
 
 /* Counts a job state transition. This is the callback for fsm_observe(). */
-void history_see(struct history *history, const struct fsm_transition *move);
+void history_record(struct history *history, const struct fsm_transition *move);
 
-/* These functions record one scan of the queues. Call history_look_begin(), then
- * history_look_queue() for each queue, then history_look_end(). */
-void history_look_begin(struct history *history, uint64_t wall_ms,
+/* These functions record one scan of the queues. Call history_scan_begin(), then
+ * history_scan_queue() for each queue, then history_scan_end(). */
+void history_scan_begin(struct history *history, uint64_t wall_ms,
                         const struct stats_result *stats);
-void history_look_queue(struct history *history, uint64_t wall_ms, const struct queue_row *row);
-void history_look_end(struct history *history, uint64_t wall_ms);
+void history_scan_queue(struct history *history, uint64_t wall_ms, const struct queue_row *row);
+void history_scan_end(struct history *history, uint64_t wall_ms);
 
 /* Appends the result body for @query, whose type is @type. The body has no samples if the requested
  * queue or task is not tracked. If @visible hides some queues, the overall history covers only the

@@ -8,18 +8,18 @@
 #define NONE   0xffu
 #define CHAINS 128u
 
-_Static_assert(NAMES_SERIES + NAMES_CANDIDATES < NONE, "a place has a byte");
-_Static_assert(sizeof(((struct names *)NULL)->first) == CHAINS, "one for each chain");
+_Static_assert(TOP_NAMES_SERIES + TOP_NAMES_CANDIDATES < NONE, "a place has a byte");
+_Static_assert(sizeof(((struct top_names *)NULL)->first) == CHAINS, "one for each chain");
 
-void names_init(struct names *names, uint32_t series_max)
+void top_names_init(struct top_names *names, uint32_t series_max)
 {
-    KTH_ASSERT(series_max > 0 && series_max <= NAMES_SERIES);
+    KTH_ASSERT(series_max > 0 && series_max <= TOP_NAMES_SERIES);
     memset(names, 0, sizeof(*names));
     memset(names->first, NONE, sizeof(names->first));
     names->series_max = series_max;
 }
 
-void names_release(struct names *names)
+void top_names_release(struct top_names *names)
 {
     for (uint32_t i = 0; i < names->series_count; i++) {
         free(names->at[i].series);
@@ -28,15 +28,15 @@ void names_release(struct names *names)
 
 /* ---- Hash chains ---- */
 
-static void chain_add(struct names *names, uint32_t place)
+static void chain_add(struct top_names *names, uint32_t place)
 {
-    struct named *named = &names->at[place];
+    struct top_name *named = &names->at[place];
     uint8_t *first = &names->first[named->hash % CHAINS];
     named->next = *first;
     *first = (uint8_t)place;
 }
 
-static void chain_remove(struct names *names, uint32_t place)
+static void chain_remove(struct top_names *names, uint32_t place)
 {
     uint8_t *link = &names->first[names->at[place].hash % CHAINS];
     while (*link != place) {
@@ -46,39 +46,40 @@ static void chain_remove(struct names *names, uint32_t place)
     *link = names->at[place].next;
 }
 
-static struct named *find(struct names *names, struct slice name, uint64_t hash)
+static struct top_name *find(struct top_names *names, struct slice name, uint64_t hash)
 {
     for (uint8_t at = names->first[hash % CHAINS]; at != NONE; at = names->at[at].next) {
-        if (!slice_equal(named_text(&names->at[at]), name)) continue;
+        if (!slice_equal(top_name_text(&names->at[at]), name)) continue;
         names->last = at;
         return &names->at[at];
     }
     return NULL;
 }
 
-struct named *names_find(struct names *names, struct slice name)
+struct top_name *top_names_find(struct top_names *names, struct slice name)
 {
     return find(names, name, key_hash_text(name));
 }
 
 /* ---- Insertion ---- */
 
-static struct named *put(struct names *names, uint32_t place, struct slice name, uint64_t hash)
+static struct top_name *put(struct top_names *names, uint32_t place, struct slice name,
+                            uint64_t hash)
 {
-    struct named *named = &names->at[place];
-    *named = (struct named){.hash = hash, .size = (uint16_t)name.size};
+    struct top_name *named = &names->at[place];
+    *named = (struct top_name){.hash = hash, .size = (uint16_t)name.size};
     if (name.size > 0) memcpy(named->name, name.data, name.size);
     chain_add(names, place);
     return named;
 }
 
-static struct named *put_candidate(struct names *names, struct slice name, uint64_t hash)
+static struct top_name *put_candidate(struct top_names *names, struct slice name, uint64_t hash)
 {
-    if (names->candidate_count < NAMES_CANDIDATES) {
-        return put(names, NAMES_SERIES + names->candidate_count++, name, hash);
+    if (names->candidate_count < TOP_NAMES_CANDIDATES) {
+        return put(names, TOP_NAMES_SERIES + names->candidate_count++, name, hash);
     }
-    uint32_t place = NAMES_SERIES + names->hand;
-    names->hand = (names->hand + 1) % NAMES_CANDIDATES;
+    uint32_t place = TOP_NAMES_SERIES + names->hand;
+    names->hand = (names->hand + 1) % TOP_NAMES_CANDIDATES;
     if (names->at[place].score > 0) {
         names->at[place].score--;
         return NULL;
@@ -87,21 +88,21 @@ static struct named *put_candidate(struct names *names, struct slice name, uint6
     return put(names, place, name, hash);
 }
 
-static struct named *put_new(struct names *names, struct slice name, uint64_t hash)
+static struct top_name *put_new(struct top_names *names, struct slice name, uint64_t hash)
 {
     struct series *series = NULL;
     if (names->series_count < names->series_max) series = calloc(1, sizeof(*series));
     if (series == NULL) return put_candidate(names, name, hash);
-    struct named *named = put(names, names->series_count++, name, hash);
+    struct top_name *named = put(names, names->series_count++, name, hash);
     named->series = series;
     return named;
 }
 
-struct named *names_count(struct names *names, struct slice name)
+struct top_name *top_names_count(struct top_names *names, struct slice name)
 {
-    struct named *named = &names->at[names->last];
+    struct top_name *named = &names->at[names->last];
     KTH_ASSERT(name.size <= sizeof(named->name));
-    if (named->size == 0 || !slice_equal(named_text(named), name)) {
+    if (named->size == 0 || !slice_equal(top_name_text(named), name)) {
         uint64_t hash = key_hash_text(name);
         named = find(names, name, hash);
         if (named == NULL) named = put_new(names, name, hash);
@@ -112,21 +113,22 @@ struct named *names_count(struct names *names, struct slice name)
 
 /* ---- Promotion ---- */
 
-void names_promote(struct names *names)
+void top_names_promote(struct top_names *names)
 {
     if (names->series_count < names->series_max || names->candidate_count == 0) return;
     uint32_t least = 0;
-    uint32_t most = NAMES_SERIES;
+    uint32_t most = TOP_NAMES_SERIES;
     for (uint32_t i = 1; i < names->series_count; i++) {
         if (names->at[i].score < names->at[least].score) least = i;
     }
     for (uint32_t i = 1; i < names->candidate_count; i++) {
-        if (names->at[NAMES_SERIES + i].score > names->at[most].score) most = NAMES_SERIES + i;
+        if (names->at[TOP_NAMES_SERIES + i].score > names->at[most].score)
+            most = TOP_NAMES_SERIES + i;
     }
     if (names->at[most].score / 2 <= names->at[least].score) return;
     chain_remove(names, least);
     chain_remove(names, most);
-    struct named loser = names->at[least];
+    struct top_name loser = names->at[least];
     names->at[least] = names->at[most];
     names->at[least].series = loser.series;
     memset(loser.series, 0, sizeof(*loser.series));
@@ -136,9 +138,9 @@ void names_promote(struct names *names)
     chain_add(names, most);
 }
 
-void names_fade(struct names *names)
+void top_names_decay(struct top_names *names)
 {
-    for (uint32_t i = 0; i < NAMES_SERIES + NAMES_CANDIDATES; i++) {
+    for (uint32_t i = 0; i < TOP_NAMES_SERIES + TOP_NAMES_CANDIDATES; i++) {
         names->at[i].score /= 2;
     }
 }

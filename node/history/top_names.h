@@ -11,11 +11,11 @@
 #include "node/history/series.h"
 #include "raft_fsm/base/limits.h"
 
-#define NAMES_SERIES     48u /* Maximum number of names with a series. */
-#define NAMES_CANDIDATES 64u
-#define NAMES_ERROR_MAX  200u
+#define TOP_NAMES_SERIES     48u /* Maximum number of names with a series. */
+#define TOP_NAMES_CANDIDATES 64u
+#define TOP_NAMES_ERROR_MAX  200u
 
-struct named {
+struct top_name {
     struct series *series; /* NULL for a candidate. */
     uint64_t hash;
     uint64_t error_at_ms; /* Time of the latest error, or 0 if there is none. */
@@ -24,37 +24,37 @@ struct named {
     uint16_t error_size;
     uint8_t next; /* Index of the next entry in the hash chain. */
     uint8_t name[KTH_WORKER_NAME_MAX];
-    uint8_t error[NAMES_ERROR_MAX];
+    uint8_t error[TOP_NAMES_ERROR_MAX];
 };
 
-struct names {
-    uint32_t series_max;      /* At most NAMES_SERIES. */
+struct top_names {
+    uint32_t series_max;      /* At most TOP_NAMES_SERIES. */
     uint32_t series_count;    /* Entries with a series start at index 0. */
-    uint32_t candidate_count; /* Candidates start at index NAMES_SERIES. */
+    uint32_t candidate_count; /* Candidates start at index TOP_NAMES_SERIES. */
     uint32_t hand;            /* The next candidate to consider for eviction. */
     uint32_t last;            /* Caches the most recent lookup. */
     uint8_t first[128];
-    struct named at[NAMES_SERIES + NAMES_CANDIDATES];
+    struct top_name at[TOP_NAMES_SERIES + TOP_NAMES_CANDIDATES];
 };
 
-void names_init(struct names *names, uint32_t series_max);
-void names_release(struct names *names);
+void top_names_init(struct top_names *names, uint32_t series_max);
+void top_names_release(struct top_names *names);
 
-static inline struct slice named_text(const struct named *named)
+static inline struct slice top_name_text(const struct top_name *named)
 {
     return slice_of(named->name, named->size);
 }
 
 /* Counts one occurrence of @name. Returns its entry, or NULL if no slot is available. */
-struct named *names_count(struct names *names, struct slice name);
+struct top_name *top_names_count(struct top_names *names, struct slice name);
 
 /* Returns the entry for @name without counting it, or NULL if there is none. */
-struct named *names_find(struct names *names, struct slice name);
+struct top_name *top_names_find(struct top_names *names, struct slice name);
 
 /* Gives a series to the busiest candidate if it is busy enough. Call this periodically. */
-void names_promote(struct names *names);
+void top_names_promote(struct top_names *names);
 
 /* Halves all scores. */
-void names_fade(struct names *names);
+void top_names_decay(struct top_names *names);
 
 #endif

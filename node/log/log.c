@@ -178,7 +178,7 @@ void log_write(struct log *log, enum log_level level, const char *part, const ch
     if (!write_line(log, level, part, text)) log->dropped++;
 }
 
-void log_keep(struct log *log, enum log_level level, const char *part, const char *text)
+void log_write_important(struct log *log, enum log_level level, const char *part, const char *text)
 {
     if (level <= log->level && !write_line(log, level, part, text)) log->dropped++;
 }

@@ -9,8 +9,8 @@
  * \xNN to prevent log injection.
  *
  * The log is rate limited to a burst of LOG_BURST lines and then LOG_PER_SECOND lines per second.
- * The number of dropped lines is logged later. Errors and log_keep() bypass the rate limit, and are
- * dropped only if the log's reader stalls. Loop thread only. */
+ * The number of dropped lines is logged later. Errors and log_write_important() bypass the rate
+ * limit, and are dropped only if the log's reader stalls. Loop thread only. */
 #ifndef KTH_NODE_LOG_LOG_H
 #define KTH_NODE_LOG_LOG_H
 
@@ -54,7 +54,7 @@ void log_write(struct log *log, enum log_level level, const char *part, const ch
     __attribute__((format(printf, 4, 5)));
 
 /* Writes @text, bypassing the rate limit. */
-void log_keep(struct log *log, enum log_level level, const char *part, const char *text);
+void log_write_important(struct log *log, enum log_level level, const char *part, const char *text);
 
 /* Returns the prefix for a line on @fd: a priority such as "<3>" if @fd is the systemd journal,
  * otherwise "". */

@@ -49,7 +49,8 @@
       "When this node last completed a backup, in seconds since 1970; 0: not since its start.")    \
     X(LEVEL_POSSIBLE, "feature_level_possible", "gauge",                                           \
       "Highest feature level that all members know. Only the leader reports it.")                  \
-    X(BATCHES, "batches_total", "counter", "Log entries that this node proposed as leader.")       \
+    X(ENTRIES_PROPOSED, "batches_total", "counter",                                                \
+      "Log entries that this node proposed as leader.")                                            \
     X(COMMANDS, "commands_total", "counter",                                                       \
       "Commands in the log entries of kathikon_batches_total.")                                    \
     X(IDLE_TURNS, "idle_turns_total", "counter",                                                   \

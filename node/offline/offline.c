@@ -52,14 +52,14 @@ static enum kth_status restore(const struct config *config, struct disk *disk,
 
 enum node_exit offline_restore(const struct config *config)
 {
-    struct folder folder;
+    struct folder dir;
     struct error err;
     struct restored restored = {0};
     char when[LOG_TIME_SIZE] = "";
-    enum kth_status status = folder_open(&folder, config->data, false, &err);
+    enum kth_status status = folder_open(&dir, config->data, false, &err);
     if (status != KTH_OK) return fail("cannot restore", &err);
-    status = restore(config, disk_uv_disk(folder.disk), &restored, &err);
-    folder_close(&folder);
+    status = restore(config, disk_uv_disk(dir.disk), &restored, &err);
+    folder_close(&dir);
     if (status != KTH_OK) return fail("cannot restore", &err);
     offline_time_text(restored.wall_ms, when);
     (void)printf("restored  state of %s, entry %llu, digest %016llx\n"
@@ -85,7 +85,7 @@ static void print_state(const struct verified *found)
                  LL(found->state_bytes / 1024), LL(found->digest));
 }
 
-static void print_folder(const struct verified *found)
+static void print_data_dir(const struct verified *found)
 {
     if (found->cluster_id == 0) {
         (void)printf("node      %llu, restored from a backup and not started yet\n",
@@ -105,19 +105,19 @@ static void print_folder(const struct verified *found)
     print_state(found);
 }
 
-static enum kth_status verify_a_folder(const char *path, struct verified *found, struct error *err)
+static enum kth_status verify_dir_at(const char *path, struct verified *found, struct error *err)
 {
     struct replica_options options;
-    struct folder folder;
-    enum kth_status status = folder_open(&folder, path, true, err);
+    struct folder dir;
+    enum kth_status status = folder_open(&dir, path, true, err);
     if (status != KTH_OK) return status;
     replica_options_init(&options);
-    status = verify_folder(&options, disk_uv_disk(folder.disk), found, err);
-    folder_close(&folder);
+    status = verify_folder(&options, disk_uv_disk(dir.disk), found, err);
+    folder_close(&dir);
     return status;
 }
 
-static enum kth_status verify_a_file(const char *path, struct verified *found, struct error *err)
+static enum kth_status verify_backup_at(const char *path, struct verified *found, struct error *err)
 {
     struct disk_single file;
     enum kth_status status = disk_single_open(path, &file, err);
@@ -132,12 +132,12 @@ enum node_exit offline_verify(const char *path)
     struct stat about;
     struct error err;
     struct verified found = {0};
-    bool is_folder = stat(path, &about) == 0 && S_ISDIR(about.st_mode);
+    bool is_dir = stat(path, &about) == 0 && S_ISDIR(about.st_mode);
     enum kth_status status =
-        is_folder ? verify_a_folder(path, &found, &err) : verify_a_file(path, &found, &err);
+        is_dir ? verify_dir_at(path, &found, &err) : verify_backup_at(path, &found, &err);
     if (status != KTH_OK) return fail(path, &err);
-    if (is_folder) {
-        print_folder(&found);
+    if (is_dir) {
+        print_data_dir(&found);
     } else {
         print_snapshot(&found);
         print_state(&found);

@@ -4,12 +4,12 @@
 #include "node/peers/peers.h"
 #include "node/service/service.h"
 
-#define PATIENCE_MS 5000u /* The same as the hello timeout of a running node. */
+#define PROBE_TIMEOUT_MS 5000u /* The same as the hello timeout of a running node. */
 
-struct asking {
+struct probe {
     const struct identity *identity;
     const struct members *members;
-    uint64_t there[MEMBERS_MAX]; /* The voters that are available. */
+    uint64_t available[MEMBERS_MAX]; /* The voters that are available. */
     uint32_t count;
     struct peers *peers;
     uv_loop_t loop;
@@ -18,36 +18,36 @@ struct asking {
 
 static void hello_fill(void *context, struct peer_hello *hello)
 {
-    const struct asking *asking = context;
+    const struct probe *probe = context;
     /* Omit the known configurations, so that the probe has no effect on the other nodes. */
     hello->membership = PEER_MEMBER_FULL;
-    hello->cluster_id = asking->identity->cluster_id;
-    hello->instance = asking->identity->instance;
+    hello->cluster_id = probe->identity->cluster_id;
+    hello->instance = probe->identity->instance;
     hello->wall_ms = node_time().wall_ms;
 }
 
 static void on_stopped(void *context)
 {
-    struct asking *asking = context;
-    asking->peers = NULL;
-    uv_close((uv_handle_t *)&asking->timer, NULL);
+    struct probe *probe = context;
+    probe->peers = NULL;
+    uv_close((uv_handle_t *)&probe->timer, NULL);
 }
 
-static void on_time_over(uv_timer_t *timer)
+static void on_timeout(uv_timer_t *timer)
 {
-    struct asking *asking = timer->data;
-    peers_stop(asking->peers, on_stopped, asking);
+    struct probe *probe = timer->data;
+    peers_stop(probe->peers, on_stopped, probe);
 }
 
-static bool are_most(const struct asking *asking)
+static bool has_majority(const struct probe *probe)
 {
-    return asking->count > members_voters(asking->members) / 2;
+    return probe->count > members_voters(probe->members) / 2;
 }
 
-static bool is_there(const struct asking *asking, uint64_t id)
+static bool is_available(const struct probe *probe, uint64_t id)
 {
-    for (uint32_t i = 0; i < asking->count; i++) {
-        if (asking->there[i] == id) return true;
+    for (uint32_t i = 0; i < probe->count; i++) {
+        if (probe->available[i] == id) return true;
     }
     return false;
 }
@@ -55,56 +55,56 @@ static bool is_there(const struct asking *asking, uint64_t id)
 /* Counts the sender if it is a voter. A node that was fenced off or lost its data cannot vote. */
 static bool hello_check(void *context, const struct peer_hello *hello, struct error *why)
 {
-    struct asking *asking = context;
-    const struct member *member = members_find_const(asking->members, hello->from);
+    struct probe *probe = context;
+    const struct member *member = members_find_const(probe->members, hello->from);
     bool is_voter = member != NULL && member->voter && member->instance == hello->instance &&
                     hello->membership == PEER_MEMBER_FULL &&
-                    hello->cluster_id == asking->identity->cluster_id;
+                    hello->cluster_id == probe->identity->cluster_id;
     (void)error_set(why, KTH_ERR_REFUSED, "it has answered"); /* Never open a connection. */
-    if (!is_voter || is_there(asking, hello->from)) return false;
-    asking->there[asking->count++] = hello->from;
+    if (!is_voter || is_available(probe, hello->from)) return false;
+    probe->available[probe->count++] = hello->from;
     /* Stop from the timer, because the peers cannot be stopped inside this callback. */
-    if (are_most(asking)) (void)uv_timer_start(&asking->timer, on_time_over, 0, 0);
+    if (has_majority(probe)) (void)uv_timer_start(&probe->timer, on_timeout, 0, 0);
     return false;
 }
 
-static enum kth_status start(struct asking *asking, const struct config *config,
+static enum kth_status start(struct probe *probe, const struct config *config,
                              const struct tls *tls, struct error *err)
 {
     struct peers_member others[MEMBERS_MAX];
     struct peers_options options = {
-        .loop = &asking->loop,
+        .loop = &probe->loop,
         .self_id = config->node_id,
         .listen = "127.0.0.1:0", /* The probe expects no incoming connections. */
         .insecure = config->insecure,
         .tls = tls,
         .members = others,
-        .hello_ms = PATIENCE_MS,
-        .context = asking,
+        .hello_ms = PROBE_TIMEOUT_MS,
+        .context = probe,
         .hello_fill = hello_fill,
         .hello_check = hello_check,
     };
-    for (uint32_t i = 0; i < asking->members->count; i++) {
-        const struct member *member = &asking->members->at[i];
+    for (uint32_t i = 0; i < probe->members->count; i++) {
+        const struct member *member = &probe->members->at[i];
         if (!member->voter || member->id == config->node_id) continue;
         others[options.member_count++] = (struct peers_member){member->id, member->address};
     }
     if (options.member_count == 0) return KTH_OK;
-    enum kth_status status = peers_start(&options, &asking->peers, err);
+    enum kth_status status = peers_start(&options, &probe->peers, err);
     if (status != KTH_OK) return status;
-    (void)uv_timer_init(&asking->loop, &asking->timer);
-    asking->timer.data = asking;
-    (void)uv_timer_start(&asking->timer, on_time_over, PATIENCE_MS, 0);
+    (void)uv_timer_init(&probe->loop, &probe->timer);
+    probe->timer.data = probe;
+    (void)uv_timer_start(&probe->timer, on_timeout, PROBE_TIMEOUT_MS, 0);
     return KTH_OK;
 }
 
-static enum kth_status refuse(const struct asking *asking, struct error *err)
+static enum kth_status reject(const struct probe *probe, struct error *err)
 {
     char nodes[MEMBERS_MAX * 24] = "";
     size_t used = 0;
-    for (uint32_t i = 0; i < asking->count; i++) {
+    for (uint32_t i = 0; i < probe->count; i++) {
         used += (size_t)snprintf(nodes + used, sizeof(nodes) - used, "%s%llu", i > 0 ? ", " : "",
-                                 (unsigned long long)asking->there[i]);
+                                 (unsigned long long)probe->available[i]);
     }
     return error_set(
         err, KTH_ERR_REFUSED,
@@ -117,19 +117,19 @@ static enum kth_status refuse(const struct asking *asking, struct error *err)
 enum kth_status quorum_probe_check(const struct config *config, const struct identity *identity,
                                    const struct members *members, struct error *err)
 {
-    struct asking asking = {.identity = identity, .members = members};
+    struct probe probe = {.identity = identity, .members = members};
     const struct member *self = members_find_const(members, config->node_id);
     struct tls *tls = NULL;
-    if (self != NULL && self->voter) asking.there[asking.count++] = self->id;
+    if (self != NULL && self->voter) probe.available[probe.count++] = self->id;
     enum kth_status status = certificates_open(config, &tls, err);
     if (status != KTH_OK) return status;
-    if (uv_loop_init(&asking.loop) != 0) {
+    if (uv_loop_init(&probe.loop) != 0) {
         tls_free(tls);
         return error_set(err, KTH_ERR_NOMEM, "no event loop");
     }
-    status = start(&asking, config, tls, err);
-    (void)uv_run(&asking.loop, UV_RUN_DEFAULT);
-    (void)uv_loop_close(&asking.loop);
+    status = start(&probe, config, tls, err);
+    (void)uv_run(&probe.loop, UV_RUN_DEFAULT);
+    (void)uv_loop_close(&probe.loop);
     tls_free(tls);
-    return status == KTH_OK && are_most(&asking) ? refuse(&asking, err) : status;
+    return status == KTH_OK && has_majority(&probe) ? reject(&probe, err) : status;
 }

@@ -21,7 +21,7 @@ static enum node_exit fail(const struct error *err)
 }
 
 /* Returns a nonzero random number. */
-static uint64_t number_draw(void)
+static uint64_t random_nonzero(void)
 {
     uint64_t number = process_seed();
     return number == 0 ? 1 : number;
@@ -61,13 +61,13 @@ static void ignore_durable(void *context, uint64_t op)
     (void)op;
 }
 
-static void say_fatal(void *context, const struct error *err)
+static void print_fatal(void *context, const struct error *err)
 {
     (void)context;
     (void)fprintf(stderr, "kathikond: %s\n", err->text);
 }
 
-static void say_note(void *context, const char *text)
+static void print_note(void *context, const char *text)
 {
     (void)context;
     (void)fprintf(stderr, "kathikond: %s\n", text);
@@ -81,10 +81,10 @@ static enum kth_status end_find(struct disk *disk, const struct config *config,
     struct wal_options options = {
         .disk = disk,
         .segment_bytes = (uint32_t)config->segment_size,
-        .seed = number_draw(),
+        .seed = random_nonzero(),
         .on_durable = ignore_durable,
-        .on_fatal = say_fatal,
-        .on_note = say_note,
+        .on_fatal = print_fatal,
+        .on_note = print_note,
     };
     struct snapshot_meta *meta = calloc(1, sizeof(*meta));
     struct wal *wal = NULL;
@@ -102,7 +102,7 @@ static enum kth_status end_find(struct disk *disk, const struct config *config,
 
 /* ---- --rejoin ---- */
 
-static void look(void *context, const char *name)
+static void on_file_name(void *context, const char *name)
 {
     bool *found = context;
     if (identity_is_data(name)) *found = true;
@@ -116,7 +116,7 @@ static bool has_others(struct disk *disk, const struct config *config)
     struct log_end end = {.index = 0};
     struct error ignored;
     bool found = false;
-    (void)disk->ops->list(disk, look, &found, &ignored);
+    (void)disk->ops->list(disk, on_file_name, &found, &ignored);
     /* Read as much as possible, even from a corrupt log. Skip an empty directory, because opening
      * it would create a log. */
     if (found) (void)end_find(disk, config, &end, &ignored);
@@ -124,8 +124,8 @@ static bool has_others(struct disk *disk, const struct config *config)
     return config->members.count > 1 || config->join;
 }
 
-static enum kth_status put_aside(struct disk *disk, const struct config *config,
-                                 uint32_t *files_out, struct error *err)
+static enum kth_status quarantine(struct disk *disk, const struct config *config,
+                                  uint32_t *files_out, struct error *err)
 {
     if (!has_others(disk, config)) {
         return error_set(
@@ -135,17 +135,17 @@ static enum kth_status put_aside(struct disk *disk, const struct config *config,
             "(kathikond --restore). If others have its jobs, start it with an empty folder and "
             "join = yes");
     }
-    return quarantine_data_dir(disk, config->node_id, number_draw(), files_out, err);
+    return quarantine_data_dir(disk, config->node_id, random_nonzero(), files_out, err);
 }
 
 enum node_exit rescue_rejoin(const struct config *config)
 {
-    struct folder folder;
+    struct folder dir;
     struct error err;
     uint32_t files = 0;
-    if (folder_open(&folder, config->data, false, &err) != KTH_OK) return fail(&err);
-    enum kth_status status = put_aside(disk_uv_disk(folder.disk), config, &files, &err);
-    folder_close(&folder);
+    if (folder_open(&dir, config->data, false, &err) != KTH_OK) return fail(&err);
+    enum kth_status status = quarantine(disk_uv_disk(dir.disk), config, &files, &err);
+    folder_close(&dir);
     if (status != KTH_OK) return fail(&err);
     (void)printf("%u files are put aside as %s/" ASIDE_PREFIX
                  "*; delete them when the node has its "
@@ -211,7 +211,7 @@ static enum node_exit force(struct disk *disk, const struct config *config)
         return NODE_EXIT_USAGE;
     }
     if (quorum_probe_check(config, &identity, &end.members, &err) != KTH_OK) return fail(&err);
-    identity.cluster_id = cluster_id_after(identity.cluster_id, number_draw());
+    identity.cluster_id = cluster_id_after(identity.cluster_id, random_nonzero());
     identity.forced = true;
     identity.left_by = 0;
     if (identity_write(disk, &identity, &err) != KTH_OK) return fail(&err);
@@ -223,10 +223,10 @@ static enum node_exit force(struct disk *disk, const struct config *config)
 
 enum node_exit rescue_force(const struct config *config)
 {
-    struct folder folder;
+    struct folder dir;
     struct error err;
-    if (folder_open(&folder, config->data, false, &err) != KTH_OK) return fail(&err);
-    enum node_exit exit = force(disk_uv_disk(folder.disk), config);
-    folder_close(&folder);
+    if (folder_open(&dir, config->data, false, &err) != KTH_OK) return fail(&err);
+    enum node_exit exit = force(disk_uv_disk(dir.disk), config);
+    folder_close(&dir);
     return exit;
 }

@@ -9,7 +9,7 @@
 static bool is_open(const struct node_service *service, const struct caller *caller,
                     const struct command *command)
 {
-    return caller_may_all(caller) && !access_has_users(&service->access) &&
+    return caller_is_superuser(caller) && !access_has_users(&service->access) &&
            command->type != COMMAND_USER_SET;
 }
 
@@ -19,28 +19,28 @@ bool audit_hook_can_skip(const struct node_service *service, const struct servic
 }
 
 /* The logs that record a command. */
-struct places {
+struct targets {
     bool log;
     bool audit;
 };
 
-static struct places places_of(const struct node_service *service, const struct caller *caller,
-                               const struct command *command)
+static struct targets targets_of(const struct node_service *service, const struct caller *caller,
+                                 const struct command *command)
 {
     bool counts = audit_event_has_outcome(command);
-    return (struct places){
+    return (struct targets){
         .log = counts && !is_open(service, caller, command),
         .audit = service->audit != NULL && (counts || command_is_write(command->type)),
     };
 }
 
-static void say(const struct node_service *service, int level, const struct audit_event *deed,
-                const char *event, const char *outcome)
+static void log_event(const struct node_service *service, int level,
+                      const struct audit_event *event, const char *name, const char *outcome)
 {
     char text[AUDIT_EVENT_TEXT_SIZE + sizeof(struct error) + 64];
     if (service->on_line == NULL) return;
-    (void)snprintf(text, sizeof(text), "%s %s %s", event, deed->text, outcome);
-    service->on_line(service->context, level, deed->weighs, text);
+    (void)snprintf(text, sizeof(text), "%s %s %s", name, event->text, outcome);
+    service->on_line(service->context, level, event->important, text);
 }
 
 static const char *outcome_of(enum kth_status status)
@@ -48,12 +48,12 @@ static const char *outcome_of(enum kth_status status)
     return status == KTH_OK ? "ok" : kth_status_name(status);
 }
 
-static void log_done(const struct node_service *service, const struct audit_event *deed,
+static void log_done(const struct node_service *service, const struct audit_event *event,
                      enum kth_status status)
 {
     char outcome[48];
     (void)snprintf(outcome, sizeof(outcome), "status=%s", outcome_of(status));
-    say(service, 2, deed, "event=did", outcome);
+    log_event(service, 2, event, "event=did", outcome);
 }
 
 static void audit(const struct node_service *service, struct audit_line *line, const char *status,
@@ -77,58 +77,58 @@ static void audit_at_once(const struct node_service *service, const struct servi
 
 /* ---- Proposals in flight ---- */
 
-struct act {
+struct pending_audit {
     const struct node_service *service;
     struct service_request *request;
-    struct places places;
-    struct audit_event deed;
+    struct targets targets;
+    struct audit_event event;
     struct audit_line line;
 };
 
-static void end(struct act *act, enum kth_status status)
+static void end(struct pending_audit *pending, enum kth_status status)
 {
-    if (act->places.log) log_done(act->service, &act->deed, status);
-    if (act->places.audit) audit(act->service, &act->line, outcome_of(status), NULL);
-    free(act);
+    if (pending->targets.log) log_done(pending->service, &pending->event, status);
+    if (pending->targets.audit) audit(pending->service, &pending->line, outcome_of(status), NULL);
+    free(pending);
 }
 
 static void on_done(struct proposal *proposal, enum kth_status status, struct slice result)
 {
-    struct act *act = proposal->context;
-    struct service_request *request = act->request;
+    struct pending_audit *pending = proposal->context;
+    struct service_request *request = pending->request;
     struct result_header header = {.status = status};
     if (status == KTH_OK && result_decode(result, &header) != KTH_OK) header.status = KTH_OK;
-    end(act, header.status);
+    end(pending, header.status);
     request->answer(request, status, result);
 }
 
-void audit_hook_watch(const struct node_service *service, const struct authorization *admission,
+void audit_hook_watch(const struct node_service *service, const struct authorization *auth,
                       struct proposal *proposal)
 {
-    struct places places = places_of(service, admission->caller, admission->command);
-    if (!places.log && !places.audit) return;
-    struct act *act = malloc(sizeof(*act));
-    if (act == NULL) {
-        if (places.audit) service->audit->lost++;
+    struct targets targets = targets_of(service, auth->caller, auth->command);
+    if (!targets.log && !targets.audit) return;
+    struct pending_audit *pending = malloc(sizeof(*pending));
+    if (pending == NULL) {
+        if (targets.audit) service->audit->lost++;
         return;
     }
-    act->service = service;
-    act->request = proposal->context;
-    act->places = places;
-    if (places.log) audit_event_describe(&act->deed, admission->caller, admission->command);
-    if (places.audit) {
-        audit_begin(&act->line, node_time().wall_ms, admission->caller, admission->command);
+    pending->service = service;
+    pending->request = proposal->context;
+    pending->targets = targets;
+    if (targets.log) audit_event_describe(&pending->event, auth->caller, auth->command);
+    if (targets.audit) {
+        audit_begin(&pending->line, node_time().wall_ms, auth->caller, auth->command);
     }
-    proposal->context = act;
+    proposal->context = pending;
     proposal->done = on_done;
 }
 
-void audit_hook_forget(struct proposal *proposal, enum kth_status status)
+void audit_hook_abort(struct proposal *proposal, enum kth_status status)
 {
-    struct act *act = proposal->context;
+    struct pending_audit *pending = proposal->context;
     if (proposal->done != on_done) return;
-    if (status != KTH_ERR_UNKNOWN) act->places.log = false;
-    end(act, status);
+    if (status != KTH_ERR_UNKNOWN) pending->targets.log = false;
+    end(pending, status);
 }
 
 /* ---- Requests without a proposal ---- */
@@ -136,43 +136,43 @@ void audit_hook_forget(struct proposal *proposal, enum kth_status status)
 void audit_hook_done(const struct node_service *service, const struct service_ask *ask,
                      enum kth_status status)
 {
-    struct audit_event deed;
-    struct places places = places_of(service, ask->caller, ask->command);
-    if (places.log) {
-        audit_event_describe(&deed, ask->caller, ask->command);
-        log_done(service, &deed, status);
+    struct audit_event event;
+    struct targets targets = targets_of(service, ask->caller, ask->command);
+    if (targets.log) {
+        audit_event_describe(&event, ask->caller, ask->command);
+        log_done(service, &event, status);
     }
-    if (places.audit) audit_at_once(service, ask, outcome_of(status), NULL);
+    if (targets.audit) audit_at_once(service, ask, outcome_of(status), NULL);
 }
 
 void audit_hook_denied(const struct node_service *service, const struct service_ask *ask,
                        const struct error *err)
 {
-    struct audit_event deed;
+    struct audit_event event;
     char why[sizeof(err->text) + 8];
-    audit_event_describe(&deed, ask->caller, ask->command);
-    deed.weighs = false;
+    audit_event_describe(&event, ask->caller, ask->command);
+    event.important = false;
     (void)snprintf(why, sizeof(why), "why=\"%s\"", err->text);
-    say(service, 1, &deed, "event=refused", why);
+    log_event(service, 1, &event, "event=refused", why);
     if (service->audit != NULL) audit_at_once(service, ask, "refused", err->text);
 }
 
 void audit_hook_invalid(const struct node_service *service, const struct service_ask *ask,
                         enum kth_status status, const struct error *err)
 {
-    if (places_of(service, ask->caller, ask->command).audit) {
+    if (targets_of(service, ask->caller, ask->command).audit) {
         audit_at_once(service, ask, outcome_of(status), err->text);
     }
 }
 
 void audit_hook_forwarded(const struct node_service *service, const struct service_ask *ask)
 {
-    struct audit_event deed;
+    struct audit_event event;
     if (!caller_is_anonymous(ask->caller)) return;
-    struct places places = places_of(service, ask->caller, ask->command);
-    if (places.log) {
-        audit_event_describe(&deed, ask->caller, ask->command);
-        say(service, 2, &deed, "event=passed_on", "to=leader");
+    struct targets targets = targets_of(service, ask->caller, ask->command);
+    if (targets.log) {
+        audit_event_describe(&event, ask->caller, ask->command);
+        log_event(service, 2, &event, "event=passed_on", "to=leader");
     }
-    if (places.audit) audit_at_once(service, ask, "passed_on", NULL);
+    if (targets.audit) audit_at_once(service, ask, "passed_on", NULL);
 }

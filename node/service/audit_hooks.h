@@ -15,12 +15,12 @@
 bool audit_hook_can_skip(const struct node_service *service, const struct service_ask *ask);
 
 /* Arranges for the command to be logged when @proposal completes, if the command needs logging. */
-void audit_hook_watch(const struct node_service *service, const struct authorization *admission,
+void audit_hook_watch(const struct node_service *service, const struct authorization *auth,
                       struct proposal *proposal);
 
 /* Finishes the audit of a @proposal whose callback will never run. @status is the reason for the
  * failure, or KTH_ERR_UNKNOWN if the proposal was canceled and its outcome is unknown. */
-void audit_hook_forget(struct proposal *proposal, enum kth_status status);
+void audit_hook_abort(struct proposal *proposal, enum kth_status status);
 
 /* Logs a request that was handled without a proposal. */
 void audit_hook_done(const struct node_service *service, const struct service_ask *ask,

@@ -100,9 +100,9 @@ static void read_done(struct disk_work *work)
         buffer_clear(&backup->result);
         result_encode_status(&backup->result, QUERY_BACKUP, backup->status, backup->err.text);
     }
-    bool is_whole =
+    bool is_complete =
         backup->status == KTH_OK && backup->file_bytes > 0 && backup->end == backup->file_bytes;
-    if (request != NULL && is_whole) backup->given_ms = backup->used_ms;
+    if (request != NULL && is_complete) backup->downloaded_ms = backup->used_ms;
     if (request != NULL) request->answer(request, KTH_OK, buffer_slice(&backup->result));
     bool over = backup->status != KTH_OK || backup->reader == NULL;
     if (over || backup->owner->disk == NULL) backup_free(backup);
@@ -236,11 +236,11 @@ void backups_run(struct backups *backups, uint64_t mono_ms)
     }
 }
 
-uint64_t backups_given_ms(const struct backups *backups)
+uint64_t backups_last_download_ms(const struct backups *backups)
 {
     uint64_t last_ms = 0;
     for (size_t i = 0; i < BACKUPS_MAX; i++) {
-        if (backups->at[i].given_ms > last_ms) last_ms = backups->at[i].given_ms;
+        if (backups->at[i].downloaded_ms > last_ms) last_ms = backups->at[i].downloaded_ms;
     }
     return last_ms;
 }

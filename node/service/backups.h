@@ -41,7 +41,7 @@ struct backup {
     uint64_t from;       /* The previous piece is the byte range [from, end). */
     uint64_t end;
     uint64_t used_ms;
-    uint64_t given_ms; /* When a download last finished, or 0 if none has. */
+    uint64_t downloaded_ms; /* When a download last finished, or 0 if none has. */
     struct buffer result;
     enum kth_status status;
     struct error err;
@@ -68,7 +68,7 @@ void backups_run(struct backups *backups, uint64_t mono_ms);
 
 /* Returns the monotonic time of the last complete download, or 0 if there was none since
  * startup. */
-uint64_t backups_given_ms(const struct backups *backups);
+uint64_t backups_last_download_ms(const struct backups *backups);
 
 /* Releases all backups. Call this when no requests are pending and before closing the disk, which
  * waits for reads in progress. */

@@ -6,7 +6,7 @@
 #include "rpc/client/values/token.h"
 
 #define NAME     "admin"
-#define AGAIN_MS 200u
+#define RETRY_MS 200u
 
 void first_admin_init(struct first_admin *first, struct node_service *service, const char *path)
 {
@@ -21,17 +21,18 @@ void first_admin_release(struct first_admin *first)
 }
 
 /* Ignores the result, because first_admin_run() checks the replicated state instead. */
-static void on_answer(struct service_request *request, enum kth_status status, struct slice result)
+static void on_response(struct service_request *request, enum kth_status status,
+                        struct slice result)
 {
     struct first_user *user = (struct first_user *)(void *)request; /* The first member. */
     (void)status;
     (void)result;
-    user->first->under_way--;
+    user->first->in_flight--;
 }
 
 static void propose(struct first_admin *first, const struct command_user_set *set)
 {
-    struct first_user *user = &first->users[first->under_way];
+    struct first_user *user = &first->users[first->in_flight];
     struct service *service = &first->service->service;
     struct command command;
     struct buffer bytes;
@@ -40,10 +41,10 @@ static void propose(struct first_admin *first, const struct command_user_set *se
     command_encode_user_set(&bytes, set);
     if (!bytes.failed && command_decode(buffer_slice(&bytes), &command, NULL) == KTH_OK) {
         const struct service_ask ask = {.caller = first->self, .command = &command};
-        *user = (struct first_user){.request.answer = on_answer, .first = first};
-        first->under_way++;
+        *user = (struct first_user){.request.answer = on_response, .first = first};
+        first->in_flight++;
         enum kth_status status = service->ops->submit(service, &ask, &user->request, &ignored);
-        if (status != KTH_OK) first->under_way--;
+        if (status != KTH_OK) first->in_flight--;
     }
     buffer_release(&bytes);
 }
@@ -61,8 +62,8 @@ static bool read_hash(struct first_admin *first, uint8_t hash[SECRET_HASH_BYTES]
         (void)error_set(&err, KTH_ERR_INVALID, "it holds no token of a user");
     }
     token_wipe(&token);
-    if (good || first->has_told || first->service->on_line == NULL) return good;
-    first->has_told = true;
+    if (good || first->has_logged_error || first->service->on_line == NULL) return good;
+    first->has_logged_error = true;
     (void)snprintf(text, sizeof(text), "event=no_first_admin why=\"%s\"", err.text);
     first->service->on_line(first->service->context, 0, true, text);
     return false;
@@ -70,7 +71,7 @@ static bool read_hash(struct first_admin *first, uint8_t hash[SECRET_HASH_BYTES]
 
 /* Proposes both users. `anonymous` loses its permissions first, so that the cluster stays closed if
  * only the first command commits. */
-static void make(struct first_admin *first)
+static void create_users(struct first_admin *first)
 {
     static const uint8_t all[] = {COMMAND_VERB_CLUSTER, 0};
     const struct command_user_set nobody = {.what = USER_SET_RIGHTS,
@@ -84,7 +85,7 @@ static void make(struct first_admin *first)
     struct error ignored;
     if (!read_hash(first, admin.hash)) return;
     if (first->self == NULL &&
-        caller_with_all(first->service->node_id, &first->self, &ignored) != KTH_OK) {
+        caller_new_superuser(first->service->node_id, &first->self, &ignored) != KTH_OK) {
         return;
     }
     (void)snprintf(first->self->client, sizeof(first->self->client), "first_admin");
@@ -97,14 +98,14 @@ void first_admin_run(struct first_admin *first, uint64_t now_ms)
 {
     const struct replica *replica = first->service->replica;
     struct fsm_user user;
-    if (first->path[0] == '\0' || first->under_way > 0 || now_ms < first->again_ms) return;
-    first->again_ms = now_ms + AGAIN_MS;
+    if (first->path[0] == '\0' || first->in_flight > 0 || now_ms < first->retry_ms) return;
+    first->retry_ms = now_ms + RETRY_MS;
     const struct fsm *fsm = replica == NULL ? NULL : replica_state(replica);
     if (fsm == NULL) return;
     bool has_users = fsm_users_index(fsm) != 0 && !first->has_begun;
     if (has_users || fsm_user_find(fsm, slice_text(NAME), &user)) {
         first->path = "";
     } else if (replica_leads(replica) == KTH_OK) {
-        make(first);
+        create_users(first);
     }
 }

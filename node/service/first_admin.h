@@ -20,10 +20,10 @@ struct first_admin {
     struct node_service *service;
     struct caller *self; /* This node, acting as the caller. */
     struct first_user users[2];
-    uint32_t under_way;
-    uint64_t again_ms;
+    uint32_t in_flight;
+    uint64_t retry_ms;
     bool has_begun;
-    bool has_told; /* The token file error has been logged. */
+    bool has_logged_error; /* The token file error has been logged. */
 };
 
 /* Initializes @first. @path is the setting's value and must outlive @first. If @path is empty, a

@@ -3,75 +3,75 @@
 #include "node/service/service.h"
 #include "raft_fsm/base/assert.h"
 
-#define ROUND_MS SERIES_STEP_MS
-#define PAGE_MS  1000u
+#define SCAN_MS SERIES_STEP_MS
+#define PAGE_MS 1000u
 
-void history_sampler_init(struct history_sampler *figures)
+void history_sampler_init(struct history_sampler *sampler)
 {
-    *figures = (struct history_sampler){.history = history_new()};
-    buffer_init(&figures->query, KTH_COMMAND_BYTES_MAX);
-    buffer_init(&figures->answer, KTH_RESULT_BYTES_MAX);
+    *sampler = (struct history_sampler){.history = history_new()};
+    buffer_init(&sampler->query, KTH_COMMAND_BYTES_MAX);
+    buffer_init(&sampler->answer, KTH_RESULT_BYTES_MAX);
 }
 
-void history_sampler_release(struct history_sampler *figures)
+void history_sampler_release(struct history_sampler *sampler)
 {
-    history_free(figures->history);
-    buffer_release(&figures->query);
-    buffer_release(&figures->answer);
+    history_free(sampler->history);
+    buffer_release(&sampler->query);
+    buffer_release(&sampler->answer);
 }
 
-static bool round_begin(struct history_sampler *figures, const struct node_service *service,
-                        uint64_t wall_ms)
+static bool scan_begin(struct history_sampler *sampler, const struct node_service *service,
+                       uint64_t wall_ms)
 {
     struct stats_result stats;
-    buffer_clear(&figures->query);
-    command_encode_query_plain(&figures->query, QUERY_STATS);
-    struct slice body = node_service_query_local(service, &figures->query, &figures->answer);
+    buffer_clear(&sampler->query);
+    command_encode_query_plain(&sampler->query, QUERY_STATS);
+    struct slice body = node_service_query_local(service, &sampler->query, &sampler->answer);
     if (stats_result_decode(body, &stats) != KTH_OK) return false;
-    history_look_begin(figures->history, wall_ms, &stats);
+    history_scan_begin(sampler->history, wall_ms, &stats);
     return true;
 }
 
-static void look(struct history_sampler *figures, const struct node_service *service,
-                 uint64_t wall_ms)
+static void sample_page(struct history_sampler *sampler, const struct node_service *service,
+                        uint64_t wall_ms)
 {
     struct reader reader;
     struct queue_row row;
     const struct query_page page = {.limit = KTH_PAGE_MAX,
-                                    .cursor = slice_of(figures->cursor, figures->cursor_size)};
-    buffer_clear(&figures->query);
-    command_encode_query_page(&figures->query, QUERY_QUEUES, &page);
-    figures->cursor_size = 0;
-    struct slice body = node_service_query_local(service, &figures->query, &figures->answer);
+                                    .cursor = slice_of(sampler->cursor, sampler->cursor_size)};
+    buffer_clear(&sampler->query);
+    command_encode_query_page(&sampler->query, QUERY_QUEUES, &page);
+    sampler->cursor_size = 0;
+    struct slice body = node_service_query_local(service, &sampler->query, &sampler->answer);
     if (body.size == 0) return;
     reader_init(&reader, body);
     for (uint16_t left = read_u16(&reader); left > 0 && queue_row_next(&reader, &row); left--) {
-        history_look_queue(figures->history, wall_ms, &row);
+        history_scan_queue(sampler->history, wall_ms, &row);
     }
     struct slice cursor = read_slice16(&reader);
     /* This node encoded the result. */
-    KTH_ASSERT(reader_done(&reader) && cursor.size <= sizeof(figures->cursor));
-    if (cursor.size > 0) memcpy(figures->cursor, cursor.data, cursor.size);
-    figures->cursor_size = cursor.size;
-    if (cursor.size == 0) history_look_end(figures->history, wall_ms);
+    KTH_ASSERT(reader_done(&reader) && cursor.size <= sizeof(sampler->cursor));
+    if (cursor.size > 0) memcpy(sampler->cursor, cursor.data, cursor.size);
+    sampler->cursor_size = cursor.size;
+    if (cursor.size == 0) history_scan_end(sampler->history, wall_ms);
 }
 
-void history_sampler_run(struct history_sampler *figures, const struct node_service *service,
+void history_sampler_run(struct history_sampler *sampler, const struct node_service *service,
                          struct replica_time now)
 {
-    bool goes_on = figures->cursor_size > 0;
-    if (figures->history == NULL) return;
-    if (now.mono_ms < (goes_on ? figures->page_ms : figures->round_ms)) return;
+    bool is_scanning = sampler->cursor_size > 0;
+    if (sampler->history == NULL) return;
+    if (now.mono_ms < (is_scanning ? sampler->page_ms : sampler->scan_ms)) return;
     /* Wait until the log is replayed. Sampling advances the series to the current time, and
      * replayed entries belong to earlier steps. */
     if (service->replica == NULL || !replica_is_current(service->replica)) return;
-    figures->page_ms = now.mono_ms + PAGE_MS;
-    if (!goes_on) {
-        bool begins = round_begin(figures, service, now.wall_ms);
-        figures->round_ms = now.mono_ms + (begins ? ROUND_MS : PAGE_MS);
+    sampler->page_ms = now.mono_ms + PAGE_MS;
+    if (!is_scanning) {
+        bool begins = scan_begin(sampler, service, now.wall_ms);
+        sampler->scan_ms = now.mono_ms + (begins ? SCAN_MS : PAGE_MS);
         if (!begins) return;
     }
-    look(figures, service, now.wall_ms);
+    sample_page(sampler, service, now.wall_ms);
 }
 
 /* Returns true if the caller may run @query. A task can have jobs in any queue, so its history
@@ -85,20 +85,20 @@ static bool may_see(const struct fsm_visibility *visible, const struct command *
     return visible == NULL || visible->sees(visible, queue, COMMAND_VERB_INSPECT);
 }
 
-void history_sampler_answer(const struct history_sampler *figures, const struct command *query,
-                            const struct fsm_visibility *visible, uint64_t wall_ms,
-                            struct buffer *result)
+void history_sampler_respond(const struct history_sampler *sampler, const struct command *query,
+                             const struct fsm_visibility *visible, uint64_t wall_ms,
+                             struct buffer *result)
 {
     if (!may_see(visible, query)) {
         result_encode_status(result, query->type, KTH_ERR_REFUSED,
                              "these figures are for who may inspect the queue, or all queues");
         return;
     }
-    if (figures->history == NULL) {
+    if (sampler->history == NULL) {
         result_encode_status(result, query->type, KTH_ERR_NOMEM, NULL);
         return;
     }
     size_t begin = result_begin(result, query->type);
-    history_put(figures->history, query->type, &query->history, visible, wall_ms, result);
+    history_put(sampler->history, query->type, &query->history, visible, wall_ms, result);
     result_end(result, begin);
 }

@@ -16,7 +16,7 @@ struct node_service;
 
 struct history_sampler {
     struct history *history; /* NULL if the allocation failed. */
-    uint64_t round_ms;       /* Monotonic time of the next scan. */
+    uint64_t scan_ms;        /* Monotonic time of the next scan. */
     uint64_t page_ms;        /* When the next page of the current scan is due. */
     struct buffer query;
     struct buffer answer;
@@ -24,17 +24,17 @@ struct history_sampler {
     uint8_t cursor[CURSOR_BYTES_MAX];
 };
 
-void history_sampler_init(struct history_sampler *figures);
-void history_sampler_release(struct history_sampler *figures);
+void history_sampler_init(struct history_sampler *sampler);
+void history_sampler_release(struct history_sampler *sampler);
 
 /* Samples the next page if it is due. Call this at the end of every event-loop iteration. */
-void history_sampler_run(struct history_sampler *figures, const struct node_service *service,
+void history_sampler_run(struct history_sampler *sampler, const struct node_service *service,
                          struct replica_time now);
 
 /* Writes the complete result of the history query @query to @result. The result covers only the
  * queues that @visible allows. NULL allows all queues. */
-void history_sampler_answer(const struct history_sampler *figures, const struct command *query,
-                            const struct fsm_visibility *visible, uint64_t wall_ms,
-                            struct buffer *result);
+void history_sampler_respond(const struct history_sampler *sampler, const struct command *query,
+                             const struct fsm_visibility *visible, uint64_t wall_ms,
+                             struct buffer *result);
 
 #endif

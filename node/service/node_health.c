@@ -9,12 +9,12 @@
 
 #define METRICS_BYTES_MAX (4u * 1024 * 1024)
 
-_Static_assert(NAMES_SERIES <= METRICS_MOVES_MAX, "each has its lines");
+_Static_assert(TOP_NAMES_SERIES <= METRICS_MOVES_MAX, "each has its lines");
 
 /* ---- Readiness ---- */
 
 /* Returns the reason why this follower is not ready, or NULL if it is ready. */
-static const char *follower_why(const struct replica_status *status)
+static const char *follower_unready_reason(const struct replica_status *status)
 {
     bool votes = false;
     for (uint32_t i = 0; i < status->member_count; i++) {
@@ -27,22 +27,22 @@ static const char *follower_why(const struct replica_status *status)
 }
 
 /* Returns the reason why this node is not ready, or NULL if it is ready. */
-static const char *unready_why(const struct node_health *about)
+static const char *unready_reason(const struct node_health *health)
 {
     struct replica_status status;
-    if (about->stopping) return "the node is stopping";
-    if (about->server == NULL || about->service->replica == NULL) return "the node is starting";
-    replica_status(about->service->replica, &status);
-    if (status.left_by != 0) return NODE_LEFT_BEHIND;
+    if (health->stopping) return "the node is stopping";
+    if (health->server == NULL || health->service->replica == NULL) return "the node is starting";
+    replica_status(health->service->replica, &status);
+    if (status.left_by != 0) return NODE_FENCED_MESSAGE;
     if (status.role == REPLICA_NEW) return "the cluster is not founded yet";
     if (status.leader_id == 0) return "no leader is known: is there a majority?";
     if (status.leader_id == status.id) return status.ready ? NULL : "the leader reads its log";
-    return follower_why(&status);
+    return follower_unready_reason(&status);
 }
 
 /* ---- Metrics ---- */
 
-static void take_replica(struct metrics *m, const struct replica *replica)
+static void collect_replica(struct metrics *m, const struct replica *replica)
 {
     struct replica_status status;
     uint64_t *numbers = m->numbers;
@@ -56,7 +56,7 @@ static void take_replica(struct metrics *m, const struct replica *replica)
     numbers[METRIC_COMMIT_INDEX] = status.commit_index;
     numbers[METRIC_APPLIED_INDEX] = status.applied_index;
     numbers[METRIC_SNAPSHOT_INDEX] = status.snapshot_index;
-    numbers[METRIC_BATCHES] = status.batches;
+    numbers[METRIC_ENTRIES_PROPOSED] = status.batches;
     numbers[METRIC_SCHEDULES_DEFERRED] = status.schedules_deferred;
     numbers[METRIC_COMMANDS] = status.commands;
     numbers[METRIC_IDLE_TURNS] = status.idle_turns;
@@ -78,7 +78,7 @@ static void take_replica(struct metrics *m, const struct replica *replica)
     }
 }
 
-static void take_server(uint64_t *numbers, const struct server *server)
+static void collect_server(uint64_t *numbers, const struct server *server)
 {
     struct server_stats stats;
     server_stats(server, &stats);
@@ -90,17 +90,17 @@ static void take_server(uint64_t *numbers, const struct server *server)
     numbers[METRIC_LOGINS_REFUSED] = stats.logins_refused;
 }
 
-static void take_users(struct node_health *about, struct metrics *m)
+static void collect_users(struct node_health *health, struct metrics *m)
 {
-    const struct node_service *service = about->service;
+    const struct node_service *service = health->service;
     const struct fsm *fsm = service->replica == NULL ? NULL : replica_state(service->replica);
     m->user_count = user_metrics_collect(&service->access, m->users, METRICS_USERS_MAX);
     if (fsm == NULL) return;
-    m->numbers[METRIC_TOKEN_END] = user_metrics_first_expiry_ms(&about->tokens, fsm, m->now_ms);
+    m->numbers[METRIC_TOKEN_END] = user_metrics_first_expiry_ms(&health->tokens, fsm, m->now_ms);
 }
 
 /* Queries each queue separately, because the queue list does not show which queues are paused. */
-static void take_pauses(const struct node_health *about, struct metrics *m)
+static void collect_pauses(const struct node_health *health, struct metrics *m)
 {
     struct reader body;
     struct queue_row row;
@@ -116,7 +116,7 @@ static void take_pauses(const struct node_health *about, struct metrics *m)
         command_encode_queue_name(&query, QUERY_QUEUE,
                                   &(struct command_queue_name){.queue = row.name});
         m->paused[i] =
-            queue_result_decode(node_service_query_local(about->service, &query, &answer),
+            queue_result_decode(node_service_query_local(health->service, &query, &answer),
                                 &queue) == KTH_OK &&
             queue.settings.paused;
         buffer_release(&answer);
@@ -124,7 +124,7 @@ static void take_pauses(const struct node_health *about, struct metrics *m)
     }
 }
 
-static void take_stats(struct metrics *m, struct slice body)
+static void collect_stats(struct metrics *m, struct slice body)
 {
     struct stats_result stats;
     m->has_state = stats_result_decode(body, &stats) == KTH_OK;
@@ -140,16 +140,17 @@ static void take_stats(struct metrics *m, struct slice body)
     memcpy(m->job_counts, stats.counts, sizeof(m->job_counts));
 }
 
-static uint32_t take_moves(const struct names *names, struct metric_moves moves[METRICS_MOVES_MAX])
+static uint32_t collect_moves(const struct top_names *names,
+                              struct metric_moves moves[METRICS_MOVES_MAX])
 {
     for (uint32_t i = 0; i < names->series_count; i++) {
-        const struct named *named = &names->at[i];
-        moves[i] = (struct metric_moves){named_text(named), named->series->totals};
+        const struct top_name *named = &names->at[i];
+        moves[i] = (struct metric_moves){top_name_text(named), named->series->totals};
     }
     return names->series_count;
 }
 
-static void write_with_state(const struct node_health *about, struct metrics *m,
+static void write_with_state(const struct node_health *health, struct metrics *m,
                              struct buffer *body)
 {
     struct buffer query;
@@ -159,15 +160,15 @@ static void write_with_state(const struct node_health *about, struct metrics *m,
     buffer_init(&queues, KTH_RESULT_BYTES_MAX);
     buffer_init(&stats, KTH_RESULT_BYTES_MAX);
     command_encode_query_plain(&query, QUERY_STATS);
-    take_stats(m, node_service_query_local(about->service, &query, &stats));
+    collect_stats(m, node_service_query_local(health->service, &query, &stats));
     buffer_clear(&query);
     command_encode_query_page(&query, QUERY_QUEUES,
                               &(struct query_page){.limit = METRICS_QUEUES_MAX});
-    m->queues = node_service_query_local(about->service, &query, &queues);
-    take_pauses(about, m);
-    if (about->history != NULL) {
-        m->queue_moves_count = take_moves(&about->history->queues, m->queue_moves);
-        m->worker_moves_count = take_moves(&about->history->workers, m->worker_moves);
+    m->queues = node_service_query_local(health->service, &query, &queues);
+    collect_pauses(health, m);
+    if (health->history != NULL) {
+        m->queue_moves_count = collect_moves(&health->history->queues, m->queue_moves);
+        m->worker_moves_count = collect_moves(&health->history->workers, m->worker_moves);
     }
     metrics_write(m, body);
     buffer_release(&stats);
@@ -175,33 +176,33 @@ static void write_with_state(const struct node_health *about, struct metrics *m,
     buffer_release(&query);
 }
 
-static void write_metrics(struct node_health *about, struct buffer *body)
+static void write_metrics(struct node_health *health, struct buffer *body)
 {
     struct disk_times times;
     struct error ignored;
     struct metrics m = {.version = NODE_VERSION, .now_ms = node_time().wall_ms};
-    m.numbers[METRIC_START] = about->start_ms;
-    disk_uv_times(about->disk, &times);
+    m.numbers[METRIC_START] = health->start_ms;
+    disk_uv_times(health->disk, &times);
     m.time_count = DISK_TIMES;
     m.time_limits_us = disk_times_us;
     m.times = times.counts;
     m.time_total_us = times.total_us;
-    m.numbers[METRIC_LOG_IO_URING] = disk_uv_has_ring(about->disk);
-    struct disk *disk = disk_uv_disk(about->disk);
+    m.numbers[METRIC_LOG_IO_URING] = disk_uv_has_ring(health->disk);
+    struct disk *disk = disk_uv_disk(health->disk);
     (void)disk->ops->free_bytes(disk, &m.numbers[METRIC_DISK_FREE], &ignored);
-    uint64_t backup_ms = backups_given_ms(&about->service->backups);
+    uint64_t backup_ms = backups_last_download_ms(&health->service->backups);
     if (backup_ms > 0) {
         m.numbers[METRIC_BACKUP_TIME] = m.now_ms - (node_time().mono_ms - backup_ms);
     }
-    if (about->server != NULL) take_server(m.numbers, about->server);
-    take_users(about, &m);
+    if (health->server != NULL) collect_server(m.numbers, health->server);
+    collect_users(health, &m);
     struct process_usage usage = process_usage();
     m.numbers[METRIC_MEMORY] = usage.memory_bytes;
     m.numbers[METRIC_CPU] = usage.cpu_ms;
     m.numbers[METRIC_FDS] = process_fds();
-    if (about->service->replica != NULL) take_replica(&m, about->service->replica);
+    if (health->service->replica != NULL) collect_replica(&m, health->service->replica);
     if (m.has_state) {
-        write_with_state(about, &m, body);
+        write_with_state(health, &m, body);
     } else {
         metrics_write(&m, body);
     }
@@ -211,15 +212,15 @@ static void write_metrics(struct node_health *about, struct buffer *body)
 
 /* Writes the next run times of a cron expression as a JSON array. Returns false and sets @why if
  * the expression or the time zone is invalid. */
-static bool write_times(const struct node_health *about, const struct query_node *query,
+static bool write_times(const struct node_health *health, const struct query_node *query,
                         struct buffer *text, struct error *why)
 {
     uint64_t at_ms = node_time().wall_ms;
     char digits[24];
     buffer_put_u8(text, '[');
     for (uint32_t i = 0; i < NODE_TIMES_MAX; i++) {
-        enum kth_status status = about->calendar->next(about->calendar->context, query->cron,
-                                                       query->zone, at_ms, &at_ms, why);
+        enum kth_status status = health->calendar->next(health->calendar->context, query->cron,
+                                                        query->zone, at_ms, &at_ms, why);
         if (status == KTH_ERR_NOT_FOUND) break; /* There are no more run times. */
         if (status != KTH_OK) return false;
         int size =
@@ -230,8 +231,8 @@ static bool write_times(const struct node_health *about, const struct query_node
     return true;
 }
 
-void node_health_answer(struct node_health *about, const struct query_node *query,
-                        struct buffer *result)
+void node_health_respond(struct node_health *health, const struct query_node *query,
+                         struct buffer *result)
 {
     struct buffer text;
     struct error err;
@@ -239,14 +240,14 @@ void node_health_answer(struct node_health *about, const struct query_node *quer
     buffer_init(&text, METRICS_BYTES_MAX);
     struct node_result answer = {.good = true, .text = slice_text("ok")};
     if (query->about == NODE_ABOUT_READY) {
-        why = unready_why(about);
+        why = unready_reason(health);
         answer.good = why == NULL;
         answer.text = slice_text(why == NULL ? "ready" : why);
     } else if (query->about == NODE_ABOUT_METRICS) {
-        write_metrics(about, &text);
+        write_metrics(health, &text);
         answer.text = buffer_slice(&text);
     } else if (query->about == NODE_ABOUT_TIMES) {
-        answer.good = write_times(about, query, &text, &err);
+        answer.good = write_times(health, query, &text, &err);
         answer.text = answer.good ? buffer_slice(&text) : slice_text(err.text);
     }
     if (text.failed) {

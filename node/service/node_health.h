@@ -25,7 +25,7 @@ struct node_health {
 };
 
 /* Writes the complete result of a QUERY_NODE to @result. */
-void node_health_answer(struct node_health *about, const struct query_node *query,
-                        struct buffer *result);
+void node_health_respond(struct node_health *health, const struct query_node *query,
+                         struct buffer *result);
 
 #endif

@@ -24,7 +24,7 @@ static struct node_service *service_of(struct service *service)
 
 /* Casts away const. Callers only update cached copies of the replica's state, which has no visible
  * effect. */
-static struct node_service *asked(const struct service *base)
+static struct node_service *mutable_service(const struct service *base)
 {
     return (struct node_service *)(uintptr_t)base; /* NOLINT(performance-no-int-to-ptr) */
 }
@@ -72,48 +72,51 @@ static enum kth_status check(struct service *base, const struct caller *caller,
                              const struct command *command, struct error *err)
 {
     const struct service_ask ask = {.caller = caller, .command = command};
-    enum kth_status status = node_check(base, caller, command, err);
+    enum kth_status status = node_validate(base, caller, command, err);
     if (status != KTH_OK) audit_hook_invalid(service_of(base), &ask, status, err);
     return status;
 }
 
 /* Authorizes a request and audits a rejection. This is the only place that calls authorize(). Call
  * it only on the node that serves the request. After KTH_OK, the caller releases auth->own. */
-static enum kth_status judge(const struct node_service *service, const struct service_ask *ask,
-                             struct authorization *admission, struct error *err)
+static enum kth_status authorize_request(const struct node_service *service,
+                                         const struct service_ask *ask, struct authorization *auth,
+                                         struct error *err)
 {
-    *admission = (struct authorization){
+    *auth = (struct authorization){
         .caller = ask->caller,
         .fsm = service->replica == NULL ? NULL : replica_state(service->replica),
         .command = ask->command,
         .bytes = ask->command->bytes,
     };
-    buffer_init(&admission->own, KTH_COMMAND_BYTES_MAX);
-    enum kth_status status = authorize(admission, err);
+    buffer_init(&auth->own, KTH_COMMAND_BYTES_MAX);
+    enum kth_status status = authorize(auth, err);
     if (status == KTH_ERR_REFUSED) audit_hook_denied(service, ask, err);
-    if (status != KTH_OK) buffer_release(&admission->own);
+    if (status != KTH_OK) buffer_release(&auth->own);
     return status;
 }
 
 /* Passes an authorized command to the replica. */
-typedef enum kth_status (*hand_over)(struct replica *replica, const struct command *command,
+typedef enum kth_status (*submit_fn)(struct replica *replica, const struct command *command,
                                      struct proposal *proposal);
 
-static enum kth_status guard(struct node_service *service, const struct service_ask *ask,
-                             struct service_request *request, hand_over to, struct error *err)
+static enum kth_status authorize_and_submit(struct node_service *service,
+                                            const struct service_ask *ask,
+                                            struct service_request *request, submit_fn to,
+                                            struct error *err)
 {
-    struct authorization admission;
+    struct authorization auth;
     enum kth_status status = replica_leads(service->replica);
     if (status == KTH_ERR_NOT_LEADER) audit_hook_forwarded(service, ask);
     if (status != KTH_OK) return status;
-    status = judge(service, ask, &admission, err);
+    status = authorize_request(service, ask, &auth, err);
     if (status != KTH_OK) return status;
     struct proposal *proposal = proposal_init(request);
-    if (!caller_may_all(ask->caller)) proposal->visible = &ask->caller->visible;
-    audit_hook_watch(service, &admission, proposal);
-    status = to(service->replica, admission_command(&admission), proposal);
-    buffer_release(&admission.own);
-    if (status != KTH_OK) audit_hook_forget(proposal, status);
+    if (!caller_is_superuser(ask->caller)) proposal->visible = &ask->caller->visible;
+    audit_hook_watch(service, &auth, proposal);
+    status = to(service->replica, authorized_command(&auth), proposal);
+    buffer_release(&auth.own);
+    if (status != KTH_OK) audit_hook_abort(proposal, status);
     return status;
 }
 
@@ -123,7 +126,7 @@ static enum kth_status check_service(const struct node_service *service, struct 
 {
     if (service->replica == NULL) return KTH_ERR_SHUTDOWN;
     if (!replica_is_left_behind(service->replica)) return KTH_OK;
-    return error_set(err, KTH_ERR_UNAVAILABLE, NODE_LEFT_BEHIND ", which serves instead");
+    return error_set(err, KTH_ERR_UNAVAILABLE, NODE_FENCED_MESSAGE ", which serves instead");
 }
 
 static enum kth_status submit(struct service *base, const struct service_ask *ask,
@@ -135,7 +138,7 @@ static enum kth_status submit(struct service *base, const struct service_ask *as
     replica_set_time(service->replica, node_time());
     service->requests++;
     if (!audit_hook_can_skip(service, ask))
-        return guard(service, ask, request, replica_submit, err);
+        return authorize_and_submit(service, ask, request, replica_submit, err);
     return replica_submit(service->replica, ask->command, proposal_init(request));
 }
 
@@ -144,9 +147,9 @@ static enum kth_status submit(struct service *base, const struct service_ask *as
 static enum kth_status query_backup(struct node_service *service, const struct service_ask *ask,
                                     struct service_request *request, struct error *err)
 {
-    struct authorization admission;
+    struct authorization auth;
     enum kth_status status = ask->stale ? KTH_OK : check_service(service, err);
-    if (status == KTH_OK) status = judge(service, ask, &admission, err);
+    if (status == KTH_OK) status = authorize_request(service, ask, &auth, err);
     if (status != KTH_OK) return status;
     status =
         backups_query(&service->backups, service->replica, &ask->command->query_backup, request);
@@ -166,7 +169,8 @@ static enum kth_status query(struct service *base, const struct service_ask *ask
     enum kth_status status = check_service(service, err);
     if (status != KTH_OK) return status;
     service->requests++;
-    if (!audit_hook_can_skip(service, ask)) return guard(service, ask, request, replica_query, err);
+    if (!audit_hook_can_skip(service, ask))
+        return authorize_and_submit(service, ask, request, replica_query, err);
     return replica_query(service->replica, ask->command, proposal_init(request));
 }
 
@@ -182,7 +186,7 @@ static void cancel(struct service *base, struct service_request *request)
     if (backups_cancel(&service->backups, request)) return;
     KTH_ASSERT(service->replica != NULL); /* The replica holds the request. */
     replica_cancel(service->replica, proposal_of(request));
-    audit_hook_forget(proposal_of(request), KTH_ERR_UNKNOWN);
+    audit_hook_abort(proposal_of(request), KTH_ERR_UNKNOWN);
 }
 
 /* ---- Queries served from local state ---- */
@@ -246,43 +250,43 @@ static enum kth_status query_stale(struct service *base, const struct service_as
                                    struct buffer *result, struct error *err)
 {
     struct node_service *service = service_of(base);
-    struct authorization admission;
-    enum kth_status status = judge(service, ask, &admission, err);
+    struct authorization auth;
+    enum kth_status status = authorize_request(service, ask, &auth, err);
     if (status != KTH_OK) return status;
-    uint16_t type = admission.command->type;
+    uint16_t type = auth.command->type;
     const struct fsm_visibility *visible =
-        caller_may_all(ask->caller) ? NULL : &ask->caller->visible;
+        caller_is_superuser(ask->caller) ? NULL : &ask->caller->visible;
     if (type == QUERY_NODE) {
-        node_health_answer(service->about, &ask->command->query_node, result);
+        node_health_respond(service->health, &ask->command->query_node, result);
     } else if (type == QUERY_HISTORY || type == QUERY_QUEUE_HISTORY) {
-        history_sampler_answer(service->figures, admission.command, visible, node_time().wall_ms,
-                               result);
+        history_sampler_respond(service->sampler, auth.command, visible, node_time().wall_ms,
+                                result);
     } else if (type == QUERY_VITALS) {
-        vitals_answer(service->vitals, result);
+        vitals_respond(service->vitals, result);
     } else if (service->replica == NULL) {
         result_encode_status(result, type, KTH_ERR_SHUTDOWN, NULL);
     } else if (type == QUERY_CLUSTER) {
         cluster_put(service->replica, result);
     } else {
-        replica_query_stale(service->replica, admission.bytes, visible, result);
+        replica_query_stale(service->replica, auth.bytes, visible, result);
     }
-    buffer_release(&admission.own);
+    buffer_release(&auth.own);
     return KTH_OK;
 }
 
 /* ---- Authentication ---- */
 
-static enum kth_status login(struct service *base, const struct service_login *shown,
+static enum kth_status login(struct service *base, const struct service_login *credentials,
                              struct caller **caller_out, struct error *err)
 {
     struct node_service *service = service_of(base);
     service->access.wall_ms = node_time().wall_ms;
     enum kth_status status =
-        access_login(&service->access, service->replica, shown, caller_out, err);
+        access_login(&service->access, service->replica, credentials, caller_out, err);
     if (status == KTH_OK && service->on_line != NULL && access_has_users(&service->access)) {
         char text[192];
         (void)snprintf(text, sizeof(text), "event=login user=%s token=%08x client=%s",
-                       (*caller_out)->name, (*caller_out)->token, shown->client);
+                       (*caller_out)->name, (*caller_out)->token, credentials->client);
         service->on_line(service->context, 3, false, text);
     }
     return status;
@@ -296,17 +300,17 @@ static void logout(struct service *base, struct caller *caller)
 
 static uint64_t rights_index(const struct service *base)
 {
-    struct node_service *service = asked(base);
+    struct node_service *service = mutable_service(base);
     const struct fsm *fsm = service->replica == NULL ? NULL : replica_state(service->replica);
     uint64_t index = fsm == NULL ? 0 : fsm_users_index(fsm);
-    return access_round(&service->access, index, index == 0 ? 0 : node_time().wall_ms);
+    return access_generation(&service->access, index, index == 0 ? 0 : node_time().wall_ms);
 }
 
 static bool is_welcome(struct service *base, const struct caller *caller)
 {
     const struct node_service *service = service_of(base);
     const struct fsm *fsm = service->replica == NULL ? NULL : replica_state(service->replica);
-    return fsm == NULL || caller_is_same(caller, fsm, node_time().wall_ms);
+    return fsm == NULL || caller_is_still_valid(caller, fsm, node_time().wall_ms);
 }
 
 static void vouch(const struct service *base, struct slice user, char token_out[WIRE_TOKEN_MAX + 1])
@@ -319,7 +323,7 @@ static void vouch(const struct service *base, struct slice user, char token_out[
  * connection to the leader. */
 static const char *client_of(const struct service *base, const struct caller *caller, uint16_t type)
 {
-    return asked(base)->audit != NULL || command_is_audited(type) ? caller->client : NULL;
+    return mutable_service(base)->audit != NULL || command_is_audited(type) ? caller->client : NULL;
 }
 
 static bool is_current(const struct service *base)
@@ -360,7 +364,7 @@ static void refresh(struct node_service *service)
 
 static void leader(const struct service *base, struct service_leader *leader_out)
 {
-    struct node_service *service = asked(base);
+    struct node_service *service = mutable_service(base);
     refresh(service);
     *leader_out = (struct service_leader){
         .id = service->leader_id,
@@ -377,7 +381,7 @@ static uint64_t node_id(const struct service *base)
 
 static uint64_t cluster_id(const struct service *base)
 {
-    struct node_service *service = asked(base);
+    struct node_service *service = mutable_service(base);
     refresh(service);
     return service->cluster_id;
 }

@@ -11,7 +11,7 @@
 #include "rpc/wire/message.h"
 
 /* The reason that a node gives for being unavailable after a forced recovery has fenced it off. */
-#define NODE_LEFT_BEHIND "this node was left behind: another one was made a new cluster"
+#define NODE_FENCED_MESSAGE "this node was left behind: another one was made a new cluster"
 
 struct node_health;
 struct history_sampler;
@@ -25,10 +25,10 @@ struct node_service {
     struct access access;
     struct audit *audit; /* NULL if the audit log is disabled. */
     /* Writes @text to the process log. An @important line bypasses the rate limit. */
-    void (*on_line)(void *context, int level, bool weighs, const char *text);
+    void (*on_line)(void *context, int level, bool important, const char *text);
     void *context;
-    struct node_health *about;             /* Serves QUERY_NODE. */
-    const struct history_sampler *figures; /* Serves the history queries. */
+    struct node_health *health;            /* Serves QUERY_NODE. */
+    const struct history_sampler *sampler; /* Serves the history queries. */
     const struct node_vitals *vitals;
     uint64_t node_id;
     uint64_t requests; /* Total number of commands and queries. */
@@ -53,8 +53,8 @@ struct slice node_service_query_local(const struct node_service *service,
 
 /* Validates @command, so that a command that cannot be executed never enters the log. See check()
  * in struct service_ops. */
-enum kth_status node_check(struct service *base, const struct caller *caller,
-                           const struct command *command, struct error *err);
+enum kth_status node_validate(struct service *base, const struct caller *caller,
+                              const struct command *command, struct error *err);
 
 /* Returns the current monotonic and wall-clock times. */
 struct replica_time node_time(void);

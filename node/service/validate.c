@@ -35,7 +35,7 @@ static enum kth_status check_address(const struct node_service *service, struct 
 /* Returns true if the cluster may move to feature level @level. A node exits if it does not support
  * the cluster's level, so the leader checks all members. Followers lack that information, so they
  * return true and forward the command. */
-static bool may_rise(const struct node_service *service, uint32_t level)
+static bool may_raise_level(const struct node_service *service, uint32_t level)
 {
     struct replica_status status;
     if (service->replica == NULL) return true;
@@ -50,7 +50,7 @@ static enum kth_status check_level(const struct node_service *service, uint32_t 
         return error_set(err, KTH_ERR_INVALID, "level %u is higher than this node knows: %u", level,
                          process_level());
     }
-    if (may_rise(service, level)) return KTH_OK;
+    if (may_raise_level(service, level)) return KTH_OK;
     return error_set(err, KTH_ERR_VERSION,
                      "not all nodes are known to have feature level %u: is each of them up, and of "
                      "this release?",
@@ -93,8 +93,8 @@ static enum kth_status check_batch_cancel(const struct batch_members *cancel, st
                      "an empty one");
 }
 
-enum kth_status node_check(struct service *base, const struct caller *caller,
-                           const struct command *command, struct error *err)
+enum kth_status node_validate(struct service *base, const struct caller *caller,
+                              const struct command *command, struct error *err)
 {
     const struct node_service *service = (const struct node_service *)(const void *)base;
     switch (command->type) {

@@ -5,7 +5,7 @@
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/result.h"
 
-#define TELL_MS 5000u
+#define BROADCAST_MS 5000u
 
 uint32_t vitals_p99_us(const struct disk_times *before, const struct disk_times *now)
 {
@@ -24,31 +24,31 @@ uint32_t vitals_p99_us(const struct disk_times *before, const struct disk_times 
 }
 
 /* Returns the slot of node @id, or else the slot with the oldest report. */
-static struct heard *place_of(struct node_vitals *vitals, uint64_t id)
+static struct vitals_report *slot_of(struct node_vitals *vitals, uint64_t id)
 {
-    struct heard *oldest = &vitals->heard[0];
+    struct vitals_report *oldest = &vitals->reports[0];
     for (uint32_t i = 0; i < REPLICA_MEMBERS_MAX; i++) {
-        struct heard *heard = &vitals->heard[i];
-        if (heard->id == id) return heard;
-        if (heard->at_ms < oldest->at_ms) oldest = heard;
+        struct vitals_report *report = &vitals->reports[i];
+        if (report->id == id) return report;
+        if (report->at_ms < oldest->at_ms) oldest = report;
     }
     return oldest;
 }
 
-void vitals_hear(struct node_vitals *vitals, uint64_t from, struct slice bytes)
+void vitals_store(struct node_vitals *vitals, uint64_t from, struct slice bytes)
 {
     struct vitals ignored;
     if (bytes.size > VITALS_BYTES_MAX || !vitals_decode(bytes, &ignored)) return;
-    struct heard *heard = place_of(vitals, from);
-    heard->id = from;
-    heard->at_ms = vitals->now_ms;
-    heard->size = (uint16_t)bytes.size;
-    memcpy(heard->bytes, bytes.data, bytes.size);
+    struct vitals_report *report = slot_of(vitals, from);
+    report->id = from;
+    report->at_ms = vitals->now_ms;
+    report->size = (uint16_t)bytes.size;
+    memcpy(report->bytes, bytes.data, bytes.size);
 }
 
 _Static_assert(VITALS_LAGS_MAX == REPLICA_MEMBERS_MAX - 1, "all but the leader");
 
-static void take_lags(const struct replica_status *status, struct vitals *now)
+static void collect_lags(const struct replica_status *status, struct vitals *now)
 {
     if (status->leader_id != status->id) return;
     for (uint32_t i = 0; i < status->member_count; i++) {
@@ -59,7 +59,8 @@ static void take_lags(const struct replica_status *status, struct vitals *now)
     }
 }
 
-static struct vitals look(struct node_vitals *vitals, struct replica *replica, struct disk_uv *disk)
+static struct vitals collect(struct node_vitals *vitals, struct replica *replica,
+                             struct disk_uv *disk)
 {
     struct replica_status status;
     struct disk_times log;
@@ -72,16 +73,16 @@ static struct vitals look(struct node_vitals *vitals, struct replica *replica, s
     replica_status(replica, &status);
     now.applied_index = status.applied_index;
     now.state_bytes = status.state_bytes;
-    take_lags(&status, &now);
+    collect_lags(&status, &now);
     (void)files->ops->free_bytes(files, &now.disk_free_bytes, &ignored);
     now.disk_bytes = disk_uv_bytes(disk);
     disk_uv_times(disk, &log);
     now.log_write_p99_us = vitals_p99_us(&vitals->log, &log);
-    uint64_t passed_ms = vitals->now_ms - vitals->told_ms;
-    if (vitals->told_ms > 0 && passed_ms > 0) {
+    uint64_t passed_ms = vitals->now_ms - vitals->sent_ms;
+    if (vitals->sent_ms > 0 && passed_ms > 0) {
         now.cpu_permille = (uint32_t)((usage.cpu_ms - vitals->cpu_ms) * 1000 / passed_ms);
     }
-    vitals->told_ms = vitals->now_ms;
+    vitals->sent_ms = vitals->now_ms;
     vitals->cpu_ms = usage.cpu_ms;
     vitals->log = log;
     return now;
@@ -93,28 +94,28 @@ void vitals_run(struct node_vitals *vitals, struct replica *replica, struct disk
     struct buffer bytes;
     vitals->now_ms = mono_ms;
     if (mono_ms < vitals->next_ms) return;
-    vitals->next_ms = mono_ms + TELL_MS;
-    const struct vitals now = look(vitals, replica, disk);
+    vitals->next_ms = mono_ms + BROADCAST_MS;
+    const struct vitals now = collect(vitals, replica, disk);
     buffer_init(&bytes, VITALS_BYTES_MAX);
     vitals_encode(&bytes, &now);
     if (!bytes.failed) {
-        vitals_hear(vitals, vitals->id, buffer_slice(&bytes));
+        vitals_store(vitals, vitals->id, buffer_slice(&bytes));
         replica_tell_vitals(replica, buffer_slice(&bytes));
     }
     buffer_release(&bytes);
 }
 
-void vitals_answer(const struct node_vitals *vitals, struct buffer *result)
+void vitals_respond(const struct node_vitals *vitals, struct buffer *result)
 {
     uint16_t count = 0;
     size_t begin = result_begin(result, QUERY_VITALS);
     size_t count_at = result->size;
     buffer_put_u16(result, 0);
     for (uint32_t i = 0; i < REPLICA_MEMBERS_MAX; i++) {
-        const struct heard *heard = &vitals->heard[i];
-        if (heard->id == 0) continue;
-        vitals_row_encode(result, heard->id, vitals->now_ms - heard->at_ms,
-                          slice_of(heard->bytes, heard->size));
+        const struct vitals_report *report = &vitals->reports[i];
+        if (report->id == 0) continue;
+        vitals_row_encode(result, report->id, vitals->now_ms - report->at_ms,
+                          slice_of(report->bytes, report->size));
         count++;
     }
     if (!result->failed) put_u16(result->data + count_at, count);

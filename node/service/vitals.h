@@ -7,7 +7,7 @@
 #include "node/storage/disk/disk_uv.h"
 #include "raft_fsm/command/types/history_queries.h"
 
-struct heard {
+struct vitals_report {
     uint64_t id; /* 0 if the slot is unused. */
     uint64_t at_ms;
     uint16_t size;
@@ -16,13 +16,13 @@ struct heard {
 
 struct node_vitals {
     uint64_t id;
-    uint64_t start_ms;                       /* Wall-clock time when the process started. */
-    uint64_t now_ms;                         /* Monotonic, like the times below. */
-    uint64_t next_ms;                        /* Time of the next broadcast. */
-    uint64_t told_ms;                        /* Time of the previous broadcast. */
-    uint64_t cpu_ms;                         /* CPU time at the previous broadcast. */
-    struct disk_times log;                   /* Log write latencies at the previous broadcast. */
-    struct heard heard[REPLICA_MEMBERS_MAX]; /* Includes this node's report. */
+    uint64_t start_ms;     /* Wall-clock time when the process started. */
+    uint64_t now_ms;       /* Monotonic, like the times below. */
+    uint64_t next_ms;      /* Time of the next broadcast. */
+    uint64_t sent_ms;      /* Time of the previous broadcast. */
+    uint64_t cpu_ms;       /* CPU time at the previous broadcast. */
+    struct disk_times log; /* Log write latencies at the previous broadcast. */
+    struct vitals_report reports[REPLICA_MEMBERS_MAX]; /* Includes this node's report. */
 };
 
 /* Returns the approximate 99th percentile latency of the writes between @before and @now, in
@@ -35,9 +35,9 @@ void vitals_run(struct node_vitals *vitals, struct replica *replica, struct disk
                 uint64_t mono_ms);
 
 /* Stores the statistics received from node @from. Ignores invalid data. */
-void vitals_hear(struct node_vitals *vitals, uint64_t from, struct slice bytes);
+void vitals_store(struct node_vitals *vitals, uint64_t from, struct slice bytes);
 
 /* Writes the complete result of a QUERY_VITALS to @result. */
-void vitals_answer(const struct node_vitals *vitals, struct buffer *result);
+void vitals_respond(const struct node_vitals *vitals, struct buffer *result);
 
 #endif

@@ -18,7 +18,7 @@ static uint64_t limit_in(const char *path)
 
 /* Returns the smallest limit of @group and its ancestors. Missing directories are skipped, because
  * a container may see the host's path for @group while its own cgroup is mounted as the root. */
-static uint64_t smallest(const char *folder, char *group, const char *name)
+static uint64_t smallest(const char *dir, char *group, const char *name)
 {
     char path[PATH_MAX];
     uint64_t least = UINT64_MAX;
@@ -27,7 +27,7 @@ static uint64_t smallest(const char *folder, char *group, const char *name)
         while (size > 0 && group[size - 1] == '/') {
             group[--size] = '\0';
         }
-        int used = snprintf(path, sizeof path, "%s%s/%s", folder, group, name);
+        int used = snprintf(path, sizeof path, "%s%s/%s", dir, group, name);
         uint64_t limit = (size_t)used < sizeof path ? limit_in(path) : UINT64_MAX;
         if (limit < least) least = limit;
         char *last = strrchr(group, '/');
@@ -38,7 +38,7 @@ static uint64_t smallest(const char *folder, char *group, const char *name)
 
 /* Returns the limit for one line of /proc/self/cgroup. The line looks like "0::/group" for cgroup
  * v2 and "4:cpu,memory:/group" for v1. */
-static uint64_t limit_of(const char *folder, char *line)
+static uint64_t limit_of(const char *dir, char *line)
 {
     char path[PATH_MAX];
     char *rest = line;
@@ -46,21 +46,21 @@ static uint64_t limit_of(const char *folder, char *line)
     const char *parts = strsep(&rest, ":");
     if (parts == NULL || rest == NULL) return UINT64_MAX;
     rest[strcspn(rest, "\n")] = '\0';
-    if (*parts == '\0') return smallest(folder, rest, "memory.max");
+    if (*parts == '\0') return smallest(dir, rest, "memory.max");
     const char *memory = strstr(parts, "memory");
     if (memory == NULL) return UINT64_MAX;
-    int used = snprintf(path, sizeof path, "%s/memory", folder);
+    int used = snprintf(path, sizeof path, "%s/memory", dir);
     return (size_t)used < sizeof path ? smallest(path, rest, "memory.limit_in_bytes") : UINT64_MAX;
 }
 
-uint64_t control_group_memory(const char *own, const char *folder)
+uint64_t cgroup_memory_limit(const char *own, const char *dir)
 {
     char line[PATH_MAX + 64];
     uint64_t least = UINT64_MAX;
     FILE *file = fopen(own, "re");
     if (file == NULL) return least;
     while (fgets(line, sizeof line, file) != NULL) {
-        uint64_t limit = limit_of(folder, line);
+        uint64_t limit = limit_of(dir, line);
         if (limit < least) least = limit;
     }
     (void)fclose(file);

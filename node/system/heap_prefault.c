@@ -14,7 +14,7 @@
 
 #define STEP_BYTES (16 * 1024 * 1024)
 #define HUGE_BYTES (2 * 1024 * 1024)
-#define OWN_BYTES  (2 * STEP_BYTES) /* malloc() uses mmap() from this size up. */
+#define MMAP_BYTES (2 * STEP_BYTES) /* malloc() uses mmap() from this size up. */
 
 struct piece {
     uint8_t *from;
@@ -41,7 +41,7 @@ static void touch(uint8_t *from, const uint8_t *to)
     }
 }
 
-static struct piece own_change(struct piece piece)
+static struct piece swap_mapped(struct piece piece)
 {
     (void)pthread_mutex_lock(&heap.lock);
     struct piece before = heap.own;
@@ -57,7 +57,7 @@ static void *thread_main(void *argument)
         uint8_t *end = atomic_load(&heap.end);
         if (end > heap.ready) touch(heap.ready, end);
         heap.ready = end;
-        struct piece own = own_change((struct piece){NULL, 0});
+        struct piece own = swap_mapped((struct piece){NULL, 0});
         if (own.size > 0) touch(own.from, own.from + own.size);
     }
     return argument;
@@ -78,7 +78,7 @@ static bool thread_start(void)
 
 /* Wakes the prefault thread if the heap has grown. Otherwise, this costs only a few instructions.
  * Safe on any thread. */
-static void follow(void)
+static void check_growth(void)
 {
     uint8_t *seen = atomic_load_explicit(&heap.end, memory_order_relaxed);
     uint8_t *end = sbrk(0);
@@ -93,14 +93,14 @@ static void follow(void)
 /* Called after an allocation. Tables with millions of entries are outside the heap, so they are
  * prefaulted separately. It is harmless if a table is freed first, because prefaulting never
  * changes the contents of a page. */
-static void taken(void *memory, size_t size)
+static void on_allocation(void *memory, size_t size)
 {
-    follow();
-    if (size < OWN_BYTES) return;
+    check_growth();
+    if (size < MMAP_BYTES) return;
     size_t before = HUGE_BYTES - (uintptr_t)memory % HUGE_BYTES;
     uint8_t *from = (uint8_t *)memory + before;
     (void)madvise(from, size - before, MADV_HUGEPAGE);
-    (void)own_change((struct piece){from, size - before});
+    (void)swap_mapped((struct piece){from, size - before});
     (void)sem_post(&heap.changed);
 }
 
@@ -110,14 +110,14 @@ static bool steps_set(void)
 {
     return mallopt(M_TOP_PAD, STEP_BYTES) != 0 &&            /* NOLINT(concurrency-mt-unsafe) */
            mallopt(M_TRIM_THRESHOLD, 4 * STEP_BYTES) != 0 && /* NOLINT(concurrency-mt-unsafe) */
-           mallopt(M_MMAP_THRESHOLD, OWN_BYTES) != 0;        /* NOLINT(concurrency-mt-unsafe) */
+           mallopt(M_MMAP_THRESHOLD, MMAP_BYTES) != 0;       /* NOLINT(concurrency-mt-unsafe) */
 }
 
-void heap_grow_in_steps(void)
+void heap_prefault_start(void)
 {
     uint8_t *end = sbrk(0);
     if (!steps_set() || sem_init(&heap.changed, 0, 0) != 0) return;
     heap.ready = end;
     atomic_store(&heap.end, end);
-    if (thread_start()) memory_alloc_hook = taken;
+    if (thread_start()) memory_alloc_hook = on_allocation;
 }

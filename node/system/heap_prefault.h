@@ -8,6 +8,6 @@
 #define KTH_NODE_SYSTEM_HEAP_PREFAULT_H
 
 /* Enables prefaulting. Call this once, when the process starts. */
-void heap_grow_in_steps(void);
+void heap_prefault_start(void);
 
 #endif

@@ -40,7 +40,7 @@ uint64_t process_seed(void)
 uint64_t process_memory_max(void)
 {
     uint64_t most = uv_get_total_memory();
-    uint64_t group = control_group_memory(CONTROL_GROUP_OF_SELF, CONTROL_GROUP_FOLDER);
+    uint64_t group = cgroup_memory_limit(CGROUP_SELF_PATH, CGROUP_MOUNT_PATH);
     struct rlimit own;
     if (group < most) most = group;
     if (getrlimit(RLIMIT_AS, &own) == 0 && own.rlim_cur < most) most = own.rlim_cur;
@@ -61,14 +61,14 @@ void process_pause(uint32_t ms)
 }
 
 /* Calls stat() on @path, or on its nearest existing ancestor. Returns false on failure. */
-static bool find_owner(const char *path, struct stat *about_out)
+static bool find_owner(const char *path, struct stat *info_out)
 {
     char *copy = strdup(path);
-    char *folder = copy;
-    int code = copy == NULL ? -1 : stat(folder, about_out);
+    char *dir = copy;
+    int code = copy == NULL ? -1 : stat(dir, info_out);
     while (copy != NULL && code != 0 && errno == ENOENT) { /* Ends at "/" or ".". */
-        folder = dirname(folder);                          /* NOLINT(concurrency-mt-unsafe) */
-        code = stat(folder, about_out);
+        dir = dirname(dir);                                /* NOLINT(concurrency-mt-unsafe) */
+        code = stat(dir, info_out);
     }
     free(copy);
     return code == 0;
@@ -76,14 +76,14 @@ static bool find_owner(const char *path, struct stat *about_out)
 
 enum kth_status process_become_owner(const char *path, struct error *err)
 {
-    struct stat about;
-    if (geteuid() != 0 || !find_owner(path, &about) || about.st_uid == 0) return KTH_OK;
-    const struct passwd *user = getpwuid(about.st_uid); /* NOLINT(concurrency-mt-unsafe) */
-    gid_t group = user == NULL ? about.st_gid : user->pw_gid;
+    struct stat info;
+    if (geteuid() != 0 || !find_owner(path, &info) || info.st_uid == 0) return KTH_OK;
+    const struct passwd *user = getpwuid(info.st_uid); /* NOLINT(concurrency-mt-unsafe) */
+    gid_t group = user == NULL ? info.st_gid : user->pw_gid;
     int code = user == NULL ? setgroups(0, NULL) : initgroups(user->pw_name, group);
-    if (code != 0 || setgid(group) != 0 || setuid(about.st_uid) != 0) {
+    if (code != 0 || setgid(group) != 0 || setuid(info.st_uid) != 0) {
         return error_sys(err, errno, "cannot become user %u, to whom '%.120s' belongs",
-                         (unsigned)about.st_uid, path);
+                         (unsigned)info.st_uid, path);
     }
     return KTH_OK;
 }
@@ -91,12 +91,12 @@ enum kth_status process_become_owner(const char *path, struct error *err)
 uint64_t process_fds(void)
 {
     uint64_t count = 0;
-    DIR *folder = opendir("/proc/self/fd");
-    if (folder == NULL) return 0;
-    while (readdir(folder) != NULL) { /* NOLINT(concurrency-mt-unsafe) */
+    DIR *dir = opendir("/proc/self/fd");
+    if (dir == NULL) return 0;
+    while (readdir(dir) != NULL) { /* NOLINT(concurrency-mt-unsafe) */
         count++;
     }
-    (void)closedir(folder);
+    (void)closedir(dir);
     return count > 3 ? count - 3 : 0; /* Exclude ".", ".." and the directory's descriptor. */
 }
 

@@ -21,14 +21,14 @@ uint64_t process_memory_max(void);
  * sets KTH_PRETEND_LEVEL in the environment to imitate another release. */
 uint32_t process_level(void);
 
-#define CONTROL_GROUP_OF_SELF "/proc/self/cgroup"
-#define CONTROL_GROUP_FOLDER  "/sys/fs/cgroup"
+#define CGROUP_SELF_PATH  "/proc/self/cgroup"
+#define CGROUP_MOUNT_PATH "/sys/fs/cgroup"
 
 /* Returns the smallest memory limit of this process's cgroup and its ancestors, or UINT64_MAX if
  * there is no limit. @own is a file in the format of /proc/self/cgroup, and @dir is the cgroup
  * mount point. libuv 1.44 in Debian 12 is not enough, because it reads only the root of cgroup
  * v1. */
-uint64_t control_group_memory(const char *own, const char *folder);
+uint64_t cgroup_memory_limit(const char *own, const char *dir);
 
 void process_pause(uint32_t ms);
 

@@ -391,7 +391,7 @@ int main(int argc, char **argv)
     if (jobs == 0) jobs = PER_BATCH;
     struct bench bench;
 
-    heap_grow_in_steps();         /* as kathikond does */
+    heap_prefault_start();        /* as kathikond does */
     uint64_t before = resident(); /* first of all: memory that was freed would hide the growth */
     bench_init(&bench);
     double begin = cpu_seconds();

@@ -232,7 +232,8 @@ static void send_request(struct run *run, const struct caller *caller, struct sl
     struct error err;
     if (command_decode(bytes, &command, NULL) != KTH_OK) return; /* the server rejects it */
     /* The node's checks of other commands need a running node. */
-    if (command.type == COMMAND_BATCH_CANCEL && node_check(NULL, caller, &command, &err) != KTH_OK)
+    if (command.type == COMMAND_BATCH_CANCEL &&
+        node_validate(NULL, caller, &command, &err) != KTH_OK)
         return;
     struct authorization a = {
         .caller = caller, .fsm = run->fsm, .command = &command, .bytes = bytes};

@@ -60,11 +60,11 @@ void door_review(struct sim *sim, uint64_t node)
     struct door *door = door_of(sim, node);
     const struct fsm *fsm = replica_state(cluster_replica(sim->cluster, node));
     if (fsm == NULL) return;
-    uint64_t round = access_round(&door->access, fsm_users_index(fsm), sim_now_ms(sim));
+    uint64_t round = access_generation(&door->access, fsm_users_index(fsm), sim_now_ms(sim));
     if (round == door->round) return;
     door->round = round;
     for (uint32_t i = 0; i < PORT_CLIENTS_MAX; i++) {
-        if (door->callers[i] == NULL || caller_is_same(door->callers[i], fsm, 0)) continue;
+        if (door->callers[i] == NULL || caller_is_still_valid(door->callers[i], fsm, 0)) continue;
         access_logout(door->callers[i]);
         door->callers[i] = NULL;
         port_hang_up(&sim->port, i, node);

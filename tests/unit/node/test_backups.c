@@ -187,7 +187,7 @@ TEST(pieces_make_up_the_file_also_after_it_has_lost_its_name)
     unsigned pieces = 1;
     backups_run(&backups, 7);
     while (all.size + fetch.size < fetch.file_bytes) {
-        assert_int_equal(backups_given_ms(&backups), 0);
+        assert_int_equal(backups_last_download_ms(&backups), 0);
         buffer_put(&all, fetch.piece, fetch.size);
         fetch_free(&fetch);
         if (pieces == 1) { /* another one takes its place */
@@ -203,7 +203,7 @@ TEST(pieces_make_up_the_file_also_after_it_has_lost_its_name)
     buffer_put(&all, fetch.piece, fetch.size);
     fetch_free(&fetch);
     assert_true(pieces > 2);
-    assert_int_equal(backups_given_ms(&backups), 7);
+    assert_int_equal(backups_last_download_ms(&backups), 7);
     assert_true(slice_equal(buffer_slice(&all), buffer_slice(&copy)));
     buffer_release(&all);
     buffer_release(&copy);
@@ -371,7 +371,7 @@ TEST(a_fenced_off_node_serves_only_stale_backups)
     struct error err = {.text = ""};
     struct buffer query;
     struct fetch fetch = {.request.answer = on_answer};
-    assert_int_equal(caller_with_all(0, &admin, &err), KTH_OK);
+    assert_int_equal(caller_new_superuser(0, &admin, &err), KTH_OK);
     buffer_init(&query, 100);
     command_encode_query_backup(&query, &(struct query_backup){.index = 1});
     struct service_ask asked = {.caller = admin, .command = decoded(buffer_slice(&query))};
@@ -382,7 +382,7 @@ TEST(a_fenced_off_node_serves_only_stale_backups)
 
     struct service *base = &service.service;
     assert_int_equal(base->ops->query(base, &asked, &fetch.request, &err), KTH_ERR_UNAVAILABLE);
-    assert_non_null(strstr(err.text, NODE_LEFT_BEHIND));
+    assert_non_null(strstr(err.text, NODE_FENCED_MESSAGE));
     asked.stale = true;
     assert_int_equal(base->ops->query(base, &asked, &fetch.request, &err), KTH_OK);
     (void)disk_mem_poll(cluster_disk(cluster, 1));

@@ -40,7 +40,7 @@ static uint64_t memory_of(const char *lines)
     (void)snprintf(own, sizeof own, "%s/own", folder);
     (void)snprintf(command, sizeof command, "printf '%s' >own", lines);
     run(command);
-    return control_group_memory(own, folder);
+    return cgroup_memory_limit(own, folder);
 }
 
 TEST(a_limit_of_a_group_around_holds_too)
@@ -69,7 +69,7 @@ TEST(without_groups_there_is_no_limit)
     assert_true(memory_of("") == UINT64_MAX);
     assert_true(memory_of("0::/\\n") == UINT64_MAX);
     assert_true(memory_of("nonsense\\n4:memory\\n::\\n") == UINT64_MAX);
-    assert_true(control_group_memory("/no/such/file", folder) == UINT64_MAX);
+    assert_true(cgroup_memory_limit("/no/such/file", folder) == UINT64_MAX);
 }
 
 ALL_TESTS_WITH(make_groups, remove_groups)

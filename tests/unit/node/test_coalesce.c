@@ -20,10 +20,10 @@ static int tear_down(void **state)
 }
 
 /* A turn after which so much has happened, and nothing is ready. */
-static bool more_after(uint64_t news)
+static bool more_after(uint64_t activity)
 {
-    const struct coalesce_turn turn = {.news = news};
-    return coalesce_more(&gather, &turn);
+    const struct coalesce_input turn = {.activity = activity};
+    return coalesce_should_wait(&gather, &turn);
 }
 
 TEST(a_turn_without_news_waits_for_nothing_more)
@@ -43,19 +43,21 @@ TEST(after_news_the_loop_looks_for_more_without_waiting)
 
 TEST(news_without_end_are_submitted_all_the_same)
 {
-    for (uint64_t news = 1; news <= COALESCE_TURNS; news++) {
-        assert_true(more_after(news));
+    for (uint64_t activity = 1; activity <= COALESCE_ITERATIONS_MAX; activity++) {
+        assert_true(more_after(activity));
     }
-    assert_false(more_after(COALESCE_TURNS + 1));
-    assert_true(more_after(COALESCE_TURNS + 2));
+    assert_false(more_after(COALESCE_ITERATIONS_MAX + 1));
+    assert_true(more_after(COALESCE_ITERATIONS_MAX + 2));
 }
 
-/* The first entry leaves at @now_ns; then commands wait, and @on_its_way is what became of it. */
-static bool waits_behind(uint64_t now_ns, bool on_its_way)
+/* The first entry leaves at @now_ns; then commands wait, and @has_in_flight is what became of it. */
+static bool waits_behind(uint64_t now_ns, bool has_in_flight)
 {
-    const struct coalesce_turn turn = {
-        .commands = COALESCE_MANY, .is_ready = true, .on_its_way = on_its_way, .now_ns = now_ns};
-    return coalesce_more(&gather, &turn);
+    const struct coalesce_input turn = {.commands = COALESCE_MANY,
+                                        .is_ready = true,
+                                        .has_in_flight = has_in_flight,
+                                        .now_ns = now_ns};
+    return coalesce_should_wait(&gather, &turn);
 }
 
 TEST(the_next_entry_leaves_when_the_last_is_applied)
@@ -81,19 +83,21 @@ TEST(it_does_not_wait_longer_than_the_pace)
 TEST(few_commands_do_not_wait_for_each_other)
 {
     uint64_t now_ns = uv_hrtime();
-    const struct coalesce_turn turn = {
-        .commands = COALESCE_MANY - 1, .is_ready = true, .on_its_way = true, .now_ns = now_ns + 1};
+    const struct coalesce_input turn = {.commands = COALESCE_MANY - 1,
+                                        .is_ready = true,
+                                        .has_in_flight = true,
+                                        .now_ns = now_ns + 1};
     assert_false(waits_behind(now_ns, false));
-    assert_false(coalesce_more(&gather, &turn));
+    assert_false(coalesce_should_wait(&gather, &turn));
 }
 
 TEST(nothing_keeps_the_loop_awake_when_nothing_is_ready)
 {
     uint64_t now_ns = uv_hrtime();
-    const struct coalesce_turn turn = {
-        .commands = COALESCE_MANY, .on_its_way = true, .now_ns = now_ns + 1};
+    const struct coalesce_input turn = {
+        .commands = COALESCE_MANY, .has_in_flight = true, .now_ns = now_ns + 1};
     assert_false(waits_behind(now_ns, false));
-    assert_false(coalesce_more(&gather, &turn));
+    assert_false(coalesce_should_wait(&gather, &turn));
     assert_false(uv_is_active((uv_handle_t *)&gather.pace));
 }
 

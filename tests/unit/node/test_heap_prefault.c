@@ -35,7 +35,7 @@ static void wait_until_there(uint8_t *byte)
 static void begin(void)
 {
     static bool begun;
-    if (!begun) heap_grow_in_steps(); /* once in a process */
+    if (!begun) heap_prefault_start(); /* once in a process */
     begun = true;
 }
 

@@ -23,7 +23,8 @@ static enum kth_status check_members(uint16_t type, uint8_t job_state, struct er
     buffer_init(&bytes, 256);
     command_encode_batch_members(&bytes, type, &members);
     node_service_init(&service, 1);
-    enum kth_status status = node_check(&service.service, NULL, decoded(buffer_slice(&bytes)), err);
+    enum kth_status status =
+        node_validate(&service.service, NULL, decoded(buffer_slice(&bytes)), err);
     buffer_release(&bytes);
     return status;
 }

@@ -13,7 +13,7 @@ static void hear(struct node_vitals *vitals, uint64_t from, uint64_t applied_ind
     buffer_init(&bytes, VITALS_BYTES_MAX);
     vitals_encode(&bytes, &told);
     buffer_put_u64(&bytes, 1); /* a later release says more */
-    vitals_hear(vitals, from, buffer_slice(&bytes));
+    vitals_store(vitals, from, buffer_slice(&bytes));
     buffer_release(&bytes);
 }
 
@@ -26,7 +26,7 @@ static uint16_t ask(const struct node_vitals *vitals, uint64_t id, struct vitals
     struct vitals_row row;
     buffer_release(&answer);
     buffer_init(&answer, KTH_RESULT_BYTES_MAX);
-    vitals_answer(vitals, &answer);
+    vitals_respond(vitals, &answer);
     assert_int_equal(result_decode(buffer_slice(&answer), &header), KTH_OK);
     reader_init(&body, header.body);
     uint16_t count = read_u16(&body);
@@ -67,7 +67,7 @@ TEST(who_was_silent_longest_gives_way_and_nonsense_is_left_out)
     }
     assert_int_equal(ask(&vitals, 1, &row), REPLICA_MEMBERS_MAX);
     assert_int_equal(row.id, 0);
-    vitals_hear(&vitals, 2, slice_text("no"));
+    vitals_store(&vitals, 2, slice_text("no"));
     (void)ask(&vitals, 2, &row);
     assert_int_equal(row.vitals.applied_index, 2);
 }

@@ -42,8 +42,8 @@ TEST(a_token_is_its_users_until_it_ends)
     struct caller *ada = by_token();
     assert_string_equal(ada->name, "ada");
     assert_int_equal(ada->token, 0x3cf2af67);
-    assert_true(caller_is_same(ada, world, WORLD_MS + 999));
-    assert_false(caller_is_same(ada, world, WORLD_MS + 1000));
+    assert_true(caller_is_still_valid(ada, world, WORLD_MS + 999));
+    assert_false(caller_is_still_valid(ada, world, WORLD_MS + 1000));
     free(ada);
     assert_int_equal(caller_by_token(world, slice_text(TOKEN), WORLD_MS + 1000, &late, &err),
                      KTH_ERR_REFUSED);
@@ -57,17 +57,17 @@ TEST(other_rights_or_a_revoked_token_make_him_another)
     give_token("ada", 0);
     struct caller *ada = by_token();
     world_user("bob", "claim:a", 0); /* not his business */
-    assert_true(caller_is_same(ada, world, WORLD_MS));
+    assert_true(caller_is_still_valid(ada, world, WORLD_MS));
     world_user("ada", "claim:b", 0);
-    assert_false(caller_is_same(ada, world, WORLD_MS));
+    assert_false(caller_is_still_valid(ada, world, WORLD_MS));
     world_user("ada", "claim:a", 0);
-    assert_true(caller_is_same(ada, world, WORLD_MS));
+    assert_true(caller_is_still_valid(ada, world, WORLD_MS));
     buffer_init(&command, 1024);
     command_encode_user_delete(&command, &(struct command_user_delete){.what = USER_DELETE_TOKEN,
                                                                        .token = 0x3cf2af67,
                                                                        .name = slice_text("ada")});
     (void)world_apply(&command);
-    assert_false(caller_is_same(ada, world, WORLD_MS));
+    assert_false(caller_is_still_valid(ada, world, WORLD_MS));
     free(ada);
 }
 
@@ -75,18 +75,18 @@ TEST(nobody_may_everything_until_he_is_told_otherwise)
 {
     struct caller *early = NULL;
     struct error err;
-    assert_int_equal(caller_with_all(0, &early, &err), KTH_OK); /* there was no state */
+    assert_int_equal(caller_new_superuser(0, &early, &err), KTH_OK); /* there was no state */
     struct caller *anonymous = world_caller(USER_ANONYMOUS);
-    assert_true(caller_may_all(anonymous) && caller_may_all(early));
-    assert_true(caller_is_same(anonymous, world, WORLD_MS));
-    assert_true(caller_is_same(early, world, WORLD_MS));
+    assert_true(caller_is_superuser(anonymous) && caller_is_superuser(early));
+    assert_true(caller_is_still_valid(anonymous, world, WORLD_MS));
+    assert_true(caller_is_still_valid(early, world, WORLD_MS));
     world_user(USER_ANONYMOUS, "inspect:*", 0);
-    assert_false(caller_is_same(anonymous, world, WORLD_MS));
-    assert_false(caller_is_same(early, world, WORLD_MS));
+    assert_false(caller_is_still_valid(anonymous, world, WORLD_MS));
+    assert_false(caller_is_still_valid(early, world, WORLD_MS));
     free(anonymous);
     free(early);
     anonymous = world_caller(USER_ANONYMOUS);
-    assert_false(caller_may_all(anonymous));
+    assert_false(caller_is_superuser(anonymous));
     free(anonymous);
     world_user(USER_ANONYMOUS, "", 0);
     assert_int_equal(caller_by_name(world, slice_text(USER_ANONYMOUS), &anonymous, &err),
@@ -98,9 +98,9 @@ TEST(a_certificate_that_becomes_a_users_is_looked_at_again)
 {
     struct caller *caller = world_caller(USER_ANONYMOUS);
     memcpy(caller->certificate, "mailer", 7);
-    assert_true(caller_is_same(caller, world, WORLD_MS));
+    assert_true(caller_is_still_valid(caller, world, WORLD_MS));
     world_user("mailer", "", 0);
-    assert_false(caller_is_same(caller, world, WORLD_MS));
+    assert_false(caller_is_still_valid(caller, world, WORLD_MS));
     free(caller);
 }
 
@@ -110,24 +110,25 @@ TEST(callers_are_looked_at_when_users_change_and_when_a_token_ends)
     struct caller *callers[3];
     static const uint64_t ends_ms[] = {0, 1002000, 1001500};
     access_init(&access, 1);
-    uint64_t round = access_round(&access, 0, 0);
-    assert_int_equal(access_round(&access, 0, 1000000), round); /* there is nobody to look at */
+    uint64_t generation = access_generation(&access, 0, 0);
+    assert_int_equal(access_generation(&access, 0, 1000000),
+                     generation); /* there is nobody to look at */
     assert_false(access_has_users(&access));
-    assert_int_equal(access_round(&access, 7, 1000000), round + 1);
+    assert_int_equal(access_generation(&access, 7, 1000000), generation + 1);
     assert_true(access_has_users(&access));
-    assert_int_equal(access_round(&access, 7, 1001000), round + 1);
-    assert_int_equal(access_round(&access, 8, 1001000), round + 2);
+    assert_int_equal(access_generation(&access, 7, 1001000), generation + 1);
+    assert_int_equal(access_generation(&access, 8, 1001000), generation + 2);
     for (size_t i = 0; i < 3; i++) {
         callers[i] = world_caller(USER_ANONYMOUS);
         callers[i]->expires_ms = ends_ms[i];
         ring_add(&access.callers, &callers[i]->link);
     }
     access.end_ms = 1001500; /* as a log-in notes it */
-    assert_int_equal(access_round(&access, 8, 1001499), round + 2);
-    assert_int_equal(access_round(&access, 8, 1001500), round + 3);
-    assert_int_equal(access_round(&access, 8, 1001501), round + 3);
-    assert_int_equal(access_round(&access, 8, 1002000), round + 4);
-    assert_int_equal(access_round(&access, 8, 9000000), round + 4);
+    assert_int_equal(access_generation(&access, 8, 1001499), generation + 2);
+    assert_int_equal(access_generation(&access, 8, 1001500), generation + 3);
+    assert_int_equal(access_generation(&access, 8, 1001501), generation + 3);
+    assert_int_equal(access_generation(&access, 8, 1002000), generation + 4);
+    assert_int_equal(access_generation(&access, 8, 9000000), generation + 4);
     for (size_t i = 0; i < 3; i++) {
         access_logout(callers[i]);
     }

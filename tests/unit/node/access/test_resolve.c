@@ -30,7 +30,7 @@ static enum kth_status send_as(const char *rights)
         .caller = caller, .fsm = world, .command = &command, .bytes = command.bytes};
     enum kth_status status = authorize(&admission, &why);
     if (status == KTH_OK) {
-        assert_true(slice_equal(admission_command(&admission)->bytes, admission.bytes));
+        assert_true(slice_equal(authorized_command(&admission)->bytes, admission.bytes));
         struct buffer *admitted = admission.own.size > 0 ? &admission.own : &request;
         assert_int_equal(result_decode(world_apply(admitted), &header), KTH_OK);
         bool has_items = header.status == KTH_OK && command.type == COMMAND_ENQUEUE;
@@ -178,7 +178,7 @@ TEST(a_job_under_the_stand_in_of_nobody_cannot_be_reached_either)
 {
     const struct kth_id id = world_job('x');
     struct kth_id planted;
-    assert_int_equal(stand_in_of_nobody(&id, &planted, &why), KTH_OK);
+    assert_int_equal(scoped_id_unowned(&id, &planted, &why), KTH_OK);
     store_job("enqueue:*", planted, "mail.q");
     assert_int_equal(cancel("enqueue:* manage:other.*", id), KTH_ERR_REFUSED);
     assert_int_equal(cancel(OUTSIDER, id), KTH_ERR_REFUSED);

@@ -58,7 +58,7 @@ TEST(what_holds_everywhere_and_somewhere_is_known_at_once)
 static struct slice space(const char *text, const char *queue)
 {
     struct rights all = rights(text);
-    return rights_space(&all, slice_text(queue));
+    return rights_key_namespace(&all, slice_text(queue));
 }
 
 TEST(a_space_is_the_widest_pattern_by_which_one_may_enqueue)

@@ -34,7 +34,7 @@ static void enqueue(struct history *history, const char *queue, uint64_t at_ms, 
 {
     const struct fsm_transition one = move(queue, KTH_EVENT_ENQUEUED, KTH_JOB_AVAILABLE, at_ms);
     for (uint32_t i = 0; i < count; i++) {
-        history_see(history, &one);
+        history_record(history, &one);
     }
 }
 
@@ -130,11 +130,11 @@ TEST(attempts_are_counted_by_how_they_end_and_how_long_they_took)
     struct history *history = *state;
     struct fsm_transition one = move("mail", KTH_EVENT_CLAIMED, KTH_JOB_EXECUTING, START_MS);
     one.since_ms = START_MS - 5;
-    history_see(history, &one);
+    history_record(history, &one);
     one = move("mail", KTH_EVENT_FAILED, KTH_JOB_DISCARDED, START_MS + 1000);
     one.since_ms = START_MS;
     one.error = slice_text("\n timeout \n at f");
-    history_see(history, &one);
+    history_record(history, &one);
     struct answer *all = ask(history, "", HOUR_MS, START_MS + 1000);
     const struct history_sample *sample = &all->samples[0];
     assert_int_equal(sample->counts[HISTORY_STARTED], 1);
@@ -184,7 +184,7 @@ TEST(who_sees_one_queue_has_its_figures_for_all)
     one.error = slice_text("451");
     enqueue(history, "bill", START_MS, 5);
     enqueue(history, "mail", START_MS, 2);
-    history_see(history, &one);
+    history_record(history, &one);
     enqueue(history, "mail", START_MS + 20000, 1); /* the node's own clock is behind */
     struct answer *mine = ask_as(&visible, history, "", HOUR_MS, START_MS + 10000);
     assert_int_equal(mine->count, 3);
@@ -219,8 +219,8 @@ TEST(the_busiest_names_have_figures_and_others_take_their_places)
     }
     assert_int_equal(ask(history, "", HOUR_MS, START_MS)->queues, HISTORY_QUEUES);
     assert_int_equal(ask(history, "once-0", HOUR_MS, START_MS)->count, 1);
-    history_look_begin(history, START_MS, &stats);
-    history_look_end(history, START_MS);
+    history_scan_begin(history, START_MS, &stats);
+    history_scan_end(history, START_MS);
     enqueue(history, "busy", START_MS + 10000, 7);
     struct answer *busy = ask(history, "busy", HOUR_MS, START_MS + 10000);
     assert_int_equal(busy->count, 1);
@@ -234,15 +234,15 @@ TEST(a_round_of_looks_finds_those_that_wait_longest)
     const struct stats_result stats = {.counts = {[KTH_JOB_AVAILABLE] = 30}};
     char name[16];
     enqueue(history, "q-7", START_MS, 1);
-    history_look_begin(history, START_MS + 9000, &stats);
+    history_scan_begin(history, START_MS + 9000, &stats);
     for (uint32_t i = 0; i < 30; i++) {
         (void)snprintf(name, sizeof name, "q-%u", i);
         struct queue_row row = {.name = slice_text(name), .counts = {[KTH_JOB_AVAILABLE] = i}};
         row.oldest_available_ms = i == 0 ? 0 : START_MS - 1000 * ((uint64_t)i * 7 % 30);
-        history_look_queue(history, START_MS + 9000, &row);
+        history_scan_queue(history, START_MS + 9000, &row);
     }
     assert_int_equal(ask(history, "", HOUR_MS, START_MS + 9000)->waiting, 0);
-    history_look_end(history, START_MS + 9000);
+    history_scan_end(history, START_MS + 9000);
     struct answer *all = ask(history, "", HOUR_MS, START_MS + 25000);
     assert_int_equal(all->waiting, HISTORY_WAITING);
     assert_true(slice_equal(all->longest.queue, slice_text("q-17"))); /* 17 * 7 = 119 */
@@ -272,7 +272,7 @@ static void see_some(void *context)
         struct fsm_transition one =
             move(queues[i % 2], KTH_EVENT_COMPLETED, KTH_JOB_COMPLETED, START_MS + i);
         one.since_ms = START_MS;
-        history_see(context, &one);
+        history_record(context, &one);
     }
 }
 
