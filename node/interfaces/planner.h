@@ -1,8 +1,10 @@
-/* calendar.h - what the replica asks when a schedule is to run next: cron text and zone files are
- * matters of the machine, so they stay out of the replica as they stay out of the state machine.
+/* planner.h - The interface through which the replica computes the next run of a schedule.
  *
- * node/cron/calendar.h gives one for the zone files of the machine; a simulator brings its own. Loop
- * thread; may block for as long as it takes to read a small file. */
+ * The result depends on the host's time zone files, so neither the replica nor the state machine
+ * evaluates cron expressions. node/cron/calendar.h implements this interface with the host's files,
+ * and the simulator has its own implementation.
+ *
+ * Called on the event-loop thread. A call may block while it reads a small file. */
 #ifndef KTH_NODE_INTERFACES_PLANNER_H
 #define KTH_NODE_INTERFACES_PLANNER_H
 
@@ -14,10 +16,11 @@
 
 struct planner {
     void *context;
-    /* The first time after @after_ms (ms since the epoch) at which @cron comes due in @zone.
-     * KTH_ERR_NOT_FOUND: it will not come due any more. KTH_ERR_INVALID: @cron or @zone is nothing
-     * that anybody could read. Anything else: this machine cannot tell now (a zone file is missing or
-     * damaged). @err has words unless it is KTH_OK. */
+    /* Computes the first time after @after_ms (milliseconds since the Unix epoch) that matches
+     * @cron in @zone. Returns KTH_ERR_NOT_FOUND if there is no such time, or KTH_ERR_INVALID if
+     * @cron or @zone is malformed. Any other error means that this host cannot compute the time
+     * now, for example because a zone file is missing or corrupt. Every error puts a message in
+     * @err. */
     enum kth_status (*next)(void *context, struct slice cron, struct slice zone, uint64_t after_ms,
                             uint64_t *next_ms_out, struct error *err);
 };

@@ -1,11 +1,13 @@
-/* apply.c - committed entries go into the state machine, and their results to whoever proposed them. */
+/* apply.c - Applies committed log entries to the state machine and returns the results to the
+ * callers that proposed them. */
 #include <stdlib.h>
 
 #include "node/replica/replica_internal.h"
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/result.h"
 
-/* Takes one out that waits no more; NULL: there is none. */
+/* Removes the first proposal from @list and releases its resources. Returns NULL if @list is
+ * empty. */
 static struct proposal *take_back(struct replica *r, struct proposal_list *list)
 {
     struct proposal *proposal = proposal_list_take(list);
@@ -30,14 +32,15 @@ static void answer_batch(struct replica *r, struct entry *batch, enum kth_status
     proposer_recycle(&r->proposer, batch);
 }
 
-/* The results of @batch lie in r->results, one for each command. */
+/* Completes the proposals of @entry from r->results, which holds one result per command. */
 static void answer_results(struct replica *r, struct entry *batch)
 {
     struct reader stream;
     reader_init(&stream, buffer_slice(&r->results));
     for (uint64_t place = 0; batch->proposals.first != NULL; place++) {
         struct slice result;
-        /* The whole entry was refused, or there was no room for more: a repeat gets the same answer. */
+        /* Results are missing if the whole entry was rejected or the buffer filled up. The client
+         * can retry to get the result. */
         if (result_split(&stream, &result) != KTH_OK) break;
         struct proposal *proposal = batch->proposals.first;
         if (proposal->own.number != place) continue;
@@ -47,7 +50,8 @@ static void answer_results(struct replica *r, struct entry *batch)
     answer_list(r, &batch->proposals, KTH_ERR_UNKNOWN);
 }
 
-/* Others may rely on what this release does not know: its state would part from theirs. */
+/* Stops the replica if the cluster's feature level is too high for this release, because the local
+ * state would diverge from that of the other nodes. */
 static void level_check(struct replica *r)
 {
     struct error err;
@@ -68,7 +72,7 @@ static void apply_command(struct replica *r, uint64_t index, uint64_t term, stru
     reads_listen(r);
     fsm_observe(r->fsm, r->options.on_move, r->options.context);
     uint64_t before = fsm_steps(r->fsm);
-    /* An entry that cannot be read changes nothing but the index, on every node alike. */
+    /* A malformed entry only advances the index, and does so identically on every node. */
     (void)fsm_apply(r->fsm, index, payload, batch == NULL ? NULL : &r->results);
     budget_take(&r->apply_steps, fsm_steps(r->fsm) - before);
     level_check(r);
@@ -80,7 +84,7 @@ static void apply_command(struct replica *r, uint64_t index, uint64_t term, stru
 
 void configuration_applied(struct replica *r)
 {
-    r->hello_changed = true; /* it tells the others whom this node knows */
+    r->hello_changed = true; /* The hello reports which members this node knows. */
     r->members_stale = true;
     if (members_find_const(&r->committed, r->options.id) != NULL) r->removed = false;
 }
@@ -101,7 +105,7 @@ static void apply_change(struct replica *r, uint64_t index, struct slice payload
     r->configuration_size = (uint32_t)payload.size;
     r->configuration_index = index;
     members_from_raft(&r->committed, &event.configuration.conf);
-    if (r->behind.by != 0) { /* the core need not know, and has not agreed to it */
+    if (r->behind.by != 0) { /* A fenced node applies uncommitted entries, so bypass libraft. */
         raft_configuration_close(&event.configuration.conf);
         configuration_applied(r);
         return;
@@ -109,7 +113,7 @@ static void apply_change(struct replica *r, uint64_t index, struct slice payload
     if (driver_step(r, &event)) configuration_applied(r);
 }
 
-/* Applies the entry after the last one; returns its size. */
+/* Applies the next entry. Returns the size of its payload. */
 static uint64_t apply_next(struct replica *r)
 {
     uint64_t index = r->applied_index + 1;
@@ -122,7 +126,7 @@ static uint64_t apply_next(struct replica *r)
         entry.type = cached->type;
         entry.payload = cached->payload;
         chunk = cached->chunk;
-        chunk->references++; /* it must outlive what the callbacks may do to the log */
+        chunk->references++; /* Keep the payload alive even if a callback changes the log. */
     } else {
         struct error err;
         if (wal_read(r->wal, index, &entry, &owned, &err) != KTH_OK) {
@@ -187,7 +191,7 @@ void apply_give_up_orphans(struct replica *r)
     if (!proposer_has_orphans(&r->proposer) || r->now.mono_ms < r->orphans_ms) return;
     if (replica_leader_id(r) == 0) {
         apply_answer_unknown(r, UINT64_MAX);
-    } else { /* its log will tell */
+    } else { /* The new leader's log will settle the outcome. */
         r->orphans_ms = r->now.mono_ms + r->options.election_timeout_ms;
     }
 }

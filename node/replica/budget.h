@@ -1,7 +1,8 @@
-/* budget.h - how much of one kind of work the loop does before it turns to others, in steps (see fsm_steps()).
+/* budget.h - Limits how much of one kind of work the event loop does per iteration.
  *
- * One piece may pass the limit, and is paid for all the same: so many large pieces get no more of the loop than
- * many small ones. */
+ * Work is measured in steps (see fsm_steps()). A single operation may exceed the limit, but the
+ * excess is carried over as debt to later iterations. Large operations therefore get no more of the
+ * event loop's time than small ones. */
 #ifndef KTH_NODE_REPLICA_BUDGET_H
 #define KTH_NODE_REPLICA_BUDGET_H
 
@@ -10,7 +11,7 @@
 
 struct budget {
     uint64_t limit;
-    uint64_t taken; /* and not paid for yet */
+    uint64_t taken; /* Steps used but not yet paid off. */
 };
 
 static inline bool budget_has_room(const struct budget *budget)
@@ -23,7 +24,7 @@ static inline void budget_take(struct budget *budget, uint64_t steps)
     budget->taken += steps;
 }
 
-/* Returns how many of @steps there were to pay for. */
+/* Pays off up to @steps of the debt. Returns the number of steps paid. */
 static inline uint64_t budget_pay(struct budget *budget, uint64_t steps)
 {
     uint64_t paid = budget->taken < steps ? budget->taken : steps;

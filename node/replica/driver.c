@@ -1,13 +1,14 @@
-/* driver.c - raft_step() and what each of its updates asks for, in the order that durability needs. */
+/* driver.c - Calls raft_step() and carries out its updates in the order that durability
+ * requires. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "node/replica/replica_internal.h"
 #include "raft_fsm/base/assert.h"
 
-#define CLOCK_AHEAD_MS 10000u /* worth a word */
+#define CLOCK_AHEAD_MS 10000u /* Warn if the log's clock is ahead by more than this. */
 
-/* Term and vote go to disk before anything else of an update may be acted on. */
+/* Persists the term and the vote. This must precede every other part of an update. */
 static bool update_meta(struct replica *r, const struct raft_update *update)
 {
     if ((update->flags & ((RAFT_UPDATE_CURRENT_TERM) | (RAFT_UPDATE_VOTED_FOR))) == 0) return true;
@@ -18,7 +19,8 @@ static bool update_meta(struct replica *r, const struct raft_update *update)
     return false;
 }
 
-/* New entries, which replace all that we had from the first of them on. Their memory becomes ours. */
+/* Appends the new entries, replacing any existing entries from the same index onward. Takes
+ * ownership of their memory. */
 static void update_entries(struct replica *r, const struct raft_update *update)
 {
     const struct raft_entry *entries = update->entries.batch;
@@ -47,7 +49,7 @@ static void update_entries(struct replica *r, const struct raft_update *update)
     pending_writes_add(&r->writes, op, first, first + count - 1);
 }
 
-/* Frees what an update handed over, if it cannot be acted on. */
+/* Frees the memory owned by an update that cannot be carried out. */
 static void update_drop(const struct raft_update *update)
 {
     if ((update->flags & (RAFT_UPDATE_ENTRIES)) != 0) raft_free(update->entries.batch[0].batch);
@@ -60,7 +62,7 @@ static void update_drop(const struct raft_update *update)
 
 static void update_timeout(struct replica *r)
 {
-    /* It may lie in the past (guard g), and would make a busy loop. */
+    /* Guard g: libraft's timeout can be in the past, which would cause a busy loop. */
     uint64_t timeout = raft_timeout(&r->raft);
     r->raft_timeout_ms = timeout > r->now.mono_ms ? timeout : r->now.mono_ms + 1;
 }
@@ -91,8 +93,9 @@ bool driver_step(struct replica *r, struct raft_event *event)
     }
     update_timeout(r);
     uint64_t commit = raft_commit_index(&r->raft);
-    if (commit > r->commit_max) r->commit_max = commit; /* the core's own may go back */
-    /* Last, for it steps the core once more. It comes with nothing but messages (guards i, j). */
+    if (commit > r->commit_max) r->commit_max = commit; /* libraft's commit index can decrease. */
+    /* Do this last, because it calls raft_step() again. An update with a snapshot contains nothing
+     * else except messages (guards i and j). */
     if ((update.flags & (RAFT_UPDATE_SNAPSHOT)) != 0) snapshot_receive_installed(r, &update);
     return replica_is_up(r);
 }
@@ -111,18 +114,21 @@ void driver_durable(struct replica *r, uint64_t op)
 static void raft_prepare(struct replica *r)
 {
     struct raft *raft = &r->raft;
-    raft->tracer = NULL; /* it formats every message, into memory that all replicas share */
+    /* The tracer formats every message into a buffer that all replicas share. */
+    raft->tracer = NULL;
     raft_seed(raft, (unsigned)replica_random(r));
     raft_set_election_timeout(raft, r->options.election_timeout_ms);
     raft_set_heartbeat_timeout(raft, r->options.heartbeat_ms);
-    /* A transfer that broke is begun anew so soon; of one that goes on the core's repetition is ignored. */
+    /* libraft retries a snapshot after this timeout. That restarts a broken transfer, and is
+     * ignored while a transfer is in progress. */
     raft_set_install_snapshot_timeout(raft, 2 * r->options.election_timeout_ms);
     raft_set_pre_vote(raft, true);
     raft_set_max_inflight_entries(raft, r->options.inflight_entries_max);
 }
 
-/* The only voter leads as soon as it starts, and the core keeps the term. But what it sent to standbys
- * before a crash may be lost here and kept there: other entries in its place must have another term. */
+/* Guard p: starts a new term if this node is the only voter. Otherwise libraft would resume leading
+ * in the same term. Standbys may hold entries that this node lost in a crash, and new entries at
+ * those indexes must have a different term. */
 static bool term_renew(struct replica *r)
 {
     struct error err;
@@ -132,8 +138,9 @@ static bool term_renew(struct replica *r)
     return false;
 }
 
-/* The core knows nodes by their ids alone, and an only voter leads as soon as it starts. It must not take the
- * vote of the folder that ours has replaced for ours: in a configuration that has that one we are a standby. */
+/* Demotes this node to a standby if @configuration refers to the data directory that the current
+ * one replaced. Returns true if it did. libraft identifies nodes only by id, so it would otherwise
+ * use the old instance's vote, and might become leader at once as the only voter. */
 static bool vote_hide(const struct replica *r, struct raft_configuration *configuration)
 {
     struct members members;
@@ -153,10 +160,10 @@ static void vote_hide_in_entry(const struct replica *r, struct raft_buffer *byte
     struct raft_buffer changed;
     enum kth_status status =
         peer_configuration_decode(slice_of(bytes->base, bytes->len), &configuration);
-    if (status != KTH_OK) return; /* for the core to refuse */
+    if (status != KTH_OK) return; /* libraft will reject the entry. */
     if (vote_hide(r, &configuration)) {
         int rv = raft_configuration_encode(&configuration, &changed);
-        KTH_ASSERT(rv == 0 && changed.len == bytes->len); /* a role has a byte of its own */
+        KTH_ASSERT(rv == 0 && changed.len == bytes->len); /* A role is always one byte. */
         memcpy(bytes->base, changed.base, changed.len);
         raft_free(changed.base);
     }
@@ -211,9 +218,9 @@ bool driver_start(struct replica *r)
 
 static void become_leader(struct replica *r)
 {
-    reads_refuse(r,
-                 KTH_ERR_NOT_LEADER); /* what is left of an earlier lead: it may have missed news */
-    /* All entries of earlier leaders are below this; when they are applied, the state is complete. */
+    /* Queries blocked in an earlier term may have missed events. */
+    reads_refuse(r, KTH_ERR_NOT_LEADER);
+    /* The state is complete once all entries from earlier leaders are applied. */
     r->ready_index = raft_last_index(&r->raft);
     r->ready = false;
     for (uint32_t i = 0; i < r->peer_count; i++) {
@@ -236,7 +243,7 @@ static void lose_leadership(struct replica *r)
 
 static enum replica_role role_now(const struct replica *r)
 {
-    if (r->behind.by != 0) return REPLICA_FOLLOWER; /* of nobody */
+    if (r->behind.by != 0) return REPLICA_FOLLOWER; /* A fenced node has no leader. */
     switch (r->raft.state) {
     case RAFT_LEADER: return REPLICA_LEADER;
     case RAFT_CANDIDATE: return REPLICA_CANDIDATE;
@@ -288,9 +295,10 @@ bool driver_settle(struct replica *r)
     if (replica_is_up(r)) reads_answer(r);
     if (replica_is_up(r)) bootstrap_driver_joined(r);
     if (!replica_is_up(r)) return false;
-    follow_role(r); /* a configuration that was applied may end our lead */
+    follow_role(r); /* An applied configuration may have ended this node's leadership. */
     follow_readiness(r);
-    claims_applied(r); /* also where nobody waits: a new leader would find all queues woken */
+    /* Call this even without waiters, or a new leader would find every queue marked as woken. */
+    claims_applied(r);
     peer_table_update_log(r);
     snapshot_take_consider(r);
     return more;

@@ -1,4 +1,4 @@
-/* options.c - what a replica is started with, checked. */
+/* options.c - Defaults and validation for the replica's options. */
 #include "node/replica/replica_internal.h"
 
 #define RAFT_VERSION_TESTED 2201
@@ -53,7 +53,7 @@ enum kth_status options_check(const struct replica_options *options, struct erro
     return KTH_OK;
 }
 
-/* Puts @from into @members, which stay by id. */
+/* Validates @from and inserts it into @members, which is sorted by id. */
 static enum kth_status take_member(struct members *members, const struct replica_member *from,
                                    struct error *err)
 {

@@ -1,6 +1,7 @@
-/* receive.c - raft messages of other members on their way into the core. The decoder has checked all
- * that needs no state; what needs it, and what the core gets wrong, is held off here. The letters are
- * those of the list in README.md. */
+/* receive.c - Passes Raft messages from peers to libraft.
+ *
+ * The decoder has already done all stateless validation. This file does the checks that need state,
+ * and works around libraft's bugs. The guard letters refer to the table in README.md. */
 #include <stdlib.h>
 
 #include "node/replica/replica_internal.h"
@@ -13,7 +14,7 @@ static void step_message(struct replica *r, struct raft_message *message)
     (void)driver_step(r, &event);
 }
 
-/* Frees entries that the core will not see, and the batch if none is left to own it. */
+/* Drops the first @count entries of @append. Frees their shared buffer if no entry remains. */
 static void entries_drop(struct raft_append_entries *append, unsigned count)
 {
     KTH_ASSERT(count <= append->n_entries);
@@ -23,8 +24,9 @@ static void entries_drop(struct raft_append_entries *append, unsigned count)
     if (append->n_entries == 0) raft_free(batch);
 }
 
-/* Guard b: all up to our snapshot is committed, so a message that begins below our log is moved up to
- * it; the core would append the old entries at the end of the log. */
+/* Guard b: rebases a message that starts before the local log onto the snapshot. This is safe
+ * because everything up to the snapshot is committed. libraft would otherwise append the old
+ * entries to the end of the log. */
 static void rebase(struct replica *r, struct raft_append_entries *append)
 {
     const struct raft_trail *trail = &r->raft.trail;
@@ -38,7 +40,8 @@ static void rebase(struct replica *r, struct raft_append_entries *append)
     append->prev_log_term = trail->snapshot.term;
 }
 
-/* A batch of its own for entries @first to @first + @count - 1: the core frees what it is given. */
+/* Copies the payloads of @count entries into a new buffer, because libraft frees the buffer that it
+ * receives. Returns false if allocation fails. */
 static bool piece_copy(struct raft_entry *entries, unsigned count)
 {
     size_t size = 1;
@@ -57,8 +60,8 @@ static bool piece_copy(struct raft_entry *entries, unsigned count)
     return true;
 }
 
-/* Guard c: the core takes the wrong index for a configuration that is not the first new entry of a
- * message, so the message is cut in front of each. */
+/* Guard c: splits the message in front of each configuration. libraft records the wrong index for a
+ * configuration that is not the first new entry of a message. */
 static void step_in_pieces(struct replica *r, struct raft_message *message)
 {
     struct raft_message piece = *message;
@@ -90,8 +93,8 @@ static bool has_change_behind_first(const struct raft_append_entries *append)
     return false;
 }
 
-/* What the log has no room for is left out, as if it had not been sent yet. What remains, if only a
- * heartbeat, keeps the leader leading. */
+/* Drops the entries that do not fit in the log, as if they had not been sent yet. The rest of the
+ * message, even if it is only a heartbeat, still prevents an election. */
 static void take_what_fits(struct replica *r, struct raft_append_entries *append)
 {
     uint64_t bytes = 0;
@@ -108,7 +111,8 @@ static void take_what_fits(struct replica *r, struct raft_append_entries *append
     }
 }
 
-/* Once what the leader said before is applied here this node has caught up, and stays so. */
+/* Marks this node as caught up once it has applied the leader's previously reported commit
+ * index. */
 static void note_commit(struct replica *r, const struct raft_append_entries *append)
 {
     if (append->term < r->raft.current_term) return;
@@ -124,7 +128,8 @@ static void receive_append(struct replica *r, struct raft_message *message)
     rebase(r, append);
     take_what_fits(r, append);
     r->answer_stale_term = append->term < r->raft.current_term;
-    if (r->removed && !r->answer_stale_term) { /* whoever leads has us among the members again */
+    /* The current leader considers this node a member again. */
+    if (r->removed && !r->answer_stale_term) {
         r->removed = false;
         r->members_stale = true;
     }
@@ -136,8 +141,9 @@ static void receive_append(struct replica *r, struct raft_message *message)
     r->answer_stale_term = false;
 }
 
-/* Guard e: the core refuses every vote for as long as it has known a leader; the rule is to refuse
- * only within an election timeout of the leader's last message. */
+/* Guard e: forgets a leader that has been silent for an election timeout. libraft rejects every
+ * vote request while it knows a leader, but Raft requires that only within an election timeout of
+ * the leader's last message. */
 static void forget_silent_leader(struct replica *r)
 {
     if (r->raft.state != RAFT_FOLLOWER || r->raft.follower_state.current_leader.id == 0) return;
@@ -145,8 +151,9 @@ static void forget_silent_leader(struct replica *r)
     r->raft.follower_state.current_leader.id = 0;
 }
 
-/* Guard q: the core has none but voters vote. The rule is to vote for whoever asks and has the longer log: who
- * is a voter is for the candidate to say, whose log may make one of a standby that has not heard of it. */
+/* Guard q: lets a standby vote, which libraft does not allow. In Raft, a server votes for any
+ * candidate whose log is up to date. The candidate decides whose votes count, because its log may
+ * hold a promotion that the standby has not received yet. */
 static void step_vote_request(struct replica *r, struct raft_message *message)
 {
     const struct raft_configuration *configuration = &r->raft.configuration;
@@ -161,7 +168,7 @@ static void step_vote_request(struct replica *r, struct raft_message *message)
     }
     int role = self->role;
     self->role = lost_tail_may_vote(r, &message->request_vote) ? RAFT_VOTER : RAFT_STANDBY;
-    step_message(r, message); /* a request for a vote changes no configuration */
+    step_message(r, message); /* A vote request never changes the configuration. */
     self->role = role;
 }
 
@@ -175,7 +182,8 @@ static void note_capacity(struct replica *r, uint64_t from,
     peer->capacity_bytes = (uint64_t)result->capacity * CAPACITY_UNIT;
 }
 
-/* The core would append to a log that is full, or lead without what is committed. */
+/* Returns true if this node can safely become leader. Otherwise libraft would append to a full log,
+ * or lead without all committed entries. */
 static bool may_win(const struct replica *r)
 {
     return capacity_to_lead(r) && lost_tail_may_lead(r);
@@ -191,7 +199,7 @@ void receive_raft(struct replica *r, const struct peer *from, struct peer_messag
     case RAFT_APPEND_ENTRIES:
         entries = message->append_entries.entries;
         if (replica_is_leader(r) && message->append_entries.term == r->raft.current_term) {
-            /* The core would take it and lose its own state. No sound member sends it. */
+            /* No correct member sends this. libraft would accept it and lose its own state. */
             replica_log_event(r, 0, "event=two_leaders term=%llu peer=%llu",
                               (unsigned long long)r->raft.current_term,
                               (unsigned long long)from->id);
@@ -217,9 +225,10 @@ void receive_raft(struct replica *r, const struct peer *from, struct peer_messag
         if (!may_win(r)) return;
         break;
     case RAFT_REQUEST_VOTE_RESULT:
-        if (r->raft.state != RAFT_CANDIDATE || !may_win(r)) return; /* guard t */
+        if (r->raft.state != RAFT_CANDIDATE || !may_win(r)) return; /* Guard t. */
         break;
-    case RAFT_INSTALL_SNAPSHOT: return; /* comes in frames of its own; the decoder refuses it */
+    /* Snapshots use separate frames, and the decoder rejects this type. */
+    case RAFT_INSTALL_SNAPSHOT: return;
     }
     step_message(r, message);
 }

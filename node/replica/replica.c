@@ -1,4 +1,4 @@
-/* replica.c - the face: start, time, what comes in, and the end. */
+/* replica.c - The replica's entry points for startup, timers, peer frames and shutdown. */
 #include "node/replica/replica.h"
 
 #include <stdarg.h>
@@ -11,10 +11,10 @@
 #define NOTE_SIZE    512
 #define RESULTS_MAX  (256u * 1024 * 1024)
 #define RESULTS_KEPT (4u * 1024 * 1024)
-#define WAKE_MAX_MS  1000u /* not longer: the wall clock may jump */
+#define WAKE_MAX_MS  1000u /* Wake at least this often, because the wall clock may jump. */
 #define STOP_POLL_MS 5u
 
-/* ---- Small things for all files ---- */
+/* ---- Shared helpers ---- */
 
 void replica_log_event(struct replica *r, int level, const char *format, ...)
 {
@@ -53,7 +53,7 @@ uint64_t replica_leader_id(const struct replica *r)
     }
 }
 
-/* ---- Start ---- */
+/* ---- Startup ---- */
 
 enum kth_status replica_new(const struct replica_options *options, struct replica **replica_out,
                             struct error *err)
@@ -68,7 +68,7 @@ enum kth_status replica_new(const struct replica_options *options, struct replic
     buffer_init(&r->results, RESULTS_MAX);
     pending_writes_init(&r->writes);
     log_cache_init(&r->log, LOG_CACHE_BYTES, 1);
-    /* An entry lies in one segment of the log, whatever gathers while none can be written. */
+    /* An entry must fit in one WAL segment, even if many commands accumulate during a stall. */
     uint64_t batch_bytes = options->segment_bytes / 2;
     if (batch_bytes > KTH_ENTRY_BYTES) batch_bytes = KTH_ENTRY_BYTES;
     proposer_init(&r->proposer, options->inflight_batches_max, batch_bytes,
@@ -81,7 +81,7 @@ enum kth_status replica_new(const struct replica_options *options, struct replic
     }
     r->options.client_address = slice_of(r->own_client_address, options->client_address.size);
     status = options_take(r, err);
-    r->options.members = NULL; /* they are the caller's */
+    r->options.members = NULL; /* The caller owns these pointers. */
     r->options.address = NULL;
     if (status != KTH_OK) {
         replica_free(r);
@@ -112,7 +112,7 @@ enum kth_status replica_start(const struct replica_options *options, struct repl
     return KTH_OK;
 }
 
-/* ---- Time ---- */
+/* ---- Timers ---- */
 
 void replica_set_time(struct replica *r, struct replica_time now)
 {
@@ -136,7 +136,7 @@ static uint64_t earlier(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-/* True if something is to be done that waits for no time. */
+/* Returns true if there is work to do immediately. */
 static bool has_work(const struct replica *r)
 {
     if (r->hello_changed || r->hand_over.finished || r->changes.asked.first != NULL) return true;
@@ -183,7 +183,7 @@ uint64_t replica_timeout_ms(const struct replica *r)
 
 static void tick_if_due(struct replica *r)
 {
-    if (!may_tick(r) || r->proposer.ticks > 0) return; /* one at a time */
+    if (!may_tick(r) || r->proposer.ticks > 0) return; /* Keep at most one tick pending. */
     struct ticker_clocks clocks = clocks_now(r);
     if (ticker_wait_ms(&clocks) > 0) return;
     struct buffer tick;
@@ -220,7 +220,8 @@ static void upkeep(struct replica *r)
     fsm_reclaim_memory(r->fsm);
 }
 
-/* Woken twice at one moment, with nothing done in between. */
+/* Counts a wakeup as idle if neither the time nor the work counter has advanced since the last
+ * one. */
 static void count_idle(struct replica *r)
 {
     struct idling *idling = &r->idling;
@@ -239,7 +240,7 @@ void replica_wake(struct replica *r)
         if (replica_is_leader(r) || (capacity_to_lead(r) && has_vote)) {
             struct raft_event event = {.type = RAFT_TIMEOUT};
             (void)driver_step(r, &event);
-        } else { /* it could not lead, or must not: it leaves that to others */
+        } else { /* This node cannot or must not lead, so it starts no election. */
             r->raft_timeout_ms = r->now.mono_ms + r->options.election_timeout_ms;
         }
     }
@@ -247,9 +248,9 @@ void replica_wake(struct replica *r)
     if (replica_is_up(r)) apply_give_up_orphans(r);
 }
 
-/* ---- The end of a loop turn ---- */
+/* ---- End of an event-loop iteration ---- */
 
-/* Hands the next entry to the core. */
+/* Submits the next log entry to libraft. */
 static void submit_batch(struct replica *r)
 {
     uint64_t wall_ms = clocks_wall_ms(&r->clocks, replica_wall_ms(r), r->now.mono_ms);
@@ -265,14 +266,15 @@ static void submit_batch(struct replica *r)
     struct raft_event event = {.type = RAFT_SUBMIT};
     event.submit.entries = &entry;
     event.submit.n = 1;
-    /* It is in flight before the step, so that whatever happens there finds it. */
+    /* Mark the entry as in flight first, so that code called during the step can find it. */
     uint64_t index = raft_last_index(&r->raft) + 1;
     proposer_submitted(&r->proposer, batch, index, entry.term);
     r->batches++;
     r->commands += batch->count;
     if (!driver_step(r, &event) && raft_last_index(&r->raft) < index) {
         free(bytes);
-        r->duties.again_ms = r->now.mono_ms + UPKEEP_MS; /* it would refuse them at once again */
+        /* Back off, because libraft would reject an immediate retry. */
+        r->duties.again_ms = r->now.mono_ms + UPKEEP_MS;
         apply_answer_refused(r, index, entry.term);
     }
 }
@@ -294,7 +296,7 @@ struct replica_batches replica_batches(const struct replica *r)
                                     .is_ready = proposer_is_ready(&r->proposer)};
 }
 
-/* Ends when the disk has nothing of ours any more. */
+/* Completes the shutdown once no disk work is in flight. */
 static void stop_if_idle(struct replica *r)
 {
     if (r->phase != PHASE_STOPPING) return;
@@ -308,7 +310,7 @@ static void stop_if_idle(struct replica *r)
     r->phase = PHASE_STOPPED;
     void (*stopped)(void *context) = r->stopped;
     r->stopped = NULL;
-    if (stopped != NULL) stopped(r->stopped_context); /* may free @r */
+    if (stopped != NULL) stopped(r->stopped_context); /* May free @r. */
 }
 
 void replica_run(struct replica *r)
@@ -329,7 +331,7 @@ void replica_run(struct replica *r)
         admin_requests_run(r);
     }
     if (!r->failed) hand_over_run(r);
-    /* The next turn begins. */
+    /* Refill the budgets for the next iteration. */
     r->idling.work += budget_pay(&r->apply_steps, APPLY_STEPS_PER_TURN) + reads_next_turn(r);
     stop_if_idle(r);
 }
@@ -351,7 +353,7 @@ bool replica_receive(struct replica *r, uint64_t from, enum net_channel channel,
                      const uint8_t *frame, size_t size)
 {
     struct peer *peer = replica_peer(r, from);
-    if (peer == NULL) return true; /* it has just left, or this node is new: as if it were lost */
+    if (peer == NULL) return true; /* The peer just left, or this node is new. Ignore the frame. */
     struct peer_message message;
     struct error err;
     if (peer_decode(frame, size, from, &message, &err) != KTH_OK) {
@@ -365,14 +367,15 @@ bool replica_receive(struct replica *r, uint64_t from, enum net_channel channel,
         return false;
     }
     if (is_raft) bootstrap_raft_seen(&r->founding);
-    if (message.type == PEER_FRAME_PASS) { /* it will not be told again soon */
+    /* Accept this in any phase, because the peer will not resend it soon. */
+    if (message.type == PEER_FRAME_PASS) {
         memcpy(peer->pass.hash, message.pass.hash, sizeof(peer->pass.hash));
         peer->pass.heard = peer->pass.heard_since = true;
         return true;
     }
     if (!r->raft_started || r->phase != PHASE_RUNNING) {
         if (is_raft) peer_message_release(&message, true);
-        return true; /* as if it were lost */
+        return true; /* Treat the frame as lost. */
     }
     if (is_raft) {
         receive_raft(r, peer, &message);
@@ -393,17 +396,17 @@ void replica_connection(struct replica *r, uint64_t peer, enum net_channel chann
 {
     struct peer *other = replica_peer(r, peer);
     if (other == NULL || channel != NET_CHANNEL_RAFT) return;
-    other->pass.told_ms = 0; /* it may have begun anew, as another release */
+    other->pass.told_ms = 0; /* The peer may have restarted, possibly with another release. */
     other->pass.up_ms = r->now.mono_ms;
     if (up) return;
     other->pass.heard_since = false;
-    other->heard = false; /* it may come back as another one */
+    other->heard = false; /* The peer may return with a different data directory. */
     if (peer != replica_leader_id(r)) return;
-    r->leader_commit = 0; /* much may be committed until it is heard of again */
+    r->leader_commit = 0; /* The leader may commit many entries before it reconnects. */
     r->caught_up = false;
 }
 
-/* ---- The end ---- */
+/* ---- Shutdown ---- */
 
 void replica_hand_over(struct replica *r,
                        void (*handed_over)(void *context, enum kth_status status), void *context)
@@ -414,7 +417,7 @@ void replica_hand_over(struct replica *r,
         r->hand_over.status = KTH_OK;
     } else if (members_voters(&r->members) <= 1) {
         r->hand_over.finished = true;
-        r->hand_over.status = KTH_ERR_TIMEOUT; /* there is nobody */
+        r->hand_over.status = KTH_ERR_TIMEOUT; /* There is no other voter. */
     }
 }
 
@@ -422,7 +425,7 @@ void replica_stop(struct replica *r, void (*stopped)(void *context), void *conte
 {
     r->stopped = stopped;
     r->stopped_context = context;
-    r->phase = PHASE_STOPPING; /* after a failure too: what is in flight must come back */
+    r->phase = PHASE_STOPPING; /* Even after a failure, disk work in flight must complete. */
     atomic_store(&r->options.disk->stops, true);
     snapshot_send_stop_all(r);
 }
@@ -431,7 +434,7 @@ void replica_free(struct replica *r)
 {
     if (r == NULL) return;
     if (r->taking.snapshot != NULL) fsm_snapshot_end(r->taking.fsm, r->taking.snapshot);
-    snapshot_receive_release(r); /* after a crash its work never comes back */
+    snapshot_receive_release(r); /* After a simulated crash, its disk work never completes. */
     snapshot_send_stop_all(r);
     snapshot_fetch_release(r);
     background_free_release(r);

@@ -1,10 +1,13 @@
-/* replica.h - one replica: libraft's core driven through raft_step, the state machine, the log, the
- * proposer, snapshots. No I/O of its own: it calls disk.h and net.h and is told the time.
+/* replica.h - A Raft replica: libraft's core, the state machine, the log, the proposer and
+ * snapshots. The replica performs no I/O itself. It calls disk.h and net.h, and the caller supplies
+ * the time.
  *
- * Threads: the loop owns it. Time: replica_set_time() before any other call of a loop turn.
- * Callbacks (proposal done, on_*) never run inside replica_submit(), replica_query() or
- * replica_cancel(); they may run inside replica_receive(), replica_run(), replica_wake() and the
- * disk's completions. They may call replica_submit(), replica_query() and replica_cancel(). */
+ * Use a replica only on the event-loop thread. In each event-loop iteration, call
+ * replica_set_time() before any other function.
+ *
+ * Callbacks (a proposal's done() and the on_* options) may run inside replica_receive(),
+ * replica_run(), replica_wake() and disk completions. They never run inside replica_submit(),
+ * replica_query() or replica_cancel(), and they may call those three functions. */
 #ifndef KTH_NODE_REPLICA_REPLICA_H
 #define KTH_NODE_REPLICA_REPLICA_H
 
@@ -24,244 +27,277 @@ struct replica;
 
 struct replica_member {
     uint64_t id;
-    const char *address; /* peer address; kept in the raft configuration, for people */
+    const char *address; /* Peer address, which is stored in the Raft configuration. */
 };
 
 struct replica_options {
-    uint64_t id; /* never 0 */
-    /* All founding members, self included; copied. They matter to a new folder only: later ones are in
-     * the log. None: a new node waits until a running cluster adds it. */
+    uint64_t id; /* Must not be 0. */
+    /* The initial members, including this node. The list is copied. It is used only with a new data
+     * directory, because the log holds the membership after bootstrap. With an empty list, a new
+     * node waits for a running cluster to add it. */
     const struct replica_member *members;
     uint32_t member_count;
-    /* Where the other nodes reach this one, copied. NULL: as its entry in members or in the cluster's
-     * configuration says. Empty: it has no port for them. */
+    /* The address at which peers reach this node. The string is copied. If NULL, the address comes
+     * from the member list or the cluster's configuration. If empty, the node has no peer port. */
     const char *address;
     struct disk *disk;
     struct net *net;
-    struct planner *calendar;     /* NULL: schedules are kept, and never come due */
-    uint32_t election_timeout_ms; /* default 1000; jitter up to twice that is libraft's */
-    uint32_t heartbeat_ms;        /* default 100 */
-    uint64_t seed;                /* randomness: election jitter, cluster id */
-    /* 4; one alone is no faster. Commands are not held back to fill entries: at half load that would make
-     * a job cheaper, but it would lower the peak. */
+    struct planner *calendar;     /* If NULL, schedules are stored but never fire. */
+    uint32_t election_timeout_ms; /* Default 1000. libraft's jitter can double it. */
+    uint32_t heartbeat_ms;        /* Default 100. */
+    uint64_t seed;                /* Seeds the election jitter and the cluster id. */
+    /* Maximum number of log entries that the leader has submitted but not yet applied. The default
+     * is 4, and 1 is no faster. The proposer does not delay commands to fill an entry, because that
+     * would lower peak throughput, although it would make jobs cheaper at half load. */
     uint32_t inflight_batches_max;
-    /* Entries on their way to one follower before it has to answer. 4096 */
+    /* Maximum number of unacknowledged entries per follower. Default 4096. */
     uint32_t inflight_entries_max;
-    uint32_t segment_bytes;      /* of the WAL; 64 MiB */
-    uint64_t snapshot_bytes_min; /* log bytes that make a snapshot worth it; 64 MiB */
-    uint64_t state_bytes_max; /* the cluster goes by that of its smallest voter; UINT64_MAX: any */
-    uint64_t log_keep_bytes;  /* log kept behind a snapshot for a restarting follower; 64 MiB */
-    uint64_t pending_bytes_max; /* proposals that wait for an entry; 64 MiB */
-    uint32_t waiters_max;       /* blocked claims; 65,536 */
-    uint32_t watchers_max;      /* queries that are held; 1,048,576 */
+    uint32_t segment_bytes;      /* Size of a WAL segment. Default 64 MiB. */
+    uint64_t snapshot_bytes_min; /* Minimum log growth between snapshots. Default 64 MiB. */
+    /* This node's limit on the size of the state, or UINT64_MAX for none. The cluster uses the
+     * smallest limit among its voters. */
+    uint64_t state_bytes_max;
+    /* How much log to keep after taking a snapshot, for followers that restart. Default 64 MiB. */
+    uint64_t log_keep_bytes;
+    uint64_t pending_bytes_max; /* Limit on commands not yet submitted. Default 64 MiB. */
+    uint32_t waiters_max;       /* Limit on blocked claims. Default 65,536. */
+    uint32_t watchers_max;      /* Limit on blocked queries. Default 1,048,576. */
     struct fsm_options fsm;
-    struct slice client_address; /* for hello; copied; at most PEER_ADDRESS_MAX */
-    /* By what the other members know this node's pass; see replica_pass_owner(). */
+    struct slice client_address; /* Sent in hellos. Copied. At most PEER_ADDRESS_MAX bytes. */
+    /* Hash of this node's local admin token, which is sent to peers. See replica_pass_owner(). */
     bool has_pass;
     struct peer_pass pass;
     void *context;
-    /* Role, term or known leader changed (leader 0: not known). */
+    /* Called when the role, the term or the known leader changes. */
     void (*on_role)(void *context);
-    /* The replica cannot go on (disk error, damage, contradiction): it has stopped; the process must
-     * say @err and end with a code other than 0. Called once. */
+    /* Called once if the replica stops because of a disk error, corruption or an inconsistency. The
+     * process must report @err and exit with a nonzero code. */
     void (*on_fatal)(void *context, const struct error *err);
-    /* Something for the operator; @level 0 error, 1 warning, 2 info, 3 debug; key=value text. */
+    /* Called with a log message in key=value form. @level is 0 for error, 1 for warning, 2 for info
+     * and 3 for debug. */
     void (*on_note)(void *context, int level, const char *text);
-    /* What this node says in hellos has changed: send them again. */
+    /* Called when the contents of this node's hello change. The callee must resend the hellos. */
     void (*on_hello_changed)(void *context);
-    /* Node @from says how it is; @vitals is valid until the return. NULL: nobody wants to know. */
+    /* Called with the statistics of node @from. @vitals is valid only during the call. May be
+     * NULL. */
     void (*on_vitals)(void *context, uint64_t from, struct slice vitals);
-    /* A job moved: see fsm_observe(). NULL: nobody observes. */
+    /* Called when a job changes state (see fsm_observe()). May be NULL. */
     void (*on_move)(void *context, const struct fsm_transition *move);
 };
 
 void replica_options_init(struct replica_options *options);
 
 struct replica_time {
-    uint64_t mono_ms; /* never goes back */
-    uint64_t wall_ms; /* since the epoch; may jump */
+    uint64_t mono_ms; /* Monotonic time, which never decreases. */
+    uint64_t wall_ms; /* Time since the Unix epoch, which may jump. */
 };
 
-/* Recovers from disk (synchronously) and starts, or waits to be founded (see bootstrap.h). @now is
- * the time at start. KTH_ERR_REFUSED: the folder belongs to another cluster or node. */
+/* Recovers synchronously from disk, then starts the replica or waits for bootstrap (see
+ * bootstrap.h). @now is the current time. Returns KTH_ERR_REFUSED if the data directory belongs to
+ * another cluster or node. */
 enum kth_status replica_start(const struct replica_options *options, struct replica_time now,
                               struct replica **replica_out, struct error *err);
 
 void replica_set_time(struct replica *replica, struct replica_time now);
 
-/* When replica_wake() is to be called: on the monotonic clock. */
+/* Returns the monotonic time at which replica_wake() must be called next. */
 uint64_t replica_timeout_ms(const struct replica *replica);
 void replica_wake(struct replica *replica);
 
-/* End of a loop turn: submits what has gathered. Cheap when there is nothing. */
+/* Submits the accumulated commands. Call this at the end of each event-loop iteration. It is cheap
+ * when there is nothing to do. */
 void replica_run(struct replica *replica);
 
-/* The commands that this node has taken as leader, in entries of the log. */
+/* The progress of the log entries that this node has proposed as leader. */
 struct replica_batches {
-    uint64_t over;      /* so many have been applied or given up */
-    uint32_t in_flight; /* entries that are not applied yet */
-    uint64_t commands;  /* in them, and in the next one */
-    bool is_ready;      /* replica_run() would submit one */
+    uint64_t over;      /* Number of entries that were applied or abandoned. */
+    uint32_t in_flight; /* Number of entries submitted but not yet applied. */
+    uint64_t commands;  /* Number of commands in those entries and in the next entry. */
+    bool is_ready;      /* True if replica_run() would submit an entry. */
 };
 struct replica_batches replica_batches(const struct replica *replica);
 
-/* --- peers --- */
+/* ---- Peers ---- */
 void replica_hello_fill(struct replica *replica, struct peer_hello *hello);
 bool replica_hello_check(struct replica *replica, const struct peer_hello *hello,
                          struct error *why);
-/* False: malformed; the connection is to be closed. */
+/* Processes a frame from a peer. Returns false if the frame is malformed, in which case the caller
+ * must close the connection. */
 bool replica_receive(struct replica *replica, uint64_t from, enum net_channel channel,
                      const uint8_t *frame, size_t size);
 void replica_connection(struct replica *replica, uint64_t peer, enum net_channel channel, bool up);
 
-/* --- commands and queries --- */
+/* ---- Commands and queries ---- */
 
-/* If this node answers commands and linearizable queries now: KTH_OK, or what replica_submit() would say. */
+/* Returns KTH_OK if this node can serve commands and linearizable queries now. Otherwise returns
+ * the error that replica_submit() would return. */
 enum kth_status replica_leads(const struct replica *replica);
 
-/* True for ever once another cluster was forced out of this one (kathikond --force-new-cluster): this node serves no
- * command and no query but stale ones. */
+/* Returns true if this node was permanently fenced off by a forced recovery (kathikond
+ * --force-new-cluster) on another node. A fenced node serves only stale queries. */
 bool replica_is_left_behind(const struct replica *replica);
 
-/* If the state holds what the cluster had agreed on when this node last heard of its leader. */
+/* Returns true if the local state includes everything that was committed when this node last heard
+ * from its leader. */
 bool replica_is_current(const struct replica *replica);
 
-/* To look at; NULL: there is none yet. Valid until the loop turns. */
+/* Returns the state machine for reading, or NULL if there is none yet. The pointer is valid until
+ * the end of the event-loop iteration. */
 const struct fsm *replica_state(const struct replica *replica);
 
-/* The member whose pass is known by @pass; 0: none. *@sure_out is false if one that is connected has not told
- * its own yet. */
+/* Returns the id of the member whose local admin token has the hash @pass, or 0 if there is none.
+ * Sets *@sure_out to false if a connected peer has not sent its hash yet. */
 uint64_t replica_pass_owner(const struct replica *replica, const struct peer_pass *pass,
                             bool *sure_out);
 
-/* A command on its way. Owned by the caller, who keeps it until done() was called or
- * replica_cancel() returned. */
+/* A pending command or query. The caller owns the struct and must keep it alive until done() is
+ * called or replica_cancel() returns. */
 struct proposal {
-    /* @status KTH_OK: it was applied and @result is its encoded result (which may carry a refusal);
-     * valid during the call. KTH_ERR_NOT_LEADER: certainly not applied; try the leader.
-     * KTH_ERR_SHUTDOWN, KTH_ERR_NOSPACE, KTH_ERR_OVERLOADED: certainly not applied.
-     * KTH_ERR_UNKNOWN: it may be applied or not. */
+    /* Reports the outcome in @status:
+     *
+     * - KTH_OK: the command was applied. @result is its encoded result, which may itself be an
+     *   error, and is valid only during the call.
+     * - KTH_ERR_NOT_LEADER: the command was not applied. Retry at the leader.
+     * - KTH_ERR_SHUTDOWN, KTH_ERR_NOSPACE, KTH_ERR_OVERLOADED: the command was not applied.
+     * - KTH_ERR_UNKNOWN: the command may or may not be applied. */
     void (*done)(struct proposal *proposal, enum kth_status status, struct slice result);
     void *context;
-    /* What a query may see; NULL: everything. Lasts as long as the proposal. */
+    /* What a query is allowed to see, or NULL for everything. Must outlive the proposal. */
     const struct fsm_visibility *visible;
-    struct { /* the replica's */
+    struct { /* Private to the replica. */
         struct proposal *next;
         struct proposal *previous;
         void *place;
         uint8_t *copy;
         size_t copy_size;
-        uint64_t number; /* of the command in its entry */
-        struct due due;  /* of a query that is held: when its time is over */
+        uint64_t number; /* Position of the command in its log entry. */
+        struct due due;  /* Deadline of a blocked query. */
         uint32_t state;
     } own;
 };
 
-/* Proposes one decoded command (it and its bytes may go after the return), or lets a claim wait if nothing is
- * claimable, at most its wait_ms. The command must be a client's (no tick). KTH_OK: done() will be called once. Otherwise it will not be: KTH_ERR_NOT_LEADER,
- * KTH_ERR_UNAVAILABLE (leader but its own log is not applied yet, or handing over: try again),
- * KTH_ERR_NOSPACE, KTH_ERR_MEMORY (it makes jobs, and there is no room for them), KTH_ERR_OVERLOADED,
- * KTH_ERR_SHUTDOWN, KTH_ERR_VERSION (it is of a later feature level than the cluster). */
+/* Proposes a decoded client command. The caller may free the command and its bytes after the call.
+ * A claim that finds no claimable job blocks for at most its wait_ms.
+ *
+ * Returns KTH_OK if done() will be called, exactly once. After any error, done() is not called:
+ *
+ * - KTH_ERR_NOT_LEADER, KTH_ERR_OVERLOADED, KTH_ERR_SHUTDOWN.
+ * - KTH_ERR_UNAVAILABLE: the leader is still applying its log or is transferring leadership, so the
+ *   caller should retry. A fenced node also returns this error.
+ * - KTH_ERR_NOSPACE, KTH_ERR_MEMORY: there is not enough disk space, or memory for new jobs.
+ * - KTH_ERR_VERSION: the command needs a higher feature level than the cluster has.
+ * - KTH_ERR_INVALID: clients cannot send this command (a tick, for example). */
 enum kth_status replica_submit(struct replica *replica, const struct command *command,
                                struct proposal *proposal);
 
-/* A linearizable read; rides on the next entry. As replica_submit(); done() is
- * given the encoded result. One that asks to wait is held while there is nothing to tell, at most its wait_ms;
- * KTH_ERR_OVERLOADED: too many are. QUERY_CLUSTER is not for here. */
+/* Starts a linearizable read, which runs once the next log entry is applied. Returns the same
+ * errors as replica_submit(), and passes the encoded result to done(). A blocking query waits at
+ * most its wait_ms for a result, and fails with KTH_ERR_OVERLOADED if too many queries are blocked.
+ * This function does not handle QUERY_CLUSTER. */
 enum kth_status replica_query(struct replica *replica, const struct command *query,
                               struct proposal *proposal);
 
-/* Answers at once from what this node has applied; any role. Appends one encoded result. The second says
- * false if such queries have had their share of the loop for now. */
+/* Runs @query immediately against the local state, in any role, and appends one encoded result to
+ * @result. replica_may_query_stale() returns false while stale queries have used up their share of
+ * the event loop. */
 void replica_query_stale(struct replica *replica, struct slice query,
                          const struct fsm_visibility *visible, struct buffer *result);
 bool replica_may_query_stale(const struct replica *replica);
 
-/* done() will not be called any more (the command may still be applied); a claim that waits is
- * withdrawn. */
+/* Cancels @proposal, so that done() is never called. The command may still be applied. A blocked
+ * claim is withdrawn. */
 void replica_cancel(struct replica *replica, struct proposal *proposal);
 
-/* --- status and control --- */
+/* ---- Status and control ---- */
 
 enum replica_role { REPLICA_NEW, REPLICA_FOLLOWER, REPLICA_CANDIDATE, REPLICA_LEADER };
 
 struct replica_member_status {
     uint64_t id;
     bool voter;
-    bool stays; /* a standby on purpose */
+    bool stays; /* An operator made this member a standby. */
     bool connected;
-    bool emptied;           /* its data folder is empty: it takes no part until it is replaced */
-    uint64_t match_index;   /* leader only */
-    uint64_t lag_ms;        /* leader only: the age of the first entry that it lacks; 0: none */
-    int64_t clock_ahead_ms; /* of ours */
+    bool emptied;           /* It lost its data and takes no part until it is replaced. */
+    uint64_t match_index;   /* Known only on the leader. */
+    uint64_t lag_ms;        /* Leader only: age of the first entry it lacks, or 0. */
+    int64_t clock_ahead_ms; /* How far its clock is ahead of the local clock. */
     char address[PEER_ADDRESS_MAX + 1];
-    char client_address[PEER_ADDRESS_MAX + 1]; /* "" until its hello came */
+    char client_address[PEER_ADDRESS_MAX + 1]; /* Empty until its hello arrives. */
 };
 
 struct replica_status {
     uint64_t id;
     uint64_t cluster_id;
     enum replica_role role;
-    bool ready;       /* leader whose log is applied: it takes commands */
-    bool space_short; /* refuses new jobs */
-    bool caught_up;   /* follower: it has applied what was committed when it heard of the leader */
-    bool removed;     /* no member any more */
-    uint64_t left_by; /* the cluster that was forced out of this one, which is over; 0: none */
+    bool ready;       /* Leader only: the log is applied and commands are accepted. */
+    bool space_short; /* New jobs are rejected because disk space is low. */
+    bool caught_up;   /* Follower only: it has caught up with the current leader. */
+    bool removed;     /* This node is no longer a member. */
+    uint64_t left_by; /* Id of the new cluster that fenced this node off, or 0. */
     uint64_t term;
-    uint64_t leader_id; /* 0: not known */
+    uint64_t leader_id; /* 0 if unknown. */
     uint64_t first_index;
     uint64_t last_index;
     uint64_t commit_index;
     uint64_t applied_index;
     uint64_t snapshot_index;
-    uint64_t state_bytes_max; /* that the state may take; 0: there is none yet */
+    uint64_t state_bytes_max; /* Limit on the state size, or 0 if there is no state yet. */
     uint64_t state_bytes;
     uint64_t digest;
-    uint64_t batches;            /* submitted as leader since start, for statistics */
-    uint64_t schedules_deferred; /* since start, for want of a zone file */
-    uint64_t commands;           /* in them */
-    uint64_t idle_turns;         /* asked for at once, and then there was nothing to do */
-    uint32_t waiters;            /* claims that wait */
-    uint32_t watchers;           /* queries that are held */
-    uint32_t level;              /* of the cluster */
-    uint32_t level_possible; /* that all members know; leader only, else 0, or if not all said so */
+    uint64_t batches;            /* Log entries submitted as leader since startup. */
+    uint64_t schedules_deferred; /* Deferrals since startup due to missing zone files. */
+    uint64_t commands;           /* Commands in the submitted entries. */
+    uint64_t idle_turns;         /* Immediate wakeups that found nothing to do. */
+    uint32_t waiters;            /* Blocked claims. */
+    uint32_t watchers;           /* Blocked queries. */
+    uint32_t level;              /* The cluster's feature level. */
+    /* The highest feature level that all members support. It is 0 unless this node is the leader
+     * and every member has reported its level. */
+    uint32_t level_possible;
     uint32_t member_count;
     struct replica_member_status members[REPLICA_MEMBERS_MAX];
 };
 
-/* Tells all other nodes how this one is (1 to PEER_VITALS_MAX bytes), as far as they know such a message. */
+/* Sends this node's statistics (1 to PEER_VITALS_MAX bytes) to all peers, if the cluster's feature
+ * level supports that message. */
 void replica_tell_vitals(struct replica *replica, struct slice vitals);
 
 void replica_status(const struct replica *replica, struct replica_status *status_out);
 
-/* True if the newest snapshot here has all that the entries up to @index have made: later ones than its own may have
- * changed nothing. */
+/* Returns true if the newest local snapshot includes the effects of all entries up to @index. A
+ * snapshot with a lower index qualifies if the later entries changed nothing. */
 bool replica_snapshot_covers(const struct replica *replica, uint64_t index);
 
-/* Has a snapshot taken that covers the entry @index, once that is applied here. */
+/* Requests a snapshot that covers entry @index. The snapshot is taken once that entry is
+ * applied. */
 void replica_want_snapshot(struct replica *replica, uint64_t index);
 
-/* Returns a counter, never 0, that rises while this node applies entries up to @index, writes a snapshot, or
- * receives and restores a snapshot from the leader. */
+/* Returns a counter, never 0, that rises while this node applies entries up to @index, writes a
+ * snapshot, or receives and restores a snapshot from the leader. */
 uint64_t replica_snapshot_progress(const struct replica *replica, uint64_t index);
 
-/* True if there was no room for one within the last seconds, and why. */
+/* Returns true if a snapshot failed in the last few seconds because disk space or memory ran out,
+ * and stores the reason in @why_out. */
 bool replica_snapshot_failed(const struct replica *replica, struct error *why_out);
 
-/* Leader: hand over to the most up-to-date voter (pause submits, wait until it has all, transfer).
- * @handed_over is called once: KTH_OK another node leads; KTH_ERR_TIMEOUT it did not work within one
- * election timeout. Not a leader: called at once on the next replica_run(). A second call takes the
- * place of the first, whose @handed_over is then not called any more. */
+/* Transfers leadership to the most up-to-date voter. The leader pauses submissions and waits until
+ * the target has the whole log.
+ *
+ * @handed_over is called once, with KTH_OK if another node now leads, or with KTH_ERR_TIMEOUT if
+ * the transfer did not finish within one election timeout. If this node is not the leader, the next
+ * replica_run() reports KTH_OK. A second call replaces the first, whose callback is then never
+ * called. */
 void replica_hand_over(struct replica *replica,
                        void (*handed_over)(void *context, enum kth_status status), void *context);
 
-/* Takes no more commands, answers what waits (KTH_ERR_SHUTDOWN for blocked claims), waits for disk
- * work in flight and then calls @stopped from the loop; free it then. */
+/* Stops accepting commands and fails pending requests, including blocked claims, with
+ * KTH_ERR_SHUTDOWN. Calls @stopped on the event loop once all disk work has finished. The caller
+ * may then free the replica. */
 void replica_stop(struct replica *replica, void (*stopped)(void *context), void *context);
 void replica_free(struct replica *replica);
 
-/* Drops everything at once as a crash would, disk work in flight included (which the disk must not
- * complete any more): for simulators. */
+/* Frees the replica immediately to simulate a crash. The disk must not complete any work that is
+ * still in flight. */
 void replica_crash(struct replica *replica);
 
 #endif

@@ -1,10 +1,12 @@
-/* replica_internal.h - one replica as its own files see it, and what they ask of each other.
+/* replica_internal.h - The replica's private state and the functions that its files share.
  *
- * Order of work. Whatever comes in (a frame, a timeout, a completion of the disk) becomes an event for
- * raft_step() through driver_step(), which carries out the update in the order that durability
- * needs. Nothing is applied there. Each entry point ends with driver_settle(), which applies what is
- * committed, answers, and follows changes of role; and the end of a loop turn submits what has
- * gathered. So raft_step() is never entered twice, and callbacks find a replica that is at rest. */
+ * Every input (a frame, a timeout or a disk completion) becomes an event that driver_step() passes
+ * to raft_step(). driver_step() carries out the resulting update in the order that durability
+ * requires, but applies no entries. Each entry point then calls driver_settle(), which applies
+ * committed entries, completes proposals and handles role changes. New commands are submitted at
+ * the end of the event-loop iteration.
+ *
+ * As a result, raft_step() is never reentered, and callbacks always see a consistent replica. */
 #ifndef KTH_NODE_REPLICA_REPLICA_INTERNAL_H
 #define KTH_NODE_REPLICA_REPLICA_INTERNAL_H
 
@@ -47,61 +49,65 @@
 
 #define LOG_CACHE_BYTES      (32u * 1024 * 1024)
 #define APPLY_BYTES_PER_TURN (4u * 1024 * 1024)
-#define APPLY_STEPS_PER_TURN 32768u             /* see fsm_steps(): some milliseconds */
-#define SEND_QUEUE_BYTES     (8u * 1024 * 1024) /* no more entries for a peer that is so far behind */
-#define UPKEEP_MS            100u
-#define NOTE_AGAIN_MS        60000u
+#define APPLY_STEPS_PER_TURN 32768u /* A few milliseconds; see fsm_steps(). */
+/* Stop sending entries to a peer whose send queue is larger than this. */
+#define SEND_QUEUE_BYTES (8u * 1024 * 1024)
+#define UPKEEP_MS        100u
+#define NOTE_AGAIN_MS    60000u
 
 _Static_assert(MEMBERS_MAX == REPLICA_MEMBERS_MAX, "the same members");
 
 enum phase {
-    PHASE_FOUNDING, /* raft does not run yet */
+    PHASE_FOUNDING, /* Raft is not running yet. */
     PHASE_RUNNING,
     PHASE_STOPPING,
     PHASE_STOPPED,
-    PHASE_FAILED, /* and not asked to stop yet */
+    PHASE_FAILED, /* Failed, and replica_stop() has not been called yet. */
 };
 
-/* Turns of the loop that this replica asked for at once, and then did nothing in: something is due that nobody does. */
+/* Detects busy loops by counting the immediate wakeups in which the replica did no work. Such a
+ * wakeup means that something is reported as due but is never handled. */
 struct idling {
     uint64_t turns;
-    uint64_t work;       /* done so far: events of raft, and steps that were paid for */
-    uint64_t woken_work; /* by the time it was woken last, ... */
-    uint64_t woken_ms;   /* ... which was then */
+    uint64_t work;       /* Total work so far: Raft events plus steps paid off. */
+    uint64_t woken_work; /* Total work at the last wakeup. */
+    uint64_t woken_ms;   /* Time of the last wakeup. */
 };
 
 struct replica {
     struct replica_options options;
     uint8_t own_client_address[PEER_ADDRESS_MAX];
-    char own_address[KTH_MEMBER_ADDRESS_MAX + 1]; /* empty: not known, or there is no port */
-    struct members members;   /* of the newest configuration in the log; before: those that found */
-    uint64_t members_index;   /* of that configuration */
-    struct members committed; /* of the last configuration applied */
-    struct members before;    /* found at the start: of the one before the newest in the log */
-    uint64_t before_index;    /* of that one; 0: there was none */
-    struct peer peers[PEERS_MAX]; /* by id, without self */
+    /* Empty if unknown or if there is no peer port. */
+    char own_address[KTH_MEMBER_ADDRESS_MAX + 1];
+    /* From the newest configuration in the log. Before bootstrap, these are the initial members. */
+    struct members members;
+    uint64_t members_index;       /* Log index of the newest configuration. */
+    struct members committed;     /* From the last applied configuration. */
+    struct members before;        /* From the second newest configuration found at startup. */
+    uint64_t before_index;        /* Log index of that configuration, or 0 if there was none. */
+    struct peer peers[PEERS_MAX]; /* Sorted by id. Excludes this node. */
     uint32_t peer_count;
-    uint32_t rank; /* how many members have lower ids */
+    uint32_t rank; /* Number of members with a lower id. */
     struct replica_time now;
-    uint64_t random; /* state of the generator */
+    uint64_t random; /* State of the random number generator. */
     enum phase phase;
     bool failed;
-    bool has_port; /* other nodes can reach this one */
-    bool joining;  /* as the identity of the folder says, like rejoin */
+    bool has_port; /* This node has a peer port. */
+    bool joining;  /* This flag and the next mirror the identity file. */
     bool rejoin;
-    uint64_t leader_commit; /* as a leader told last; 0: none has since it was lost */
-    bool caught_up;         /* all that was committed when the leader was heard of is applied */
-    bool removed;           /* a later configuration than ours is without this node */
-    bool members_stale;     /* the newest configuration may be another one at the same index */
+    uint64_t leader_commit; /* The leader's last reported commit index, or 0 after a disconnect. */
+    bool caught_up;         /* This node has applied a commit index that the leader reported. */
+    bool removed;           /* A newer configuration than the local one excludes this node. */
+    bool members_stale;     /* Reload the members even if the configuration index is unchanged. */
     bool hello_changed;
 
     struct node_fence behind;
     struct bootstrap founding;
-    uint64_t seed_digest;    /* of the backup with which this new folder begins; 0: with nothing */
-    uint64_t instance;       /* of the data folder */
-    uint64_t forced_cluster; /* the cluster of its own that this node becomes; 0: it does not */
-    uint64_t bootstrap_op;   /* write of the first entry; 0: none is on its way */
-    uint64_t wiped_note_ms;  /* when that was noted last; 0: never */
+    uint64_t seed_digest;    /* Digest of the backup that was restored here, or 0. */
+    uint64_t instance;       /* Instance id of the data directory. */
+    uint64_t forced_cluster; /* Id of the cluster that a forced recovery is creating, or 0. */
+    uint64_t bootstrap_op;   /* WAL operation that is writing the first entry, or 0. */
+    uint64_t wiped_note_ms;  /* When to warn next about an empty data directory, or 0. */
 
     struct meta meta;
     struct wal *wal;
@@ -109,41 +115,42 @@ struct replica {
     struct log_cache log;
     struct raft raft;
     bool raft_started;
-    bool answer_stale_term; /* guard a: the event being stepped is of an old term */
+    bool answer_stale_term; /* Guard a: the message being processed has an old term. */
     uint64_t raft_timeout_ms;
-    uint64_t upkeep_ms; /* when it is due */
+    uint64_t upkeep_ms; /* When the next periodic maintenance is due. */
 
     struct recovered recovered;
     struct fsm *fsm;
     uint64_t applied_index;
     uint64_t applied_term;
-    uint64_t commit_max; /* the core's commit index may go back; this does not */
+    uint64_t commit_max; /* Highest commit index so far. libraft's own value can decrease. */
     struct buffer results;
-    uint64_t configuration_index; /* last configuration applied */
+    uint64_t configuration_index; /* Log index of the last applied configuration. */
     uint32_t configuration_size;
     uint8_t configuration[SNAPSHOT_CONFIGURATION_MAX];
 
-    /* What on_role was told last. */
+    /* The state that was last reported through on_role(). */
     enum replica_role role;
     uint64_t role_term;
     uint64_t role_leader;
     bool ready;
-    uint64_t ready_index; /* leader: ready once this is applied */
+    uint64_t ready_index; /* The leader is ready once this entry is applied. */
 
     struct proposer proposer;
     struct waiters waiters;
-    uint64_t enqueue_number; /* rising; tells enqueues apart */
+    uint64_t enqueue_number; /* Sequence number of the latest enqueue command. */
     struct clocks clocks;
     struct budget apply_steps;
     struct reads reads;
-    uint64_t orphans_ms; /* until then they wait for somebody who knows their fate */
+    uint64_t orphans_ms; /* When to give up on orphaned entries if there is still no leader. */
     struct leader_timers duties;
     struct capacity space;
     uint64_t batches;
     uint64_t commands;
     struct idling idling;
 
-    struct snapshot_meta snapshot; /* the newest on disk; index 0: none */
+    /* The newest snapshot on disk. Its index is 0 if there is none. */
+    struct snapshot_meta snapshot;
     struct snapshot_task taking;
     struct fetching fetching;
     struct receiving receiving;
@@ -153,36 +160,37 @@ struct replica {
     struct membership membership;
     struct admin_requests changes;
     struct feature_level levels;
-    struct lag lag; /* leader only */
+    struct lag lag; /* Used only on the leader. */
     struct state_max state_max;
     struct majority_clock wall;
-    uint64_t wall_told_ms; /* when the others last heard of it */
+    uint64_t wall_told_ms; /* When this node last sent its time to its peers. */
     void (*stopped)(void *context);
     void *stopped_context;
 
-    struct wal_entry wal_entries[PEER_ENTRIES_MAX]; /* scratch of one call */
+    struct wal_entry wal_entries[PEER_ENTRIES_MAX]; /* These arrays are scratch space. */
     struct raft_entry send_entries[PEER_ENTRIES_MAX];
     uint8_t *send_owned[PEER_ENTRIES_MAX];
 };
 
 /* replica.c */
-/* One that has looked at nothing yet; replica_free() ends it. */
+/* Allocates a replica without reading the disk. Release it with replica_free(). */
 enum kth_status replica_new(const struct replica_options *options, struct replica **replica_out,
                             struct error *err);
 void replica_log_event(struct replica *r, int level, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* Ends it: on_fatal is called, once. */
+/* Marks the replica as failed. Calls on_fatal() on the first failure only. */
 void replica_fail(struct replica *r, const struct error *err);
-uint64_t replica_random(struct replica *r); /* splitmix64 */
+uint64_t replica_random(struct replica *r); /* Uses the SplitMix64 generator. */
 
-/* What time it is for this node, as majority_clock.h has it. */
+/* Returns the wall time, checked against the other voters' clocks (see majority_clock.h). */
 uint64_t replica_wall_ms(const struct replica *r);
 static inline bool replica_is_up(const struct replica *r)
 {
     return !r->failed && (r->phase == PHASE_RUNNING || r->phase == PHASE_STOPPING);
 }
-/* @members have our id for another data folder, the one that ours has replaced. Then we have no vote yet: they
- * come from an old snapshot or the entries behind it, and the newest members are still to arrive. */
+/* Returns true if @members lists this node's id with a different instance id, which belongs to the
+ * data directory that the current one replaced. Such a configuration comes from an old snapshot or
+ * the entries after it. This node has no vote until the newer configurations arrive. */
 static inline bool replica_is_replacing(const struct replica *r, const struct members *members)
 {
     const struct member *self = members_find_const(members, r->options.id);
@@ -192,39 +200,45 @@ static inline bool replica_is_leader(const struct replica *r)
 {
     return r->raft_started && r->raft.state == RAFT_LEADER && r->behind.by == 0;
 }
-uint64_t replica_leader_id(const struct replica *r); /* 0: not known */
+uint64_t replica_leader_id(const struct replica *r); /* Returns 0 if the leader is unknown. */
 
 /* options.c */
 enum kth_status options_check(const struct replica_options *options, struct error *err);
-enum kth_status options_take(struct replica *r, struct error *err); /* from r->options */
+enum kth_status options_take(struct replica *r, struct error *err); /* Reads r->options. */
 
-/* driver.c: raft_step() and what follows from it. */
+/* driver.c */
 
-/* False: it failed, and replica_fail() was called (or for a submit: it was refused, and the entries
- * are still the caller's). */
+/* Passes @event to raft_step() and carries out the update. Returns false on failure, after calling
+ * replica_fail(). If libraft rejects a RAFT_SUBMIT event, the function also returns false, but the
+ * replica keeps running and the caller still owns the entries. */
 bool driver_step(struct replica *r, struct raft_event *event);
-bool driver_start(struct replica *r); /* RAFT_START with what recovery found */
+bool driver_start(struct replica *r); /* Starts libraft with the recovered state. */
 void driver_durable(struct replica *r, uint64_t op);
-/* Applies, answers, follows changes of role. True: there is more to apply. */
+/* Applies committed entries, completes proposals and handles role changes. Returns true if more
+ * entries are ready to apply. */
 bool driver_settle(struct replica *r);
 
-/* send.c: messages of the core to frames. */
+/* send.c */
 void send_messages(struct replica *r, struct raft_message *messages, unsigned count);
 
 /* receive.c */
 void receive_raft(struct replica *r, const struct peer *from, struct peer_message *received);
 
 /* apply.c */
-bool apply_committed(struct replica *r, uint64_t bytes_max); /* true: there is more */
-void configuration_applied(struct replica *r);               /* r->committed is another one */
-void apply_lost(struct replica *r); /* leadership was lost: answers what was not submitted */
-/* What was not submitted, and idle claims. */
+/* Applies committed entries until the budget is used up. Returns true if more remain. */
+bool apply_committed(struct replica *r, uint64_t bytes_max);
+void configuration_applied(struct replica *r); /* Call after r->committed changes. */
+/* Handles the loss of leadership. Fails unsubmitted proposals and orphans the submitted ones. */
+void apply_lost(struct replica *r);
+/* Fails unsubmitted proposals and idle claims with @status. */
 void apply_answer_waiting(struct replica *r, enum kth_status status);
-/* What is in flight up to @index (UINT64_MAX: all): nobody will learn what became of it. */
+/* Fails submitted proposals up to entry @index with KTH_ERR_UNKNOWN. Pass UINT64_MAX for all. */
 void apply_answer_unknown(struct replica *r, uint64_t index);
-/* An old leader that is cut off answers what it had taken: its clients have others to ask. */
+/* Fails orphaned proposals with KTH_ERR_UNKNOWN if this node has known no leader for too long, so
+ * that their clients can retry at another node. */
 void apply_give_up_orphans(struct replica *r);
-void apply_answer_refused(struct replica *r, uint64_t index, uint64_t term); /* by the core */
-void apply_forget_all(struct replica *r);                                    /* answers nobody */
+/* Fails the proposals of an entry that libraft rejected. */
+void apply_answer_refused(struct replica *r, uint64_t index, uint64_t term);
+void apply_forget_all(struct replica *r); /* Drops all proposals without calling done(). */
 
 #endif

@@ -1,5 +1,7 @@
-/* send.c - messages of the core become frames. The core says only which entries a follower needs; here
- * they are filled in from the log, and cut into frames of bounded size (guard m). */
+/* send.c - Encodes libraft's outgoing messages as frames.
+ *
+ * libraft specifies only which entries a follower needs. This file loads them from the log and
+ * splits them into frames of bounded size (guard m). */
 #include <stdlib.h>
 
 #include "node/replica/replica_internal.h"
@@ -12,7 +14,8 @@ static bool send_frame(struct replica *r, uint64_t to, const struct raft_message
     return peer_send(r, to, NET_CHANNEL_RAFT, frame, size);
 }
 
-/* Fills in entry @index; *@owned_out is memory to free, or NULL. False: it failed. */
+/* Loads log entry @index into @entry. Sets *@owned_out to memory that the caller must free, or to
+ * NULL. Returns false after a fatal read error. */
 static bool entry_fill(struct replica *r, uint64_t index, struct raft_entry *entry,
                        uint8_t **owned_out)
 {
@@ -37,14 +40,15 @@ static bool entry_fill(struct replica *r, uint64_t index, struct raft_entry *ent
     return true;
 }
 
-/* What is still to be sent of one AppendEntries of the core. */
+/* The unsent part of an AppendEntries message. */
 struct rest {
     uint64_t first;
     unsigned count;
     uint64_t previous_term;
 };
 
-/* Sends as many entries as one frame takes, and takes them off @rest. False: it was dropped. */
+/* Sends as many entries as fit in one frame and removes them from @rest. Returns false if the frame
+ * was dropped. */
 static bool piece_send(struct replica *r, const struct raft_message *whole, struct rest *rest)
 {
     unsigned count = 0;
@@ -77,11 +81,11 @@ done:
     return sent;
 }
 
-/* True if the configuration that is not agreed on yet takes the vote of node @id. */
+/* Returns true if the uncommitted configuration takes away the vote of node @id. */
 static bool loses_vote(const struct replica *r, uint64_t id)
 {
-    const struct raft_configuration *next =
-        &r->raft.configuration; /* r->members follows in the next turn */
+    /* r->members is not updated until later. */
+    const struct raft_configuration *next = &r->raft.configuration;
     const struct member *member = members_find_const(&r->committed, id);
     bool votes = member != NULL && member->voter;
     if (!votes || r->raft.configuration_uncommitted_index == 0) return false;
@@ -91,9 +95,10 @@ static bool loses_vote(const struct replica *r, uint64_t id)
     return true;
 }
 
-/* How many entries of @append its receiver may have now. Who is to lose its vote hears of that once it is agreed on: if it
- * knew before, and this node lost its own copy, nobody could lead; for the old configuration needs the vote that the
- * new one has taken. */
+/* Returns how many entries of @append may be sent to node @to now. A node that is losing its vote
+ * receives that configuration only after it is committed. Otherwise, if the leader lost its own
+ * copy, no node could be elected: the old configuration would need a vote that the new one had
+ * already taken away. */
 static unsigned entries_allowed(const struct replica *r, uint64_t to,
                                 const struct raft_append_entries *append)
 {
@@ -116,8 +121,8 @@ static void send_append(struct replica *r, struct raft_message *message)
     struct rest rest = {.first = append->prev_log_index + 1,
                         .count = entries_allowed(r, message->server_id, append),
                         .previous_term = append->prev_log_term};
-    /* A follower that does not keep up is sent no more than fits its queue: the core notices by its
-     * next refusal, and goes back. */
+    /* Stop when the follower's send queue is full. The follower rejects the next message because of
+     * the gap, and libraft then resends the missing entries. */
     while (rest.count > 0 &&
            net->ops->queued_bytes(net, message->server_id, NET_CHANNEL_RAFT) <= SEND_QUEUE_BYTES) {
         if (!piece_send(r, message, &rest)) return;
@@ -127,7 +132,7 @@ static void send_append(struct replica *r, struct raft_message *message)
 static void answer_complete(const struct replica *r, struct raft_append_entries_result *result)
 {
     result->features = feature_level_send(r, result->features);
-    /* Guard a: the core leaves it uninitialised, and the old leader would count it. */
+    /* Guard a: libraft leaves this field uninitialized, and the old leader would count it. */
     if (r->answer_stale_term) result->last_log_index = 0;
 }
 
@@ -135,7 +140,7 @@ void send_messages(struct replica *r, struct raft_message *messages, unsigned co
 {
     for (unsigned i = 0; i < count && r->phase != PHASE_FAILED; i++) {
         struct raft_message *message = &messages[i];
-        /* Id 0: an answer to a leader that we gave up on (guard e). */
+        /* The id is 0 in a response to a leader that guard e has forgotten. */
         struct peer *peer = replica_peer(r, message->server_id);
         if (peer == NULL) continue;
         if (message->type == RAFT_INSTALL_SNAPSHOT) {
@@ -151,7 +156,7 @@ void send_messages(struct replica *r, struct raft_message *messages, unsigned co
             answer_complete(r, &message->append_entries_result);
         }
         if (message->type == RAFT_REQUEST_VOTE_RESULT) {
-            /* Guard d: a refusal with the asker's own term would never tell it the higher one. */
+            /* Guard d: a rejection with the candidate's own term would hide the higher term. */
             struct raft_request_vote_result *result = &message->request_vote_result;
             if (result->pre_vote && !result->vote_granted && result->term < r->raft.current_term) {
                 result->term = r->raft.current_term;

@@ -1,4 +1,4 @@
-/* status.c - what an operator wants to see of a replica. */
+/* status.c - Reports the status of the replica and the other members. */
 #include "node/replica/replica_internal.h"
 
 static void copy_text(char *to, size_t size, const char *from, size_t from_size)
@@ -77,7 +77,7 @@ void replica_status(const struct replica *r, struct replica_status *status_out)
         status.first_index = wal_first_index(r->wal);
         status.last_index = wal_last_index(r->wal);
     }
-    if (r->fsm != NULL) { /* a new node has none until its cluster is founded */
+    if (r->fsm != NULL) { /* A new node has no state machine until bootstrap. */
         status.level = (uint32_t)fsm_level(r->fsm);
         status.state_bytes = fsm_state_bytes(r->fsm);
         status.digest = fsm_digest(r->fsm);

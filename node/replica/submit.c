@@ -1,10 +1,9 @@
-/* submit.c - commands and queries of clients on their way in, and their withdrawal. */
+/* submit.c - Admits and cancels client commands and queries. */
 #include <stdlib.h>
 
 #include "node/replica/replica_internal.h"
 #include "raft_fsm/command/result.h"
 
-/* What any command or query needs: this node leads, and its state is complete. */
 enum kth_status replica_leads(const struct replica *r)
 {
     if (r->phase == PHASE_STOPPING || r->phase == PHASE_STOPPED) return KTH_ERR_SHUTDOWN;

@@ -1,6 +1,8 @@
-/* claims.c - claims that may wait. One that finds nothing does not enter the log: it waits in memory
- * until a job comes, and is proposed then; with an enqueue to a queue with waiters it goes into the
- * same entry, so that handing over a job costs one commit. */
+/* claims.c - Blocking claims (long polling).
+ *
+ * A claim that finds no job is not written to the log. It waits in memory and is proposed when a
+ * job becomes claimable. If a job is enqueued to a queue with waiters, a claim is appended right
+ * after the enqueue, so one commit both stores and delivers the job. */
 #include <stdlib.h>
 
 #include "node/replica/replica_internal.h"
@@ -9,8 +11,8 @@
 
 #define BURST_MAX 1024u
 
-/* What proposal.own.state says. */
-enum { CLAIM_NONE = 0, CLAIM_WAITS = PROPOSAL_CLAIM_WAITS /* own.copy is its struct waiter */ };
+/* Values of proposal.own.state. In state CLAIM_WAITS, own.copy points to the struct waiter. */
+enum { CLAIM_NONE = 0, CLAIM_WAITS = PROPOSAL_CLAIM_WAITS };
 
 static struct waiter *waiter_of(const struct proposal *proposal)
 {
@@ -41,7 +43,8 @@ static bool is_settled(const struct replica *r, const struct command_claim *clai
     return fsm_claim_is_settled(r->fsm, &claim->session, claim->claim_no);
 }
 
-/* True if proposing the claim now would get something, without overtaking who waits already. */
+/* Returns true if the claim would get a job without overtaking an earlier waiter, or if the state
+ * machine already has the claim's result. */
 static bool is_worth_proposing(const struct replica *r, const struct command_claim *claim)
 {
     for (uint16_t i = 0; i < claim->queue_count; i++) {
@@ -77,7 +80,8 @@ enum kth_status claims_submit(struct replica *r, const struct command *command,
         return KTH_OK;
     }
     waiters_idle(&r->waiters, waiter);
-    /* What is on its way may hold its answer: the same claim sent before, or a job for it. */
+    /* A pending entry may hold an earlier copy of this claim or a job for it, so check again after
+     * that entry is applied. */
     uint64_t pending = proposer_pending(&r->proposer);
     if (pending > 0) {
         waiters_recheck_after(&r->waiters, waiter, pending);
@@ -87,7 +91,7 @@ enum kth_status claims_submit(struct replica *r, const struct command *command,
     return KTH_OK;
 }
 
-/* One job of an enqueue goes to the line of @queue. */
+/* Proposes a waiting claim, if one is needed, for a job that is being enqueued to @queue. */
 static void follow_one(struct replica *r, struct slice queue)
 {
     struct waiter_queue *line = waiters_queue_find(&r->waiters, queue);
@@ -97,7 +101,7 @@ static void follow_one(struct replica *r, struct slice queue)
         line->room = 0;
     }
     if (line->room > 0) {
-        line->room--; /* the claim that follows already takes this one, too */
+        line->room--; /* The claim that was already proposed can take this job too. */
         return;
     }
     struct waiter *waiter = waiters_queue_first(line);
@@ -146,10 +150,11 @@ bool claims_result(struct replica *r, struct proposal *proposal, struct slice re
     return true;
 }
 
-/* Proposes claims of a woken queue: one first, then twice as many each time that jobs are left. */
+/* Proposes the claims that wait for a woken queue. Starts with one claim and doubles the number in
+ * each round that leaves jobs unclaimed. Returns true if the queue needs another round. */
 static bool wake(struct replica *r, struct waiter_queue *queue)
 {
-    if (queue->outstanding > 0) return true; /* their results will tell */
+    if (queue->outstanding > 0) return true; /* Wait for the results of the previous round. */
     struct slice name = slice_of(queue->name, queue->name_size);
     if (!fsm_has_claimable(r->fsm, name)) return false;
     for (uint32_t i = 0; i < queue->burst; i++) {

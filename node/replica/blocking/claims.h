@@ -1,4 +1,4 @@
-/* claims.h - claims that wait without an entry in the log. */
+/* claims.h - Blocking claims, which wait in the leader's memory instead of in the log. */
 #ifndef KTH_NODE_REPLICA_BLOCKING_CLAIMS_H
 #define KTH_NODE_REPLICA_BLOCKING_CLAIMS_H
 
@@ -7,11 +7,12 @@
 
 enum kth_status claims_submit(struct replica *r, const struct command *command,
                               struct proposal *proposal);
-/* Right after @jobs were appended. */
+/* Proposes waiting claims for @jobs. Call right after appending the enqueue command. */
 void claims_follow(struct replica *r, struct command_enqueue jobs);
-/* The result of a proposed claim: true if it waits on, or was answered here. */
+/* Handles the result of a proposed claim. Returns true if the claim keeps waiting or was completed
+ * here, or false if the caller must deliver @result. */
 bool claims_result(struct replica *r, struct proposal *proposal, struct slice result);
-void claims_applied(struct replica *r); /* after one or more entries */
+void claims_applied(struct replica *r); /* Wakes waiters. Call after applying entries. */
 void claims_expire(struct replica *r);
 void claims_answer_idle(struct replica *r, enum kth_status status);
 void claims_forget_idle(struct replica *r);

@@ -12,7 +12,7 @@ static bool is_before(const struct due *a, const struct due *b)
     return a->number < b->number;
 }
 
-/* Places count from 1: the children of one are at twice its place, and behind that. */
+/* Positions start at 1, so the children of position n are at 2n and 2n + 1. */
 static struct due *at(const struct due_heap *heap, size_t place)
 {
     return heap->at[place - 1];

@@ -1,7 +1,7 @@
-/* due_heap.h - what is due when, for thousands that wait: the earliest first, then by arrival.
+/* due_heap.h - An intrusive binary min-heap of deadlines, with ties broken by order of arrival.
  *
- * A binary heap of entries that lie in what waits; each knows its place, so that it can be taken out at any
- * time. Times are monotonic milliseconds. Loop thread only. Memory running out ends the process. */
+ * Each item stores its position, so it can be removed at any time. Times are monotonic
+ * milliseconds. Use only on the event-loop thread. The process aborts if allocation fails. */
 #ifndef KTH_NODE_REPLICA_BLOCKING_DUE_HEAP_H
 #define KTH_NODE_REPLICA_BLOCKING_DUE_HEAP_H
 
@@ -11,31 +11,32 @@
 
 struct due {
     uint64_t due_ms;
-    uint64_t number; /* order of arrival; unique in the heap */
-    void *owner;     /* what waits */
-    size_t place;    /* in the heap, from 1; 0: it is in none */
+    uint64_t number; /* Order of arrival, unique within the heap. */
+    void *owner;     /* The object that contains this item. */
+    size_t place;    /* Position in the heap, starting at 1, or 0 if not in a heap. */
 };
 
-struct due_heap { /* empty if zeroed */
+struct due_heap { /* A zeroed struct is an empty heap. */
     struct due **at;
     size_t count;
     size_t capacity;
 };
 
-/* Requires: it is empty. */
+/* Frees the heap, which must be empty. */
 void due_heap_release(struct due_heap *heap);
 
-/* Requires: @due is in no heap, and stays where it is. */
+/* Adds @due, which must not be in a heap. Its address must not change until it is removed. */
 void due_heap_add(struct due_heap *heap, struct due *due);
 
-/* Nothing happens to one that is in no heap. */
+/* Removes @due. Does nothing if it is not in a heap. */
 void due_heap_remove(struct due_heap *heap, struct due *due);
 
-/* The earliest one if its time is over, else NULL; it stays. */
+/* Returns the earliest item without removing it, or NULL if no item is due at @now_ms. */
 struct due *due_heap_first(const struct due_heap *heap, uint64_t now_ms);
-uint64_t due_heap_ms(const struct due_heap *heap); /* of the earliest; UINT64_MAX: there is none */
+/* Returns the earliest deadline, or UINT64_MAX if the heap is empty. */
+uint64_t due_heap_ms(const struct due_heap *heap);
 
-/* One that costs least to remove; NULL: there is none. */
+/* Returns the item that is cheapest to remove, or NULL if the heap is empty. */
 struct due *due_heap_last(const struct due_heap *heap);
 
 #endif

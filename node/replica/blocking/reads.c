@@ -1,28 +1,29 @@
-/* reads.c - queries of clients, once the entry that they rode on is applied: answered, or held at the leader
- * until there is something to tell.
+/* reads.c - Runs linearizable queries once the log entry that they are attached to is applied.
  *
- * A held query costs nothing until something happens to what it asks for (watchers.h); then it is looked at
- * again, and when its time is over it is answered as things stand. A client asks again after a fail-over; what
- * it waited for is then found by the first look.
+ * A blocking query that has no result yet is held on the leader and uses no CPU time (see
+ * watchers.h). It is evaluated again when a relevant event occurs. At its deadline, it returns the
+ * current state. After a failover, the client resends the query, and the first evaluation finds
+ * anything that happened in between.
  *
- * Each kind of query stands in a line of its own, so that none holds up the others. While there are commands, the
- * lines whose queries may be much work get a part of the loop's time only. */
+ * Each class of query has a separate queue, so no class delays the others. While commands are being
+ * processed, the expensive classes get only a share of the event loop's time. */
 #include <stdlib.h>
 
 #include "node/replica/replica_internal.h"
 #include "raft_fsm/command/command.h"
 
-/* So many steps take as long as the way of an answer, and of its query, through the node; and so many bytes of it
- * as long as one. */
+/* The cost of a response, in steps: a fixed overhead for handling the request and the response,
+ * plus one step for every STEP_BYTES bytes. */
 #define ANSWER_STEPS 128u
 #define STEP_BYTES   256u
 
-/* Of a line, while there are commands: a tenth of the loop's time or less. A turn of a loop that is busy is long,
- * also where others take the processor from it: without the second bound reads would get most of what is left. */
+/* The share of each expensive class while commands are being processed, which is at most a tenth of
+ * the event loop's time. The per-iteration limit is needed because iterations are long when the
+ * loop is busy or competes for the CPU. Without it, reads would get most of the remaining time. */
 #define SHARE_STEPS_PER_MS   1024u
 #define SHARE_STEPS_PER_TURN 256u
 #define SHARE_SAVED_MAX      4096u
-#define MOMENT_MS            5u /* without any command: then it gets all of it */
+#define MOMENT_MS            5u /* The shares are lifted after this long without a command. */
 
 void reads_init(struct replica *r)
 {
@@ -74,7 +75,7 @@ static void answer(struct replica *r, struct proposal *proposal, enum kth_status
     proposal->done(proposal, status, status == KTH_OK ? buffer_slice(result) : slice_of(NULL, 0));
 }
 
-/* ---- Holding ---- */
+/* ---- Blocking ---- */
 
 static struct watch watch_for(const struct command *query)
 {
@@ -116,7 +117,7 @@ void reads_listen(struct replica *r)
     fsm_listen(r->fsm, r->reads.watchers.count > 0 ? hear : NULL, &r->reads.watchers);
 }
 
-/* KTH_OK: the query may be held. */
+/* Returns KTH_OK if another query may block, or else the error for the client. */
 static enum kth_status may_hold(const struct replica *r)
 {
     if (r->phase != PHASE_RUNNING) return KTH_ERR_SHUTDOWN;
@@ -124,7 +125,8 @@ static enum kth_status may_hold(const struct replica *r)
     return watchers_is_full(&r->reads.watchers) ? KTH_ERR_OVERLOADED : KTH_OK;
 }
 
-/* True if the query has to wait and need not be answered now. */
+/* Blocks or requeues a query that has no result yet. Returns true if it did, or false if the caller
+ * must respond now. */
 static bool hold(struct replica *r, struct proposal *proposal, enum kth_status *status_out)
 {
     struct command query;
@@ -137,8 +139,8 @@ static bool hold(struct replica *r, struct proposal *proposal, enum kth_status *
     if (r->now.mono_ms >= due->due_ms) return false;
     if (!fsm_query_waits(r->fsm, &query, proposal->visible, &cursor)) return false;
     if (type == QUERY_EVENTS) query_events_set_cursor(proposal->own.copy, cursor);
-    if (type == QUERY_EVENTS &&
-        cursor < fsm_event_last(r->fsm)) { /* that was enough for one look */
+    if (type == QUERY_EVENTS && cursor < fsm_event_last(r->fsm)) {
+        /* The scan reached its limit, so continue it later. */
         stand_in_line(r, proposal);
         return true;
     }
@@ -150,7 +152,8 @@ static bool hold(struct replica *r, struct proposal *proposal, enum kth_status *
     return true;
 }
 
-/* One that was held stands in line again: no event before @seq (0: none at all) was one that it asks for. */
+/* Queues a blocked query for evaluation. @seq is the first event that may match the query, or 0 if
+ * none occurred. Returns false if @proposal is NULL. */
 static bool let_go(struct replica *r, struct proposal *proposal, uint64_t seq)
 {
     if (proposal == NULL) return false;
@@ -171,8 +174,9 @@ static bool refuse_one(struct replica *r, enum kth_status status)
     return true;
 }
 
-/* Takes one that something happened to, and one whose time is over. False: there is none. After the lead is lost
- * it refuses them one by one: they are asked anew at the next leader. */
+/* Unblocks one woken query and one expired query. Returns false if there was neither. After the
+ * loss of leadership, rejects one blocked query instead, so that its client retries at the new
+ * leader. */
 static bool let_some_go(struct replica *r)
 {
     struct watchers *watchers = &r->reads.watchers;
@@ -184,7 +188,7 @@ static bool let_some_go(struct replica *r)
     return let_go(r, proposal, seq) || woken;
 }
 
-/* ---- Answering ---- */
+/* ---- Responding ---- */
 
 static bool look(struct replica *r, enum read_line line)
 {
@@ -256,7 +260,7 @@ uint64_t reads_due_ms(const struct replica *r)
     return due_ms;
 }
 
-/* ---- Ends ---- */
+/* ---- Cancellation and shutdown ---- */
 
 void reads_refuse(struct replica *r, enum kth_status status)
 {

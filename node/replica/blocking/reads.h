@@ -1,4 +1,4 @@
-/* reads.h - queries of clients: answered, or held until something happens to what they ask for. */
+/* reads.h - Schedules linearizable queries, and blocks those that wait for an event. */
 #ifndef KTH_NODE_REPLICA_BLOCKING_READS_H
 #define KTH_NODE_REPLICA_BLOCKING_READS_H
 
@@ -11,34 +11,39 @@
 struct entry;
 struct replica;
 
-/* Queries that may be answered, as much work as they are. */
+/* Classes of queries, by cost. Each class has its own queue and budget. */
 enum read_line {
-    READ_SMALL,  /* one record, or a few */
-    READ_EVENTS, /* each event may concern thousands who follow */
-    READ_PAGES,  /* may look at thousands of records */
+    READ_SMALL,  /* Reads one or a few records. */
+    READ_EVENTS, /* Reads events. One event may wake thousands of subscribers. */
+    READ_PAGES,  /* May scan thousands of records. */
     READ_LINES,
 };
 
 struct reads {
-    struct proposal_list due[READ_LINES]; /* to be looked at, in this turn of the loop or later */
+    struct proposal_list due[READ_LINES]; /* Queries that are ready to be evaluated. */
     struct budget steps[READ_LINES];
-    uint64_t paid_ms;         /* until then time was turned into steps for the last two... */
-    uint64_t saved;           /* ...of which so many are left */
-    uint64_t alone_ms;        /* from then on nobody else wants the loop */
-    struct watchers watchers; /* those that are held */
+    uint64_t paid_ms;         /* When the expensive classes were last credited with steps. */
+    uint64_t saved;           /* Credited steps that have not been handed out yet. */
+    uint64_t alone_ms;        /* After this time, reads no longer compete with commands. */
+    struct watchers watchers; /* Blocked queries. */
 };
 
 void reads_init(struct replica *r);
-void reads_listen(struct replica *r); /* before an entry is applied: wakes whom it concerns */
-/* @batch was applied: what was asked before may be answered from now on; later is as right. */
+/* Subscribes to the state machine's events if any query is blocked. Call before applying an
+ * entry. */
+void reads_listen(struct replica *r);
+/* Queues the reads attached to @entry, which was just applied. They remain linearizable even if
+ * they run after later entries. */
 void reads_free(struct replica *r, struct entry *batch);
-void reads_answer(struct replica *r);           /* as many as the turn of the loop has room for */
-uint64_t reads_next_turn(struct replica *r);    /* returns the steps that were paid for */
-uint64_t reads_due_ms(const struct replica *r); /* 0: at once; UINT64_MAX: never */
-/* A query that looked at @looked records was answered with @bytes. */
+void reads_answer(struct replica *r); /* Runs as many queries as the budgets allow. */
+/* Refills the budgets for the next event-loop iteration. Returns the number of steps paid off. */
+uint64_t reads_next_turn(struct replica *r);
+/* Returns the time at which there is work to do: 0 for now, or UINT64_MAX for never. */
+uint64_t reads_due_ms(const struct replica *r);
+/* Charges a class for a query that examined @looked records and returned @bytes. */
 void reads_count(struct replica *r, enum read_line line, uint64_t looked, size_t bytes);
-void reads_refuse(struct replica *r, enum kth_status status); /* all that are held */
-void reads_end(struct replica *r); /* the same for all others: the node stops */
+void reads_refuse(struct replica *r, enum kth_status status); /* Fails all blocked queries. */
+void reads_end(struct replica *r); /* Fails all queued queries with KTH_ERR_SHUTDOWN. */
 void reads_forget(struct replica *r, struct proposal *proposal);
 void reads_forget_all(struct replica *r);
 

@@ -118,7 +118,7 @@ static struct waiter_queue *queue_get(struct waiters *waiters, struct slice name
     return queue;
 }
 
-/* Frees @queue if nothing holds it any more. */
+/* Frees @queue if it is no longer in use. */
 static void queue_settle(struct waiters *waiters, struct waiter_queue *queue)
 {
     if (!TAILQ_EMPTY(&queue->line) || queue->outstanding > 0 || queue->hot) return;
@@ -143,7 +143,7 @@ struct waiter_queue *waiters_take_hot(struct waiters *waiters)
     if (queue == NULL) return NULL;
     STAILQ_REMOVE_HEAD(&waiters->hots, hots);
     waiters->hot_count--;
-    return queue; /* still marked, so that it stays while the caller decides */
+    return queue; /* The queue stays marked as hot, which keeps it alive for the caller. */
 }
 
 void waiters_put_hot(struct waiters *waiters, struct waiter_queue *queue)
@@ -160,10 +160,10 @@ void waiters_let_go(struct waiters *waiters, struct waiter_queue *queue)
     queue_settle(waiters, queue);
 }
 
-/* ---- Lines ---- */
+/* ---- Wait lists ---- */
 
-/* Links @link into its line behind all that arrived earlier. Those who come back were near the
- * front; those who arrive belong at the end. */
+/* Inserts @link into the wait list in order of arrival. A new waiter belongs at the end. A
+ * returning waiter was near the front, so the search starts there. */
 static void line_enter(struct waiter_queue *queue, struct waiter_link *link)
 {
     uint64_t number = link->waiter->deadline.number;
@@ -213,7 +213,7 @@ struct waiter *waiters_take_recheck(struct waiters *waiters, uint64_t batch)
     return waiter;
 }
 
-/* ---- One waiter's life ---- */
+/* ---- Waiter lifecycle ---- */
 
 struct waiter *waiters_add(struct waiters *waiters, struct proposal *proposal, struct slice command,
                            const struct command_claim *claim, uint64_t deadline_ms)
@@ -261,7 +261,7 @@ void waiters_idle(struct waiters *waiters, struct waiter *waiter)
     TAILQ_INSERT_TAIL(&waiters->idle, waiter, idle);
 }
 
-/* Out of its lines, the heap and the lists of idle ones. */
+/* Removes an idle waiter from its wait lists, the deadline heap, and the idle and recheck lists. */
 static void leave(struct waiters *waiters, struct waiter *waiter)
 {
     due_heap_remove(&waiters->deadlines, &waiter->deadline);

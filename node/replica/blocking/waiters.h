@@ -1,9 +1,11 @@
-/* waiters.h - claims that wait at the leader until there is something to claim, or their time is over.
+/* waiters.h - Wait lists for claims that block on the leader until a job arrives or they time out.
  *
- * A waiter is idle (nothing of it is in the log) or proposed (its claim is in an entry). Idle ones stand
- * in the line of each queue that they name, by arrival; one whose claim came back empty stands in
- * its old place again. Deadlines are monotonic milliseconds. Loop thread only; knows neither the log
- * nor the state machine. Memory running out ends the process. */
+ * A waiter is either idle (its claim is not in the log) or proposed (its claim is in a log entry).
+ * An idle waiter is in the wait list of every queue that it names, in order of arrival. If a
+ * proposed claim gets no job, the waiter returns to its original position.
+ *
+ * Deadlines are monotonic milliseconds. Use only on the event-loop thread. This module does not
+ * depend on the log or the state machine. The process aborts if allocation fails. */
 #ifndef KTH_NODE_REPLICA_BLOCKING_WAITERS_H
 #define KTH_NODE_REPLICA_BLOCKING_WAITERS_H
 
@@ -18,34 +20,35 @@
 
 struct waiter_queue;
 
-struct waiter_link { /* one waiter in the line of one queue */
+struct waiter_link { /* Links one waiter into the wait list of one queue. */
     struct waiter *waiter;
-    struct waiter_queue *queue; /* NULL: it stands in no line */
+    struct waiter_queue *queue; /* NULL if the link is not in a wait list. */
     TAILQ_ENTRY(waiter_link) place;
 };
 
 struct waiter {
     struct proposal *proposal;
-    struct due deadline; /* in the heap once it is armed */
-    uint64_t recheck;    /* the entry after which it is to be looked at once more; 0: none */
+    struct due deadline; /* In the heap while the waiter is armed. */
+    uint64_t recheck;    /* Check again after the entry with this sequence number, or 0. */
     bool proposed;
-    struct waiter_queue *woken_by; /* proposed because of that queue; NULL: for another reason */
+    struct waiter_queue *woken_by; /* The woken queue that caused the proposal, or NULL. */
     TAILQ_ENTRY(waiter) idle;
     TAILQ_ENTRY(waiter) rechecks;
-    struct slice command;       /* its encoding, a copy behind the links */
-    struct command_claim claim; /* its slices point into the copy */
-    struct waiter_link links[]; /* claim.queue_count of them */
+    struct slice command;       /* A copy of the encoded claim, stored after the links. */
+    struct command_claim claim; /* Its slices point into that copy. */
+    struct waiter_link links[]; /* One link for each queue of the claim. */
 };
 
-struct waiter_queue { /* there while waiters stand in its line, or claims are out because of it */
+/* Exists while the queue has idle waiters or outstanding claims, or is hot. */
+struct waiter_queue {
     struct waiter_queue *bucket_next;
-    TAILQ_HEAD(waiter_line, waiter_link) line; /* idle waiters by arrival */
-    uint32_t outstanding;                      /* claims that were proposed because of it */
-    uint32_t burst;                            /* how many to propose when it is looked at next */
-    bool hot;                                  /* in the list of woken queues */
+    TAILQ_HEAD(waiter_line, waiter_link) line; /* Idle waiters, in order of arrival. */
+    uint32_t outstanding;                      /* Claims proposed because this queue woke. */
+    uint32_t burst;                            /* Number of claims for the next round. */
+    bool hot;                                  /* The queue is in the list of woken queues. */
     STAILQ_ENTRY(waiter_queue) hots;
-    uint64_t enqueue; /* the last enqueue that gave jobs to this line, ... */
-    uint64_t room;    /* ... and how many more of them the claims behind it can take */
+    uint64_t enqueue; /* Sequence number of the last enqueue that added jobs here. */
+    uint64_t room;    /* How many more jobs of that enqueue the proposed claims can take. */
     uint64_t hash;
     uint8_t name_size;
     uint8_t name[KTH_QUEUE_NAME_MAX];
@@ -61,14 +64,14 @@ struct waiters {
     TAILQ_HEAD(waiter_rechecks, waiter) rechecks;
     STAILQ_HEAD(waiter_hots, waiter_queue) hots;
     uint32_t hot_count;
-    struct waiter_queue **buckets; /* by hash of the name; for finding only */
-    uint32_t bucket_count;         /* a power of two */
+    struct waiter_queue **buckets; /* Hash table by queue name, used only for lookups. */
+    uint32_t bucket_count;         /* A power of two. */
     uint32_t queue_count;
 };
 
 void waiters_init(struct waiters *waiters, uint32_t count_max, uint64_t hash_seed);
 
-/* Requires: there is none left. */
+/* Frees all memory. There must be no waiters left. */
 void waiters_release(struct waiters *waiters);
 
 static inline bool waiters_is_full(const struct waiters *waiters)
@@ -76,44 +79,51 @@ static inline bool waiters_is_full(const struct waiters *waiters)
     return waiters->count >= waiters->count_max;
 }
 
-/* A new one, as good as proposed. @command is copied; it is a claim that decodes as @claim. */
+/* Returns a new waiter in the proposed state. Copies @command, which is the encoding of @claim. */
 struct waiter *waiters_add(struct waiters *waiters, struct proposal *proposal, struct slice command,
                            const struct command_claim *claim, uint64_t deadline_ms);
 void waiters_remove(struct waiters *waiters, struct waiter *waiter);
 
-/* Puts it into its lines, in its place by arrival. Requires: it is proposed. */
+/* Makes a proposed waiter idle and inserts it into its wait lists, in order of arrival. */
 void waiters_idle(struct waiters *waiters, struct waiter *waiter);
 
-/* From now on waiters_expired() gives it once its time is over. Requires: it is idle. */
+/* Starts tracking the deadline of an idle waiter, so that waiters_expired() can return it. */
 void waiters_arm(struct waiters *waiters, struct waiter *waiter);
 
-/* Its claim is appended to an entry now: takes it out of its lines. @queue: the woken queue that is the
- * reason, or NULL. Requires: it is idle. */
+/* Marks an idle waiter as proposed and removes it from its wait lists. @queue is the woken queue
+ * that caused the proposal, or NULL. */
 void waiters_propose(struct waiters *waiters, struct waiter *waiter, struct waiter_queue *queue);
 
-/* The idle one that has been so the longest, or NULL. */
+/* Returns the waiter that has been idle the longest, or NULL. */
 struct waiter *waiters_first_idle(const struct waiters *waiters);
 
-/* An armed one whose time is over, or NULL. It stays until it is removed. */
+/* Returns an armed waiter whose deadline has passed, or NULL. Does not remove the waiter. */
 struct waiter *waiters_expired(const struct waiters *waiters, uint64_t now_ms);
-uint64_t waiters_deadline_ms(const struct waiters *waiters); /* UINT64_MAX: none is armed */
+/* Returns the earliest deadline, or UINT64_MAX if no waiter is armed. */
+uint64_t waiters_deadline_ms(const struct waiters *waiters);
 
-/* It is to be looked at again once entry @batch is applied (numbers never fall). */
+/* Schedules @waiter to be checked again once the entry with sequence number @entry_number is
+ * applied. The number must not decrease from one call to the next. */
 void waiters_recheck_after(struct waiters *waiters, struct waiter *waiter, uint64_t batch);
 
-/* Takes the mark from one whose entry is @batch or earlier, and returns it; NULL: none. */
+/* Returns a waiter whose recheck is due at or before @entry_number and clears that recheck. Returns
+ * NULL if there is none. */
 struct waiter *waiters_take_recheck(struct waiters *waiters, uint64_t batch);
 
-/* --- lines --- */
+/* ---- Wait lists ---- */
 
-/* NULL: nobody waits for it. Valid until a waiter is removed, proposed or made idle. */
+/* Returns the wait list of queue @name, or NULL if there is none. The pointer is valid until a
+ * waiter is removed, proposed or made idle. */
 struct waiter_queue *waiters_queue_find(const struct waiters *waiters, struct slice name);
-struct waiter *waiters_queue_first(const struct waiter_queue *queue); /* NULL: nobody is idle */
+/* Returns the first idle waiter of @queue, or NULL. */
+struct waiter *waiters_queue_first(const struct waiter_queue *queue);
 
-/* The queue got claimable jobs: puts it into the list of woken ones, if anybody waits for it. */
+/* Adds queue @name to the list of woken queues if it has waiters. Call when jobs become
+ * claimable. */
 void waiters_wake(struct waiters *waiters, struct slice name);
 
-/* Takes the first woken queue out of the list; it has to be put back or let go. NULL: none. */
+/* Removes and returns the first woken queue, or NULL if there is none. The caller must pass the
+ * queue to waiters_put_hot() or waiters_let_go(). */
 struct waiter_queue *waiters_take_hot(struct waiters *waiters);
 void waiters_put_hot(struct waiters *waiters, struct waiter_queue *queue);
 void waiters_let_go(struct waiters *waiters, struct waiter_queue *queue);

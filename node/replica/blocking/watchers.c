@@ -4,14 +4,15 @@
 #include "raft_fsm/base/containers/key_hash.h"
 #include "raft_fsm/base/word_hash.h"
 
-struct watched {                  /* there while queries wait for it, woken or not */
-    struct proposal_list waiting; /* the first member: each of them knows it as its place */
+struct watched {                  /* The queries that wait on one watch key. */
+    struct proposal_list waiting; /* Must be first, because own.place is cast to this struct. */
     uint64_t hash;
-    uint64_t seq;          /* woken: by that event */
-    struct slot_link link; /* woken, or free */
-    uint32_t slot;         /* its own */
+    uint64_t seq;          /* If woken, the event that caused it. */
+    struct slot_link link; /* Link in the woken list or the free list. */
+    uint32_t slot;         /* Index of this record. */
     uint8_t kind;
-    bool woken; /* it is not found any more: who comes now waits for what happens next */
+    /* A woken record is not in the hash index, so new queries wait for the next event. */
+    bool woken;
 };
 
 static struct watch watch_of(enum watch_kind kind, uint64_t hash, uint8_t state)
@@ -50,7 +51,7 @@ void watchers_release(struct watchers *watchers)
     watchers_init(watchers, watchers->count_max);
 }
 
-/* ---- What is watched ---- */
+/* ---- Watch keys ---- */
 
 static struct watched *watched_at(const struct watchers *watchers, uint32_t slot)
 {
@@ -92,7 +93,7 @@ static struct watched *get(struct watchers *watchers, const struct watch *watch)
     return watched;
 }
 
-/* Nobody waits for it any more. */
+/* Frees a record that has no queries left. */
 static void drop(struct watchers *watchers, struct watched *watched)
 {
     if (watched->woken) {
@@ -103,7 +104,7 @@ static void drop(struct watchers *watchers, struct watched *watched)
     watched->link.next = watchers->free_first;
     watchers->free_first = watched->slot;
     if (watchers->count > 0) return;
-    /* Nobody waits: the memory of a crowd that has gone is given back. */
+    /* No queries are blocked, so release the memory left over from a peak. */
     watchers->free_first = SLOT_NONE;
     watchers->watched_count = 0;
     chunks_trim(&watchers->watched, CHUNK_ITEMS);
@@ -120,7 +121,7 @@ void watchers_wake(struct watchers *watchers, const struct watch *watch, uint64_
     slot_list_append(&watchers->woken, links_of(watchers), watched->slot);
 }
 
-/* ---- Who waits ---- */
+/* ---- Blocked queries ---- */
 
 void watchers_add(struct watchers *watchers, struct proposal *proposal, const struct watch *watch)
 {

@@ -1,10 +1,11 @@
-/* watchers.h - queries that are held at the leader until something happens to what they ask for, or until
- * their time is over.
+/* watchers.h - Indexes the queries that block on the leader until an event occurs or they time out.
  *
- * They stand under a hash of what they wait for, so that a million of them cost memory and nothing else until
- * something happens to just that; with any number of them to wake one hash costs the same. Another thing with
- * the same hash wakes them for nothing: whoever takes one looks if it has to wait on. Loop thread only; knows
- * neither the log nor the state machine. Memory running out ends the process. */
+ * Queries are grouped by a hash of what they wait for. Even a million blocked queries cost only
+ * memory, and waking a group takes constant time regardless of its size. A hash collision causes a
+ * spurious wakeup, so the caller must check whether a woken query has to block again.
+ *
+ * Use only on the event-loop thread. This module does not depend on the log or the state machine.
+ * The process aborts if allocation fails. */
 #ifndef KTH_NODE_REPLICA_BLOCKING_WATCHERS_H
 #define KTH_NODE_REPLICA_BLOCKING_WATCHERS_H
 
@@ -19,10 +20,10 @@
 #include "raft_fsm/base/job_id.h"
 
 enum watch_kind {
-    WATCH_END,    /* of a job */
-    WATCH_BATCH,  /* its end */
-    WATCH_JOB,    /* the events of one job */
-    WATCH_EVENTS, /* of one queue or of any; all, or the moves into one state */
+    WATCH_END,    /* A job finishes. */
+    WATCH_BATCH,  /* A batch finishes. */
+    WATCH_JOB,    /* Any event of one job. */
+    WATCH_EVENTS, /* Any event, optionally filtered by queue and by new job state. */
     WATCH_KINDS,
 };
 
@@ -32,7 +33,8 @@ struct watch {
 };
 
 struct watch watch_id(enum watch_kind kind, const struct kth_id *id);
-struct watch watch_events(struct slice queue, uint8_t state); /* empty: any; 0: any */
+/* Returns the key for events. An empty @queue matches any queue, and a @state of 0 any state. */
+struct watch watch_events(struct slice queue, uint8_t state);
 
 struct watchers {
     uint32_t count;
@@ -40,16 +42,16 @@ struct watchers {
     uint32_t counts[WATCH_KINDS];
     uint64_t number_last;
     struct due_heap deadlines;
-    struct hash_index by_hash; /* for finding only */
-    struct chunks watched;     /* struct watched, see watchers.c */
-    uint32_t watched_count;    /* that were ever in use */
+    struct hash_index by_hash; /* Used only for lookups. */
+    struct chunks watched;     /* Records of type struct watched (see watchers.c). */
+    uint32_t watched_count;    /* Number of slots allocated so far. */
     uint32_t free_first;
-    struct slot_list woken; /* in the order in which they were; somebody waits for each */
+    struct slot_list woken; /* Woken records, oldest first. Each has at least one query. */
 };
 
 void watchers_init(struct watchers *watchers, uint32_t count_max);
 
-/* Requires: there is none left. */
+/* Frees all memory. There must be no blocked queries left. */
 void watchers_release(struct watchers *watchers);
 
 static inline bool watchers_is_full(const struct watchers *watchers)
@@ -62,15 +64,15 @@ static inline bool watchers_has_woken(const struct watchers *watchers)
     return !slot_list_empty(&watchers->woken);
 }
 
-/* @proposal waits for @watch from now on, until its own.due.due_ms. Requires: it is in no list. */
+/* Blocks @proposal on @watch until its own.due.due_ms. The proposal must not be in a list. */
 void watchers_add(struct watchers *watchers, struct proposal *proposal, const struct watch *watch);
 void watchers_remove(struct watchers *watchers, struct proposal *proposal);
 
-/* That happened to @watch, by event @seq. */
+/* Wakes the queries that wait on @watch. @seq is the sequence number of the event. */
 void watchers_wake(struct watchers *watchers, const struct watch *watch, uint64_t seq);
 
-/* Takes out one that was woken, one whose time is over, or any; NULL: there is none. *@seq_out is the first
- * event of what it waits for; 0: there was none. */
+/* These remove and return a woken query, an expired query or any query, or NULL if there is none.
+ * *@seq_out is set to the first event that the query was waiting for, or 0 if none occurred. */
 struct proposal *watchers_take_woken(struct watchers *watchers, uint64_t *seq_out);
 struct proposal *watchers_take_expired(struct watchers *watchers, uint64_t now_ms,
                                        uint64_t *seq_out);

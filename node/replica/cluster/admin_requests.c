@@ -1,7 +1,9 @@
-/* admin_requests.c - what operators ask of the cluster itself (QUERY_CHANGE), one thing at a time, at the leader.
+/* admin_requests.c - Runs cluster administration requests (QUERY_CHANGE) on the leader, one at a
+ * time.
  *
- * What is still to be done follows from how things are, and is looked at anew in each turn. So a request
- * that is repeated, here or at the next leader, goes on where it was, or is done already. */
+ * Each event-loop iteration derives the next step from the current state of the cluster.
+ * Requests are therefore idempotent: a retry, here or at the next leader, resumes the work or
+ * finds it done. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,13 +11,13 @@
 #include "node/replica/replica_internal.h"
 #include "raft_fsm/command/result.h"
 
-#define CHANGE_MS  15000u /* for all of it; clients wait for longer */
-#define STALLED_MS 500u   /* between checks of a snapshot that makes no progress */
+#define CHANGE_MS  15000u /* Time limit for a whole request. Clients wait longer. */
+#define STALLED_MS 500u   /* Interval between checks of a stalled snapshot. */
 #define WORDS_SIZE 256u
 
-/* ---- Answers ---- */
+/* ---- Responses ---- */
 
-/* With what is in r->results. */
+/* Completes @proposal with the result in r->results. */
 static void answer_result(struct replica *r, struct proposal *proposal)
 {
     proposal_forget_query(proposal);
@@ -34,7 +36,7 @@ static void answer(struct replica *r, struct proposal *proposal, enum kth_status
     answer_result(r, proposal);
 }
 
-/* Ends the change that is on; whoever asked may have gone. */
+/* Ends the current request and responds to its client, if the client is still waiting. */
 static void finish(struct replica *r, enum kth_status status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 static void finish(struct replica *r, enum kth_status status, const char *format, ...)
@@ -49,7 +51,7 @@ static void finish(struct replica *r, enum kth_status status, const char *format
     r->changes.now.action = 0;
     r->changes.now.address[0] = '\0';
     r->taking.wanted = false;
-    if (met) peer_table_update(r); /* it may be none of ours */
+    if (met) peer_table_update(r); /* Disconnect from the node if it did not become a member. */
     if (asker != NULL) answer(r, asker, status, text);
 }
 
@@ -87,7 +89,7 @@ void admin_requests_forget_all(struct replica *r)
     forget(&r->changes.asked);
 }
 
-/* ---- Giving the lead away ---- */
+/* ---- Leadership transfer ---- */
 
 static void on_transferred(void *context, enum kth_status status)
 {
@@ -111,7 +113,7 @@ static void transfer(struct replica *r)
 {
     uint64_t id = r->changes.now.id;
     const struct member *member = members_find_const(&r->members, id);
-    if (r->hand_over.done == on_transferred) return; /* it will tell */
+    if (r->hand_over.done == on_transferred) return; /* The transfer is already in progress. */
     if (r->hand_over.done != NULL) {
         finish(r, KTH_ERR_SHUTDOWN, "the node that leads is stopping: ask again");
     } else if (id == r->options.id) {
@@ -130,7 +132,7 @@ static void transfer(struct replica *r)
     }
 }
 
-/* ---- Members ---- */
+/* ---- Membership changes ---- */
 
 static void submit(struct replica *r, struct members *next)
 {
@@ -141,20 +143,21 @@ static void submit(struct replica *r, struct members *next)
         finish(r, status, "another member has the address %s", r->changes.now.address);
     } else if (status == KTH_ERR_TOO_LARGE) {
         finish(r, status, "the addresses of all members are too long together");
-    } /* else it is tried again */
+    } /* After any other error, the next iteration retries. */
 }
 
 static void on_stepped_aside(void *context, enum kth_status status)
 {
     struct replica *r = context;
-    /* If it worked, whoever asked is sent to the new leader, which removes this node. */
+    /* On success, the client is redirected to the new leader, which removes or demotes this
+     * node. */
     if (r->changes.now.action == 0 || status == KTH_OK) return;
     finish(r, KTH_ERR_TIMEOUT,
            "node %llu leads, and no other node could take the lead within %u ms",
            (unsigned long long)r->options.id, r->options.election_timeout_ms);
 }
 
-/* True once member change->id is out of the way of what follows. */
+/* Takes the next step toward removing the member. Returns true once the removal is committed. */
 static bool take_out(struct replica *r)
 {
     struct admin_request *change = &r->changes.now;
@@ -173,7 +176,7 @@ static bool take_out(struct replica *r)
     return false;
 }
 
-/* The node that is to be added, if it is there and nothing speaks against it. */
+/* Returns the peer that is being added, or NULL if it has not connected and sent a valid hello. */
 static const struct peer *meet(struct replica *r)
 {
     struct admin_request *change = &r->changes.now;
@@ -195,7 +198,8 @@ static const struct peer *meet(struct replica *r)
     return NULL;
 }
 
-/* The place of @id among the standbys that are rebuilt; of 0: a free one. NULL: there is none. */
+/* Returns the slot of @id in the list of standbys that are being replaced, or NULL if there is
+ * none. Pass 0 to find a free slot. */
 static uint64_t *standby_find(struct replica *r, uint64_t id)
 {
     for (uint32_t i = 0; i < MEMBERS_MAX; i++) {
@@ -244,8 +248,9 @@ static void add(struct replica *r)
     }
 }
 
-/* It is taken out only when its new folder has been met. What it was is known only to the leader that took it
- * out: if the lead changes just then, a standby comes in as a node that gets a vote. */
+/* Replaces a member by removing it and adding it again. The removal waits until the new instance
+ * has connected. Only the leader that removed the member remembers its role, so if leadership
+ * changes between the two steps, a former standby returns as a voter. */
 static void replace(struct replica *r)
 {
     struct admin_request *change = &r->changes.now;
@@ -281,12 +286,13 @@ static bool wants_rebuilding(const struct replica *r, const struct peer *peer)
     return member == NULL || peer->heard_instance != member->instance;
 }
 
-/* A node that was started to be rebuilt asks for it by itself. It may be out already: the leader that took
- * it out had no time to bring it in again. They take turns, for one may have to wait for another. */
+/* Starts replacing a node that was started with --rejoin. The node may already be removed, if the
+ * previous leader had no time to add it again. Such nodes are served round-robin, because one
+ * replacement may have to wait for another. */
 static void replace_who_asks(struct replica *r)
 {
     const struct peer *next = NULL;
-    bool is_behind = false; /* the one whose turn was last */
+    bool is_behind = false; /* True once the loop has passed the node that was served last. */
     for (uint32_t i = 0; i < r->peer_count; i++) {
         const struct peer *peer = &r->peers[i];
         if (wants_rebuilding(r, peer)) {
@@ -316,7 +322,8 @@ void admin_requests_refused(struct replica *r, uint64_t from, const struct error
 
 /* ---- Roles ---- */
 
-/* A vote comes by itself once the member may have it: see membership_promote(). */
+/* Makes the member a permanent standby, or lets it become a voter. membership_promote() grants the
+ * vote once the member has caught up. */
 static void give_role(struct replica *r, bool voter)
 {
     struct admin_request *change = &r->changes.now;
@@ -339,14 +346,14 @@ static void give_role(struct replica *r, bool voter)
     }
 }
 
-/* ---- A snapshot ---- */
+/* ---- Snapshots ---- */
 
 static void snapshot(struct replica *r)
 {
     struct admin_request *change = &r->changes.now;
     if (r->snapshot.index >= change->index) {
         r->taking.wanted = false;
-        /* Whoever was told that it is being written asks again. */
+        /* A client that received CHANGE_UNDER_WAY will retry, so keep the request open for it. */
         bool is_awaited = change->asker.first == NULL && r->now.mono_ms < change->deadline_ms;
         if (!is_awaited) finish(r, KTH_OK, "done");
         return;
@@ -355,7 +362,8 @@ static void snapshot(struct replica *r)
         r->taking.wanted = r->taking.meta.index < change->index;
         if (r->now.mono_ms < change->deadline_ms) return;
         uint64_t progress = replica_snapshot_progress(r, change->index);
-        if (progress == change->progress) { /* no answer, so the client's timeout ends the wait */
+        /* Do not respond, so that the client's timeout ends the wait. */
+        if (progress == change->progress) {
             change->deadline_ms = r->now.mono_ms + STALLED_MS;
             return;
         }
@@ -378,7 +386,7 @@ static void snapshot(struct replica *r)
     (void)error_set(&change->why, KTH_ERR_TIMEOUT, "the leader could not begin with it");
 }
 
-/* ---- One at a time ---- */
+/* ---- Dispatch ---- */
 
 static const char *action_text(uint8_t action)
 {
@@ -405,7 +413,8 @@ static void begin(struct replica *r, struct proposal *proposal)
         answer(r, proposal, status, why);
         return;
     }
-    /* One that nobody waits for makes room: it is asked for again, if only by the node that it is about. */
+    /* A new request replaces one that has no waiting client. The old request will be retried, if
+     * only by the rejoining node. */
     if (change->action != 0 && change->asker.first != NULL) {
         char text[WORDS_SIZE];
         (void)snprintf(text, sizeof(text), "%s node %llu is under way: ask again when it is done",
@@ -426,11 +435,12 @@ static void begin(struct replica *r, struct proposal *proposal)
     struct slice address = command.query_change.address;
     const struct member *member = members_find_const(&r->members, change->id);
     if (address.size > 0) {
-        memcpy(change->address, address.data, address.size); /* the decoder knows the limit */
+        memcpy(change->address, address.data, address.size); /* The decoder checked the length. */
     } else if (change->action == CLUSTER_REPLACE && member != NULL) {
         memcpy(change->address, member->address, sizeof(change->address));
     }
-    if (change->action == CLUSTER_SNAPSHOT) { /* there may be room by now */
+    /* Retry at once, because space may have been freed. */
+    if (change->action == CLUSTER_SNAPSHOT) {
         r->taking.again_ms = r->taking.failed_ms = 0;
     }
     proposal_list_add(&change->asker, proposal);

@@ -1,4 +1,5 @@
-/* admin_requests.h - what operators ask of the cluster itself, one thing at a time. */
+/* admin_requests.h - Cluster administration requests: membership changes, leadership transfers and
+ * snapshots. The leader runs one request at a time. */
 #ifndef KTH_NODE_REPLICA_CLUSTER_ADMIN_REQUESTS_H
 #define KTH_NODE_REPLICA_CLUSTER_ADMIN_REQUESTS_H
 
@@ -7,30 +8,31 @@
 
 struct replica;
 
-/* What was asked for, and is not done yet. */
+/* A request in progress. */
 struct admin_request {
-    uint8_t action; /* enum cluster_action; 0: nothing */
+    uint8_t action; /* An enum cluster_action, or 0 if there is no request. */
     uint64_t id;
-    uint64_t index;                           /* of the last entry applied when it was asked for */
-    char address[KTH_MEMBER_ADDRESS_MAX + 1]; /* of a node to add; empty: none */
-    bool changed;                             /* something was done for it */
-    struct error why;                         /* it is not done yet */
+    uint64_t index;                           /* The applied index when the request arrived. */
+    char address[KTH_MEMBER_ADDRESS_MAX + 1]; /* Address of the node to add, or empty. */
+    bool changed;                             /* The request has changed something. */
+    struct error why;                         /* Why the request is not done yet. */
     uint64_t deadline_ms;
-    uint64_t progress; /* of a snapshot, when the client was last told that it is under way */
-    struct proposal_list asker; /* one, or none if it has gone */
+    uint64_t progress; /* Snapshot progress when the client last received CHANGE_UNDER_WAY. */
+    struct proposal_list asker; /* The waiting client. Empty if the client has left. */
 };
 
 struct admin_requests {
     struct admin_request now;
-    struct proposal_list asked;     /* not looked at yet */
-    uint64_t standbys[MEMBERS_MAX]; /* taken out to be rebuilt, and to stay so; 0: none */
-    uint64_t rebuilt_last;          /* of the nodes that ask for it: whose turn was last */
+    struct proposal_list asked; /* Requests that have not been started. */
+    /* Ids of permanent standbys that are being replaced. A free slot holds 0. */
+    uint64_t standbys[MEMBERS_MAX];
+    uint64_t rebuilt_last; /* Id of the rejoining node that was served last. */
 };
 
 void admin_requests_run(struct replica *r);
 void admin_requests_answer_all(struct replica *r, enum kth_status status);
-void admin_requests_forget_all(struct replica *r); /* answers nobody */
-/* A node said hello that cannot be taken, which may be the one that is being added. */
+void admin_requests_forget_all(struct replica *r); /* Drops all requests without responding. */
+/* Records why the hello of node @from was rejected, if that node is being added. */
 void admin_requests_refused(struct replica *r, uint64_t from, const struct error *why);
 
 #endif

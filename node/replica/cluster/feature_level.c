@@ -1,10 +1,13 @@
-/* feature_level.c - feature levels: a new cluster begins at the newest one, and the leader of an older one says when it
- * can rise. Nobody but an operator raises the level of a cluster that is there already: no node can go back to
- * an earlier release after that. */
+/* feature_level.c - Tracks the feature levels that the members support.
+ *
+ * A new cluster starts at the newest level. In an existing cluster, the leader only logs that an
+ * upgrade is possible. An operator must raise the level, because no node can be downgraded
+ * afterwards. */
 #include "node/replica/replica_internal.h"
 #include "raft_fsm/base/assert.h"
 
-/* Bit 0 of the features is libraft's. Releases that know level 1 alone leave the others 0. */
+/* The level travels in the high byte of the features field, whose bit 0 belongs to libraft.
+ * Releases that support only level 1 leave the high byte at 0. */
 #define LEVEL_SHIFT 8u
 #define LEVEL_FIRST 1u
 
@@ -40,7 +43,7 @@ void feature_level_bootstrap(struct replica *r)
         proposer_append(&r->proposer, buffer_slice(&command), NULL);
         r->levels.begun = level;
     }
-    r->levels.noted = level; /* it rises by itself */
+    r->levels.noted = level; /* No operator action is needed, so do not log a hint. */
     buffer_release(&command);
 }
 

@@ -1,4 +1,5 @@
-/* feature_level.h - the feature level of a new cluster, and when that of an older one could rise. */
+/* feature_level.h - Sets the feature level of a new cluster, and detects when an existing cluster
+ * can be upgraded. */
 #ifndef KTH_NODE_REPLICA_CLUSTER_FEATURE_LEVEL_H
 #define KTH_NODE_REPLICA_CLUSTER_FEATURE_LEVEL_H
 
@@ -9,21 +10,26 @@ struct peer;
 struct replica;
 
 struct feature_level {
-    bool founds;    /* the cluster was founded in the life of this process, with an empty state */
-    uint32_t noted; /* the level to which this leader has said that the cluster can rise */
-    uint32_t begun; /* that this leader has proposed for a new cluster; 0: none, or it holds */
+    bool founds;    /* This process bootstrapped the cluster with an empty state. */
+    uint32_t noted; /* Highest level that this leader has logged as available. */
+    uint32_t begun; /* Level proposed for a new cluster and not yet applied, or 0. */
 };
 
-uint16_t feature_level_send(const struct replica *r,
-                            uint16_t features);                   /* of a result to a leader */
-void feature_level_receive(struct peer *peer, uint16_t features); /* the same at the leader */
-void feature_level_lead(struct replica *r);                       /* from now on */
-void feature_level_bootstrap(
-    struct replica *r); /* the leader is ready, and nothing was proposed yet */
-uint64_t feature_level_ahead(
-    const struct replica *r); /* the level at which what is proposed next will be applied */
-/* The level that all members know, as far as this leader has heard; 0: not of all, or it does not lead. */
+/* Returns @features plus the level that this node supports, for an AppendEntries response. */
+uint16_t feature_level_send(const struct replica *r, uint16_t features);
+/* Records the level that @peer reported in an AppendEntries response. */
+void feature_level_receive(struct peer *peer, uint16_t features);
+/* Forgets the reported levels. Call when this node becomes leader. */
+void feature_level_lead(struct replica *r);
+/* Proposes the newest level if the cluster is new. Call when the leader becomes ready, before it
+ * proposes anything else. */
+void feature_level_bootstrap(struct replica *r);
+/* Returns the level at which the next proposed command will be applied. */
+uint64_t feature_level_ahead(const struct replica *r);
+/* Returns the highest level that all members support. Returns 0 if this node is not the leader or
+ * if a member has not reported its level. */
 uint32_t feature_level_possible(const struct replica *r);
-void feature_level_look(struct replica *r); /* says so once the cluster could rise */
+/* Logs once that the cluster can be upgraded. Call periodically on the leader. */
+void feature_level_look(struct replica *r);
 
 #endif

@@ -1,9 +1,9 @@
-/* hello.c - what nodes say when they meet: of which cluster they are, which members they know, and what
- * their clocks show; and who is welcome.
+/* hello.c - The peer handshake. A hello carries the sender's cluster id, configuration index and
+ * wall time. This file builds hellos and decides which peers to accept.
  *
- * A node that was away may know an old configuration, and whoever leads now may not be in it. So a node
- * that has a later configuration in its log is let in, whether we know it or not; and one that is in
- * none of ours, nor has a later one, is not. */
+ * A node that was down may have an old configuration that does not include the current leader. It
+ * therefore accepts any node of its cluster that has a newer configuration, even an unknown one. It
+ * rejects unknown nodes that do not have a newer configuration. */
 #include "node/replica/replica_internal.h"
 
 void replica_hello_fill(struct replica *r, struct peer_hello *hello)
@@ -56,16 +56,18 @@ uint64_t replica_wall_ms(const struct replica *r)
                                  r->now.mono_ms);
 }
 
-/* ---- What a hello says of us ---- */
+/* ---- Learning about this node's membership ---- */
 
-/* A later configuration than ours is without us, or has another folder in our place. */
+/* Marks this node as removed if the sender has committed a newer configuration that excludes this
+ * node or lists a different instance of it. */
 static void hear_of_removal(struct replica *r, const struct peer_hello *hello)
 {
     bool known = (hello->flags & PEER_HELLO_KNOWN) != 0 && hello->to_instance == r->instance;
     if (known || r->removed || hello->committed <= r->members_index) return;
-    if (members_find_const(&r->members, r->options.id) == NULL) return; /* it is being added */
+    /* This node is still being added. */
+    if (members_find_const(&r->members, r->options.id) == NULL) return;
     r->removed = true;
-    r->members_stale = true; /* it stops to bother the others */
+    r->members_stale = true; /* Disconnect from the former peers. */
     replica_log_event(
         r, 1,
         "event=removed text=\"this node is no member of its cluster any more: stop it; "
@@ -73,7 +75,7 @@ static void hear_of_removal(struct replica *r, const struct peer_hello *hello)
     if (r->options.on_role != NULL) r->options.on_role(r->options.context);
 }
 
-/* A cluster has taken this new node in, or knows another folder of it. */
+/* Checks whether a running cluster has added this new node or lists a different instance of it. */
 static void hear_of_invitation(struct replica *r, const struct peer_hello *hello)
 {
     if (hello->membership != PEER_MEMBER_FULL || (hello->flags & PEER_HELLO_KNOWN) == 0) return;
@@ -84,7 +86,7 @@ static void hear_of_invitation(struct replica *r, const struct peer_hello *hello
     }
 }
 
-/* ---- Who is welcome ---- */
+/* ---- Accepting peers ---- */
 
 static enum kth_status check_cluster(const struct replica *r, const struct peer_hello *hello,
                                      struct error *why)
@@ -101,7 +103,8 @@ static enum kth_status check_cluster(const struct replica *r, const struct peer_
                      (unsigned long long)r->founding.cluster_id);
 }
 
-/* Of a node that is not new, to one that is not either: @peer is who we think it is, or NULL. */
+/* Checks a hello when both nodes already belong to the cluster. @peer is the sender's record in the
+ * peer table, or NULL. */
 static enum kth_status check_member(const struct replica *r, const struct peer *peer,
                                     const struct peer_hello *hello, struct error *why)
 {
@@ -153,7 +156,7 @@ bool replica_hello_check(struct replica *r, const struct peer_hello *hello, stru
         return false;
     }
     if (peer == NULL) peer = peer_table_add_guest(r, hello);
-    if (peer == NULL) return true; /* it may talk, and is not answered */
+    if (peer == NULL) return true; /* Keep the connection, but ignore the sender's frames. */
     remember(r, peer, hello);
     bootstrap_hello(&r->founding, peer->id, hello->membership, hello->cluster_id);
     return true;

@@ -1,5 +1,7 @@
-/* leader_transfer.c - giving leadership away on purpose. Guard l: the core sends its message at once and gives up
- * if the target is not ready; so submits pause first, and the target has everything before it is asked. */
+/* leader_transfer.c - Transfers leadership to another voter.
+ *
+ * Guard l: libraft sends TimeoutNow immediately and gives up if the target is not up to date. The
+ * leader therefore pauses submissions and waits until the target has the whole log. */
 #include "node/replica/replica_internal.h"
 
 static void finish(struct replica *r, enum kth_status status)
@@ -8,7 +10,8 @@ static void finish(struct replica *r, enum kth_status status)
     r->hand_over.status = status;
 }
 
-/* The connected voter that has the most, or the one that was named; NULL: there is none. */
+/* Returns the requested target, or the most up-to-date voter if no target was requested. Returns
+ * NULL if no such voter is connected. */
 static const struct peer *target_find(struct replica *r, raft_index *match_out)
 {
     const struct peer *best = NULL;
@@ -28,8 +31,9 @@ static const struct peer *target_find(struct replica *r, raft_index *match_out)
 
 static void transfer_start(struct replica *r)
 {
-    if (!proposer_is_idle(&r->proposer)) return; /* what was taken is finished first */
-    if (raft_transferee(&r->raft) != 0) return;  /* an earlier one, which was given up here */
+    if (!proposer_is_idle(&r->proposer)) return; /* Finish the accepted commands first. */
+    /* Libraft is still busy with an abandoned transfer. */
+    if (raft_transferee(&r->raft) != 0) return;
     raft_index match = 0;
     const struct peer *target = target_find(r, &match);
     if (target == NULL || match != raft_last_index(&r->raft)) return;

@@ -1,4 +1,4 @@
-/* leader_transfer.h - giving the lead away on purpose. */
+/* leader_transfer.h - Transfers leadership to another voter. */
 #ifndef KTH_NODE_REPLICA_CLUSTER_LEADER_TRANSFER_H
 #define KTH_NODE_REPLICA_CLUSTER_LEADER_TRANSFER_H
 
@@ -10,11 +10,11 @@
 struct replica;
 
 struct hand_over {
-    void (*done)(void *context, enum kth_status status); /* NULL: none is asked for */
+    void (*done)(void *context, enum kth_status status); /* NULL if there is no transfer. */
     void *context;
-    uint64_t target; /* 0: the one that has the most */
+    uint64_t target; /* Node id, or 0 for the most up-to-date voter. */
     bool transferring;
-    bool finished; /* done() is to be called with: */
+    bool finished; /* The status is final, and done() has yet to be called. */
     enum kth_status status;
     uint64_t deadline_ms;
 };

@@ -61,7 +61,7 @@ static int digit_of(char c)
     return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
-/* The number behind the mark; 0 if there is none. */
+/* Parses the instance id that follows @mark. Returns 0 if it is missing or malformed. */
 static uint64_t instance_of(const char *mark)
 {
     uint64_t instance = 0;

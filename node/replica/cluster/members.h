@@ -1,9 +1,9 @@
-/* members.h - who belongs to a cluster, as a list that can be changed by one, and libraft's encoding of it.
+/* members.h - The member list of a cluster, and its encoding as a libraft configuration.
  *
- * The order is the one in which they came, and stays (guard k). libraft keeps an address for each
- * server, which is all ours: it holds where the other nodes reach it and, for all but the founders,
- * the instance of its data folder: "host:port#0123456789abcdef". In the place of # there is a ! if it stays a
- * standby. Pure. */
+ * Members stay in the order in which they were added (guard k). libraft stores an opaque address
+ * string for each server. That string holds the peer address and, except for the initial members,
+ * the instance id of the data directory: "host:port#0123456789abcdef". A permanent standby has "!"
+ * instead of "#". This module does no I/O. */
 #ifndef KTH_NODE_REPLICA_CLUSTER_MEMBERS_H
 #define KTH_NODE_REPLICA_CLUSTER_MEMBERS_H
 
@@ -16,13 +16,14 @@
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/base/status.h"
 
-#define MEMBERS_MAX 16u /* as REPLICA_MEMBERS_MAX */
+#define MEMBERS_MAX 16u /* Equals REPLICA_MEMBERS_MAX. */
 
 struct member {
     uint64_t id;
-    bool voter; /* else a standby, which has the log and no vote */
-    bool stays; /* a standby until somebody wants it otherwise; else it gets its vote by itself */
-    uint64_t instance; /* of its data folder (storage/identity.h); 0: it is a founder's */
+    bool voter; /* If false, the member is a standby, which replicates the log but has no vote. */
+    bool stays; /* A permanent standby. Other standbys are promoted once they catch up. */
+    /* Instance id of the data directory (see storage/identity.h), or 0 for an initial member. */
+    uint64_t instance;
     char address[KTH_MEMBER_ADDRESS_MAX + 1];
 };
 
@@ -31,23 +32,24 @@ struct members {
     struct member at[MEMBERS_MAX];
 };
 
-/* NULL: it is none. */
+/* These return the member with @id, or NULL if there is none. */
 struct member *members_find(struct members *members, uint64_t id);
 const struct member *members_find_const(const struct members *members, uint64_t id);
 uint32_t members_voters(const struct members *members);
 
-/* Requires: there is room, and no member has its id. */
+/* Appends @member. The list must not be full or already contain the id. */
 void members_add(struct members *members, const struct member *member);
 void members_remove(struct members *members, uint64_t id);
 
-/* From a configuration of the core, which peer_configuration_decode() has checked. */
+/* Fills @members from a configuration that peer_configuration_decode() has validated. */
 void members_from_raft(struct members *members, const struct raft_configuration *configuration);
 
-/* The payload of an entry. KTH_ERR_FORMAT: it is none. */
+/* Decodes the payload of a configuration entry. Returns KTH_ERR_FORMAT if it is malformed. */
 enum kth_status members_decode(struct slice bytes, struct members *members_out);
 
-/* KTH_ERR_EXISTS: two have the same address. KTH_ERR_TOO_LARGE: the addresses are too long together
- * for a snapshot. The caller frees the buffer with raft_free(). */
+/* Encodes @members into a buffer that the caller must release with raft_free(). Returns
+ * KTH_ERR_EXISTS if two members share an address, or KTH_ERR_TOO_LARGE if the result would not fit
+ * in a snapshot's header. */
 enum kth_status members_encode(const struct members *members, struct raft_buffer *bytes_out);
 
 #endif

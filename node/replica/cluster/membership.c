@@ -1,12 +1,16 @@
-/* membership.c - new configurations, proposed by the leader: each differs from the one before by one node,
- * and waits until it cannot do harm.
+/* membership.c - Single-server membership changes. The leader proposes a new configuration only
+ * when all of these conditions hold:
  *
- * It waits until the last one is committed and applied; until an entry of the leader's own term is (a
- * configuration of an earlier leader that only few have could else come back and win an election
- * without those who committed this one); and until the voters have the last one in their logs (guard
- * f: who does not know yet that it is a voter does not vote). A removal does not wait for voters that are
- * away or emptied, since it may be there to get rid of them one by one; but those that stay and are up must be
- * a majority. */
+ * - The previous configuration is committed and applied.
+ * - An entry of the leader's own term is committed. Otherwise an earlier leader's uncommitted
+ *   configuration could resurface and elect a leader without the nodes that committed the new
+ *   one.
+ * - All voters have the previous configuration in their logs (guard f), because libraft does not
+ *   vote until it knows that it is a voter.
+ *
+ * A removal does not wait for voters that are down or have lost their data, because its purpose
+ * may be to remove them one by one. The reachable voters must still be a majority of those that
+ * remain. */
 #include "node/replica/replica_internal.h"
 #include "raft_fsm/base/assert.h"
 
@@ -27,11 +31,12 @@ static bool entry_submit(struct replica *r, enum raft_entry_type type, void *byt
         return false;
     }
     if (driver_step(r, &event)) return true;
-    if (raft_last_index(&r->raft) < index) raft_free(bytes); /* it was refused */
+    if (raft_last_index(&r->raft) < index) raft_free(bytes); /* libraft rejected the entry. */
     return false;
 }
 
-/* The core appends nothing when it becomes leader and all is committed. */
+/* Guard o: submits one barrier entry per term. libraft appends nothing for a new leader whose log
+ * is fully committed. */
 static void barrier_submit(struct replica *r)
 {
     if (r->membership.barrier_term == raft_current_term(&r->raft)) return;
@@ -42,14 +47,15 @@ static void barrier_submit(struct replica *r)
     }
 }
 
-/* It runs with another data folder than that of the member, and has no vote to give. */
+/* Returns true if the node runs with a different data directory than @member, and so cannot
+ * vote. */
 static bool is_emptied(struct replica *r, const struct member *member)
 {
     const struct peer *peer = replica_peer(r, member->id);
     return peer != NULL && peer->heard && peer->heard_instance != member->instance;
 }
 
-/* True if @member has the last configuration in its log. */
+/* Returns true if @member has the newest configuration in its log. */
 static bool knows(struct replica *r, const struct member *member)
 {
     const struct peer *peer = replica_peer(r, member->id);
@@ -108,19 +114,19 @@ enum kth_status membership_submit(struct replica *r, struct members *next)
 {
     struct raft_buffer bytes;
     struct member *self = members_find(next, r->options.id);
-    KTH_ASSERT(self != NULL); /* a leader never removes itself */
+    KTH_ASSERT(self != NULL); /* A leader never removes itself. */
     if (r->own_address[0] != '\0') memcpy(self->address, r->own_address, sizeof(self->address));
     enum kth_status status = members_encode(next, &bytes);
     if (status != KTH_OK) return status;
     if (!entry_submit(r, RAFT_CHANGE, bytes.base, bytes.len)) return KTH_ERR_NOSPACE;
-    peer_table_update_log(r); /* so that the new one is heard of at once */
+    peer_table_update_log(r); /* Connect to a new member immediately. */
     return KTH_OK;
 }
 
-/* ---- Standbys become voters ---- */
+/* ---- Promoting standbys ---- */
 
-/* As in section 4.2.1 of the thesis: it has caught up once a round of what was new took it less than an
- * election timeout. Rounds go on for as long as it takes. */
+/* Returns true once @peer has completed a round of replication within an election timeout, as in
+ * section 4.2.1 of the Raft thesis. The number of rounds is not limited. */
 static bool has_caught_up(struct replica *r, struct peer *peer)
 {
     raft_index match = 0;

@@ -1,4 +1,4 @@
-/* membership.h - new configurations, and when one may be proposed. */
+/* membership.h - Proposes membership changes once they are safe. */
 #ifndef KTH_NODE_REPLICA_CLUSTER_MEMBERSHIP_H
 #define KTH_NODE_REPLICA_CLUSTER_MEMBERSHIP_H
 
@@ -8,13 +8,14 @@
 struct replica;
 
 struct membership {
-    uint64_t barrier_term; /* the last one in which a barrier was submitted */
+    uint64_t barrier_term; /* The last term in which a barrier entry was submitted. */
 };
 
-/* True if the leader may propose another configuration now; else @why says what stands against it.
- * @leaving: the node that it would remove; 0: it removes none. */
+/* Returns true if the leader may propose a new configuration now. Otherwise stores the reason in
+ * @why. @leaving is the node that would lose its vote, or 0. */
 bool membership_is_free(struct replica *r, uint64_t leaving, struct error *why);
-/* Requires: it is free. KTH_ERR_EXISTS, KTH_ERR_TOO_LARGE: see members_encode(). KTH_ERR_NOSPACE. */
+/* Proposes @next as the new configuration. Requires membership_is_free(). Returns KTH_ERR_NOSPACE
+ * if the entry cannot be submitted, or an error from members_encode(). */
 enum kth_status membership_submit(struct replica *r, struct members *next);
 void membership_promote(struct replica *r);
 

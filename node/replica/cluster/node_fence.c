@@ -2,7 +2,7 @@
 
 #include "node/replica/replica_internal.h"
 
-#define AGAIN_MS 1000u /* after the disk was full */
+#define AGAIN_MS 1000u /* Retry interval when the disk is full. */
 
 bool replica_is_left_behind(const struct replica *r)
 {
@@ -14,15 +14,16 @@ void node_fence_load(struct replica *r, uint64_t by)
     r->behind = (struct node_fence){.by = by, .kept = true};
 }
 
-/* ---- Whom to believe ---- */
+/* ---- Detecting a forced recovery ---- */
 
-/* True if who answers is the member that this node has called, with the folder that it knows. */
+/* Returns true if @hello is a response from a member that this node dialed, and carries the
+ * instance id that the configuration lists. */
 static bool is_member(struct replica *r, const struct peer_hello *hello)
 {
     const struct member *member = members_find_const(&r->members, hello->from);
     const struct peer *peer = replica_peer(r, hello->from);
     if (!hello->answers || member == NULL || peer == NULL) return false;
-    /* One that is being replaced is called elsewhere. */
+    /* A member that is being replaced may have been dialed at a different address. */
     return member->instance == hello->instance && strcmp(member->address, peer->address) == 0;
 }
 
@@ -31,7 +32,8 @@ static bool is_over(struct replica *r, const struct peer_hello *hello)
     if (r->founding.state != BOOTSTRAP_DONE || hello->membership != PEER_MEMBER_FULL) return false;
     if (!cluster_id_is_after(hello->cluster_id, r->founding.cluster_id)) return false;
     if (!is_member(r, hello)) return false;
-    /* The cluster that was forced has no folder of ours. Who knows ours was left behind, too. */
+    /* The new cluster does not know this data directory. A sender that knows it is an old peer
+     * passing on the news, and is trusted only if its configuration is up to date. */
     bool hearsay = (hello->flags & PEER_HELLO_KNOWN) != 0 && hello->to_instance == r->instance;
     return !hearsay || hello->configuration >= r->members_index;
 }
@@ -56,7 +58,7 @@ void node_fence_fill_hello(const struct replica *r, struct peer_hello *hello)
     if (r->behind.by != 0 && hello->to == r->behind.asker) hello->cluster_id = r->behind.by;
 }
 
-/* ---- What follows ---- */
+/* ---- Fencing ---- */
 
 static void keep(struct replica *r)
 {
@@ -64,7 +66,7 @@ static void keep(struct replica *r)
     if (r->now.mono_ms < r->behind.again_ms) return;
     enum kth_status status = bootstrap_driver_store(r, false, &err);
     if (status == KTH_ERR_NOSPACE) {
-        /* It is left behind all the same, and hears so again after a restart. */
+        /* The node stays fenced off in memory. After a restart, its peers would inform it again. */
         r->behind.again_ms = r->now.mono_ms + AGAIN_MS;
     } else if (status != KTH_OK) {
         replica_fail(r, &err);
@@ -83,7 +85,7 @@ static void enter(struct replica *r)
         "jobs over with kathikon cluster dump --stale, with only this node in --nodes, then "
         "start it with --rejoin\"",
         (unsigned long long)r->founding.cluster_id, (unsigned long long)r->behind.by);
-    /* The others may still agree on what is on its way, but nobody is to count on that. */
+    /* The other nodes may still commit the entries in flight, but clients cannot rely on that. */
     apply_answer_unknown(r, UINT64_MAX);
     uint64_t last = wal_last_index(r->wal);
     if (r->commit_max < last) r->commit_max = last;

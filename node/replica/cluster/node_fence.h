@@ -1,13 +1,23 @@
-/* node_fence.h - a node that was left behind: most voters of its cluster were taken for lost, and another node was made a
- * cluster of its own (kathikond --force-new-cluster). If both served, a client would hand its jobs now to the one and now to
- * the other. So whoever is left of the old one neither votes nor serves from the first moment that it hears of it, for ever.
+/* node_fence.h - Fences off a node after a forced recovery, to prevent split brain.
  *
- * To believe that wrongly would stop a sound cluster. A node believes it of a member whom it has called, at the address that
- * its configuration has, that answers with the instance which stands there, and whose cluster was forced out of its own,
- * as the ids tell (base/cluster_id.h). What such a node says goes on to old peers that call it. It may have been away
- * for long, and take a node for a member that is none any more: so they believe it if it knows their members.
+ * When a majority is presumed lost, an operator turns one node into a new cluster with kathikond
+ * --force-new-cluster. If the old cluster came back and both served, clients would split their jobs
+ * between the two. A node of the old cluster therefore permanently stops voting and serving as soon
+ * as it learns of the new cluster.
  *
- * What its log holds is applied to the end, agreed on or not, so that stale queries see all that has to be brought over. */
+ * A false alarm would stop a healthy cluster, so a node trusts only a hello that meets all of these
+ * conditions:
+ *
+ * - It comes from a member that this node dialed at the address in its configuration.
+ * - It carries the instance id that the configuration lists for that member.
+ * - Its cluster id is derived from this node's cluster id (see base/cluster_id.h).
+ *
+ * A fenced node passes the news on to old peers that dial it. The fenced node may have been down
+ * for a long time and may have trusted a former member, so the peers believe it only if its
+ * configuration is at least as new as theirs.
+ *
+ * A fenced node applies its whole log, committed or not, so that stale queries see every job that
+ * must be moved to the new cluster. */
 #ifndef KTH_NODE_REPLICA_CLUSTER_NODE_FENCE_H
 #define KTH_NODE_REPLICA_CLUSTER_NODE_FENCE_H
 
@@ -16,23 +26,26 @@
 struct replica;
 
 struct node_fence {
-    uint64_t by;       /* the cluster that was forced; 0: none, and the rest is of no meaning */
-    uint64_t asker;    /* an old peer whose hello is answered next; 0: it is none */
-    uint64_t again_ms; /* the folder is not told before; see kept */
-    bool kept;         /* the identity of the folder says so */
-    bool entered;      /* this node has stopped to take part */
+    uint64_t by;       /* Id of the new cluster, or 0 if the node is not fenced off. */
+    uint64_t asker;    /* The old peer whose hello is answered next, or 0. */
+    uint64_t again_ms; /* Earliest time to retry writing the identity file. */
+    bool kept;         /* The identity file records the fence. */
+    bool entered;      /* The node has stopped voting and serving. */
 };
 
-/* What the folder says: @by as in the identity. */
+/* Restores the fence from the identity file. @by is the stored id of the new cluster, or 0. */
 void node_fence_load(struct replica *r, uint64_t by);
 
-/* True: the hello is refused, since this node is left behind, or hears so just now. */
+/* Checks @hello for a forced recovery. Returns true if this node is now fenced off, in which case
+ * the caller must reject the hello. */
 bool node_fence_on_hello(struct replica *r, const struct peer_hello *hello, struct error *why);
 
-/* Old peers learn of it by our answer to their hello. */
+/* Puts the new cluster's id in the response to an old peer, so that the peer fences itself off
+ * too. */
 void node_fence_fill_hello(const struct replica *r, struct peer_hello *hello);
 
-/* In each turn: does what follows from it. */
+/* Persists the fence and stops serving once the node is fenced off. Call in every event-loop
+ * iteration. */
 void node_fence_run(struct replica *r);
 
 #endif

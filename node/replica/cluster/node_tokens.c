@@ -1,21 +1,25 @@
-/* node_tokens.c - by what each member knows the pass of the others, so that a node may speak for its clients at any of them.
+/* node_tokens.c - Exchanges the hashes of the nodes' local admin tokens, so that a node can forward
+ * its clients' requests to any other member.
  *
- * A pass lives as long as its process. Nodes of earlier releases do not know the frame and close on it: nothing is
- * said before the feature level has a word for it, nor are there users before. One that comes back to a cluster whose
- * level has risen must still hear so from the leader, and ends then. */
+ * A token lasts as long as its process. Older releases do not know this frame and close the
+ * connection when they receive it, so no hash is sent until the feature level supports users. An
+ * older node may also reconnect after the level was raised. Its connection must stay open long
+ * enough for it to learn the level from the leader and exit. */
 #include "node/replica/replica_internal.h"
 
-/* It is said again so often: a frame may be lost, or come before its reader knew us. */
+/* Resend interval. A frame may be lost, or may arrive before the receiver knows this node. */
 #define PASS_AGAIN_MS 30000u
 
-#define PASS_ANSWER_MS 1000u /* from the connection on a follower has answered its leader by then */
-#define PASS_WAIT_MS   10000u /* and has heard of the level, and ended if it is too high for it */
+/* A follower responds to its leader within this time after connecting. */
+#define PASS_ANSWER_MS 1000u
+/* By this time, a node has learned the level and has exited if it is too old. */
+#define PASS_WAIT_MS 10000u
 
 static bool knows_frame(const struct replica *r, const struct peer *peer)
 {
     uint64_t since_ms = r->now.mono_ms - peer->pass.up_ms;
     if (peer->pass.heard_since || peer->id == replica_leader_id(r)) return true;
-    /* What it said before it was away is replaced by its first answer. */
+    /* Wait for the peer's first response, which replaces the level that it reported earlier. */
     if (replica_is_leader(r)) {
         return since_ms >= PASS_ANSWER_MS && feature_at(peer->level_known, FEATURE_USERS);
     }

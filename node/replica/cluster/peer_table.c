@@ -1,6 +1,8 @@
-/* peer_table.c - whom this node talks to: the members of the newest configuration in its log and of the last
- * one agreed on, a node that is being added, and guests: nodes that know a later configuration than we
- * do, and may lead. Connections are made and ended as the list changes. */
+/* peer_table.c - Maintains the set of peers, and opens and closes connections as the set changes.
+ *
+ * The peers are the members of the newest configuration and of the last committed one, any node
+ * that is being added, and guests. A guest is a node with a newer configuration than the local one,
+ * and may be the leader. */
 #include "node/replica/replica_internal.h"
 #include "raft_fsm/base/assert.h"
 
@@ -23,7 +25,7 @@ bool peer_send(const struct replica *r, uint64_t id, enum net_channel channel, u
     return frame != NULL && r->options.net->ops->send(r->options.net, id, channel, frame, size);
 }
 
-/* The new peer, in its place by id. NULL: there are as many as there may be. */
+/* Inserts a peer in id order and returns it. Returns NULL if the table is full. */
 static struct peer *insert(struct replica *r, uint64_t id)
 {
     uint32_t at = r->peer_count;
@@ -47,7 +49,8 @@ static void drop(struct replica *r, uint32_t at)
     memmove(&r->peers[at], &r->peers[at + 1], (r->peer_count - at) * sizeof(r->peers[0]));
 }
 
-/* Keeps connections to node @id at @address, which may be another one than before. */
+/* Marks node @id as a peer and dials @address if it has changed. Returns the peer, or NULL if @id
+ * is this node or the table is full. */
 static struct peer *want(struct replica *r, uint64_t id, const char *address)
 {
     struct net *net = r->options.net;
@@ -63,7 +66,7 @@ static struct peer *want(struct replica *r, uint64_t id, const char *address)
     return peer;
 }
 
-/* One that is being replaced may come back elsewhere. */
+/* Returns the address to dial. A member that is being replaced may have a new address. */
 static const char *address_of(const struct replica *r, const struct member *member)
 {
     bool moves = r->changes.now.address[0] != '\0' && r->changes.now.id == member->id;
@@ -80,7 +83,8 @@ static void want_members(struct replica *r)
         peer->guest = false;
         peer->instance = member->instance;
     }
-    /* After a start we do not know yet that what stands in our log is agreed on. */
+    /* After a restart, this node does not know yet which configurations in its log are
+     * committed. */
     bool recalls = r->configuration_index < r->before_index;
     const struct members *former = recalls ? &r->before : &r->committed;
     for (uint32_t i = 0; i < former->count; i++) {
@@ -93,7 +97,7 @@ static void want_members(struct replica *r)
     }
 }
 
-/* A node that is being added, or is to come back at another address. */
+/* Connects to a node that is being added, or is being replaced at a new address. */
 static void want_candidate(struct replica *r)
 {
     const struct admin_request *change = &r->changes.now;
@@ -149,7 +153,7 @@ struct peer *peer_table_add_guest(struct replica *r, const struct peer_hello *he
     struct peer *peer = want(r, hello->from, address);
     if (peer == NULL) return NULL;
     peer->guest = true;
-    /* One that wants to be taken in has none, and is let in until there is another one here. */
+    /* A rejoining node has no configuration, so keep it until the local configuration changes. */
     peer->guest_until = hello->configuration > 0 ? hello->configuration : r->members_index + 1;
     return peer;
 }

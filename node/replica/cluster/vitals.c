@@ -1,5 +1,5 @@
-/* vitals.c - what this node says of itself goes to all others, which show it. A lost message does no harm. Nobody says anything
- * before the feature level has a word for it. */
+/* vitals.c - Broadcasts this node's statistics, so that every node can display them. A lost message
+ * is harmless. Nothing is sent until the cluster's feature level supports the message. */
 #include "node/replica/replica_internal.h"
 
 void replica_tell_vitals(struct replica *r, struct slice vitals)

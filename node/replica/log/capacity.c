@@ -1,20 +1,21 @@
-/* capacity.c - what to do when disk or memory get full: refuse new jobs while there is room for acks, heartbeats
- * and ticks, and take them again by itself.
+/* capacity.c - Admission control for disk space and memory.
  *
- * The leader looks at its own log and at what the others said of theirs: a majority that is short could
- * not commit anything either. For memory see state_max.c. */
+ * The leader rejects new jobs while there is still space for acks, heartbeats and ticks, and
+ * accepts jobs again automatically. It checks its own log and the free space that the followers
+ * report, because nothing can be committed if a majority is full. See state_max.c for the memory
+ * limit. */
 #include "node/replica/replica_internal.h"
 
-#define ROOM_FLOOR_BYTES 1024u /* kept free by all but the first entries of new leaders */
-#define BARRIER_BYTES    64u   /* what the core appends when it becomes leader; it is 8 */
+#define ROOM_FLOOR_BYTES 1024u /* Reserved for the first entry of a new leader. */
+#define BARRIER_BYTES    64u   /* Upper bound for a new leader's 8-byte barrier entry. */
 
 static uint64_t reserve_bytes(const struct replica *r)
 {
-    return r->options.segment_bytes / 8; /* of 64 MiB: 8 MiB */
+    return r->options.segment_bytes / 8; /* 8 MiB with the default segment size. */
 }
 
-/* A disk with room for a segment makes a short log whole again soon. A quota that is used up is in no figure: it shows by
- * what cannot be written. */
+/* Returns true if the WAL cannot allocate another segment. Free space does not reflect an exhausted
+ * quota, so this also checks whether a WAL write has run out of space. */
 static bool disk_is_full(const struct replica *r)
 {
     if (wal_lacks_space(r->wal)) return true;
@@ -25,7 +26,7 @@ static bool disk_is_full(const struct replica *r)
     return free_bytes < r->options.segment_bytes;
 }
 
-/* What the log can take for certain, less what is on its way to it. */
+/* Returns the space already allocated to the log, minus the commands waiting to be written. */
 static uint64_t room_left(const struct replica *r)
 {
     uint64_t room = wal_room_bytes(r->wal);
@@ -33,7 +34,7 @@ static uint64_t room_left(const struct replica *r)
     return room > waiting ? room - waiting : 0;
 }
 
-/* True if a majority of the voters, this one included, has @bytes of room. */
+/* Returns true if a majority of the voters, counting this node, have @bytes of log space. */
 static bool majority_has(const struct replica *r, uint64_t bytes)
 {
     bool has_room = room_left(r) >= bytes || !disk_is_full(r);
@@ -51,9 +52,10 @@ static bool majority_has(const struct replica *r, uint64_t bytes)
 void capacity_update(struct replica *r)
 {
     r->space.log_can_grow = !disk_is_full(r);
-    if (!replica_is_leader(r)) return; /* the leader takes jobs, and hears how the others are */
+    /* Only the leader admits jobs and receives capacity reports. */
+    if (!replica_is_leader(r)) return;
     uint64_t reserve = reserve_bytes(r);
-    if (r->space.is_short) reserve += reserve / 2; /* no flutter at the edge */
+    if (r->space.is_short) reserve += reserve / 2; /* Hysteresis prevents flapping. */
     bool is_short = (room_left(r) < reserve && !r->space.log_can_grow) || !majority_has(r, reserve);
     if (is_short == r->space.is_short) return;
     r->space.is_short = is_short;
@@ -74,7 +76,7 @@ enum kth_status capacity_for_command(const struct replica *r, bool jobs, size_t 
         need += reserve_bytes(r);
     }
     if (room_left(r) >= need) return KTH_OK;
-    /* Commands gather while the next segment is made; only a full disk is a reason to refuse. */
+    /* Commands can wait while the next segment is created, so reject only if the disk is full. */
     return disk_is_full(r) ? KTH_ERR_NOSPACE : KTH_OK;
 }
 
@@ -90,7 +92,7 @@ bool capacity_to_lead(const struct replica *r)
 
 uint64_t capacity_to_begin_bytes(const struct replica *r)
 {
-    return 2 * r->options.segment_bytes; /* the first and the next segment */
+    return 2 * r->options.segment_bytes; /* The first segment and the next one. */
 }
 
 bool capacity_to_enter(const struct replica *r)
@@ -105,7 +107,7 @@ bool capacity_to_enter(const struct replica *r)
 uint16_t capacity_units(const struct replica *r)
 {
     if (wal_is_stalled(r->wal)) return 0;
-    /* A log that merely waits for its next segment is not short of space. */
+    /* Count the next segment if there is space for it, even if it does not exist yet. */
     uint64_t grows = r->space.log_can_grow ? r->options.segment_bytes : 0;
     uint64_t units = (wal_room_bytes(r->wal) + grows) / CAPACITY_UNIT;
     return units < UINT16_MAX ? (uint16_t)units : UINT16_MAX;

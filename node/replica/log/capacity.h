@@ -1,4 +1,4 @@
-/* capacity.h - what to do when disk or memory get full. */
+/* capacity.h - Admission control for disk space and memory. */
 #ifndef KTH_NODE_REPLICA_LOG_CAPACITY_H
 #define KTH_NODE_REPLICA_LOG_CAPACITY_H
 
@@ -8,23 +8,26 @@
 
 #include "rpc/net/error.h"
 
-#define CAPACITY_UNIT 4096u /* of disk capacity as peers tell it each other */
+#define CAPACITY_UNIT 4096u /* Peers report free log space in units of this many bytes. */
 
 struct replica;
 
 struct capacity {
-    bool log_can_grow; /* the disk had room for another segment when it was last looked at */
-    bool is_short;     /* as leader: refuses new jobs */
-    bool is_awaited;   /* the log has said that the node does not begin for want of it */
+    bool log_can_grow; /* At the last check, the disk had space for another segment. */
+    bool is_short;     /* Leader only: new jobs are being rejected. */
+    bool is_awaited;   /* The node has logged that it is waiting for disk space to start. */
 };
 
 void capacity_update(struct replica *r);
-/* @jobs: it makes some, now or later. KTH_ERR_MEMORY, KTH_ERR_NOSPACE. */
+/* Checks that there is capacity for a command of @size bytes. @jobs is true if the command creates
+ * jobs, now or later. Returns KTH_OK, KTH_ERR_MEMORY or KTH_ERR_NOSPACE. */
 enum kth_status capacity_for_command(const struct replica *r, bool jobs, size_t size);
 bool capacity_for_entries(const struct replica *r, uint64_t payload_bytes, uint64_t count);
-bool capacity_to_lead(const struct replica *r); /* for the first entry of a new leader */
+/* Returns true if the log has space for the first entry of a new leader. */
+bool capacity_to_lead(const struct replica *r);
 uint64_t capacity_to_begin_bytes(const struct replica *r);
-bool capacity_to_enter(const struct replica *r); /* a cluster, with a log that is yet to be made */
+/* Returns true if the disk has space to create the log of a node that is joining a cluster. */
+bool capacity_to_enter(const struct replica *r);
 uint16_t capacity_units(const struct replica *r);
 
 #endif

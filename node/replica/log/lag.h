@@ -1,7 +1,9 @@
-/* lag.h - for how long the others have been behind, as the leader knows it: how old the first entry is that a member lacks.
+/* lag.h - Measures replication lag on the leader, as the age of the first entry that a member
+ * lacks.
  *
- * About once a second the leader notes the end of its log. What a member lacks came before the first note that goes further than the
- * member does; so a lag is right to a second. Pure. */
+ * About once a second, the leader samples its last log index. The first sample beyond a member's
+ * match index dates the member's first missing entry to within a second. This module does no
+ * I/O. */
 #ifndef KTH_NODE_REPLICA_LOG_LAG_H
 #define KTH_NODE_REPLICA_LOG_LAG_H
 
@@ -15,17 +17,18 @@ struct lag_note {
     uint64_t last_index;
 };
 
-/* All zero: this node has just begun to lead. */
+/* Zero this struct when the node becomes leader. */
 struct lag {
-    uint64_t count; /* of all notes that were made; the last LAG_NOTES are there */
+    uint64_t count; /* Total number of samples taken. The last LAG_NOTES are kept. */
     struct lag_note notes[LAG_NOTES];
 };
 
-/* The log ends with @last_index now. */
+/* Records that the log now ends at @last_index, if the log has grown and a sample is due. */
 void lag_look(struct lag *lag, uint64_t now_ms, uint64_t last_index);
 
-/* Since when the log has had an entry after @match_index; 0: there was none yet at the last note. @before_ms is what was said of the
- * same member last: it holds for a member that has been behind for longer than the notes go back. */
+/* Returns the time since which the log has had an entry after @match_index, or 0 if it had none at
+ * the last sample. @before_ms is the previous result for the same member. That result is reused if
+ * the member has been behind for longer than the samples cover. */
 uint64_t lag_since_ms(const struct lag *lag, uint64_t match_index, uint64_t before_ms);
 
 #endif

@@ -28,7 +28,7 @@ void log_cache_release(struct log_cache *cache)
 struct log_chunk *log_chunk_new(struct log_cache *cache, void *memory, size_t bytes)
 {
     struct log_chunk *chunk = malloc(sizeof(*chunk));
-    KTH_ASSERT(chunk != NULL); /* a replica without memory cannot go on */
+    KTH_ASSERT(chunk != NULL); /* The replica cannot continue without memory. */
     *chunk = (struct log_chunk){.memory = memory, .bytes = bytes, .references = 1};
     cache->bytes += bytes;
     return chunk;
@@ -44,7 +44,7 @@ void log_chunk_drop(struct log_cache *cache, struct log_chunk *chunk)
     free(chunk);
 }
 
-/* Twice the room, each entry at its new place. */
+/* Doubles the capacity of the ring and moves each entry to its new slot. */
 static void ring_grow(struct log_cache *cache)
 {
     uint64_t capacity = cache->capacity == 0 ? CAPACITY_MIN : cache->capacity * 2;

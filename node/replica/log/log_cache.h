@@ -1,9 +1,9 @@
-/* log_cache.h - the recent end of the log in memory: what is applied, sent to peers, or not yet durable.
+/* log_cache.h - An in-memory cache of the most recent log entries.
  *
- * Holds entries with consecutive indexes. Older ones are forgotten once the bound is passed, but never
- * one that is not durable; whoever needs a forgotten one reads it back from disk. Several entries
- * may share one piece of memory (the batch in which they came), which goes when the last of them
- * does. Loop thread only. */
+ * The cache holds entries with consecutive indexes. When it exceeds its size limit, it evicts the
+ * oldest entries, but never an entry that is not yet durable. Callers read evicted entries from
+ * disk. Entries that arrived in one message share a buffer, which is freed with the last of them.
+ * Use only on the event-loop thread. */
 #ifndef KTH_NODE_REPLICA_LOG_LOG_CACHE_H
 #define KTH_NODE_REPLICA_LOG_LOG_CACHE_H
 
@@ -13,53 +13,55 @@
 
 #include "raft_fsm/base/bytes.h"
 
-/* Memory that entries share; freed with the last reference. */
+/* A reference-counted buffer that several entries can share. */
 struct log_chunk {
-    void *memory; /* from malloc(); NULL is fine */
+    void *memory; /* Allocated with malloc(). May be NULL. */
     size_t bytes;
     uint32_t references;
 };
 
 struct log_entry {
     uint64_t term;
-    struct slice payload; /* inside the chunk */
+    struct slice payload; /* Points into the chunk. */
     struct log_chunk *chunk;
     uint8_t type; /* enum raft_entry_type */
 };
 
 struct log_cache {
     struct log_entry *ring;
-    uint64_t capacity; /* a power of two, or 0 */
-    uint64_t first;    /* index of the first entry held */
-    uint64_t next;     /* index after the last one */
-    uint64_t durable;  /* entries up to here may be forgotten */
-    uint64_t bytes;    /* of all chunks */
+    uint64_t capacity; /* A power of two, or 0. */
+    uint64_t first;    /* Index of the first cached entry. */
+    uint64_t next;     /* Index after the last cached entry. */
+    uint64_t durable;  /* Entries up to this index may be evicted. */
+    uint64_t bytes;    /* Total size of all chunks. */
     uint64_t bytes_max;
 };
 
-/* An empty cache whose first entry will be @next. */
+/* Initializes an empty cache whose first entry will have index @next. */
 void log_cache_init(struct log_cache *cache, uint64_t bytes_max, uint64_t next);
 void log_cache_release(struct log_cache *cache);
 
-/* Takes over @memory (from malloc()). The caller holds one reference, to be dropped after the entries
- * were appended. */
+/* Returns a chunk that takes ownership of @memory, which must come from malloc(). The caller holds
+ * one reference and must drop it after appending the entries. */
 struct log_chunk *log_chunk_new(struct log_cache *cache, void *memory, size_t bytes);
 void log_chunk_drop(struct log_cache *cache, struct log_chunk *chunk);
 
-/* Appends entry cache->next. */
+/* Appends an entry at index cache->next. */
 void log_cache_append(struct log_cache *cache, uint64_t term, uint8_t type, struct slice payload,
                       struct log_chunk *chunk);
 
-/* Forgets @index and all after it; the next one appended is @index. */
+/* Removes entry @index and all later entries. The next append uses @index. */
 void log_cache_truncate(struct log_cache *cache, uint64_t index);
 
-/* Forgets all; the next one appended is @next. */
+/* Removes all entries. The next append uses index @next. */
 void log_cache_reset(struct log_cache *cache, uint64_t next);
 
-/* Entries up to @index are on disk: forgets the oldest while there are too many bytes. */
+/* Marks entries up to @index as durable, then evicts the oldest while the cache is over its
+ * limit. */
 void log_cache_durable(struct log_cache *cache, uint64_t index);
 
-/* NULL: it is not (or no longer) held. Valid until the cache changes. */
+/* Returns entry @index, or NULL if it is not cached. The pointer is valid until the cache
+ * changes. */
 const struct log_entry *log_cache_find(const struct log_cache *cache, uint64_t index);
 
 #endif

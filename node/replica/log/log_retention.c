@@ -1,8 +1,9 @@
-/* log_retention.c - for how long the log behind a snapshot is kept for followers that are behind.
+/* log_retention.c - Delays log compaction for followers that are catching up.
  *
- * What is cut off a follower's next entry costs it a whole snapshot, and while that is sent and installed
- * the next cut comes nearer. So the log stays for each that still comes nearer itself, be it by a snapshot or
- * by entries; but neither for one that hangs, nor beyond what a newer snapshot is worth. */
+ * If compaction removes the next entry that a follower needs, the follower must receive a whole
+ * snapshot, and the next compaction may happen before that transfer ends. The leader therefore
+ * keeps the log for every follower that is making progress, through entries or a snapshot. It gives
+ * up if the follower stalls or if sending a newer snapshot would be much cheaper. */
 #include "node/replica/replica_internal.h"
 
 #define STALL_MS 30000u
@@ -31,8 +32,8 @@ static bool hangs(const struct replica *r, const struct peer *peer)
     return r->now.mono_ms - peer->moved_ms >= STALL_MS;
 }
 
-/* A newer snapshot is much less to send than the log that the follower lacks; or there is hardly room left for the
- * next one, and for the log until then. */
+/* Returns true if the entries that @peer lacks are much larger than a snapshot, or if the disk
+ * barely has space for the next snapshot and the log written until then. */
 static bool costs_too_much(const struct replica *r, const struct peer *peer)
 {
     uint64_t free_bytes;
@@ -51,7 +52,8 @@ bool log_retention_is_abandoned(const struct replica *r, const struct peer *peer
     return hangs(r, peer) || (is_there_another && costs_too_much(r, peer));
 }
 
-/* One that is away may be so for long: `log_keep_bytes` is for those. */
+/* Returns true if @peer is connected or is being sent a snapshot. A disconnected follower may stay
+ * down for a long time, so only log_keep_bytes of log is kept for it. */
 static bool is_here(const struct replica *r, const struct peer *peer)
 {
     return peer->sending.transfer != 0 || peer_is_connected(r, peer->id);

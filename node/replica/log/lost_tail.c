@@ -1,24 +1,29 @@
-/* lost_tail.c - followers that lost the end of their log.
+/* lost_tail.c - Handles followers that lost acknowledged entries from the end of their log.
  *
- * Damage to what was written last cannot be told from a torn write, so the log cuts it off (storage/README.md), and
- * the node comes back without entries that it acknowledged. The leader finds out by its refusals, counts it for
- * nothing any more, and brings it up like a node that it has never met.
+ * Corruption of the last write looks like a torn write, so the WAL truncates it at startup (see
+ * storage/README.md). The node then runs without entries that it acknowledged. The leader detects
+ * this from the follower's rejections, resets the follower's match index, and replicates to it as
+ * if it were a new member.
  *
- * Until then a job may be on one other node alone, and the vote of the one that lost it could elect a leader
- * without the job. So nobody votes for a log that lacks what a leader has called committed, nor leads with one; and
- * a node that cut something off gives the others a moment to find a leader who tells it. What a leader said is
- * kept in memory alone: after a power cut of all nodes the best of their logs wins. */
+ * Until then, a job may exist on only one other node, and the damaged node's vote could elect a
+ * leader that lacks the job. To prevent this, each node remembers the highest commit index that a
+ * leader has reported. It neither votes for a shorter log nor leads with one. A node that truncated
+ * its log also waits briefly for a leader to report that index.
+ *
+ * The index is kept only in memory, so after all nodes lose power, the best surviving log wins. */
 #include "node/replica/replica_internal.h"
 #include "raft_fsm/base/assert.h"
 
-#define WAIT_TIMEOUTS 4u /* of an election: the others have found a leader by then, if they can */
+/* Election timeouts to wait. The other nodes can elect a leader in this time. */
+#define WAIT_TIMEOUTS 4u
 
-/* Of libraft, in src/progress.c. Makes the leader's notes on all servers anew for @configuration, and keeps those on the
- * servers that r->configuration has too. It is in no header, and the library is linked statically at one version. */
+/* An internal libraft function, from src/progress.c. It rebuilds the leader's progress records for
+ * @configuration, keeping the records of servers that are also in r->configuration. No header
+ * declares it, but the library is linked statically at a fixed version. */
 int progressRebuildArray(struct raft *r, const struct raft_configuration *configuration);
 
-/* Forgets what the core knows of @server, as if it were new: this lowers its match index, for which the core has
- * no event. False: no memory; then nothing has changed. */
+/* Resets libraft's progress record for @server, as if the server were new. libraft has no event
+ * that lowers a match index. Returns false, with nothing changed, if allocation fails. */
 static bool progress_forget(struct raft *raft, struct raft_server *server)
 {
     struct raft_server servers[MEMBERS_MAX];
@@ -27,7 +32,7 @@ static bool progress_forget(struct raft *raft, struct raft_server *server)
     KTH_ASSERT(configuration.n <= MEMBERS_MAX);
     memcpy(servers, configuration.servers, configuration.n * sizeof(servers[0]));
     configuration.servers = servers;
-    server->id = 0; /* for a moment it is in the new configuration alone */
+    server->id = 0; /* Hide the server from the current configuration, so that it looks new. */
     int rv = progressRebuildArray(raft, &configuration);
     server->id = id;
     return rv == 0;
@@ -40,12 +45,12 @@ void lost_tail_detect(struct replica *r, struct peer *peer,
     raft_index match = 0;
     bool refused = result->term == raft->current_term && result->rejected > 0;
     if (!replica_is_leader(r) || !refused) return;
-    /* Messages keep their order (net.h), so this refusal is later than what it had acknowledged. */
+    /* Messages arrive in order (see net.h), so this rejection is newer than any acknowledgment. */
     if (raft_match_index(raft, peer->id, &match) != 0 || result->last_log_index >= match) return;
     for (unsigned i = 0; i < raft->configuration.n; i++) {
         struct raft_server *server = &raft->configuration.servers[i];
         if (server->id != peer->id) continue;
-        if (!progress_forget(raft, server)) return; /* it will refuse again */
+        if (!progress_forget(raft, server)) return; /* Retry at the next rejection. */
     }
     peer->reached_index = result->last_log_index;
     log_retention_note_progress(r, peer);
@@ -57,7 +62,7 @@ void lost_tail_detect(struct replica *r, struct peer *peer,
         (unsigned long long)result->last_log_index);
 }
 
-/* ---- What is committed ---- */
+/* ---- The known commit index ---- */
 
 void lost_tail_start(struct replica *r)
 {
@@ -71,7 +76,7 @@ void lost_tail_on_append(struct replica *r, const struct raft_append_entries *ap
     if (append->term < r->raft.current_term) return;
     told->wait_ms = 0;
     if (append->leader_commit > told->index) told->index = append->leader_commit;
-    /* The terms of a log never fall. */
+    /* Terms never decrease along a log. */
     bool committed = append->prev_log_index <= append->leader_commit;
     if (committed && append->prev_log_term > told->term) told->term = append->prev_log_term;
 }

@@ -1,4 +1,5 @@
-/* lost_tail.h - followers that lost the end of their log, and what their vote may not do. */
+/* lost_tail.h - Detects followers that lost acknowledged entries, and withholds votes from logs
+ * that lack a committed entry. */
 #ifndef KTH_NODE_REPLICA_LOG_LOST_TAIL_H
 #define KTH_NODE_REPLICA_LOG_LOST_TAIL_H
 
@@ -7,21 +8,23 @@
 struct peer;
 struct replica;
 
-/* What leaders have called committed. */
+/* The highest entry that any leader has reported as committed. */
 struct known_commit {
-    uint64_t index;   /* the last such entry */
-    uint64_t term;    /* it has this one, or a later one */
-    uint64_t wait_ms; /* until then this node waits for a leader to tell it; 0: it does not */
-    uint64_t note_ms; /* when a vote was last withheld, and noted; 0: never */
+    uint64_t index;   /* Index of that entry. */
+    uint64_t term;    /* A lower bound on its term. */
+    uint64_t wait_ms; /* Do not vote or lead before this time. Set to 0 when a leader reports. */
+    uint64_t note_ms; /* When a withheld vote was last logged, or 0. */
 };
 
-void lost_tail_start(struct replica *r); /* the log is open */
-/* A leader hears @result, which the core has not seen yet: has that follower lost what it acknowledged? */
+/* Starts the wait for a leader if the WAL was truncated. Call after opening the WAL. */
+void lost_tail_start(struct replica *r);
+/* Resets the leader's progress for @peer if @result shows that acknowledged entries were lost. Call
+ * before libraft receives @result. */
 void lost_tail_detect(struct replica *r, struct peer *peer,
                       const struct raft_append_entries_result *result);
 void lost_tail_on_append(struct replica *r,
-                         const struct raft_append_entries *append); /* of a leader */
-/* False: that log, or ours, lacks what is committed, or may. */
+                         const struct raft_append_entries *append); /* Records the commit index. */
+/* These return false if the candidate's log, or the local log, may lack a committed entry. */
 bool lost_tail_may_vote(struct replica *r, const struct raft_request_vote *request);
 bool lost_tail_may_lead(const struct replica *r);
 

@@ -26,7 +26,7 @@ static void ring_grow(struct pending_writes *writes)
 {
     uint64_t capacity = writes->capacity == 0 ? CAPACITY_MIN : writes->capacity * 2;
     struct pending_write *ring = calloc((size_t)capacity, sizeof(*ring));
-    KTH_ASSERT(ring != NULL); /* a replica without memory cannot go on */
+    KTH_ASSERT(ring != NULL); /* The replica cannot continue without memory. */
     for (uint64_t i = writes->first; i < writes->next; i++) {
         ring[i & (capacity - 1)] = *write_at(writes, i);
     }

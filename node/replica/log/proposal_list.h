@@ -1,5 +1,5 @@
-/* proposal_list.h - a list of proposals through their own links. Each knows its list, so that one can be
- * taken out at any time. */
+/* proposal_list.h - An intrusive doubly linked list of proposals. Each proposal points to its list,
+ * so it can be removed at any time. */
 #ifndef KTH_NODE_REPLICA_LOG_PROPOSAL_LIST_H
 #define KTH_NODE_REPLICA_LOG_PROPOSAL_LIST_H
 
@@ -12,7 +12,7 @@ struct proposal_list {
     struct proposal *last;
 };
 
-/* What proposal.own.state says of one that waits; 0: it does not. */
+/* Values of proposal.own.state for a blocked proposal. The state is 0 for any other proposal. */
 enum { PROPOSAL_CLAIM_WAITS = 1, PROPOSAL_WATCHES = 2 };
 
 static inline void proposal_list_add(struct proposal_list *list, struct proposal *proposal)
@@ -28,7 +28,7 @@ static inline void proposal_list_add(struct proposal_list *list, struct proposal
     list->last = proposal;
 }
 
-/* Takes it out of the list that it is in; nothing if it is in none. */
+/* Removes @proposal from its list. Does nothing if it is not in a list. */
 static inline void proposal_list_remove(struct proposal *proposal)
 {
     struct proposal_list *list = proposal->own.place;
@@ -47,7 +47,7 @@ static inline void proposal_list_remove(struct proposal *proposal)
     proposal->own.next = proposal->own.previous = NULL;
 }
 
-/* Frees the copy of its query, if it has one. */
+/* Frees the proposal's copy of its query, if there is one. */
 static inline void proposal_forget_query(struct proposal *proposal)
 {
     free(proposal->own.copy);

@@ -8,7 +8,7 @@
 #define BATCH_ROOM_MIN 512u
 #define BATCH_ROOM_MAX (64u * 1024)
 
-/* Some 20 ms of work: others wait for it, and so do the heartbeats of a leader. */
+/* About 20 ms of work. Applying an entry delays other requests and the leader's heartbeats. */
 #define BATCH_STEPS_MAX 262144u
 
 static struct entry *batch_take(struct entry_list *list)
@@ -62,31 +62,31 @@ static struct entry *batch_open(struct proposer *proposer)
     struct entry *batch = batch_take(&proposer->spare);
     if (batch == NULL) {
         batch = malloc(sizeof(*batch));
-        KTH_ASSERT(batch != NULL); /* a replica without memory cannot go on */
+        KTH_ASSERT(batch != NULL); /* The replica cannot continue without memory. */
         *batch = (struct entry){.count = 0};
         buffer_init(&batch->bytes, KTH_ENTRY_BYTES_MAX);
     }
     batch->number = ++proposer->number_last;
     batch->count = 0;
     batch->steps = 0;
-    /* Entries resemble their forerunner, so it will seldom have to grow. */
+    /* Consecutive entries tend to have similar sizes, so the buffer rarely has to grow. */
     size_t room = proposer->bytes_last > BATCH_ROOM_MIN ? proposer->bytes_last : BATCH_ROOM_MIN;
     if (room > BATCH_ROOM_MAX) room = BATCH_ROOM_MAX;
     bool has_room = buffer_reserve(&batch->bytes, room);
     KTH_ASSERT(has_room);
     uint8_t *header = buffer_grow(&batch->bytes, ENTRY_HEADER_BYTES);
     KTH_ASSERT(header != NULL);
-    memset(header, 0, ENTRY_HEADER_BYTES); /* stamped when it is submitted */
+    memset(header, 0, ENTRY_HEADER_BYTES); /* Filled in when the entry is submitted. */
     TAILQ_INSERT_TAIL(&proposer->waiting, batch, place);
     return batch;
 }
 
-/* The entry that takes a command of @size bytes. */
+/* Returns the open entry if a command of @size bytes fits in it, or else a new entry. */
 static struct entry *batch_for(struct proposer *proposer, size_t size)
 {
     struct entry *batch = TAILQ_LAST(&proposer->waiting, entry_list);
     if (batch == NULL) return batch_open(proposer);
-    if (batch->count == 0) return batch; /* a command larger than an entry passes the bound alone */
+    if (batch->count == 0) return batch; /* An empty entry accepts even an oversized command. */
     if (batch->steps >= BATCH_STEPS_MAX) return batch_open(proposer);
     if (batch->count == KTH_ENTRY_COUNT_MAX || batch->bytes.size >= proposer->batch_bytes ||
         size > proposer->batch_bytes - batch->bytes.size) {
@@ -101,7 +101,8 @@ void proposer_append(struct proposer *proposer, struct slice command, struct pro
     KTH_ASSERT(command.size <= KTH_COMMAND_BYTES_MAX);
     struct entry *batch = batch_for(proposer, command.size);
     buffer_put(&batch->bytes, command.data, command.size);
-    KTH_ASSERT(!batch->bytes.failed); /* the bound holds by batch_for(); memory must be there */
+    /* batch_for() ensures that the command fits, so only an allocation can fail. */
+    KTH_ASSERT(!batch->bytes.failed);
     if (proposal != NULL) {
         proposal->own.number = batch->count;
         proposal_list_add(&batch->proposals, proposal);
@@ -134,7 +135,8 @@ void proposer_mark_growth(struct proposer *proposer, uint64_t bytes)
     proposer->growth += bytes;
 }
 
-/* The entry is over, or will be when others say so. */
+/* Removes @entry from the counts of ticks, schedule firings and growth. Called when the entry is
+ * finished or orphaned. */
 static void marks_take(struct proposer *proposer, struct entry *batch)
 {
     if (batch->tick) proposer->ticks--;
@@ -182,7 +184,7 @@ struct entry *proposer_take_ready(struct proposer *proposer, uint64_t wall_ms, u
     entry_encode_header(batch->bytes.data, &header);
     size_t capacity = batch->bytes.capacity;
     uint8_t *bytes = buffer_take(&batch->bytes, size_out);
-    /* The log keeps it for long, so it must not be larger than it needs to be. */
+    /* The log cache keeps this buffer for a long time, so trim any significant excess. */
     if (capacity - *size_out > *size_out / 4) {
         uint8_t *smaller = realloc(bytes, *size_out);
         if (smaller != NULL) bytes = smaller;
@@ -263,8 +265,8 @@ struct entry *proposer_take(struct proposer *proposer, uint64_t index, uint64_t 
 
 struct entry *proposer_take_lost(struct proposer *proposer, uint64_t term)
 {
-    /* Terms never fall along a log: an entry of an earlier term cannot come after one of @term, and
-     * all before it are applied. */
+    /* Terms never decrease along a log. Everything up to an entry of @term is applied, so an
+     * unapplied entry of an earlier term can never be committed. */
     for (struct entry *batch = TAILQ_FIRST(&proposer->orphans); batch != NULL;
          batch = TAILQ_NEXT(batch, place)) {
         if (batch->term < term) return orphan_take(proposer, batch);
@@ -307,7 +309,7 @@ void proposer_recycle(struct proposer *proposer, struct entry *batch)
 {
     KTH_ASSERT(batch->proposals.first == NULL);
     KTH_ASSERT(batch->reads.first == NULL);
-    marks_take(proposer, batch); /* if it was never submitted */
+    marks_take(proposer, batch); /* Needed if the entry was never submitted. */
     buffer_clear(&batch->bytes);
     TAILQ_INSERT_TAIL(&proposer->spare, batch, place);
 }

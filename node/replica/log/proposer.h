@@ -1,12 +1,19 @@
-/* proposer.h - commands gather in one open entry of the log.
+/* proposer.h - Packs commands into log entries (group commit).
  *
- * An entry is open, or full (of bytes, of commands, or of work, for it is applied in one go) and waiting, or in flight
- * (submitted, not yet applied). At most inflight_max are in flight: meanwhile commands gather, so that load makes entries
- * larger and a lone command waits for nobody. Commands are written straight into the entry's memory. Proposals are linked
- * in the order of their commands; a command without one (a tick, a withdrawn proposal) is applied all the same.
+ * An entry is first open, then full and waiting, and finally in flight (submitted but not yet
+ * applied). It is full when it reaches a limit on bytes, commands or work. Work is limited
+ * because an entry is applied without interruption.
  *
- * An entry in flight when leadership is lost is an orphan: its fate is open until its index, or a
- * later term, is applied. Loop thread only; knows neither libraft nor the state machine. */
+ * At most inflight_max entries are in flight, and new commands accumulate in the meantime.
+ * Entries therefore grow under load, while a single command is submitted without delay. Commands
+ * are copied directly into the entry's buffer, and their proposals are linked in the same order.
+ * A command without a proposal, such as a tick or a canceled request, is still applied.
+ *
+ * An entry that is in flight when leadership is lost becomes an orphan. Its outcome is unknown
+ * until its index, or an entry of a later term, is applied.
+ *
+ * Use only on the event-loop thread. This module does not depend on libraft or the state
+ * machine. */
 #ifndef KTH_NODE_REPLICA_LOG_PROPOSER_H
 #define KTH_NODE_REPLICA_LOG_PROPOSER_H
 
@@ -19,111 +26,113 @@
 
 struct entry {
     TAILQ_ENTRY(entry) place;
-    struct buffer bytes;            /* header and commands; empty once submitted */
-    uint32_t count;                 /* commands */
-    uint64_t steps;                 /* that they may take */
-    uint64_t number;                /* rising; in the order in which they are submitted */
-    struct proposal_list proposals; /* by place: own.number is the command's place in it */
-    struct proposal_list reads;     /* to be answered once it is applied */
-    bool tick;                      /* it has a tick in it */
-    bool fires;                     /* it fires schedules */
-    uint64_t growth;                /* of the state, once it is applied: about so many bytes */
-    uint64_t index;                 /* of its entry, once submitted */
+    struct buffer bytes;            /* Header and commands. Empty once submitted. */
+    uint32_t count;                 /* Number of commands. */
+    uint64_t steps;                 /* Upper bound on the steps needed to apply them. */
+    uint64_t number;                /* Sequence number, in order of submission. */
+    struct proposal_list proposals; /* Sorted by own.number, the command's position. */
+    struct proposal_list reads;     /* Queries to run once the entry is applied. */
+    bool tick;                      /* The entry contains a tick. */
+    bool fires;                     /* The entry fires a schedule. */
+    uint64_t growth;                /* Estimated growth of the state, in bytes. */
+    uint64_t index;                 /* Log index, set on submission. */
     uint64_t term;
 };
 
 TAILQ_HEAD(entry_list, entry);
 
 struct proposer {
-    struct entry_list waiting;  /* the last one is open if it is not full */
-    struct entry_list inflight; /* by index, all of the current term */
-    struct entry_list orphans;  /* of earlier terms */
+    struct entry_list waiting;  /* Not submitted yet. The last is open unless it is full. */
+    struct entry_list inflight; /* Sorted by index. All are from the current term. */
+    struct entry_list orphans;  /* Submitted in earlier terms. */
     struct entry_list spare;
     uint32_t inflight_count;
     uint32_t inflight_max;
     uint64_t batch_bytes;
     uint64_t waiting_bytes;
     uint64_t waiting_bytes_max;
-    uint64_t number_last; /* of the newest entry */
-    uint32_t ticks;       /* entries with one that are waiting or in flight; ... */
-    uint32_t fires;       /* ... the same for those that fire schedules, ... */
-    uint64_t growth;      /* ... and by so much the state grows with all of them */
-    size_t bytes_last;    /* size of the last entry: how much room the next one gets */
+    uint64_t number_last; /* Sequence number of the newest entry. */
+    uint32_t ticks;       /* Waiting or in-flight entries that contain a tick. */
+    uint32_t fires;       /* Waiting or in-flight entries that fire a schedule. */
+    uint64_t growth;      /* Estimated state growth from all waiting and in-flight entries. */
+    size_t bytes_last;    /* Size of the last entry, used to size the next buffer. */
 };
 
-/* An entry closes at @batch_bytes, or with the one command that is larger. */
+/* Initializes @proposer. An entry holds at most @batch_bytes, unless a single command is larger. */
 void proposer_init(struct proposer *proposer, uint32_t inflight_max, uint64_t batch_bytes,
                    uint64_t waiting_bytes_max);
 
-/* Requires: no proposal is in it any more. */
+/* Frees all entries. They must not contain any proposals. */
 void proposer_release(struct proposer *proposer);
 
-/* True if a command of @size bytes may be appended. */
+/* Returns true if a command of @size bytes may be appended. */
 bool proposer_has_room(const struct proposer *proposer, size_t size);
 
-/* Appends one command; @proposal may be NULL. */
+/* Appends one command. @proposal may be NULL. */
 void proposer_append(struct proposer *proposer, struct slice command, struct proposal *proposal);
 
-/* Marks the entry of the command that was appended last as having a tick. It counts in proposer.ticks until the
- * entry is over, whatever becomes of it. */
+/* Marks the entry of the last appended command as containing a tick. The entry counts toward
+ * proposer.ticks until it is applied, dropped or orphaned. */
 void proposer_mark_tick(struct proposer *proposer);
 
-/* The same for one that fires a schedule, and for one with which the state grows by about @bytes. */
+/* These mark the same entry as firing a schedule, or as growing the state by about @bytes. */
 void proposer_mark_fires(struct proposer *proposer);
 void proposer_mark_growth(struct proposer *proposer, uint64_t bytes);
 
-/* Attaches a read to the entry that will be submitted next after all that is in now. */
+/* Attaches a read to the last waiting entry. Opens an empty entry if none is waiting. */
 void proposer_read(struct proposer *proposer, struct proposal *proposal);
 
-/* True if an entry may be submitted now. */
+/* Returns true if an entry may be submitted now. */
 bool proposer_is_ready(const struct proposer *proposer);
 
-/* Commands in flight, and in the next entry. */
+/* Returns the number of commands in flight plus those in the next entry. */
 uint64_t proposer_commands(const struct proposer *proposer);
 
-/* Size of the next entry. Requires: proposer_is_ready(). */
+/* Returns the size of the next entry. Requires proposer_is_ready(). */
 size_t proposer_front_bytes(const struct proposer *proposer);
 
-/* Takes out the next entry with its clocks stamped; its bytes go to the caller (free() them). It is to be
- * given back with proposer_submitted(), or to be answered and ended with proposer_recycle().
- * Requires: proposer_is_ready(). */
+/* Removes and returns the next entry, stamped with both clocks. The caller must free() *@bytes_out.
+ * The caller must also pass the entry to proposer_submitted(), or complete its proposals and call
+ * proposer_recycle(). Requires proposer_is_ready(). */
 struct entry *proposer_take_ready(struct proposer *proposer, uint64_t wall_ms, uint64_t lease_ms,
                                   uint8_t **bytes_out, size_t *size_out);
 
-/* @batch is entry (@index, @term) now. */
+/* Records that @entry was submitted at @index in @term. */
 void proposer_submitted(struct proposer *proposer, struct entry *batch, uint64_t index,
                         uint64_t term);
 
-/* True if nothing waits and nothing is in flight. */
+/* Returns true if no entry is waiting or in flight. */
 bool proposer_is_idle(const struct proposer *proposer);
 
-/* True if a command waits or is in flight; reads alone are none. */
+/* Returns true if any command is waiting or in flight. Reads do not count. */
 bool proposer_has_commands(const struct proposer *proposer);
 
-/* The number of the newest entry that is not applied yet; 0: there is none. */
+/* Returns the sequence number of the newest waiting or in-flight entry, or 0 if there is none. */
 uint64_t proposer_pending(const struct proposer *proposer);
 
-/* All entries up to this number are over. */
+/* Returns the sequence number up to which all entries were applied, dropped or orphaned. */
 uint64_t proposer_over(const struct proposer *proposer);
 
-/* Takes out an entry in flight or an orphan that was submitted as (@index, @term); NULL: none. The
- * caller ends it with proposer_recycle(). */
+/* Removes and returns the in-flight or orphaned entry with @index and @term, or NULL if there is
+ * none. The caller must pass the entry to proposer_recycle(). */
 struct entry *proposer_take(struct proposer *proposer, uint64_t index, uint64_t term);
 
-/* Takes out an orphan that can never be applied, now that an entry of @term was; NULL: none. */
+/* Removes and returns an orphan that can never be applied because an entry of @term was applied.
+ * Returns NULL if there is none. */
 struct entry *proposer_take_lost(struct proposer *proposer, uint64_t term);
 
-/* Takes out any entry in flight or orphan at or below @index (UINT64_MAX: all); NULL: none. */
+/* Removes and returns an in-flight or orphaned entry at or below @index, or NULL if there is
+ * none. */
 struct entry *proposer_take_below(struct proposer *proposer, uint64_t index);
 
-/* Takes out the next entry that was not submitted; NULL: none. */
+/* Removes and returns the oldest unsubmitted entry, or NULL if there is none. */
 struct entry *proposer_take_waiting(struct proposer *proposer);
 
-/* Leadership was lost: what is in flight becomes orphans. */
+/* Turns all in-flight entries into orphans. Call when leadership is lost. */
 void proposer_orphan(struct proposer *proposer);
 bool proposer_has_orphans(const struct proposer *proposer);
 
-/* Requires: no proposal is in it any more. */
+/* Keeps @entry for reuse. It must not contain any proposals. */
 void proposer_recycle(struct proposer *proposer, struct entry *batch);
 
 #endif

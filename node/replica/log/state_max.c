@@ -1,12 +1,14 @@
-/* state_max.c - how much memory the state may take. Each node has its own limit (state_bytes_max), and state machines must not
- * differ: so followers tell the leader theirs, and it proposes the smallest of all voters for the whole cluster.
+/* state_max.c - Agrees on a cluster-wide limit for the memory that the state may use.
  *
- * A smaller one holds at once, a larger one only when all voters were heard. Beyond its own limit a leader takes no
- * new jobs in any case. Nobody says anything before the feature level has a word for it. */
+ * Each node has its own limit (state_bytes_max), but all state machines must behave identically.
+ * Followers therefore report their limits, and the leader proposes the smallest limit among the
+ * voters. It proposes a decrease at once, but an increase only after all voters have reported. The
+ * leader also rejects new jobs above its own limit, whatever was agreed. No limits are exchanged
+ * until the cluster's feature level supports them. */
 #include "node/replica/replica_internal.h"
 
-#define TOLD_MS  30000u /* the leader is told again so often: a message may be lost */
-#define AGAIN_MS 1000u  /* and proposes again so often, should a proposal be lost */
+#define TOLD_MS  30000u /* Interval between reports, in case one is lost. */
+#define AGAIN_MS 1000u  /* Minimum interval between proposals, in case one is lost. */
 
 uint64_t state_max_bytes(const struct replica *r)
 {
@@ -29,7 +31,7 @@ void state_max_lead(struct replica *r)
     }
 }
 
-/* A follower has one leader in a term. */
+/* Reports this node's limit to the leader, once per term and periodically after that. */
 static void tell(struct replica *r)
 {
     struct state_max *state_max = &r->state_max;
@@ -45,7 +47,7 @@ static void tell(struct replica *r)
     state_max->told_ms = r->now.mono_ms;
 }
 
-/* The smallest limit of the voters that were heard, and whose it is. */
+/* Returns the smallest limit among the voters that have reported, and stores that voter's id. */
 static uint64_t smallest(const struct replica *r, uint64_t *id_out, bool *all_heard_out)
 {
     uint64_t least = r->options.state_bytes_max;
@@ -69,7 +71,8 @@ static void propose(struct replica *r)
     uint64_t least = smallest(r, &id, &all_heard);
     uint64_t agreed = fsm_state_max(r->fsm);
     if (least == agreed || (least > agreed && !all_heard)) return;
-    if (least < KTH_STATE_MAX_MIN || least == UINT64_MAX) return; /* none that can be agreed on */
+    /* Not a valid cluster-wide limit. */
+    if (least < KTH_STATE_MAX_MIN || least == UINT64_MAX) return;
     if (!r->ready || hand_over_is_on(r) || r->now.mono_ms < r->state_max.again_ms) return;
     struct buffer command;
     buffer_init(&command, 64);
@@ -84,7 +87,8 @@ static void propose(struct replica *r)
     buffer_release(&command);
 }
 
-/* The last sixteenth is short; an eighth is not, so that nothing flutters at the edge. */
+/* Logs a warning when less than 1/16 of the limit is free. The warning clears only when 1/8 is
+ * free, to prevent flapping. */
 static void note_short(struct replica *r)
 {
     uint64_t most = state_max_bytes(r);

@@ -1,4 +1,4 @@
-/* state_max.h - how much memory the state may take, for the whole cluster. */
+/* state_max.h - The cluster-wide limit on the memory that the state may use. */
 #ifndef KTH_NODE_REPLICA_LOG_STATE_MAX_H
 #define KTH_NODE_REPLICA_LOG_STATE_MAX_H
 
@@ -8,16 +8,19 @@
 struct replica;
 
 struct state_max {
-    uint64_t told_term; /* the leader of that term has heard what the state may take here... */
-    uint64_t told_ms;   /* ...then */
-    uint64_t again_ms;  /* as leader: proposes no other bound before */
-    bool is_short;      /* as leader: the state has nearly reached it */
+    uint64_t told_term; /* Term in which this node last reported its limit. */
+    uint64_t told_ms;   /* Time of that report. */
+    uint64_t again_ms;  /* Leader only: earliest time for the next proposal. */
+    bool is_short;      /* Leader only: the state is close to the limit. */
 };
 
-/* That the state may take before jobs are refused here. */
+/* Returns the state size above which this node rejects new jobs. */
 uint64_t state_max_bytes(const struct replica *r);
-bool state_max_fits(const struct replica *r, uint64_t growth); /* beside all that is on its way */
-void state_max_lead(struct replica *r);                        /* this node has become leader */
-void state_max_look(struct replica *r);                        /* once in a while, on each node */
+/* Returns true if the state can grow by @growth bytes in addition to all pending commands. */
+bool state_max_fits(const struct replica *r, uint64_t growth);
+/* Resets the reported limits. Call when this node becomes leader. */
+void state_max_lead(struct replica *r);
+/* Reports or proposes the limit. Call periodically on every node. */
+void state_max_look(struct replica *r);
 
 #endif

@@ -1,10 +1,12 @@
-/* background_free.c - what is large and not needed any more goes on a pool thread. Taking a state machine apart, or
- * giving back the space of a file of gigabytes, takes a second or more, in which a leader would lose its lead. A
- * file's space is given back when it has no name any more and the last who reads it closes it. */
+/* background_free.c - Frees old state machines and deletes old snapshots on the thread pool.
+ *
+ * Freeing a state machine or a file of several gigabytes can take a second or more, which on the
+ * event loop would cost a leader its leadership. Snapshot readers are closed here too, because
+ * closing the last reader of a deleted file is what releases its disk space. */
 #include "node/replica/replica_internal.h"
 
-#define AGAIN_MS \
-    10000u /* after snapshots could not be removed: a full disk may take no removal either */
+/* Retry interval if snapshots could not be deleted. Even a deletion can fail on a full disk. */
+#define AGAIN_MS 10000u
 
 static void waste_free(struct free_batch *waste)
 {
@@ -63,7 +65,8 @@ void background_free_add(struct replica *r, struct fsm *fsm, struct snapshot_rea
 {
     struct free_batch *waste = &r->disposal.next;
     if (fsm == NULL && reader == NULL) return;
-    if (waste->count == FREE_BATCH_MAX) { /* the pool does not keep up */
+    /* The pool is not keeping up, so free the objects here. */
+    if (waste->count == FREE_BATCH_MAX) {
         fsm_free(fsm);
         snapshot_reader_close(reader);
         return;
@@ -76,7 +79,8 @@ void background_free_add(struct replica *r, struct fsm *fsm, struct snapshot_rea
 void background_free_old_snapshots(struct replica *r)
 {
     r->disposal.next.keep_index = r->snapshot.index;
-    r->disposal.again_ms = 0; /* there is one more: a disk that refused may take it by now */
+    /* Retry at once, because the disk has just accepted a new snapshot. */
+    r->disposal.again_ms = 0;
     start(r);
 }
 

@@ -1,4 +1,5 @@
-/* background_free.h - what is large and not needed any more goes on a pool thread. */
+/* background_free.h - Frees old state machines and deletes old snapshots on the thread pool, so
+ * that the event loop does not stall. */
 #ifndef KTH_NODE_REPLICA_SNAPSHOT_BACKGROUND_FREE_H
 #define KTH_NODE_REPLICA_SNAPSHOT_BACKGROUND_FREE_H
 
@@ -11,28 +12,30 @@ struct fsm;
 struct replica;
 
 struct free_batch {
-    struct { /* either may be NULL */
+    struct { /* Either pointer may be NULL. */
         struct fsm *fsm;
         struct snapshot_reader *reader;
     } items[FREE_BATCH_MAX];
     uint32_t count;
-    uint64_t keep_index; /* snapshots before this one go; 0: none */
+    uint64_t keep_index; /* Delete snapshots older than this index. If 0, delete none. */
 };
 
 struct background_free {
-    bool busy; /* a pool thread has `now` */
+    bool busy; /* A pool thread owns the list `now`. */
     struct free_batch now;
     struct free_batch next;
-    uint64_t again_ms; /* no snapshots are removed before */
+    uint64_t again_ms; /* Earliest time to retry deleting snapshots. */
     struct disk_work work;
-    enum kth_status status; /* of removing snapshots */
+    enum kth_status status; /* Result of deleting snapshots. */
     struct error err;
 };
 
 void background_free_add(struct replica *r, struct fsm *fsm,
-                         struct snapshot_reader *reader); /* or NULL */
-void background_free_old_snapshots(struct replica *r);    /* all before r->snapshot */
-void background_free_check(struct replica *r);            /* what could not be done before */
-void background_free_release(struct replica *r);          /* at the end, when no thread is at it */
+                         struct snapshot_reader *reader); /* Either may be NULL. */
+/* Deletes all snapshots older than r->snapshot. */
+void background_free_old_snapshots(struct replica *r);
+void background_free_check(struct replica *r); /* Retries postponed work. */
+/* Frees everything that is left. No pool thread may be working on it. */
+void background_free_release(struct replica *r);
 
 #endif

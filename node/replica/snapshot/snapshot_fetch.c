@@ -1,6 +1,7 @@
-/* snapshot_fetch.c - reads the snapshots that are sent: a pool thread opens the file, or reads one chunk, for one
- * follower after the other. The loop never waits for it, and no more than one chunk is in memory that is
- * not on its way yet. */
+/* snapshot_fetch.c - Reads outgoing snapshots on the thread pool.
+ *
+ * Each work item opens a file or reads one chunk, and followers are served round-robin. The event
+ * loop never waits for the disk, and at most one unsent chunk is in memory. */
 #include <stdlib.h>
 
 #include "node/replica/replica_internal.h"
@@ -37,7 +38,7 @@ static void fetch_run(struct disk_work *work)
     }
 }
 
-/* ---- On the loop ---- */
+/* ---- On the event loop ---- */
 
 static void fetch_done(struct disk_work *work)
 {
@@ -47,7 +48,7 @@ static void fetch_done(struct disk_work *work)
     fetching->busy = false;
     if (peer != NULL && peer->sending.transfer == fetching->transfer) {
         snapshot_send_fetched(r, peer);
-    } else { /* nobody wants it any more */
+    } else { /* The transfer has ended in the meantime. */
         background_free_add(r, NULL, fetching->reader);
     }
     fetching->reader = NULL;
@@ -65,7 +66,7 @@ static bool wants_some(const struct sending *sending)
            sending->offset_sent - sending->offset_acked < window;
 }
 
-/* The one behind whoever had the last turn; NULL: nobody wants anything. */
+/* Returns the next peer, in round-robin order, that needs a read. Returns NULL if there is none. */
 static const struct peer *next_in_turn(const struct replica *r)
 {
     const struct peer *first = NULL;

@@ -1,11 +1,15 @@
-/* snapshot_receive.c - a snapshot from the leader, because our log ends before its begins.
+/* snapshot_receive.c - Receives and installs a snapshot from the leader.
  *
- * Chunks go to a temporary file. When all are there the file is checked and a state machine restored from it,
- * while the old one goes on, and it gets its name. All that is done by a pool thread (snapshot_store.c), and a
- * chunk is acknowledged once it was written, so that no more than the window waits here. Then, in one go on
- * the loop: the core is told (guard j: once, with everything at hand), the log is emptied, the state machines
- * change places, and the core is told that it is done. A crash before the file has its name leaves the old
- * state; after it, recovery finds a snapshot that the log does not reach, and empties the log. */
+ * A pool thread (snapshot_store.c) writes the chunks to a temporary file. A chunk is acknowledged
+ * only after it is written, so at most one window of chunks waits in memory. When the file is
+ * complete, the pool thread verifies it, restores a new state machine from it, and renames it. The
+ * old state machine stays in use until then.
+ *
+ * The event loop then installs the snapshot in a single step. It passes the snapshot to libraft
+ * (guard j), empties the log, swaps the state machines, and reports completion to libraft.
+ *
+ * A crash before the rename leaves the old state. After the rename, recovery finds that the log
+ * does not reach the snapshot, and empties the log. */
 #include <stdlib.h>
 
 #include "node/replica/replica_internal.h"
@@ -21,15 +25,15 @@ static void send_ack(struct replica *r, enum kth_status status)
     (void)peer_send(r, receiving->from, NET_CHANNEL_BULK, frame, size);
 }
 
-/* ---- What the pool thread is to do next ---- */
+/* ---- Scheduling work on the thread pool ---- */
 
 static void store_done(struct disk_work *work);
 
 static bool has_work(const struct receiving *receiving)
 {
     const struct storing *storing = &receiving->storing;
-    if (receiving->transfer == 0) return storing->receiver != NULL; /* its file is to go */
-    if (storing->fsm != NULL) return false;                         /* all is done */
+    if (receiving->transfer == 0) return storing->receiver != NULL; /* Delete the abandoned file. */
+    if (storing->fsm != NULL) return false; /* The state is already restored. */
     bool is_open = storing->receiver != NULL && storing->file_transfer == receiving->transfer;
     return !is_open || receiving->waiting.count > 0 || receiving->offset == receiving->file_bytes;
 }
@@ -56,7 +60,7 @@ static void store_next(struct replica *r)
     r->options.disk->ops->run(r->options.disk, DISK_LANE_POOL, &storing->work);
 }
 
-/* What the pool thread still has of it goes when that is done. */
+/* Abandons the transfer. Anything that the pool thread is using is released when its work ends. */
 static void forget(struct replica *r)
 {
     struct receiving *receiving = &r->receiving;
@@ -89,7 +93,7 @@ static void refuse(struct replica *r, enum kth_status status)
     drop(r);
 }
 
-/* What cannot be written ends the transfer; only a full disk is not the end of the node. */
+/* Ends the transfer after an error. An I/O error also stops the node, but a full disk does not. */
 static void receive_failed(struct replica *r, enum kth_status status, const struct error *err)
 {
     replica_log_event(r, 1, "event=snapshot_receive_failed error=\"%s\"", err->text);
@@ -99,7 +103,8 @@ static void receive_failed(struct replica *r, enum kth_status status, const stru
 
 /* ---- Chunks ---- */
 
-/* The leader asks how far we are. While chunks are written the answer comes once they are. */
+/* Reports the current offset to the leader. If chunks are being written, their acknowledgment
+ * serves as the report. */
 static void tell(struct replica *r)
 {
     const struct storing *storing = &r->receiving.storing;
@@ -116,7 +121,7 @@ void snapshot_receive_begin(struct replica *r, const struct peer *from,
             return;
         }
         if (begin->term < receiving->term) return;
-        if (receiving->offset == receiving->file_bytes) return; /* the leader will ask again */
+        if (receiving->offset == receiving->file_bytes) return; /* The leader will retry. */
         forget(r);
     }
     receiving->transfer = begin->transfer;
@@ -140,13 +145,13 @@ void snapshot_receive_chunk(struct replica *r, const struct peer *from,
     struct chunk_list *waiting = &receiving->waiting;
     if (receiving->transfer == 0 || waiting->count == SNAPSHOT_WINDOW) return;
     if (chunk->transfer != receiving->transfer || from->id != receiving->from) return;
-    if (chunk->offset != receiving->offset_here) return; /* repeated */
+    if (chunk->offset != receiving->offset_here) return; /* A duplicate or out-of-order chunk. */
     if (chunk->bytes.size > receiving->file_bytes - receiving->offset_here) {
         refuse(r, KTH_ERR_TOO_LARGE);
         return;
     }
     uint8_t *bytes = malloc(chunk->bytes.size);
-    if (bytes == NULL) return; /* as if it were lost */
+    if (bytes == NULL) return; /* Treat the chunk as lost. */
     memcpy(bytes, chunk->bytes.data, chunk->bytes.size);
     waiting->at[waiting->count].bytes = bytes;
     waiting->at[waiting->count++].size = chunk->bytes.size;
@@ -154,11 +159,12 @@ void snapshot_receive_chunk(struct replica *r, const struct peer *from,
     store_next(r);
 }
 
-/* ---- The whole ---- */
+/* ---- Installation ---- */
 
-/* Tells the core of the whole snapshot. It answers by an update, which comes back to
- * snapshot_receive_installed(); or it has no need of the snapshot any more, and says so to the leader. The lead may
- * have changed meanwhile: what is in a snapshot was agreed on, so that it is as good as one of @leader's. */
+/* Passes the complete snapshot to libraft. libraft either returns an update, which reaches
+ * snapshot_receive_installed(), or informs the leader that the snapshot is no longer needed.
+ * @leader need not be the node that sent the snapshot, because a snapshot holds only committed
+ * state. */
 static void step_install(struct replica *r, const struct peer *leader)
 {
     const struct snapshot_meta *meta = &r->receiving.storing.meta;
@@ -176,7 +182,7 @@ static void step_install(struct replica *r, const struct peer *leader)
         replica_log_event(r, 1, "event=snapshot_receive_failed error=\"bad configuration\"");
         return;
     }
-    install->data.base = raft_malloc(1); /* the core passes it on; the data is in the file */
+    install->data.base = raft_malloc(1); /* A placeholder. The real data is in the file. */
     install->data.len = 1;
     if (install->data.base == NULL) {
         raft_configuration_close(&install->conf);
@@ -194,10 +200,10 @@ void snapshot_receive_continue(struct replica *r)
     if (storing->busy || storing->fsm == NULL || r->taking.busy) return;
     if (!replica_is_leader(r) && storing->meta.index > r->applied_index) {
         const struct peer *leader = replica_peer(r, replica_leader_id(r));
-        if (leader == NULL) return; /* snapshot_receive_check() will try again */
+        if (leader == NULL) return; /* snapshot_receive_check() will retry. */
         step_install(r, leader);
     }
-    if (receiving->transfer != 0) drop(r); /* it was not wanted any more */
+    if (receiving->transfer != 0) drop(r); /* The snapshot was no longer needed. */
 }
 
 void snapshot_receive_check(struct replica *r)
@@ -209,7 +215,7 @@ void snapshot_receive_check(struct replica *r)
     if (receiving->offset == receiving->file_bytes) {
         snapshot_receive_continue(r);
     } else if (!goes_on) {
-        drop(r); /* who sent it leads no more, or has sent the log meanwhile */
+        drop(r); /* The sender is no longer the leader, or the log has caught up. */
     }
 }
 
@@ -219,7 +225,7 @@ static void store_done(struct disk_work *work)
     struct receiving *receiving = &r->receiving;
     struct storing *storing = &receiving->storing;
     storing->busy = false;
-    /* When the replica stops, replica_free() does the rest. */
+    /* If the replica is stopping, replica_free() cleans up. */
     if (!replica_is_up(r) || storing->status == KTH_ERR_CLOSED) return;
     if (storing->transfer != receiving->transfer) {
         background_free_add(r, storing->fsm, NULL);
@@ -236,7 +242,7 @@ static void store_done(struct disk_work *work)
     (void)driver_settle(r);
 }
 
-/* The state becomes what the snapshot says. */
+/* Replaces the log and the state machine with the received snapshot. */
 static void adopt(struct replica *r)
 {
     struct receiving *receiving = &r->receiving;

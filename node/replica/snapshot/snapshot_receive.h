@@ -1,4 +1,5 @@
-/* snapshot_receive.h - a snapshot from the leader, because our log ends before its begins. */
+/* snapshot_receive.h - Receives a snapshot when the leader has already compacted the entries that
+ * this node needs. */
 #ifndef KTH_NODE_REPLICA_SNAPSHOT_SNAPSHOT_RECEIVE_H
 #define KTH_NODE_REPLICA_SNAPSHOT_SNAPSHOT_RECEIVE_H
 
@@ -16,39 +17,39 @@ struct chunk_list {
     } at[SNAPSHOT_WINDOW];
 };
 
-/* What a pool thread does with the file: opens, writes, syncs and checks it, one piece of work after the other. While it
- * is `busy` that has the whole of it. */
+/* The work that a pool thread does on the incoming file: it opens, writes, syncs and verifies the
+ * file, one step at a time. While busy is set, the pool thread owns this struct. */
 struct storing {
     bool busy;
-    bool checks; /* all is there: check it, restore it, and give the file its name */
+    bool checks; /* The file is complete, so verify, restore and rename it. */
     struct disk_work work;
     struct disk *disk;
     const struct fsm_options *fsm_options;
-    uint64_t transfer;                  /* 0: none is wanted any more */
-    uint64_t file_transfer;             /* whose the open file is */
-    struct snapshot_receiver *receiver; /* NULL: no file is open */
-    struct chunk_list chunks;           /* to be written */
-    uint64_t end;                       /* of the file, once they are */
-    uint64_t last_index;                /* as announced, like last_term */
+    uint64_t transfer;                  /* The current transfer, or 0 if it was abandoned. */
+    uint64_t file_transfer;             /* The transfer that the open file belongs to. */
+    struct snapshot_receiver *receiver; /* NULL if no file is open. */
+    struct chunk_list chunks;           /* Chunks to write. */
+    uint64_t end;                       /* File size once those chunks are written. */
+    uint64_t last_index;                /* Index and term that the leader announced. */
     uint64_t last_term;
     enum kth_status status;
     struct error err;
     struct snapshot_meta meta;
-    struct fsm *fsm;         /* what was restored */
-    _Atomic uint64_t pieces; /* written or restored so far; the loop reads it too */
+    struct fsm *fsm;         /* The restored state machine. */
+    _Atomic uint64_t pieces; /* Pieces written or restored. The event loop also reads this. */
 };
 
-/* A snapshot that comes from the leader. */
+/* An incoming snapshot transfer. */
 struct receiving {
-    uint64_t transfer; /* 0: none */
+    uint64_t transfer; /* Transfer id, or 0 if there is no transfer. */
     uint64_t from;
     uint64_t term;
     uint64_t last_index;
     uint64_t last_term;
     uint64_t file_bytes;
-    uint64_t offset;           /* bytes that are in the file */
-    uint64_t offset_here;      /* and those that wait to be written */
-    struct chunk_list waiting; /* for the pool thread to be done with the last ones */
+    uint64_t offset;           /* Bytes written to the file. */
+    uint64_t offset_here;      /* Bytes received, including those not yet written. */
+    struct chunk_list waiting; /* Chunks that are waiting for the pool thread. */
     struct storing storing;
 };
 
@@ -56,14 +57,16 @@ void snapshot_receive_begin(struct replica *r, const struct peer *from,
                             const struct peer_snapshot_begin *begin);
 void snapshot_receive_chunk(struct replica *r, const struct peer *from,
                             const struct peer_snapshot_chunk *chunk);
-/* Installs what waited for snapshot_take, or a leader. */
+/* Installs a restored snapshot, unless a local snapshot is being written or no leader is known. */
 void snapshot_receive_continue(struct replica *r);
-void snapshot_receive_check(struct replica *r); /* the same, and drops what nobody sends any more */
+/* Retries a postponed installation, or drops an obsolete transfer. Call periodically. */
+void snapshot_receive_check(struct replica *r);
 void snapshot_receive_installed(struct replica *r, struct raft_update *update);
-void snapshot_receive_release(struct replica *r); /* at the end */
+void snapshot_receive_release(struct replica *r); /* Frees all resources at shutdown. */
 
 /* snapshot_store.c */
-void snapshot_store_run(struct disk_work *work); /* on a pool thread: r->receiving.storing */
+/* Does the work described by r->receiving.storing. Runs on a pool thread. */
+void snapshot_store_run(struct disk_work *work);
 void chunk_list_free(struct chunk_list *list);
 
 #endif

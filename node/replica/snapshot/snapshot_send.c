@@ -1,25 +1,27 @@
-/* snapshot_send.c - the newest snapshot to a follower that is too far behind for the log: chunk by chunk, a
- * few of them on their way, on a connection of its own. One transfer for each follower at a time; the
- * core asks again with every refused heartbeat (guard j), which is ignored while one goes on. The file
- * is read by snapshot_fetch.c.
+/* snapshot_send.c - Sends the newest snapshot to a follower that is too far behind for the log.
  *
- * Whatever is lost on the way, and be it the follower's memory, the beginning is said again when it gets
- * quiet. A follower answers that with what it has, and there the leader goes on. That is done soon, for the
- * cluster stands still while this follower is needed for a majority. */
+ * Chunks travel on a separate connection, with a small window of them in flight. snapshot_fetch.c
+ * reads them from the file. Each follower has at most one transfer. libraft requests a snapshot
+ * after every rejected heartbeat, and these requests are ignored during a transfer (guard j).
+ *
+ * If the follower goes quiet, the leader resends the begin message as a probe. The follower
+ * responds with its offset, and the leader resumes from there. This recovers from both lost frames
+ * and a follower restart. The probe interval is short, because the cluster cannot commit while it
+ * needs this follower for a majority. */
 #include "node/replica/replica_internal.h"
 
-#define ASK_MS     500u  /* of quiet before the beginning is said again, */
-#define ASK_MS_MAX 8000u /* or twice as long as answers take, but no longer */
-#define PAUSE_MS   1000u /* after a refusal; doubled with each that follows */
-#define PAUSE_MAX  6u    /* how often */
+#define ASK_MS     500u  /* Initial probe interval. */
+#define ASK_MS_MAX 8000u /* The interval grows to twice the response time, up to this limit. */
+#define PAUSE_MS   1000u /* Backoff after a rejection. It doubles with each further one. */
+#define PAUSE_MAX  6u    /* Maximum number of doublings. */
 
 void snapshot_send_stop(struct replica *r, struct peer *peer)
 {
     const struct fetching *fetching = &r->fetching;
     if (peer->sending.transfer == 0) return;
     bool is_read = fetching->busy && fetching->transfer == peer->sending.transfer;
-    if (!is_read)
-        background_free_add(r, NULL, peer->sending.reader); /* else once the pool is done with it */
+    /* If a pool thread is using the reader, fetch_done() closes it. */
+    if (!is_read) background_free_add(r, NULL, peer->sending.reader);
     peer->sending = (struct sending){.transfer = 0};
 }
 
@@ -30,14 +32,14 @@ void snapshot_send_stop_all(struct replica *r)
     }
 }
 
-/* It cannot be used: for want of room at the follower, or because the file here, which is sent without a look
- * at its checksums, is damaged. Then a new one takes its place. The core goes on asking, and is heard after a
- * pause. */
+/* Ends a transfer that failed because the follower has no space or the local file is corrupt. The
+ * leader sends the file without verifying its checksums, and takes a new snapshot if it turns out
+ * to be corrupt. libraft's next request is honored after a backoff. */
 static void refused(struct replica *r, struct peer *peer, enum kth_status status)
 {
     uint32_t doubled = peer->snapshot_refusals < PAUSE_MAX ? peer->snapshot_refusals : PAUSE_MAX;
     snapshot_send_stop(r, peer);
-    if (status == KTH_ERR_STATE) return; /* it needs none any more */
+    if (status == KTH_ERR_STATE) return; /* The follower no longer needs a snapshot. */
     peer->snapshot_refusals++;
     peer->snapshot_again_ms = r->now.mono_ms + (PAUSE_MS << doubled);
     bool damaged = status == KTH_ERR_CORRUPT || status == KTH_ERR_FORMAT;
@@ -73,7 +75,7 @@ void snapshot_send_start(struct replica *r, struct peer *peer)
     if (!r->options.net->ops->connected(r->options.net, peer->id, NET_CHANNEL_BULK)) return;
     uint64_t term = raft_current_term(&r->raft);
     *sending = (struct sending){
-        .transfer = term << 32 | ++r->fetching.transfer_last, /* is never used again */
+        .transfer = term << 32 | ++r->fetching.transfer_last, /* Never reused. */
         .term = term,
         .index = r->snapshot.index,
         .patience_ms = ASK_MS,
@@ -83,7 +85,7 @@ void snapshot_send_start(struct replica *r, struct peer *peer)
     snapshot_fetch_next(r);
 }
 
-/* The file is open, or cannot be opened. */
+/* Handles the result of opening the snapshot file. */
 static void opened(struct replica *r, struct peer *peer, struct fetching *fetching)
 {
     struct sending *sending = &peer->sending;
@@ -93,7 +95,7 @@ static void opened(struct replica *r, struct peer *peer, struct fetching *fetchi
         return;
     }
     bool is_old = status == KTH_ERR_NOT_FOUND && r->snapshot.index != sending->index;
-    if (status == KTH_ERR_NOMEM || is_old) { /* the core will ask again */
+    if (status == KTH_ERR_NOMEM || is_old) { /* libraft will retry. */
         snapshot_send_stop(r, peer);
         return;
     }
@@ -120,19 +122,20 @@ void snapshot_send_fetched(struct replica *r, struct peer *peer)
     if (sending->reader == NULL) {
         opened(r, peer, fetching);
     } else if (fetching->status == KTH_ERR_NOMEM) {
-        sending->flows = false; /* it will get quiet */
+        sending->flows = false; /* Pause until the next probe. */
     } else if (fetching->status != KTH_OK) {
         replica_fail(r, &fetching->err);
-    } else if (fetching->offset == sending->offset_sent) { /* else it has asked for another one */
+        /* Otherwise the chunk is no longer needed. */
+    } else if (fetching->offset == sending->offset_sent) {
         sending->flows =
             peer_send(r, peer->id, NET_CHANNEL_BULK, fetching->frame, fetching->frame_size);
-        fetching->frame = NULL; /* handed over */
+        fetching->frame = NULL; /* peer_send() took ownership. */
         if (sending->flows) sending->offset_sent += fetching->size;
     }
 }
 
-/* A question that comes too early is answered when the next one is asked, and that answer would be taken for
- * the loss of what is on its way. */
+/* Raises the probe interval to twice the observed response time. If probes were sent faster than
+ * the follower responds, a late response would be mistaken for the loss of the chunks in flight. */
 static void learn_patience(struct replica *r, struct sending *sending)
 {
     uint64_t patience_ms = 2 * (r->now.mono_ms - sending->asked_ms);
@@ -149,14 +152,14 @@ void snapshot_send_ack(struct replica *r, struct peer *peer, const struct peer_s
         return;
     }
     bool goes_on = ack->offset > sending->offset_acked;
-    if (!goes_on && !sending->asked) return; /* a late one */
-    /* No progress, but an answer: what was sent before the question and is not there is lost. */
+    if (!goes_on && !sending->asked) return; /* A late acknowledgment. */
+    /* A probe response without progress means that the chunks sent before the probe were lost. */
     if (!goes_on || ack->offset > sending->offset_sent) sending->offset_sent = ack->offset;
     sending->offset_acked = ack->offset;
     if (sending->asked) learn_patience(r, sending);
     sending->asked = false;
     sending->ask_ms = r->now.mono_ms + sending->patience_ms;
-    bool installs = ack->offset == sending->file_bytes; /* which takes as long as it takes */
+    bool installs = ack->offset == sending->file_bytes; /* Installation has no time limit. */
     if (goes_on || installs) log_retention_note_progress(r, peer);
     sending->flows = true;
     snapshot_fetch_next(r);

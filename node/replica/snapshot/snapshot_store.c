@@ -1,5 +1,6 @@
-/* snapshot_store.c - what a pool thread does with the file of a snapshot that is received: makes it, writes chunks,
- * checks and restores the whole, and gives it its name; or removes one that nobody wants any more. */
+/* snapshot_store.c - Stores an incoming snapshot, on a pool thread. It creates the file, writes
+ * the chunks, and finally verifies, restores and renames the file. It also deletes an abandoned
+ * file. */
 #include <stdlib.h>
 
 #include "node/replica/replica_internal.h"
@@ -30,7 +31,8 @@ static enum kth_status chunks_write(struct storing *storing)
     return KTH_OK;
 }
 
-/* Else the node could not start from it. */
+/* Returns true if the snapshot has a valid configuration, without which the node could not
+ * start. */
 static bool has_members(const struct snapshot_meta *meta)
 {
     struct raft_configuration configuration;
@@ -61,15 +63,16 @@ static enum kth_status state_restore(struct storing *storing, struct fsm **fsm_o
     return status;
 }
 
-/* What is in it was agreed on, so it may have its name before the core is told: should the node stop in
- * between, it goes on from there. */
+/* Restores the state from the complete file, then renames the file. A snapshot holds only committed
+ * state, so the rename may precede the installation. If the node stops in between, it restarts from
+ * this snapshot. */
 static enum kth_status whole_check(struct storing *storing)
 {
     struct fsm *fsm = NULL;
     enum kth_status status = state_restore(storing, &fsm);
     if (status != KTH_OK) return status;
     status = snapshot_receiver_commit(storing->receiver, &storing->err);
-    storing->receiver = NULL; /* it is gone in either case */
+    storing->receiver = NULL; /* The commit frees the receiver even if it fails. */
     if (status == KTH_OK) {
         storing->fsm = fsm;
     } else {

@@ -1,11 +1,11 @@
-/* snapshot_take.c - this node's own snapshots: frozen on the loop in little time, written by a pool thread,
- * and then the log behind them is let go. */
+/* snapshot_take.c - Takes local snapshots. The event loop briefly freezes the state, a pool thread
+ * writes it, and the event loop then compacts the log. */
 #include "node/replica/replica_internal.h"
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/command.h"
 
-#define AGAIN_MS  10000u /* after the disk was full */
-#define FAILED_MS 3000u  /* for so long whoever asks for one is told */
+#define AGAIN_MS  10000u /* Retry interval after disk space or memory ran out. */
+#define FAILED_MS 3000u  /* How long such a failure is reported to clients. */
 
 static struct replica *replica_of(struct disk_work *work)
 {
@@ -14,8 +14,8 @@ static struct replica *replica_of(struct disk_work *work)
 
 struct sink {
     struct snapshot_writer *writer;
-    struct error *err;        /* of the first piece that could not be written */
-    _Atomic uint64_t *pieces; /* counts them; may be NULL */
+    struct error *err;        /* Set for the first piece that could not be written. */
+    _Atomic uint64_t *pieces; /* Counts the pieces written. May be NULL. */
 };
 
 static enum kth_status put_piece(void *context, struct slice piece)
@@ -59,10 +59,12 @@ static void take_run(struct disk_work *work)
 
 #define TRAILING_ENTRIES_MIN 16u
 
-/* The first entry to keep: enough for a follower that was away for a while, and some more entries than
- * this replica has in flight. (The core may count more in flight to a follower that lags; what it then
- * sends from below a log is re-based by the receiver, guard b. Keeping as many entries as the core could
- * ever count would keep gigabytes, for an entry may be megabytes long.) */
+/* Returns the first entry to keep after a snapshot at @index. The log keeps enough for a follower
+ * that was briefly down, and a few more entries than this replica can have in flight.
+ *
+ * libraft may count more entries in flight to a lagging follower. If it then sends entries from
+ * before the follower's log, the follower rebases them (guard b). Keeping every entry that libraft
+ * could count would take gigabytes, because one entry can be several megabytes. */
 static uint64_t keep_from(const struct replica *r, uint64_t index)
 {
     uint64_t low = wal_first_index(r->wal);
@@ -72,7 +74,7 @@ static uint64_t keep_from(const struct replica *r, uint64_t index)
     if (wanted < high) high = wanted;
     if (high <= low) return low;
     uint64_t behind = wal_bytes_since(r->wal, index + 1);
-    while (low < high) { /* the last entry with enough bytes from there on */
+    while (low < high) { /* Find the last start index that keeps enough bytes. */
         uint64_t middle = low + (high - low + 1) / 2;
         if (wal_bytes_since(r->wal, middle) >= behind + r->options.log_keep_bytes) {
             low = middle;
@@ -83,17 +85,17 @@ static uint64_t keep_from(const struct replica *r, uint64_t index)
     return low;
 }
 
-/* Tells the core, and lets the log go that the snapshot makes unnecessary. */
+/* Reports the finished snapshot to libraft and compacts the log. */
 static void take_finish(struct replica *r)
 {
     const struct snapshot_task *taking = &r->taking;
     uint64_t index = taking->meta.index;
-    if (index < r->snapshot.index) return; /* a newer one was installed meanwhile */
-    if (index == r->snapshot.index) {      /* it took the place of a damaged one */
+    if (index < r->snapshot.index) return; /* A newer snapshot was installed in the meantime. */
+    if (index == r->snapshot.index) {      /* The snapshot replaced a corrupt one. */
         r->snapshot.file_bytes = taking->file_bytes;
         return;
     }
-    if (r->behind.by != 0) { /* the log stays as it is, for whoever wants to read it */
+    if (r->behind.by != 0) { /* A fenced node keeps its whole log for inspection. */
         r->snapshot = taking->meta;
         r->snapshot.file_bytes = taking->file_bytes;
         return;
@@ -106,7 +108,7 @@ static void take_finish(struct replica *r)
         slice_of(taking->meta.configuration, taking->meta.configuration_size);
     enum kth_status status =
         peer_configuration_decode(configuration, &event.snapshot.metadata.configuration);
-    KTH_ASSERT(status == KTH_OK); /* it was decoded when it was applied */
+    KTH_ASSERT(status == KTH_OK); /* It decoded successfully when it was applied. */
     uint64_t keep = keep_from(r, index);
     event.snapshot.trailing = (unsigned)(index + 1 - keep);
     r->snapshot = taking->meta;
@@ -119,7 +121,8 @@ static void take_finish(struct replica *r)
                       (unsigned long long)keep);
 }
 
-/* Whoever asked for one has to ask again: it would fill the disk over and over for nobody. */
+/* Backs off after disk space or memory ran out. Pending snapshot requests are dropped, because
+ * retrying for a client that has left would fill the disk repeatedly. */
 static void no_room(struct replica *r)
 {
     r->taking.wanted_index = 0;
@@ -150,19 +153,21 @@ static void take_done(struct disk_work *work)
     (void)driver_settle(r);
 }
 
-/* Reads that come alone leave entries without a command: nothing but index and clocks moves. */
+/* Returns true if entry @index is known to contain no commands. Such entries, which reads create,
+ * advance only the index and the clocks. */
 static bool changes_nothing(const struct replica *r, uint64_t index)
 {
     struct entry_header header;
     struct reader ignored;
     const struct log_entry *entry = log_cache_find(&r->log, index);
-    if (entry == NULL) return false; /* it is not known any more */
+    if (entry == NULL) return false; /* The entry is no longer cached. */
     if (entry->type == RAFT_BARRIER) return true;
     return entry->type == RAFT_COMMAND &&
            entry_decode(entry->payload, &header, &ignored) == KTH_OK && header.count == 0;
 }
 
-/* Looks at what was applied since the last time: from its end, so that one look is enough while there is work. */
+/* Finds the last applied entry that changed the state. The scan runs backward, so on a busy cluster
+ * it stops at the first entry. */
 static void follow_changes(struct replica *r)
 {
     struct snapshot_task *taking = &r->taking;
@@ -174,7 +179,7 @@ static void follow_changes(struct replica *r)
     taking->looked_index = r->applied_index;
 }
 
-/* Nothing has changed since the newest snapshot. */
+/* Returns true if the state has not changed since the newest snapshot. */
 static bool is_same(const struct replica *r)
 {
     return r->snapshot.index > 0 && r->taking.changed_index <= r->snapshot.index;
@@ -188,7 +193,7 @@ static bool is_worth_it(const struct replica *r)
     }
     uint64_t limit = r->options.snapshot_bytes_min;
     if (r->snapshot.file_bytes > limit) limit = r->snapshot.file_bytes;
-    limit += limit / 8 * (r->rank % 8); /* so that the nodes do it at different times */
+    limit += limit / 8 * (r->rank % 8); /* Stagger the snapshots of different nodes. */
     uint64_t from = r->snapshot.index + 1;
     if (from < wal_first_index(r->wal)) from = wal_first_index(r->wal);
     return wal_bytes_since(r->wal, from) > limit;
@@ -233,7 +238,7 @@ bool replica_snapshot_covers(const struct replica *r, uint64_t index)
 void replica_want_snapshot(struct replica *r, uint64_t index)
 {
     if (index > r->taking.wanted_index) r->taking.wanted_index = index;
-    r->taking.again_ms = 0; /* there may be room by now */
+    r->taking.again_ms = 0; /* Retry at once, because space may have been freed. */
     if (replica_is_up(r)) snapshot_take_consider(r);
 }
 
@@ -246,7 +251,7 @@ uint64_t replica_snapshot_progress(const struct replica *r, uint64_t index)
 bool replica_snapshot_failed(const struct replica *r, struct error *why_out)
 {
     const struct snapshot_task *taking = &r->taking;
-    /* While one is taken the words are the pool thread's. */
+    /* While a snapshot is being written, the pool thread owns the error message. */
     if (taking->busy || taking->failed_ms == 0) return false;
     if (r->now.mono_ms - taking->failed_ms >= FAILED_MS) return false;
     *why_out = taking->err;

@@ -1,4 +1,4 @@
-/* snapshot_take.h - this node's own snapshots. */
+/* snapshot_take.h - Takes snapshots of the local state machine. */
 #ifndef KTH_NODE_REPLICA_SNAPSHOT_SNAPSHOT_TAKE_H
 #define KTH_NODE_REPLICA_SNAPSHOT_SNAPSHOT_TAKE_H
 
@@ -9,29 +9,30 @@ struct fsm;
 struct fsm_snapshot;
 struct replica;
 
-/* One that is being written. */
+/* The snapshot that is being written, and the state that decides when to take the next one. */
 struct snapshot_task {
     bool busy;
     struct fsm_snapshot *snapshot;
-    struct fsm *fsm; /* the state machine that it is of */
+    struct fsm *fsm; /* The state machine that the snapshot belongs to. */
     struct snapshot_meta meta;
     struct disk_work work;
     enum kth_status status;
     struct error err;
     uint64_t file_bytes;
-    _Atomic uint64_t pieces; /* written since the node started; the pool thread counts them */
-    uint64_t wanted_index;   /* somebody asked for one that covers this entry */
-    uint64_t changed_index;  /* the last entry that changed something, as far as it was looked */
+    _Atomic uint64_t pieces; /* Pieces written since startup, counted by the pool thread. */
+    uint64_t wanted_index;   /* A snapshot that covers this entry was requested. */
+    uint64_t changed_index;  /* Last entry up to looked_index that changed the state. */
     uint64_t looked_index;
-    uint64_t again_ms;  /* not before, after the disk was full */
-    uint64_t failed_ms; /* when that was found; 0: never, or it was tried again since */
-    bool wanted;        /* somebody asked for one: now, however short the log is */
-    bool damaged;       /* the newest is: one takes its place, also at the same index */
+    uint64_t again_ms;  /* Earliest time to retry after a failure. */
+    uint64_t failed_ms; /* Time of the last failure, or 0 if there is none to report. */
+    bool wanted;        /* A snapshot was requested now, however short the log is. */
+    bool damaged;       /* The newest snapshot is corrupt. Replace it, even at the same index. */
 };
 
 void snapshot_take_consider(struct replica *r);
 
-/* Writes @snapshot to a file of its own; on any thread. If memory runs out @err may stay as it is. */
+/* Writes @snapshot to a new file. May be called on any thread. If memory runs out, the function may
+ * fail without setting @err. */
 enum kth_status snapshot_write(struct disk *disk, const struct snapshot_meta *meta,
                                struct fsm_snapshot *snapshot, uint64_t *bytes_out,
                                struct error *err);

@@ -17,7 +17,7 @@ void bootstrap_init(struct bootstrap *founding, uint64_t self, const uint64_t *i
 
 static const struct bootstrap_member *founder_of(const struct bootstrap *founding)
 {
-    return &founding->members[0]; /* the lowest id */
+    return &founding->members[0]; /* The member with the lowest id. */
 }
 
 static bool is_founder(const struct bootstrap *founding)
@@ -64,7 +64,7 @@ void bootstrap_hello(struct bootstrap *founding, uint64_t id, uint8_t membership
     for (uint32_t i = 0; i < founding->count; i++) {
         struct bootstrap_member *member = &founding->members[i];
         if (member->id != id || id == founding->self) continue;
-        /* A member never becomes less. Two connections carry its hellos, so an old one may come late. */
+        /* Membership only advances. Hellos use two connections, so an old one can arrive late. */
         if (member->heard && membership < member->membership) continue;
         member->heard = true;
         member->membership = membership;
@@ -74,12 +74,12 @@ void bootstrap_hello(struct bootstrap *founding, uint64_t id, uint8_t membership
 
 void bootstrap_raft_seen(struct bootstrap *founding)
 {
-    /* As if the founder had told us itself: it, or someone who heard it, runs raft already. */
+    /* The sender already runs Raft, which implies that the founder has announced FULL. */
     if (founding->state != BOOTSTRAP_WAITING || is_founder(founding)) return;
     bootstrap_hello(founding, founder_of(founding)->id, PEER_MEMBER_FULL, founding->cluster_id);
 }
 
-/* True if each other member's last hello said @membership, and of cluster @cluster_id. */
+/* Returns true if the last hello of every other member reported @membership and @cluster_id. */
 static bool all_others_are(const struct bootstrap *founding, uint8_t membership,
                            uint64_t cluster_id)
 {

@@ -1,19 +1,24 @@
-/* bootstrap.h - how the first members become a cluster, exactly once.
+/* bootstrap.h - The protocol by which the initial members form a cluster exactly once.
  *
- * Who belongs to the cluster stands in the configuration of each. A node whose folder has no identity is
- * NEW: it does not run raft, and learns from hellos. The member with the lowest id founds: once all
- * others have said that they are NEW (in this process's life), it draws a cluster id, stores it with
- * the first entry of the log, and says FOUNDING. The others, still NEW, take over its cluster id,
- * store the same first entry, and say FULL. Raft runs nowhere until the founder has heard FULL from
- * all and says FULL itself: so every founding member's identity is on disk before the first vote.
+ * Each node's settings list the initial members. A node whose data directory has no identity is
+ * NEW: it does not run Raft and only exchanges hellos. The member with the lowest id is the
+ * founder.
  *
- * A node whose folder was emptied is NEW in a cluster that is FULL. It finds no founder, so it never
- * votes as if it had not voted before; it only says what has happened.
+ * - Once all other members have reported NEW to the founder's current process, the founder
+ *   generates a cluster id, stores it with the first log entry, and announces FOUNDING.
+ * - The other members adopt that cluster id, store the same first entry, and announce FULL.
+ * - Once all of them have announced FULL, the founder announces FULL too, and Raft starts. Every
+ *   initial member's identity is therefore on disk before the first vote.
  *
- * A node that is added to a running cluster is NEW as well. A member tells it that the configuration has
- * it, by the instance of its folder: then it enters, with an empty log that the leader fills.
+ * A node whose data directory was wiped is NEW while the cluster is FULL. It finds no founder,
+ * so it never votes again as if it had not voted before. It only logs a warning.
  *
- * Pure: hellos and stored facts in, the next action out. */
+ * A node that is being added to a running cluster is also NEW. When a member reports that the
+ * configuration lists the node's instance id, the node enters with an empty log, which the
+ * leader fills.
+ *
+ * This module does no I/O. It takes hellos and stored facts as input and returns the next
+ * action. */
 #ifndef KTH_NODE_REPLICA_STARTUP_BOOTSTRAP_H
 #define KTH_NODE_REPLICA_STARTUP_BOOTSTRAP_H
 
@@ -24,67 +29,69 @@
 #include "node/replica/replica.h"
 
 enum bootstrap_state {
-    BOOTSTRAP_NEW,     /* no identity */
-    BOOTSTRAP_WAITING, /* identity and first entry are durable; not all members may have theirs */
-    BOOTSTRAP_DONE,    /* raft may run */
+    BOOTSTRAP_NEW, /* The data directory has no identity. */
+    /* The identity and first entry are durable here, but maybe not on all members. */
+    BOOTSTRAP_WAITING,
+    BOOTSTRAP_DONE, /* Raft may run. */
 };
 
 enum bootstrap_action {
     BOOTSTRAP_NOTHING,
-    BOOTSTRAP_CREATE,   /* make a cluster id, store it, then bootstrap_stored() */
-    BOOTSTRAP_JOIN,     /* store bootstrap_cluster_id(), then bootstrap_stored() */
-    BOOTSTRAP_COMPLETE, /* store that founding is over, then bootstrap_completed() */
-    BOOTSTRAP_ENTER,    /* store founding->invited, then bootstrap_entered() */
-    BOOTSTRAP_WIPED,    /* say that this folder is empty while the cluster has data */
+    BOOTSTRAP_CREATE,   /* Generate and store a cluster id, then call bootstrap_stored(). */
+    BOOTSTRAP_JOIN,     /* Store bootstrap_cluster_id(), then call bootstrap_stored(). */
+    BOOTSTRAP_COMPLETE, /* Record that bootstrap is over, then call bootstrap_completed(). */
+    BOOTSTRAP_ENTER,    /* Store the inviting cluster's id, then call bootstrap_entered(). */
+    BOOTSTRAP_WIPED,    /* Warn that this data directory is empty while the cluster has data. */
 };
 
 struct bootstrap_member {
     uint64_t id;
-    bool heard; /* the rest is what its last hello said */
+    bool heard; /* A hello has arrived. The fields below come from the last one. */
     uint8_t membership;
     uint64_t cluster_id;
 };
 
 struct bootstrap {
     uint64_t self;
-    uint64_t cluster_id; /* 0 in state NEW */
-    bool emptied;        /* a running cluster knows this node by another folder */
-    uint64_t invited;    /* the running cluster that has taken this new node in; 0: none */
+    uint64_t cluster_id; /* 0 in state BOOTSTRAP_NEW. */
+    bool emptied;        /* A running cluster lists a different instance of this node. */
+    uint64_t invited;    /* Id of the running cluster that added this new node, or 0. */
     enum bootstrap_state state;
     uint32_t count;
-    struct bootstrap_member members[REPLICA_MEMBERS_MAX]; /* by id, self included */
+    struct bootstrap_member members[REPLICA_MEMBERS_MAX]; /* Sorted by id. Includes this node. */
 };
 
-/* @ids are all members, rising; self is among them. None: it waits to be added to a cluster. */
+/* Initializes the protocol. @ids lists all initial members in ascending order, including @self. If
+ * @count is 0, the node waits to be added to a running cluster. */
 void bootstrap_init(struct bootstrap *founding, uint64_t self, const uint64_t *ids, uint32_t count);
 
-/* What the folder says: it has the identity @cluster_id. */
+/* Records that the identity with @cluster_id and the first log entry are durable. */
 void bootstrap_stored(struct bootstrap *founding, uint64_t cluster_id);
 void bootstrap_completed(struct bootstrap *founding);
 
-/* A member of cluster @cluster_id says that this node is one, too. */
+/* Records that a member of cluster @cluster_id lists this node as a member. */
 void bootstrap_invited(struct bootstrap *founding, uint64_t cluster_id);
 
-/* A member says that this node is one, but with another folder. */
+/* Records that a member lists this node with a different instance id. */
 void bootstrap_emptied(struct bootstrap *founding);
 
-/* The folder belongs to cluster @cluster_id, which was founded by others. */
+/* Records that the data directory now belongs to the existing cluster @cluster_id. */
 void bootstrap_entered(struct bootstrap *founding, uint64_t cluster_id);
 
-/* Member @id said hello. */
+/* Records a hello from member @id. */
 void bootstrap_hello(struct bootstrap *founding, uint64_t id, uint8_t membership,
                      uint64_t cluster_id);
 
-/* A raft frame of our cluster came from a member: so founding is over. */
+/* Records that a member sent a Raft message, which proves that bootstrap is over. */
 void bootstrap_raft_seen(struct bootstrap *founding);
 
-/* What to do now, given all that is known. The same answer until something changes. */
+/* Returns the next action. The result stays the same until another input is recorded. */
 enum bootstrap_action bootstrap_next(const struct bootstrap *founding);
 
-/* For BOOTSTRAP_JOIN: the founder's cluster. */
+/* Returns the founder's cluster id, for BOOTSTRAP_JOIN. */
 uint64_t bootstrap_cluster_id(const struct bootstrap *founding);
 
-/* What this node says of itself: enum peer_membership. */
+/* Returns the enum peer_membership value that this node announces in its hellos. */
 uint8_t bootstrap_membership(const struct bootstrap *founding);
 
 #endif

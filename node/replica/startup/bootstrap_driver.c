@@ -1,4 +1,5 @@
-/* bootstrap_driver.c - carries out what bootstrap.h asks for: identities, first entries, and the start of raft. */
+/* bootstrap_driver.c - Carries out the actions of the bootstrap protocol (bootstrap.h). It writes
+ * the identity file and the first log entry, and starts Raft. */
 #include <xxhash.h>
 
 #include "node/replica/replica_internal.h"
@@ -7,8 +8,8 @@
 
 #define WIPED_SURE_MS 5000u
 
-/* The lower 16 bits of a cluster's id are a hash of its members' ids, so that a node with another list
- * of members in its configuration does not join by mistake; and of the backup with which it begins. */
+/* Returns the low 16 bits of the cluster id, which hash the member ids and the digest of any
+ * restored backup. The hash keeps a node with a different member list or backup from joining. */
 static uint64_t members_hash(const struct replica *r)
 {
     uint64_t ids[REPLICA_MEMBERS_MAX];
@@ -21,7 +22,7 @@ static uint64_t members_hash(const struct replica *r)
 static uint64_t cluster_id_new(struct replica *r)
 {
     uint64_t id = (replica_random(r) & ~(uint64_t)0xffff) | members_hash(r);
-    return id < 0x10000 ? id | 0x10000 : id; /* never 0 */
+    return id < 0x10000 ? id | 0x10000 : id; /* A cluster id is never 0. */
 }
 
 enum kth_status bootstrap_driver_store(struct replica *r, bool founding, struct error *err)
@@ -38,7 +39,8 @@ enum kth_status bootstrap_driver_store(struct replica *r, bool founding, struct 
     return identity_write(r->options.disk, &identity, err);
 }
 
-/* The identity first: it says whose the other files are. */
+/* Initializes the data directory for a new cluster. The identity is written first, because it
+ * records which cluster and node own the other files. */
 static enum kth_status join(struct replica *r, uint64_t cluster_id, struct error *err)
 {
     r->founding.cluster_id = cluster_id;
@@ -46,11 +48,12 @@ static enum kth_status join(struct replica *r, uint64_t cluster_id, struct error
     enum kth_status status = bootstrap_driver_store(r, true, err);
     if (status == KTH_OK) status = recovery_open(r, err);
     if (status == KTH_OK) status = recovery_bootstrap(r, err);
-    if (status == KTH_OK && r->bootstrap_op == 0) { /* a snapshot stands for the first entry */
+    /* A restored snapshot replaces the first entry. */
+    if (status == KTH_OK && r->bootstrap_op == 0) {
         bootstrap_stored(&r->founding, cluster_id);
         r->hello_changed = true;
     }
-    return status; /* else bootstrap_stored() comes once the first entry is durable */
+    return status; /* Otherwise bootstrap_stored() is called once the first entry is durable. */
 }
 
 static enum kth_status complete(struct replica *r, struct error *err)
@@ -65,7 +68,7 @@ static enum kth_status complete(struct replica *r, struct error *err)
     return KTH_OK;
 }
 
-/* Into a running cluster, whose leader sends the log or a snapshot. */
+/* Joins a running cluster, whose leader will send the log or a snapshot. */
 static enum kth_status enter(struct replica *r, struct error *err)
 {
     uint64_t cluster_id = r->founding.invited;
@@ -78,10 +81,10 @@ static enum kth_status enter(struct replica *r, struct error *err)
     r->founding.cluster_id = cluster_id;
     r->joining = true;
     r->rejoin = false;
-    r->members.count = 0; /* those of the settings may be long gone */
+    r->members.count = 0; /* The members in the settings may be out of date. */
     enum kth_status status = bootstrap_driver_store(r, false, err);
     if (status == KTH_OK) status = recovery_open(r, err);
-    /* While there is room: a term is written over this one, also when the disk is full by then. */
+    /* Create the term file while there is space, so that it can be overwritten on a full disk. */
     if (status == KTH_OK && r->meta.counter == 0) status = meta_write(&r->meta, 0, 0, err);
     if (status != KTH_OK) return status;
     bootstrap_entered(&r->founding, cluster_id);
@@ -96,21 +99,22 @@ void bootstrap_driver_joined(struct replica *r)
     struct error err;
     if (!r->joining || members_find_const(&r->committed, r->options.id) == NULL) return;
     if (replica_is_replacing(r, &r->committed)) return;
-    /* What is committed is applied before it is on this disk, and a member without a log has lost it. */
+    /* Entries can be applied before they are durable here. Wait for the first write, because at
+     * startup a full member with an empty log is treated as corrupt. */
     if (r->raft.last_stored == 0) return;
     r->joining = false;
     enum kth_status status = bootstrap_driver_store(r, false, &err);
     if (status == KTH_ERR_NOSPACE) {
-        r->joining = true; /* it is tried again in each turn */
+        r->joining = true; /* Retry in the next event-loop iteration. */
     } else if (status != KTH_OK) {
         replica_fail(r, &err);
     }
 }
 
-/* This node is new, and there is a cluster. */
+/* Warns periodically that this node is new although the cluster already exists. */
 static void note_wiped(struct replica *r)
 {
-    /* Not at once: while a cluster is being founded others may be a moment ahead. */
+    /* Delay the first warning, because other nodes may be slightly ahead during bootstrap. */
     if (r->wiped_note_ms == 0) r->wiped_note_ms = r->now.mono_ms + WIPED_SURE_MS;
     if (r->now.mono_ms < r->wiped_note_ms || r->rejoin) return;
     r->wiped_note_ms = r->now.mono_ms + NOTE_AGAIN_MS;
@@ -150,8 +154,8 @@ static enum kth_status founding_step(struct replica *r, enum bootstrap_action ac
     return KTH_OK;
 }
 
-/* Says once why the node does not begin, if it is for want of room: the log's first segment takes
- * its time, too. */
+/* Logs once that the node is waiting for disk space. Logs nothing if the node is only waiting for
+ * the first log segment to be created. */
 static void wait_for_room(struct replica *r)
 {
     if (r->space.is_awaited || capacity_to_enter(r)) return;
@@ -167,11 +171,11 @@ void bootstrap_driver_run(struct replica *r)
 {
     while (r->phase == PHASE_FOUNDING && r->bootstrap_op == 0) {
         if (r->founding.state == BOOTSTRAP_DONE) {
-            if (!capacity_to_lead(r)) { /* a cluster of one leads at once */
+            if (!capacity_to_lead(r)) { /* A one-node cluster becomes leader immediately. */
                 wait_for_room(r);
                 return;
             }
-            (void)driver_start(r); /* a failure is reported by itself */
+            (void)driver_start(r); /* driver_start() reports its own failures. */
             return;
         }
         enum bootstrap_action action = bootstrap_next(&r->founding);
@@ -188,7 +192,8 @@ void bootstrap_driver_run(struct replica *r)
     }
 }
 
-/* The settings name others, as they do when a node that was tried alone is to become one of three. */
+/* Warns that the members setting is ignored. This typically happens when a user tries a single node
+ * and then configures it as one of three. */
 static void note_alone(struct replica *r)
 {
     replica_log_event(
@@ -198,7 +203,7 @@ static void note_alone(struct replica *r)
         "each of the others, or empty the folder, with its jobs, to found a new one\"");
 }
 
-/* The folder was made from a backup and belongs to no cluster yet. */
+/* Opens a data directory that was restored from a backup and does not belong to a cluster yet. */
 static enum kth_status seed_open(struct replica *r, struct error *err)
 {
     struct raft_buffer members;
@@ -209,8 +214,8 @@ static enum kth_status seed_open(struct replica *r, struct error *err)
                 memcmp(members.base, r->snapshot.configuration, members.len) == 0;
     raft_free(members.base);
     r->seed_digest = r->snapshot.digest;
-    while (r->instance ==
-           0) { /* so that no founder's place in another cluster seems to be its own */
+    /* Initial members have instance id 0, so avoid matching one in another cluster. */
+    while (r->instance == 0) {
         r->instance = replica_random(r);
     }
     if (same) return KTH_OK;
@@ -219,13 +224,13 @@ static enum kth_status seed_open(struct replica *r, struct error *err)
                      "empty the folder and restore it again");
 }
 
-/* A folder that belongs to no cluster yet: it has an instance from now on. */
+/* Opens a data directory that does not belong to a cluster yet, and assigns it an instance id. */
 static enum kth_status open_new(struct replica *r, const struct identity *identity,
                                 struct error *err)
 {
     r->instance = identity->instance;
     r->rejoin = identity->rejoin;
-    if (r->rejoin) { /* others that were emptied must not make it found a new cluster */
+    if (r->rejoin) { /* Several wiped nodes must not bootstrap a new cluster together. */
         r->members.count = 0;
         bootstrap_init(&r->founding, r->options.id, NULL, 0);
     }
@@ -236,8 +241,8 @@ static enum kth_status open_new(struct replica *r, const struct identity *identi
     return bootstrap_driver_store(r, false, err);
 }
 
-/* Most members are gone for good: this node goes on alone with the log that it has. Its entry says so and
- * is appended; once it is durable this goes on as a founding of one, which stores that it is done. */
+/* Starts a forced recovery by appending a configuration that contains only this node. Once that
+ * entry is durable, startup continues as the bootstrap of a one-node cluster. */
 static enum kth_status open_forced(struct replica *r, struct error *err)
 {
     struct member self = {.id = r->options.id, .voter = true, .instance = r->instance};
@@ -274,7 +279,7 @@ enum kth_status bootstrap_driver_open(struct replica *r, struct error *err)
     r->joining = identity.joining;
     node_fence_load(r, identity.left_by);
     uint32_t wanted = r->members.count;
-    if (!identity.founding) r->members.count = 0; /* those of the settings have had their time */
+    if (!identity.founding) r->members.count = 0; /* The members setting no longer applies. */
     r->founding.cluster_id = identity.cluster_id;
     status = recovery_open(r, err);
     if (status != KTH_OK) return status;

@@ -1,9 +1,9 @@
-/* recovery.c - from what is on disk to a state that raft can start with: term and vote, the newest snapshot
- * in the state machine, and the log behind it.
+/* recovery.c - Crash recovery. Loads the term and the vote, restores the newest snapshot, and reads
+ * the log that follows it.
  *
- * Snapshot and log are written apart. If the log has the entry at the snapshot's index with the
- * snapshot's term, what follows in the log holds. Else the snapshot came from a leader and a crash
- * came before the log was emptied: the log is emptied now. */
+ * The snapshot and the log are written separately. The log is valid if it starts right after the
+ * snapshot, or contains the snapshot's last entry with the same term. Otherwise the node crashed
+ * after receiving a snapshot but before emptying the log, so recovery empties the log. */
 #include <stdlib.h>
 
 #include "node/replica/replica_internal.h"
@@ -12,7 +12,7 @@
 
 #define START_CAPACITY_MIN 1024u
 
-/* Called by wal_open() for each entry that holds, in order. */
+/* Records a recovered entry. wal_open() calls this for each valid entry, in order. */
 static void entry_found(void *context, const struct wal_entry *entry)
 {
     struct replica *r = context;
@@ -34,7 +34,7 @@ static void entry_found(void *context, const struct wal_entry *entry)
     log_chunk_drop(&r->log, chunk);
     log_cache_durable(&r->log, entry->index);
 
-    /* The core wants every term, and the content of configurations only. */
+    /* libraft needs the term of every entry, but only the payloads of configurations. */
     struct raft_entry *start = &r->recovered.entries[r->recovered.count++];
     *start = (struct raft_entry){.term = entry->term, .type = entry->type};
     if (entry->type == RAFT_CHANGE && size > 0) {
@@ -147,11 +147,12 @@ static enum kth_status snapshot_load(struct replica *r, struct error *err)
     r->configuration_index = r->snapshot.configuration_index;
     r->configuration_size = r->snapshot.configuration_size;
     memcpy(r->configuration, r->snapshot.configuration, r->snapshot.configuration_size);
-    r->disposal.next.keep_index = r->snapshot.index; /* a crash may have come before that */
+    /* A crash may have left older snapshots on disk. */
+    r->disposal.next.keep_index = r->snapshot.index;
     return KTH_OK;
 }
 
-/* Empties the log: the next entry follows the snapshot. */
+/* Empties the log, so that the next entry follows the snapshot. */
 static void log_drop(struct replica *r)
 {
     recovery_release(r);
@@ -195,7 +196,8 @@ static enum kth_status log_check(struct replica *r, struct error *err)
     return KTH_OK;
 }
 
-/* The place of the newest configuration among the first @count entries; @count: there is none. */
+/* Returns the position of the newest configuration among the first @count recovered entries, or
+ * @count if there is none. */
 static size_t change_last(const struct replica *r, size_t count)
 {
     for (size_t i = count; i-- > 0;) {
@@ -204,8 +206,9 @@ static size_t change_last(const struct replica *r, size_t count)
     return count;
 }
 
-/* The newest configuration of the folder tells whom to talk to before the core has started, and so does the
- * one before it: that was agreed on, or nobody could have made the newest, which may come to nothing. */
+/* Loads the two newest configurations, so that the node can connect to peers before libraft starts.
+ * The newest may still be rolled back. The one before it must be committed, because a leader
+ * proposes only one change at a time. */
 static void members_recover(struct replica *r)
 {
     struct slice newest = slice_of(r->configuration, r->configuration_size);
@@ -222,7 +225,7 @@ static void members_recover(struct replica *r)
             r->before_index = wal_first_index(r->wal) + before;
         }
     }
-    /* One that cannot be read is for the core to refuse. */
+    /* Leave a malformed configuration for libraft to reject. */
     if (newest.size > 0) (void)members_decode(newest, &r->members);
     if (r->configuration_size > 0) {
         (void)members_decode(slice_of(r->configuration, r->configuration_size), &r->committed);
@@ -266,7 +269,7 @@ enum kth_status recovery_members(const struct replica *r, struct raft_buffer *to
     return KTH_OK;
 }
 
-/* @term is durable already. */
+/* Appends r->members as a configuration entry. @term must already be durable. */
 static enum kth_status members_append(struct replica *r, uint64_t index, uint64_t term,
                                       struct error *err)
 {

@@ -1,4 +1,4 @@
-/* recovery.h - from a folder to a running replica. */
+/* recovery.h - Recovers a replica from its data directory at startup. */
 #ifndef KTH_NODE_REPLICA_STARTUP_RECOVERY_H
 #define KTH_NODE_REPLICA_STARTUP_RECOVERY_H
 
@@ -10,7 +10,7 @@ struct fsm;
 struct fsm_options;
 struct replica;
 
-/* Entries of the log, until raft has started with them. */
+/* The recovered log entries, which are kept until libraft has started. */
 struct recovered {
     struct raft_entry *entries;
     size_t count;
@@ -19,29 +19,29 @@ struct recovered {
 
 enum kth_status recovery_open(struct replica *r, struct error *err);
 enum kth_status recovery_bootstrap(struct replica *r, struct error *err);
-/* The members as an entry of the log holds them; the bytes are the caller's to raft_free(). */
+/* Encodes r->members as the payload of a log entry. Release the buffer with raft_free(). */
 enum kth_status recovery_members(const struct replica *r, struct raft_buffer *to,
                                  struct error *err);
-/* Appends r->members as the newest configuration to the log that was recovered. */
+/* Appends r->members to the recovered log as the newest configuration, in a new term. */
 enum kth_status recovery_append_members(struct replica *r, struct error *err);
 void recovery_release(struct replica *r);
 
 struct restore_source {
     struct snapshot_reader *reader;
-    uint64_t digest;          /* that the restored state must have */
-    _Atomic uint64_t *pieces; /* counts the restored pieces; may be NULL */
+    uint64_t digest;          /* The digest that the restored state must have. */
+    _Atomic uint64_t *pieces; /* Counts the restored pieces. May be NULL. */
 };
 
-/* Restores a state from the pieces of a snapshot, and checks its digest. Any thread. */
+/* Restores a state machine from a snapshot and checks its digest. May be called on any thread. */
 enum kth_status recovery_restore(const struct fsm_options *options, struct restore_source from,
                                  struct fsm **fsm_out, struct error *err);
 
-/* bootstrap_driver.c: carries out what bootstrap.h asks for. */
+/* bootstrap_driver.c */
 enum kth_status bootstrap_driver_open(struct replica *r, struct error *err);
 void bootstrap_driver_run(struct replica *r);
-/* Writes the identity of the folder, as things are. */
+/* Writes the identity file from the replica's current state. */
 enum kth_status bootstrap_driver_store(struct replica *r, bool founding, struct error *err);
 void bootstrap_driver_joined(
-    struct replica *r); /* stores that it has joined, once its log is on disk */
+    struct replica *r); /* Clears the joining flag once the log is on disk. */
 
 #endif

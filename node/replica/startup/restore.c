@@ -4,7 +4,7 @@
 #include "node/storage/wal/wal_internal.h"
 #include "raft_fsm/base/assert.h"
 
-/* What an entry of the new cluster's first term follows. */
+/* The term of the restored snapshot, which the new cluster's log continues from. */
 #define FIRST_TERM 1u
 
 static enum kth_status folder_check(struct disk *disk, struct error *err)
@@ -18,7 +18,7 @@ static enum kth_status folder_check(struct disk *disk, struct error *err)
                      "nothing is lost; move this one away first");
 }
 
-/* NOLINTNEXTLINE(readability-function-size): one parameter more, of no other kind */
+/* NOLINTNEXTLINE(readability-function-size): the six parameters form no natural group. */
 static enum kth_status backup_read(const struct replica_options *options, struct disk *from,
                                    const char *name, struct snapshot_meta *meta,
                                    struct fsm **fsm_out, struct error *err)
@@ -61,7 +61,8 @@ static enum kth_status snapshot_make(const struct replica_options *options, stru
     return status;
 }
 
-/* The identity comes last: a folder without it, or with less, is none that a node starts on. */
+/* Writes the log, the term file, the snapshot and the identity file. The identity comes last, so
+ * that a node never starts from a partial restore. */
 static enum kth_status folder_write(struct replica *r, struct snapshot_meta *meta, struct fsm *fsm,
                                     struct error *err)
 {

@@ -21,7 +21,7 @@ static enum kth_status entries_apply(struct replica *r, struct error *err)
         uint8_t *payload = NULL;
         enum kth_status status = wal_read(r->wal, index, &entry, &payload, err);
         if (status != KTH_OK) return status;
-        /* An entry that cannot be read changes nothing, on every node alike. */
+        /* A malformed entry changes nothing, on this node or any other. */
         if (entry.type == RAFT_COMMAND) (void)fsm_apply(r->fsm, index, entry.payload, NULL);
         free(payload);
     }
@@ -51,7 +51,7 @@ enum kth_status verify_folder(const struct replica_options *options, struct disk
     struct disk_view *view = disk_view_new(disk);
     if (view == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory to look at the folder");
 
-    /* Who the others are stands in the configuration, which is not looked at here. */
+    /* Verification does not read the settings, so use a placeholder member list. */
     const struct replica_member self = {.id = identity.node_id, .address = "self"};
     struct replica_options own = *options;
     own.id = identity.node_id;

@@ -2,7 +2,7 @@
 
 #include "raft_fsm/base/assert.h"
 
-#define SLOWER 16u /* by a sixteenth: an hour too much is gone after 16 */
+#define SLOWER 16u /* The floor runs 1/16 slow, so an hour's lead is gone after 16 hours. */
 
 void clocks_start(struct clocks *clocks, uint64_t wall_ms, uint64_t lease_ms, uint64_t mono_ms)
 {
@@ -14,7 +14,7 @@ void clocks_start(struct clocks *clocks, uint64_t wall_ms, uint64_t lease_ms, ui
     };
 }
 
-/* What the floor has grown to. */
+/* Returns the current lower bound for the wall clock. */
 static uint64_t floor_ms(const struct clocks *clocks, uint64_t mono_ms)
 {
     KTH_ASSERT(mono_ms >= clocks->wall_mono_ms);

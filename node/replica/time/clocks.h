@@ -1,32 +1,34 @@
-/* clocks.h - the two replicated clocks as the leader stamps them on entries.
+/* clocks.h - The two replicated clocks that the leader stamps on every log entry.
  *
- * wall_ms is the leader's wall clock, held so that it never goes back, whoever led before. While a clock
- * that was ahead once holds it above the leader's, it runs on, a little slower than time, so that nothing
- * stands still and real time catches up. lease_ms
- * runs only while a leader runs: the last value in the log plus the monotonic time since this leader
- * became ready, so that a fail-over or a stopped cluster uses up nobody's lease. */
+ * wall_ms is the leader's wall clock, adjusted so that it never moves backward, even across
+ * leaders. If an earlier clock was ahead, wall_ms keeps advancing slightly slower than real time
+ * until real time catches up. Scheduled jobs therefore never stall.
+ *
+ * lease_ms advances only while there is a leader. It is the last value in the log plus the
+ * monotonic time since the current leader became ready. Leases therefore do not run down during a
+ * failover or while the cluster is stopped. */
 #ifndef KTH_NODE_REPLICA_TIME_CLOCKS_H
 #define KTH_NODE_REPLICA_TIME_CLOCKS_H
 
 #include <stdint.h>
 
 struct clocks {
-    uint64_t wall_floor_ms;  /* wall_ms is never below it, nor below what it has grown to since */
-    uint64_t wall_mono_ms;   /* the monotonic time then */
-    uint64_t lease_start_ms; /* lease_ms when this leader became ready */
-    uint64_t mono_start_ms;  /* and the monotonic time then */
+    uint64_t wall_floor_ms;  /* Lower bound for wall_ms. The bound advances with time. */
+    uint64_t wall_mono_ms;   /* Monotonic time at which that bound was set. */
+    uint64_t lease_start_ms; /* Value of lease_ms when this leader became ready. */
+    uint64_t mono_start_ms;  /* Monotonic time when this leader became ready. */
 };
 
-/* This node became leader and has applied its log, whose last entry has the clocks @wall_ms and
- * @lease_ms; its own monotonic clock says @mono_ms. */
+/* Starts the clocks once a new leader has applied its log. @wall_ms and @lease_ms come from the
+ * last entry, and @mono_ms is the current monotonic time. */
 void clocks_start(struct clocks *clocks, uint64_t wall_ms, uint64_t lease_ms, uint64_t mono_ms);
 
-/* What an entry gets now. @majority_clock_now_ms: this node's wall clock. */
+/* These return the clock values for a new entry. @now_ms is this node's wall time. */
 uint64_t clocks_wall_ms(const struct clocks *clocks, uint64_t majority_clock_now_ms,
                         uint64_t mono_ms);
 uint64_t clocks_lease_ms(const struct clocks *clocks, uint64_t mono_ms);
 
-/* An entry was stamped with @wall_ms: later ones get no less. */
+/* Records that an entry was stamped with @wall_ms, so that no later entry gets an earlier time. */
 void clocks_stamped(struct clocks *clocks, uint64_t wall_ms, uint64_t mono_ms);
 
 #endif

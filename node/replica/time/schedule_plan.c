@@ -2,13 +2,14 @@
 
 #include "raft_fsm/base/assert.h"
 
-struct look { /* the occurrences of a schedule that are due */
+struct look { /* The occurrences of a schedule that are due. */
     uint64_t due[PLAN_LOOK_MAX];
     uint32_t count;
-    uint64_t next_ms; /* the one after them; 0: none comes */
+    uint64_t next_ms; /* The occurrence after those, or 0 if there is none. */
 };
 
-/* The occurrence after @after_ms; *@next_ms_out is 0 if none comes. False: the calendar cannot tell. */
+/* Stores the first occurrence after @after_ms in *@next_ms_out, or 0 if there is none. Returns
+ * false if the planner cannot compute it. */
 static bool find_next(struct planner *calendar, const struct fsm_schedule *schedule,
                       uint64_t after_ms, uint64_t *next_ms_out)
 {
@@ -35,8 +36,9 @@ static bool look(struct planner *calendar, const struct fsm_schedule *schedule, 
     return true;
 }
 
-/* True if the rules of the zone have changed since it was planned, and the occurrence comes later now. (One that
- * should have come earlier runs now.) Then nothing was missed: it is passed over to its new time. */
+/* Returns true if the time zone's rules have changed since the occurrence was planned, so that it
+ * is now due later. The caller then reschedules the occurrence without counting it as missed. An
+ * occurrence that moved to an earlier time simply runs now. */
 static bool has_moved(struct planner *calendar, const struct fsm_schedule *schedule,
                       uint64_t *next_ms_out)
 {
@@ -44,7 +46,7 @@ static bool has_moved(struct planner *calendar, const struct fsm_schedule *sched
            *next_ms_out > schedule->due_ms && *next_ms_out - schedule->due_ms <= PLAN_MOVED_MS;
 }
 
-/* Passes over the first @count occurrences. */
+/* Skips the first @count occurrences. */
 static void skip(const struct look *look, uint32_t count, struct command_schedule_fire *fire)
 {
     fire->what = SCHEDULE_FIRE_SKIP;
@@ -52,7 +54,7 @@ static void skip(const struct look *look, uint32_t count, struct command_schedul
     fire->next_ms = count < look->count ? look->due[count] : look->next_ms;
 }
 
-/* Runs occurrence @place, and none of those before it. */
+/* Runs the occurrence at index @place and skips those before it. */
 static void run(const struct look *look, uint32_t place, struct command_schedule_fire *fire)
 {
     fire->what = SCHEDULE_FIRE_RUN;
@@ -81,7 +83,8 @@ uint32_t schedule_plan(struct planner *calendar, const struct fsm_schedule *sche
         fire.what = SCHEDULE_FIRE_PLAN;
     } else if (has_moved(calendar, schedule, &fire.next_ms)) {
         fire.what = SCHEDULE_FIRE_SKIP;
-    } else if (found.next_ms != 0 && found.next_ms <= wall_ms) { /* there are more */
+        /* More occurrences are due than one scan can hold. */
+    } else if (found.next_ms != 0 && found.next_ms <= wall_ms) {
         skip(&found, found.count - KTH_SCHEDULE_CATCH_UP_MAX, &fire);
     } else if (schedule->missed == SCHEDULE_MISSED_ALL) {
         if (found.count > KTH_SCHEDULE_CATCH_UP_MAX) {

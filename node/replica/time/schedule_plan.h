@@ -1,8 +1,9 @@
-/* schedule_plan.h - what a leader proposes for a schedule that has come due: pure but for the calendar.
+/* schedule_plan.h - Decides what the leader proposes for a schedule that is due.
  *
- * Occurrences that are dealt with late, because nobody led or the cluster stood still, are treated by
- * the schedule's rule: skip them, run the latest, or run the latest KTH_SCHEDULE_CATCH_UP_MAX one by
- * one. At most PLAN_LOOK_MAX are looked at for one proposal; what is left is due again at once. */
+ * Occurrences can be missed while there is no leader or the cluster is stopped. The schedule's
+ * policy then decides whether to skip them, run only the latest, or run the latest
+ * KTH_SCHEDULE_CATCH_UP_MAX one by one. One proposal covers at most PLAN_LOOK_MAX occurrences, and
+ * any others are due again immediately. This module does no I/O except through the planner. */
 #ifndef KTH_NODE_REPLICA_TIME_SCHEDULE_PLAN_H
 #define KTH_NODE_REPLICA_TIME_SCHEDULE_PLAN_H
 
@@ -11,11 +12,13 @@
 #include "raft_fsm/fsm.h"
 
 #define PLAN_LOOK_MAX 1000u
-#define PLAN_MOVED_MS (3u * 3600 * 1000) /* by so much the rules of a zone may move an occurrence */
-#define PLAN_DEFER_MS 60000u /* after so long a leader that could not tell looks again */
+/* The furthest that a change of time zone rules can move an occurrence. */
+#define PLAN_MOVED_MS (3u * 3600 * 1000)
+#define PLAN_DEFER_MS 60000u /* Retry interval if the next occurrence cannot be computed. */
 
-/* Fills @fire_out, whose name is that of @schedule. @wall_ms: the clock that the next entry gets, or an
- * earlier one. Returns how many occurrences were looked at, which is what it costs. */
+/* Fills @fire_out with the command for @schedule. Its name points into @schedule. @wall_ms must not
+ * be later than the time that the next entry will get. Returns the number of occurrences examined,
+ * as a measure of cost. */
 uint32_t schedule_plan(struct planner *calendar, const struct fsm_schedule *schedule,
                        uint64_t wall_ms, struct command_schedule_fire *fire_out);
 

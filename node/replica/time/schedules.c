@@ -1,17 +1,19 @@
-/* schedules.c - the leader fires the schedules that have come due, one round at a time: what a round
- * proposed is over before the next one looks, so that nothing is proposed twice.
+/* schedules.c - Fires due schedules on the leader. A new round starts only after the commands of
+ * the previous round are finished, so no occurrence is proposed twice.
  *
- * While there is no room for new jobs none are fired. They stay due, without an entry in the log, and are dealt
- * with like any that come late once there is room: by the rule of each schedule for what was missed. */
+ * No schedule fires while there is no capacity for new jobs. The schedules stay due and nothing
+ * is written to the log. When capacity returns, each schedule's policy for missed occurrences
+ * applies. */
 #include "node/replica/replica_internal.h"
 #include "node/replica/time/schedule_plan.h"
 
-#define LOOKS_MAX 5000u /* at occurrences, in one turn of the loop: about 10 ms */
+#define LOOKS_MAX 5000u /* Occurrences to examine per event-loop iteration (about 10 ms). */
 
 static uint64_t due_in_ms(const struct replica *r, uint64_t wall_ms)
 {
     if (r->options.calendar == NULL || r->proposer.fires > 0) return UINT64_MAX;
-    if (r->now.mono_ms < r->duties.fires_ms) return UINT64_MAX; /* upkeep looks again */
+    /* The periodic maintenance checks again. */
+    if (r->now.mono_ms < r->duties.fires_ms) return UINT64_MAX;
     uint64_t due_ms = fsm_due_schedule_ms(r->fsm);
     if (due_ms == UINT64_MAX) return UINT64_MAX;
     return due_ms > wall_ms ? due_ms - wall_ms : 0;
@@ -21,11 +23,11 @@ uint64_t schedules_wait_ms(const struct replica *r, uint64_t wall_ms)
 {
     uint64_t wait_ms = due_in_ms(r, wall_ms);
     if (wait_ms > 0 || capacity_for_command(r, true, 0) == KTH_OK) return wait_ms;
-    return UINT64_MAX; /* upkeep looks again */
+    return UINT64_MAX; /* The periodic maintenance checks again. */
 }
 
-/* For something by which the state grows so much: the state machine would refuse what is too large, and the occurrence
- * would be over. */
+/* Returns true if there is capacity for new jobs and for @growth more bytes of state. Without this
+ * check, the state machine would reject the job and the occurrence would be lost. */
 static bool has_room(struct replica *r, uint64_t growth)
 {
     enum kth_status status = capacity_for_command(r, true, 0);
@@ -37,7 +39,8 @@ static bool has_room(struct replica *r, uint64_t growth)
     return status == KTH_OK;
 }
 
-/* This machine cannot tell when the schedule is due: its zone file is missing, say. It is put off, and tried again. */
+/* Counts and logs a schedule that is postponed because this host cannot compute its next
+ * occurrence, for example because a zone file is missing. */
 static void deferred(struct replica *r, const struct fsm_schedule *schedule, uint64_t wall_ms)
 {
     struct planner *calendar = r->options.calendar;
@@ -77,11 +80,11 @@ void schedules_fire(struct replica *r, uint64_t wall_ms)
         proposer_mark_growth(&r->proposer, growth);
     }
     buffer_release(&command);
-    /* What this clock has planned must not be carried out by an earlier one: occurrences would be passed over that
-     * have not come. */
+    /* The entry must not get an earlier time than the one used for planning. Otherwise it would
+     * skip occurrences that are not due yet. */
     if (r->proposer.fires > 0) {
         clocks_stamped(&r->clocks, wall_ms, r->now.mono_ms);
-    } else { /* there was no room for the first one */
+    } else { /* There was no capacity for the first schedule. */
         r->duties.fires_ms = r->now.mono_ms + UPKEEP_MS;
     }
 }

@@ -1,4 +1,4 @@
-/* schedules.h - what the leader proposes for schedules that are due. */
+/* schedules.h - Fires due schedules on the leader. */
 #ifndef KTH_NODE_REPLICA_TIME_SCHEDULES_H
 #define KTH_NODE_REPLICA_TIME_SCHEDULES_H
 
@@ -6,16 +6,17 @@
 
 struct replica;
 
-/* What a leader proposes by itself: ticks, and the jobs of schedules. */
+/* Backoff timers for the commands that the leader proposes itself: ticks and schedule firings. */
 struct leader_timers {
-    uint64_t again_ms; /* not before: the core has refused an entry */
-    uint64_t note_ms;  /* not before it is said again that schedules wait for room */
-    uint64_t fires_ms; /* no schedule fires before: the next one had no room */
-    uint64_t deferred; /* times at which a schedule could not be planned */
+    uint64_t again_ms; /* Propose nothing before this time, because libraft rejected an entry. */
+    uint64_t note_ms;  /* Earliest time to log again that schedules are waiting for capacity. */
+    uint64_t fires_ms; /* Fire no schedule before this time, because capacity ran out. */
+    uint64_t deferred; /* Number of times that a schedule could not be planned. */
     uint64_t deferred_note_ms;
 };
 
-uint64_t schedules_wait_ms(const struct replica *r, uint64_t wall_ms); /* UINT64_MAX: no need to */
+/* Returns the milliseconds until a schedule is due, or UINT64_MAX if no timer is needed. */
+uint64_t schedules_wait_ms(const struct replica *r, uint64_t wall_ms);
 void schedules_fire(struct replica *r, uint64_t wall_ms);
 
 #endif

@@ -1,12 +1,14 @@
-/* ticker.h - when the leader proposes a tick: only if the state machine has due work.
+/* ticker.h - Decides when the leader proposes a tick.
  *
- * An idle cluster therefore writes nothing. Pure. */
+ * The leader proposes a tick only when the state machine has work that is due, so an idle cluster
+ * writes nothing. This module does no I/O. */
 #ifndef KTH_NODE_REPLICA_TIME_TICKER_H
 #define KTH_NODE_REPLICA_TIME_TICKER_H
 
 #include <stdint.h>
 
-/* Both clocks: now as the leader would stamp them, and when work is due (UINT64_MAX: never). */
+/* The current value of each clock, and the time at which work is next due on that clock. A due time
+ * of UINT64_MAX means never. */
 struct ticker_clocks {
     uint64_t wall_ms;
     uint64_t lease_ms;
@@ -14,7 +16,7 @@ struct ticker_clocks {
     uint64_t due_lease_ms;
 };
 
-/* Milliseconds until a tick is to be proposed; UINT64_MAX: not before something else happens. */
+/* Returns the milliseconds until the next tick, or UINT64_MAX if no work is scheduled. */
 uint64_t ticker_wait_ms(const struct ticker_clocks *clocks);
 
 #endif
