@@ -141,9 +141,9 @@ run-failover: $(B)/tests/integration/cluster/test_failover $(PROGRAMS)
 	@$(TEST) -t 900 $(B)/logs/failover.log $< 20
 run-shops: $(PROGRAMS)
 	@$(TEST) -t 600 $(B)/logs/shops.log tests/integration/workers/shops/run.sh
-# Only root can create a new system.
+# Only root can create a new system. This test is about installing packages, so it builds without optimization.
 run-new_machine: $(PROGRAMS)
-	@$(TEST) -t 1800 $(B)/logs/new_machine.log tests/integration/packaging/new_machine_check.sh
+	@$(TEST) -t 1800 $(B)/logs/new_machine.log tests/integration/packaging/new_machine_check.sh make run VARIANT_CFLAGS=-O0 WARN=
 
 # ---- Earlier releases ----
 
@@ -216,6 +216,7 @@ explore:
 	+@$(PARALLEL_MAKE) $(SEEDED)
 	@$(TEST_ENV) tests/seeds/run.sh explore $(EXPLORE_ROUNDS)
 	+@for target in $(FUZZERS); do $(MAKE) fuzz T=$$target || exit 1; done
+	@ANALYZER_NODES=225000 $(LINT) analyzer
 
 # libFuzzer writes an input that fails into the corpus, which `make test` replays. Other new inputs stay in the build directory.
 T            ?= apply

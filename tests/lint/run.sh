@@ -385,16 +385,17 @@ tidy_one() {
   # shellcheck disable=SC2086
   clang-tidy --quiet --checks='-clang-analyzer-*' "$1" -- -std=c11 -D_GNU_SOURCE $include_flags 2>/dev/null
 }
-# The analyzer needs a quarter of an hour of processor time for the whole tree, so it reads only changed files. A stamp outside the
-# clone records each file that passed, under a hash of all that the result depends on. `rm -r` of that directory forgets them.
+# The analyzer spends most of its time on the few functions whose paths it cannot exhaust with any budget. ANALYZER_NODES is that budget
+# for each function; `make explore` raises it to clang's default. A stamp outside the clone records each file that passed, under a hash
+# of everything that the result depends on, so only changed files are analyzed again. Removing that directory forgets them.
 analyzer_one() {
-  local passed=${XDG_CACHE_HOME:-$HOME/.cache}/kathikon/analyzer hash
+  local passed=${XDG_CACHE_HOME:-$HOME/.cache}/kathikon/analyzer budget=max-nodes=${ANALYZER_NODES:-30000} hash
   # shellcheck disable=SC2086
   hash=$({ $cc -std=c11 -D_GNU_SOURCE $include_flags -E -P -C "$1" && clang-tidy --version && cat .clang-tidy &&
-    declare -f analyzer_one; } | sha256sum) || return 1
+    declare -f analyzer_one && echo "$budget"; } | sha256sum) || return 1
   [ ! -e "$passed/${hash%% *}" ] || return 0
   # shellcheck disable=SC2086
-  clang-tidy --quiet "$1" -- -std=c11 -D_GNU_SOURCE $include_flags 2>/dev/null || return 1
+  clang-tidy --quiet "$1" -- -std=c11 -D_GNU_SOURCE $include_flags -Xclang -analyzer-config -Xclang "$budget" 2>/dev/null || return 1
   { mkdir -p "$passed" && : >"$passed/${hash%% *}"; } 2>/dev/null || true # without a cache the file is read again
 }
 tidy() {

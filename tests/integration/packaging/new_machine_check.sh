@@ -67,6 +67,6 @@ begin=$SECONDS
 type_in "$@" </dev/null >"$scratch/out" 2>&1
 code=$? took=$((SECONDS - begin))
 [ "$code" -eq 0 ] || fail "$*, by $user, ended with $code after $took s: $(tail -n 40 "$scratch/out")"
-if [ "$*" = 'make run' ]; then expect_text "$scratch/out" 'nothing lost'; fi
+if [ "$1 ${2:-}" = 'make run' ]; then expect_text "$scratch/out" 'nothing lost'; fi
 packages_keep new "$suite"
 passed "$suite: $*, by $user, as the first command ($took s)"
