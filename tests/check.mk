@@ -239,7 +239,7 @@ run-fuzz: | $(SHARED_BY_VARIANTS)
 # Checks of the whole tree always run. A check of one file runs again when that file's object is rebuilt.
 LINT        := CC='$(CC)' BUILD=$(BUILD) tests/lint/run.sh
 LINT_FIRST  := $(addprefix run-lint-,layers banned markdown)
-LINT_FAST   := $(addprefix run-lint-,format cases commands size spelling plants scripts python golang ruby javascript man pages \
+LINT_FAST   := $(addprefix run-lint-,format phrases cases commands size spelling plants scripts python golang ruby javascript man pages \
   calls symbols circles binary)
 LINT_SLOW   := $(addprefix run-lint-,cppcheck elixir)
 LINT_SELF   := $(wildcard tests/lint/*) tests/run.sh tests/check.mk Makefile .clang-format .clang-tidy

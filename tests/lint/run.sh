@@ -20,7 +20,7 @@ cores=$(nproc)
 include_flags="-I. -Iclient/include -I$build/include"
 only= # the files that were named
 
-all_checks='format layers headers banned markdown cases commands size spelling plants scripts python elixir golang ruby javascript man pages calls symbols circles binary asserts cppcheck tidy analyzer'
+all_checks='format layers headers banned phrases markdown cases commands size spelling plants scripts python elixir golang ruby javascript man pages calls symbols circles binary asserts cppcheck tidy analyzer'
 
 # Prints the files of the project that match the arguments of find, one a line.
 files() {
@@ -104,6 +104,12 @@ headers() {
 banned() {
   files \( -name '*.[ch]' -o -name '*.sh' -o -name '*.awk' -o -name Makefile \) | grep -v '^tests/lint/' |
     each awk -f tests/lint/banned.awk tests/lint/banned.txt
+}
+
+# Comments and documentation avoid the phrases in phrases.txt.
+phrases() {
+  { [ -z "$only" ] || printf '%s\n' "$only"; [ -n "$only" ] || files ! -name LICENSE; } | each grep -Il . |
+    each /usr/bin/python3 -B tests/lint/phrases.py tests/lint/phrases.txt
 }
 
 # One title in a file; every relative link leads somewhere, and every `function()` that pages about the sources name is in them.

@@ -143,10 +143,16 @@ fault banned 'a float in the state machine' "add raft_fsm/base/sum.c 'float f;'"
 fault banned 'a clock in the state machine' "add raft_fsm/base/sum.c '#include <time.h>'" "'time' is not used here"
 fault banned 'an open end' "add node/main.c '/* TO''DO: later */'" "'TO""DO' is not used here"
 fault banned 'a door beside the one that is watched' "add node/http_thread.c 'void f(void) { replica_submit(); }'" "'replica_submit' is not used here"
+fault phrases 'a phrase wrapped across the lines of a comment' "add node/main.c '/* It stops for\n * good. */'" \
+  "node/main.c:7: instead of 'for good'"
+fault phrases 'a phrase in a page' "add README.md 'Whoever asks.'" "README.md:4: instead of 'Whoever'"
+fault phrases 'a phrase in a script' "add node/start 'true # It mends it.'" "node/start:1: instead of 'mends'"
 fault markdown 'a function that is gone' "add README.md 'Call \`sum_gone()\`.'" 'sum_gone(), which is not in the sources: README.md'
 fault markdown 'two titles' "add README.md '# Another'" '2 titles'
 fault markdown 'no title' "add notes.md 'text'" 'notes.md: 0 titles'
 fault markdown 'a dead link' "add README.md 'See [this](no/such/file.md#part).'" 'dead link to no/such/file.md'
+fault markdown 'a link to a missing heading' "add node/a.md '# A\n[Here](../README.md#title), [not here](../README.md#gone).'" \
+  'dead link to ../README.md#gone'
 fault size 'a large file' 'head -c 600000 /dev/zero >blob' 'blob: larger than'
 fault size 'a package with much code' 'mkdir -p client/go && seq 1601 >client/go/long.go' 'client/go: 1601 lines of code'
 fault spelling 'a typing error' "add README.md 'Te''h end.'" 'README.md'
