@@ -1,7 +1,7 @@
 #include "rpc/api/access.h"
 
-const char *access_closed(const struct http_access *access, enum route_body body, bool is_client,
-                          bool is_local)
+const char *access_check(const struct http_access *access, enum route_body body, bool is_client,
+                         bool is_local)
 {
     if (body == ROUTE_PROBE) return NULL;
     if (access->clients_only && access->encrypted && !is_client) {

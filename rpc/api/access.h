@@ -17,7 +17,7 @@ struct http_access {
 /* Checks whether a client may use a route of kind @body. Returns NULL if so, or an error message
  * otherwise. @is_client means that the client presented a trusted certificate. @is_local means that
  * the client connected to a loopback address. */
-const char *access_closed(const struct http_access *access, enum route_body body, bool is_client,
-                          bool is_local);
+const char *access_check(const struct http_access *access, enum route_body body, bool is_client,
+                         bool is_local);
 
 #endif

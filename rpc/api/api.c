@@ -18,31 +18,31 @@
 #include "rpc/json/user_input.h"
 #include "rpc/net/address.h"
 
-#define CONNECTIONS_A_VISITOR 8u
-#define VISITORS_MIN          16u
+#define CONNECTIONS_PER_CLIENT 8u
+#define CLIENTS_MIN            16u
 
 static void stop_now(struct api *api);
 
 /* ---- Errors without a kth_status ---- */
 
-static void refuse(struct exchange *exchange, unsigned code, const char *type, const char *title,
+static void reject(struct exchange *exchange, unsigned code, const char *type, const char *title,
                    const char *detail)
 {
     struct buffer body;
-    buffer_init(&body, REQUEST_ANSWER_MAX);
+    buffer_init(&body, REQUEST_RESPONSE_MAX);
     problem_write_http(code, type, title, slice_text(detail), &body);
     buffer_put_u8(&body, '\n');
-    exchange_answer(exchange, code, PROBLEM_TYPE, &body);
+    exchange_respond(exchange, code, PROBLEM_TYPE, &body);
 }
 
-static void refuse_path(struct exchange *exchange, const struct route_match *match)
+static void reject_path(struct exchange *exchange, const struct route_match *match)
 {
     if (match->allow[0] == '\0') {
-        refuse(exchange, 404, "not_found", "no such address", "GET /v1 lists all that there are");
+        reject(exchange, 404, "not_found", "no such address", "GET /v1 lists all that there are");
         return;
     }
     exchange_add_header(exchange, "Allow", match->allow);
-    refuse(exchange, 405, "method", "this address does not take the method", match->allow);
+    reject(exchange, 405, "method", "this address does not take the method", match->allow);
 }
 
 /* ---- Requests ---- */
@@ -53,22 +53,22 @@ static void on_body(struct exchange *exchange, struct slice body)
     struct error err;
     if (body.size > 0 &&
         json_check(user_input_bare(body), JSON_DEPTH, &request->body, &err) != KTH_OK) {
-        api_refuse(request, KTH_ERR_FORMAT, NULL, err.text);
+        api_reject(request, KTH_ERR_FORMAT, NULL, err.text);
         return;
     }
     if (body.size == 0 && request->route->body == ROUTE_JSON) {
-        api_refuse(request, KTH_ERR_FORMAT, NULL, "a JSON object is wanted as the body");
+        api_reject(request, KTH_ERR_FORMAT, NULL, "a JSON object is wanted as the body");
         return;
     }
     if (!buffer_reserve(&request->texts, body.size + 1)) {
-        api_refuse(request, KTH_ERR_NOMEM, NULL, NULL);
+        api_reject(request, KTH_ERR_NOMEM, NULL, NULL);
         return;
     }
     request->route->handler(request);
 }
 
 /* Percent-decodes the path parameters. Returns false if allocation fails. */
-static bool take_names(struct api_request *request, const struct route_match *match)
+static bool decode_path_params(struct api_request *request, const struct route_match *match)
 {
     size_t size = 0;
     for (unsigned i = 0; i < REQUEST_NAMES_MAX; i++) {
@@ -96,26 +96,26 @@ static struct api_request *request_new(struct api *api, struct exchange *exchang
     request->route = match->route;
     ring_add(&api->requests, &request->link);
     buffer_init(&request->texts, REQUEST_BODY_MAX + 1);
-    buffer_init(&request->answer, REQUEST_ANSWER_MAX);
+    buffer_init(&request->answer, REQUEST_RESPONSE_MAX);
     buffer_init(&request->unpacked, KTH_ARGS_MAX + 1);
-    call_init(&request->asked.call, KTH_COMMAND_BYTES_MAX);
-    request->asked.call.from = exchange_client(exchange, request->client);
-    if (take_names(request, match)) return request;
+    call_init(&request->upstream.call, KTH_COMMAND_BYTES_MAX);
+    request->upstream.call.from = exchange_client(exchange, request->client);
+    if (decode_path_params(request, match)) return request;
     ring_remove(&request->link);
     free(request);
     return NULL;
 }
 
-static void on_over(struct exchange *exchange)
+static void on_end(struct exchange *exchange)
 {
     struct api_request *request = exchange_data(exchange);
     if (request == NULL) return;
     struct api *api = request->api;
     ring_remove(&request->link);
-    node_conn_withdraw(&request->asked);
-    if (request->free_own != NULL) request->free_own(request->own);
+    node_conn_cancel(&request->upstream);
+    if (request->free_state != NULL) request->free_state(request->handler_state);
     if (request->api_client != NULL) api_client_unref(request->api_client);
-    call_release(&request->asked.call);
+    call_release(&request->upstream.call);
     buffer_release(&request->texts);
     buffer_release(&request->answer);
     buffer_release(&request->unpacked);
@@ -126,14 +126,14 @@ static void on_over(struct exchange *exchange)
 
 /* Reads the common query parameters and checks for unknown ones. Returns true if the request was
  * rejected. */
-static bool arguments_fault(struct api_request *request)
+static bool reject_bad_params(struct api_request *request)
 {
     struct field_error fault = {.status = KTH_OK};
     struct slice name;
     struct slice value;
     size_t at = 0;
-    while (exchange_next_argument(request->exchange, &at, &name, &value)) {
-        if (route_takes(request->route, name)) continue;
+    while (exchange_next_query_param(request->exchange, &at, &name, &value)) {
+        if (route_accepts_param(request->route, name)) continue;
         field_error_set(&fault, KTH_ERR_INVALID, NULL,
                         "the argument %.*s is not known here; known are: timeout_ms %s",
                         (int)(name.size < 64 ? name.size : 64), (const char *)name.data,
@@ -143,7 +143,7 @@ static bool arguments_fault(struct api_request *request)
         api_number(request, "timeout_ms", REQUEST_TIMEOUT_MS_MAX, REQUEST_TIMEOUT_MS, &fault);
     request->deadline_ms = os_now_ms() + timeout_ms;
     request->stale = api_flag(request, "stale", &fault);
-    return api_field_error(request, &fault);
+    return api_reject_if_invalid(request, &fault);
 }
 
 static bool type_is(const char *type, const char *wanted)
@@ -154,36 +154,36 @@ static bool type_is(const char *type, const char *wanted)
 }
 
 /* Applies the port's access rules. Returns false if the request was rejected. */
-static bool may_ask(struct api *api, struct exchange *exchange, const struct route *route)
+static bool check_access(struct api *api, struct exchange *exchange, const struct route *route)
 {
     const struct http_access access = {.clients_only = api->options.clients_only,
                                        .local_only = api->options.local_only,
                                        .encrypted = api->options.tls != NULL};
-    const char *why = access_closed(&access, route->body, exchange_client_is_known(exchange),
-                                    address_is_loopback(exchange_address(exchange)));
+    const char *why = access_check(&access, route->body, exchange_client_is_trusted(exchange),
+                                   address_is_loopback(exchange_address(exchange)));
     if (why == NULL) return true;
-    refuse(exchange, 403, "refused", "only clients of the cluster may ask", why);
+    reject(exchange, 403, "refused", "only clients of the cluster may ask", why);
     return false;
 }
 
 /* Checks the Host and Origin headers. Returns false if the request was rejected. */
-static bool is_invited(struct api *api, struct exchange *exchange, const struct route *route)
+static bool check_origin(struct api *api, struct exchange *exchange, const struct route *route)
 {
-    char why[ORIGIN_WHY_SIZE];
+    char why[ORIGIN_MESSAGE_SIZE];
     if (route->body <= ROUTE_METRICS) return true;
     struct origin origin = exchange_origin(exchange);
     unsigned code = origin_check(&origin, api->options.hosts, why);
     if (code == 0) return true;
     if (code == 421) {
-        refuse(exchange, 421, "host", "this node does not answer under that name", why);
+        reject(exchange, 421, "host", "this node does not answer under that name", why);
     } else {
-        refuse(exchange, 403, "origin", "a page of another site may not ask", why);
+        reject(exchange, 403, "origin", "a page of another site may not ask", why);
     }
     return false;
 }
 
 /* Calls the route's handler, after reading the body if the route takes JSON. */
-static void take(struct api_request *request)
+static void dispatch(struct api_request *request)
 {
     struct exchange *exchange = request->exchange;
     const char *type = exchange_header(exchange, "Content-Type");
@@ -191,10 +191,10 @@ static void take(struct api_request *request)
     if (body == ROUTE_LINES || body < ROUTE_JSON) {
         request->route->handler(request);
     } else if (type != NULL && !type_is(type, "application/json")) {
-        refuse(exchange, 415, "media_type", "the body is not of a type that is taken here",
+        reject(exchange, 415, "media_type", "the body is not of a type that is taken here",
                "application/json is wanted");
     } else {
-        exchange_take_body(exchange, REQUEST_BODY_MAX, on_body);
+        exchange_read_body(exchange, REQUEST_BODY_MAX, on_body);
     }
 }
 
@@ -205,26 +205,27 @@ static void on_request(void *context, struct exchange *exchange)
     struct route_match match =
         routes_find(exchange_method(exchange), exchange_path(exchange), lines);
     if (match.route == NULL) {
-        refuse_path(exchange, &match);
+        reject_path(exchange, &match);
         return;
     }
-    if (!may_ask(api, exchange, match.route) || !is_invited(api, exchange, match.route)) return;
+    if (!check_access(api, exchange, match.route) || !check_origin(api, exchange, match.route))
+        return;
     struct api_request *request = request_new(api, exchange, &match);
     if (request == NULL) {
-        refuse(exchange, 503, "nomem", "no memory for the request", "");
+        reject(exchange, 503, "nomem", "no memory for the request", "");
         return;
     }
     exchange_set_data(exchange, request);
-    if (arguments_fault(request)) return;
+    if (reject_bad_params(request)) return;
     switch (match.route->body) {
-    case ROUTE_PROBE: sign_in_as_node(request, take); break;
+    case ROUTE_PROBE: auth_as_node(request, dispatch); break;
     case ROUTE_OPEN:
-    case ROUTE_PUBLIC: take(request); break;
+    case ROUTE_PUBLIC: dispatch(request); break;
     case ROUTE_METRICS:
     case ROUTE_NONE:
     case ROUTE_JSON:
     case ROUTE_OPTIONAL:
-    case ROUTE_LINES: sign_in(request, take); break;
+    case ROUTE_LINES: auth_request(request, dispatch); break;
     }
 }
 
@@ -236,15 +237,18 @@ static bool is_urgent(void *context, const struct exchange *exchange)
     return match.route != NULL && route_is_urgent(match.route);
 }
 
-static const char *word(void *context, unsigned status, const char *why, struct buffer *body)
+static const char *format_error(void *context, unsigned status, const char *why,
+                                struct buffer *body)
 {
     (void)context;
     problem_write_http(status, "http", "the request is not taken", slice_text(why), body);
     return PROBLEM_TYPE;
 }
 
-static const struct http_events events = {
-    .on_request = on_request, .on_over = on_over, .is_urgent = is_urgent, .word = word};
+static const struct http_events events = {.on_request = on_request,
+                                          .on_end = on_end,
+                                          .is_urgent = is_urgent,
+                                          .format_error = format_error};
 
 /* ---- Start and stop ---- */
 
@@ -272,13 +276,13 @@ enum kth_status api_start(const struct api_options *options, struct api **api_ou
     (void)uv_timer_init(options->loop, &api->grace);
     api->grace.data = api;
     ring_init(&api->claims);
-    uint32_t visitors_max = options->limits.connections / CONNECTIONS_A_VISITOR;
-    if (visitors_max < VISITORS_MIN) visitors_max = VISITORS_MIN;
-    if (options->limits.connections == 0 || visitors_max > API_CLIENTS_MAX) {
-        visitors_max = API_CLIENTS_MAX;
+    uint32_t clients_max = options->limits.connections / CONNECTIONS_PER_CLIENT;
+    if (clients_max < CLIENTS_MIN) clients_max = CLIENTS_MIN;
+    if (options->limits.connections == 0 || clients_max > API_CLIENTS_MAX) {
+        clients_max = API_CLIENTS_MAX;
     }
     api_clients_init(&api->api_clients, options->loop, options->open_fd, options->context,
-                     visitors_max);
+                     clients_max);
     api->api_clients.names_each = options->names_each;
     *api_out = api;
     return KTH_OK;
@@ -302,7 +306,7 @@ static void on_grace_closed(uv_handle_t *handle)
     end(handle->data);
 }
 
-static void on_visitors_closed(struct api_clients *api_clients)
+static void on_clients_closed(struct api_clients *api_clients)
 {
     struct api *api = RING_OWNER(api_clients, struct api, api_clients);
     uv_close((uv_handle_t *)&api->grace, on_grace_closed);
@@ -316,7 +320,7 @@ static void on_http_stopped(void *context)
         claim_drop(RING_OWNER(api->claims.next, struct claim, link));
     }
     if (api->node != NULL) api_client_unref(api->node);
-    api_clients_close(&api->api_clients, on_visitors_closed);
+    api_clients_close(&api->api_clients, on_clients_closed);
 }
 
 static void on_grace(uv_timer_t *timer)

@@ -27,20 +27,20 @@ static void set_cookie(struct api_request *request, struct slice half)
     exchange_add_header(request->exchange, "Set-Cookie", cookie);
 }
 
-bool sign_in_begin(struct api_request *request)
+bool auth_session_begin(struct api_request *request)
 {
     struct credentials_halves halves;
     if (!credentials_split(&request->api_client->token, &halves)) {
-        api_refuse(request, KTH_ERR_IO, NULL, "the system has no random bytes for a session");
+        api_reject(request, KTH_ERR_IO, NULL, "the system has no random bytes for a session");
         return false;
     }
     set_cookie(request, slice_text(halves.cookie));
-    return api_keep(request, halves.page, sizeof halves.page);
+    return api_state_copy(request, halves.page, sizeof halves.page);
 }
 
 /* Extends the session cookie, but only after a user action. The dashboard's automatic polling must
  * not keep a session alive. */
-static void keep(struct api_request *request)
+static void extend_session(struct api_request *request)
 {
     const struct credentials_head head = head_of(request->exchange);
     struct slice half = credentials_half(&head);
@@ -48,77 +48,77 @@ static void keep(struct api_request *request)
     if (has_acted && head.page != NULL && half.size > 0) set_cookie(request, half);
 }
 
-void sign_in_forget(struct api_request *request)
+void auth_session_end(struct api_request *request)
 {
     set_cookie(request, slice_of(NULL, 0));
 }
 
 /* ---- Unauthenticated requests ---- */
 
-void sign_in_ask(struct api_request *request, struct slice words)
+void auth_challenge(struct api_request *request, struct slice words)
 {
     problem_write_http(401, "not_signed_in", "a token is wanted", words, api_out(request)->to);
     /* Basic is accepted but not advertised, because browsers would show a password dialog. */
     exchange_add_header(request->exchange, "WWW-Authenticate", "Bearer realm=\"kathikon\"");
-    if (request->by_cookie) sign_in_forget(request);
-    api_answer_problem(request, 401);
+    if (request->by_cookie) auth_session_end(request);
+    api_respond_problem(request, 401);
 }
 
-bool sign_in_is_wanted(const struct api_request *request, enum kth_status status)
+bool auth_is_required(const struct api_request *request, enum kth_status status)
 {
     const struct api_client *api_client = request->api_client;
     if (status != KTH_ERR_REFUSED || api_client == NULL) return false;
     /* A membership change can be rejected for reasons unrelated to permissions. */
-    uint16_t type = command_type_peek(buffer_slice(&request->asked.call.command));
+    uint16_t type = command_type_peek(buffer_slice(&request->upstream.call.command));
     return !node_conn_is_open(&api_client->node_conn) ||
            (api_client_is_anonymous(api_client) && type != QUERY_CHANGE);
 }
 
 /* ---- Authentication ---- */
 
-static void go_on(struct api_request *request)
+static void advance(struct api_request *request)
 {
-    request->sees_refusals = false;
-    if (request->by_cookie) keep(request);
-    request->let_in(request);
+    request->handles_errors = false;
+    if (request->by_cookie) extend_session(request);
+    request->on_authenticated(request);
 }
 
-static void on_answer(struct api_request *request)
+static void on_result(struct api_request *request)
 {
-    if (!api_refused(request)) go_on(request);
+    if (!api_reject_if_call_failed(request)) advance(request);
 }
 
-void sign_in_with(struct api_request *request, const struct token *token,
-                  void (*then)(struct api_request *request))
+void auth_with_token(struct api_request *request, const struct token *token,
+                     void (*then)(struct api_request *request))
 {
-    request->let_in = then;
+    request->on_authenticated = then;
     request->api_client =
         api_clients_acquire(&request->api->api_clients, token, route_is_urgent(request->route));
     if (request->api_client == NULL) {
-        api_refuse(request, KTH_ERR_OVERLOADED, NULL, "too many users ask this node at once");
+        api_reject(request, KTH_ERR_OVERLOADED, NULL, "too many users ask this node at once");
         return;
     }
     /* A metrics request is a single query, whose result also shows whether the token is valid. */
     if (node_conn_is_open(&request->api_client->node_conn) ||
         request->route->body == ROUTE_METRICS) {
-        go_on(request);
+        advance(request);
         return;
     }
     /* Test the access token with a fast query that every authenticated user may send. */
-    request->sees_refusals = true;
+    request->handles_errors = true;
     command_encode_query_plain(api_command(request), QUERY_CLUSTER);
-    api_ask(request, on_answer);
+    api_call(request, on_result);
 }
 
 /* The node's own client is never evicted, so that probes still succeed when many other clients are
  * connected. */
-void sign_in_as_node(struct api_request *request, void (*then)(struct api_request *request))
+void auth_as_node(struct api_request *request, void (*then)(struct api_request *request))
 {
     struct api *api = request->api;
     if (api->node == NULL)
         api->node = api_clients_acquire(&api->api_clients, &api->options.pass, true);
     if (api->node == NULL) {
-        api_refuse(request, KTH_ERR_NOMEM, NULL, NULL);
+        api_reject(request, KTH_ERR_NOMEM, NULL, NULL);
         return;
     }
     api_client_ref(api->node);
@@ -129,48 +129,48 @@ void sign_in_as_node(struct api_request *request, void (*then)(struct api_reques
 /* ---- Clients with a certificate but no access token ---- */
 
 /* Authenticates with the local admin token on behalf of the user @name. */
-static void sign_in_named(struct api_request *request, const char *name)
+static void auth_as_user(struct api_request *request, const char *name)
 {
     struct token token = request->api->options.pass;
     int size = snprintf(token.text + token.size, sizeof token.text - token.size, " %s", name);
     KTH_ASSERT(size > 0 && (size_t)size < sizeof token.text - token.size);
     token.size += (size_t)size;
-    sign_in_with(request, &token, request->let_in);
+    auth_with_token(request, &token, request->on_authenticated);
     token_wipe(&token);
 }
 
-static void on_named(struct api_request *request)
+static void on_certificate_user(struct api_request *request)
 {
     char name[TLS_USER_SIZE];
-    const struct call *call = &request->asked.call;
+    const struct call *call = &request->upstream.call;
     /* A cluster that runs the first release has no users. */
-    bool knows_none = call->status == KTH_ERR_VERSION || call->status == KTH_ERR_FORMAT;
+    bool has_no_users = call->status == KTH_ERR_VERSION || call->status == KTH_ERR_FORMAT;
     struct user_row row;
-    bool is_there = call->status == KTH_OK && exchange_client_user(request->exchange, name) &&
-                    user_find(call->body, slice_text(name), &row);
-    if (!knows_none && api_refused(request)) return;
+    bool user_exists = call->status == KTH_OK && exchange_client_user(request->exchange, name) &&
+                       user_find(call->body, slice_text(name), &row);
+    if (!has_no_users && api_reject_if_call_failed(request)) return;
     api_client_unref(request->api_client);
     request->api_client = NULL;
-    if (is_there) {
-        sign_in_named(request, name);
+    if (user_exists) {
+        auth_as_user(request, name);
     } else {
-        sign_in_with(request, &(struct token){.size = 0}, request->let_in);
+        auth_with_token(request, &(struct token){.size = 0}, request->on_authenticated);
     }
 }
 
-static void ask_name(struct api_request *request)
+static void find_certificate_user(struct api_request *request)
 {
     char name[TLS_USER_SIZE];
     bool is_stale = request->stale;
     (void)exchange_client_user(request->exchange, name);
-    request->sees_refusals = true;
+    request->handles_errors = true;
     request->stale = true; /* Authentication uses the node's local state. */
     user_encode_find(slice_text(name), api_command(request));
-    api_ask(request, on_named);
+    api_call(request, on_certificate_user);
     request->stale = is_stale;
 }
 
-void sign_in(struct api_request *request, void (*then)(struct api_request *request))
+void auth_request(struct api_request *request, void (*then)(struct api_request *request))
 {
     struct exchange *exchange = request->exchange;
     struct token token;
@@ -178,17 +178,18 @@ void sign_in(struct api_request *request, void (*then)(struct api_request *reque
     const struct credentials_head head = head_of(exchange);
     enum credentials shown = credentials_read(&head, &token);
     if (shown == CREDENTIALS_BAD) {
-        sign_in_ask(request, slice_text("what the request shows is no token: Authorization: Bearer "
-                                        "kth_... is wanted"));
+        auth_challenge(request,
+                       slice_text("what the request shows is no token: Authorization: Bearer "
+                                  "kth_... is wanted"));
         return;
     }
     request->by_cookie = shown == CREDENTIALS_COOKIE;
     if (shown == CREDENTIALS_NONE && exchange_client_user(exchange, name) &&
         user_name_is_valid(slice_text(name))) {
-        request->let_in = then;
-        sign_in_as_node(request, ask_name);
+        request->on_authenticated = then;
+        auth_as_node(request, find_certificate_user);
         return;
     }
-    sign_in_with(request, &token, then);
+    auth_with_token(request, &token, then);
     token_wipe(&token);
 }

@@ -6,22 +6,22 @@
 
 #define END_BYTES 3u /* "]}" and a newline. */
 
-enum fate { GIVEN, NO_ROOM, DAMAGED };
+enum delivery { DELIVERED, NO_SPACE, CORRUPT };
 
 /* Writes one job. If the job does not fit or is corrupt, rolls back the partial output. */
-static enum fate put_job(struct json_out *out, const struct claimed_job *job, bool text_only,
-                         struct buffer *unpacked)
+static enum delivery put_job(struct json_out *out, const struct claimed_job *job, bool text_only,
+                             struct buffer *unpacked)
 {
     struct buffer *to = out->to;
     const struct json_out before = *out;
     size_t size = to->size;
-    if (to->failed) return NO_ROOM;
+    if (to->failed) return NO_SPACE;
     bool is_read = claimed_json(out, job, text_only, unpacked);
-    if (is_read && buffer_reserve(to, END_BYTES)) return GIVEN;
+    if (is_read && buffer_reserve(to, END_BYTES)) return DELIVERED;
     *out = before;
     to->size = size;
     to->failed = false;
-    return is_read || unpacked->failed ? NO_ROOM : DAMAGED;
+    return is_read || unpacked->failed ? NO_SPACE : CORRUPT;
 }
 
 static void release(const struct claimed_job *job, struct buffer *back)
@@ -42,10 +42,10 @@ static void fail(const struct claimed_job *job, struct buffer *back)
     command_encode_fail(back, &command);
 }
 
-bool claim_answer_write(struct slice claimed, bool text_only, struct buffer *answer,
-                        struct buffer *back)
+bool claim_response_write(struct slice claimed, bool text_only, struct buffer *answer,
+                          struct buffer *back)
 {
-    uint32_t counts[] = {[GIVEN] = 0, [NO_ROOM] = 0, [DAMAGED] = 0};
+    uint32_t counts[] = {[DELIVERED] = 0, [NO_SPACE] = 0, [CORRUPT] = 0};
     struct buffer unpacked;
     struct json_out out;
     struct reader reader;
@@ -56,18 +56,18 @@ bool claim_answer_write(struct slice claimed, bool text_only, struct buffer *ans
     json_open_object(&out);
     json_add_array(&out, "jobs");
     for (uint16_t left = read_u16(&reader); left > 0 && claimed_job_next(&reader, &job); left--) {
-        enum fate fate = put_job(&out, &job, text_only, &unpacked);
-        counts[fate]++;
-        if (fate == NO_ROOM) release(&job, back);
-        if (fate == DAMAGED) fail(&job, back);
+        enum delivery delivery = put_job(&out, &job, text_only, &unpacked);
+        counts[delivery]++;
+        if (delivery == NO_SPACE) release(&job, back);
+        if (delivery == CORRUPT) fail(&job, back);
     }
     json_close_array(&out);
     json_close_object(&out);
     buffer_release(&unpacked);
-    return !answer->failed && (counts[GIVEN] > 0 || counts[NO_ROOM] == 0);
+    return !answer->failed && (counts[DELIVERED] > 0 || counts[NO_SPACE] == 0);
 }
 
-void claim_answer_refuse(struct slice claimed, struct buffer *back)
+void claim_response_release_all(struct slice claimed, struct buffer *back)
 {
     struct reader reader;
     struct claimed_job job;

@@ -11,10 +11,10 @@
  * because their arguments arrive compressed and can be much larger as JSON. Appends commands to
  * @back that release the jobs that do not fit and fail the jobs with corrupt arguments. Returns
  * false if there was not enough memory for any job. */
-bool claim_answer_write(struct slice claimed, bool text_only, struct buffer *answer,
-                        struct buffer *back);
+bool claim_response_write(struct slice claimed, bool text_only, struct buffer *answer,
+                          struct buffer *back);
 
 /* Appends commands to @back that release all the jobs in @claimed. */
-void claim_answer_refuse(struct slice claimed, struct buffer *back);
+void claim_response_release_all(struct slice claimed, struct buffer *back);
 
 #endif

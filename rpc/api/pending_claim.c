@@ -12,13 +12,13 @@
 
 void claim_drop(struct claim *claim)
 {
-    node_conn_withdraw(&claim->asked);
+    node_conn_cancel(&claim->upstream);
     ring_remove(&claim->link);
     if (claim->session != NULL) session_pool_give_back(&claim->api_client->leases, claim->session);
-    call_release(&claim->asked.call);
+    call_release(&claim->upstream.call);
     buffer_release(&claim->names);
     buffer_release(&claim->releases);
-    if (claim->request != NULL) claim->request->own = NULL;
+    if (claim->request != NULL) claim->request->handler_state = NULL;
     api_client_unref(claim->api_client);
     free(claim);
 }
@@ -30,14 +30,14 @@ static void release_next(struct claim *claim);
 static void on_released(struct call *call)
 {
     struct claim *claim = call->owner;
-    node_conn_answered(&claim->asked);
+    node_conn_finished(&claim->upstream);
     release_next(claim); /* If the release failed, the lease will expire. */
 }
 
 static void release_next(struct claim *claim)
 {
     struct slice command;
-    struct call *call = &claim->asked.call;
+    struct call *call = &claim->upstream.call;
     if (reader_left(&claim->left) == 0 || command_split(&claim->left, &command) != KTH_OK) {
         claim_drop(claim);
         return;
@@ -48,10 +48,11 @@ static void release_next(struct claim *claim)
     call->prepare = NULL;
     call->done = on_released;
     call->deadline_ms = os_now_ms() + RELEASE_MS;
-    if (!node_conn_submit(&claim->api_client->node_conn, &claim->asked, false)) claim_drop(claim);
+    if (!node_conn_submit(&claim->api_client->node_conn, &claim->upstream, false))
+        claim_drop(claim);
 }
 
-static void give_back(struct claim *claim)
+static void release_undelivered(struct claim *claim)
 {
     reader_init(&claim->left, buffer_slice(&claim->releases));
     release_next(claim);
@@ -59,29 +60,29 @@ static void give_back(struct claim *claim)
 
 /* ---- Delivering jobs ---- */
 
-static void give(struct claim *claim)
+static void deliver(struct claim *claim)
 {
     struct api_request *request = claim->request;
-    if (claim_answer_write(claim->asked.call.body, api_wants_text(request), api_out(request)->to,
-                           &claim->releases)) {
-        api_answer(request, 200);
+    if (claim_response_write(claim->upstream.call.body, api_wants_text(request),
+                             api_out(request)->to, &claim->releases)) {
+        api_respond(request, 200);
     } else {
-        api_refuse(request, KTH_ERR_NOMEM, NULL, "the node has no memory for the answer");
+        api_reject(request, KTH_ERR_NOMEM, NULL, "the node has no memory for the answer");
     }
-    request->own = NULL;
+    request->handler_state = NULL;
     claim->request = NULL;
-    give_back(claim);
+    release_undelivered(claim);
 }
 
 /* ---- Sending the claim ---- */
 
-static void refuse(struct claim *claim)
+static void reject(struct claim *claim)
 {
-    const struct call *call = &claim->asked.call;
+    const struct call *call = &claim->upstream.call;
     struct api_request *request = claim->request;
     if (request != NULL) {
-        api_refuse(request, call->status, NULL, call->words);
-        request->own = NULL;
+        api_reject(request, call->status, NULL, call->words);
+        request->handler_state = NULL;
         claim->request = NULL;
     }
     claim_drop(claim);
@@ -102,29 +103,29 @@ static bool try_other_session(struct claim *claim, enum kth_status status)
     return claim->session != NULL;
 }
 
-static void on_answer(struct call *call)
+static void on_result(struct call *call)
 {
     struct claim *claim = call->owner;
-    node_conn_answered(&claim->asked);
+    node_conn_finished(&claim->upstream);
     if (call->status != KTH_OK) {
         if (try_other_session(claim, call->status)) {
-            claim_ask(claim);
+            claim_send(claim);
         } else {
-            refuse(claim);
+            reject(claim);
         }
     } else if (claim->opening) {
         claim->session->opened_ms = os_now_ms();
-        claim_ask(claim);
+        claim_send(claim);
     } else {
         if (claim->session != NULL) {
             claim->session->number = claim->command.claim_no;
             claim->session->opened_ms = os_now_ms();
         }
         if (claim->request != NULL) {
-            give(claim);
+            deliver(claim);
         } else {
-            claim_answer_refuse(claim->asked.call.body, &claim->releases);
-            give_back(claim);
+            claim_response_release_all(claim->upstream.call.body, &claim->releases);
+            release_undelivered(claim);
         }
     }
 }
@@ -139,15 +140,15 @@ static bool prepare(struct call *call, uint64_t now_ms)
     return !call->command.failed;
 }
 
-void claim_ask(struct claim *claim)
+void claim_send(struct claim *claim)
 {
-    struct call *call = &claim->asked.call;
+    struct call *call = &claim->upstream.call;
     struct lease_session *session = claim->session;
     call_reset(call);
     buffer_clear(&call->command);
     call->owner = claim;
     call->context = claim;
-    call->done = on_answer;
+    call->done = on_result;
     call->deadline_ms = claim->deadline_ms;
     claim->opening = session != NULL && session->opened_ms == 0;
     call->prepare = claim->opening ? NULL : prepare;
@@ -158,17 +159,17 @@ void claim_ask(struct claim *claim)
         claim->command.claim_no = session->number + 1;
     }
     bool held = !claim->opening && claim->wait_until_ms > os_now_ms();
-    if (node_conn_submit(&claim->api_client->node_conn, &claim->asked, held)) return;
+    if (node_conn_submit(&claim->api_client->node_conn, &claim->upstream, held)) return;
     call->status = KTH_ERR_OVERLOADED;
-    refuse(claim);
+    reject(claim);
 }
 
-void claim_hurry(struct claim *claim)
+void claim_stop_waiting(struct claim *claim)
 {
     claim->wait_until_ms = 0;
-    if (claim->asked.line == NULL) return;
-    node_conn_withdraw(&claim->asked);
-    claim_ask(claim);
+    if (claim->upstream.channel == NULL) return;
+    node_conn_cancel(&claim->upstream);
+    claim_send(claim);
 }
 
 void claim_abandon(struct claim *claim)
@@ -177,6 +178,6 @@ void claim_abandon(struct claim *claim)
     if (claim->session == NULL) {
         claim_drop(claim); /* The worker will retry with the same claim number. */
     } else {
-        claim_hurry(claim);
+        claim_stop_waiting(claim);
     }
 }

@@ -17,7 +17,7 @@ struct claim {
     struct command_claim command;
     struct buffer names;           /* Storage for the queue names. */
     struct lease_session *session; /* NULL if the client supplied a session. */
-    struct node_call asked;
+    struct node_call upstream;
     uint64_t deadline_ms;
     uint64_t wait_until_ms;
     bool opening; /* The session must be opened before claiming. */
@@ -28,13 +28,13 @@ struct claim {
 
 /* Sends the claim. The claim frees itself after claim->request has been responded to or has
  * ended. */
-void claim_ask(struct claim *claim);
+void claim_send(struct claim *claim);
 
 /* Detaches the claim from its request, which has ended. */
 void claim_abandon(struct claim *claim);
 
 /* Stops waiting for jobs, so that the claim completes immediately. */
-void claim_hurry(struct claim *claim);
+void claim_stop_waiting(struct claim *claim);
 
 /* Frees the claim without releasing its jobs, for example when the port has closed. */
 void claim_drop(struct claim *claim);

@@ -34,160 +34,162 @@ struct json_out *api_object(struct api_request *request)
     return &request->out;
 }
 
-void api_answer_object(struct api_request *request, unsigned code)
+void api_respond_object(struct api_request *request, unsigned code)
 {
     json_close_object(&request->out);
-    api_answer(request, code);
+    api_respond(request, code);
 }
 
-void api_answer(struct api_request *request, unsigned code)
+void api_respond(struct api_request *request, unsigned code)
 {
     buffer_put_u8(&request->answer, '\n'); /* For readability in a terminal. */
-    exchange_answer(request->exchange, code, JSON_TYPE, &request->answer);
-    if (request->asked.line == NULL) call_reset(&request->asked.call); /* Frees a large result. */
+    exchange_respond(request->exchange, code, JSON_TYPE, &request->answer);
+    if (request->upstream.channel == NULL)
+        call_reset(&request->upstream.call); /* Frees a large result. */
 }
 
-void api_answer_read(struct api_request *request, unsigned code, bool good)
+void api_respond_if_valid(struct api_request *request, unsigned code, bool good)
 {
     if (good) {
-        api_answer(request, code);
+        api_respond(request, code);
     } else {
-        api_broken(request);
+        api_reject_bad_result(request);
     }
 }
 
-void api_answer_problem(struct api_request *request, unsigned code)
+void api_respond_problem(struct api_request *request, unsigned code)
 {
     buffer_put_u8(&request->answer, '\n');
     if (code > 500) exchange_add_header(request->exchange, "Retry-After", "1");
-    exchange_answer(request->exchange, code, PROBLEM_TYPE, &request->answer);
+    exchange_respond(request->exchange, code, PROBLEM_TYPE, &request->answer);
 }
 
-void api_refuse_with(struct api_request *request, const struct problem *problem)
+void api_reject_with(struct api_request *request, const struct problem *problem)
 {
-    if (sign_in_is_wanted(request, problem->status)) {
-        sign_in_ask(request, problem->detail);
+    if (auth_is_required(request, problem->status)) {
+        auth_challenge(request, problem->detail);
         return;
     }
-    if (problem_code(problem->status) > 500 && events_put_off(request, problem->detail)) return;
+    if (problem_code(problem->status) > 500 && events_retry_later(request, problem->detail)) return;
     problem_write(problem, api_out(request)->to);
-    api_answer_problem(request, problem_code(problem->status));
+    api_respond_problem(request, problem_code(problem->status));
 }
 
-void api_refuse(struct api_request *request, enum kth_status status, const char *field,
+void api_reject(struct api_request *request, enum kth_status status, const char *field,
                 const char *words)
 {
     const struct problem problem = {
         .status = status, .field = field, .detail = slice_text(words == NULL ? "" : words)};
-    api_refuse_with(request, &problem);
+    api_reject_with(request, &problem);
 }
 
-bool api_field_error(struct api_request *request, const struct field_error *fault)
+bool api_reject_if_invalid(struct api_request *request, const struct field_error *fault)
 {
     if (fault->status == KTH_OK) return false;
-    api_refuse(request, fault->status, fault->field, fault->text);
+    api_reject(request, fault->status, fault->field, fault->text);
     return true;
 }
 
-bool api_refused(struct api_request *request)
+bool api_reject_if_call_failed(struct api_request *request)
 {
-    const struct call *call = &request->asked.call;
+    const struct call *call = &request->upstream.call;
     if (call->status == KTH_OK) return false;
-    api_refuse(request, call->status, NULL, call->words);
+    api_reject(request, call->status, NULL, call->words);
     return true;
 }
 
-bool api_unread(struct api_request *request, enum kth_status status)
+bool api_reject_if_bad_result(struct api_request *request, enum kth_status status)
 {
     if (status == KTH_OK) return false;
-    api_broken(request);
+    api_reject_bad_result(request);
     return true;
 }
 
-void api_deleted(struct api_request *request)
+void api_respond_deleted(struct api_request *request)
 {
     struct json_out *out = api_object(request);
     json_add_bool(out, "deleted", true);
-    api_answer_object(request, 200);
+    api_respond_object(request, 200);
 }
 
-void api_broken(struct api_request *request)
+void api_reject_bad_result(struct api_request *request)
 {
-    api_refuse(request, KTH_ERR_CORRUPT, NULL, "the node's answer cannot be read");
+    api_reject(request, KTH_ERR_CORRUPT, NULL, "the node's answer cannot be read");
 }
 
 /* ---- Calling the node ---- */
 
-void *api_own(struct api_request *request, size_t size, void (*free_own)(void *own))
+void *api_state_alloc(struct api_request *request, size_t size,
+                      void (*free_state)(void *handler_state))
 {
-    KTH_ASSERT(request->own == NULL);
-    request->own = calloc(1, size);
-    if (request->own == NULL) {
-        api_refuse(request, KTH_ERR_NOMEM, NULL, NULL);
+    KTH_ASSERT(request->handler_state == NULL);
+    request->handler_state = calloc(1, size);
+    if (request->handler_state == NULL) {
+        api_reject(request, KTH_ERR_NOMEM, NULL, NULL);
     } else {
-        request->free_own = free_own;
+        request->free_state = free_state;
     }
-    return request->own;
+    return request->handler_state;
 }
 
-bool api_keep(struct api_request *request, const void *data, size_t size)
+bool api_state_copy(struct api_request *request, const void *data, size_t size)
 {
-    void *copy = api_own(request, size, free);
+    void *copy = api_state_alloc(request, size, free);
     if (copy != NULL) memcpy(copy, data, size);
     return copy != NULL;
 }
 
 struct buffer *api_command(struct api_request *request)
 {
-    return node_conn_renew(&request->asked);
+    return node_conn_reset(&request->upstream);
 }
 
-static void tell(struct api_request *request)
+static void finish_call(struct api_request *request)
 {
-    const struct call *call = &request->asked.call;
-    if (call->status == KTH_OK || request->sees_refusals) {
+    const struct call *call = &request->upstream.call;
+    if (call->status == KTH_OK || request->handles_errors) {
         request->then(request);
     } else {
-        api_refuse(request, call->status, NULL, call->words);
+        api_reject(request, call->status, NULL, call->words);
     }
 }
 
-static void on_answer(struct call *call)
+static void on_result(struct call *call)
 {
     struct api_request *request = call->owner;
-    node_conn_answered(&request->asked);
-    tell(request);
+    node_conn_finished(&request->upstream);
+    finish_call(request);
 }
 
 static void submit(struct api_request *request, bool held)
 {
-    struct call *call = &request->asked.call;
+    struct call *call = &request->upstream.call;
     call->owner = request;
-    call->done = on_answer;
+    call->done = on_result;
     call->stale =
         request->stale && command_is_query(command_type_peek(buffer_slice(&call->command)));
-    if (node_conn_submit(&request->api_client->node_conn, &request->asked, held)) return;
+    if (node_conn_submit(&request->api_client->node_conn, &request->upstream, held)) return;
     call->status = KTH_ERR_OVERLOADED;
     (void)snprintf(call->words, sizeof call->words, "too many requests wait at this node");
-    tell(request);
+    finish_call(request);
 }
 
-void api_ask(struct api_request *request, void (*then)(struct api_request *request))
+void api_call(struct api_request *request, void (*then)(struct api_request *request))
 {
     request->then = then;
-    request->asked.call.prepare = NULL;
-    request->asked.call.deadline_ms = request->deadline_ms;
+    request->upstream.call.prepare = NULL;
+    request->upstream.call.deadline_ms = request->deadline_ms;
     submit(request, false);
 }
 
-bool api_ask_beside(struct api_request *request, struct node_call *asked, void *owner,
-                    void (*done)(struct call *call))
+bool api_call_parallel(struct api_request *request, struct node_call *upstream, void *owner,
+                       void (*done)(struct call *call))
 {
-    asked->call.owner = owner;
-    asked->call.done = done;
-    asked->call.from = request->client;
-    asked->call.deadline_ms = request->deadline_ms;
-    return node_conn_submit(&request->api_client->node_conn, asked, false);
+    upstream->call.owner = owner;
+    upstream->call.done = done;
+    upstream->call.from = request->client;
+    upstream->call.deadline_ms = request->deadline_ms;
+    return node_conn_submit(&request->api_client->node_conn, upstream, false);
 }
 
 static bool prepare(struct call *call, uint64_t now_ms)
@@ -202,9 +204,9 @@ static bool prepare(struct call *call, uint64_t now_ms)
 static void stop_waiting(struct api_request *request)
 {
     request->wait_until_ms = 0;
-    if (request->asked.line == NULL) return;
-    node_conn_withdraw(&request->asked);
-    call_reset(&request->asked.call);
+    if (request->upstream.channel == NULL) return;
+    node_conn_cancel(&request->upstream);
+    call_reset(&request->upstream.call);
     submit(request, false);
 }
 
@@ -215,19 +217,20 @@ uint64_t api_run_until(const struct api_request *request, uint64_t run_ms)
     return now_ms + (half_ms < run_ms ? half_ms : run_ms);
 }
 
-bool api_wait(struct api_request *request)
+bool api_reserve_wait_slot(struct api_request *request)
 {
-    if (exchange_wait(request->exchange)) return true;
-    api_refuse(request, KTH_ERR_OVERLOADED, NULL, "too many requests wait at this node");
+    if (exchange_reserve_wait_slot(request->exchange)) return true;
+    api_reject(request, KTH_ERR_OVERLOADED, NULL, "too many requests wait at this node");
     return false;
 }
 
-void api_ask_held(struct api_request *request, uint32_t wait_ms,
-                  void (*encode)(struct api_request *request, uint32_t wait_ms, struct buffer *to),
-                  void (*then)(struct api_request *request))
+void api_call_long_poll(struct api_request *request, uint32_t wait_ms,
+                        void (*encode)(struct api_request *request, uint32_t wait_ms,
+                                       struct buffer *to),
+                        void (*then)(struct api_request *request))
 {
-    struct call *call = &request->asked.call;
-    if (wait_ms > 0 && !api_wait(request)) return;
+    struct call *call = &request->upstream.call;
+    if (wait_ms > 0 && !api_reserve_wait_slot(request)) return;
     (void)api_command(request);
     request->then = then;
     request->encode = encode;
@@ -245,7 +248,7 @@ void api_ask_held(struct api_request *request, uint32_t wait_ms,
 struct slice api_text(const struct api_request *request, const char *name)
 {
     struct slice value = {NULL, 0};
-    (void)exchange_argument(request->exchange, name, &value);
+    (void)exchange_query_param(request->exchange, name, &value);
     return value;
 }
 
@@ -280,7 +283,7 @@ struct kth_id api_id(const struct api_request *request, unsigned name, struct fi
     return id;
 }
 
-uint8_t api_state(const struct api_request *request, struct field_error *fault)
+uint8_t api_job_state(const struct api_request *request, struct field_error *fault)
 {
     char text[16] = "";
     struct slice value = api_text(request, "state");
@@ -339,10 +342,10 @@ struct kth_id api_new_id(const struct api_request *request, uint64_t row, struct
     const char *header = exchange_header(request->exchange, "Idempotency-Key");
     /* Surrounding whitespace is not part of a header's value (RFC 9110, section 5.5). */
     struct slice key = user_input_bare(slice_text(header == NULL ? "" : header));
-    if (key.size > 0 && key.size <= KEY_BYTES_MAX) return key_id(key, row);
+    if (key.size > 0 && key.size <= IDEMPOTENCY_KEY_BYTES_MAX) return idempotency_key_id(key, row);
     if (key.size > 0) {
         field_error_set(fault, KTH_ERR_INVALID, "Idempotency-Key",
-                        "Idempotency-Key: at most %u bytes are taken", KEY_BYTES_MAX);
+                        "Idempotency-Key: at most %u bytes are taken", IDEMPOTENCY_KEY_BYTES_MAX);
     }
     new_id(&id);
     return id;

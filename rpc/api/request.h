@@ -1,11 +1,11 @@
 /* request.h - The interface for route handlers: read an HTTP request, call the node, and respond.
  *
  * A route's handler is called once, with the complete body. The handler parses the body (fields.h),
- * encodes a command into the buffer from api_command(), and calls api_ask(). The continuation
- * passed to api_ask() writes the response. A handler must never block, and must eventually respond
+ * encodes a command into the buffer from api_command(), and calls api_call(). The continuation
+ * passed to api_call() writes the response. A handler must never block, and must eventually respond
  * to the request or reject it.
  *
- * The request can end at any time if the client disconnects. request->free_own() then frees the
+ * The request can end at any time if the client disconnects. request->free_state() then frees the
  * handler's state. Use this module only on the event-loop thread. */
 #ifndef KTH_RPC_API_REQUEST_H
 #define KTH_RPC_API_REQUEST_H
@@ -22,7 +22,7 @@
 #define REQUEST_TIMEOUT_MS     30000u
 #define REQUEST_TIMEOUT_MS_MAX 600000u
 #define REQUEST_BODY_MAX       (4u * 1024 * 1024)
-#define REQUEST_ANSWER_MAX     (64u * 1024 * 1024)
+#define REQUEST_RESPONSE_MAX   (64u * 1024 * 1024)
 #define API_RUN_MS             2000u /* The largest run_ms for api_run_until(). */
 
 struct api;
@@ -37,7 +37,7 @@ struct api_request {
     /* The authenticated client (auth.h); NULL if the route needs no authentication. */
     struct api_client *api_client;
     char client[ADDRESS_SHOW_MAX]; /* The client's address, used as `from` in calls. */
-    void (*let_in)(struct api_request *request);
+    void (*on_authenticated)(struct api_request *request);
     bool by_cookie;                        /* Authenticated with a browser session. */
     struct slice names[REQUEST_NAMES_MAX]; /* Decoded path parameters. */
     struct slice body;                     /* Valid JSON, or empty if there is no body. */
@@ -51,91 +51,94 @@ struct api_request {
     struct json_out out;    /* Writes to the response buffer. */
     struct buffer unpacked; /* Scratch space for decompressed arguments; see job_json(). */
 
-    struct node_call asked;
+    struct node_call upstream;
     void (*then)(struct api_request *request);
     /* For a long poll: encodes the query again for each attempt, with the remaining wait time. */
     void (*encode)(struct api_request *request, uint32_t wait_ms, struct buffer *to);
     uint64_t wait_until_ms;
-    bool sees_refusals; /* Call `then` for errors too. */
+    bool handles_errors; /* Call `then` for errors too. */
 
     /* Called when the port starts closing, so that a waiting request can respond now. May be
      * NULL. */
     void (*on_stop)(struct api_request *request);
 
-    struct list *list; /* See list.h; NULL if the route is not a list. */
-    void *own;         /* The handler's state. */
-    void (*free_own)(void *own);
+    struct list *list;   /* See list.h; NULL if the route is not a list. */
+    void *handler_state; /* The handler's state. */
+    void (*free_state)(void *handler_state);
 };
 
-/* Allocates @size zeroed bytes as request->own. @free_own frees them when the request ends. If
- * allocation fails, rejects the request and returns NULL. */
-void *api_own(struct api_request *request, size_t size, void (*free_own)(void *own));
+/* Allocates @size zeroed bytes as request->handler_state. @free_state frees them when the request
+ * ends. If allocation fails, rejects the request and returns NULL. */
+void *api_state_alloc(struct api_request *request, size_t size,
+                      void (*free_state)(void *handler_state));
 
-/* Stores a copy of @data as request->own. If allocation fails, rejects the request and returns
- * false. */
-bool api_keep(struct api_request *request, const void *data, size_t size);
+/* Stores a copy of @data as request->handler_state. If allocation fails, rejects the request and
+ * returns false. */
+bool api_state_copy(struct api_request *request, const void *data, size_t size);
 
 /* Sends the command from api_command() to the node. On success, calls @then with the result in
- * request->asked.call.body. On failure, rejects the request, or calls @then if
- * request->sees_refusals is set. */
-void api_ask(struct api_request *request, void (*then)(struct api_request *request));
+ * request->upstream.call.body. On failure, rejects the request, or calls @then if
+ * request->handles_errors is set. */
+void api_call(struct api_request *request, void (*then)(struct api_request *request));
 
 /* Returns the time at which a request that makes many calls must respond with its partial result.
  * That time is @run_ms from now, or halfway to the deadline if that is sooner. */
 uint64_t api_run_until(const struct api_request *request, uint64_t run_ms);
 
-/* Sends an additional call, @asked, with the request's client and deadline. The call runs in
- * parallel with request->asked. Returns false if the call could not be sent. */
-bool api_ask_beside(struct api_request *request, struct node_call *asked, void *owner,
-                    void (*done)(struct call *call));
+/* Sends an additional call, @upstream, with the request's client and deadline. The call runs in
+ * parallel with request->upstream. Returns false if the call could not be sent. */
+bool api_call_parallel(struct api_request *request, struct node_call *upstream, void *owner,
+                       void (*done)(struct call *call));
 
 /* Reserves a slot for a long poll. If none is free, rejects the request and returns false. */
-bool api_wait(struct api_request *request);
+bool api_reserve_wait_slot(struct api_request *request);
 
-/* Works like api_ask(), for a query that the node may hold for up to @wait_ms. The wait is added to
- * the deadline. @encode is stored as request->encode. If the port closes during the wait, the query
- * is sent again without a wait. */
-void api_ask_held(struct api_request *request, uint32_t wait_ms,
-                  void (*encode)(struct api_request *request, uint32_t wait_ms, struct buffer *to),
-                  void (*then)(struct api_request *request));
+/* Works like api_call(), for a query that the node may hold for up to @wait_ms. The wait is added
+ * to the deadline. @encode is stored as request->encode. If the port closes during the wait, the
+ * query is sent again without a wait. */
+void api_call_long_poll(struct api_request *request, uint32_t wait_ms,
+                        void (*encode)(struct api_request *request, uint32_t wait_ms,
+                                       struct buffer *to),
+                        void (*then)(struct api_request *request));
 
 /* Resets the request's call and returns its empty command buffer. */
 struct buffer *api_command(struct api_request *request);
 
-/* Starts the response. Write one JSON value to the returned writer, then call api_answer(). */
+/* Starts the response. Write one JSON value to the returned writer, then call api_respond(). */
 struct json_out *api_out(struct api_request *request);
-void api_answer(struct api_request *request, unsigned code);
+void api_respond(struct api_request *request, unsigned code);
 
-/* Calls api_answer() if @good is true, and api_broken() otherwise. */
-void api_answer_read(struct api_request *request, unsigned code, bool good);
+/* Calls api_respond() if @good is true, and api_reject_bad_result() otherwise. */
+void api_respond_if_valid(struct api_request *request, unsigned code, bool good);
 
-/* Work like api_out() and api_answer(), but also open and close a JSON object. */
+/* Work like api_out() and api_respond(), but also open and close a JSON object. */
 struct json_out *api_object(struct api_request *request);
-void api_answer_object(struct api_request *request, unsigned code);
+void api_respond_object(struct api_request *request, unsigned code);
 
 /* Rejects the request with a problem response. @field names the invalid field, or is NULL. */
-void api_refuse(struct api_request *request, enum kth_status status, const char *field,
+void api_reject(struct api_request *request, enum kth_status status, const char *field,
                 const char *words);
 
-void api_refuse_with(struct api_request *request, const struct problem *problem);
+void api_reject_with(struct api_request *request, const struct problem *problem);
 /* Sends a problem that the caller has already written to api_out(). */
-void api_answer_problem(struct api_request *request, unsigned code);
+void api_respond_problem(struct api_request *request, unsigned code);
 
 /* Responds with {"deleted": true}. Use this as the continuation of a delete command. */
-void api_deleted(struct api_request *request);
+void api_respond_deleted(struct api_request *request);
 
 /* Rejects the request and returns true if @fault holds an error. */
-bool api_field_error(struct api_request *request, const struct field_error *fault);
+bool api_reject_if_invalid(struct api_request *request, const struct field_error *fault);
 
 /* Rejects the request and returns true if the node returned an error. For handlers that set
- * sees_refusals. */
-bool api_refused(struct api_request *request);
+ * handles_errors. */
+bool api_reject_if_call_failed(struct api_request *request);
 
 /* Responds with 500 because the node's result could not be decoded. */
-void api_broken(struct api_request *request);
+void api_reject_bad_result(struct api_request *request);
 
-/* Calls api_broken() and returns true if @status, the result of a decoder, is an error. */
-bool api_unread(struct api_request *request, enum kth_status status);
+/* Calls api_reject_bad_result() and returns true if @status, the result of a decoder, is an
+ * error. */
+bool api_reject_if_bad_result(struct api_request *request, enum kth_status status);
 
 /* Read a query parameter. A missing parameter yields @otherwise, false or an empty string. An
  * invalid number or flag sets @fault. */
@@ -145,7 +148,7 @@ bool api_flag(const struct api_request *request, const char *name, struct field_
 struct slice api_text(const struct api_request *request, const char *name);
 
 /* Returns the job state in the `state` parameter, or 0 if the parameter is missing. */
-uint8_t api_state(const struct api_request *request, struct field_error *fault);
+uint8_t api_job_state(const struct api_request *request, struct field_error *fault);
 
 /* Sets @fault unless the `payloads` parameter is missing or is "text". */
 void api_payloads(const struct api_request *request, struct field_error *fault);

@@ -8,16 +8,16 @@
 #include "rpc/http/linger.h"
 #include "rpc/http/traffic.h"
 
-#define STUCK_MS 1000u
+#define STALLED_MS 1000u
 
 /* ---- TLS handshakes ---- */
 
 /* Resumes a handshake after data has arrived or the client has disconnected. */
-static void handshake_go_on(struct watch *watch)
+static void handshake_resume(struct watch *watch)
 {
     struct http_connection *connection = RING_OWNER(watch, struct http_connection, watch);
     watch_end(&connection->http->watcher, connection->fd);
-    connection->is_shaking = false;
+    connection->in_handshake = false;
     MHD_resume_connection(connection->base);
     http_run_soon(connection->http);
 }
@@ -29,10 +29,10 @@ static void handshake_wait(struct tls_source *source)
 {
     struct http_connection *connection = RING_OWNER(source, struct http_connection, source);
     struct http *http = connection->http;
-    if (connection->is_shaking || connection->is_cut || http->stopping) return;
-    connection->watch.on_event = handshake_go_on;
+    if (connection->in_handshake || connection->is_cut || http->stopping) return;
+    connection->watch.on_event = handshake_resume;
     if (!watch_begin(&http->watcher, &connection->watch, connection->fd, true)) return;
-    connection->is_shaking = true;
+    connection->in_handshake = true;
     MHD_suspend_connection(connection->base);
 }
 
@@ -70,35 +70,35 @@ void connections_cut_idle(struct http *http)
     }
 }
 
-void connections_go_on(struct http *http)
+void connections_resume_all(struct http *http)
 {
     for (struct ring *link = http->busy.next; link != &http->busy; link = link->next) {
         exchange_resume(RING_OWNER(link, struct http_connection, link)->exchange);
     }
     for (struct ring *link = http->idle.next; link != &http->idle; link = link->next) {
         struct http_connection *connection = RING_OWNER(link, struct http_connection, link);
-        if (connection->is_shaking) handshake_go_on(&connection->watch);
+        if (connection->in_handshake) handshake_resume(&connection->watch);
     }
 }
 
-/* Returns true if the client has read none of its response for STUCK_MS. */
-static bool is_stuck(const struct http_connection *connection)
+/* Returns true if the client has read none of its response for STALLED_MS. */
+static bool is_stalled(const struct http_connection *connection)
 {
-    const struct pace *pace = &connection->pace;
-    return connection->exchange->stage == STAGE_ANSWER && pace->since_ms != 0 &&
-           uv_now(connection->http->options.loop) - pace->since_ms >= STUCK_MS;
+    const struct min_rate *rate = &connection->rate;
+    return connection->exchange->stage == STAGE_RESPONSE && rate->since_ms != 0 &&
+           uv_now(connection->http->options.loop) - rate->since_ms >= STALLED_MS;
 }
 
 static struct http_connection *larger(struct http_connection *one, struct http_connection *other)
 {
     if (one == NULL) return other;
-    return other->exchange->answer_bytes > one->exchange->answer_bytes ? other : one;
+    return other->exchange->response_bytes > one->exchange->response_bytes ? other : one;
 }
 
 /* Cuts at most one connection to free memory, and returns true if it did. A client that is still
  * reading is cut only when the memory limit is exceeded. Its response may contain leased jobs,
  * which no other worker could claim until the leases expire. */
-static bool relieve_once(struct http *http)
+static bool free_memory_once(struct http *http)
 {
     uint64_t memory_max = http->options.limits.memory_bytes;
     uint64_t memory = 0;
@@ -109,9 +109,9 @@ static bool relieve_once(struct http *http)
         struct http_connection *connection = RING_OWNER(link, struct http_connection, link);
         if (connection->is_cut) continue; /* Its memory is about to be freed. */
         memory += connection->exchange->memory_bytes;
-        answers += connection->exchange->answer_bytes;
+        answers += connection->exchange->response_bytes;
         largest = larger(largest, connection);
-        if (is_stuck(connection)) stuck = larger(stuck, connection);
+        if (is_stalled(connection)) stuck = larger(stuck, connection);
     }
     if (answers <= memory_max / 2) return false;
     struct http_connection *worst = stuck == NULL && memory > memory_max ? largest : stuck;
@@ -119,10 +119,10 @@ static bool relieve_once(struct http *http)
     return worst != NULL;
 }
 
-void connections_relieve(struct http *http)
+void connections_free_memory(struct http *http)
 {
-    if (http->answer_bytes <= http->options.limits.memory_bytes / 2) return;
-    while (relieve_once(http)) {
+    if (http->response_bytes <= http->options.limits.memory_bytes / 2) return;
+    while (free_memory_once(http)) {
     }
 }
 
@@ -145,7 +145,7 @@ static struct http_connection *connection_new(struct http *http, struct MHD_Conn
     socklen_t size = sizeof(connection->address);
     (void)getsockname(fd, (struct sockaddr *)&connection->address, &size);
     connection->has_begun = true;
-    connection->pace.since_ms = uv_now(http->options.loop);
+    connection->rate.since_ms = uv_now(http->options.loop);
     buffer_init(&connection->target, http->options.limits.head_bytes + 1u);
     if (http->options.tls != NULL) {
         struct gnutls_session_int *session =
@@ -190,13 +190,13 @@ void connection_on_change(void *context, struct MHD_Connection *base, void **pla
         return;
     }
     http->connection_count++;
-    struct http_connection *leaves = NULL;
+    struct http_connection *evicted = NULL;
     if (http->connection_count > http->options.limits.connections) {
-        leaves = find_idle(http);
-        if (leaves == NULL) leaves = connection;
+        evicted = find_idle(http);
+        if (evicted == NULL) evicted = connection;
     }
     ring_add(&http->idle, &connection->link);
-    if (leaves != NULL) connection_cut(leaves);
+    if (evicted != NULL) connection_cut(evicted);
 }
 
 void connection_set_busy(struct http_connection *connection, struct exchange *exchange)
@@ -205,7 +205,7 @@ void connection_set_busy(struct http_connection *connection, struct exchange *ex
     ring_add(&connection->http->busy, &connection->link);
     connection->http->busy_count++;
     connection->exchange = exchange;
-    connection->pace = (struct pace){0};
+    connection->rate = (struct min_rate){0};
 }
 
 /* ---- Timeouts ---- */
@@ -217,60 +217,61 @@ void connection_set_idle(struct http_connection *connection)
     connection->http->busy_count--;
     connection->exchange = NULL;
     connection->has_begun = false;
-    connection->pace = (struct pace){.since_ms = uv_now(connection->http->options.loop),
-                                     .bytes = traffic_of(connection->fd).received};
+    connection->rate = (struct min_rate){.since_ms = uv_now(connection->http->options.loop),
+                                         .bytes = traffic_of(connection->fd).received};
 }
 
-static void look_at_idle(struct http_connection *connection, uint64_t now_ms)
+static void check_idle(struct http_connection *connection, uint64_t now_ms)
 {
     const struct http_limits *limits = &connection->http->options.limits;
-    struct pace *pace = &connection->pace;
-    if (!connection->has_begun && traffic_of(connection->fd).received != pace->bytes) {
+    struct min_rate *rate = &connection->rate;
+    if (!connection->has_begun && traffic_of(connection->fd).received != rate->bytes) {
         connection->has_begun = true;
-        pace->since_ms = now_ms;
+        rate->since_ms = now_ms;
     }
     uint32_t allowed_ms = connection->has_begun ? limits->head_ms : limits->idle_ms;
-    if (now_ms - pace->since_ms >= allowed_ms) connection_cut(connection);
+    if (now_ms - rate->since_ms >= allowed_ms) connection_cut(connection);
 }
 
 /* Cuts the connection if an upload is too slow or the client has stopped reading the response. */
-static void look_at_pace(struct http_connection *connection, uint64_t now_ms)
+static void check_rate(struct http_connection *connection, uint64_t now_ms)
 {
     const struct http_limits *limits = &connection->http->options.limits;
     bool is_body = connection->exchange->stage == STAGE_BODY;
     struct traffic traffic = traffic_of(connection->fd);
-    struct pace *pace = &connection->pace;
-    bool is_slow =
-        is_body ? pace_is_slow(pace, now_ms, traffic.received, limits->pace_bytes, limits->pace_ms)
-                : pace_is_stuck(pace, now_ms, traffic.taken, limits->stall_ms);
+    struct min_rate *rate = &connection->rate;
+    bool is_slow = is_body ? min_rate_is_slow(rate, now_ms, traffic.received,
+                                              limits->min_rate_bytes, limits->min_rate_ms)
+                           : min_rate_is_stalled(rate, now_ms, traffic.acked, limits->stall_ms);
     if (is_slow) connection_cut(connection);
 }
 
 /* Enforces the response deadline of a suspended exchange. */
-static void look_at_held(struct exchange *exchange, uint64_t now_ms)
+static void check_deadline(struct exchange *exchange, uint64_t now_ms)
 {
-    if (exchange->answer.status != 0 || now_ms < exchange->deadline_ms) return;
+    if (exchange->response.status != 0 || now_ms < exchange->deadline_ms) return;
     void (*on_late)(struct exchange * exchange) = exchange->on_late;
     exchange->on_late = NULL;
     if (on_late != NULL) on_late(exchange);
-    if (exchange->answer.status == 0) exchange_refuse(exchange, 504, "it was not answered in time");
+    if (exchange->response.status == 0)
+        exchange_reject(exchange, 504, "it was not answered in time");
 }
 
 void connections_sweep(struct http *http)
 {
     uint64_t now_ms = uv_now(http->options.loop);
     for (struct ring *link = http->idle.next; link != &http->idle; link = link->next) {
-        look_at_idle(RING_OWNER(link, struct http_connection, link), now_ms);
+        check_idle(RING_OWNER(link, struct http_connection, link), now_ms);
     }
     for (struct ring *link = http->busy.next; link != &http->busy; link = link->next) {
         struct http_connection *connection = RING_OWNER(link, struct http_connection, link);
-        if (connection->exchange->is_held) {
-            connection->pace = (struct pace){0};
+        if (connection->exchange->is_suspended) {
+            connection->rate = (struct min_rate){0};
             exchange_watch(connection->exchange);
-            look_at_held(connection->exchange, now_ms);
+            check_deadline(connection->exchange, now_ms);
         } else {
-            look_at_pace(connection, now_ms);
+            check_rate(connection, now_ms);
         }
     }
-    connections_relieve(http);
+    connections_free_memory(http);
 }

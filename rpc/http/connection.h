@@ -29,10 +29,10 @@ void connections_sweep(struct http *http);
 /* Frees memory when unsent responses use more than half of the memory limit. Cuts stalled clients,
  * starting with the largest response. If the whole limit is exceeded, also cuts clients that are
  * still reading. */
-void connections_relieve(struct http *http);
+void connections_free_memory(struct http *http);
 
 /* Resumes all suspended connections, so that they can end while the server is stopping. */
-void connections_go_on(struct http *http);
+void connections_resume_all(struct http *http);
 
 /* Cuts the idle connections on which no new request has started. */
 void connections_cut_idle(struct http *http);

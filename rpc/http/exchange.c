@@ -23,8 +23,8 @@ struct exchange *exchange_new(struct http_connection *connection, const char *me
     exchange->method = method;
     buffer_init(&exchange->arguments, 8u * http->options.limits.head_bytes);
     buffer_init(&exchange->body.bytes, 1);
-    buffer_init(&exchange->answer.headers, HEADERS_MAX);
-    buffer_init(&exchange->answer.bytes, STREAM_MAX);
+    buffer_init(&exchange->response.headers, HEADERS_MAX);
+    buffer_init(&exchange->response.bytes, STREAM_MAX);
     connection_set_busy(connection, exchange);
     return exchange;
 }
@@ -32,13 +32,13 @@ struct exchange *exchange_new(struct http_connection *connection, const char *me
 void exchange_count_memory(struct exchange *exchange)
 {
     struct http *http = exchange->connection->http;
-    uint64_t answer = exchange->answer.bytes.capacity;
-    uint64_t bytes = exchange->body.bytes.capacity + answer;
+    uint64_t response = exchange->response.bytes.capacity;
+    uint64_t bytes = exchange->body.bytes.capacity + response;
     http->memory_bytes += bytes - exchange->memory_bytes;
-    http->answer_bytes += answer - exchange->answer_bytes;
+    http->response_bytes += response - exchange->response_bytes;
     exchange->memory_bytes = bytes;
-    exchange->answer_bytes = answer;
-    if (http->memory_bytes > http->options.limits.memory_bytes) connections_relieve(http);
+    exchange->response_bytes = response;
+    if (http->memory_bytes > http->options.limits.memory_bytes) connections_free_memory(http);
 }
 
 bool exchange_is_urgent(const struct exchange *exchange)
@@ -48,29 +48,29 @@ bool exchange_is_urgent(const struct exchange *exchange)
            options->events->is_urgent(options->context, exchange);
 }
 
-bool exchange_has_room(const struct exchange *exchange, uint64_t bytes)
+bool exchange_has_memory(const struct exchange *exchange, uint64_t bytes)
 {
     const struct http *http = exchange->connection->http;
     uint64_t most = http->options.limits.memory_bytes;
     uint64_t wanted = http->memory_bytes + bytes;
     return wanted <= most ||
-           (wanted <= most + most / HTTP_KEPT_PART && exchange_is_urgent(exchange));
+           (wanted <= most + most / HTTP_RESERVE_DIVISOR && exchange_is_urgent(exchange));
 }
 
 void exchange_end(struct exchange *exchange)
 {
-    KTH_ASSERT(!exchange->is_held);
+    KTH_ASSERT(!exchange->is_suspended);
     if (exchange->waits) exchange->connection->http->wait_count--;
-    if (exchange->is_told) {
-        exchange->connection->http->options.events->on_over(exchange);
+    if (exchange->is_dispatched) {
+        exchange->connection->http->options.events->on_end(exchange);
     }
     exchange->connection->http->memory_bytes -= exchange->memory_bytes;
-    exchange->connection->http->answer_bytes -= exchange->answer_bytes;
+    exchange->connection->http->response_bytes -= exchange->response_bytes;
     connection_set_idle(exchange->connection);
     buffer_release(&exchange->arguments);
     buffer_release(&exchange->body.bytes);
-    buffer_release(&exchange->answer.headers);
-    buffer_release(&exchange->answer.bytes);
+    buffer_release(&exchange->response.headers);
+    buffer_release(&exchange->response.bytes);
     free(exchange);
 }
 
@@ -94,14 +94,14 @@ void exchange_watch(struct exchange *exchange)
         watch_begin(&connection->http->watcher, &connection->watch, connection->fd, false);
 }
 
-void exchange_hold(struct exchange *exchange)
+void exchange_suspend(struct exchange *exchange)
 {
     struct http_connection *connection = exchange->connection;
     struct http *http = connection->http;
-    KTH_ASSERT(!exchange->is_held);
+    KTH_ASSERT(!exchange->is_suspended);
     MHD_suspend_connection(connection->base);
-    exchange->is_held = true;
-    http->held_count++;
+    exchange->is_suspended = true;
+    http->suspended_count++;
     if (exchange->deadline_ms == 0) {
         exchange->deadline_ms = uv_now(http->options.loop) + http->options.limits.wait_ms;
     }
@@ -112,16 +112,16 @@ void exchange_resume(struct exchange *exchange)
 {
     struct http_connection *connection = exchange->connection;
     exchange->is_woken = true;
-    if (!exchange->is_held) return;
+    if (!exchange->is_suspended) return;
     if (exchange->is_watched) watch_end(&connection->http->watcher, connection->fd);
     exchange->is_watched = false;
-    exchange->is_held = false;
-    connection->http->held_count--;
+    exchange->is_suspended = false;
+    connection->http->suspended_count--;
     MHD_resume_connection(connection->base);
     http_run_soon(connection->http);
 }
 
-bool exchange_wait(struct exchange *exchange)
+bool exchange_reserve_wait_slot(struct exchange *exchange)
 {
     struct http *http = exchange->connection->http;
     if (exchange->waits) return true;
@@ -165,17 +165,18 @@ const char *exchange_header(const struct exchange *exchange, const char *name)
     return MHD_lookup_connection_value(exchange->connection->base, MHD_HEADER_KIND, name);
 }
 
-bool exchange_next_argument(const struct exchange *exchange, size_t *at, struct slice *name_out,
-                            struct slice *value_out)
+bool exchange_next_query_param(const struct exchange *exchange, size_t *at, struct slice *name_out,
+                               struct slice *value_out)
 {
     return query_next(buffer_slice(&exchange->arguments), at, name_out, value_out);
 }
 
-bool exchange_argument(const struct exchange *exchange, const char *name, struct slice *value_out)
+bool exchange_query_param(const struct exchange *exchange, const char *name,
+                          struct slice *value_out)
 {
     struct slice found;
     struct slice value;
-    for (size_t at = 0; exchange_next_argument(exchange, &at, &found, &value);) {
+    for (size_t at = 0; exchange_next_query_param(exchange, &at, &found, &value);) {
         if (!slice_equal(found, slice_text(name))) continue;
         *value_out = value;
         return true;
@@ -219,34 +220,34 @@ static struct gnutls_session_int *tls_session_of(const struct exchange *exchange
         ->tls_session;
 }
 
-bool exchange_client_is_known(const struct exchange *exchange)
+bool exchange_client_is_trusted(const struct exchange *exchange)
 {
     return exchange_is_encrypted(exchange) && tls_client_is_known(tls_session_of(exchange));
 }
 
 bool exchange_client_user(const struct exchange *exchange, char name_out[TLS_USER_SIZE])
 {
-    return exchange_client_is_known(exchange) &&
+    return exchange_client_is_trusted(exchange) &&
            tls_client_user(tls_session_of(exchange), name_out);
 }
 
-void exchange_take_body(struct exchange *exchange, size_t bytes_max,
+void exchange_read_body(struct exchange *exchange, size_t bytes_max,
                         void (*on_body)(struct exchange *exchange, struct slice body))
 {
     uint64_t size = exchange->body.size;
     KTH_ASSERT(bytes_max > 0);
-    KTH_ASSERT(exchange->body.use == BODY_UNUSED || exchange->is_refused);
-    if (exchange->is_refused) return;
+    KTH_ASSERT(exchange->body.use == BODY_UNUSED || exchange->is_rejected);
+    if (exchange->is_rejected) return;
     if (size != BODY_UNKNOWN && size > bytes_max) {
-        exchange_refuse(exchange, 413, "the body is too long");
+        exchange_reject(exchange, 413, "the body is too long");
         return;
     }
-    if (size != BODY_UNKNOWN && !exchange_has_room(exchange, size)) {
-        exchange_refuse(exchange, 503, "other requests have all the memory");
+    if (size != BODY_UNKNOWN && !exchange_has_memory(exchange, size)) {
+        exchange_reject(exchange, 503, "other requests have all the memory");
         return;
     }
     buffer_init(&exchange->body.bytes, bytes_max);
-    exchange->body.use = BODY_TAKE;
+    exchange->body.use = BODY_BUFFER;
     exchange->body.on_body = on_body;
     exchange_resume(exchange);
 }
@@ -254,8 +255,8 @@ void exchange_take_body(struct exchange *exchange, size_t bytes_max,
 void exchange_stream_body(struct exchange *exchange,
                           bool (*on_piece)(struct exchange *exchange, struct slice piece))
 {
-    KTH_ASSERT(exchange->body.use == BODY_UNUSED || exchange->is_refused);
-    if (exchange->is_refused) return;
+    KTH_ASSERT(exchange->body.use == BODY_UNUSED || exchange->is_rejected);
+    if (exchange->is_rejected) return;
     exchange->body.use = BODY_STREAM;
     exchange->body.on_piece = on_piece;
     exchange_resume(exchange);
@@ -265,7 +266,7 @@ void exchange_stream_body(struct exchange *exchange,
 
 static void put_header(struct exchange *exchange, const char *name, const char *value)
 {
-    struct buffer *headers = &exchange->answer.headers;
+    struct buffer *headers = &exchange->response.headers;
     buffer_put(headers, name, strlen(name) + 1);
     for (; *value != '\0'; value++) {
         bool is_control = (unsigned char)*value < ' ' || *value == 0x7f;
@@ -276,56 +277,56 @@ static void put_header(struct exchange *exchange, const char *name, const char *
 
 void exchange_add_header(struct exchange *exchange, const char *name, const char *value)
 {
-    if (exchange->is_refused) return;
-    KTH_ASSERT(exchange->answer.status == 0);
+    if (exchange->is_rejected) return;
+    KTH_ASSERT(exchange->response.status == 0);
     put_header(exchange, name, value);
 }
 
-static void set_answer(struct exchange *exchange, unsigned status, const char *type)
+static void set_response(struct exchange *exchange, unsigned status, const char *type)
 {
-    KTH_ASSERT(exchange->answer.status == 0 && status >= 200);
+    KTH_ASSERT(exchange->response.status == 0 && status >= 200);
     if (type != NULL) put_header(exchange, MHD_HTTP_HEADER_CONTENT_TYPE, type);
-    exchange->answer.status = status;
+    exchange->response.status = status;
     /* libmicrohttpd accepts a response before or after the request body, but not during it. */
-    if (exchange->stage == STAGE_BODY) exchange->body.use = BODY_WASTE;
+    if (exchange->stage == STAGE_BODY) exchange->body.use = BODY_DISCARD;
     exchange_count_memory(exchange);
     exchange_resume(exchange);
 }
 
-void exchange_refuse(struct exchange *exchange, unsigned status, const char *why)
+void exchange_reject(struct exchange *exchange, unsigned status, const char *why)
 {
     const struct http_options *options = &exchange->connection->http->options;
     const char *type = "text/plain; charset=utf-8";
-    struct buffer *words = &exchange->answer.bytes;
-    if (exchange->answer.status != 0) return;
-    exchange->is_refused = true;
-    buffer_clear(&exchange->answer.headers);
-    if (options->events->word != NULL) {
-        type = options->events->word(options->context, status, why, words);
+    struct buffer *message = &exchange->response.bytes;
+    if (exchange->response.status != 0) return;
+    exchange->is_rejected = true;
+    buffer_clear(&exchange->response.headers);
+    if (options->events->format_error != NULL) {
+        type = options->events->format_error(options->context, status, why, message);
     } else {
-        buffer_put(words, why, strlen(why));
-        buffer_put_u8(words, '\n');
+        buffer_put(message, why, strlen(why));
+        buffer_put_u8(message, '\n');
     }
-    set_answer(exchange, status, type);
+    set_response(exchange, status, type);
 }
 
-void exchange_answer(struct exchange *exchange, unsigned status, const char *type,
-                     struct buffer *body)
+void exchange_respond(struct exchange *exchange, unsigned status, const char *type,
+                      struct buffer *body)
 {
-    if (exchange->is_refused) {
+    if (exchange->is_rejected) {
         if (body != NULL) buffer_release(body);
         return;
     }
     if (body != NULL && body->failed) {
         buffer_release(body);
-        exchange_refuse(exchange, 500, "there is no memory for the answer, or it is too long");
+        exchange_reject(exchange, 500, "there is no memory for the answer, or it is too long");
         return;
     }
-    if (body != NULL) exchange_put(&exchange->answer.bytes, body);
-    set_answer(exchange, status, type);
+    if (body != NULL) exchange_move_buffer(&exchange->response.bytes, body);
+    set_response(exchange, status, type);
 }
 
-void exchange_put(struct buffer *to, struct buffer *from)
+void exchange_move_buffer(struct buffer *to, struct buffer *from)
 {
     buffer_release(to);
     *to = *from;
@@ -334,14 +335,14 @@ void exchange_put(struct buffer *to, struct buffer *from)
 
 void exchange_set_length(struct exchange *exchange, uint64_t bytes)
 {
-    exchange->answer.length = bytes;
+    exchange->response.length = bytes;
 }
 
-void exchange_answer_stream(struct exchange *exchange, unsigned status, const char *type,
-                            enum exchange_more (*more)(struct exchange *exchange,
-                                                       struct buffer *to))
+void exchange_respond_stream(struct exchange *exchange, unsigned status, const char *type,
+                             enum exchange_more (*more)(struct exchange *exchange,
+                                                        struct buffer *to))
 {
-    if (exchange->is_refused) return;
-    exchange->answer.more = more;
-    set_answer(exchange, status, type);
+    if (exchange->is_rejected) return;
+    exchange->response.more = more;
+    set_response(exchange, status, type);
 }

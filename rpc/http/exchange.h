@@ -3,9 +3,9 @@
  * An exchange starts with http_events.on_request, once the request head has been received and
  * validated. The application can then respond, read the body, or defer both. A deferred exchange is
  * suspended and does not block other requests. Every exchange ends with exactly one call to
- * on_over, with or without a response, and must not be used afterwards.
+ * on_end, with or without a response, and must not be used afterwards.
  *
- * The path, headers and query parameters stay valid until on_over. These functions may be called
+ * The path, headers and query parameters stay valid until on_end. These functions may be called
  * from any callback of the exchange or from a later event-loop iteration. Callbacks run from the
  * event loop, never from inside these functions. Use this module only on the event-loop thread. */
 #ifndef KTH_RPC_HTTP_EXCHANGE_H
@@ -40,12 +40,13 @@ const char *exchange_header(const struct exchange *exchange, const char *name);
 
 /* Finds the first query parameter called @name. The decoded value may contain zero bytes. Returns
  * false if there is no such parameter. */
-bool exchange_argument(const struct exchange *exchange, const char *name, struct slice *value_out);
+bool exchange_query_param(const struct exchange *exchange, const char *name,
+                          struct slice *value_out);
 
 /* Iterates over the query parameters in order. Start with *@at set to 0. Returns false after the
  * last parameter. */
-bool exchange_next_argument(const struct exchange *exchange, size_t *at, struct slice *name_out,
-                            struct slice *value_out);
+bool exchange_next_query_param(const struct exchange *exchange, size_t *at, struct slice *name_out,
+                               struct slice *value_out);
 
 /* Returns the parts of the request that origin_check() needs. */
 struct origin exchange_origin(const struct exchange *exchange);
@@ -59,7 +60,7 @@ const struct sockaddr *exchange_address(const struct exchange *exchange);
 bool exchange_is_encrypted(const struct exchange *exchange);
 
 /* Returns true if the client presented a certificate signed by the cluster's CA. */
-bool exchange_client_is_known(const struct exchange *exchange);
+bool exchange_client_is_trusted(const struct exchange *exchange);
 
 /* Copies the common name of the client's certificate. Returns false if there is no trusted
  * certificate, or if the certificate does not have exactly one common name. */
@@ -70,7 +71,7 @@ bool exchange_client_user(const struct exchange *exchange, char name_out[TLS_USE
 /* Buffers the whole body, then calls @on_body once. @body is empty if the request has no body, and
  * stays valid until the exchange ends. If the body exceeds @bytes_max, the server responds with 413
  * and does not call @on_body. */
-void exchange_take_body(struct exchange *exchange, size_t bytes_max,
+void exchange_read_body(struct exchange *exchange, size_t bytes_max,
                         void (*on_body)(struct exchange *exchange, struct slice body));
 
 /* Streams a body of any length to @on_piece in chunks. An empty chunk marks the end. If @on_piece
@@ -92,8 +93,8 @@ void exchange_add_header(struct exchange *exchange, const char *name, const char
  * be NULL. @type is the content type, or NULL for none. If the request body is still arriving, the
  * rest of it is discarded first. If @body is marked as failed (out of memory or too large), the
  * server sends 500 instead. */
-void exchange_answer(struct exchange *exchange, unsigned status, const char *type,
-                     struct buffer *body);
+void exchange_respond(struct exchange *exchange, unsigned status, const char *type,
+                      struct buffer *body);
 
 enum exchange_more {
     EXCHANGE_MORE, /* Call again as soon as the client has read this data. */
@@ -103,7 +104,7 @@ enum exchange_more {
 };
 
 /* Moves the contents of @from to @to without copying. Intended for the @more callback. */
-void exchange_put(struct buffer *to, struct buffer *from);
+void exchange_move_buffer(struct buffer *to, struct buffer *from);
 
 /* Declares the size of the stream that follows. Without a length, an HTTP/1.0 client cannot tell a
  * cut connection from the end of the stream. */
@@ -111,13 +112,13 @@ void exchange_set_length(struct exchange *exchange, uint64_t bytes);
 
 /* Starts a streamed response. The server calls @more whenever the client can accept more data.
  * @more should append a few tens of KiB to @to per call. */
-void exchange_answer_stream(struct exchange *exchange, unsigned status, const char *type,
-                            enum exchange_more (*more)(struct exchange *exchange,
-                                                       struct buffer *to));
+void exchange_respond_stream(struct exchange *exchange, unsigned status, const char *type,
+                             enum exchange_more (*more)(struct exchange *exchange,
+                                                        struct buffer *to));
 
 /* Reserves a slot for a long-lived request, such as a long poll. Returns false if all
  * http_limits.waiting slots are in use, in which case the caller should reject the request. */
-bool exchange_wait(struct exchange *exchange);
+bool exchange_reserve_wait_slot(struct exchange *exchange);
 
 /* Sets the response deadline to @ms from now. If there is no response by then, the server calls
  * @on_late, which should respond. If @on_late is NULL, the server responds with 504. The default

@@ -11,7 +11,7 @@ static const char *const single[] = {
 };
 #define SINGLE_COUNT (sizeof(single) / sizeof(single[0]))
 
-struct reading {
+struct header_scan {
     const char *why;                  /* The first error, or NULL. */
     const char *values[SINGLE_COUNT]; /* Values of the headers in `single`. */
     const char *next;                 /* Expected address of the next header, or NULL if unknown. */
@@ -41,7 +41,7 @@ static bool has_control(const char *text)
 
 /* Returns the address where the next line must start, which is after the two zero bytes that
  * replaced CR and LF. If those bytes are missing, returns an address where no line can start. */
-static const char *behind_line(const char *last)
+static const char *next_line(const char *last)
 {
     const char *end = last + strlen(last);
     return end[1] == '\0' ? end + 2 : end;
@@ -50,24 +50,24 @@ static const char *behind_line(const char *last)
 static enum MHD_Result on_header(void *context, enum MHD_ValueKind kind, const char *name,
                                  const char *value)
 {
-    struct reading *reading = context;
+    struct header_scan *scan = context;
     (void)kind;
     if (value == NULL) value = "";
     if (!is_token(name)) {
-        reading->why = "the name of a header has a character that it may not have";
+        scan->why = "the name of a header has a character that it may not have";
     } else if (has_control(value)) {
-        reading->why = "a header has a control character";
-    } else if (reading->next != NULL && name != reading->next) {
-        reading->why =
+        scan->why = "a header has a control character";
+    } else if (scan->next != NULL && name != scan->next) {
+        scan->why =
             "a line of the head holds a zero byte, ends without CR, or goes on in the next one";
     }
-    if (reading->next != NULL) reading->next = behind_line(value);
+    if (scan->next != NULL) scan->next = next_line(value);
     for (size_t i = 0; i < SINGLE_COUNT; i++) {
         if (strcasecmp(name, single[i]) != 0) continue;
-        if (reading->values[i] != NULL) reading->why = "a header stands there twice that may not";
-        reading->values[i] = value;
+        if (scan->values[i] != NULL) scan->why = "a header stands there twice that may not";
+        scan->values[i] = value;
     }
-    return reading->why == NULL ? MHD_YES : MHD_NO;
+    return scan->why == NULL ? MHD_YES : MHD_NO;
 }
 
 /* Returns true for libmicrohttpd versions before 1.0. Those versions end a line at a bare LF, end a
@@ -90,8 +90,8 @@ static size_t head_size(struct MHD_Connection *base)
     return MHD_get_connection_info(base, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
 }
 
-static const char *find_fault(struct MHD_Connection *base, const struct head *head,
-                              struct reading *reading)
+static const char *find_error(struct MHD_Connection *base, const struct head *head,
+                              struct header_scan *scan)
 {
     if (!is_token(head->method)) return "the method is no word";
     if (!target_is_valid(&head->target)) {
@@ -99,18 +99,18 @@ static const char *find_fault(struct MHD_Connection *base, const struct head *he
     }
     if (is_read_in_place()) {
         const char *target = head->method + strlen(head->method) + 1;
-        if (target != head->target_place || target + head->target_size + 1 != head->version) {
+        if (target != head->target_address || target + head->target_size + 1 != head->version) {
             return "the first line holds a zero byte, or more than one blank in a row";
         }
-        reading->next = behind_line(head->version);
+        scan->next = next_line(head->version);
     }
-    (void)MHD_get_connection_values(base, MHD_HEADER_KIND, on_header, reading);
-    if (reading->why == NULL && reading->next != NULL &&
-        reading->next + 2 != head->method + head_size(base)) {
+    (void)MHD_get_connection_values(base, MHD_HEADER_KIND, on_header, scan);
+    if (scan->why == NULL && scan->next != NULL &&
+        scan->next + 2 != head->method + head_size(base)) {
         return "the last line of the head holds a zero byte, ends without CR, or goes on in the "
                "next one";
     }
-    return reading->why;
+    return scan->why;
 }
 
 /* Returns @authority without the default port @port (RFC 9110, section 4.2.3). */
@@ -132,40 +132,40 @@ static bool authority_is(const struct target *target, const char *host)
            strncasecmp((const char *)given.data, (const char *)wanted.data, wanted.size) == 0;
 }
 
-struct head_verdict head_judge(struct MHD_Connection *base, const struct head *head)
+struct head_result head_validate(struct MHD_Connection *base, const struct head *head)
 {
-    struct reading reading = {0};
-    struct head_verdict verdict = {.status = 400};
+    struct header_scan scan = {0};
+    struct head_result result = {.status = 400};
     if (head_size(base) > head->bytes_max) {
-        verdict.status = 431;
-        verdict.why = "the head of the request is too long";
-        return verdict;
+        result.status = 431;
+        result.why = "the head of the request is too long";
+        return result;
     }
-    verdict.why = find_fault(base, head, &reading);
-    if (verdict.why != NULL) return verdict;
+    result.why = find_error(base, head, &scan);
+    if (result.why != NULL) return result;
     bool is_old = strcmp(head->version, "HTTP/1.0") == 0;
-    const char *host = reading.values[0];
-    const char *length = reading.values[1];
-    const char *coding = reading.values[2];
+    const char *host = scan.values[0];
+    const char *length = scan.values[1];
+    const char *coding = scan.values[2];
     if (host == NULL && !is_old) {
-        verdict.why = "there is no Host";
+        result.why = "there is no Host";
     } else if (!authority_is(&head->target, host)) {
-        verdict.why = "the host in the address and the Host are not the same";
+        result.why = "the host in the address and the Host are not the same";
     } else if (coding != NULL && (length != NULL || is_old)) {
-        verdict.why = "it is not clear where the body ends: chunks do not go with a "
-                      "Content-Length, nor with HTTP/1.0";
+        result.why = "it is not clear where the body ends: chunks do not go with a "
+                     "Content-Length, nor with HTTP/1.0";
     } else if (coding != NULL && strcasecmp(coding, "chunked") != 0) {
-        verdict.why = "Transfer-Encoding may only be chunked";
+        result.why = "Transfer-Encoding may only be chunked";
     } else {
-        verdict.status = 0;
-        if (coding != NULL) verdict.body_size = UINT64_MAX;
+        result.status = 0;
+        if (coding != NULL) result.body_size = UINT64_MAX;
         /* Contains only digits. */
-        if (length != NULL) verdict.body_size = strtoull(length, NULL, 10);
+        if (length != NULL) result.body_size = strtoull(length, NULL, 10);
     }
     /* Some larger values mean "chunked" internally. */
-    if (length != NULL && verdict.body_size > INT64_MAX) {
-        verdict.status = 413;
-        verdict.why = "the body is too long";
+    if (length != NULL && result.body_size > INT64_MAX) {
+        result.status = 413;
+        result.why = "the body is too long";
     }
-    return verdict;
+    return result;
 }

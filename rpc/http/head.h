@@ -15,14 +15,14 @@
 
 struct head {
     const char *method;
-    struct target target;     /* Split in place. */
-    const char *target_place; /* The target's address in libmicrohttpd's buffer. */
+    struct target target;       /* Split in place. */
+    const char *target_address; /* The target's address in libmicrohttpd's buffer. */
     size_t target_size;
     const char *version;
     size_t bytes_max;
 };
 
-struct head_verdict {
+struct head_result {
     unsigned status;    /* HTTP error status, or 0 if the head is valid. */
     const char *why;    /* Human-readable reason for the error. */
     uint64_t body_size; /* UINT64_MAX if the body is chunked. */
@@ -31,6 +31,6 @@ struct head_verdict {
 /* Returns the value to use for MHD_OPTION_STRICT_FOR_CLIENT. */
 int head_strictness(void);
 
-struct head_verdict head_judge(struct MHD_Connection *base, const struct head *head);
+struct head_result head_validate(struct MHD_Connection *base, const struct head *head);
 
 #endif

@@ -10,9 +10,10 @@
 #include "rpc/http/linger.h"
 
 /* Spare connections for libmicrohttpd, because a cut connection takes an iteration to close. */
-#define ROOM        64u
-#define ANSWER_ROOM (8u * 1024) /* Buffer space for the response head and for reading the body. */
-#define SWEEP_MS    250u
+#define SPARE_CONNECTIONS 64u
+#define RESPONSE_HEAD_BYTES \
+    (8u * 1024) /* Buffer space for the response head and for reading the body. */
+#define SWEEP_MS 250u
 
 /* ---- Event loop ---- */
 
@@ -74,8 +75,8 @@ static void fill_limits(struct http_limits *limits)
     fill_u32(&limits->head_bytes, 16u * 1024);
     fill_u32(&limits->head_ms, 60000);
     fill_u32(&limits->idle_ms, 75000);
-    fill_u32(&limits->pace_bytes, 1024);
-    fill_u32(&limits->pace_ms, 10000);
+    fill_u32(&limits->min_rate_bytes, 1024);
+    fill_u32(&limits->min_rate_ms, 10000);
     fill_u32(&limits->stall_ms, 30000);
     fill_u32(&limits->wait_ms, 11u * 60 * 1000);
     if (limits->memory_bytes == 0) limits->memory_bytes = 256u * 1024 * 1024;
@@ -109,11 +110,12 @@ static enum kth_status daemon_start(struct http *http, struct error *err)
         MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET | MHD_ALLOW_SUSPEND_RESUME |
             (is_tls ? MHD_USE_TLS : 0),
         0, NULL, NULL, request_on_call, http, MHD_OPTION_CONNECTION_LIMIT,
-        limits->connections + ROOM, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
-        (size_t)limits->head_bytes + ANSWER_ROOM, MHD_OPTION_STRICT_FOR_CLIENT, head_strictness(),
-        MHD_OPTION_URI_LOG_CALLBACK, request_on_target, http, MHD_OPTION_NOTIFY_COMPLETED,
-        request_on_completed, http, MHD_OPTION_NOTIFY_CONNECTION, connection_on_change, http,
-        is_tls ? MHD_OPTION_HTTPS_CERT_CALLBACK : MHD_OPTION_END, no_certificate, MHD_OPTION_END);
+        limits->connections + SPARE_CONNECTIONS, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
+        (size_t)limits->head_bytes + RESPONSE_HEAD_BYTES, MHD_OPTION_STRICT_FOR_CLIENT,
+        head_strictness(), MHD_OPTION_URI_LOG_CALLBACK, request_on_target, http,
+        MHD_OPTION_NOTIFY_COMPLETED, request_on_completed, http, MHD_OPTION_NOTIFY_CONNECTION,
+        connection_on_change, http, is_tls ? MHD_OPTION_HTTPS_CERT_CALLBACK : MHD_OPTION_END,
+        no_certificate, MHD_OPTION_END);
     if (http->daemon != NULL) return KTH_OK;
     return error_set(err, KTH_ERR_NOMEM, "cannot start the HTTP server");
 }
@@ -221,9 +223,9 @@ void http_stop(struct http *http, void (*stopped)(void *context), void *context)
     http->stopping = true;
     /* libmicrohttpd must not be stopped while a connection is suspended. Resume all connections,
      * and let one more run end them. */
-    connections_go_on(http);
+    connections_resume_all(http);
     (void)MHD_run(http->daemon);
-    KTH_ASSERT(http->held_count == 0);
+    KTH_ASSERT(http->suspended_count == 0);
     (void)uv_poll_stop(&http->poll); /* Must happen before the descriptor is closed. */
     acceptor_close(&http->acceptor, on_port_closed);
     MHD_stop_daemon(http->daemon);

@@ -24,7 +24,7 @@ struct http_events {
     /* Called when the exchange ends: the response was sent, the client disconnected or timed out,
      * or the server is stopping. Called exactly once for each on_request. The exchange must not be
      * used afterwards. */
-    void (*on_over)(struct exchange *exchange);
+    void (*on_end)(struct exchange *exchange);
 
     /* Returns true if the request may use the connections and memory reserved for urgent requests.
      * Called when a limit is reached, either before or after on_request. If NULL, no request is
@@ -34,22 +34,24 @@ struct http_events {
     /* Formats an error that the server itself generates (400, 413, 431, 500, 503, 504). Writes the
      * response body and returns its content type. @why is a human-readable message. If this
      * callback is NULL, the server sends the message as plain text. */
-    const char *(*word)(void *context, unsigned status, const char *why, struct buffer *body);
+    const char *(*format_error)(void *context, unsigned status, const char *why,
+                                struct buffer *body);
 };
 
 /* A field that is 0 gets the default shown in its comment. README.md describes what happens when
  * each limit is exceeded. */
 struct http_limits {
-    uint32_t connections;  /* 4096. */
-    uint32_t waiting;      /* Slots for exchange_wait(); three quarters of the connections. */
-    uint32_t head_bytes;   /* 16 KiB. */
-    uint32_t head_ms;      /* 60 s from the connect, or the first byte, to the end of the head. */
-    uint32_t idle_ms;      /* 75 s between requests; load balancers keep connections for 60 s. */
-    uint32_t pace_bytes;   /* Minimum upload rate; 1 KiB per second. */
-    uint32_t pace_ms;      /* Window over which the upload rate is measured; 10 s. */
-    uint32_t stall_ms;     /* 30 s during which the client reads none of the response. */
-    uint32_t wait_ms;      /* 11 minutes to respond, unless exchange_set_deadline() is called. */
-    uint64_t memory_bytes; /* 256 MiB for all request bodies and responses together. */
+    uint32_t connections; /* 4096. */
+    uint32_t
+        waiting; /* Slots for exchange_reserve_wait_slot(); three quarters of the connections. */
+    uint32_t head_bytes;     /* 16 KiB. */
+    uint32_t head_ms;        /* 60 s from the connect, or the first byte, to the end of the head. */
+    uint32_t idle_ms;        /* 75 s between requests; load balancers keep connections for 60 s. */
+    uint32_t min_rate_bytes; /* Minimum upload rate; 1 KiB per second. */
+    uint32_t min_rate_ms;    /* Window over which the upload rate is measured; 10 s. */
+    uint32_t stall_ms;       /* 30 s during which the client reads none of the response. */
+    uint32_t wait_ms;        /* 11 minutes to respond, unless exchange_set_deadline() is called. */
+    uint64_t memory_bytes;   /* 256 MiB for all request bodies and responses together. */
 };
 
 struct http_options {
@@ -75,7 +77,7 @@ uint16_t http_port(const struct http *http);
  * its next response. */
 void http_drain(struct http *http);
 
-/* Ends all exchanges and connections immediately, and calls on_over for each exchange before
+/* Ends all exchanges and connections immediately, and calls on_end for each exchange before
  * returning. Must not be called from a server callback. @stopped is called once from the event
  * loop, after the server has been freed. */
 void http_stop(struct http *http, void (*stopped)(void *context), void *context);

@@ -16,7 +16,7 @@
 
 /* Urgent requests get a reserve of 1/16 of the connections, and may exceed the memory limit by
  * 1/16. */
-#define HTTP_KEPT_PART 16u
+#define HTTP_RESERVE_DIVISOR 16u
 
 struct http {
     struct http_options options; /* With defaults applied to the limits. */
@@ -32,11 +32,11 @@ struct http {
     struct ring lingering;  /* Sockets in a lingering close, oldest first (linger.h). */
     uint32_t linger_count;
     uint32_t connection_count;
-    uint32_t busy_count;   /* Connections with an exchange. */
-    uint32_t held_count;   /* Exchanges that are waiting for the application. */
-    uint32_t wait_count;   /* Exchanges that hold a slot from exchange_wait(). */
-    uint64_t memory_bytes; /* Memory used by all request bodies and responses. */
-    uint64_t answer_bytes; /* Memory used by responses only. */
+    uint32_t busy_count;      /* Connections with an exchange. */
+    uint32_t suspended_count; /* Exchanges that are waiting for the application. */
+    uint32_t wait_count;      /* Exchanges that hold a slot from exchange_reserve_wait_slot(). */
+    uint64_t memory_bytes;    /* Memory used by all request bodies and responses. */
+    uint64_t response_bytes;  /* Memory used by responses only. */
     bool draining;
     bool stopping;
     uint32_t handles;
@@ -54,30 +54,30 @@ struct http_connection {
     struct sockaddr_storage address; /* Local address; AF_UNSPEC if unavailable. */
     struct tls_keys *keys;           /* NULL for plain HTTP. */
     struct tls_source source;        /* Where TLS reads its bytes from. */
-    bool is_shaking;                 /* Suspended until more TLS handshake data arrives. */
+    bool in_handshake;               /* Suspended until more TLS handshake data arrives. */
     struct buffer target;            /* Raw request target, zero-terminated. */
-    const char *target_place;        /* The target's address in libmicrohttpd's buffer. */
+    const char *target_address;      /* The target's address in libmicrohttpd's buffer. */
     bool has_begun;  /* A request head is arriving, or the first one is still expected. */
     bool has_unread; /* Closed before the client had sent the whole request. */
     bool is_cut;     /* The socket was shut down; the next event ends the connection. */
     /* Transfer progress. When idle: the start time and the bytes received until then. */
-    struct pace pace;
+    struct min_rate rate;
 };
 
 enum exchange_stage {
-    STAGE_HEAD,   /* The head has arrived but is not validated yet. */
-    STAGE_ASK,    /* The head is valid and there is no body; on_request is next. */
-    STAGE_ASKED,  /* The application has the request but has not asked for the body. */
-    STAGE_BODY,   /* The body is being received. */
-    STAGE_WHOLE,  /* The request is complete and is waiting for its response. */
-    STAGE_ANSWER, /* libmicrohttpd is sending the response. */
+    STAGE_HEAD,       /* The head has arrived but is not validated yet. */
+    STAGE_VALIDATED,  /* The head is valid and there is no body; on_request is next. */
+    STAGE_DISPATCHED, /* The application has the request but has not asked for the body. */
+    STAGE_BODY,       /* The body is being received. */
+    STAGE_RECEIVED,   /* The request is complete and is waiting for its response. */
+    STAGE_RESPONSE,   /* libmicrohttpd is sending the response. */
 };
 
 enum body_use {
     BODY_UNUSED, /* The application has not decided yet. */
-    BODY_TAKE,
+    BODY_BUFFER,
     BODY_STREAM,
-    BODY_WASTE, /* Read and discarded, so that the response can follow. */
+    BODY_DISCARD, /* Read and discarded, so that the response can follow. */
 };
 
 #define BODY_UNKNOWN UINT64_MAX /* The size of a chunked body. */
@@ -89,19 +89,19 @@ struct exchange {
     const char *path;        /* Points into the connection's target. */
     struct buffer arguments; /* Decoded query parameters. */
     enum exchange_stage stage;
-    bool is_told;    /* on_request was called, so on_over must be called too. */
-    bool is_held;    /* Suspended in libmicrohttpd. */
-    bool is_watched; /* Suspended long enough that its socket is watched for a hangup. */
-    bool is_woken;   /* Was resumed or got a response before it could be suspended. */
-    bool is_refused; /* The server sent an error, so the application's response is ignored. */
-    bool is_last;    /* The connection closes after this request. */
-    bool waits;      /* Holds a slot from exchange_wait(). */
+    bool is_dispatched; /* on_request was called, so on_end must be called too. */
+    bool is_suspended;  /* Suspended in libmicrohttpd. */
+    bool is_watched;    /* Suspended long enough that its socket is watched for a hangup. */
+    bool is_woken;      /* Was resumed or got a response before it could be suspended. */
+    bool is_rejected;   /* The server sent an error, so the application's response is ignored. */
+    bool is_last;       /* The connection closes after this request. */
+    bool waits;         /* Holds a slot from exchange_reserve_wait_slot(). */
 
     struct {
         uint64_t size; /* 0 if there is no body, BODY_UNKNOWN if it is chunked. */
         enum body_use use;
         struct buffer bytes;
-        uint64_t wasted;
+        uint64_t discarded;
         void (*on_body)(struct exchange *exchange, struct slice body);
         bool (*on_piece)(struct exchange *exchange, struct slice piece);
     } body;
@@ -114,12 +114,12 @@ struct exchange {
         uint64_t length; /* Total length of a stream, or 0 if unknown. */
         enum exchange_more state;
         enum exchange_more (*more)(struct exchange *exchange, struct buffer *to);
-    } answer;
+    } response;
 
     uint64_t deadline_ms; /* Applies while the exchange is suspended without a response. */
     void (*on_late)(struct exchange *exchange);
     uint64_t memory_bytes; /* This exchange's share of the two counters in struct http. */
-    uint64_t answer_bytes;
+    uint64_t response_bytes;
 };
 
 /* ---- http.c ---- */
@@ -133,12 +133,12 @@ void http_run_soon(struct http *http);
  * fails. */
 struct exchange *exchange_new(struct http_connection *connection, const char *method);
 
-/* Calls on_over if the application has seen the exchange, then frees the exchange. */
+/* Calls on_end if the application has seen the exchange, then frees the exchange. */
 void exchange_end(struct exchange *exchange);
 
 /* Suspends the exchange until exchange_resume(), which may already have been called. Call this only
  * from a libmicrohttpd callback. */
-void exchange_hold(struct exchange *exchange);
+void exchange_suspend(struct exchange *exchange);
 
 /* Starts watching a suspended exchange's socket for a hangup. Only the periodic sweep calls this,
  * because most exchanges get their response before the next sweep. */
@@ -148,19 +148,19 @@ void exchange_watch(struct exchange *exchange);
 bool exchange_is_urgent(const struct exchange *exchange);
 
 /* Returns true if the memory limit allows the exchange to allocate @bytes more. */
-bool exchange_has_room(const struct exchange *exchange, uint64_t bytes);
+bool exchange_has_memory(const struct exchange *exchange, uint64_t bytes);
 
 /* Sends an error generated by the server. The application gets no more body callbacks. */
-void exchange_refuse(struct exchange *exchange, unsigned status, const char *why);
+void exchange_reject(struct exchange *exchange, unsigned status, const char *why);
 
 /* Updates the server's memory counters with the exchange's current usage. */
 void exchange_count_memory(struct exchange *exchange);
 
-/* ---- answer.c ---- */
+/* ---- response.c ---- */
 
 /* Queues the response in libmicrohttpd, with the default headers added. Call this once, from within
  * request_on_call(). Returns MHD_NO if allocation fails, and the connection must then be closed. */
-enum MHD_Result answer_give(struct exchange *exchange);
+enum MHD_Result response_send(struct exchange *exchange);
 
 /* ---- request.c: libmicrohttpd callbacks, whose @context is the struct http ---- */
 

@@ -53,7 +53,7 @@ void linger_begin(const struct http_connection *connection)
     (void)shutdown(lingering->fd, SHUT_WR); /* Signals the end of the response. */
     ring_add(&http->lingering, &lingering->link);
     http->linger_count++;
-    if (http->linger_count > http->options.limits.connections / LINGER_PART + 1) {
+    if (http->linger_count > http->options.limits.connections / LINGER_DIVISOR + 1) {
         linger_end(RING_OWNER(http->lingering.next, struct linger_socket, link));
     }
 }

@@ -9,8 +9,8 @@
 
 #include "rpc/http/http_internal.h"
 
-#define LINGER_PART 16u   /* At most 1/16 of the connection limit; the oldest is closed first. */
-#define LINGER_MS   5000u /* How long each socket lingers. */
+#define LINGER_DIVISOR 16u   /* At most 1/16 of the connection limit; the oldest is closed first. */
+#define LINGER_MS      5000u /* How long each socket lingers. */
 
 /* Starts a lingering close just before libmicrohttpd closes @connection. Does nothing if the client
  * has finished sending or has disconnected. */

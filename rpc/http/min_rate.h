@@ -7,17 +7,17 @@
 #include <stdint.h>
 
 /* A zeroed struct means that nothing has been measured yet. */
-struct pace {
+struct min_rate {
     uint64_t since_ms;
     uint64_t bytes; /* Total bytes transferred as of since_ms. */
 };
 
 /* Returns true if the rate over the last @window_ms was below @bytes_per_s. @bytes is the total
  * number of bytes transferred so far. */
-bool pace_is_slow(struct pace *pace, uint64_t now_ms, uint64_t bytes, uint32_t bytes_per_s,
-                  uint32_t window_ms);
+bool min_rate_is_slow(struct min_rate *rate, uint64_t now_ms, uint64_t bytes, uint32_t bytes_per_s,
+                      uint32_t window_ms);
 
 /* Returns true if no bytes have been transferred for @ms. */
-bool pace_is_stuck(struct pace *pace, uint64_t now_ms, uint64_t bytes, uint32_t ms);
+bool min_rate_is_stalled(struct min_rate *rate, uint64_t now_ms, uint64_t bytes, uint32_t ms);
 
 #endif

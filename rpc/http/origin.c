@@ -60,7 +60,7 @@ static bool is_address(const struct authority *host, const struct sockaddr_stora
 
 /* Parses one entry of http_hosts. An entry is "name", "name:port", an IP address with or without
  * brackets, or a URL. Returns false if the entry is malformed. */
-static bool listed_read(const char *text, size_t size, struct authority *authority_out)
+static bool parse_hosts_entry(const char *text, size_t size, struct authority *authority_out)
 {
     char copy[HOST_MAX + 16];
     size_t scheme = strncasecmp(text, "http://", 7) == 0    ? 7
@@ -76,23 +76,26 @@ static bool listed_read(const char *text, size_t size, struct authority *authori
     return true;
 }
 
-/* Compares two ports, treating an empty port as the default port @usual. */
-static bool is_port(const char *given, const char *wanted, const char *usual)
+/* Compares two ports, treating an empty port as the default port @default_port. */
+static bool is_port(const char *given, const char *wanted, const char *default_port)
 {
-    return strcmp(*given == '\0' ? usual : given, *wanted == '\0' ? usual : wanted) == 0;
+    return strcmp(*given == '\0' ? default_port : given, *wanted == '\0' ? default_port : wanted) ==
+           0;
 }
 
-/* Returns true if @list contains @host. If the default port @usual is not NULL, the ports must
- * match too. */
-static bool is_listed(const struct authority *host, const char *usual, const char *list)
+/* Returns true if @list contains @host. If the default port @default_port is not NULL, the ports
+ * must match too. */
+static bool is_listed(const struct authority *host, const char *default_port, const char *list)
 {
     static const char between[] = ", \t";
     struct authority listed;
     if (list == NULL) return false;
     for (const char *at = list + strspn(list, between); *at != '\0'; at += strspn(at, between)) {
         size_t size = strcspn(at, between);
-        bool is_it = listed_read(at, size, &listed) && strcasecmp(listed.host, host->host) == 0;
-        if (is_it && (usual == NULL || is_port(host->port, listed.port, usual))) return true;
+        bool is_it =
+            parse_hosts_entry(at, size, &listed) && strcasecmp(listed.host, host->host) == 0;
+        if (is_it && (default_port == NULL || is_port(host->port, listed.port, default_port)))
+            return true;
         at += size;
     }
     return false;
@@ -115,37 +118,38 @@ static bool is_own_page(const struct origin *origin, const struct authority *hos
     struct authority page;
     const char *text = origin->origin;
     bool is_https = strncasecmp(text, "https://", 8) == 0;
-    const char *usual = is_https ? "443" : "80";
+    const char *default_port = is_https ? "443" : "80";
     if (!is_https && (origin->tls != NULL || strncasecmp(text, "http://", 7) != 0)) return false;
     if (!authority_parse(text + (is_https ? 8 : 7), &page)) return false;
-    bool is_same = strcasecmp(page.host, host->host) == 0 && is_port(page.port, host->port, usual);
-    return is_same || is_listed(&page, usual, hosts);
+    bool is_same =
+        strcasecmp(page.host, host->host) == 0 && is_port(page.port, host->port, default_port);
+    return is_same || is_listed(&page, default_port, hosts);
 }
 
-unsigned origin_check(const struct origin *origin, const char *hosts, char why[ORIGIN_WHY_SIZE])
+unsigned origin_check(const struct origin *origin, const char *hosts, char why[ORIGIN_MESSAGE_SIZE])
 {
     struct authority host;
     if (origin->host == NULL || !authority_parse(origin->host, &host)) {
-        (void)snprintf(why, ORIGIN_WHY_SIZE, "there is no Host, or it is no name with a port");
+        (void)snprintf(why, ORIGIN_MESSAGE_SIZE, "there is no Host, or it is no name with a port");
         return 421;
     }
     if (!is_ours(origin, &host, hosts)) {
-        (void)snprintf(why, ORIGIN_WHY_SIZE,
+        (void)snprintf(why, ORIGIN_MESSAGE_SIZE,
                        "this node does not know itself as '%.120s'. If it should, add that to "
                        "http_hosts in its settings",
                        host.host);
         return 421;
     }
     if (strcmp(origin->method, "GET") == 0 || strcmp(origin->method, "HEAD") == 0) return 0;
-    bool may_ask = true;
+    bool is_allowed = true;
     if (origin->site != NULL) {
-        may_ask = strcmp(origin->site, "same-origin") == 0 || strcmp(origin->site, "none") == 0;
+        is_allowed = strcmp(origin->site, "same-origin") == 0 || strcmp(origin->site, "none") == 0;
     } else if (origin->origin != NULL) {
-        may_ask = is_own_page(origin, &host, hosts);
+        is_allowed = is_own_page(origin, &host, hosts);
     }
-    if (may_ask) return 0;
+    if (is_allowed) return 0;
     const char *from = strstr(origin->origin == NULL ? "" : origin->origin, "://");
-    (void)snprintf(why, ORIGIN_WHY_SIZE, "a page of another site asked for this%s%.120s%s",
+    (void)snprintf(why, ORIGIN_MESSAGE_SIZE, "a page of another site asked for this%s%.120s%s",
                    from == NULL ? "" : ": ", from == NULL ? "" : from + 3,
                    from == NULL ? ""
                                 : ". If a proxy shows this node's pages there, add that name to "

@@ -30,7 +30,7 @@ struct origin {
     const struct tls *tls;           /* Provides the certificate's names; NULL for plain HTTP. */
 };
 
-#define ORIGIN_WHY_SIZE 256u
+#define ORIGIN_MESSAGE_SIZE 256u
 
 /* Checks where a request comes from. Returns 0 if the request is allowed. Otherwise returns the
  * HTTP status, 421 or 403, and writes an error message to @why.
@@ -38,6 +38,7 @@ struct origin {
  * @hosts is the http_hosts setting: names and addresses separated by commas or whitespace. It
  * may be NULL or empty. An entry needs a ":port" suffix if its pages are served on a non-default
  * port. */
-unsigned origin_check(const struct origin *origin, const char *hosts, char why[ORIGIN_WHY_SIZE]);
+unsigned origin_check(const struct origin *origin, const char *hosts,
+                      char why[ORIGIN_MESSAGE_SIZE]);
 
 #endif

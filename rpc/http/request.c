@@ -8,9 +8,9 @@
 
 /* If the response is ready before the request body has arrived, the server has two options. It can
  * respond immediately and close the connection, or discard the body first and then respond. */
-#define WASTE_WILLINGLY (64u * 1024) /* Limit for discarding a body to keep the connection. */
+#define DISCARD_KEEPALIVE_MAX (64u * 1024) /* Limit for discarding a body to keep the connection. */
 /* Limit for discarding a body that has already started. */
-#define WASTE_MAX (64u * 1024 * 1024)
+#define DISCARD_MAX (64u * 1024 * 1024)
 
 /* ---- Request line ---- */
 
@@ -22,7 +22,7 @@ void *request_on_target(void *context, const char *target, struct MHD_Connection
     size_t size = strlen(target);
     buffer_clear(&connection->target);
     buffer_put(&connection->target, target, size + 1);
-    connection->target_place = target;
+    connection->target_address = target;
     return NULL;
 }
 
@@ -30,67 +30,67 @@ void *request_on_target(void *context, const char *target, struct MHD_Connection
 
 /* Returns true if the server should discard a small unread body before responding, so that the
  * connection can stay open. */
-static bool wants_waste(const struct exchange *exchange)
+static bool should_discard_body(const struct exchange *exchange)
 {
-    return exchange->stage == STAGE_ASKED && exchange->body.size > 0 &&
-           exchange->body.size <= WASTE_WILLINGLY && !exchange->is_last &&
+    return exchange->stage == STAGE_DISPATCHED && exchange->body.size > 0 &&
+           exchange->body.size <= DISCARD_KEEPALIVE_MAX && !exchange->is_last &&
            exchange_header(exchange, MHD_HTTP_HEADER_EXPECT) == NULL;
 }
 
 /* Acts on the application's latest decision: sends the response, starts reading the body, or
  * suspends the exchange until the application decides. */
-static enum MHD_Result settle(struct exchange *exchange)
+static enum MHD_Result apply_decision(struct exchange *exchange)
 {
-    bool has_body = exchange->stage == STAGE_ASKED && exchange->body.size > 0;
+    bool has_body = exchange->stage == STAGE_DISPATCHED && exchange->body.size > 0;
     exchange->is_woken = false; /* Any earlier wakeup is handled below. */
-    if (exchange->answer.status == 0 && has_body && exchange->body.use != BODY_UNUSED) {
+    if (exchange->response.status == 0 && has_body && exchange->body.use != BODY_UNUSED) {
         exchange->stage = STAGE_BODY;
         return MHD_YES;
     }
-    if (exchange->answer.status == 0) {
-        exchange_hold(exchange);
+    if (exchange->response.status == 0) {
+        exchange_suspend(exchange);
         return MHD_YES;
     }
-    if (wants_waste(exchange)) {
-        exchange->body.use = BODY_WASTE;
+    if (should_discard_body(exchange)) {
+        exchange->body.use = BODY_DISCARD;
         exchange->stage = STAGE_BODY;
         return MHD_YES;
     }
-    return answer_give(exchange);
+    return response_send(exchange);
 }
 
 /* ---- The head ---- */
 
-static void judge(struct exchange *exchange, const char *version)
+static void validate_head(struct exchange *exchange, const char *version)
 {
     struct http_connection *connection = exchange->connection;
     char *text = (char *)connection->target.data;
     if (connection->target.failed || text == NULL) {
-        exchange_refuse(exchange, 431, "the path is too long");
+        exchange_reject(exchange, 431, "the path is too long");
         return;
     }
     struct head head = {
         .method = exchange->method,
         .target = target_split(text),
-        .target_place = connection->target_place,
+        .target_address = connection->target_address,
         .target_size = connection->target.size - 1,
         .version = version,
         .bytes_max = connection->http->options.limits.head_bytes,
     };
-    struct head_verdict verdict = head_judge(connection->base, &head);
-    exchange->body.size = verdict.body_size;
+    struct head_result result = head_validate(connection->base, &head);
+    exchange->body.size = result.body_size;
     /* Close the connection after a chunked body, because libmicrohttpd parses chunk endings less
      * strictly than a proxy might. */
-    exchange->is_last = verdict.status != 0 || verdict.body_size == BODY_UNKNOWN;
-    if (verdict.status != 0) {
-        exchange_refuse(exchange, verdict.status, verdict.why);
+    exchange->is_last = result.status != 0 || result.body_size == BODY_UNKNOWN;
+    if (result.status != 0) {
+        exchange_reject(exchange, result.status, result.why);
         return;
     }
     exchange->path = head.target.path;
     if (head.target.query != NULL) {
         query_decode(slice_text(head.target.query), &exchange->arguments);
     }
-    if (exchange->arguments.failed) exchange_refuse(exchange, 503, "there is no memory");
+    if (exchange->arguments.failed) exchange_reject(exchange, 503, "there is no memory");
 }
 
 /* ---- The body ---- */
@@ -99,43 +99,43 @@ static void put_piece(struct exchange *exchange, struct slice piece)
 {
     struct buffer *bytes = &exchange->body.bytes;
     if (piece.size > bytes->size_max - bytes->size) {
-        exchange_refuse(exchange, 413, "the body is too long");
+        exchange_reject(exchange, 413, "the body is too long");
         return;
     }
     buffer_put(bytes, piece.data, piece.size);
     exchange_count_memory(exchange);
-    if (bytes->failed || !exchange_has_room(exchange, 0)) {
-        exchange_refuse(exchange, 503, "other requests have all the memory");
+    if (bytes->failed || !exchange_has_memory(exchange, 0)) {
+        exchange_reject(exchange, 503, "other requests have all the memory");
     }
-    if (exchange->answer.status != 0) buffer_release(bytes);
+    if (exchange->response.status != 0) buffer_release(bytes);
 }
 
 /* Consumes one chunk of the body. libmicrohttpd may deliver a chunk even though the exchange is
  * suspended, and that chunk is left unconsumed. */
 static enum MHD_Result take_piece(struct exchange *exchange, struct slice piece, size_t *left)
 {
-    if (exchange->is_held) return MHD_YES;
+    if (exchange->is_suspended) return MHD_YES;
     *left = 0;
     switch (exchange->body.use) {
-    case BODY_TAKE: put_piece(exchange, piece); return MHD_YES;
+    case BODY_BUFFER: put_piece(exchange, piece); return MHD_YES;
     case BODY_STREAM:
         exchange->is_woken = false;
         if (exchange->body.on_piece(exchange, piece)) return MHD_YES;
-        if (exchange->answer.status == 0) exchange_hold(exchange);
+        if (exchange->response.status == 0) exchange_suspend(exchange);
         return MHD_YES;
     case BODY_UNUSED:
-    case BODY_WASTE: break;
+    case BODY_DISCARD: break;
     }
-    exchange->body.wasted += piece.size;
-    return exchange->body.wasted <= WASTE_MAX ? MHD_YES : MHD_NO;
+    exchange->body.discarded += piece.size;
+    return exchange->body.discarded <= DISCARD_MAX ? MHD_YES : MHD_NO;
 }
 
 /* Signals the end of the body to the application. Called once, even if the body is empty. */
 static void end_body(struct exchange *exchange)
 {
-    exchange->stage = STAGE_WHOLE;
-    if (exchange->answer.status != 0) return;
-    if (exchange->body.use == BODY_TAKE) {
+    exchange->stage = STAGE_RECEIVED;
+    if (exchange->response.status != 0) return;
+    if (exchange->body.use == BODY_BUFFER) {
         exchange->body.on_body(exchange, buffer_slice(&exchange->body.bytes));
     } else if (exchange->body.use == BODY_STREAM) {
         (void)exchange->body.on_piece(exchange, slice_of(NULL, 0));
@@ -144,43 +144,43 @@ static void end_body(struct exchange *exchange)
 
 /* ---- libmicrohttpd callbacks ---- */
 
-static void ask(struct exchange *exchange)
+static void dispatch(struct exchange *exchange)
 {
     const struct http *http = exchange->connection->http;
     uint32_t most = http->options.limits.connections;
-    exchange->stage = STAGE_ASKED;
-    if (http->busy_count > most - most / HTTP_KEPT_PART && !exchange_is_urgent(exchange)) {
-        exchange_refuse(exchange, 503, "too many requests are open");
+    exchange->stage = STAGE_DISPATCHED;
+    if (http->busy_count > most - most / HTTP_RESERVE_DIVISOR && !exchange_is_urgent(exchange)) {
+        exchange_reject(exchange, 503, "too many requests are open");
         return;
     }
-    exchange->is_told = true;
+    exchange->is_dispatched = true;
     http->options.events->on_request(http->options.context, exchange);
 }
 
 /* Advances the exchange. libmicrohttpd calls back after the head, again after the body (even an
  * empty one), and whenever a suspended exchange resumes. Responding during the first call would
  * close the connection, so a request without a body is dispatched in the second call. */
-static enum MHD_Result go_on(struct exchange *exchange, const char *version)
+static enum MHD_Result advance(struct exchange *exchange, const char *version)
 {
     switch (exchange->stage) {
     case STAGE_HEAD:
-        judge(exchange, version);
-        if (exchange->answer.status != 0) return answer_give(exchange);
-        exchange->stage = STAGE_ASK;
+        validate_head(exchange, version);
+        if (exchange->response.status != 0) return response_send(exchange);
+        exchange->stage = STAGE_VALIDATED;
         if (exchange->body.size == 0) return MHD_YES;
-        ask(exchange);
+        dispatch(exchange);
         break;
-    case STAGE_ASK: ask(exchange); break;
+    case STAGE_VALIDATED: dispatch(exchange); break;
     case STAGE_BODY: end_body(exchange); break;
-    case STAGE_ASKED:
-    case STAGE_WHOLE: break;
-    case STAGE_ANSWER: return MHD_YES;
+    case STAGE_DISPATCHED:
+    case STAGE_RECEIVED: break;
+    case STAGE_RESPONSE: return MHD_YES;
     }
-    if (exchange->stage == STAGE_ASKED && exchange->body.size == 0 &&
+    if (exchange->stage == STAGE_DISPATCHED && exchange->body.size == 0 &&
         exchange->body.use != BODY_UNUSED) {
         end_body(exchange);
     }
-    return settle(exchange);
+    return apply_decision(exchange);
 }
 
 /* NOLINTNEXTLINE(readability-function-size): libmicrohttpd defines the signature */
@@ -196,7 +196,7 @@ enum MHD_Result request_on_call(void *context, struct MHD_Connection *base, cons
     struct exchange *exchange = *place;
     if (exchange == NULL) return MHD_NO;
     if (*upload_size > 0) return take_piece(exchange, slice_of(upload, *upload_size), upload_size);
-    return go_on(exchange, version);
+    return advance(exchange, version);
 }
 
 void request_on_completed(void *context, struct MHD_Connection *base, void **place,

@@ -34,7 +34,7 @@ static unsigned hex_digit(uint8_t c)
     return 16;
 }
 
-static bool is_sound(struct slice text)
+static bool is_valid(struct slice text)
 {
     for (size_t i = 0; i < text.size; i++) {
         uint8_t c = text.data[i];
@@ -48,11 +48,11 @@ static bool is_sound(struct slice text)
 
 bool target_is_valid(const struct target *target)
 {
-    return is_sound(target->authority) && is_sound(slice_text(target->path)) &&
-           (target->query == NULL || is_sound(slice_text(target->query)));
+    return is_valid(target->authority) && is_valid(slice_text(target->path)) &&
+           (target->query == NULL || is_valid(slice_text(target->query)));
 }
 
-static void decode(struct slice text, bool plus_is_blank, struct buffer *to)
+static void decode(struct slice text, bool plus_is_space, struct buffer *to)
 {
     for (size_t i = 0; i < text.size; i++) {
         uint8_t c = text.data[i];
@@ -60,7 +60,7 @@ static void decode(struct slice text, bool plus_is_blank, struct buffer *to)
             KTH_ASSERT(text.size - i > 2);
             c = (uint8_t)(hex_digit(text.data[i + 1]) << 4 | hex_digit(text.data[i + 2]));
             i += 2;
-        } else if (c == '+' && plus_is_blank) {
+        } else if (c == '+' && plus_is_space) {
             c = ' ';
         }
         buffer_put_u8(to, c);

@@ -9,5 +9,5 @@ struct traffic traffic_of(int fd)
     struct tcp_info info = {0};
     socklen_t size = sizeof(info);
     (void)getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size);
-    return (struct traffic){.received = info.tcpi_bytes_received, .taken = info.tcpi_bytes_acked};
+    return (struct traffic){.received = info.tcpi_bytes_received, .acked = info.tcpi_bytes_acked};
 }

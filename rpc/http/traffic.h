@@ -7,7 +7,7 @@
 
 struct traffic {
     uint64_t received;
-    uint64_t taken; /* Sent bytes that the peer has acknowledged. */
+    uint64_t acked; /* Sent bytes that the peer has acknowledged. */
 };
 
 struct traffic traffic_of(int fd);

@@ -32,12 +32,12 @@ static void on_body(struct exchange *exchange, struct slice bytes)
     struct buffer body;
     buffer_init(&body, BODY_MAX + 1);
     buffer_put(&body, bytes.data, bytes.size);
-    exchange_answer(exchange, 200, "text/plain", &body);
+    exchange_respond(exchange, 200, "text/plain", &body);
 }
 
 static bool on_piece(struct exchange *exchange, struct slice piece)
 {
-    if (piece.size == 0) exchange_answer(exchange, 204, NULL, NULL);
+    if (piece.size == 0) exchange_respond(exchange, 204, NULL, NULL);
     if (piece.size % 2 == 1) late = exchange;
     return piece.size % 2 == 0;
 }
@@ -57,20 +57,20 @@ static void on_request(void *context, struct exchange *exchange)
     struct slice value;
     (void)context;
     begun++;
-    for (size_t at = 0; exchange_next_argument(exchange, &at, &name, &value);) {
+    for (size_t at = 0; exchange_next_query_param(exchange, &at, &name, &value);) {
         exchange_add_header(exchange, "X-Argument", value.size > 0 ? "full" : "empty");
     }
     exchange_add_header(exchange, "X-Path", exchange_path(exchange));
     switch (strlen(exchange_path(exchange)) % 5) {
-    case 0: exchange_take_body(exchange, BODY_MAX, on_body); break;
+    case 0: exchange_read_body(exchange, BODY_MAX, on_body); break;
     case 1: exchange_stream_body(exchange, on_piece); break;
-    case 2: exchange_answer(exchange, 404, NULL, NULL); break;
-    case 3: exchange_answer_stream(exchange, 200, NULL, more); break;
+    case 2: exchange_respond(exchange, 404, NULL, NULL); break;
+    case 3: exchange_respond_stream(exchange, 200, NULL, more); break;
     default: late = exchange; break;
     }
 }
 
-static void on_over(struct exchange *exchange)
+static void on_end(struct exchange *exchange)
 {
     if (late == exchange) late = NULL;
     over++;
@@ -83,7 +83,7 @@ static void turn(void)
     late = NULL;
     if (exchange == NULL) return;
     if (strlen(exchange_path(exchange)) % 5 == 4) {
-        exchange_answer(exchange, 200, NULL, NULL);
+        exchange_respond(exchange, 200, NULL, NULL);
     } else {
         exchange_resume(exchange);
     }
@@ -91,7 +91,7 @@ static void turn(void)
 
 static void start(void)
 {
-    static const struct http_events events = {.on_request = on_request, .on_over = on_over};
+    static const struct http_events events = {.on_request = on_request, .on_end = on_end};
     const struct http_options options = {.loop = &loop, .listen = "127.0.0.1:0", .events = &events};
     struct error err;
     if (uv_loop_init(&loop) != 0 || http_start(&options, &http, &err) != KTH_OK) abort();

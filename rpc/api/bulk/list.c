@@ -11,9 +11,9 @@
 #define LINES "application/x-ndjson"
 #define JSON  "application/json"
 
-static void list_free(void *own)
+static void list_free(void *handler_state)
 {
-    struct list *list = own;
+    struct list *list = handler_state;
     list_export_free(list->whole);
     buffer_release(&list->body);
     free(list);
@@ -24,22 +24,22 @@ struct list *list_new(struct api_request *request)
     struct field_error fault = {.status = KTH_OK};
     const char *accept = exchange_header(request->exchange, "Accept");
     struct slice cursor;
-    struct list *list = api_own(request, sizeof *list, list_free);
+    struct list *list = api_state_alloc(request, sizeof *list, list_free);
     if (list == NULL) return NULL;
     request->list = list;
     list->request = request;
     list->lines = accept != NULL && strstr(accept, LINES) != NULL;
-    buffer_init(&list->body, REQUEST_ANSWER_MAX);
+    buffer_init(&list->body, REQUEST_RESPONSE_MAX);
     api_page(request, &list->limit, &cursor, &fault);
     if (list->lines && api_text(request, "limit").size == 0) list->limit = KTH_PAGE_MAX;
     bool whole = api_flag(request, "whole", &fault);
-    if (api_field_error(request, &fault)) return NULL;
+    if (api_reject_if_invalid(request, &fault)) return NULL;
     list_set_cursor(list, cursor);
     list->ended = false;
     if (whole && list->limit > LIST_EXPORT_ROWS_MAX) list->limit = LIST_EXPORT_ROWS_MAX;
     if (whole) list->whole = list_export_new(list);
     if (!whole || list->whole != NULL) return list;
-    api_refuse(request, KTH_ERR_NOMEM, NULL, NULL);
+    api_reject(request, KTH_ERR_NOMEM, NULL, NULL);
     return NULL;
 }
 
@@ -68,9 +68,9 @@ void list_row_end(struct list *list)
     json_out_init(&list->out, &list->body);
 }
 
-static void ask(struct list *list);
+static void send_query(struct list *list);
 
-static void give(struct list *list, bool good);
+static void send_rows(struct list *list, bool good);
 
 /* ---- Streaming ---- */
 
@@ -80,21 +80,21 @@ static enum exchange_more on_more(struct exchange *exchange, struct buffer *to)
     struct list *list = request->list;
     if (list->failed || list->body.failed) return EXCHANGE_CUT;
     if (list->body.size > 0) {
-        exchange_put(to, &list->body);
+        exchange_move_buffer(to, &list->body);
         list->row_begin = 0;
         return EXCHANGE_MORE;
     }
     if (list_export_has_more(list->whole)) {
         request->deadline_ms = os_now_ms() + REQUEST_TIMEOUT_MS; /* Applies to each chunk. */
-        list_export_run(list->whole, give);
+        list_export_run(list->whole, send_rows);
         return EXCHANGE_WAIT;
     }
     if (list->ended) return EXCHANGE_END;
-    if (request->asked.line == NULL) ask(list);
+    if (request->upstream.channel == NULL) send_query(list);
     return EXCHANGE_WAIT;
 }
 
-static void give_piece(struct list *list, const char *type)
+static void send_chunk(struct list *list, const char *type)
 {
     struct exchange *exchange = list->request->exchange;
     if (list->started) {
@@ -102,7 +102,7 @@ static void give_piece(struct list *list, const char *type)
         return;
     }
     list->started = true;
-    exchange_answer_stream(exchange, 200, type, on_more);
+    exchange_respond_stream(exchange, 200, type, on_more);
 }
 
 /* ---- Pages ---- */
@@ -116,18 +116,18 @@ static void end_page(struct list *list)
 }
 
 /* Sends a page. A page with large rows is streamed in chunks as the client reads them. */
-static void give_page(struct list *list)
+static void send_page(struct list *list)
 {
     bool is_whole = !list_export_has_more(list->whole);
     if (is_whole) end_page(list);
     if (list->started || !is_whole) {
         if (is_whole) buffer_put_u8(&list->body, '\n');
-        give_piece(list, JSON);
+        send_chunk(list, JSON);
     } else if (list->failed) {
-        api_broken(list->request);
+        api_reject_bad_result(list->request);
     } else {
-        exchange_put(&list->request->answer, &list->body);
-        api_answer(list->request, 200);
+        exchange_move_buffer(&list->request->answer, &list->body);
+        api_respond(list->request, 200);
     }
 }
 
@@ -147,22 +147,22 @@ static void fail(struct list *list, const struct call *call)
         list->failed = true;
         exchange_resume(list->request->exchange);
     } else if (call->status != KTH_OK) {
-        api_refuse(list->request, call->status, NULL, call->words);
+        api_reject(list->request, call->status, NULL, call->words);
     } else {
-        api_broken(list->request);
+        api_reject_bad_result(list->request);
     }
 }
 
 /* Sends the rows that have been written, or the error if @good is false. */
-static void give(struct list *list, bool good)
+static void send_rows(struct list *list, bool good)
 {
     if (!good) {
-        const struct call *trouble = list_export_error(list->whole);
-        fail(list, trouble == NULL ? &list->request->asked.call : trouble);
+        const struct call *failure = list_export_error(list->whole);
+        fail(list, failure == NULL ? &list->request->upstream.call : failure);
     } else if (list->lines) {
-        give_piece(list, LINES);
+        send_chunk(list, LINES);
     } else {
-        give_page(list);
+        send_page(list);
     }
 }
 
@@ -184,45 +184,45 @@ static enum list_step decode(struct list *list, const struct call *call)
     if (list->kind->decode != NULL) return list->kind->decode(list, call);
     reader_init(&reader, call->body);
     for (uint16_t left = read_u16(&reader); left > 0; left--) {
-        if (!list->kind->put_row(list, &reader)) return LIST_BROKEN;
+        if (!list->kind->put_row(list, &reader)) return LIST_MALFORMED;
         if (list->whole == NULL) list_row_end(list);
     }
     list_set_cursor(list, read_slice16(&reader));
-    return reader_done(&reader) ? LIST_PAGE : LIST_BROKEN;
+    return reader_done(&reader) ? LIST_PAGE : LIST_MALFORMED;
 }
 
-static void on_answer(struct api_request *request)
+static void on_result(struct api_request *request)
 {
     struct list *list = request->list;
-    const struct call *call = &request->asked.call;
-    enum list_step step = call->status == KTH_OK ? decode(list, call) : LIST_BROKEN;
+    const struct call *call = &request->upstream.call;
+    enum list_step step = call->status == KTH_OK ? decode(list, call) : LIST_MALFORMED;
     if (call->status == KTH_ERR_FORMAT && !list->older) {
         list->older = true;
-        ask(list);
+        send_query(list);
     } else if (step == LIST_AGAIN) {
-        ask(list);
+        send_query(list);
     } else if (list->on_page != NULL) {
         list->on_page(list, step == LIST_PAGE && !list->failed);
     } else if (step == LIST_PAGE && list->whole != NULL) {
-        list_export_run(list->whole, give);
+        list_export_run(list->whole, send_rows);
     } else {
-        give(list, step == LIST_PAGE);
+        send_rows(list, step == LIST_PAGE);
     }
 }
 
-static void ask(struct list *list)
+static void send_query(struct list *list)
 {
     struct api_request *request = list->request;
     if (list->started) request->deadline_ms = os_now_ms() + REQUEST_TIMEOUT_MS; /* Per page. */
-    request->sees_refusals = true;
+    request->handles_errors = true;
     encode(list, api_command(request));
-    api_ask(request, on_answer);
+    api_call(request, on_result);
 }
 
 void list_run(struct list *list)
 {
     begin_page(list);
-    ask(list);
+    send_query(list);
 }
 
 void list_show(struct api_request *request, const struct list_kind *kind)

@@ -15,9 +15,9 @@ struct list;
 struct list_export;
 
 enum list_step {
-    LIST_PAGE,   /* The rows were written, and list_set_cursor() was called. */
-    LIST_AGAIN,  /* Another query is needed first. */
-    LIST_BROKEN, /* The result could not be decoded. */
+    LIST_PAGE,      /* The rows were written, and list_set_cursor() was called. */
+    LIST_AGAIN,     /* Another query is needed first. */
+    LIST_MALFORMED, /* The result could not be decoded. */
 };
 
 struct list_kind {
@@ -64,7 +64,7 @@ struct list {
     struct job_filter jobs;
     uint16_t queue_limit; /* Queues to fetch in the next query; 0 means a full page. */
     /* For a caller that consumes the jobs instead of sending them. `take_job` receives each job.
-     * `on_page` then reports the end of the page or a failure (request->asked.call.status). */
+     * `on_page` then reports the end of the page or a failure (request->upstream.call.status). */
     void (*take_job)(struct list *list, const struct kth_job *job);
     /* Replaces `take_job` to receive the errors of each page, grouped by kind. */
     void (*take_error)(struct list *list, const struct error_row *row);

@@ -7,7 +7,7 @@
 #include "rpc/api/api_internal.h"
 
 #define KEY_MAX     KTH_QUEUE_NAME_MAX /* The longest name or id. */
-#define LANES       8u                 /* Concurrent fetches when rows are small. */
+#define CALL_SLOTS  8u                 /* Concurrent fetches when rows are small. */
 #define SMALL_BYTES (16u * 1024)       /* The largest average size of small rows. */
 #define PIECE_BYTES (256u * 1024)      /* Bytes buffered before sending to the client. */
 
@@ -16,9 +16,9 @@ struct key {
     size_t size;
 };
 
-struct lane {
-    struct node_call asked;
-    struct list_export *whole;
+struct call_slot {
+    struct node_call upstream;
+    struct list_export *export;
 };
 
 struct list_export {
@@ -27,127 +27,128 @@ struct list_export {
     struct key keys[LIST_EXPORT_ROWS_MAX]; /* Keys of the current page. */
     size_t count;
     size_t next;                /* Index of the next key to fetch. */
-    size_t width;               /* Current concurrency; 1 for rows that may be large. */
-    size_t asked;               /* Calls in the current round. */
+    size_t concurrency;         /* Current concurrency; 1 for rows that may be large. */
+    size_t round_size;          /* Calls in the current round. */
     size_t open;                /* Calls still in flight. */
-    const struct call *trouble; /* The call that failed, or NULL. */
-    struct lane lanes[LANES];
+    const struct call *failure; /* The call that failed, or NULL. */
+    struct call_slot slots[CALL_SLOTS];
 };
 
 struct list_export *list_export_new(struct list *list)
 {
-    struct list_export *whole = calloc(1, sizeof *whole);
-    if (whole == NULL) return NULL;
-    whole->list = list;
-    whole->width = 1;
-    for (size_t i = 0; i < LANES; i++) {
-        whole->lanes[i].whole = whole;
-        call_init(&whole->lanes[i].asked.call, KTH_COMMAND_BYTES_MAX);
+    struct list_export *export = calloc(1, sizeof *export);
+    if (export == NULL) return NULL;
+    export->list = list;
+    export->concurrency = 1;
+    for (size_t i = 0; i < CALL_SLOTS; i++) {
+        export->slots[i].export = export;
+        call_init(&export->slots[i].upstream.call, KTH_COMMAND_BYTES_MAX);
     }
-    return whole;
+    return export;
 }
 
-void list_export_free(struct list_export *whole)
+void list_export_free(struct list_export *export)
 {
-    if (whole == NULL) return;
-    for (size_t i = 0; i < LANES; i++) {
-        node_conn_withdraw(&whole->lanes[i].asked);
-        call_release(&whole->lanes[i].asked.call);
+    if (export == NULL) return;
+    for (size_t i = 0; i < CALL_SLOTS; i++) {
+        node_conn_cancel(&export->slots[i].upstream);
+        call_release(&export->slots[i].upstream.call);
     }
-    free(whole);
+    free(export);
 }
 
-void list_export_add(struct list_export *whole, struct slice key)
+void list_export_add(struct list_export *export, struct slice key)
 {
-    if (whole->next == whole->count) whole->next = whole->count = 0;
-    if (whole->count == LIST_EXPORT_ROWS_MAX || key.size > KEY_MAX) {
-        whole->list->failed = true; /* The node returned more rows than requested. */
+    if (export->next == export->count) export->next = export->count = 0;
+    if (export->count == LIST_EXPORT_ROWS_MAX || key.size > KEY_MAX) {
+        export->list->failed = true; /* The node returned more rows than requested. */
         return;
     }
-    struct key *row = &whole->keys[whole->count++];
+    struct key *row = &export->keys[export->count++];
     memcpy(row->bytes, key.data, key.size);
     row->size = key.size;
 }
 
-bool list_export_has_more(const struct list_export *whole)
+bool list_export_has_more(const struct list_export *export)
 {
-    return whole != NULL && whole->next < whole->count;
+    return export != NULL && export->next < export->count;
 }
 
-const struct call *list_export_error(const struct list_export *whole)
+const struct call *list_export_error(const struct list_export *export)
 {
-    return whole == NULL ? NULL : whole->trouble;
+    return export == NULL ? NULL : export->failure;
 }
 
 /* Writes the fetched rows and frees their results. Returns false on failure. */
-static bool put_rows(struct list_export *whole)
+static bool put_rows(struct list_export *export)
 {
-    struct list *list = whole->list;
+    struct list *list = export->list;
     size_t before = list->body.size;
     bool good = true;
-    for (size_t i = 0; i < whole->asked; i++) {
-        struct call *call = &whole->lanes[i].asked.call;
+    for (size_t i = 0; i < export->round_size; i++) {
+        struct call *call = &export->slots[i].upstream.call;
         if (call->status == KTH_OK) {
             good = good && list->kind->put_one(list, call->body);
             if (good) list_row_end(list);
         } else if (call->status != KTH_ERR_NOT_FOUND) {
-            whole->trouble = call;
+            export->failure = call;
             return false;
         }
         call_reset(call);
     }
-    bool small = list->body.size - before <= whole->asked * SMALL_BYTES;
-    whole->width = small ? LANES : 1;
+    bool small = list->body.size - before <= export->round_size * SMALL_BYTES;
+    export->concurrency = small ? CALL_SLOTS : 1;
     return good && !list->body.failed;
 }
 
-static void ask(struct list_export *whole);
+static void send_query(struct list_export *export);
 
-static void go_on(struct list_export *whole)
+static void advance(struct list_export *export)
 {
-    bool good = put_rows(whole);
-    if (good && list_export_has_more(whole) && whole->list->body.size < PIECE_BYTES) {
-        ask(whole);
+    bool good = put_rows(export);
+    if (good && list_export_has_more(export) && export->list->body.size < PIECE_BYTES) {
+        send_query(export);
     } else {
-        whole->done(whole->list, good);
+        export->done(export->list, good);
     }
 }
 
 static void on_row(struct call *call)
 {
-    struct lane *lane = call->owner;
-    node_conn_answered(&lane->asked);
-    if (--lane->whole->open == 0) go_on(lane->whole);
+    struct call_slot *slot = call->owner;
+    node_conn_finished(&slot->upstream);
+    if (--slot->export->open == 0) advance(slot->export);
 }
 
-static void ask(struct list_export *whole)
+static void send_query(struct list_export *export)
 {
-    struct api_request *request = whole->list->request;
-    for (whole->asked = 0; whole->asked < whole->width && list_export_has_more(whole);
-         whole->asked++) {
-        struct lane *lane = &whole->lanes[whole->asked];
-        const struct key *key = &whole->keys[whole->next++];
-        struct call *call = &lane->asked.call;
+    struct api_request *request = export->list->request;
+    for (export->round_size = 0;
+         export->round_size < export->concurrency && list_export_has_more(export);
+         export->round_size++) {
+        struct call_slot *slot = &export->slots[export->round_size];
+        const struct key *key = &export->keys[export->next++];
+        struct call *call = &slot->upstream.call;
         call_reset(call);
         buffer_clear(&call->command);
-        whole->list->kind->encode_one(slice_of(key->bytes, key->size), &call->command);
-        call->owner = lane;
+        export->list->kind->encode_one(slice_of(key->bytes, key->size), &call->command);
+        call->owner = slot;
         call->done = on_row;
         call->stale = request->stale;
         call->deadline_ms = request->deadline_ms;
-        if (node_conn_submit(&request->api_client->node_conn, &lane->asked, false)) {
-            whole->open++;
+        if (node_conn_submit(&request->api_client->node_conn, &slot->upstream, false)) {
+            export->open++;
         } else {
             call->status = KTH_ERR_NOMEM;
         }
     }
     /* No rows are left, or no call could be sent. */
-    if (whole->open == 0) whole->done(whole->list, put_rows(whole));
+    if (export->open == 0) export->done(export->list, put_rows(export));
 }
 
-void list_export_run(struct list_export *whole, void (*done)(struct list *list, bool good))
+void list_export_run(struct list_export *export, void (*done)(struct list *list, bool good))
 {
-    if (whole->open > 0) return;
-    whole->done = done;
-    ask(whole);
+    if (export->open > 0) return;
+    export->done = done;
+    send_query(export);
 }

@@ -18,21 +18,21 @@
 #define CANCELLED_MAX  1000u
 #define LINE_BYTES_MAX REQUEST_BODY_MAX
 
-struct lines {
-    struct line line;
-    const struct lines_kind *kind;
-    struct buffer kept;    /* The start of an incomplete line. */
+struct ndjson_body {
+    struct ndjson_line line;
+    const struct ndjson_kind *kind;
+    struct buffer partial; /* The start of an incomplete line. */
     struct buffer waiting; /* Input received while all groups were in flight. */
-    struct lines_group groups[GROUPS];
-    struct lines_group *group; /* The group being filled, or NULL. */
+    struct ndjson_group groups[GROUPS];
+    struct ndjson_group *group; /* The group being filled, or NULL. */
     uint32_t sent;
     bool skipping; /* Discarding the rest of an oversized line. */
     bool ended;
-    bool over; /* The response has been sent. */
+    bool responded; /* The response has been sent. */
     uint64_t new_count;
     uint64_t exists_count;
     uint64_t refused_count;
-    uint64_t left_out; /* Imported jobs that were skipped because they had already finished. */
+    uint64_t skipped_count; /* Imported jobs that were skipped because they had already finished. */
     struct buffer errors;
     struct json_out errors_out;
     uint32_t error_count;
@@ -40,14 +40,14 @@ struct lines {
     uint64_t timeout_ms;     /* Applies to each command. */
 };
 
-static void lines_free(void *own)
+static void lines_free(void *handler_state)
 {
-    struct lines *lines = own;
+    struct ndjson_body *lines = handler_state;
     for (size_t i = 0; i < GROUPS; i++) {
-        node_conn_withdraw(&lines->groups[i].asked);
-        call_release(&lines->groups[i].asked.call);
+        node_conn_cancel(&lines->groups[i].upstream);
+        call_release(&lines->groups[i].upstream.call);
     }
-    buffer_release(&lines->kept);
+    buffer_release(&lines->partial);
     buffer_release(&lines->waiting);
     buffer_release(&lines->line.texts);
     buffer_release(&lines->line.memory);
@@ -58,7 +58,7 @@ static void lines_free(void *own)
 
 /* ---- Response ---- */
 
-void lines_refuse(struct lines *lines, uint64_t number, const struct problem *problem)
+void ndjson_reject_line(struct ndjson_body *lines, uint64_t number, const struct problem *problem)
 {
     lines->refused_count++;
     if (++lines->error_count > ERRORS_MAX) return;
@@ -68,13 +68,13 @@ void lines_refuse(struct lines *lines, uint64_t number, const struct problem *pr
     json_close_object(&lines->errors_out);
 }
 
-void lines_name_cancelled(struct lines *lines, const struct kth_id *id)
+void ndjson_report_cancelled(struct ndjson_body *lines, const struct kth_id *id)
 {
     bool is_shown = lines->cancelled.size < CANCELLED_MAX * sizeof *id;
     if (is_shown) buffer_put(&lines->cancelled, id, sizeof *id);
 }
 
-static void put_cancelled(const struct lines *lines, struct json_out *out)
+static void put_cancelled(const struct ndjson_body *lines, struct json_out *out)
 {
     struct kth_id id;
     if (lines->cancelled.size == 0) return;
@@ -86,111 +86,113 @@ static void put_cancelled(const struct lines *lines, struct json_out *out)
     json_close_array(out);
 }
 
-static void answer(struct lines *lines)
+static void respond(struct ndjson_body *lines)
 {
-    lines->over = true;
+    lines->responded = true;
     struct json_out *out = api_object(lines->line.request);
     json_add_u64(out, "new", lines->new_count);
     json_add_u64(out, "exists", lines->exists_count);
     json_add_u64(out, "refused", lines->refused_count);
-    json_add_u64(out, "ended", lines->left_out);
+    json_add_u64(out, "ended", lines->skipped_count);
     json_close_array(&lines->errors_out);
     json_add_raw(out, "errors", buffer_slice(&lines->errors));
     put_cancelled(lines, out);
-    api_answer_object(lines->line.request, lines->refused_count > 0 ? 207 : 200);
+    api_respond_object(lines->line.request, lines->refused_count > 0 ? 207 : 200);
 }
 
 /* Aborts the whole request, because the cluster could not process a command or memory ran out. */
-static void give_up(struct lines *lines, enum kth_status status, const char *words)
+static void abort_request(struct ndjson_body *lines, enum kth_status status, const char *words)
 {
     char text[CALL_WORDS_SIZE + 160];
     unsigned long long done = lines->new_count + lines->exists_count + lines->refused_count;
-    lines->over = true;
+    lines->responded = true;
     (void)snprintf(text, sizeof text,
                    "%s; %llu lines were dealt with: send all of them again, with the same ids or "
                    "under the same Idempotency-Key",
                    words, done);
-    api_refuse(lines->line.request, status, NULL, text);
+    api_reject(lines->line.request, status, NULL, text);
 }
 
 /* Aborts the request if a buffer failed to grow, so that no line is dropped silently. */
-static void look_at_memory(struct lines *lines)
+static void check_memory(struct ndjson_body *lines)
 {
-    bool is_short = lines->kept.failed || lines->waiting.failed || lines->errors.failed ||
+    bool is_short = lines->partial.failed || lines->waiting.failed || lines->errors.failed ||
                     lines->cancelled.failed;
-    if (is_short && !lines->over) give_up(lines, KTH_ERR_NOMEM, "there is no memory for the lines");
+    if (is_short && !lines->responded)
+        abort_request(lines, KTH_ERR_NOMEM, "there is no memory for the lines");
 }
 
 /* ---- Groups ---- */
 
-static struct lines_group *free_group(struct lines *lines)
+static struct ndjson_group *free_group(struct ndjson_body *lines)
 {
     for (size_t i = 0; i < GROUPS; i++) {
-        if (lines->groups[i].asked.line != NULL) continue;
-        struct lines_group *group = &lines->groups[i];
-        (void)node_conn_renew(&group->asked);
+        if (lines->groups[i].upstream.channel != NULL) continue;
+        struct ndjson_group *group = &lines->groups[i];
+        (void)node_conn_reset(&group->upstream);
         group->count = 0;
-        group->goes_on = false;
+        group->needs_follow_up = false;
         return group;
     }
     return NULL;
 }
 
 /* Returns true if @status was caused by the command's lines rather than by the cluster. */
-static bool is_refusal(enum kth_status status)
+static bool is_line_error(enum kth_status status)
 {
     return status != KTH_OK && problem_code(status) < 500;
 }
 
 /* Records the outcome of the group's lines. Returns true if the group has a follow-up command. */
-static bool take_answers(struct lines_group *group)
+static bool record_results(struct ndjson_group *group)
 {
-    struct lines *lines = group->lines;
-    const struct call *call = &group->asked.call;
+    struct ndjson_body *lines = group->lines;
+    const struct call *call = &group->upstream.call;
     const struct problem problem = {.status = call->status, .detail = slice_text(call->words)};
     if (call->status == KTH_OK && lines->kind->take != NULL) return lines->kind->take(lines, group);
     for (uint32_t i = 0; i < group->count; i++) {
         if (call->status == KTH_OK) {
             lines->new_count++;
         } else {
-            lines_refuse(lines, group->numbers[i], &problem);
+            ndjson_reject_line(lines, group->numbers[i], &problem);
         }
     }
     return false;
 }
 
-static void take_lines(struct lines *lines, struct slice bytes);
+static void take_lines(struct ndjson_body *lines, struct slice bytes);
 
-static void finish(struct lines *lines);
+static void finish(struct ndjson_body *lines);
 
 static void on_group(struct call *call);
 
-static void submit(struct lines_group *group)
+static void submit(struct ndjson_group *group)
 {
-    struct lines *lines = group->lines;
-    struct call *call = &group->asked.call;
+    struct ndjson_body *lines = group->lines;
+    struct call *call = &group->upstream.call;
     call->owner = group;
     call->done = on_group;
     call->from = lines->line.request->client;
     call->deadline_ms = os_now_ms() + lines->timeout_ms;
     lines->sent++;
-    if (node_conn_submit(&lines->line.request->api_client->node_conn, &group->asked, false)) return;
+    if (node_conn_submit(&lines->line.request->api_client->node_conn, &group->upstream, false))
+        return;
     lines->sent--;
-    give_up(lines, KTH_ERR_OVERLOADED, "too many requests wait at this node");
+    abort_request(lines, KTH_ERR_OVERLOADED, "too many requests wait at this node");
 }
 
 static void on_group(struct call *call)
 {
-    struct lines_group *group = call->owner;
-    struct lines *lines = group->lines;
-    node_conn_answered(&group->asked);
+    struct ndjson_group *group = call->owner;
+    struct ndjson_body *lines = group->lines;
+    node_conn_finished(&group->upstream);
     lines->sent--;
-    if (lines->over) return;
-    if (call->status != KTH_OK && !is_refusal(call->status)) {
-        give_up(lines, call->status, call->words);
+    if (lines->responded) return;
+    if (call->status != KTH_OK && !is_line_error(call->status)) {
+        abort_request(lines, call->status, call->words);
         return;
     }
-    if (take_answers(group)) {
+    if (record_results(group)) {
         call_reset(call);
         submit(group);
         return;
@@ -200,12 +202,12 @@ static void on_group(struct call *call)
     take_lines(lines, buffer_slice(&waiting));
     buffer_release(&waiting);
     finish(lines);
-    if (!lines->over) exchange_resume(lines->line.request->exchange);
+    if (!lines->responded) exchange_resume(lines->line.request->exchange);
 }
 
-static void send_group(struct lines *lines)
+static void send_group(struct ndjson_body *lines)
 {
-    struct lines_group *group = lines->group;
+    struct ndjson_group *group = lines->group;
     if (group->count == 0) return;
     lines->group = NULL;
     submit(group);
@@ -213,14 +215,14 @@ static void send_group(struct lines *lines)
 
 /* ---- Lines ---- */
 
-static void take_line(struct lines *lines, struct slice line)
+static void take_line(struct ndjson_body *lines, struct slice line)
 {
     struct field_error fault = {.status = KTH_OK};
     struct error err;
     struct slice value;
-    struct lines_group *group = lines->group;
-    struct buffer *command = &group->asked.call.command;
-    lines->line.goes_on = false;
+    struct ndjson_group *group = lines->group;
+    struct buffer *command = &group->upstream.call.command;
+    lines->line.needs_follow_up = false;
     buffer_clear(&lines->line.texts);
     buffer_clear(&lines->line.memory);
     bool good = buffer_reserve(&lines->line.texts, line.size + 1) &&
@@ -232,17 +234,17 @@ static void take_line(struct lines *lines, struct slice line)
     } else if (lines->kind->add(&lines->line, value, command, &fault)) {
         group->numbers[group->count++] = lines->line.number;
         bool is_full = group->count == lines->kind->group_max || command->size >= GROUP_BYTES;
-        group->goes_on = lines->line.goes_on;
-        if (is_full || group->goes_on) send_group(lines);
+        group->needs_follow_up = lines->line.needs_follow_up;
+        if (is_full || group->needs_follow_up) send_group(lines);
         return;
     }
     if (fault.status == KTH_OK) {
-        lines->left_out++;
+        lines->skipped_count++;
         return;
     }
     const struct problem problem = {
         .status = fault.status, .field = fault.field, .detail = slice_text(fault.text)};
-    lines_refuse(lines, lines->line.number, &problem);
+    ndjson_reject_line(lines, lines->line.number, &problem);
 }
 
 static bool is_blank(struct slice line)
@@ -253,38 +255,38 @@ static bool is_blank(struct slice line)
     return true;
 }
 
-static void end_line(struct lines *lines, struct slice line)
+static void end_line(struct ndjson_body *lines, struct slice line)
 {
     lines->line.number++;
     if (lines->skipping) {
         const struct problem problem = {.status = KTH_ERR_TOO_LARGE,
                                         .detail = slice_text("a line has at most 4 MiB")};
-        lines_refuse(lines, lines->line.number, &problem);
+        ndjson_reject_line(lines, lines->line.number, &problem);
         lines->skipping = false;
     } else if (!is_blank(line)) {
         take_line(lines, line);
     }
-    buffer_clear(&lines->kept);
+    buffer_clear(&lines->partial);
 }
 
 /* Buffers part of an incomplete line. */
-static void keep(struct lines *lines, struct slice bytes)
+static void buffer_partial(struct ndjson_body *lines, struct slice bytes)
 {
-    if (!lines->skipping && bytes.size > LINE_BYTES_MAX - lines->kept.size) {
+    if (!lines->skipping && bytes.size > LINE_BYTES_MAX - lines->partial.size) {
         lines->skipping = true;
-        buffer_release(&lines->kept);
+        buffer_release(&lines->partial);
     }
-    if (!lines->skipping) buffer_put(&lines->kept, bytes.data, bytes.size);
-    look_at_memory(lines);
+    if (!lines->skipping) buffer_put(&lines->partial, bytes.data, bytes.size);
+    check_memory(lines);
 }
 
 /* Processes complete lines while a group is available, and buffers the remaining input. */
-static void take_lines(struct lines *lines, struct slice bytes)
+static void take_lines(struct ndjson_body *lines, struct slice bytes)
 {
-    while (bytes.size > 0 && !lines->over) {
+    while (bytes.size > 0 && !lines->responded) {
         const uint8_t *end = memchr(bytes.data, '\n', bytes.size);
         if (end == NULL) {
-            keep(lines, bytes);
+            buffer_partial(lines, bytes);
             return;
         }
         if (lines->group == NULL) lines->group = free_group(lines);
@@ -293,9 +295,9 @@ static void take_lines(struct lines *lines, struct slice bytes)
             return;
         }
         size_t size = (size_t)(end - bytes.data);
-        if (lines->kept.size > 0 || lines->skipping) {
-            keep(lines, slice_of(bytes.data, size));
-            if (!lines->over) end_line(lines, buffer_slice(&lines->kept));
+        if (lines->partial.size > 0 || lines->skipping) {
+            buffer_partial(lines, slice_of(bytes.data, size));
+            if (!lines->responded) end_line(lines, buffer_slice(&lines->partial));
         } else {
             end_line(lines, slice_of(bytes.data, size));
         }
@@ -304,24 +306,24 @@ static void take_lines(struct lines *lines, struct slice bytes)
 }
 
 /* After the end of the body, sends the last group and responds once no command is in flight. */
-static void finish(struct lines *lines)
+static void finish(struct ndjson_body *lines)
 {
-    look_at_memory(lines);
-    if (!lines->ended || lines->over || lines->waiting.size > 0) return;
-    if (lines->kept.size > 0 || lines->skipping) {
+    check_memory(lines);
+    if (!lines->ended || lines->responded || lines->waiting.size > 0) return;
+    if (lines->partial.size > 0 || lines->skipping) {
         if (lines->group == NULL) lines->group = free_group(lines);
         if (lines->group == NULL) return;
-        end_line(lines, buffer_slice(&lines->kept));
+        end_line(lines, buffer_slice(&lines->partial));
     }
     if (lines->group != NULL) send_group(lines);
-    if (lines->sent == 0 && !lines->over) answer(lines);
+    if (lines->sent == 0 && !lines->responded) respond(lines);
 }
 
 static bool on_piece(struct exchange *exchange, struct slice piece)
 {
     struct api_request *request = exchange_data(exchange);
-    struct lines *lines = request->own;
-    if (lines->over) return true;
+    struct ndjson_body *lines = request->handler_state;
+    if (lines->responded) return true;
     if (piece.size == 0) lines->ended = true;
     if (lines->waiting.size > 0) {
         buffer_put(&lines->waiting, piece.data, piece.size);
@@ -332,7 +334,7 @@ static bool on_piece(struct exchange *exchange, struct slice piece)
     return lines->waiting.size == 0;
 }
 
-void lines_count(struct lines *lines, bool is_new)
+void ndjson_count(struct ndjson_body *lines, bool is_new)
 {
     if (is_new) {
         lines->new_count++;
@@ -341,23 +343,23 @@ void lines_count(struct lines *lines, bool is_new)
     }
 }
 
-void lines_begin(struct api_request *request, const struct lines_kind *kind)
+void ndjson_begin(struct api_request *request, const struct ndjson_kind *kind)
 {
-    struct lines *lines = api_own(request, sizeof *lines, lines_free);
+    struct ndjson_body *lines = api_state_alloc(request, sizeof *lines, lines_free);
     if (lines == NULL) return;
     lines->line.request = request;
     lines->kind = kind;
     lines->timeout_ms = request->deadline_ms - os_now_ms();
-    buffer_init(&lines->kept, LINE_BYTES_MAX + 1);
+    buffer_init(&lines->partial, LINE_BYTES_MAX + 1);
     buffer_init(&lines->waiting, LINE_BYTES_MAX * 2);
     buffer_init(&lines->line.texts, LINE_BYTES_MAX + 2);
     buffer_init(&lines->line.memory, LINE_BYTES_MAX + 2 * NEW_JOB_MEMORY);
-    buffer_init(&lines->errors, REQUEST_ANSWER_MAX);
+    buffer_init(&lines->errors, REQUEST_RESPONSE_MAX);
     buffer_init(&lines->cancelled, CANCELLED_MAX * sizeof(struct kth_id));
     json_out_init(&lines->errors_out, &lines->errors);
     json_open_array(&lines->errors_out);
     for (size_t i = 0; i < GROUPS; i++) {
-        call_init(&lines->groups[i].asked.call, KTH_COMMAND_BYTES_MAX);
+        call_init(&lines->groups[i].upstream.call, KTH_COMMAND_BYTES_MAX);
         lines->groups[i].lines = lines;
     }
     exchange_stream_body(request->exchange, on_piece);

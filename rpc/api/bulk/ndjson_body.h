@@ -9,48 +9,48 @@
 
 #include "rpc/api/request.h"
 
-#define LINES_GROUP_MAX 1000u /* Maximum lines per command. */
+#define NDJSON_GROUP_MAX 1000u /* Maximum lines per command. */
 
-struct lines;
+struct ndjson_body;
 
 /* The line being processed. */
-struct line {
+struct ndjson_line {
     struct api_request *request;
     uint64_t number; /* Starts at 1. */
     struct buffer texts;
     struct buffer memory;
-    bool goes_on; /* Set by `add` if the line needs a follow-up command; ends the group. */
+    bool needs_follow_up; /* Set by `add` if the line needs a follow-up command; ends the group. */
 };
 
-struct lines_group {
-    struct node_call asked;
-    struct lines *lines;
-    bool goes_on; /* The last line needs a follow-up command. */
+struct ndjson_group {
+    struct node_call upstream;
+    struct ndjson_body *lines;
+    bool needs_follow_up; /* The last line needs a follow-up command. */
     uint32_t count;
-    uint64_t numbers[LINES_GROUP_MAX]; /* Line numbers. */
+    uint64_t numbers[NDJSON_GROUP_MAX]; /* Line numbers. */
 };
 
-struct lines_kind {
+struct ndjson_kind {
     uint32_t group_max; /* Maximum lines per command. */
     /* Adds the valid JSON @value to @command, which is empty for the first line of a group.
      * line->texts and line->memory have enough capacity for the line. Returns false if nothing was
      * added. @fault then holds the error, or KTH_OK if the line was skipped. */
-    bool (*add)(struct line *line, struct slice value, struct buffer *command,
+    bool (*add)(struct ndjson_line *line, struct slice value, struct buffer *command,
                 struct field_error *fault);
     /* Reports the outcome of each line after a command succeeds. If NULL, every line counts as new.
      * Returns true after replacing the group's command with a follow-up command, which covers the
      * group's first `count` lines. */
-    bool (*take)(struct lines *lines, struct lines_group *group);
+    bool (*take)(struct ndjson_body *lines, struct ndjson_group *group);
 };
 
 /* Starts processing the body of @request. */
-void lines_begin(struct api_request *request, const struct lines_kind *kind);
+void ndjson_begin(struct api_request *request, const struct ndjson_kind *kind);
 
 /* Record the outcome of one line. */
-void lines_count(struct lines *lines, bool is_new);
-void lines_refuse(struct lines *lines, uint64_t number, const struct problem *problem);
+void ndjson_count(struct ndjson_body *lines, bool is_new);
+void ndjson_reject_line(struct ndjson_body *lines, uint64_t number, const struct problem *problem);
 
 /* Reports the id of a job that was imported as cancelled. */
-void lines_name_cancelled(struct lines *lines, const struct kth_id *id);
+void ndjson_report_cancelled(struct ndjson_body *lines, const struct kth_id *id);
 
 #endif

@@ -8,9 +8,9 @@
 
 #include <stdlib.h>
 
-#define LOOK_MS 100u /* Poll interval while the node takes the snapshot. */
+#define POLL_MS 100u /* Poll interval while the node takes the snapshot. */
 
-struct fetching {
+struct backup_stream {
     uv_timer_t timer;
     struct query_backup query;
     uint64_t file_bytes;
@@ -27,59 +27,59 @@ static void on_timer_closed(uv_handle_t *handle)
     free(handle->data);
 }
 
-static void fetching_free(void *own)
+static void backup_stream_free(void *handler_state)
 {
-    struct fetching *fetching = own;
-    buffer_release(&fetching->piece);
-    fetching->timer.data = fetching;
-    uv_close((uv_handle_t *)&fetching->timer, on_timer_closed);
+    struct backup_stream *stream = handler_state;
+    buffer_release(&stream->piece);
+    stream->timer.data = stream;
+    uv_close((uv_handle_t *)&stream->timer, on_timer_closed);
 }
 
-static void ask(struct api_request *request);
+static void send_query(struct api_request *request);
 
 static enum exchange_more on_more(struct exchange *exchange, struct buffer *to)
 {
     struct api_request *request = exchange_data(exchange);
-    struct fetching *fetching = request->own;
-    if (fetching->failed || fetching->piece.failed) return EXCHANGE_CUT;
-    if (fetching->piece.size > 0) {
-        exchange_put(to, &fetching->piece);
+    struct backup_stream *stream = request->handler_state;
+    if (stream->failed || stream->piece.failed) return EXCHANGE_CUT;
+    if (stream->piece.size > 0) {
+        exchange_move_buffer(to, &stream->piece);
         return EXCHANGE_MORE;
     }
-    if (fetching->query.offset == fetching->file_bytes) return EXCHANGE_END;
-    if (request->asked.line == NULL) ask(request);
+    if (stream->query.offset == stream->file_bytes) return EXCHANGE_END;
+    if (request->upstream.channel == NULL) send_query(request);
     return EXCHANGE_WAIT;
 }
 
 static void on_timer(uv_timer_t *timer)
 {
-    ask(timer->data);
+    send_query(timer->data);
 }
 
 /* Polls again, unless the node has made no progress for the request's timeout. */
 static void snapshot_wait(struct api_request *request, uint64_t progress)
 {
-    struct fetching *fetching = request->own;
+    struct backup_stream *stream = request->handler_state;
     uint64_t now_ms = os_now_ms();
-    if (progress != fetching->progress) fetching->progress_ms = now_ms;
-    fetching->progress = progress;
-    if (now_ms - fetching->progress_ms < fetching->timeout_ms) {
-        (void)uv_timer_start(&fetching->timer, on_timer, LOOK_MS, 0);
+    if (progress != stream->progress) stream->progress_ms = now_ms;
+    stream->progress = progress;
+    if (now_ms - stream->progress_ms < stream->timeout_ms) {
+        (void)uv_timer_start(&stream->timer, on_timer, POLL_MS, 0);
         return;
     }
-    api_refuse(request, KTH_ERR_TIMEOUT, NULL,
+    api_reject(request, KTH_ERR_TIMEOUT, NULL,
                "the backup makes no progress: check this node's disk and its connection to the "
                "leader, or use another node");
 }
 
 static void on_piece(struct api_request *request)
 {
-    struct fetching *fetching = request->own;
-    const struct call *call = &request->asked.call;
+    struct backup_stream *stream = request->handler_state;
+    const struct call *call = &request->upstream.call;
     struct backup_result result = {.index = 0};
     bool good = call->status == KTH_OK && backup_result_decode(call->body, &result);
-    if (!good && !fetching->started) {
-        api_refuse(request, call->status == KTH_OK ? KTH_ERR_CORRUPT : call->status, NULL,
+    if (!good && !stream->started) {
+        api_reject(request, call->status == KTH_OK ? KTH_ERR_CORRUPT : call->status, NULL,
                    call->words);
         return;
     }
@@ -87,50 +87,51 @@ static void on_piece(struct api_request *request)
         snapshot_wait(request, result.index);
         return;
     }
-    fetching->failed = !good || fetching->query.offset + result.piece.size > result.file_bytes;
-    fetching->file_bytes = result.file_bytes;
-    fetching->query.index = result.index;
-    fetching->query.offset += result.piece.size;
-    buffer_put(&fetching->piece, result.piece.data, result.piece.size);
-    if (fetching->started) {
+    stream->failed = !good || stream->query.offset + result.piece.size > result.file_bytes;
+    stream->file_bytes = result.file_bytes;
+    stream->query.index = result.index;
+    stream->query.offset += result.piece.size;
+    buffer_put(&stream->piece, result.piece.data, result.piece.size);
+    if (stream->started) {
         exchange_resume(request->exchange);
         return;
     }
-    fetching->started = true;
+    stream->started = true;
     exchange_add_header(request->exchange, "Content-Disposition",
                         "attachment; filename=\"kathikon.backup\"");
     exchange_set_length(request->exchange, result.file_bytes);
-    exchange_answer_stream(request->exchange, 200, "application/octet-stream", on_more);
+    exchange_respond_stream(request->exchange, 200, "application/octet-stream", on_more);
 }
 
-static void ask(struct api_request *request)
+static void send_query(struct api_request *request)
 {
-    struct fetching *fetching = request->own;
-    request->sees_refusals = true;
-    command_encode_query_backup(api_command(request), &fetching->query);
-    request->deadline_ms = os_now_ms() + fetching->timeout_ms; /* Applies to each chunk. */
-    api_ask(request, on_piece);
+    struct backup_stream *stream = request->handler_state;
+    request->handles_errors = true;
+    command_encode_query_backup(api_command(request), &stream->query);
+    request->deadline_ms = os_now_ms() + stream->timeout_ms; /* Applies to each chunk. */
+    api_call(request, on_piece);
 }
 
 /* Requests a backup that includes every write acknowledged before this request. */
 static void on_stats(struct api_request *request)
 {
-    struct fetching *fetching = request->own;
+    struct backup_stream *stream = request->handler_state;
     struct stats_result stats;
-    if (api_unread(request, stats_result_decode(request->asked.call.body, &stats))) return;
-    fetching->query.index = stats.applied_index;
-    ask(request);
+    if (api_reject_if_bad_result(request, stats_result_decode(request->upstream.call.body, &stats)))
+        return;
+    stream->query.index = stats.applied_index;
+    send_query(request);
 }
 
 void cluster_backup(struct api_request *request)
 {
-    struct fetching *fetching = api_own(request, sizeof *fetching, fetching_free);
-    if (fetching == NULL) return;
-    (void)uv_timer_init(request->api->options.loop, &fetching->timer);
-    fetching->timer.data = request;
+    struct backup_stream *stream = api_state_alloc(request, sizeof *stream, backup_stream_free);
+    if (stream == NULL) return;
+    (void)uv_timer_init(request->api->options.loop, &stream->timer);
+    stream->timer.data = request;
     uint64_t now_ms = os_now_ms();
-    fetching->timeout_ms = request->deadline_ms > now_ms ? request->deadline_ms - now_ms : 0;
-    buffer_init(&fetching->piece, REQUEST_ANSWER_MAX);
+    stream->timeout_ms = request->deadline_ms > now_ms ? request->deadline_ms - now_ms : 0;
+    buffer_init(&stream->piece, REQUEST_RESPONSE_MAX);
     command_encode_query_plain(api_command(request), QUERY_STATS);
-    api_ask(request, on_stats);
+    api_call(request, on_stats);
 }

@@ -79,16 +79,16 @@ static void on_batch(struct api_request *request)
 {
     struct reader reader;
     struct batch_row row;
-    uint16_t type = command_type_peek(buffer_slice(&request->asked.call.command));
-    reader_init(&reader, request->asked.call.body);
+    uint16_t type = command_type_peek(buffer_slice(&request->upstream.call.command));
+    reader_init(&reader, request->upstream.call.body);
     bool good = batch_row_next(&reader, &row) &&
                 put_batch(api_out(request), &row, false, &request->unpacked);
-    api_answer_read(request, type == COMMAND_BATCH_OPEN ? 201 : 200, good);
+    api_respond_if_valid(request, type == COMMAND_BATCH_OPEN ? 201 : 200, good);
 }
 
 static void encode_wait(struct api_request *request, uint32_t wait_ms, struct buffer *to)
 {
-    const struct kth_id *id = request->own;
+    const struct kth_id *id = request->handler_state;
     command_encode_query_batch(to, &(struct query_batch){.id = *id, .wait_ms = wait_ms});
 }
 
@@ -97,8 +97,8 @@ void batch_show(struct api_request *request)
     struct field_error fault = {.status = KTH_OK};
     const struct kth_id id = api_id(request, 0, &fault);
     uint32_t wait_ms = (uint32_t)api_number(request, "wait_ms", KTH_WAIT_MS_MAX, 0, &fault);
-    if (api_field_error(request, &fault) || !api_keep(request, &id, sizeof id)) return;
-    api_ask_held(request, wait_ms, encode_wait, on_batch);
+    if (api_reject_if_invalid(request, &fault) || !api_state_copy(request, &id, sizeof id)) return;
+    api_call_long_poll(request, wait_ms, encode_wait, on_batch);
 }
 
 /* ---- Open, close, cancel, delete ---- */
@@ -135,22 +135,22 @@ void batch_open(struct api_request *request)
         command_encode_batch_open(api_command(request), &open);
     }
     buffer_release(&job);
-    if (!api_field_error(request, &fields.fault)) api_ask(request, on_batch);
+    if (!api_reject_if_invalid(request, &fields.fault)) api_call(request, on_batch);
 }
 
-static void ask_about(struct api_request *request, uint16_t type,
-                      void (*then)(struct api_request *request))
+static void send_batch_command(struct api_request *request, uint16_t type,
+                               void (*then)(struct api_request *request))
 {
     struct field_error fault = {.status = KTH_OK};
     const struct kth_id id = api_id(request, 0, &fault);
-    if (api_field_error(request, &fault)) return;
+    if (api_reject_if_invalid(request, &fault)) return;
     command_encode_batch_id(api_command(request), type, &id);
-    api_ask(request, then);
+    api_call(request, then);
 }
 
 void batch_close(struct api_request *request)
 {
-    ask_about(request, COMMAND_BATCH_CLOSE, on_batch);
+    send_batch_command(request, COMMAND_BATCH_CLOSE, on_batch);
 }
 
 /* Repeats the cancel command until all members are done. One command cancels at most 1,000
@@ -160,7 +160,7 @@ static void on_cancelled(struct api_request *request)
     uint8_t bytes[CURSOR_BYTES_MAX];
     struct reader reader;
     struct batch_row row;
-    reader_init(&reader, request->asked.call.body);
+    reader_init(&reader, request->upstream.call.body);
     bool good = batch_row_next(&reader, &row);
     struct slice cursor = read_slice16(&reader);
     if (!good || cursor.size == 0 || cursor.size > sizeof bytes) {
@@ -171,21 +171,21 @@ static void on_cancelled(struct api_request *request)
     const struct batch_members next = {
         .id = row.id, .limit = KTH_PAGE_MAX, .cursor = slice_of(bytes, cursor.size)};
     command_encode_batch_members(api_command(request), COMMAND_BATCH_CANCEL, &next);
-    api_ask(request, on_cancelled);
+    api_call(request, on_cancelled);
 }
 
 void batch_cancel(struct api_request *request)
 {
     struct field_error fault = {.status = KTH_OK};
     const struct batch_members cancel = {.id = api_id(request, 0, &fault), .limit = KTH_PAGE_MAX};
-    if (api_field_error(request, &fault)) return;
+    if (api_reject_if_invalid(request, &fault)) return;
     command_encode_batch_members(api_command(request), COMMAND_BATCH_CANCEL, &cancel);
-    api_ask(request, on_cancelled);
+    api_call(request, on_cancelled);
 }
 
 void batch_delete(struct api_request *request)
 {
-    ask_about(request, COMMAND_BATCH_DELETE, api_deleted);
+    send_batch_command(request, COMMAND_BATCH_DELETE, api_respond_deleted);
 }
 
 /* ---- Upstream results ---- */
@@ -211,7 +211,9 @@ static void on_before(struct api_request *request)
 {
     static const char *const kinds[] = {"nothing", "batch", "jobs"};
     struct before_result before;
-    if (api_unread(request, before_result_decode(request->asked.call.body, &before))) return;
+    if (api_reject_if_bad_result(request,
+                                 before_result_decode(request->upstream.call.body, &before)))
+        return;
     struct json_out *out = api_object(request);
     json_add_text(out, "kind", slice_text(kinds[before.kind]));
     json_add_u64(out, "gone", before.gone);
@@ -221,7 +223,7 @@ static void on_before(struct api_request *request)
     }
     bool good = put_rows(out, before.jobs, api_wants_text(request));
     json_close_object(out);
-    api_answer_read(request, 200, good);
+    api_respond_if_valid(request, 200, good);
 }
 
 void job_before(struct api_request *request)
@@ -230,7 +232,7 @@ void job_before(struct api_request *request)
     struct batch_members query = {.id = api_id(request, 0, &fault)};
     api_payloads(request, &fault);
     api_page(request, &query.limit, &query.cursor, &fault);
-    if (api_field_error(request, &fault)) return;
+    if (api_reject_if_invalid(request, &fault)) return;
     command_encode_batch_members(api_command(request), QUERY_BEFORE, &query);
-    api_ask(request, on_before);
+    api_call(request, on_before);
 }

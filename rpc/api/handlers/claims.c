@@ -72,53 +72,53 @@ static bool read_body(struct api_request *request, struct claim *claim)
     if (field_is_given(&fields, NUMBER)) field_need(&fields, SESSION);
     claim->wait_until_ms = os_now_ms() + wait_ms;
     claim->deadline_ms = request->deadline_ms + wait_ms;
-    return !api_field_error(request, &fields.fault);
+    return !api_reject_if_invalid(request, &fields.fault);
 }
 
-static void on_over(void *own)
+static void on_end(void *handler_state)
 {
-    if (own != NULL) claim_abandon(own);
+    if (handler_state != NULL) claim_abandon(handler_state);
 }
 
 static void on_stop(struct api_request *request)
 {
-    if (request->own != NULL) claim_hurry(request->own);
+    if (request->handler_state != NULL) claim_stop_waiting(request->handler_state);
 }
 
 void jobs_claim(struct api_request *request)
 {
     struct claim *claim = calloc(1, sizeof *claim);
     if (claim == NULL) {
-        api_refuse(request, KTH_ERR_NOMEM, NULL, NULL);
+        api_reject(request, KTH_ERR_NOMEM, NULL, NULL);
         return;
     }
     claim->api_client = request->api_client;
     api_client_ref(claim->api_client);
     ring_add(&request->api->claims, &claim->link);
-    call_init(&claim->asked.call, KTH_COMMAND_BYTES_MAX);
+    call_init(&claim->upstream.call, KTH_COMMAND_BYTES_MAX);
     buffer_init(&claim->releases, KTH_COMMAND_BYTES_MAX);
     buffer_init(&claim->names, request->body.size + 16);
     if (!buffer_reserve(&claim->names, request->body.size + 15)) {
-        api_refuse(request, KTH_ERR_NOMEM, NULL, NULL);
+        api_reject(request, KTH_ERR_NOMEM, NULL, NULL);
         claim_drop(claim);
         return;
     }
     bool good = read_body(request, claim);
-    if (!good || (claim->wait_until_ms > os_now_ms() && !api_wait(request))) {
+    if (!good || (claim->wait_until_ms > os_now_ms() && !api_reserve_wait_slot(request))) {
         claim_drop(claim);
         return;
     }
     if (kth_id_is_zero(&claim->command.session)) {
         claim->session = session_pool_take(&request->api_client->leases);
         if (claim->session == NULL) {
-            api_refuse(request, KTH_ERR_OVERLOADED, NULL, "too many claims wait at this node");
+            api_reject(request, KTH_ERR_OVERLOADED, NULL, "too many claims wait at this node");
             claim_drop(claim);
             return;
         }
     }
     claim->request = request;
-    request->own = claim;
-    request->free_own = on_over;
+    request->handler_state = claim;
+    request->free_state = on_end;
     request->on_stop = on_stop;
-    claim_ask(claim);
+    claim_send(claim);
 }

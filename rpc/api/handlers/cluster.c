@@ -10,13 +10,13 @@
 #include "rpc/json/json_read.h"
 #include "rpc/json/queue_json.h"
 
-#define LOOK_MS 200u /* Poll interval while a node catches up or a snapshot is written. */
+#define POLL_MS 200u /* Poll interval while a node catches up or a snapshot is written. */
 
 /* ---- Show ---- */
 
 #define NODES_MAX 16u /* Maximum nodes with statistics. */
 
-struct known_vitals {
+struct node_report {
     uint64_t id;
     uint64_t age_ms;
     struct vitals vitals; /* Its version string is copied to `version`. */
@@ -24,28 +24,28 @@ struct known_vitals {
 };
 
 /* Results of the earlier queries of this request. */
-struct known {
+struct cluster_view {
     struct stats_result stats;
     struct vitals_row leader; /* The version field is not valid. */
     uint32_t count;
-    struct known_vitals nodes[NODES_MAX];
+    struct node_report nodes[NODES_MAX];
 };
 
-static void put_vitals(struct json_out *out, const struct known *known, uint64_t id)
+static void put_vitals(struct json_out *out, const struct cluster_view *view, uint64_t id)
 {
     uint32_t at = 0;
-    while (at < known->count && known->nodes[at].id != id) {
+    while (at < view->count && view->nodes[at].id != id) {
         at++;
     }
     json_put_key(out, "vitals");
-    if (at == known->count) {
+    if (at == view->count) {
         json_put_null(out);
         return;
     }
-    const struct vitals *vitals = &known->nodes[at].vitals;
+    const struct vitals *vitals = &view->nodes[at].vitals;
     json_open_object(out);
-    json_add_u64(out, "age_ms", known->nodes[at].age_ms);
-    json_add_text(out, "version", slice_text(known->nodes[at].version));
+    json_add_u64(out, "age_ms", view->nodes[at].age_ms);
+    json_add_text(out, "version", slice_text(view->nodes[at].version));
     json_add_u64(out, "start_at_ms", vitals->start_ms);
     json_add_u64(out, "applied_index", vitals->applied_index);
     json_add_u64(out, "disk_free_bytes", vitals->disk_free_bytes);
@@ -57,7 +57,8 @@ static void put_vitals(struct json_out *out, const struct known *known, uint64_t
     json_close_object(out);
 }
 
-static void put_node(struct json_out *out, const struct known *known, const struct member_row *row)
+static void put_node(struct json_out *out, const struct cluster_view *view,
+                     const struct member_row *row)
 {
     static const char *const roles[] = {"joining", "voter", "standby"};
     uint64_t lag_ms = 0;
@@ -71,11 +72,11 @@ static void put_node(struct json_out *out, const struct known *known, const stru
     json_add_u64(out, "term", row->term);
     json_add_u64(out, "last_index", row->last_index);
     json_add_u64(out, "applied_index", row->applied_index);
-    bool is_known = row->is_leader || vitals_lag_find(&known->leader, row->id, &lag_ms);
+    bool is_known = row->is_leader || vitals_lag_find(&view->leader, row->id, &lag_ms);
     json_add_u64_or_null(out, "lag_ms", is_known, lag_ms);
     json_add_text(out, "peer_address", row->peer_address);
     json_add_text(out, "client_address", row->client_address);
-    put_vitals(out, known, row->id);
+    put_vitals(out, view, row->id);
     json_close_object(out);
 }
 
@@ -112,65 +113,67 @@ static void on_nodes(struct api_request *request)
     struct member_row row;
     uint64_t leader = 0;
     struct json_out *out = api_object(request);
-    const struct known *known = request->own;
-    put_stats(out, &known->stats);
+    const struct cluster_view *view = request->handler_state;
+    put_stats(out, &view->stats);
     json_add_array(out, "nodes");
-    reader_init(&reader, request->asked.call.body);
+    reader_init(&reader, request->upstream.call.body);
     for (uint16_t left = read_u16(&reader); left > 0 && member_row_next(&reader, &row); left--) {
-        put_node(out, known, &row);
+        put_node(out, view, &row);
         if (row.is_leader) leader = row.id;
     }
     if (!reader_done(&reader)) {
-        api_broken(request);
+        api_reject_bad_result(request);
         return;
     }
     json_close_array(out);
     put_groups(out, leader);
-    api_answer_object(request, 200);
+    api_respond_object(request, 200);
 }
 
 static void on_vitals(struct api_request *request)
 {
-    struct known *known = request->own;
+    struct cluster_view *view = request->handler_state;
     struct reader reader;
     struct vitals_row row;
-    reader_init(&reader, request->asked.call.body);
+    reader_init(&reader, request->upstream.call.body);
     for (uint16_t left = read_u16(&reader); left > 0 && vitals_row_next(&reader, &row); left--) {
-        vitals_pick_leader(&known->leader, &row);
-        if (known->count == NODES_MAX) continue;
-        struct known_vitals *node = &known->nodes[known->count++];
-        *node = (struct known_vitals){.id = row.id, .age_ms = row.age_ms, .vitals = row.vitals};
+        vitals_pick_leader(&view->leader, &row);
+        if (view->count == NODES_MAX) continue;
+        struct node_report *node = &view->nodes[view->count++];
+        *node = (struct node_report){.id = row.id, .age_ms = row.age_ms, .vitals = row.vitals};
         size_t size = row.vitals.version.size;
         if (size >= sizeof node->version) size = sizeof node->version - 1;
         if (size > 0) memcpy(node->version, row.vitals.version.data, size);
     }
     if (!reader_done(&reader)) {
-        api_broken(request);
+        api_reject_bad_result(request);
         return;
     }
     command_encode_query_plain(api_command(request), QUERY_CLUSTER);
-    api_ask(request, on_nodes);
+    api_call(request, on_nodes);
 }
 
 static void on_stats(struct api_request *request)
 {
-    struct known known = {.count = 0};
-    if (api_unread(request, stats_result_decode(request->asked.call.body, &known.stats))) return;
-    if (!api_keep(request, &known, sizeof known)) return;
+    struct cluster_view view = {.count = 0};
+    if (api_reject_if_bad_result(request,
+                                 stats_result_decode(request->upstream.call.body, &view.stats)))
+        return;
+    if (!api_state_copy(request, &view, sizeof view)) return;
     command_encode_query_plain(api_command(request), QUERY_VITALS);
-    api_ask(request, on_vitals);
+    api_call(request, on_vitals);
 }
 
 void cluster_show(struct api_request *request)
 {
     command_encode_query_plain(api_command(request), QUERY_STATS);
-    api_ask(request, on_stats);
+    api_call(request, on_stats);
 }
 
 /* ---- Changes ---- */
 
 /* The state of a cluster change, which is polled until it completes. */
-struct changing {
+struct pending_change {
     uv_timer_t timer;
     struct query_change change;
     bool changed;
@@ -183,92 +186,94 @@ static void on_timer_closed(uv_handle_t *handle)
     free(handle->data);
 }
 
-static void changing_free(void *own)
+static void pending_change_free(void *handler_state)
 {
-    struct changing *changing = own;
-    changing->timer.data = changing;
-    uv_close((uv_handle_t *)&changing->timer, on_timer_closed);
+    struct pending_change *pending = handler_state;
+    pending->timer.data = pending;
+    uv_close((uv_handle_t *)&pending->timer, on_timer_closed);
 }
 
-static void answer_change(struct api_request *request)
+static void respond_change(struct api_request *request)
 {
-    const struct changing *changing = request->own;
+    const struct pending_change *pending = request->handler_state;
     struct json_out *out = api_object(request);
-    json_add_bool(out, "changed", changing->changed);
-    if (changing->wait_until_ms > 0) json_add_bool(out, "voter", changing->votes);
-    api_answer_object(request, 200);
+    json_add_bool(out, "changed", pending->changed);
+    if (pending->wait_until_ms > 0) json_add_bool(out, "voter", pending->votes);
+    api_respond_object(request, 200);
 }
 
-static void look(struct api_request *request);
+static void poll_role(struct api_request *request);
 
-static void on_look(struct api_request *request)
+static void on_role(struct api_request *request)
 {
-    struct changing *changing = request->own;
+    struct pending_change *pending = request->handler_state;
     struct reader reader;
     struct member_row row;
-    reader_init(&reader, request->asked.call.body);
+    reader_init(&reader, request->upstream.call.body);
     for (uint16_t left = read_u16(&reader); left > 0 && member_row_next(&reader, &row); left--) {
-        if (row.id == changing->change.id) changing->votes = row.role == MEMBER_VOTER;
+        if (row.id == pending->change.id) pending->votes = row.role == MEMBER_VOTER;
     }
     if (!reader_done(&reader)) {
-        api_broken(request);
-    } else if (changing->votes || os_now_ms() >= changing->wait_until_ms) {
-        answer_change(request);
+        api_reject_bad_result(request);
+    } else if (pending->votes || os_now_ms() >= pending->wait_until_ms) {
+        respond_change(request);
     } else {
-        look(request);
+        poll_role(request);
     }
 }
 
-static void on_look_timer(uv_timer_t *timer)
+static void on_role_timer(uv_timer_t *timer)
 {
     struct api_request *request = timer->data;
     request->deadline_ms = os_now_ms() + REQUEST_TIMEOUT_MS;
     command_encode_query_plain(api_command(request), QUERY_CLUSTER);
-    api_ask(request, on_look);
+    api_call(request, on_role);
 }
 
-static void look(struct api_request *request)
+static void poll_role(struct api_request *request)
 {
-    struct changing *changing = request->own;
-    (void)uv_timer_start(&changing->timer, on_look_timer, LOOK_MS, 0);
+    struct pending_change *pending = request->handler_state;
+    (void)uv_timer_start(&pending->timer, on_role_timer, POLL_MS, 0);
 }
 
-static void ask_change(struct api_request *request);
+static void send_change(struct api_request *request);
 
 static void on_again(uv_timer_t *timer)
 {
-    ask_change(timer->data);
+    send_change(timer->data);
 }
 
 static void on_change(struct api_request *request)
 {
-    struct changing *changing = request->own;
+    struct pending_change *pending = request->handler_state;
     enum change_outcome outcome;
-    if (api_unread(request, change_result_decode(request->asked.call.body, &outcome))) return;
+    if (api_reject_if_bad_result(request,
+                                 change_result_decode(request->upstream.call.body, &outcome)))
+        return;
     if (outcome == CHANGE_UNDER_WAY) {
-        (void)uv_timer_start(&changing->timer, on_again, LOOK_MS, 0);
+        (void)uv_timer_start(&pending->timer, on_again, POLL_MS, 0);
         return;
     }
-    changing->changed = outcome == CHANGE_MADE;
-    if (changing->wait_until_ms > 0) {
-        look(request);
+    pending->changed = outcome == CHANGE_MADE;
+    if (pending->wait_until_ms > 0) {
+        poll_role(request);
     } else {
-        answer_change(request);
+        respond_change(request);
     }
 }
 
 /* Makes the next poll the last one, because the port is closing. */
 static void on_stop(struct api_request *request)
 {
-    struct changing *changing = request->own;
-    if (changing->wait_until_ms > 0) changing->wait_until_ms = 1;
+    struct pending_change *pending = request->handler_state;
+    if (pending->wait_until_ms > 0) pending->wait_until_ms = 1;
 }
 
-static void ask_change(struct api_request *request)
+static void send_change(struct api_request *request)
 {
-    const struct changing *changing = request->own;
-    command_encode_query_change(api_command(request), &changing->change);
-    api_ask(request, on_change);
+    const struct pending_change *pending = request->handler_state;
+    command_encode_query_change(api_command(request), &pending->change);
+    api_call(request, on_change);
 }
 
 /* Starts a cluster change. @votes means that the node should become a voter, which the request can
@@ -277,15 +282,15 @@ static void change(struct api_request *request, const struct query_change *chang
 {
     struct field_error fault = {.status = KTH_OK};
     uint64_t wait_ms = api_number(request, "wait_ms", KTH_WAIT_MS_MAX, 0, &fault);
-    if (api_field_error(request, &fault)) return;
-    struct changing *changing = api_own(request, sizeof *changing, changing_free);
-    if (changing == NULL) return;
-    changing->change = *change;
-    if (votes && wait_ms > 0) changing->wait_until_ms = os_now_ms() + wait_ms;
-    (void)uv_timer_init(request->api->options.loop, &changing->timer);
-    changing->timer.data = request;
+    if (api_reject_if_invalid(request, &fault)) return;
+    struct pending_change *pending = api_state_alloc(request, sizeof *pending, pending_change_free);
+    if (pending == NULL) return;
+    pending->change = *change;
+    if (votes && wait_ms > 0) pending->wait_until_ms = os_now_ms() + wait_ms;
+    (void)uv_timer_init(request->api->options.loop, &pending->timer);
+    pending->timer.data = request;
     request->on_stop = on_stop;
-    ask_change(request);
+    send_change(request);
 }
 
 /* Returns the node id in the path. If the id is invalid, rejects the request and returns 0. */
@@ -293,7 +298,7 @@ static uint64_t node_of(struct api_request *request)
 {
     uint64_t id = 0;
     if (json_u64(request->names[0], &id) && id > 0 && id <= INT64_MAX) return id;
-    api_refuse(request, KTH_ERR_INVALID, "id", "the path has no node's number where one is wanted");
+    api_reject(request, KTH_ERR_INVALID, "id", "the path has no node's number where one is wanted");
     return 0;
 }
 
@@ -308,7 +313,7 @@ static void change_at(struct api_request *request, enum cluster_action action, b
     const struct query_change wanted = {.action = (uint8_t)action,
                                         .id = id,
                                         .address = field_text(&fields, 0, KTH_MEMBER_ADDRESS_MAX)};
-    if (!api_field_error(request, &fields.fault)) change(request, &wanted, true);
+    if (!api_reject_if_invalid(request, &fields.fault)) change(request, &wanted, true);
 }
 
 void node_add(struct api_request *request)
@@ -339,7 +344,7 @@ void node_change(struct api_request *request)
     bool voter = field_word(&fields, 0, roles, 0) == 0;
     const struct query_change wanted = {.action = voter ? CLUSTER_VOTER : CLUSTER_STANDBY,
                                         .id = id};
-    if (!api_field_error(request, &fields.fault)) change(request, &wanted, voter);
+    if (!api_reject_if_invalid(request, &fields.fault)) change(request, &wanted, voter);
 }
 
 void cluster_transfer(struct api_request *request)
@@ -349,7 +354,7 @@ void cluster_transfer(struct api_request *request)
     fields_init(&fields, request->body, keys, 1, &request->texts);
     const struct query_change wanted = {.action = CLUSTER_TRANSFER,
                                         .id = field_number(&fields, 0, 1, INT64_MAX, 0)};
-    if (!api_field_error(request, &fields.fault)) change(request, &wanted, false);
+    if (!api_reject_if_invalid(request, &fields.fault)) change(request, &wanted, false);
 }
 
 void cluster_snapshot(struct api_request *request)
@@ -362,27 +367,29 @@ void cluster_snapshot(struct api_request *request)
 static void on_level(struct api_request *request)
 {
     uint32_t level = 0;
-    const struct stats_result *before = request->own;
-    if (api_unread(request, level_result_decode(request->asked.call.body, &level))) return;
+    const struct stats_result *before = request->handler_state;
+    if (api_reject_if_bad_result(request, level_result_decode(request->upstream.call.body, &level)))
+        return;
     struct json_out *out = api_object(request);
     json_add_u64(out, "before", before->level);
     json_add_u64(out, "level", level);
-    api_answer_object(request, 200);
+    api_respond_object(request, 200);
 }
 
 /* Raises the feature level to the highest that this node supports. The leader rejects the command
  * if another node does not support that level. */
-static void on_known(struct api_request *request)
+static void on_upgrade_stats(struct api_request *request)
 {
     struct stats_result stats;
-    if (api_unread(request, stats_result_decode(request->asked.call.body, &stats))) return;
-    if (!api_keep(request, &stats, sizeof stats)) return;
+    if (api_reject_if_bad_result(request, stats_result_decode(request->upstream.call.body, &stats)))
+        return;
+    if (!api_state_copy(request, &stats, sizeof stats)) return;
     command_encode_level(api_command(request), &(struct command_level){.level = stats.level_known});
-    api_ask(request, on_level);
+    api_call(request, on_level);
 }
 
 void cluster_upgrade(struct api_request *request)
 {
     command_encode_query_plain(api_command(request), QUERY_STATS);
-    api_ask(request, on_known);
+    api_call(request, on_upgrade_stats);
 }

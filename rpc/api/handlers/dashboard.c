@@ -90,7 +90,7 @@ static const struct {
 };
 
 /* Serves a file with an ETag, so that browsers cache the file and revalidate it on each use. */
-static void answer_file(struct api_request *request, size_t file)
+static void serve_file(struct api_request *request, size_t file)
 {
     char tag[20];
     struct buffer body;
@@ -107,23 +107,23 @@ static void answer_file(struct api_request *request, size_t file)
     exchange_add_header(exchange, "Cache-Control", "no-cache");
     exchange_add_header(exchange, "Content-Security-Policy", POLICY);
     /* Pass the file even for a 304, or Content-Length would be 0. The body itself is not sent. */
-    buffer_init(&body, REQUEST_ANSWER_MAX);
+    buffer_init(&body, REQUEST_RESPONSE_MAX);
     buffer_put(&body, bytes->data, *bytes->size);
     bool is_known = known != NULL && (strcmp(known, "*") == 0 || strstr(known, tag) != NULL);
-    exchange_answer(exchange, is_known ? 304 : 200, is_known ? NULL : files[file].type, &body);
+    exchange_respond(exchange, is_known ? 304 : 200, is_known ? NULL : files[file].type, &body);
 }
 
 void dashboard_show(struct api_request *request)
 {
-    answer_file(request, 0);
+    serve_file(request, 0);
 }
 
 void dashboard_file(struct api_request *request)
 {
     for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
         if (!slice_equal(request->names[0], slice_text(files[i].name))) continue;
-        answer_file(request, i);
+        serve_file(request, i);
         return;
     }
-    api_refuse(request, KTH_ERR_NOT_FOUND, NULL, "the dashboard has no such file");
+    api_reject(request, KTH_ERR_NOT_FOUND, NULL, "the dashboard has no such file");
 }

@@ -4,7 +4,8 @@
 #include "rpc/api/parse/new_job.h"
 #include "rpc/api/routes.h"
 
-static void put_made(struct json_out *out, const struct kth_id *id, const struct item_result *item)
+static void put_enqueued(struct json_out *out, const struct kth_id *id,
+                         const struct item_result *item)
 {
     json_open_object(out);
     json_add_id(out, "id", id);
@@ -14,14 +15,14 @@ static void put_made(struct json_out *out, const struct kth_id *id, const struct
     json_close_object(out);
 }
 
-static void on_answer(struct api_request *request)
+static void on_result(struct api_request *request)
 {
-    const struct kth_id *id = request->own;
+    const struct kth_id *id = request->handler_state;
     struct reader reader;
     struct item_result item;
-    reader_init(&reader, request->asked.call.body);
+    reader_init(&reader, request->upstream.call.body);
     if (read_u16(&reader) != 1 || !item_result_next(&reader, &item)) {
-        api_broken(request);
+        api_reject_bad_result(request);
         return;
     }
     if (item.status != KTH_OK && item.status != KTH_ERR_EXISTS) {
@@ -30,22 +31,22 @@ static void on_answer(struct api_request *request)
             .detail = item.text,
             .holder = item.status == KTH_ERR_DUPLICATE ? &item.holder : NULL,
         };
-        api_refuse_with(request, &problem);
+        api_reject_with(request, &problem);
         return;
     }
     struct json_out *out = api_out(request);
-    put_made(out, id, &item);
-    api_answer(request, item.status == KTH_OK ? 201 : 200);
+    put_enqueued(out, id, &item);
+    api_respond(request, item.status == KTH_OK ? 201 : 200);
 }
 
-void job_make(struct api_request *request)
+void job_enqueue(struct api_request *request)
 {
     struct buffer memory;
     struct new_job job;
     struct field_error fault = {.status = KTH_OK};
     buffer_init(&memory, request->body.size + NEW_JOB_MEMORY);
     if (!buffer_reserve(&memory, request->body.size + NEW_JOB_MEMORY - 1)) {
-        api_refuse(request, KTH_ERR_NOMEM, NULL, NULL);
+        api_reject(request, KTH_ERR_NOMEM, NULL, NULL);
         return;
     }
     bool good = new_job_read(request->body, &request->texts, &memory, &job, &fault);
@@ -57,7 +58,7 @@ void job_make(struct api_request *request)
         command_encode_batch_add(command, &job.member_lease, &job.spec, 1);
     }
     buffer_release(&memory);
-    if (api_field_error(request, &fault)) return;
-    if (!api_keep(request, &job.spec.id, sizeof job.spec.id)) return;
-    api_ask(request, on_answer);
+    if (api_reject_if_invalid(request, &fault)) return;
+    if (!api_state_copy(request, &job.spec.id, sizeof job.spec.id)) return;
+    api_call(request, on_result);
 }

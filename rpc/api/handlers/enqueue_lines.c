@@ -14,7 +14,7 @@ static void add_spec(struct buffer *command, const struct job_spec *spec)
     command_add_job(command, spec);
 }
 
-static bool add_new(struct line *line, struct slice value, struct buffer *command,
+static bool add_new(struct ndjson_line *line, struct slice value, struct buffer *command,
                     struct field_error *fault)
 {
     struct new_job job;
@@ -31,28 +31,28 @@ static bool add_new(struct line *line, struct slice value, struct buffer *comman
     return true;
 }
 
-static bool add_imported(struct line *line, struct slice value, struct buffer *command,
+static bool add_imported(struct ndjson_line *line, struct slice value, struct buffer *command,
                          struct field_error *fault)
 {
     struct old_job job;
     if (!old_job_read(value, &line->texts, &line->memory, &job, fault)) return false;
     add_spec(command, &job.spec);
-    line->goes_on = job.last_run;
+    line->needs_follow_up = job.last_run;
     return true;
 }
 
 /* Looks up an imported job that was running its last attempt, before cancelling it. An earlier
  * import may have stored the job already, and a user may have retried it since. */
-static void ask_for(struct lines_group *group, const struct kth_id *id)
+static void query_imported_job(struct ndjson_group *group, const struct kth_id *id)
 {
-    struct buffer *command = &group->asked.call.command;
+    struct buffer *command = &group->upstream.call.command;
     buffer_clear(command);
     command_encode_query_job(command, &(struct query_job){.id = *id});
     group->numbers[0] = group->numbers[group->count - 1];
     group->count = 1;
 }
 
-static bool take(struct lines *lines, struct lines_group *group)
+static bool take(struct ndjson_body *lines, struct ndjson_group *group)
 {
     struct reader reader;
     struct item_result item;
@@ -60,17 +60,17 @@ static bool take(struct lines *lines, struct lines_group *group)
     struct job_spec spec;
     enum kth_status ignored;
     const char *why = NULL;
-    (void)command_decode(buffer_slice(&group->asked.call.command), &command, NULL);
-    reader_init(&reader, group->asked.call.body);
+    (void)command_decode(buffer_slice(&group->upstream.call.command), &command, NULL);
+    reader_init(&reader, group->upstream.call.body);
     (void)read_u16(&reader);
     for (uint32_t i = 0; i < group->count && item_result_next(&reader, &item); i++) {
         (void)enqueue_next(&command.enqueue, &spec, NULL, &ignored, &why);
         if (item.status == KTH_OK || item.status == KTH_ERR_EXISTS) {
-            if (group->goes_on && i + 1 == group->count) {
-                ask_for(group, &spec.id);
+            if (group->needs_follow_up && i + 1 == group->count) {
+                query_imported_job(group, &spec.id);
                 return true;
             }
-            lines_count(lines, item.status == KTH_OK);
+            ndjson_count(lines, item.status == KTH_OK);
             continue;
         }
         const struct problem problem = {
@@ -79,40 +79,41 @@ static bool take(struct lines *lines, struct lines_group *group)
             .job = &spec.id,
             .holder = item.status == KTH_ERR_DUPLICATE ? &item.holder : NULL,
         };
-        lines_refuse(lines, group->numbers[i], &problem);
+        ndjson_reject_line(lines, group->numbers[i], &problem);
     }
     return false;
 }
 
-static bool take_imported(struct lines *lines, struct lines_group *group)
+static bool take_imported(struct ndjson_body *lines, struct ndjson_group *group)
 {
-    struct buffer *bytes = &group->asked.call.command;
+    struct buffer *bytes = &group->upstream.call.command;
     struct command command;
     struct kth_job job;
     (void)command_decode(buffer_slice(bytes), &command, NULL);
     if (command.type == COMMAND_ENQUEUE) return take(lines, group);
     if (command.type == COMMAND_CANCEL) {
-        lines_name_cancelled(lines, &command.cancel.id);
-        lines_count(lines, true);
+        ndjson_report_cancelled(lines, &command.cancel.id);
+        ndjson_count(lines, true);
         return false;
     }
-    struct slice body = group->asked.call.body;
+    struct slice body = group->upstream.call.body;
     bool waits = kth_job_decode(body.data, body.size, &job) == KTH_OK &&
                  job.state == KTH_JOB_SCHEDULED && job.available_at_ms == OLD_JOB_NEVER_MS;
     if (waits) {
         buffer_clear(bytes);
         command_encode_cancel(bytes, &(struct command_cancel){.id = command.query_job.id});
     } else {
-        lines_count(lines, false);
+        ndjson_count(lines, false);
     }
     return waits;
 }
 
-void jobs_make(struct api_request *request)
+void jobs_enqueue_lines(struct api_request *request)
 {
-    static const struct lines_kind new_jobs = {KTH_ENQUEUE_COUNT_MAX, add_new, take};
-    static const struct lines_kind imported = {KTH_ENQUEUE_COUNT_MAX, add_imported, take_imported};
+    static const struct ndjson_kind new_jobs = {KTH_ENQUEUE_COUNT_MAX, add_new, take};
+    static const struct ndjson_kind imported = {KTH_ENQUEUE_COUNT_MAX, add_imported, take_imported};
     struct field_error fault = {.status = KTH_OK};
     bool imports = api_flag(request, "import", &fault);
-    if (!api_field_error(request, &fault)) lines_begin(request, imports ? &imported : &new_jobs);
+    if (!api_reject_if_invalid(request, &fault))
+        ndjson_begin(request, imports ? &imported : &new_jobs);
 }

@@ -20,7 +20,7 @@
 #define RETRY_MS  5000u  /* Reconnect delay for a client that could not be served. */
 #define PAGE      100u
 
-struct following {
+struct event_stream {
     struct query_events query;
     struct buffer queue; /* The queue name to filter by. */
     struct buffer body;  /* Stream data not yet passed to the client. */
@@ -29,12 +29,12 @@ struct following {
     bool failed;
 };
 
-static void following_free(void *own)
+static void event_stream_free(void *handler_state)
 {
-    struct following *following = own;
-    buffer_release(&following->queue);
-    buffer_release(&following->body);
-    free(following);
+    struct event_stream *stream = handler_state;
+    buffer_release(&stream->queue);
+    buffer_release(&stream->body);
+    free(stream);
 }
 
 static void put_event(struct json_out *out, const struct event_row *row)
@@ -57,7 +57,7 @@ static void on_page(struct api_request *request)
     struct reader reader;
     struct events_result result = {.cursor = 0};
     struct event_row row;
-    reader_init(&reader, request->asked.call.body);
+    reader_init(&reader, request->upstream.call.body);
     bool good = events_result_next(&reader, &result);
     struct json_out *out = api_object(request);
     json_add_array(out, "events");
@@ -65,7 +65,7 @@ static void on_page(struct api_request *request)
         put_event(out, &row);
     }
     if (!good || !reader_done(&reader)) {
-        api_broken(request);
+        api_reject_bad_result(request);
         return;
     }
     json_close_array(out);
@@ -73,7 +73,7 @@ static void on_page(struct api_request *request)
     if (result.behind) {
         json_add_bool(out, "behind", true);
     }
-    api_answer_object(request, 200);
+    api_respond_object(request, 200);
 }
 
 /* ---- A stream ---- */
@@ -115,26 +115,26 @@ static void follow(struct api_request *request);
 static enum exchange_more on_more(struct exchange *exchange, struct buffer *to)
 {
     struct api_request *request = exchange_data(exchange);
-    struct following *following = request->own;
-    if (following->failed || following->body.failed) return EXCHANGE_CUT;
-    if (following->body.size > 0) {
-        exchange_put(to, &following->body);
+    struct event_stream *stream = request->handler_state;
+    if (stream->failed || stream->body.failed) return EXCHANGE_CUT;
+    if (stream->body.size > 0) {
+        exchange_move_buffer(to, &stream->body);
         return EXCHANGE_MORE;
     }
-    if (following->refused || request->api->stopping) return EXCHANGE_END;
-    if (request->asked.line == NULL) follow(request);
+    if (stream->refused || request->api->stopping) return EXCHANGE_END;
+    if (request->upstream.channel == NULL) follow(request);
     return EXCHANGE_WAIT;
 }
 
 /* Writes the events in @body, followed by the cursor. An id without data does not fire an event,
  * but the client remembers the id (HTML standard, section 9.2.6). This keeps the cursor current for
  * a client whose filter rarely matches, or that has not received any event yet. */
-static void take_events(struct following *following, struct slice body)
+static void take_events(struct event_stream *stream, struct slice body)
 {
     struct reader reader;
     struct events_result result = {.cursor = 0};
     struct event_row row;
-    struct buffer *to = &following->body;
+    struct buffer *to = &stream->body;
     reader_init(&reader, body);
     bool good = events_result_next(&reader, &result);
     if (result.behind) {
@@ -144,58 +144,58 @@ static void take_events(struct following *following, struct slice body)
     for (uint16_t left = read_u16(&reader); left > 0 && event_row_next(&reader, &row); left--) {
         put_streamed(to, &row);
     }
-    following->failed = !good || !reader_done(&reader);
-    following->query.cursor = result.cursor;
+    stream->failed = !good || !reader_done(&reader);
+    stream->query.cursor = result.cursor;
     put_stream_id(to, result.cursor);
     put_line(to, "", "");
 }
 
 /* Ends the stream with a permanent error, such as a revoked access token. */
-static void take_refusal(struct following *following, const struct call *call)
+static void put_error_event(struct event_stream *stream, const struct call *call)
 {
     const struct problem problem = {.status = call->status, .detail = slice_text(call->words)};
-    following->refused = true;
-    put_line(&following->body, "event: ", "refused");
-    buffer_put(&following->body, "data: ", 6);
-    problem_write(&problem, &following->body);
-    buffer_put(&following->body, "\n\n", 2);
+    stream->refused = true;
+    put_line(&stream->body, "event: ", "refused");
+    buffer_put(&stream->body, "data: ", 6);
+    problem_write(&problem, &stream->body);
+    buffer_put(&stream->body, "\n\n", 2);
 }
 
 static void begin_stream(struct api_request *request)
 {
-    struct following *following = request->own;
-    following->started = true;
+    struct event_stream *stream = request->handler_state;
+    stream->started = true;
     /* Disables nginx buffering. */
     exchange_add_header(request->exchange, "X-Accel-Buffering", "no");
-    exchange_answer_stream(request->exchange, 200, STREAM, on_more);
+    exchange_respond_stream(request->exchange, 200, STREAM, on_more);
 }
 
 /* Starts the stream when the first result is late, for example because there is no leader. */
 static void on_late(struct exchange *exchange)
 {
     struct api_request *request = exchange_data(exchange);
-    struct following *following = request->own;
-    put_line(&following->body, ":\n", "");
+    struct event_stream *stream = request->handler_state;
+    put_line(&stream->body, ":\n", "");
     begin_stream(request);
 }
 
 static void on_events(struct api_request *request)
 {
-    struct following *following = request->own;
-    const struct call *call = &request->asked.call;
+    struct event_stream *stream = request->handler_state;
+    const struct call *call = &request->upstream.call;
     if (call->status == KTH_OK) {
-        take_events(following, call->body);
-    } else if (!following->started) {
-        api_refuse(request, call->status, NULL, call->words);
+        take_events(stream, call->body);
+    } else if (!stream->started) {
+        api_reject(request, call->status, NULL, call->words);
         return;
     } else if (call->status == KTH_ERR_OVERLOADED) {
-        following->failed = true; /* The query could not be sent. */
+        stream->failed = true; /* The query could not be sent. */
     } else if (problem_code(call->status) < 500) {
-        take_refusal(following, call);
+        put_error_event(stream, call);
     } else {
-        put_line(&following->body, ":\n", ""); /* Retry from the same cursor. */
+        put_line(&stream->body, ":\n", ""); /* Retry from the same cursor. */
     }
-    if (following->started) {
+    if (stream->started) {
         exchange_resume(request->exchange);
     } else {
         begin_stream(request);
@@ -204,18 +204,18 @@ static void on_events(struct api_request *request)
 
 static void encode(struct api_request *request, uint32_t wait_ms, struct buffer *to)
 {
-    struct following *following = request->own;
-    following->query.wait_ms = wait_ms;
-    command_encode_query_events(to, &following->query);
+    struct event_stream *stream = request->handler_state;
+    stream->query.wait_ms = wait_ms;
+    command_encode_query_events(to, &stream->query);
 }
 
 /* Requests the next events. The first query does not wait, so the stream starts immediately. */
 static void follow(struct api_request *request)
 {
-    const struct following *following = request->own;
-    request->sees_refusals = true;
-    if (following->started) request->deadline_ms = os_now_ms() + ANSWER_MS;
-    api_ask_held(request, following->started ? ALIVE_MS : 0, encode, on_events);
+    const struct event_stream *stream = request->handler_state;
+    request->handles_errors = true;
+    if (stream->started) request->deadline_ms = os_now_ms() + ANSWER_MS;
+    api_call_long_poll(request, stream->started ? ALIVE_MS : 0, encode, on_events);
 }
 
 /* ---- Common to pages and streams ---- */
@@ -229,10 +229,10 @@ static bool read_cursor(struct slice text, uint64_t *cursor_out)
     return text.size == 0 || json_u64(text, cursor_out);
 }
 
-static bool read_query(struct api_request *request, struct following *following,
+static bool read_query(struct api_request *request, struct event_stream *stream,
                        uint32_t *wait_ms_out)
 {
-    struct query_events *query = &following->query;
+    struct query_events *query = &stream->query;
     struct field_error fault = {.status = KTH_OK};
     const char *last = exchange_header(request->exchange, "Last-Event-ID");
     struct slice cursor = last != NULL ? slice_text(last) : api_text(request, "cursor");
@@ -243,7 +243,7 @@ static bool read_query(struct api_request *request, struct following *following,
         field_error_set(&fault, KTH_ERR_INVALID, "limit", "limit: at least 1 is wanted");
     }
     *wait_ms_out = (uint32_t)api_number(request, "wait_ms", KTH_WAIT_MS_MAX, 0, &fault);
-    query->state = api_state(request, &fault);
+    query->state = api_job_state(request, &fault);
     if (!read_cursor(cursor, &query->cursor)) {
         field_error_set(&fault, KTH_ERR_INVALID, "cursor",
                         "cursor: now, or what a page gave, is wanted");
@@ -251,14 +251,14 @@ static bool read_query(struct api_request *request, struct following *following,
     if (job.size > 0 && !id_read(job, &query->job)) {
         field_error_set(&fault, KTH_ERR_INVALID, "job", "job: an id of 32 hex digits is wanted");
     }
-    buffer_init(&following->queue, KTH_QUEUE_NAME_MAX);
-    buffer_put(&following->queue, queue.data, queue.size);
-    if (following->queue.failed) {
+    buffer_init(&stream->queue, KTH_QUEUE_NAME_MAX);
+    buffer_put(&stream->queue, queue.data, queue.size);
+    if (stream->queue.failed) {
         field_error_set(&fault, KTH_ERR_INVALID, "queue", "queue: at most %u bytes are taken",
                         KTH_QUEUE_NAME_MAX);
     }
-    query->queue = buffer_slice(&following->queue);
-    return !api_field_error(request, &fault);
+    query->queue = buffer_slice(&stream->queue);
+    return !api_reject_if_invalid(request, &fault);
 }
 
 static bool wants_stream(const struct api_request *request)
@@ -268,13 +268,13 @@ static bool wants_stream(const struct api_request *request)
            strstr(accept, STREAM) != NULL;
 }
 
-bool events_put_off(struct api_request *request, struct slice words)
+bool events_retry_later(struct api_request *request, struct slice words)
 {
     struct buffer body;
     char retry[24];
     if (!wants_stream(request)) return false;
     (void)snprintf(retry, sizeof retry, "%u", RETRY_MS);
-    buffer_init(&body, REQUEST_ANSWER_MAX);
+    buffer_init(&body, REQUEST_RESPONSE_MAX);
     buffer_put(&body, ": ", 2);
     for (size_t i = 0; i < words.size; i++) {
         buffer_put_u8(&body, words.data[i] < ' ' ? ' ' : words.data[i]);
@@ -282,22 +282,22 @@ bool events_put_off(struct api_request *request, struct slice words)
     put_line(&body, "", "");
     put_line(&body, "retry: ", retry);
     put_line(&body, "", "");
-    exchange_answer(request->exchange, 200, STREAM, &body);
+    exchange_respond(request->exchange, 200, STREAM, &body);
     return true;
 }
 
 void events_list(struct api_request *request)
 {
     uint32_t wait_ms = 0;
-    struct following *following = api_own(request, sizeof *following, following_free);
-    if (following == NULL) return;
-    buffer_init(&following->body, REQUEST_ANSWER_MAX);
-    if (!read_query(request, following, &wait_ms)) return;
+    struct event_stream *stream = api_state_alloc(request, sizeof *stream, event_stream_free);
+    if (stream == NULL) return;
+    buffer_init(&stream->body, REQUEST_RESPONSE_MAX);
+    if (!read_query(request, stream, &wait_ms)) return;
     if (wants_stream(request)) {
-        if (!api_wait(request)) return;
+        if (!api_reserve_wait_slot(request)) return;
         exchange_set_deadline(request->exchange, BEGIN_MS, on_late);
         follow(request);
     } else {
-        api_ask_held(request, wait_ms, encode, on_page);
+        api_call_long_poll(request, wait_ms, encode, on_page);
     }
 }

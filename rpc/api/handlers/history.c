@@ -130,12 +130,12 @@ static void on_history(struct api_request *request)
 {
     struct reader reader;
     struct history_head head = {.from_ms = 0};
-    reader_init(&reader, request->asked.call.body);
+    reader_init(&reader, request->upstream.call.body);
     bool good = history_head_next(&reader, &head);
     uint16_t count = read_u16(&reader);
     struct samples *samples = malloc(sizeof(*samples) + count * sizeof(samples->at[0]));
     if (samples == NULL) {
-        api_refuse(request, KTH_ERR_NOMEM, NULL, NULL);
+        api_reject(request, KTH_ERR_NOMEM, NULL, NULL);
         return;
     }
     for (samples->count = 0; good && samples->count < count; samples->count++) {
@@ -151,7 +151,7 @@ static void on_history(struct api_request *request)
     put_recent(out, &reader, "queues", "queue");
     put_recent(out, &reader, "workers", "worker");
     json_close_object(out);
-    api_answer_read(request, 200, good && reader_done(&reader));
+    api_respond_if_valid(request, 200, good && reader_done(&reader));
 }
 
 void history_show(struct api_request *request)
@@ -167,8 +167,8 @@ void history_show(struct api_request *request)
         field_error_set(&fault, KTH_ERR_INVALID, "worker",
                         "worker: only one of it and queue may be given");
     }
-    if (api_field_error(request, &fault)) return;
+    if (api_reject_if_invalid(request, &fault)) return;
     uint16_t type = queue.size > 0 ? QUERY_QUEUE_HISTORY : QUERY_HISTORY;
     command_encode_history(api_command(request), type, &query);
-    api_ask(request, on_history);
+    api_call(request, on_history);
 }

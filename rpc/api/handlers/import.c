@@ -8,43 +8,43 @@
 #include "rpc/api/parse/schedule_fields.h"
 #include "rpc/api/routes.h"
 
-static void begin(struct api_request *request, const struct lines_kind *kind)
+static void begin(struct api_request *request, const struct ndjson_kind *kind)
 {
     struct field_error fault = {.status = KTH_OK};
     if (!api_flag(request, "import", &fault)) {
         field_error_set(&fault, KTH_ERR_INVALID, "import",
                         "import: true is wanted, for lines of another cluster");
     }
-    if (!api_field_error(request, &fault)) lines_begin(request, kind);
+    if (!api_reject_if_invalid(request, &fault)) ndjson_begin(request, kind);
 }
 
-static bool add_queue(struct line *line, struct slice value, struct buffer *command,
+static bool add_queue(struct ndjson_line *line, struct slice value, struct buffer *command,
                       struct field_error *fault)
 {
     struct command_queue_set set;
-    if (!queue_read_shown(value, &line->texts, &set, fault)) return false;
+    if (!queue_read_exported(value, &line->texts, &set, fault)) return false;
     command_encode_queue_set(command, &set);
     return true;
 }
 
-static bool add_schedule(struct line *line, struct slice value, struct buffer *command,
+static bool add_schedule(struct ndjson_line *line, struct slice value, struct buffer *command,
                          struct field_error *fault)
 {
     bool paused = false;
-    if (!schedule_read_shown(value, &line->texts, command, &paused, fault)) return false;
-    line->goes_on = paused;
+    if (!schedule_read_exported(value, &line->texts, command, &paused, fault)) return false;
+    line->needs_follow_up = paused;
     return true;
 }
 
 /* Pauses an imported schedule if it was paused in the source cluster. */
-static bool take_schedule(struct lines *lines, struct lines_group *group)
+static bool take_schedule(struct ndjson_body *lines, struct ndjson_group *group)
 {
-    struct buffer *command = &group->asked.call.command;
+    struct buffer *command = &group->upstream.call.command;
     struct command set;
     enum kth_status status = command_decode(buffer_slice(command), &set, NULL);
     KTH_ASSERT(status == KTH_OK); /* The node has just accepted this command. */
-    if (!group->goes_on || set.type == COMMAND_SCHEDULE_PAUSE) {
-        lines_count(lines, true);
+    if (!group->needs_follow_up || set.type == COMMAND_SCHEDULE_PAUSE) {
+        ndjson_count(lines, true);
         return false;
     }
     struct buffer pause;
@@ -58,12 +58,12 @@ static bool take_schedule(struct lines *lines, struct lines_group *group)
 
 void queues_import(struct api_request *request)
 {
-    static const struct lines_kind queues = {1, add_queue, NULL};
+    static const struct ndjson_kind queues = {1, add_queue, NULL};
     begin(request, &queues);
 }
 
 void schedules_import(struct api_request *request)
 {
-    static const struct lines_kind schedules = {1, add_schedule, take_schedule};
+    static const struct ndjson_kind schedules = {1, add_schedule, take_schedule};
     begin(request, &schedules);
 }

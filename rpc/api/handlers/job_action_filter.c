@@ -14,34 +14,34 @@
 #include "rpc/json/job_json.h"
 #include "rpc/json/json_read.h"
 
-#define LANES      64u
-#define NEXT_MAX   16384u /* Size of a continuation token before hex encoding. */
-#define OWN_MAX    (NEXT_MAX - CURSOR_BYTES_MAX - 64u) /* Limit for the first body. */
-#define REASON_MAX 200u
+#define CALL_SLOTS     64u
+#define NEXT_MAX       16384u /* Size of a continuation token before hex encoding. */
+#define FIRST_BODY_MAX (NEXT_MAX - CURSOR_BYTES_MAX - 64u) /* Limit for the first body. */
+#define REASON_MAX     200u
 
-struct run;
+struct filter_run;
 
-struct lane {
-    struct node_call asked;
-    struct run *run;
+struct call_slot {
+    struct node_call upstream;
+    struct filter_run *run;
     struct kth_id job;
     bool cancels; /* An unfinished job is cancelled before it is deleted. */
 };
 
-struct run {
+struct filter_run {
     struct api_request *request;
-    struct api_client *asker; /* The user's client while acting as the node, or NULL. */
-    const struct job_action *verb;
+    struct api_client *user_client; /* The user's client while acting as the node, or NULL. */
+    const struct job_action *action;
     bool dry;
-    bool purges;         /* The action deletes unfinished jobs. */
-    struct buffer own;   /* The first request's body: the filter and the action's fields. */
-    struct buffer texts; /* Decoded strings of that body; never reallocated. */
-    struct buffer wants; /* Only the action's fields, for job_action_ask(). */
-    uint64_t mark_ms;    /* Cluster time of the first request; later jobs are skipped. */
+    bool purges;                 /* The action deletes unfinished jobs. */
+    struct buffer first_body;    /* The first request's body: the filter and the action's fields. */
+    struct buffer texts;         /* Decoded strings of that body; never reallocated. */
+    struct buffer action_fields; /* Only the action's fields, for job_action_encode(). */
+    uint64_t cutoff_ms;          /* Cluster time of the first request; later jobs are skipped. */
     uint64_t until_ms;
     uint64_t done;
     uint64_t refused;
-    enum kth_status trouble; /* The error that interrupted the current page, or KTH_OK. */
+    enum kth_status failure; /* The error that interrupted the current page, or KTH_OK. */
     char why[REASON_MAX];    /* Message of that error, or of the first rejected job. */
     struct list list;
     uint8_t before_bytes[CURSOR_BYTES_MAX];
@@ -50,25 +50,25 @@ struct run {
     size_t next;
     size_t open;
     struct kth_id jobs[KTH_PAGE_MAX];
-    struct lane lanes[LANES];
+    struct call_slot slots[CALL_SLOTS];
 };
 
-static void run_free(void *own)
+static void run_free(void *handler_state)
 {
-    struct run *run = own;
-    if (run->asker != NULL) api_client_unref(run->asker);
-    for (size_t i = 0; i < LANES; i++) {
-        node_conn_withdraw(&run->lanes[i].asked);
-        call_release(&run->lanes[i].asked.call);
+    struct filter_run *run = handler_state;
+    if (run->user_client != NULL) api_client_unref(run->user_client);
+    for (size_t i = 0; i < CALL_SLOTS; i++) {
+        node_conn_cancel(&run->slots[i].upstream);
+        call_release(&run->slots[i].upstream.call);
     }
-    buffer_release(&run->own);
-    buffer_release(&run->wants);
+    buffer_release(&run->first_body);
+    buffer_release(&run->action_fields);
     buffer_release(&run->texts);
     buffer_release(&run->list.body);
     free(run);
 }
 
-bool run_is_meant(struct slice body)
+bool job_action_filter_is_requested(struct slice body)
 {
     struct json_cursor cursor;
     struct slice key;
@@ -85,15 +85,15 @@ bool run_is_meant(struct slice body)
 
 /* Writes the continuation token, which is the hex encoding of {u64 cutoff time, slice16 action
  * name, slice32 first request's body, list cursor}. */
-static void put_next(struct run *run, struct json_out *out)
+static void put_next(struct filter_run *run, struct json_out *out)
 {
     struct buffer bytes;
     struct buffer text;
     buffer_init(&bytes, NEXT_MAX);
     buffer_init(&text, 2 * NEXT_MAX);
-    buffer_put_u64(&bytes, run->mark_ms);
-    buffer_put_slice16(&bytes, slice_text(run->verb->name));
-    buffer_put_slice32(&bytes, buffer_slice(&run->own));
+    buffer_put_u64(&bytes, run->cutoff_ms);
+    buffer_put_slice16(&bytes, slice_text(run->action->name));
+    buffer_put_slice32(&bytes, buffer_slice(&run->first_body));
     buffer_put(&bytes, run->list.cursor.data, run->list.cursor.size);
     uint8_t *to = bytes.failed ? NULL : buffer_grow(&text, 2 * bytes.size);
     if (to != NULL) cursor_show(buffer_slice(&bytes), (char *)to);
@@ -103,7 +103,7 @@ static void put_next(struct run *run, struct json_out *out)
     buffer_release(&bytes);
 }
 
-static void answer(struct run *run)
+static void respond(struct filter_run *run)
 {
     bool more = !run->list.ended;
     struct json_out *out = api_object(run->request);
@@ -112,12 +112,12 @@ static void answer(struct run *run)
     if (run->why[0] != '\0') json_add_text(out, "detail", slice_text(run->why));
     json_add_bool(out, "more", more);
     if (more) put_next(run, out);
-    api_answer_object(run->request, 200);
+    api_respond_object(run->request, 200);
 }
 
 /* ---- Processing pages ---- */
 
-static void page_ask(struct run *run)
+static void page_fetch(struct filter_run *run)
 {
     struct slice cursor = run->list.cursor;
     run->before_size = cursor.size;
@@ -128,165 +128,165 @@ static void page_ask(struct run *run)
 /* Responds early because the cluster is unavailable. The next request repeats the current page. No
  * job is processed twice, because a processed job has left the state or changed after the cutoff
  * time. */
-static void stop_early(struct run *run)
+static void stop_early(struct filter_run *run)
 {
     if (run->done + run->refused == 0) {
-        api_refuse(run->request, run->trouble, NULL, run->why);
+        api_reject(run->request, run->failure, NULL, run->why);
         return;
     }
     list_set_cursor(&run->list, slice_of(run->before_bytes, run->before_size));
     run->list.ended = false;
-    answer(run);
+    respond(run);
 }
 
-static void page_over(struct run *run)
+static void page_done(struct filter_run *run)
 {
     run->count = run->next = 0;
-    if (run->trouble != KTH_OK) {
+    if (run->failure != KTH_OK) {
         stop_early(run);
     } else if (run->list.ended || os_now_ms() >= run->until_ms) {
-        answer(run);
+        respond(run);
     } else {
-        page_ask(run);
+        page_fetch(run);
     }
 }
 
-static void note_why(struct run *run, const char *words)
+static void record_message(struct filter_run *run, const char *words)
 {
     (void)snprintf(run->why, sizeof run->why, "%.*s", (int)sizeof run->why - 1, words);
 }
 
 /* Records a temporary error and skips the rest of the page. */
-static void note_trouble(struct run *run, enum kth_status status, const char *words)
+static void record_failure(struct filter_run *run, enum kth_status status, const char *words)
 {
     run->next = run->count;
-    if (run->trouble != KTH_OK) return;
-    run->trouble = status;
-    note_why(run, words);
+    if (run->failure != KTH_OK) return;
+    run->failure = status;
+    record_message(run, words);
 }
 
-static void lane_go(struct lane *lane);
+static void slot_next(struct call_slot *slot);
 
 static void on_done(struct call *call);
 
-/* Sends the command that has been encoded into @lane. */
-static void lane_send(struct lane *lane)
+/* Sends the command that has been encoded into @slot. */
+static void slot_send(struct call_slot *slot)
 {
-    struct run *run = lane->run;
-    if (api_ask_beside(run->request, &lane->asked, lane, on_done)) {
+    struct filter_run *run = slot->run;
+    if (api_call_parallel(run->request, &slot->upstream, slot, on_done)) {
         run->open++;
     } else {
-        note_trouble(run, KTH_ERR_OVERLOADED, "no memory for the request");
+        record_failure(run, KTH_ERR_OVERLOADED, "no memory for the request");
     }
 }
 
 /* Counts the outcome of one job. @code is its HTTP status. */
-static void count(struct run *run, unsigned code, const struct call *call)
+static void count(struct filter_run *run, unsigned code, const struct call *call)
 {
     if (code == 200) {
         run->done++;
     } else if (code == 503 || code == 504) {
-        note_trouble(run, call->status, call->words);
+        record_failure(run, call->status, call->words);
     } else if (run->refused++ == 0) {
-        note_why(run, call->words);
+        record_message(run, call->words);
     }
 }
 
 static void on_done(struct call *call)
 {
-    struct lane *lane = call->owner;
-    struct run *run = lane->run;
+    struct call_slot *slot = call->owner;
+    struct filter_run *run = slot->run;
     struct buffer ignored;
-    const struct kth_id nobody = {{0}};
-    node_conn_answered(&lane->asked);
+    const struct kth_id no_id = {{0}};
+    node_conn_finished(&slot->upstream);
     run->open--;
-    buffer_init(&ignored, REQUEST_ANSWER_MAX);
-    unsigned code = job_action_answer(call, &nobody, &ignored);
+    buffer_init(&ignored, REQUEST_RESPONSE_MAX);
+    unsigned code = job_action_write_result(call, &no_id, &ignored);
     buffer_release(&ignored);
-    if (code == 200 && lane->cancels) {
-        lane->cancels = false;
-        command_encode_delete(node_conn_renew(&lane->asked),
-                              &(struct command_delete){.id = lane->job});
-        lane_send(lane);
+    if (code == 200 && slot->cancels) {
+        slot->cancels = false;
+        command_encode_delete(node_conn_reset(&slot->upstream),
+                              &(struct command_delete){.id = slot->job});
+        slot_send(slot);
     } else {
         count(run, code, call);
-        lane_go(lane);
+        slot_next(slot);
     }
-    if (run->open == 0 && run->next == run->count) page_over(run);
+    if (run->open == 0 && run->next == run->count) page_done(run);
 }
 
-static void lane_go(struct lane *lane)
+static void slot_next(struct call_slot *slot)
 {
-    struct run *run = lane->run;
+    struct filter_run *run = slot->run;
     struct api_request *request = run->request;
     struct field_error ignored = {.status = KTH_OK}; /* The fields were validated earlier. */
     if (run->next == run->count) return;
-    lane->job = run->jobs[run->next++];
-    lane->cancels = run->purges;
-    struct buffer *command = node_conn_renew(&lane->asked);
-    struct job_action_row row = {.request = request, .job = lane->job};
+    slot->job = run->jobs[run->next++];
+    slot->cancels = run->purges;
+    struct buffer *command = node_conn_reset(&slot->upstream);
+    struct job_action_row row = {.request = request, .job = slot->job};
     buffer_clear(&request->texts);
-    if (lane->cancels) {
-        command_encode_cancel(command, &(struct command_cancel){.id = lane->job});
+    if (slot->cancels) {
+        command_encode_cancel(command, &(struct command_cancel){.id = slot->job});
     } else {
-        job_action_ask(run->verb, buffer_slice(&run->wants), &row, command, &ignored);
+        job_action_encode(run->action, buffer_slice(&run->action_fields), &row, command, &ignored);
     }
-    lane_send(lane);
+    slot_send(slot);
 }
 
 /* Returns a bit mask of the job states that the action applies to. Returns 0 if the action does not
  * support filters, because it needs a lease token or is not idempotent. */
-static unsigned states_of(const struct job_action *verb)
+static unsigned states_of(const struct job_action *action)
 {
     static const struct {
         const char *name;
         unsigned states;
-    } verbs[] = {
+    } actions[] = {
         {"cancel", 1u << KTH_JOB_SCHEDULED | 1u << KTH_JOB_AVAILABLE | 1u << KTH_JOB_EXECUTING |
                        1u << KTH_JOB_RETRYABLE},
         {"retry", 1u << KTH_JOB_RETRYABLE | 1u << KTH_JOB_CANCELLED | 1u << KTH_JOB_DISCARDED},
         {"change", 1u << KTH_JOB_SCHEDULED | 1u << KTH_JOB_AVAILABLE | 1u << KTH_JOB_RETRYABLE},
         {"delete", 1u << KTH_JOB_COMPLETED | 1u << KTH_JOB_CANCELLED | 1u << KTH_JOB_DISCARDED},
     };
-    for (size_t i = 0; i < sizeof verbs / sizeof verbs[0]; i++) {
-        if (strcmp(verb->name, verbs[i].name) == 0) return verbs[i].states;
+    for (size_t i = 0; i < sizeof actions / sizeof actions[0]; i++) {
+        if (strcmp(action->name, actions[i].name) == 0) return actions[i].states;
     }
     return 0;
 }
 
 static void take_job(struct list *list, const struct kth_job *job)
 {
-    struct run *run = list->request->own;
-    if (list->jobs.by.state == 0 && (states_of(run->verb) & 1u << job->state) == 0) return;
-    if (job_since_ms(job) > run->mark_ms || run->count == KTH_PAGE_MAX) return;
+    struct filter_run *run = list->request->handler_state;
+    if (list->jobs.by.state == 0 && (states_of(run->action) & 1u << job->state) == 0) return;
+    if (job_since_ms(job) > run->cutoff_ms || run->count == KTH_PAGE_MAX) return;
     run->jobs[run->count++] = job->id;
 }
 
 static void on_page(struct list *list, bool good)
 {
-    struct run *run = list->request->own;
-    const struct call *call = &list->request->asked.call;
+    struct filter_run *run = list->request->handler_state;
+    const struct call *call = &list->request->upstream.call;
     if (!good && call->status == KTH_OK) {
-        api_broken(list->request);
+        api_reject_bad_result(list->request);
         return;
     }
     if (!good) {
         run->count = 0;
-        note_trouble(run, call->status, call->words);
+        record_failure(run, call->status, call->words);
     }
     if (run->dry) {
         run->done += run->count;
         run->next = run->count;
     }
-    for (size_t i = 0; i < LANES && run->next < run->count; i++) {
-        lane_go(&run->lanes[i]);
+    for (size_t i = 0; i < CALL_SLOTS && run->next < run->count; i++) {
+        slot_next(&run->slots[i]);
     }
-    if (run->open == 0) page_over(run);
+    if (run->open == 0) page_done(run);
 }
 
 /* ---- Parsing and starting ---- */
 
-static void read_where(struct run *run, struct slice where, struct field_error *fault)
+static void read_where(struct filter_run *run, struct slice where, struct field_error *fault)
 {
     enum { STATE, QUEUE, WORKER, TAG, BATCH, TEXT, ERROR, SINCE, UNTIL, SESSION, CASE, KEYS };
     static const char *const keys[KEYS] = {"state",    "queue",   "worker",  "tag",
@@ -313,7 +313,7 @@ static void read_where(struct run *run, struct slice where, struct field_error *
     };
     job_filter_check(&filter, &fields.fault);
     run->purges =
-        strcmp(run->verb->name, "delete") == 0 && !any && filter.by.state <= KTH_JOB_RETRYABLE;
+        strcmp(run->action->name, "delete") == 0 && !any && filter.by.state <= KTH_JOB_RETRYABLE;
     if (fields.fault.status == KTH_OK && !job_list_set(&run->list, &filter)) {
         field_error_set(&fields.fault, KTH_ERR_INVALID, "next", "next is not what an answer gave");
     }
@@ -323,7 +323,7 @@ static void read_where(struct run *run, struct slice where, struct field_error *
 enum { WHERE, DRY, NEXT, JOBS, RUN_KEYS };
 
 /* Copies the action's fields into a JSON object, in the form of a single-job request. */
-static void put_wants(const struct fields *fields, struct buffer *to)
+static void put_action_fields(const struct fields *fields, struct buffer *to)
 {
     buffer_put_u8(to, '{');
     for (size_t i = RUN_KEYS; i < fields->count; i++) {
@@ -338,22 +338,22 @@ static void put_wants(const struct fields *fields, struct buffer *to)
     buffer_put_u8(to, '}');
 }
 
-/* Parses the first request's body, which is stored in run->own. */
-static void read_own(struct run *run, struct field_error *fault)
+/* Parses the first request's body, which is stored in run->first_body. */
+static void read_first_body(struct filter_run *run, struct field_error *fault)
 {
-    const char *keys[RUN_KEYS + VERB_KEYS_MAX] = {"where", "dry", "next", "jobs"};
+    const char *keys[RUN_KEYS + JOB_ACTION_KEYS_MAX] = {"where", "dry", "next", "jobs"};
     size_t key_count = RUN_KEYS;
     struct slice body;
     struct fields fields;
     struct error err;
     struct buffer command;
     struct job_action_row row = {.request = run->request, .job = {{1}}};
-    if (json_check(buffer_slice(&run->own), JSON_DEPTH, &body, &err) != KTH_OK) {
+    if (json_check(buffer_slice(&run->first_body), JSON_DEPTH, &body, &err) != KTH_OK) {
         field_error_set(fault, KTH_ERR_INVALID, "next", "next is not what an answer gave");
         return;
     }
-    for (size_t i = 1; run->verb->keys[i] != NULL; i++) {
-        keys[key_count++] = run->verb->keys[i]; /* Skips the first key, which is the job id. */
+    for (size_t i = 1; run->action->keys[i] != NULL; i++) {
+        keys[key_count++] = run->action->keys[i]; /* Skips the first key, which is the job id. */
     }
     fields_init(&fields, body, keys, key_count, &run->texts);
     field_need(&fields, WHERE);
@@ -362,16 +362,16 @@ static void read_own(struct run *run, struct field_error *fault)
                         "where: only one of jobs and where may be given");
     }
     run->dry = field_bool(&fields, DRY, false);
-    put_wants(&fields, &run->wants);
+    put_action_fields(&fields, &run->action_fields);
     *fault = fields.fault;
     if (fault->status != KTH_OK) return;
     buffer_init(&command, KTH_COMMAND_BYTES_MAX);
-    job_action_ask(run->verb, buffer_slice(&run->wants), &row, &command, fault);
+    job_action_encode(run->action, buffer_slice(&run->action_fields), &row, &command, fault);
     buffer_release(&command);
     if (fault->status == KTH_OK) read_where(run, fields.values[WHERE], fault);
 }
 
-static void read_next(struct run *run, struct slice text, struct field_error *fault)
+static void read_next(struct filter_run *run, struct slice text, struct field_error *fault)
 {
     struct reader reader;
     struct buffer bytes;
@@ -379,17 +379,17 @@ static void read_next(struct run *run, struct slice text, struct field_error *fa
     uint8_t *to = text.size % 2 != 0 ? NULL : buffer_grow(&bytes, text.size / 2);
     bool good = to != NULL && cursor_read_into(text, to);
     reader_init(&reader, buffer_slice(&bytes));
-    run->mark_ms = good ? read_u64(&reader) : 0;
-    struct slice verb = good ? read_slice16(&reader) : slice_of(NULL, 0);
-    struct slice own = good ? read_slice32(&reader) : slice_of(NULL, 0);
-    struct slice cursor = good ? read_slice(&reader, reader_left(&reader)) : own;
-    if (own.size == 0 || cursor.size > CURSOR_BYTES_MAX) {
+    run->cutoff_ms = good ? read_u64(&reader) : 0;
+    struct slice action = good ? read_slice16(&reader) : slice_of(NULL, 0);
+    struct slice first_body = good ? read_slice32(&reader) : slice_of(NULL, 0);
+    struct slice cursor = good ? read_slice(&reader, reader_left(&reader)) : first_body;
+    if (first_body.size == 0 || cursor.size > CURSOR_BYTES_MAX) {
         field_error_set(fault, KTH_ERR_INVALID, "next", "next is not what an answer gave");
-    } else if (!slice_equal(verb, slice_text(run->verb->name))) {
+    } else if (!slice_equal(action, slice_text(run->action->name))) {
         field_error_set(fault, KTH_ERR_INVALID, "next", "next was given by /v1/jobs/%.*s, not here",
-                        (int)(verb.size < 16 ? verb.size : 16), (const char *)verb.data);
+                        (int)(action.size < 16 ? action.size : 16), (const char *)action.data);
     } else {
-        buffer_put(&run->own, own.data, own.size);
+        buffer_put(&run->first_body, first_body.data, first_body.size);
         list_set_cursor(&run->list, cursor);
         run->list.ended = false;
     }
@@ -398,47 +398,48 @@ static void read_next(struct run *run, struct slice text, struct field_error *fa
 
 static void on_clock(struct api_request *request)
 {
-    struct run *run = request->own;
+    struct filter_run *run = request->handler_state;
     struct stats_result stats;
     api_client_unref(request->api_client);
-    request->api_client = run->asker;
-    run->asker = NULL;
-    if (api_unread(request, stats_result_decode(request->asked.call.body, &stats))) return;
-    run->mark_ms = stats.wall_ms;
-    page_ask(run);
+    request->api_client = run->user_client;
+    run->user_client = NULL;
+    if (api_reject_if_bad_result(request, stats_result_decode(request->upstream.call.body, &stats)))
+        return;
+    run->cutoff_ms = stats.wall_ms;
+    page_fetch(run);
 }
 
-static void ask_clock(struct api_request *request)
+static void query_clock(struct api_request *request)
 {
     command_encode_query_plain(api_command(request), QUERY_STATS);
-    api_ask(request, on_clock);
+    api_call(request, on_clock);
 }
 
 /* Makes the current page the last one, because the port is closing. */
 static void on_stop(struct api_request *request)
 {
-    struct run *run = request->own;
+    struct filter_run *run = request->handler_state;
     run->until_ms = 0;
 }
 
-static struct run *run_new(struct api_request *request, const struct job_action *verb,
-                           struct field_error *fault)
+static struct filter_run *run_new(struct api_request *request, const struct job_action *action,
+                                  struct field_error *fault)
 {
-    struct run *run = api_own(request, sizeof *run, run_free);
+    struct filter_run *run = api_state_alloc(request, sizeof *run, run_free);
     if (run == NULL) return NULL;
     uint64_t run_ms = api_number(request, "run_ms", API_RUN_MS, API_RUN_MS, fault);
     run->request = request;
-    run->verb = verb;
+    run->action = action;
     run->until_ms = api_run_until(request, run_ms);
-    buffer_init(&run->own, OWN_MAX);
-    buffer_init(&run->wants, NEXT_MAX);
+    buffer_init(&run->first_body, FIRST_BODY_MAX);
+    buffer_init(&run->action_fields, NEXT_MAX);
     buffer_init(&run->texts, NEXT_MAX);
     run->list = (struct list){
         .request = request, .limit = KTH_PAGE_MAX, .take_job = take_job, .on_page = on_page};
-    buffer_init(&run->list.body, REQUEST_ANSWER_MAX);
-    for (size_t i = 0; i < LANES; i++) {
-        call_init(&run->lanes[i].asked.call, KTH_COMMAND_BYTES_MAX);
-        run->lanes[i].run = run;
+    buffer_init(&run->list.body, REQUEST_RESPONSE_MAX);
+    for (size_t i = 0; i < CALL_SLOTS; i++) {
+        call_init(&run->slots[i].upstream.call, KTH_COMMAND_BYTES_MAX);
+        run->slots[i].run = run;
     }
     request->list = &run->list;
     request->on_stop = on_stop;
@@ -446,53 +447,53 @@ static struct run *run_new(struct api_request *request, const struct job_action 
 }
 
 /* Parses the request's body, or the first request's body from the continuation token. */
-static void read_body(struct run *run, bool goes_on, struct field_error *fault)
+static void read_body(struct filter_run *run, bool is_continuation, struct field_error *fault)
 {
     static const char *const keys[] = {"next"};
     struct api_request *request = run->request;
     struct fields fields;
-    if (goes_on) {
+    if (is_continuation) {
         fields_init(&fields, request->body, keys, 1, &request->texts);
         struct slice next = field_text(&fields, 0, 2 * NEXT_MAX);
         *fault = fields.fault;
         if (fault->status == KTH_OK) read_next(run, next, fault);
         buffer_clear(&request->texts);
     } else {
-        buffer_put(&run->own, request->body.data, request->body.size);
-        if (run->own.failed)
+        buffer_put(&run->first_body, request->body.data, request->body.size);
+        if (run->first_body.failed)
             field_error_set(fault, KTH_ERR_TOO_LARGE, NULL, "the request is too long");
     }
-    if (fault->status == KTH_OK && !buffer_reserve(&run->texts, run->own.size)) {
+    if (fault->status == KTH_OK && !buffer_reserve(&run->texts, run->first_body.size)) {
         field_error_set(fault, KTH_ERR_NOMEM, NULL, "no memory for the request");
     }
-    if (fault->status == KTH_OK) read_own(run, fault);
+    if (fault->status == KTH_OK) read_first_body(run, fault);
 }
 
-void run_begin(struct api_request *request, const struct job_action *verb)
+void job_action_filter_begin(struct api_request *request, const struct job_action *action)
 {
     static const char *const keys[] = {"next"};
     struct field_error fault = {.status = KTH_OK};
     struct slice next = {NULL, 0};
     struct error err;
-    if (states_of(verb) == 0) {
-        api_refuse(request, KTH_ERR_INVALID, "where",
+    if (states_of(action) == 0) {
+        api_reject(request, KTH_ERR_INVALID, "where",
                    "where: cancel, retry, change and delete are done to all that match; others "
                    "want \"jobs\"");
         return;
     }
-    struct run *run = run_new(request, verb, &fault);
-    if (run == NULL || api_field_error(request, &fault)) return;
+    struct filter_run *run = run_new(request, action, &fault);
+    if (run == NULL || api_reject_if_invalid(request, &fault)) return;
     (void)json_pick(request->body, keys, 1, &next, &err); /* Duplicate keys are detected later. */
-    bool goes_on = next.size > 0 && json_type(next) != JSON_NULL;
-    read_body(run, goes_on, &fault);
-    if (api_field_error(request, &fault)) return;
-    if (goes_on) {
-        page_ask(run);
+    bool is_continuation = next.size > 0 && json_type(next) != JSON_NULL;
+    read_body(run, is_continuation, &fault);
+    if (api_reject_if_invalid(request, &fault)) return;
+    if (is_continuation) {
+        page_fetch(run);
         return;
     }
     /* Read the cluster time as the node. The time is part of the cluster statistics, which a user
      * who manages only some queues may not read. */
-    run->asker = request->api_client;
+    run->user_client = request->api_client;
     request->api_client = NULL;
-    sign_in_as_node(request, ask_clock);
+    auth_as_node(request, query_clock);
 }

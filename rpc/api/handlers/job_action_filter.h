@@ -11,8 +11,8 @@
 #include "rpc/api/handlers/job_actions.h"
 
 /* Returns true if @body contains a filter or a continuation token. */
-bool run_is_meant(struct slice body);
+bool job_action_filter_is_requested(struct slice body);
 
-void run_begin(struct api_request *request, const struct job_action *verb);
+void job_action_filter_begin(struct api_request *request, const struct job_action *action);
 
 #endif

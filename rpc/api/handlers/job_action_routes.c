@@ -12,125 +12,127 @@
 #include "rpc/api/routes.h"
 #include "rpc/json/json_read.h"
 
-#define ROWS_MAX 1000u
-#define LANES    32u
+#define ROWS_MAX   1000u
+#define CALL_SLOTS 32u
 
 /* ---- Single job ---- */
 
 static void on_one(struct api_request *request)
 {
-    const struct call *call = &request->asked.call;
-    unsigned code = job_action_answer(call, request->own, api_out(request)->to);
-    if (sign_in_is_wanted(request, call->status)) {
-        sign_in_ask(request, slice_text(call->words));
+    const struct call *call = &request->upstream.call;
+    unsigned code = job_action_write_result(call, request->handler_state, api_out(request)->to);
+    if (auth_is_required(request, call->status)) {
+        auth_challenge(request, slice_text(call->words));
     } else if (code == 200) {
-        api_answer(request, code);
+        api_respond(request, code);
     } else {
-        api_answer_problem(request, code);
+        api_respond_problem(request, code);
     }
 }
 
 /* Returns the action named by the route's last segment, or by the method for PATCH and DELETE. */
-static const struct job_action *verb_of(const struct api_request *request)
+static const struct job_action *action_of(const struct api_request *request)
 {
     const struct route *route = request->route;
     const char *name = strrchr(route->path, '/') + 1;
     if (strcmp(route->method, "PATCH") == 0) name = "change";
     if (strcmp(route->method, "DELETE") == 0) name = "delete";
-    const struct job_action *verb = job_action_find(name);
-    KTH_ASSERT(verb != NULL);
-    return verb;
+    const struct job_action *action = job_action_find(name);
+    KTH_ASSERT(action != NULL);
+    return action;
 }
 
-void job_do(struct api_request *request)
+void job_apply_action(struct api_request *request)
 {
-    const struct job_action *verb = verb_of(request);
+    const struct job_action *action = action_of(request);
     struct field_error fault = {.status = KTH_OK};
     struct job_action_row row = {.request = request, .job = api_id(request, 0, &fault)};
     struct buffer *command = api_command(request);
     if (fault.status == KTH_OK) {
-        job_action_ask(verb, request->body, &row, command, &fault);
+        job_action_encode(action, request->body, &row, command, &fault);
     }
-    if (api_field_error(request, &fault) || !api_keep(request, &row.shown, sizeof row.shown))
+    if (api_reject_if_invalid(request, &fault) ||
+        !api_state_copy(request, &row.shown, sizeof row.shown))
         return;
-    request->sees_refusals = true;
-    api_ask(request, on_one);
+    request->handles_errors = true;
+    api_call(request, on_one);
 }
 
 /* ---- Bulk requests ---- */
 
-struct lane {
-    struct node_call asked;
-    struct bulk_call *many;
+struct call_slot {
+    struct node_call upstream;
+    struct bulk_action *bulk;
     size_t row;
     struct kth_id shown;
 };
 
-struct bulk_call {
+struct bulk_action {
     struct api_request *request;
-    const struct job_action *verb;
+    const struct job_action *action;
     struct json_cursor rows;
     size_t next; /* Index of the next row to send. */
     size_t count;
-    size_t answered;
+    size_t finished;
     bool refused; /* At least one row was rejected. */
-    struct lane lanes[LANES];
-    struct buffer answers[ROWS_MAX]; /* The JSON result of each row. */
+    struct call_slot slots[CALL_SLOTS];
+    struct buffer results[ROWS_MAX]; /* The JSON result of each row. */
 };
 
-static void many_free(void *own)
+static void bulk_action_free(void *handler_state)
 {
-    struct bulk_call *many = own;
-    for (size_t i = 0; i < LANES; i++) {
-        node_conn_withdraw(&many->lanes[i].asked);
-        call_release(&many->lanes[i].asked.call);
+    struct bulk_action *bulk = handler_state;
+    for (size_t i = 0; i < CALL_SLOTS; i++) {
+        node_conn_cancel(&bulk->slots[i].upstream);
+        call_release(&bulk->slots[i].upstream.call);
     }
-    for (size_t i = 0; i < many->count; i++) {
-        buffer_release(&many->answers[i]);
+    for (size_t i = 0; i < bulk->count; i++) {
+        buffer_release(&bulk->results[i]);
     }
-    free(many);
+    free(bulk);
 }
 
-static void answer_many(struct bulk_call *many)
+static void respond_bulk(struct bulk_action *bulk)
 {
-    struct json_out *out = api_object(many->request);
+    struct json_out *out = api_object(bulk->request);
     json_add_array(out, "jobs");
-    for (size_t i = 0; i < many->count; i++) {
-        json_put_raw(out, buffer_slice(&many->answers[i]));
-        out->to->failed |= many->answers[i].failed; /* Never send a truncated row. */
+    for (size_t i = 0; i < bulk->count; i++) {
+        json_put_raw(out, buffer_slice(&bulk->results[i]));
+        out->to->failed |= bulk->results[i].failed; /* Never send a truncated row. */
     }
     json_close_array(out);
-    api_answer_object(many->request, many->refused ? 207 : 200);
+    api_respond_object(bulk->request, bulk->refused ? 207 : 200);
 }
 
-static void lane_go(struct lane *lane);
+static void slot_next(struct call_slot *slot);
 
-static void on_lane(struct call *call)
+static void on_slot_done(struct call *call)
 {
-    struct lane *lane = call->owner;
-    struct bulk_call *many = lane->many;
-    node_conn_answered(&lane->asked);
-    many->refused |= job_action_answer(call, &lane->shown, &many->answers[lane->row]) != 200;
-    many->answered++;
-    lane_go(lane);
-    if (many->answered == many->count) answer_many(many);
+    struct call_slot *slot = call->owner;
+    struct bulk_action *bulk = slot->bulk;
+    node_conn_finished(&slot->upstream);
+    bulk->refused |= job_action_write_result(call, &slot->shown, &bulk->results[slot->row]) != 200;
+    bulk->finished++;
+    slot_next(slot);
+    if (bulk->finished == bulk->count) respond_bulk(bulk);
 }
 
 /* Sends the next valid row, and records an error for each invalid row before it. */
-static void lane_go(struct lane *lane)
+static void slot_next(struct call_slot *slot)
 {
-    struct bulk_call *many = lane->many;
-    struct api_request *request = many->request;
+    struct bulk_action *bulk = slot->bulk;
+    struct api_request *request = bulk->request;
     struct slice item;
-    while (many->next < many->count && json_next_item(&many->rows, &item)) {
+    while (bulk->next < bulk->count && json_next_item(&bulk->rows, &item)) {
         struct field_error fault = {.status = KTH_OK};
-        struct job_action_row row = {.request = request, .number = ++many->next};
-        struct buffer *command = node_conn_renew(&lane->asked);
-        lane->row = many->next - 1;
+        struct job_action_row row = {.request = request, .number = ++bulk->next};
+        struct buffer *command = node_conn_reset(&slot->upstream);
+        slot->row = bulk->next - 1;
         buffer_clear(&request->texts);
-        job_action_ask(many->verb, item, &row, command, &fault);
-        lane->shown = row.shown;
-        if (fault.status == KTH_OK && api_ask_beside(request, &lane->asked, lane, on_lane)) {
+        job_action_encode(bulk->action, item, &row, command, &fault);
+        slot->shown = row.shown;
+        if (fault.status == KTH_OK &&
+            api_call_parallel(request, &slot->upstream, slot, on_slot_done)) {
             return;
         }
         if (fault.status == KTH_OK) field_error_set(&fault, KTH_ERR_NOMEM, NULL, "no memory");
@@ -138,14 +140,14 @@ static void lane_go(struct lane *lane)
                                         .field = fault.field,
                                         .detail = slice_text(fault.text),
                                         .job = kth_id_is_zero(&row.shown) ? NULL : &row.shown};
-        problem_write(&problem, &many->answers[lane->row]);
-        many->refused = true;
-        many->answered++;
+        problem_write(&problem, &bulk->results[slot->row]);
+        bulk->refused = true;
+        bulk->finished++;
     }
 }
 
 /* Counts the items of {"jobs": [...]}. Returns false if the request was rejected. */
-static bool read_rows(struct api_request *request, struct bulk_call *many)
+static bool read_rows(struct api_request *request, struct bulk_action *bulk)
 {
     static const char *const keys[] = {"jobs"};
     struct slice item;
@@ -153,40 +155,40 @@ static bool read_rows(struct api_request *request, struct bulk_call *many)
     struct json_cursor cursor;
     fields_init(&fields, request->body, keys, 1, &request->texts);
     field_need(&fields, 0);
-    if (field_items(&fields, 0, "an array of objects is wanted", &many->rows)) {
-        cursor = many->rows;
+    if (field_items(&fields, 0, "an array of objects is wanted", &bulk->rows)) {
+        cursor = bulk->rows;
         while (json_next_item(&cursor, &item)) {
-            many->count++;
+            bulk->count++;
         }
     }
-    if (many->count > ROWS_MAX) {
-        many->count = 0;
+    if (bulk->count > ROWS_MAX) {
+        bulk->count = 0;
         field_error_set(&fields.fault, KTH_ERR_TOO_LARGE, "jobs",
                         "jobs: at most %u are taken at once", ROWS_MAX);
     }
-    return !api_field_error(request, &fields.fault);
+    return !api_reject_if_invalid(request, &fields.fault);
 }
 
-void jobs_do(struct api_request *request)
+void jobs_apply_action(struct api_request *request)
 {
-    if (run_is_meant(request->body)) {
-        run_begin(request, verb_of(request));
+    if (job_action_filter_is_requested(request->body)) {
+        job_action_filter_begin(request, action_of(request));
         return;
     }
-    struct bulk_call *many = api_own(request, sizeof *many, many_free);
-    if (many == NULL) return;
-    many->request = request;
-    for (size_t i = 0; i < LANES; i++) {
-        call_init(&many->lanes[i].asked.call, KTH_COMMAND_BYTES_MAX);
-        many->lanes[i].many = many;
+    struct bulk_action *bulk = api_state_alloc(request, sizeof *bulk, bulk_action_free);
+    if (bulk == NULL) return;
+    bulk->request = request;
+    for (size_t i = 0; i < CALL_SLOTS; i++) {
+        call_init(&bulk->slots[i].upstream.call, KTH_COMMAND_BYTES_MAX);
+        bulk->slots[i].bulk = bulk;
     }
-    many->verb = verb_of(request);
-    if (!read_rows(request, many)) return;
-    for (size_t i = 0; i < many->count; i++) {
-        buffer_init(&many->answers[i], REQUEST_ANSWER_MAX);
+    bulk->action = action_of(request);
+    if (!read_rows(request, bulk)) return;
+    for (size_t i = 0; i < bulk->count; i++) {
+        buffer_init(&bulk->results[i], REQUEST_RESPONSE_MAX);
     }
-    for (size_t i = 0; i < LANES && many->next < many->count; i++) {
-        lane_go(&many->lanes[i]);
+    for (size_t i = 0; i < CALL_SLOTS && bulk->next < bulk->count; i++) {
+        slot_next(&bulk->slots[i]);
     }
-    if (many->answered == many->count) answer_many(many);
+    if (bulk->finished == bulk->count) respond_bulk(bulk);
 }

@@ -117,7 +117,7 @@ static void delete (struct fields *fields, struct job_action_row *row, struct bu
     command_encode_delete(to, &(struct command_delete){.id = row->job});
 }
 
-static const struct job_action verbs[] = {
+static const struct job_action actions[] = {
     {"complete", {"id", "token", "result", "result_text", "result_base64"}, complete},
     {"fail", {"id", "token", "reason", "permanent", "retry_in_ms", "confirm_cancel"}, fail},
     {"snooze", {"id", "token", "delay_ms"}, snooze},
@@ -133,30 +133,30 @@ static const struct job_action verbs[] = {
 
 const struct job_action *job_action_find(const char *name)
 {
-    for (size_t i = 0; i < sizeof verbs / sizeof verbs[0]; i++) {
-        if (strcmp(name, verbs[i].name) == 0) return &verbs[i];
+    for (size_t i = 0; i < sizeof actions / sizeof actions[0]; i++) {
+        if (strcmp(name, actions[i].name) == 0) return &actions[i];
     }
     return NULL;
 }
 
-void job_action_ask(const struct job_action *verb, struct slice object, struct job_action_row *row,
-                    struct buffer *to, struct field_error *fault_out)
+void job_action_encode(const struct job_action *action, struct slice object,
+                       struct job_action_row *row, struct buffer *to, struct field_error *fault_out)
 {
     struct fields fields;
     size_t count = 0;
-    while (verb->keys[count] != NULL) {
+    while (action->keys[count] != NULL) {
         count++;
     }
-    fields_init(&fields, object, verb->keys, count, &row->request->texts);
+    fields_init(&fields, object, action->keys, count, &row->request->texts);
     if (row->number > 0) {
         field_need(&fields, 0);
         row->job = field_id(&fields, 0);
     } else if (fields.values[0].size > 0) {
-        field_error_set(&fields.fault, KTH_ERR_INVALID, verb->keys[0],
-                        "%s: the path names the job already", verb->keys[0]);
+        field_error_set(&fields.fault, KTH_ERR_INVALID, action->keys[0],
+                        "%s: the path names the job already", action->keys[0]);
     }
     row->shown = row->job;
-    if (fields.fault.status == KTH_OK) verb->encode(&fields, row, to);
+    if (fields.fault.status == KTH_OK) action->encode(&fields, row, to);
     *fault_out = fields.fault;
 }
 
@@ -177,7 +177,8 @@ static void put_state(const struct kth_id *shown, const struct moved_result *mov
     json_close_object(&out);
 }
 
-unsigned job_action_answer(const struct call *call, const struct kth_id *shown, struct buffer *to)
+unsigned job_action_write_result(const struct call *call, const struct kth_id *shown,
+                                 struct buffer *to)
 {
     struct problem problem = {.status = call->status, .detail = slice_text(call->words)};
     struct moved_result moved = {.state = 0};

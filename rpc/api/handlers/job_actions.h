@@ -4,7 +4,7 @@
 
 #include "rpc/api/request.h"
 
-#define VERB_KEYS_MAX 8u
+#define JOB_ACTION_KEYS_MAX 8u
 
 /* One job in a request. */
 struct job_action_row {
@@ -18,8 +18,8 @@ struct job_action {
     const char *name; /* The last segment of the path. */
     /* The accepted body keys, NULL-terminated. The first key identifies the job and is allowed only
      * in a bulk request. */
-    const char *const keys[VERB_KEYS_MAX + 1];
-    /* Encodes one command whose result job_action_answer() can decode. Records errors in
+    const char *const keys[JOB_ACTION_KEYS_MAX + 1];
+    /* Encodes one command whose result job_action_write_result() can decode. Records errors in
      * @fields. */
     void (*encode)(struct fields *fields, struct job_action_row *row, struct buffer *to);
 };
@@ -29,11 +29,13 @@ const struct job_action *job_action_find(const char *name);
 
 /* Parses @object and encodes the action's command. In a bulk request, @object must identify the
  * job. Otherwise the caller sets @row->job. */
-void job_action_ask(const struct job_action *verb, struct slice object, struct job_action_row *row,
-                    struct buffer *to, struct field_error *fault_out);
+void job_action_encode(const struct job_action *action, struct slice object,
+                       struct job_action_row *row, struct buffer *to,
+                       struct field_error *fault_out);
 
 /* Writes the result of @call as JSON: the job's id and state, or a problem. Returns the HTTP
  * status. */
-unsigned job_action_answer(const struct call *call, const struct kth_id *shown, struct buffer *to);
+unsigned job_action_write_result(const struct call *call, const struct kth_id *shown,
+                                 struct buffer *to);
 
 #endif

@@ -21,9 +21,9 @@ struct errors {
     struct group at[GROUPS_MAX];
 };
 
-static void errors_free(void *own)
+static void errors_free(void *handler_state)
 {
-    struct errors *errors = own;
+    struct errors *errors = handler_state;
     buffer_release(&errors->list.body);
     free(errors);
 }
@@ -58,7 +58,7 @@ static void merge(struct group *group, const struct error_row *row)
 
 static void take_error(struct list *list, const struct error_row *row)
 {
-    struct errors *errors = list->request->own;
+    struct errors *errors = list->request->handler_state;
     size_t at = 0;
     bool fits = row->worker.size <= KTH_WORKER_NAME_MAX && row->error.size <= KTH_ERROR_KIND_MAX &&
                 row->text.size <= KTH_SEARCH_TEXT_MAX;
@@ -97,7 +97,7 @@ static void put_row(struct json_out *out, const struct error_row *row)
     json_close_object(out);
 }
 
-static void answer(struct errors *errors)
+static void respond(struct errors *errors)
 {
     const struct group *order[GROUPS_MAX];
     for (size_t i = 0; i < errors->count; i++) {
@@ -111,18 +111,18 @@ static void answer(struct errors *errors)
     }
     json_close_array(out);
     api_put_cursor(out, errors->list.cursor);
-    api_answer_object(errors->list.request, 200);
+    api_respond_object(errors->list.request, 200);
 }
 
 static void on_page(struct list *list, bool good)
 {
     struct api_request *request = list->request;
-    struct errors *errors = request->own;
+    struct errors *errors = request->handler_state;
     if (!good) {
-        if (!api_refused(request)) api_broken(request);
+        if (!api_reject_if_call_failed(request)) api_reject_bad_result(request);
     } else if (list->ended || errors->count > GROUPS_MAX - KTH_ERROR_GROUPS_MAX ||
                os_now_ms() >= errors->until_ms) {
-        answer(errors);
+        respond(errors);
     } else {
         list_run(list);
     }
@@ -136,13 +136,13 @@ void errors_list(struct api_request *request)
     uint32_t limit;
     if (!job_list_filter(request, &filter)) return;
     api_page(request, &limit, &cursor, &fault);
-    if (api_field_error(request, &fault)) return;
-    struct errors *errors = api_own(request, sizeof *errors, errors_free);
+    if (api_reject_if_invalid(request, &fault)) return;
+    struct errors *errors = api_state_alloc(request, sizeof *errors, errors_free);
     if (errors == NULL) return;
     struct list *list = &errors->list;
     *list =
         (struct list){.request = request, .limit = 1, .take_error = take_error, .on_page = on_page};
-    buffer_init(&list->body, REQUEST_ANSWER_MAX);
+    buffer_init(&list->body, REQUEST_RESPONSE_MAX);
     request->list = list;
     errors->until_ms = api_run_until(request, API_RUN_MS);
     list_set_cursor(list, cursor);
@@ -150,7 +150,7 @@ void errors_list(struct api_request *request)
     if (job_list_set(list, &filter)) {
         list_run(list);
     } else {
-        api_refuse(request, KTH_ERR_INVALID, "cursor",
+        api_reject(request, KTH_ERR_INVALID, "cursor",
                    "cursor is not one that this list has given");
     }
 }

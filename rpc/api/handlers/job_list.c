@@ -14,7 +14,7 @@
 
 /* Returns true if @job matches @filter. Only batch members need this check, because the cluster
  * returns them unfiltered. */
-static bool is_meant(const struct job_filter *filter, const struct kth_job *job)
+static bool matches_filter(const struct job_filter *filter, const struct kth_job *job)
 {
     const struct query_search *by = &filter->by;
     const struct slice queue = slice_of(job->queue.data, job->queue.size);
@@ -41,7 +41,7 @@ static bool take_errors(struct list *list, struct slice body, struct slice *curs
 }
 
 /* Returns true if the filter needs QUERY_FIND, because it uses fields that QUERY_SEARCH lacks. */
-static bool is_find(const struct job_filter *filter)
+static bool needs_find_query(const struct job_filter *filter)
 {
     return kth_id_is_zero(&filter->batch) &&
            (filter->any_case || !kth_id_is_zero(&filter->by.session));
@@ -58,7 +58,7 @@ static bool put_rows(struct list *list, struct slice body, struct slice *cursor_
     for (uint16_t left = read_u16(&reader); left > 0; left--) {
         struct slice record = read_slice32(&reader);
         if (kth_job_decode(record.data, record.size, &job) != KTH_OK) return false;
-        if (!is_meant(&list->jobs, &job)) continue;
+        if (!matches_filter(&list->jobs, &job)) continue;
         if (list->take_job != NULL) {
             list->take_job(list, &job);
             continue;
@@ -70,7 +70,7 @@ static bool put_rows(struct list *list, struct slice body, struct slice *cursor_
         (void)job_json(&list->out, &job, (struct job_json_form){.row = true}, NULL);
         list_row_end(list);
     }
-    if (is_find(&list->jobs)) (void)read_u32(&reader); /* Skips the match count. */
+    if (needs_find_query(&list->jobs)) (void)read_u32(&reader); /* Skips the match count. */
     *cursor_out = read_slice16(&reader);
     return reader_done(&reader);
 }
@@ -112,7 +112,7 @@ static void encode_jobs(const struct list *list, struct slice queue, struct slic
                     filter->by.error.size > 0;
     if (list->take_error != NULL) {
         command_encode_search(to, QUERY_ERRORS, &find.search);
-    } else if (is_find(filter)) {
+    } else if (needs_find_query(filter)) {
         command_encode_query_find(to, &find);
     } else if (searches) {
         command_encode_search(to, QUERY_SEARCH, &find.search);
@@ -122,11 +122,12 @@ static void encode_jobs(const struct list *list, struct slice queue, struct slic
 }
 
 /* Returns true if the cluster-wide dead-letter list of discarded jobs can serve this filter. */
-static bool is_dead(const struct list *list)
+static bool uses_dead_list(const struct list *list)
 {
     const struct query_search *by = &list->jobs.by;
     return by->queue.size + by->tag.size + by->text.size + by->error.size == 0 &&
-           by->state == KTH_JOB_DISCARDED && list->take_error == NULL && !is_find(&list->jobs);
+           by->state == KTH_JOB_DISCARDED && list->take_error == NULL &&
+           !needs_find_query(&list->jobs);
 }
 
 static void encode_one_list(struct list *list, struct buffer *to)
@@ -141,7 +142,7 @@ static void encode_one_list(struct list *list, struct buffer *to)
                                     .cursor = list->cursor};
     if (!kth_id_is_zero(&filter->batch)) {
         command_encode_batch_members(to, QUERY_MEMBERS, &members);
-    } else if (is_dead(list)) {
+    } else if (uses_dead_list(list)) {
         command_encode_query_dead(to, &dead);
     } else {
         encode_jobs(list, filter->by.queue, list->cursor, to);
@@ -151,7 +152,7 @@ static void encode_one_list(struct list *list, struct buffer *to)
 static enum list_step decode_rows(struct list *list, const struct call *call)
 {
     struct slice cursor;
-    if (!put_rows(list, call->body, &cursor)) return LIST_BROKEN;
+    if (!put_rows(list, call->body, &cursor)) return LIST_MALFORMED;
     list_set_cursor(list, cursor);
     return LIST_PAGE;
 }
@@ -169,31 +170,31 @@ static const struct list_kind of_one = {.name = "jobs",
  * the requested state. It then repeats that query with a limit that ends at the queue, to get the
  * cursor after the queue. */
 
-struct place {
+struct scan_position {
     struct slice queues;
     struct slice name;
     struct slice jobs;
 };
 
-static bool place_read(struct slice cursor, struct place *place_out)
+static bool position_read(struct slice cursor, struct scan_position *position_out)
 {
     struct reader reader;
-    *place_out = (struct place){.queues = {NULL, 0}};
+    *position_out = (struct scan_position){.queues = {NULL, 0}};
     if (cursor.size == 0) return true;
     reader_init(&reader, cursor);
-    place_out->queues = read_slice16(&reader);
-    place_out->name = read_slice16(&reader);
-    place_out->jobs = read_slice(&reader, reader_left(&reader));
+    position_out->queues = read_slice16(&reader);
+    position_out->name = read_slice16(&reader);
+    position_out->jobs = read_slice(&reader, reader_left(&reader));
     return reader_done(&reader);
 }
 
-static void place_set(struct list *list, const struct place *place)
+static void position_set(struct list *list, const struct scan_position *position)
 {
     struct buffer bytes;
     buffer_init(&bytes, CURSOR_BYTES_MAX);
-    buffer_put_slice16(&bytes, place->queues);
-    buffer_put_slice16(&bytes, place->name);
-    buffer_put(&bytes, place->jobs.data, place->jobs.size);
+    buffer_put_slice16(&bytes, position->queues);
+    buffer_put_slice16(&bytes, position->name);
+    buffer_put(&bytes, position->jobs.data, position->jobs.size);
     if (bytes.failed) list->failed = true;
     list_set_cursor(list, buffer_slice(&bytes));
     buffer_release(&bytes);
@@ -201,16 +202,16 @@ static void place_set(struct list *list, const struct place *place)
 
 static void encode_all(struct list *list, struct buffer *to)
 {
-    struct place place;
-    (void)place_read(list->cursor, &place); /* job_list_set() has validated the cursor. */
-    if (place.name.size == 0) {
+    struct scan_position position;
+    (void)position_read(list->cursor, &position); /* job_list_set() has validated the cursor. */
+    if (position.name.size == 0) {
         const struct query_page page = {.limit = list->queue_limit > 0 ? list->queue_limit
                                                                        : KTH_PAGE_MAX,
-                                        .cursor = place.queues};
+                                        .cursor = position.queues};
         command_encode_query_page(to, QUERY_QUEUES, &page);
         return;
     }
-    encode_jobs(list, place.name, place.jobs, to);
+    encode_jobs(list, position.name, position.jobs, to);
 }
 
 /* Finds the first queue in a page that has jobs in the requested state. */
@@ -223,13 +224,13 @@ static enum list_step decode_queues(struct list *list, struct slice body)
     reader_init(&reader, body);
     uint16_t count = read_u16(&reader);
     for (uint16_t i = 1; i <= count; i++) {
-        if (!queue_row_next(&reader, &row)) return LIST_BROKEN;
+        if (!queue_row_next(&reader, &row)) return LIST_MALFORMED;
         if (found > 0 || row.counts[list->jobs.by.state] == 0) continue;
         found = i;
         name = row.name;
     }
     struct slice next = read_slice16(&reader);
-    if (!reader_done(&reader)) return LIST_BROKEN;
+    if (!reader_done(&reader)) return LIST_MALFORMED;
     if (found > 0 && found < count) { /* Repeat the query, ending at that queue. */
         list->queue_limit = found;
         return LIST_AGAIN;
@@ -239,25 +240,25 @@ static enum list_step decode_queues(struct list *list, struct slice body)
         list_set_cursor(list, slice_of(NULL, 0));
         return LIST_PAGE;
     }
-    place_set(list, &(struct place){.queues = next, .name = name});
+    position_set(list, &(struct scan_position){.queues = next, .name = name});
     return found > 0 ? LIST_AGAIN : LIST_PAGE;
 }
 
 static enum list_step decode_all(struct list *list, const struct call *call)
 {
-    struct place place;
+    struct scan_position position;
     uint8_t before[CURSOR_BYTES_MAX];
     if (command_type_peek(buffer_slice(&call->command)) == QUERY_QUEUES) {
         return decode_queues(list, call->body);
     }
     memcpy(before, list->cursor.data, list->cursor.size);
-    (void)place_read(slice_of(before, list->cursor.size), &place);
-    if (!put_rows(list, call->body, &place.jobs)) return LIST_BROKEN;
-    if (place.jobs.size == 0) place.name = slice_of(NULL, 0);
-    if (place.name.size == 0 && place.queues.size == 0) {
+    (void)position_read(slice_of(before, list->cursor.size), &position);
+    if (!put_rows(list, call->body, &position.jobs)) return LIST_MALFORMED;
+    if (position.jobs.size == 0) position.name = slice_of(NULL, 0);
+    if (position.name.size == 0 && position.queues.size == 0) {
         list_set_cursor(list, slice_of(NULL, 0));
     } else {
-        place_set(list, &place);
+        position_set(list, &position);
     }
     return LIST_PAGE;
 }
@@ -270,11 +271,12 @@ static const struct list_kind of_all = {.name = "jobs",
 
 bool job_list_set(struct list *list, const struct job_filter *filter)
 {
-    struct place place;
+    struct scan_position position;
     list->jobs = *filter;
-    bool is_one = filter->by.queue.size > 0 || !kth_id_is_zero(&filter->batch) || is_dead(list);
+    bool is_one =
+        filter->by.queue.size > 0 || !kth_id_is_zero(&filter->batch) || uses_dead_list(list);
     list->kind = is_one ? &of_one : &of_all;
-    return is_one || place_read(list->cursor, &place);
+    return is_one || position_read(list->cursor, &position);
 }
 
 void job_filter_check(const struct job_filter *filter, struct field_error *fault)
@@ -292,7 +294,7 @@ void job_filter_read(const struct api_request *request, struct job_filter *filte
                      struct field_error *fault)
 {
     *filter_out = (struct job_filter){
-        .by = {.state = api_state(request, fault),
+        .by = {.state = api_job_state(request, fault),
                .since_ms = api_number(request, "since_ms", KTH_TIME_MS_MAX, 0, fault),
                .until_ms = api_number(request, "until_ms", KTH_TIME_MS_MAX, 0, fault),
                .queue = api_text(request, "queue"),
@@ -321,7 +323,7 @@ bool job_list_filter(struct api_request *request, struct job_filter *filter_out)
         field_error_set(&fault, KTH_ERR_INVALID, "state", "state: a list wants one, or a batch");
     }
     job_filter_check(filter_out, &fault);
-    return !api_field_error(request, &fault);
+    return !api_reject_if_invalid(request, &fault);
 }
 
 void jobs_list(struct api_request *request)
@@ -333,7 +335,7 @@ void jobs_list(struct api_request *request)
     if (job_list_set(list, &filter)) {
         list_run(list);
     } else {
-        api_refuse(request, KTH_ERR_INVALID, "cursor",
+        api_reject(request, KTH_ERR_INVALID, "cursor",
                    "cursor is not one that this list has given");
     }
 }

@@ -8,16 +8,16 @@
 static void on_job(struct api_request *request)
 {
     struct kth_job job;
-    const struct slice body = request->asked.call.body;
+    const struct slice body = request->upstream.call.body;
     const struct job_json_form form = {.text_only = api_wants_text(request)};
     bool good = kth_job_decode(body.data, body.size, &job) == KTH_OK &&
                 job_json(api_out(request), &job, form, &request->unpacked);
-    api_answer_read(request, 200, good);
+    api_respond_if_valid(request, 200, good);
 }
 
 static void encode_wait(struct api_request *request, uint32_t wait_ms, struct buffer *to)
 {
-    const struct kth_id *id = request->own;
+    const struct kth_id *id = request->handler_state;
     command_encode_query_wait(to, &(struct query_wait){.id = *id, .wait_ms = wait_ms});
 }
 
@@ -27,11 +27,11 @@ void job_show(struct api_request *request)
     const struct kth_id id = api_id(request, 0, &fault);
     uint32_t wait_ms = (uint32_t)api_number(request, "wait_ms", KTH_WAIT_MS_MAX, 0, &fault);
     api_payloads(request, &fault);
-    if (api_field_error(request, &fault) || !api_keep(request, &id, sizeof id)) return;
+    if (api_reject_if_invalid(request, &fault) || !api_state_copy(request, &id, sizeof id)) return;
     if (wait_ms > 0) {
-        api_ask_held(request, wait_ms, encode_wait, on_job);
+        api_call_long_poll(request, wait_ms, encode_wait, on_job);
         return;
     }
     command_encode_query_job(api_command(request), &(struct query_job){.id = id});
-    api_ask(request, on_job);
+    api_call(request, on_job);
 }

@@ -13,8 +13,8 @@ struct self {
     uint32_t token;    /* The access token's id, or 0 if there is none. */
 };
 
-static void tell(struct api_request *request, struct slice name, struct slice rights,
-                 const struct user_token_row *token)
+static void respond_user(struct api_request *request, struct slice name, struct slice rights,
+                         const struct user_token_row *token)
 {
     struct json_out *out = api_object(request);
     json_add_text(out, "name", name);
@@ -25,16 +25,17 @@ static void tell(struct api_request *request, struct slice name, struct slice ri
     } else {
         user_json_token(out, token);
     }
-    if (request->own != NULL) json_add_text(out, "session", slice_text(request->own));
-    api_answer_object(request, 200);
+    if (request->handler_state != NULL)
+        json_add_text(out, "session", slice_text(request->handler_state));
+    api_respond_object(request, 200);
 }
 
 /* Responds for an identity that has all permissions without being a stored user. That applies to
  * nodes, and to every client of a cluster that does not support users. */
-static void tell_all(struct api_request *request, const char *name)
+static void respond_admin(struct api_request *request, const char *name)
 {
     static const uint8_t all[] = {COMMAND_VERB_CLUSTER, 0};
-    tell(request, slice_text(name), slice_of(all, sizeof all), NULL);
+    respond_user(request, slice_text(name), slice_of(all, sizeof all), NULL);
 }
 
 static struct self self_of(const struct api_client *api_client)
@@ -58,66 +59,66 @@ static const struct user_token_row *find_token(const struct user_row *row, uint3
     return NULL;
 }
 
-static void ask(struct api_request *request, struct slice cursor);
+static void send_query(struct api_request *request, struct slice cursor);
 
 /* Searches a page of users for the current user. A user who may not list users gets a page with
  * only their own record. */
 static void on_users(struct api_request *request)
 {
-    const struct call *call = &request->asked.call;
+    const struct call *call = &request->upstream.call;
     struct self self = self_of(request->api_client);
     struct reader reader;
     struct user_row row;
-    request->sees_refusals = false;
+    request->handles_errors = false;
     if (call->status == KTH_ERR_VERSION || call->status == KTH_ERR_FORMAT) {
-        tell_all(request, USER_ANONYMOUS); /* The cluster runs the first release. */
+        respond_admin(request, USER_ANONYMOUS); /* The cluster runs the first release. */
         return;
     }
-    if (api_refused(request)) return;
+    if (api_reject_if_call_failed(request)) return;
     reader_init(&reader, call->body);
     for (uint16_t left = read_u16(&reader); left > 0 && user_row_next(&reader, &row); left--) {
         const struct user_token_row *token = find_token(&row, self.token);
         if (token == NULL && !slice_equal(row.name, self.name)) continue;
-        tell(request, row.name, row.rights, token);
+        respond_user(request, row.name, row.rights, token);
         return;
     }
     struct slice cursor = read_slice16(&reader);
     if (!reader_done(&reader)) {
-        api_broken(request);
+        api_reject_bad_result(request);
     } else if (cursor.size > 0) {
-        ask(request, cursor);
+        send_query(request, cursor);
     } else if (self.token == 0 && self.name.size == 0) {
-        tell_all(request, "node");
+        respond_admin(request, "node");
     } else {
-        api_refuse(request, KTH_ERR_UNAVAILABLE, NULL, "the users are changing");
+        api_reject(request, KTH_ERR_UNAVAILABLE, NULL, "the users are changing");
     }
 }
 
-static void ask(struct api_request *request, struct slice cursor)
+static void send_query(struct api_request *request, struct slice cursor)
 {
     uint8_t name[KTH_USER_NAME_MAX];
     const struct query_page query = {.limit = KTH_PAGE_MAX, .cursor = slice_of(name, cursor.size)};
     if (cursor.size > sizeof name) {
-        api_broken(request);
+        api_reject_bad_result(request);
         return;
     }
     /* Points into the previous result. */
     if (cursor.size > 0) memcpy(name, cursor.data, cursor.size);
-    request->sees_refusals = true;
+    request->handles_errors = true;
     command_encode_query_page(api_command(request), QUERY_USERS, &query);
-    api_ask(request, on_users);
+    api_call(request, on_users);
 }
 
 void whoami(struct api_request *request)
 {
-    ask(request, slice_of(NULL, 0));
+    send_query(request, slice_of(NULL, 0));
 }
 
 /* ---- Browsers ---- */
 
-static void on_let_in(struct api_request *request)
+static void on_token_accepted(struct api_request *request)
 {
-    if (sign_in_begin(request)) whoami(request);
+    if (auth_session_begin(request)) whoami(request);
 }
 
 void login_begin(struct api_request *request)
@@ -133,14 +134,14 @@ void login_begin(struct api_request *request)
         field_error_set(&fields.fault, KTH_ERR_INVALID, "token",
                         "token: kth_ and 64 digits are wanted");
     }
-    if (api_field_error(request, &fields.fault)) return;
+    if (api_reject_if_invalid(request, &fields.fault)) return;
     request->stale = true; /* Signing in must work even if there is no leader. */
-    sign_in_with(request, &token, on_let_in);
+    auth_with_token(request, &token, on_token_accepted);
     token_wipe(&token);
 }
 
 void login_end(struct api_request *request)
 {
-    sign_in_forget(request);
-    api_deleted(request);
+    auth_session_end(request);
+    api_respond_deleted(request);
 }

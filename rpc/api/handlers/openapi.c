@@ -17,7 +17,7 @@ extern const uint8_t openapi_text[] __attribute__((visibility("hidden")));
 void openapi_show(struct api_request *request)
 {
     struct buffer body;
-    buffer_init(&body, REQUEST_ANSWER_MAX);
+    buffer_init(&body, REQUEST_RESPONSE_MAX);
     buffer_put(&body, openapi_text, openapi_size);
-    exchange_answer(request->exchange, 200, YAML, &body);
+    exchange_respond(request->exchange, 200, YAML, &body);
 }

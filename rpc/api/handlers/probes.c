@@ -11,36 +11,36 @@
 #define LOOP_MS    1000u /* A node whose event loop stalls this long is unhealthy. */
 #define METRICS_MS 5000u
 
-static void answer(struct api_request *request, unsigned code, const char *type, struct slice text)
+static void respond(struct api_request *request, unsigned code, const char *type, struct slice text)
 {
     struct buffer body;
-    buffer_init(&body, REQUEST_ANSWER_MAX);
+    buffer_init(&body, REQUEST_RESPONSE_MAX);
     buffer_put(&body, text.data, text.size);
     if (text.size > 0 && text.data[text.size - 1] != '\n') buffer_put_u8(&body, '\n');
-    exchange_answer(request->exchange, code, type, &body);
+    exchange_respond(request->exchange, code, type, &body);
 }
 
-static void on_answer(struct api_request *request)
+static void on_result(struct api_request *request)
 {
-    const struct call *call = &request->asked.call;
+    const struct call *call = &request->upstream.call;
     struct node_result result = {.good = false};
     bool is_refusal = call->status == KTH_ERR_REFUSED && request->route->body == ROUTE_METRICS;
-    if (is_refusal && api_refused(request)) return;
+    if (is_refusal && api_reject_if_call_failed(request)) return;
     if (call->status != KTH_OK || !node_result_decode(call->body, &result)) {
-        answer(request, 503, TEXT, slice_text("the node does not answer"));
+        respond(request, 503, TEXT, slice_text("the node does not answer"));
         return;
     }
     const char *type = request->route->body == ROUTE_METRICS ? METRICS : TEXT;
-    answer(request, result.good ? 200 : 503, type, result.text);
+    respond(request, result.good ? 200 : 503, type, result.text);
 }
 
-static void ask(struct api_request *request, enum node_about about, uint32_t within_ms)
+static void send_query(struct api_request *request, enum node_about about, uint32_t within_ms)
 {
     const struct query_node query = {.about = (uint8_t)about};
     request->deadline_ms = os_now_ms() + within_ms;
-    request->sees_refusals = true;
+    request->handles_errors = true;
     command_encode_query_node(api_command(request), &query);
-    api_ask(request, on_answer);
+    api_call(request, on_result);
 }
 
 void node_health(struct api_request *request)
@@ -48,22 +48,22 @@ void node_health(struct api_request *request)
     /* A stopping node accepts no queries. Report it as healthy so that it is not killed during a
      * graceful shutdown. */
     if (request->api->stopping) {
-        answer(request, 200, TEXT, slice_text("ok"));
+        respond(request, 200, TEXT, slice_text("ok"));
     } else {
-        ask(request, NODE_ABOUT_HEALTH, LOOP_MS);
+        send_query(request, NODE_ABOUT_HEALTH, LOOP_MS);
     }
 }
 
 void node_ready(struct api_request *request)
 {
     if (request->api->stopping) {
-        answer(request, 503, TEXT, slice_text("the node is stopping"));
+        respond(request, 503, TEXT, slice_text("the node is stopping"));
     } else {
-        ask(request, NODE_ABOUT_READY, LOOP_MS);
+        send_query(request, NODE_ABOUT_READY, LOOP_MS);
     }
 }
 
 void node_metrics(struct api_request *request)
 {
-    ask(request, NODE_ABOUT_METRICS, METRICS_MS);
+    send_query(request, NODE_ABOUT_METRICS, METRICS_MS);
 }

@@ -50,23 +50,23 @@ void queues_list(struct api_request *request)
 
 /* ---- Single queue ---- */
 
-static void answer_queue(struct api_request *request, struct slice bytes,
-                         const struct pause_result *pause)
+static void respond_queue(struct api_request *request, struct slice bytes,
+                          const struct pause_result *pause)
 {
     struct queue_result queue;
-    if (api_unread(request, queue_result_decode(bytes, &queue))) return;
+    if (api_reject_if_bad_result(request, queue_result_decode(bytes, &queue))) return;
     struct json_out *out = api_out(request);
     queue_json(out, &queue, pause);
-    api_answer(request, 200);
+    api_respond(request, 200);
 }
 
 static void on_queue(struct api_request *request)
 {
-    answer_queue(request, request->asked.call.body, NULL);
+    respond_queue(request, request->upstream.call.body, NULL);
 }
 
 /* Holds a paused queue's record while a second query fetches the details of the pause. */
-struct kept {
+struct saved_queue {
     uint32_t size;
     uint8_t bytes[KTH_QUEUE_NAME_MAX + 256];
 };
@@ -74,72 +74,72 @@ struct kept {
 /* Responds with the queue. Omits the pause details if the leader is too old to provide them. */
 static void on_pause(struct api_request *request)
 {
-    const struct kept *kept = request->own;
-    const struct call *call = &request->asked.call;
+    const struct saved_queue *saved = request->handler_state;
+    const struct call *call = &request->upstream.call;
     struct pause_result pause = {.since_ms = 0};
     bool is_known = call->status == KTH_OK && pause_result_decode(call->body, &pause) == KTH_OK &&
                     pause.since_ms > 0;
-    answer_queue(request, slice_of(kept->bytes, kept->size), is_known ? &pause : NULL);
+    respond_queue(request, slice_of(saved->bytes, saved->size), is_known ? &pause : NULL);
 }
 
 static void on_shown(struct api_request *request)
 {
     struct queue_result queue;
-    struct kept kept = {.size = (uint32_t)request->asked.call.body.size};
+    struct saved_queue saved = {.size = (uint32_t)request->upstream.call.body.size};
     const struct command_queue_name name = {.queue = request->names[0]};
-    bool good = queue_result_decode(request->asked.call.body, &queue) == KTH_OK;
-    if (!good || queue.settings.paused == 0 || kept.size > sizeof kept.bytes) {
+    bool good = queue_result_decode(request->upstream.call.body, &queue) == KTH_OK;
+    if (!good || queue.settings.paused == 0 || saved.size > sizeof saved.bytes) {
         on_queue(request);
         return;
     }
-    memcpy(kept.bytes, request->asked.call.body.data, kept.size);
-    if (!api_keep(request, &kept, sizeof kept)) return;
-    request->sees_refusals = true;
+    memcpy(saved.bytes, request->upstream.call.body.data, saved.size);
+    if (!api_state_copy(request, &saved, sizeof saved)) return;
+    request->handles_errors = true;
     command_encode_queue_name(api_command(request), QUERY_PAUSE, &name);
-    api_ask(request, on_pause);
+    api_call(request, on_pause);
 }
 
 void queue_show(struct api_request *request)
 {
     const struct command_queue_name query = {.queue = request->names[0]};
     command_encode_queue_name(api_command(request), QUERY_QUEUE, &query);
-    api_ask(request, on_shown);
+    api_call(request, on_shown);
 }
 
 void queue_delete(struct api_request *request)
 {
     const struct command_queue_name name = {.queue = request->names[0]};
     command_encode_queue_name(api_command(request), COMMAND_QUEUE_DELETE, &name);
-    api_ask(request, api_deleted);
+    api_call(request, api_respond_deleted);
 }
 
 /* ---- Settings ---- */
 
 static void on_before(struct api_request *request)
 {
-    const struct call *call = &request->asked.call;
+    const struct call *call = &request->upstream.call;
     struct field_error fault = {.status = KTH_OK};
     struct queue_result before = {.rate_left = 0};
     struct command_queue_set set = {.queue = request->names[0]};
-    if (call->status != KTH_ERR_NOT_FOUND && api_refused(request)) return;
+    if (call->status != KTH_ERR_NOT_FOUND && api_reject_if_call_failed(request)) return;
     if (call->status == KTH_OK && queue_result_decode(call->body, &before) != KTH_OK) {
-        api_broken(request);
+        api_reject_bad_result(request);
         return;
     }
     set.settings = before.settings;
     set.mask = queue_settings_read(request->body, &request->texts, &set.settings, &fault);
-    if (api_field_error(request, &fault)) return;
-    request->sees_refusals = false;
+    if (api_reject_if_invalid(request, &fault)) return;
+    request->handles_errors = false;
     command_encode_queue_set(api_command(request), &set);
-    api_ask(request, on_queue);
+    api_call(request, on_queue);
 }
 
 void queue_set(struct api_request *request)
 {
-    request->sees_refusals = true;
+    request->handles_errors = true;
     const struct command_queue_name query = {.queue = request->names[0]};
     command_encode_queue_name(api_command(request), QUERY_QUEUE, &query);
-    api_ask(request, on_before);
+    api_call(request, on_before);
 }
 
 /* ---- Pause and resume ---- */
@@ -149,17 +149,17 @@ static void set_paused(struct api_request *request, bool paused)
     const struct command_queue_set set = {
         .queue = request->names[0], .mask = KTH_QUEUE_PAUSED, .settings = {.paused = paused}};
     command_encode_queue_set(api_command(request), &set);
-    api_ask(request, on_queue);
+    api_call(request, on_queue);
 }
 
 /* Falls back to pausing without a reason below feature level 3 or with an older leader. */
-static void on_noted(struct api_request *request)
+static void on_paused(struct api_request *request)
 {
-    const struct call *call = &request->asked.call;
-    request->sees_refusals = false;
+    const struct call *call = &request->upstream.call;
+    request->handles_errors = false;
     if (call->status == KTH_ERR_VERSION || call->status == KTH_ERR_FORMAT) {
         set_paused(request, true);
-    } else if (!api_refused(request)) {
+    } else if (!api_reject_if_call_failed(request)) {
         on_queue(request);
     }
 }
@@ -172,10 +172,10 @@ void queue_pause(struct api_request *request)
     fields_init_shown(&fields, request->body, keys, 1, &request->texts);
     const struct command_queue_pause pause = {
         .queue = request->names[0], .reason = field_text(&fields, 0, KTH_PAUSE_REASON_MAX)};
-    if (api_field_error(request, &fields.fault)) return;
-    request->sees_refusals = true;
+    if (api_reject_if_invalid(request, &fields.fault)) return;
+    request->handles_errors = true;
     command_encode_queue_pause(api_command(request), &pause);
-    api_ask(request, on_noted);
+    api_call(request, on_paused);
 }
 
 void queue_resume(struct api_request *request)

@@ -13,195 +13,195 @@
 #include "rpc/api/routes.h"
 #include "rpc/json/json_read.h"
 
-#define LANES 32u
+#define CALL_SLOTS 32u
 
-struct lane {
-    struct node_call asked;
-    struct pausing *pausing;
+struct call_slot {
+    struct node_call upstream;
+    struct bulk_pause *bulk;
     size_t name_size;
     uint8_t name[KTH_QUEUE_NAME_MAX];
 };
 
-struct pausing {
+struct bulk_pause {
     struct api_request *request;
     bool paused;
-    bool plain;          /* The leader does not support pause reasons; see queues.c. */
+    bool no_reasons;     /* The leader does not support pause reasons; see queues.c. */
     struct slice reason; /* Points into `reason_bytes`. */
     uint32_t done;
     uint32_t open;              /* Calls in flight. */
-    const struct call *trouble; /* The first failed call; stops further calls. */
+    const struct call *failure; /* The first failed call; stops further calls. */
     struct json_cursor left;    /* The remaining queue names in the body. */
     bool all;                   /* Page through all queues instead. */
     struct buffer page;
     struct reader rows;
     uint16_t row_count;
     uint8_t reason_bytes[KTH_PAUSE_REASON_MAX];
-    struct lane lanes[LANES];
+    struct call_slot slots[CALL_SLOTS];
 };
 
-static void pausing_free(void *own)
+static void bulk_pause_free(void *handler_state)
 {
-    struct pausing *pausing = own;
-    for (size_t i = 0; i < LANES; i++) {
-        node_conn_withdraw(&pausing->lanes[i].asked);
-        call_release(&pausing->lanes[i].asked.call);
+    struct bulk_pause *bulk = handler_state;
+    for (size_t i = 0; i < CALL_SLOTS; i++) {
+        node_conn_cancel(&bulk->slots[i].upstream);
+        call_release(&bulk->slots[i].upstream.call);
     }
-    buffer_release(&pausing->page);
-    free(pausing);
+    buffer_release(&bulk->page);
+    free(bulk);
 }
 
 /* ---- Responses ---- */
 
-static void answer(const struct pausing *pausing)
+static void respond(const struct bulk_pause *bulk)
 {
-    struct json_out *out = api_object(pausing->request);
-    json_add_u64(out, "done", pausing->done);
-    api_answer_object(pausing->request, 200);
+    struct json_out *out = api_object(bulk->request);
+    json_add_u64(out, "done", bulk->done);
+    api_respond_object(bulk->request, 200);
 }
 
-static void refuse(const struct pausing *pausing)
+static void reject(const struct bulk_pause *bulk)
 {
     char words[CALL_WORDS_SIZE + 128];
-    const struct call *call = pausing->trouble;
-    bool is_late = pausing->done > 0 && problem_code(call->status) >= 500;
+    const struct call *call = bulk->failure;
+    bool is_late = bulk->done > 0 && problem_code(call->status) >= 500;
     (void)snprintf(words, sizeof words,
                    "%s; %u queues are %s: send the same again, with a longer timeout_ms if there "
                    "are many",
-                   call->words, pausing->done, pausing->paused ? "paused" : "resumed");
-    api_refuse(pausing->request, is_late ? KTH_ERR_UNKNOWN : call->status, NULL,
+                   call->words, bulk->done, bulk->paused ? "paused" : "resumed");
+    api_reject(bulk->request, is_late ? KTH_ERR_UNKNOWN : call->status, NULL,
                is_late ? words : call->words);
 }
 
 /* ---- Sending commands ---- */
 
-static bool next_name(struct pausing *pausing, struct slice *name_out)
+static bool next_name(struct bulk_pause *bulk, struct slice *name_out)
 {
     static const char *const names[] = {"queues"};
-    struct api_request *request = pausing->request;
+    struct api_request *request = bulk->request;
     struct fields fields = {.texts = &request->texts, .keys = names};
     struct slice item;
     struct queue_row row;
-    if (pausing->trouble != NULL) return false;
-    if (pausing->all) {
-        if (pausing->row_count == 0 || !queue_row_next(&pausing->rows, &row)) return false;
-        pausing->row_count--;
+    if (bulk->failure != NULL) return false;
+    if (bulk->all) {
+        if (bulk->row_count == 0 || !queue_row_next(&bulk->rows, &row)) return false;
+        bulk->row_count--;
         *name_out = row.name;
         return true;
     }
-    if (!json_next_item(&pausing->left, &item)) return false;
+    if (!json_next_item(&bulk->left, &item)) return false;
     buffer_clear(&request->texts);
-    *name_out = field_item_text(&fields, 0, item); /* Validated by names_are_good(). */
+    *name_out = field_item_text(&fields, 0, item); /* Validated by validate_names(). */
     return true;
 }
 
-static void end_page(struct pausing *pausing);
+static void end_page(struct bulk_pause *bulk);
 
-static void on_lane(struct call *call);
+static void on_slot_done(struct call *call);
 
-static void lane_send(struct lane *lane)
+static void slot_send(struct call_slot *slot)
 {
-    struct pausing *pausing = lane->pausing;
-    struct buffer *command = node_conn_renew(&lane->asked);
-    const struct slice queue = slice_of(lane->name, lane->name_size);
-    const struct command_queue_pause pause = {.queue = queue, .reason = pausing->reason};
+    struct bulk_pause *bulk = slot->bulk;
+    struct buffer *command = node_conn_reset(&slot->upstream);
+    const struct slice queue = slice_of(slot->name, slot->name_size);
+    const struct command_queue_pause pause = {.queue = queue, .reason = bulk->reason};
     const struct command_queue_set set = {
-        .queue = queue, .mask = KTH_QUEUE_PAUSED, .settings = {.paused = pausing->paused}};
-    if (pausing->paused && !pausing->plain) {
+        .queue = queue, .mask = KTH_QUEUE_PAUSED, .settings = {.paused = bulk->paused}};
+    if (bulk->paused && !bulk->no_reasons) {
         command_encode_queue_pause(command, &pause);
     } else {
         command_encode_queue_set(command, &set);
     }
-    if (api_ask_beside(pausing->request, &lane->asked, lane, on_lane)) {
-        pausing->open++;
+    if (api_call_parallel(bulk->request, &slot->upstream, slot, on_slot_done)) {
+        bulk->open++;
         return;
     }
-    lane->asked.call.status = KTH_ERR_NOMEM;
-    pausing->trouble = &lane->asked.call;
+    slot->upstream.call.status = KTH_ERR_NOMEM;
+    bulk->failure = &slot->upstream.call;
 }
 
-static void lane_go(struct lane *lane)
+static void slot_next(struct call_slot *slot)
 {
     struct slice name;
-    if (!next_name(lane->pausing, &name)) return;
-    lane->name_size = name.size;
-    memcpy(lane->name, name.data, name.size);
-    lane_send(lane);
+    if (!next_name(slot->bulk, &name)) return;
+    slot->name_size = name.size;
+    memcpy(slot->name, name.data, name.size);
+    slot_send(slot);
 }
 
-static void on_lane(struct call *call)
+static void on_slot_done(struct call *call)
 {
-    struct lane *lane = call->owner;
-    struct pausing *pausing = lane->pausing;
+    struct call_slot *slot = call->owner;
+    struct bulk_pause *bulk = slot->bulk;
     bool is_older = call->status == KTH_ERR_VERSION || call->status == KTH_ERR_FORMAT;
-    node_conn_answered(&lane->asked);
-    pausing->open--;
+    node_conn_finished(&slot->upstream);
+    bulk->open--;
     if (call->status == KTH_OK) {
-        pausing->done++;
-        lane_go(lane);
+        bulk->done++;
+        slot_next(slot);
     } else if (is_older && command_type_peek(buffer_slice(&call->command)) == COMMAND_QUEUE_PAUSE) {
-        pausing->plain = true;
-        lane_send(lane);
-    } else if (pausing->trouble == NULL) {
-        pausing->trouble = call;
+        bulk->no_reasons = true;
+        slot_send(slot);
+    } else if (bulk->failure == NULL) {
+        bulk->failure = call;
     }
-    if (pausing->open == 0) end_page(pausing);
+    if (bulk->open == 0) end_page(bulk);
 }
 
-static void go(struct pausing *pausing)
+static void start_slots(struct bulk_pause *bulk)
 {
-    for (size_t i = 0; i < LANES; i++) {
-        lane_go(&pausing->lanes[i]);
+    for (size_t i = 0; i < CALL_SLOTS; i++) {
+        slot_next(&bulk->slots[i]);
     }
-    if (pausing->open == 0) end_page(pausing);
+    if (bulk->open == 0) end_page(bulk);
 }
 
 /* ---- All queues ---- */
 
 static void on_page(struct api_request *request)
 {
-    struct pausing *pausing = request->own;
-    const struct call *call = &request->asked.call;
+    struct bulk_pause *bulk = request->handler_state;
+    const struct call *call = &request->upstream.call;
     if (call->status != KTH_OK) {
-        pausing->trouble = call;
-        refuse(pausing);
+        bulk->failure = call;
+        reject(bulk);
         return;
     }
-    buffer_clear(&pausing->page);
-    buffer_put(&pausing->page, call->body.data, call->body.size);
-    reader_init(&pausing->rows, buffer_slice(&pausing->page));
-    pausing->row_count = read_u16(&pausing->rows);
-    go(pausing);
+    buffer_clear(&bulk->page);
+    buffer_put(&bulk->page, call->body.data, call->body.size);
+    reader_init(&bulk->rows, buffer_slice(&bulk->page));
+    bulk->row_count = read_u16(&bulk->rows);
+    start_slots(bulk);
 }
 
 static void ask_page(struct api_request *request, struct slice cursor)
 {
     const struct query_page query = {.limit = KTH_PAGE_MAX, .cursor = cursor};
-    request->sees_refusals = true;
+    request->handles_errors = true;
     command_encode_query_page(api_command(request), QUERY_QUEUES, &query);
-    api_ask(request, on_page);
+    api_call(request, on_page);
 }
 
 /* Fetches the next page or responds. No call may be in flight. */
-static void end_page(struct pausing *pausing)
+static void end_page(struct bulk_pause *bulk)
 {
-    if (pausing->trouble != NULL) {
-        refuse(pausing);
+    if (bulk->failure != NULL) {
+        reject(bulk);
         return;
     }
-    struct slice cursor = pausing->all ? read_slice16(&pausing->rows) : slice_of(NULL, 0);
-    if (pausing->all && !reader_done(&pausing->rows)) {
-        api_broken(pausing->request);
+    struct slice cursor = bulk->all ? read_slice16(&bulk->rows) : slice_of(NULL, 0);
+    if (bulk->all && !reader_done(&bulk->rows)) {
+        api_reject_bad_result(bulk->request);
     } else if (cursor.size > 0) {
-        ask_page(pausing->request, cursor);
+        ask_page(bulk->request, cursor);
     } else {
-        answer(pausing);
+        respond(bulk);
     }
 }
 
 /* ---- Parsing ---- */
 
 /* Validates all names before any queue is changed. Returns false if the request was rejected. */
-static bool names_are_good(struct api_request *request, struct json_cursor left)
+static bool validate_names(struct api_request *request, struct json_cursor left)
 {
     static const char *const names[] = {"queues"};
     struct fields fields = {.texts = &request->texts, .keys = names};
@@ -215,21 +215,21 @@ static bool names_are_good(struct api_request *request, struct json_cursor left)
         }
         buffer_clear(&request->texts);
     }
-    return !api_field_error(request, &fields.fault);
+    return !api_reject_if_invalid(request, &fields.fault);
 }
 
-static struct pausing *pausing_new(struct api_request *request, bool paused)
+static struct bulk_pause *bulk_pause_new(struct api_request *request, bool paused)
 {
-    struct pausing *pausing = api_own(request, sizeof *pausing, pausing_free);
-    if (pausing == NULL) return NULL;
-    pausing->request = request;
-    pausing->paused = paused;
-    buffer_init(&pausing->page, KTH_RESULT_BYTES_MAX);
-    for (size_t i = 0; i < LANES; i++) {
-        pausing->lanes[i].pausing = pausing;
-        call_init(&pausing->lanes[i].asked.call, KTH_COMMAND_BYTES_MAX);
+    struct bulk_pause *bulk = api_state_alloc(request, sizeof *bulk, bulk_pause_free);
+    if (bulk == NULL) return NULL;
+    bulk->request = request;
+    bulk->paused = paused;
+    buffer_init(&bulk->page, KTH_RESULT_BYTES_MAX);
+    for (size_t i = 0; i < CALL_SLOTS; i++) {
+        bulk->slots[i].bulk = bulk;
+        call_init(&bulk->slots[i].upstream.call, KTH_COMMAND_BYTES_MAX);
     }
-    return pausing;
+    return bulk;
 }
 
 static void pause_many(struct api_request *request, bool paused)
@@ -238,29 +238,31 @@ static void pause_many(struct api_request *request, bool paused)
     static const char *const names[NAMES] = {"queues", "where", "reason"};
     struct fields fields;
     struct fields nothing; /* There are no filter keys, so `where` must be {}. */
-    struct pausing *pausing = pausing_new(request, paused);
-    if (pausing == NULL) return;
+    struct bulk_pause *bulk = bulk_pause_new(request, paused);
+    if (bulk == NULL) return;
     fields_init(&fields, request->body, names, paused ? NAMES : REASON, &request->texts);
     struct slice reason =
         paused ? field_text(&fields, REASON, KTH_PAUSE_REASON_MAX) : slice_of(NULL, 0);
-    if (reason.size > 0) memcpy(pausing->reason_bytes, reason.data, reason.size);
-    pausing->reason = slice_of(pausing->reason_bytes, reason.size);
-    pausing->all = field_is_given(&fields, WHERE);
-    fields_init(&nothing, pausing->all ? fields.values[WHERE] : slice_of(NULL, 0), NULL, 0,
+    if (reason.size > 0) memcpy(bulk->reason_bytes, reason.data, reason.size);
+    bulk->reason = slice_of(bulk->reason_bytes, reason.size);
+    bulk->all = field_is_given(&fields, WHERE);
+    fields_init(&nothing, bulk->all ? fields.values[WHERE] : slice_of(NULL, 0), NULL, 0,
                 &request->texts);
-    if (!pausing->all) field_need(&fields, QUEUES);
-    if (pausing->all && field_is_given(&fields, QUEUES)) {
+    if (!bulk->all) field_need(&fields, QUEUES);
+    if (bulk->all && field_is_given(&fields, QUEUES)) {
         field_error_set(&fields.fault, KTH_ERR_INVALID, "where",
                         "where: only one of queues and where may be given");
     }
-    if (!pausing->all) {
-        (void)field_items(&fields, QUEUES, "an array of names is wanted", &pausing->left);
+    if (!bulk->all) {
+        (void)field_items(&fields, QUEUES, "an array of names is wanted", &bulk->left);
     }
-    if (api_field_error(request, &fields.fault) || api_field_error(request, &nothing.fault)) return;
-    if (pausing->all) {
+    if (api_reject_if_invalid(request, &fields.fault) ||
+        api_reject_if_invalid(request, &nothing.fault))
+        return;
+    if (bulk->all) {
         ask_page(request, slice_of(NULL, 0));
-    } else if (names_are_good(request, pausing->left)) {
-        go(pausing);
+    } else if (validate_names(request, bulk->left)) {
+        start_slots(bulk);
     }
 }
 

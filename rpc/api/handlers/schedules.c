@@ -90,19 +90,19 @@ static void on_schedule(struct api_request *request)
     struct reader reader;
     struct schedule_row row;
     const struct job_json_form form = {.text_only = api_wants_text(request)};
-    reader_init(&reader, request->asked.call.body);
+    reader_init(&reader, request->upstream.call.body);
     bool good = schedule_row_next(&reader, &row) &&
                 put_schedule(api_out(request), &row, form, &request->unpacked);
-    api_answer_read(request, 200, good);
+    api_respond_if_valid(request, 200, good);
 }
 
 void schedule_show(struct api_request *request)
 {
     struct field_error fault = {.status = KTH_OK};
     api_payloads(request, &fault);
-    if (api_field_error(request, &fault)) return;
+    if (api_reject_if_invalid(request, &fault)) return;
     command_encode_schedule_name(api_command(request), QUERY_SCHEDULE, request->names[0]);
-    api_ask(request, on_schedule);
+    api_call(request, on_schedule);
 }
 
 /* ---- Create and update ---- */
@@ -111,20 +111,22 @@ static void on_set(struct api_request *request)
 {
     static const char *const outcomes[] = {"same", "created", "changed"};
     struct schedule_set_result result;
-    if (api_unread(request, schedule_set_result_decode(request->asked.call.body, &result))) return;
+    if (api_reject_if_bad_result(request,
+                                 schedule_set_result_decode(request->upstream.call.body, &result)))
+        return;
     struct json_out *out = api_object(request);
     json_add_text(out, "name", request->names[0]);
     json_add_text(out, "outcome", slice_text(outcomes[result.what % 3]));
     json_add_u64(out, "revision", result.revision);
-    api_answer_object(request, result.what == SCHEDULE_CREATED ? 201 : 200);
+    api_respond_object(request, result.what == SCHEDULE_CREATED ? 201 : 200);
 }
 
 /* Responds to a dry run with the next due times. Nothing is stored. */
 static void on_times(struct api_request *request)
 {
     struct node_result result;
-    if (!node_result_decode(request->asked.call.body, &result)) {
-        api_broken(request);
+    if (!node_result_decode(request->upstream.call.body, &result)) {
+        api_reject_bad_result(request);
         return;
     }
     if (!result.good) {
@@ -132,13 +134,13 @@ static void on_times(struct api_request *request)
         size_t size = result.text.size < sizeof words ? result.text.size : sizeof words - 1;
         memcpy(words, result.text.data, size);
         words[size] = '\0';
-        api_refuse(request, KTH_ERR_INVALID, strncmp(words, "cron", 4) == 0 ? "cron" : "zone",
+        api_reject(request, KTH_ERR_INVALID, strncmp(words, "cron", 4) == 0 ? "cron" : "zone",
                    words);
         return;
     }
     struct json_out *out = api_object(request);
     json_add_raw(out, "due_at_ms", result.text);
-    api_answer_object(request, 200);
+    api_respond_object(request, 200);
 }
 
 void schedule_set(struct api_request *request)
@@ -146,25 +148,25 @@ void schedule_set(struct api_request *request)
     struct field_error fault = {.status = KTH_OK};
     struct buffer *command = api_command(request);
     bool dry = schedule_read(request->body, request->names[0], &request->texts, command, &fault);
-    if (!api_field_error(request, &fault)) api_ask(request, dry ? on_times : on_set);
+    if (!api_reject_if_invalid(request, &fault)) api_call(request, dry ? on_times : on_set);
 }
 
 void schedule_pause(struct api_request *request)
 {
     command_encode_schedule_name(api_command(request), COMMAND_SCHEDULE_PAUSE, request->names[0]);
-    api_ask(request, on_set);
+    api_call(request, on_set);
 }
 
 void schedule_resume(struct api_request *request)
 {
     command_encode_schedule_name(api_command(request), COMMAND_SCHEDULE_RESUME, request->names[0]);
-    api_ask(request, on_set);
+    api_call(request, on_set);
 }
 
 void schedule_delete(struct api_request *request)
 {
     command_encode_schedule_name(api_command(request), COMMAND_SCHEDULE_DELETE, request->names[0]);
-    api_ask(request, api_deleted);
+    api_call(request, api_respond_deleted);
 }
 
 /* ---- Run now ---- */
@@ -172,12 +174,13 @@ void schedule_delete(struct api_request *request)
 static void on_run(struct api_request *request)
 {
     struct moved_result moved;
-    if (api_unread(request, moved_result_decode(request->asked.call.body, &moved))) return;
+    if (api_reject_if_bad_result(request, moved_result_decode(request->upstream.call.body, &moved)))
+        return;
     struct json_out *out = api_object(request);
-    json_add_id(out, "id", request->own);
+    json_add_id(out, "id", request->handler_state);
     json_add_text(out, "state",
                   slice_text(moved.state == 0 ? "gone" : kth_job_state_text(moved.state)));
-    api_answer_object(request, 200);
+    api_respond_object(request, 200);
 }
 
 void schedule_run(struct api_request *request)
@@ -187,8 +190,9 @@ void schedule_run(struct api_request *request)
     fields_init(&fields, request->body, keys, 1, &request->texts);
     struct kth_id id = field_id(&fields, 0);
     if (kth_id_is_zero(&id)) id = api_new_id(request, 0, &fields.fault);
-    if (api_field_error(request, &fields.fault) || !api_keep(request, &id, sizeof id)) return;
+    if (api_reject_if_invalid(request, &fields.fault) || !api_state_copy(request, &id, sizeof id))
+        return;
     command_encode_schedule_run(
         api_command(request), &(struct command_schedule_run){.id = id, .name = request->names[0]});
-    api_ask(request, on_run);
+    api_call(request, on_run);
 }

@@ -14,7 +14,7 @@
 #define ROWS_MAX   100u
 #define MARK_BYTES 17u
 
-struct job_pages {
+struct search_hit {
     uint64_t at_ms;
     uint64_t seq;
     struct buffer record;
@@ -26,7 +26,7 @@ struct search {
     bool newest;
     bool counts;
     bool has_mark;
-    struct job_pages mark; /* The last row of the previous page. */
+    struct search_hit mark; /* The last row of the previous page. */
     uint64_t until_ms;
 
     /* The scan position: a page of queues, the current queue, and the current state. */
@@ -42,12 +42,12 @@ struct search {
     uint64_t matches[KTH_JOB_STATE_COUNT];
     uint32_t limit;
     uint32_t count;
-    struct job_pages best[ROWS_MAX]; /* In result order. */
+    struct search_hit best[ROWS_MAX]; /* In result order. */
 };
 
-static void search_free(void *own)
+static void search_free(void *handler_state)
 {
-    struct search *search = own;
+    struct search *search = handler_state;
     for (uint32_t i = 0; i < ROWS_MAX; i++) {
         buffer_release(&search->best[i].record);
     }
@@ -58,8 +58,8 @@ static void search_free(void *own)
 /* ---- Merging results ---- */
 
 /* Returns true if @a sorts before @b. Ties are broken by enqueue order. */
-static bool is_before(const struct search *search, const struct job_pages *a,
-                      const struct job_pages *b)
+static bool is_before(const struct search *search, const struct search_hit *a,
+                      const struct search_hit *b)
 {
     if (a->at_ms != b->at_ms) return search->newest == (a->at_ms > b->at_ms);
     return a->seq != b->seq && search->newest == (a->seq > b->seq);
@@ -67,7 +67,7 @@ static bool is_before(const struct search *search, const struct job_pages *a,
 
 static void keep(struct search *search, const struct kth_job *job, struct slice record)
 {
-    struct job_pages one = {.at_ms = job_since_ms(job), .seq = job->seq};
+    struct search_hit one = {.at_ms = job_since_ms(job), .seq = job->seq};
     uint32_t at = search->count;
     if (search->has_mark && !is_before(search, &search->mark, &one)) return;
     if (at == search->limit) {
@@ -86,7 +86,7 @@ static void keep(struct search *search, const struct kth_job *job, struct slice 
 
 /* Returns true if the result is full and a job with time @at_ms sorts after its last row. The rest
  * of that job's list can then be skipped. */
-static bool is_behind(const struct search *search, uint64_t at_ms)
+static bool is_past_last(const struct search *search, uint64_t at_ms)
 {
     if (search->count < search->limit) return false;
     uint64_t last_ms = search->best[search->count - 1].at_ms;
@@ -109,14 +109,14 @@ static void put_mark(const struct search *search, struct json_out *out)
     uint8_t mark[MARK_BYTES] = {search->newest ? 1 : 0};
     bool is_full = search->count == search->limit;
     if (is_full) {
-        const struct job_pages *last = &search->best[search->count - 1];
+        const struct search_hit *last = &search->best[search->count - 1];
         put_u64(mark + 1, last->at_ms);
         put_u64(mark + 9, last->seq);
     }
     api_put_cursor(out, slice_of(mark, is_full ? sizeof mark : 0));
 }
 
-static void answer(struct search *search, bool is_whole)
+static void respond(struct search *search, bool is_whole)
 {
     struct json_out *out = api_object(search->request);
     json_add_array(out, "jobs");
@@ -134,22 +134,22 @@ static void answer(struct search *search, bool is_whole)
     put_mark(search, out);
     if (search->counts) put_counts(search, out);
     json_add_bool(out, "whole", is_whole);
-    api_answer_object(search->request, 200);
+    api_respond_object(search->request, 200);
 }
 
 /* ---- Scanning each queue and state ---- */
 
-static void go_on(struct search *search);
+static void advance(struct search *search);
 
-static void ask(struct search *search, void (*then)(struct api_request *request))
+static void send_query(struct search *search, void (*then)(struct api_request *request))
 {
-    search->request->sees_refusals = true;
-    api_ask(search->request, then);
+    search->request->handles_errors = true;
+    api_call(search->request, then);
 }
 
 /* Returns true if the filter has conditions besides queue and state, so that a queue's totals
  * cannot serve as match counts. */
-static bool is_narrow(const struct search *search)
+static bool has_extra_conditions(const struct search *search)
 {
     const struct query_search *by = &search->filter.by;
     return by->worker.size + by->tag.size + by->text.size + by->error.size > 0 ||
@@ -160,8 +160,8 @@ static bool is_narrow(const struct search *search)
 static void end_list(struct search *search)
 {
     search->cursor_size = 0;
-    bool counts = search->counts && !search->counting && is_narrow(search);
-    if (search->counts && !is_narrow(search)) {
+    bool counts = search->counts && !search->counting && has_extra_conditions(search);
+    if (search->counts && !has_extra_conditions(search)) {
         search->matches[search->state] += search->queue.counts[search->state];
     }
     search->counting = counts;
@@ -178,7 +178,7 @@ static bool read_found(struct search *search, struct slice body)
         struct slice record = read_slice32(&reader);
         if (kth_job_decode(record.data, record.size, &job) != KTH_OK) return false;
         keep(search, &job, record);
-        ends = is_behind(search, job_since_ms(&job));
+        ends = is_past_last(search, job_since_ms(&job));
     }
     uint32_t matches = read_u32(&reader);
     struct slice cursor = read_slice16(&reader);
@@ -192,21 +192,21 @@ static bool read_found(struct search *search, struct slice body)
 
 static void on_found(struct api_request *request)
 {
-    struct search *search = request->own;
-    const struct call *call = &request->asked.call;
+    struct search *search = request->handler_state;
+    const struct call *call = &request->upstream.call;
     if (call->status == KTH_ERR_NOT_FOUND) {
         search->state = KTH_JOB_STATE_COUNT; /* The queue was just deleted. */
     } else if (call->status != KTH_OK) {
-        api_refuse(request, call->status, NULL, call->words);
+        api_reject(request, call->status, NULL, call->words);
         return;
     } else if (!read_found(search, call->body)) {
-        api_broken(request);
+        api_reject_bad_result(request);
         return;
     }
-    go_on(search);
+    advance(search);
 }
 
-static void ask_list(struct search *search)
+static void query_list(struct search *search)
 {
     struct query_find query = {.search = search->filter.by};
     query.search.limit = search->counting ? 0 : search->limit;
@@ -224,18 +224,18 @@ static void ask_list(struct search *search)
         }
     }
     command_encode_query_find(api_command(search->request), &query);
-    ask(search, on_found);
+    send_query(search, on_found);
 }
 
 /* ---- Queues ---- */
 
 static void on_queues(struct api_request *request)
 {
-    struct search *search = request->own;
-    const struct call *call = &request->asked.call;
+    struct search *search = request->handler_state;
+    const struct call *call = &request->upstream.call;
     struct queue_result one;
     buffer_clear(&search->page);
-    if (api_refused(request)) return;
+    if (api_reject_if_call_failed(request)) return;
     if (search->filter.by.queue.size == 0) {
         buffer_put(&search->page, call->body.data, call->body.size);
     } else if (queue_result_decode(call->body, &one) == KTH_OK) { /* As a one-row page. */
@@ -244,16 +244,16 @@ static void on_queues(struct api_request *request)
         buffer_put_slice16(&search->page, slice_of(NULL, 0));
     }
     if (search->page.failed || search->page.size == 0) {
-        api_broken(request);
+        api_reject_bad_result(request);
         return;
     }
     reader_init(&search->rows, buffer_slice(&search->page));
     search->left = read_u16(&search->rows);
     search->state = KTH_JOB_STATE_COUNT;
-    go_on(search);
+    advance(search);
 }
 
-static void ask_queues(struct search *search, struct slice cursor)
+static void query_queues(struct search *search, struct slice cursor)
 {
     const struct query_page page = {.limit = KTH_PAGE_MAX, .cursor = cursor};
     const struct command_queue_name one = {.queue = search->filter.by.queue};
@@ -263,11 +263,11 @@ static void ask_queues(struct search *search, struct slice cursor)
     } else {
         command_encode_query_page(command, QUERY_QUEUES, &page);
     }
-    ask(search, on_queues);
+    send_query(search, on_queues);
 }
 
 /* Returns true if the current list's rows are needed, rather than only their count. */
-static bool is_meant(const struct search *search)
+static bool needs_rows(const struct search *search)
 {
     uint8_t state = search->filter.by.state;
     return state == 0 || state == search->state;
@@ -279,7 +279,7 @@ static bool next_list(struct search *search)
     for (;;) {
         for (; search->state < KTH_JOB_STATE_COUNT; search->state++) {
             bool has_jobs = search->queue.counts[search->state] > 0;
-            if (has_jobs && (is_meant(search) || search->counts)) return true;
+            if (has_jobs && (needs_rows(search) || search->counts)) return true;
         }
         if (search->left == 0 || !queue_row_next(&search->rows, &search->queue)) return false;
         search->left--;
@@ -289,26 +289,26 @@ static bool next_list(struct search *search)
     }
 }
 
-static void go_on(struct search *search)
+static void advance(struct search *search)
 {
     while (next_list(search)) {
         if (os_now_ms() >= search->until_ms) {
-            answer(search, false);
+            respond(search, false);
             return;
         }
-        if (is_meant(search) || search->counting) {
-            ask_list(search);
+        if (needs_rows(search) || search->counting) {
+            query_list(search);
             return;
         }
         end_list(search); /* Only the count is needed. */
     }
     struct slice cursor = read_slice16(&search->rows);
     if (!reader_done(&search->rows)) {
-        api_broken(search->request);
+        api_reject_bad_result(search->request);
     } else if (cursor.size > 0) {
-        ask_queues(search, cursor);
+        query_queues(search, cursor);
     } else {
-        answer(search, true);
+        respond(search, true);
     }
 }
 
@@ -336,7 +336,7 @@ void jobs_search(struct api_request *request)
 {
     struct field_error fault = {.status = KTH_OK};
     struct slice cursor;
-    struct search *search = api_own(request, sizeof *search, search_free);
+    struct search *search = api_state_alloc(request, sizeof *search, search_free);
     if (search == NULL) return;
     search->request = request;
     for (uint32_t i = 0; i < ROWS_MAX; i++) {
@@ -348,7 +348,7 @@ void jobs_search(struct api_request *request)
     if (search->limit > ROWS_MAX) search->limit = ROWS_MAX;
     search->counts = api_flag(request, "counts", &fault);
     read_order(search, cursor, &fault);
-    if (api_field_error(request, &fault)) return;
+    if (api_reject_if_invalid(request, &fault)) return;
     search->until_ms = api_run_until(request, API_RUN_MS);
-    ask_queues(search, slice_of(NULL, 0));
+    query_queues(search, slice_of(NULL, 0));
 }

@@ -48,33 +48,34 @@ void sessions_list(struct api_request *request)
 
 /* ---- Single session ---- */
 
-static void answer_number(struct api_request *request, const char *key, uint64_t number)
+static void respond_number(struct api_request *request, const char *key, uint64_t number)
 {
     struct json_out *out = api_object(request);
     json_add_u64(out, key, number);
-    api_answer_object(request, 200);
+    api_respond_object(request, 200);
 }
 
-static void ask_open(struct api_request *request, uint8_t version);
+static void send_open(struct api_request *request, uint8_t version);
 
 static void on_open(struct api_request *request)
 {
     struct session_opened opened;
-    const struct call *call = &request->asked.call;
-    uint8_t version = request->sees_refusals ? SESSION_OPEN_VERSION : 1;
+    const struct call *call = &request->upstream.call;
+    uint8_t version = request->handles_errors ? SESSION_OPEN_VERSION : 1;
     if (call->status == KTH_ERR_VERSION) { /* Feature level 1 has no control requests. */
-        ask_open(request, 1);
+        send_open(request, 1);
         return;
     }
-    if (api_refused(request)) return;
-    if (api_unread(request, session_opened_decode(call->body, version, &opened))) return;
+    if (api_reject_if_call_failed(request)) return;
+    if (api_reject_if_bad_result(request, session_opened_decode(call->body, version, &opened)))
+        return;
     struct json_out *out = api_object(request);
     json_add_u64(out, "number", opened.number);
     put_wish(out, opened.wish);
-    api_answer_object(request, 200);
+    api_respond_object(request, 200);
 }
 
-static void ask_open(struct api_request *request, uint8_t version)
+static void send_open(struct api_request *request, uint8_t version)
 {
     enum { NAME, HOST, PID, TTL, KEYS };
     static const char *const keys[KEYS] = {"name", "host", "pid", "ttl_ms"};
@@ -89,15 +90,15 @@ static void ask_open(struct api_request *request, uint8_t version)
             (uint32_t)field_number(&fields, TTL, KTH_SESSION_TTL_MS_MIN, KTH_SESSION_TTL_MS_MAX, 0),
         .version = version,
     };
-    if (api_field_error(request, &fields.fault)) return;
+    if (api_reject_if_invalid(request, &fields.fault)) return;
     command_encode_session_open(api_command(request), &open);
-    request->sees_refusals = version == SESSION_OPEN_VERSION;
-    api_ask(request, on_open);
+    request->handles_errors = version == SESSION_OPEN_VERSION;
+    api_call(request, on_open);
 }
 
 void session_open(struct api_request *request)
 {
-    ask_open(request, SESSION_OPEN_VERSION);
+    send_open(request, SESSION_OPEN_VERSION);
 }
 
 static void on_heartbeat(struct api_request *request)
@@ -105,7 +106,7 @@ static void on_heartbeat(struct api_request *request)
     struct reader reader;
     struct held_lease held;
     struct json_out *out = api_out(request);
-    reader_init(&reader, request->asked.call.body);
+    reader_init(&reader, request->upstream.call.body);
     json_open_object(out);
     json_add_array(out, "jobs");
     for (uint32_t left = read_u32(&reader); left > 0 && held_lease_next(&reader, &held); left--) {
@@ -116,70 +117,70 @@ static void on_heartbeat(struct api_request *request)
         json_close_object(out);
     }
     json_close_array(out);
-    api_answer_object(request, 200);
+    api_respond_object(request, 200);
 }
 
 void session_heartbeat(struct api_request *request)
 {
     struct field_error fault = {.status = KTH_OK};
     const struct command_heartbeat heartbeat = {.session = api_id(request, 0, &fault)};
-    if (api_field_error(request, &fault)) return;
+    if (api_reject_if_invalid(request, &fault)) return;
     command_encode_heartbeat(api_command(request), &heartbeat);
-    api_ask(request, on_heartbeat);
+    api_call(request, on_heartbeat);
 }
 
 static void on_end(struct api_request *request)
 {
     struct reader reader;
-    reader_init(&reader, request->asked.call.body);
-    answer_number(request, "released", read_u32(&reader));
+    reader_init(&reader, request->upstream.call.body);
+    respond_number(request, "released", read_u32(&reader));
 }
 
 void session_end(struct api_request *request)
 {
     struct field_error fault = {.status = KTH_OK};
     const struct command_session_end end = {.session = api_id(request, 0, &fault)};
-    if (api_field_error(request, &fault)) return;
+    if (api_reject_if_invalid(request, &fault)) return;
     command_encode_session_end(api_command(request), &end);
-    api_ask(request, on_end);
+    api_call(request, on_end);
 }
 
 /* ---- Control requests ---- */
 
 static void on_wish(struct api_request *request)
 {
-    const struct call *call = &request->asked.call;
+    const struct call *call = &request->upstream.call;
     uint8_t wish = SESSION_WISH_NONE;
     if (call->status == KTH_ERR_FORMAT) {
-        api_refuse(request, KTH_ERR_VERSION, NULL, SESSION_WISH_TOO_EARLY);
+        api_reject(request, KTH_ERR_VERSION, NULL, SESSION_WISH_TOO_EARLY);
         return;
     }
-    if (api_refused(request)) return;
-    if (api_unread(request, session_wish_result_decode(call->body, &wish))) return;
+    if (api_reject_if_call_failed(request)) return;
+    if (api_reject_if_bad_result(request, session_wish_result_decode(call->body, &wish))) return;
     struct json_out *out = api_object(request);
     put_wish(out, wish);
-    api_answer_object(request, 200);
+    api_respond_object(request, 200);
 }
 
-static void steer(struct api_request *request, uint8_t wish)
+static void send_control_request(struct api_request *request, uint8_t wish)
 {
     struct field_error fault = {.status = KTH_OK};
     const struct command_session_wish command = {
         .session = api_id(request, 0, &fault),
         .wish = wish,
     };
-    if (api_field_error(request, &fault)) return;
+    if (api_reject_if_invalid(request, &fault)) return;
     command_encode_session_wish(api_command(request), &command);
-    request->sees_refusals = true;
-    api_ask(request, on_wish);
+    request->handles_errors = true;
+    api_call(request, on_wish);
 }
 
 void session_quiet(struct api_request *request)
 {
-    steer(request, SESSION_WISH_QUIET);
+    send_control_request(request, SESSION_WISH_QUIET);
 }
 
 void session_stop(struct api_request *request)
 {
-    steer(request, SESSION_WISH_STOP);
+    send_control_request(request, SESSION_WISH_STOP);
 }

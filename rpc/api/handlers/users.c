@@ -32,23 +32,23 @@ void users_list(struct api_request *request)
 static void on_user(struct api_request *request)
 {
     struct user_row row;
-    if (!user_find(request->asked.call.body, request->names[0], &row)) {
-        api_refuse(request, KTH_ERR_NOT_FOUND, NULL, "there is no such user, or not for you");
+    if (!user_find(request->upstream.call.body, request->names[0], &row)) {
+        api_reject(request, KTH_ERR_NOT_FOUND, NULL, "there is no such user, or not for you");
         return;
     }
     struct json_out *out = api_out(request);
     user_json(out, &row);
-    api_answer(request, 200);
+    api_respond(request, 200);
 }
 
 void user_show(struct api_request *request)
 {
     if (!user_name_is_valid(request->names[0])) {
-        api_refuse(request, KTH_ERR_NOT_FOUND, NULL, "this is no name of a user");
+        api_reject(request, KTH_ERR_NOT_FOUND, NULL, "this is no name of a user");
         return;
     }
     user_encode_find(request->names[0], api_command(request));
-    api_ask(request, on_user);
+    api_call(request, on_user);
 }
 
 /* ---- Create and update ---- */
@@ -57,11 +57,13 @@ static void on_set(struct api_request *request)
 {
     static const char *const outcomes[] = {"same", "created", "changed"};
     uint8_t outcome;
-    if (api_unread(request, user_set_result_decode(request->asked.call.body, &outcome))) return;
+    if (api_reject_if_bad_result(request,
+                                 user_set_result_decode(request->upstream.call.body, &outcome)))
+        return;
     struct json_out *out = api_object(request);
     json_add_text(out, "name", request->names[0]);
     json_add_text(out, "outcome", slice_text(outcomes[outcome % 3]));
-    api_answer_object(request, outcome == USER_CREATED ? 201 : 200);
+    api_respond_object(request, outcome == USER_CREATED ? 201 : 200);
 }
 
 static uint8_t read_rights(struct fields *fields, size_t key, struct buffer *rights)
@@ -100,9 +102,9 @@ void user_set(struct api_request *request)
         .name = request->names[0],
         .rights = buffer_slice(&rights),
     };
-    if (!api_field_error(request, &fields.fault)) {
+    if (!api_reject_if_invalid(request, &fields.fault)) {
         command_encode_user_set(api_command(request), &set);
-        api_ask(request, on_set);
+        api_call(request, on_set);
     }
     buffer_release(&rights);
 }
@@ -111,7 +113,7 @@ void user_delete(struct api_request *request)
 {
     const struct command_user_delete delete = {.what = USER_DELETE_USER, .name = request->names[0]};
     command_encode_user_delete(api_command(request), &delete);
-    api_ask(request, api_deleted);
+    api_call(request, api_respond_deleted);
 }
 
 /* ---- Access tokens ---- */
@@ -119,13 +121,15 @@ void user_delete(struct api_request *request)
 static void on_token(struct api_request *request)
 {
     uint8_t outcome;
-    const uint32_t *id = request->own;
-    if (api_unread(request, user_set_result_decode(request->asked.call.body, &outcome))) return;
+    const uint32_t *id = request->handler_state;
+    if (api_reject_if_bad_result(request,
+                                 user_set_result_decode(request->upstream.call.body, &outcome)))
+        return;
     struct json_out *out = api_object(request);
     json_put_key(out, "id");
     user_json_token_id(out, *id);
     json_add_text(out, "outcome", slice_text(outcome == USER_SAME ? "same" : "created"));
-    api_answer_object(request, outcome == USER_SAME ? 200 : 201);
+    api_respond_object(request, outcome == USER_SAME ? 200 : 201);
 }
 
 static void read_hash(struct fields *fields, size_t key, uint8_t hash[KTH_TOKEN_HASH_BYTES])
@@ -156,9 +160,10 @@ void token_add(struct api_request *request)
     }
     if (in_ms > 0) set.expires_ms = os_wall_ms() + in_ms;
     uint32_t id = user_token_id(set.hash);
-    if (api_field_error(request, &fields.fault) || !api_keep(request, &id, sizeof id)) return;
+    if (api_reject_if_invalid(request, &fields.fault) || !api_state_copy(request, &id, sizeof id))
+        return;
     command_encode_user_set(api_command(request), &set);
-    api_ask(request, on_token);
+    api_call(request, on_token);
 }
 
 void token_delete(struct api_request *request)
@@ -166,12 +171,12 @@ void token_delete(struct api_request *request)
     uint8_t bytes[KTH_TOKEN_HASH_BYTES] = {0}; /* Only the first four bytes are used. */
     struct slice text = request->names[1];
     if (text.size != ID_DIGITS || !cursor_read_into(text, bytes)) {
-        api_refuse(request, KTH_ERR_INVALID, "id",
+        api_reject(request, KTH_ERR_INVALID, "id",
                    "the path has no id of 8 hex digits, as lists of users show it");
         return;
     }
     const struct command_user_delete delete = {
         .what = USER_DELETE_TOKEN, .token = user_token_id(bytes), .name = request->names[0]};
     command_encode_user_delete(api_command(request), &delete);
-    api_ask(request, api_deleted);
+    api_call(request, api_respond_deleted);
 }

@@ -18,14 +18,14 @@ static const char *cookie_name(bool is_encrypted)
     return is_encrypted ? "__Host-kathikon" : "kathikon";
 }
 
-static bool take(struct slice text, struct token *token_out)
+static bool parse_token(struct slice text, struct token *token_out)
 {
     struct error ignored;
     return token_parse(text, "", token_out, &ignored) == KTH_OK;
 }
 
 /* Parses Basic credentials, the base64 of "name:token". The name is ignored. */
-static bool take_basic(struct slice text, struct token *token_out)
+static bool parse_basic(struct slice text, struct token *token_out)
 {
     struct buffer plain;
     bool good = false;
@@ -33,7 +33,7 @@ static bool take_basic(struct slice text, struct token *token_out)
     if (buffer_reserve(&plain, text.size + 1) && base64_read(text, &plain)) {
         const uint8_t *colon = memchr(plain.data, ':', plain.size);
         size_t name_size = colon == NULL ? plain.size : (size_t)(colon + 1 - plain.data);
-        good = take(slice_of(plain.data + name_size, plain.size - name_size), token_out);
+        good = parse_token(slice_of(plain.data + name_size, plain.size - name_size), token_out);
     }
     if (plain.data != NULL) secret_wipe(plain.data, plain.capacity);
     buffer_release(&plain);
@@ -42,7 +42,7 @@ static bool take_basic(struct slice text, struct token *token_out)
 
 /* Returns the credentials after @scheme and its spaces, or NULL if the header uses another
  * scheme. */
-static const char *behind(const char *authorization, const char *scheme)
+static const char *after_scheme(const char *authorization, const char *scheme)
 {
     size_t size = strlen(scheme);
     if (strncasecmp(authorization, scheme, size) != 0) return NULL;
@@ -77,7 +77,7 @@ struct slice credentials_half(const struct credentials_head *head)
 
 /* Rebuilds an access token from its halves. Returns false if the result is not a token. Such a
  * cookie probably belongs to another program, because all ports of a host share cookies. */
-static bool join(struct slice half, const char *page, struct token *token_out)
+static bool join_halves(struct slice half, const char *page, struct token *token_out)
 {
     uint8_t one[SECRET_RANDOM_MAX];
     uint8_t other[SECRET_RANDOM_MAX];
@@ -87,7 +87,7 @@ static bool join(struct slice half, const char *page, struct token *token_out)
     for (size_t i = 0; i < half.size / 2; i++) {
         one[i] ^= other[i];
     }
-    bool good = take(slice_of(one, half.size / 2), token_out);
+    bool good = parse_token(slice_of(one, half.size / 2), token_out);
     secret_wipe(one, sizeof one);
     return good;
 }
@@ -110,15 +110,15 @@ enum credentials credentials_read(const struct credentials_head *head, struct to
 {
     token_out->size = 0;
     if (head->authorization != NULL) {
-        const char *bearer = behind(head->authorization, "Bearer");
-        const char *basic = behind(head->authorization, "Basic");
-        bool good = (bearer != NULL && take(slice_text(bearer), token_out)) ||
-                    (basic != NULL && take_basic(slice_text(basic), token_out));
+        const char *bearer = after_scheme(head->authorization, "Bearer");
+        const char *basic = after_scheme(head->authorization, "Basic");
+        bool good = (bearer != NULL && parse_token(slice_text(bearer), token_out)) ||
+                    (basic != NULL && parse_basic(slice_text(basic), token_out));
         return good ? CREDENTIALS_HEADER : CREDENTIALS_BAD;
     }
     if (head->cookie == NULL) return CREDENTIALS_NONE;
-    bool is_in = join(credentials_half(head), head->page, token_out) ||
-                 take(find_cookie(head->cookie, cookie_name(head->is_encrypted)), token_out);
+    bool is_in = join_halves(credentials_half(head), head->page, token_out) ||
+                 parse_token(find_cookie(head->cookie, cookie_name(head->is_encrypted)), token_out);
     return is_in ? CREDENTIALS_COOKIE : CREDENTIALS_NONE;
 }
 

@@ -19,10 +19,10 @@ void field_error_set(struct field_error *fault, enum kth_status status, const ch
     va_end(args);
 }
 
-static void wrong(struct fields *fields, size_t key, const char *wanted)
+static void set_type_error(struct fields *fields, size_t key, const char *expected)
 {
     const char *name = fields->keys[key];
-    field_error_set(&fields->fault, KTH_ERR_INVALID, name, "%s: %s is wanted", name, wanted);
+    field_error_set(&fields->fault, KTH_ERR_INVALID, name, "%s: %s is wanted", name, expected);
 }
 
 static void init(struct fields *fields, struct slice object, const char *const *keys, size_t count,
@@ -115,7 +115,7 @@ uint64_t field_token(struct fields *fields, size_t key)
     if (text_of(fields, fields->values[key], &text) && text.size > 0 && json_u64(text, &number)) {
         return number;
     }
-    wrong(fields, key, "the token of the lease, as the claim gave it");
+    set_type_error(fields, key, "the token of the lease, as the claim gave it");
     return 0;
 }
 
@@ -123,7 +123,7 @@ bool field_bool(struct fields *fields, size_t key, bool otherwise)
 {
     if (!field_is_given(fields, key)) return otherwise;
     enum json_type type = json_type(fields->values[key]);
-    if (type != JSON_TRUE && type != JSON_FALSE) wrong(fields, key, "true or false");
+    if (type != JSON_TRUE && type != JSON_FALSE) set_type_error(fields, key, "true or false");
     return type == JSON_TRUE;
 }
 
@@ -132,7 +132,7 @@ struct slice field_text(struct fields *fields, size_t key, size_t bytes_max)
     struct slice text = {NULL, 0};
     if (!field_is_given(fields, key)) return text;
     if (!text_of(fields, fields->values[key], &text)) {
-        wrong(fields, key, "a string");
+        set_type_error(fields, key, "a string");
     } else if (text.size > bytes_max) {
         field_error_set(&fields->fault, KTH_ERR_INVALID, fields->keys[key],
                         "%s: at most %zu bytes are taken", fields->keys[key], bytes_max);
@@ -144,7 +144,7 @@ struct slice field_text(struct fields *fields, size_t key, size_t bytes_max)
 struct slice field_item_text(struct fields *fields, size_t key, struct slice item)
 {
     struct slice text = {NULL, 0};
-    if (!text_of(fields, item, &text)) wrong(fields, key, "an array of strings");
+    if (!text_of(fields, item, &text)) set_type_error(fields, key, "an array of strings");
     return text;
 }
 
@@ -161,7 +161,7 @@ struct kth_id field_item_id(struct fields *fields, size_t key, struct slice item
     struct slice text;
     struct kth_id id = {{0}};
     if (text_of(fields, item, &text) && id_read(text, &id)) return id;
-    wrong(fields, key, "an id of 32 hex digits, or a UUID,");
+    set_type_error(fields, key, "an id of 32 hex digits, or a UUID,");
     return id;
 }
 
@@ -171,7 +171,7 @@ struct kth_id field_id(struct fields *fields, size_t key)
     return (struct kth_id){{0}};
 }
 
-bool field_items(struct fields *fields, size_t key, const char *wanted,
+bool field_items(struct fields *fields, size_t key, const char *expected,
                  struct json_cursor *items_out)
 {
     if (fields->fault.status != KTH_OK) return false;
@@ -180,7 +180,7 @@ bool field_items(struct fields *fields, size_t key, const char *wanted,
         return true;
     }
     field_error_set(&fields->fault, KTH_ERR_INVALID, fields->keys[key], "%s: %s", fields->keys[key],
-                    wanted);
+                    expected);
     return false;
 }
 
@@ -218,12 +218,14 @@ bool field_payload(struct fields *fields, size_t json, size_t bytes_max, struct 
     } else if (fields->values[json].size > 0) {
         bytes = fields->values[json];
     } else if (fields->values[text].size > 0) {
-        if (!text_of(fields, fields->values[text], &bytes)) wrong(fields, text, "a string");
+        if (!text_of(fields, fields->values[text], &bytes))
+            set_type_error(fields, text, "a string");
     } else if (json_type(fields->values[base64]) == JSON_TEXT &&
                json_base64(fields->values[base64], fields->texts)) {
         bytes = slice_of(fields->texts->data + begin, fields->texts->size - begin);
     } else {
-        wrong(fields, base64, "a string in base64 (A-Z, a-z, 0-9, + and /, padded with =)");
+        set_type_error(fields, base64,
+                       "a string in base64 (A-Z, a-z, 0-9, + and /, padded with =)");
     }
     if (bytes.size > bytes_max) {
         field_error_set(&fields->fault, KTH_ERR_TOO_LARGE, fields->keys[json],

@@ -6,12 +6,12 @@
 
 #include "raft_fsm/base/assert.h"
 
-struct kth_id key_id(struct slice key, uint64_t line)
+struct kth_id idempotency_key_id(struct slice key, uint64_t line)
 {
-    char text[KEY_BYTES_MAX + 24];
+    char text[IDEMPOTENCY_KEY_BYTES_MAX + 24];
     uint8_t hash[32];
     struct kth_id id;
-    KTH_ASSERT(key.size <= KEY_BYTES_MAX);
+    KTH_ASSERT(key.size <= IDEMPOTENCY_KEY_BYTES_MAX);
     memcpy(text, key.data, key.size);
     size_t size = key.size;
     if (line > 0) {

@@ -60,8 +60,8 @@ uint32_t queue_settings_read(struct slice object, struct buffer *texts,
     return mask;
 }
 
-bool queue_read_shown(struct slice object, struct buffer *texts, struct command_queue_set *set_out,
-                      struct field_error *fault)
+bool queue_read_exported(struct slice object, struct buffer *texts,
+                         struct command_queue_set *set_out, struct field_error *fault)
 {
     struct fields fields;
     struct command_queue_set set = {.mask = KTH_QUEUE_ALL};

@@ -12,7 +12,7 @@ uint32_t queue_settings_read(struct slice object, struct buffer *texts,
                              struct kth_queue_settings *settings, struct field_error *fault);
 
 /* Parses a queue exported by another cluster. Returns false and sets @fault on error. */
-bool queue_read_shown(struct slice object, struct buffer *texts, struct command_queue_set *set_out,
-                      struct field_error *fault);
+bool queue_read_exported(struct slice object, struct buffer *texts,
+                         struct command_queue_set *set_out, struct field_error *fault);
 
 #endif

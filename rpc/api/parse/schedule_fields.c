@@ -53,8 +53,8 @@ bool schedule_read(struct slice object, struct slice name, struct buffer *texts,
     return dry;
 }
 
-bool schedule_read_shown(struct slice object, struct buffer *texts, struct buffer *command,
-                         bool *paused_out, struct field_error *fault)
+bool schedule_read_exported(struct slice object, struct buffer *texts, struct buffer *command,
+                            bool *paused_out, struct field_error *fault)
 {
     struct fields fields;
     fields_init_shown(&fields, object, keys, KEYS, texts);

@@ -13,7 +13,7 @@ bool schedule_read(struct slice object, struct slice name, struct buffer *texts,
 
 /* Works like schedule_read() for a schedule exported by another cluster, and reports whether the
  * schedule was paused. Returns false and sets @fault on error. */
-bool schedule_read_shown(struct slice object, struct buffer *texts, struct buffer *command,
-                         bool *paused_out, struct field_error *fault);
+bool schedule_read_exported(struct slice object, struct buffer *texts, struct buffer *command,
+                            bool *paused_out, struct field_error *fault);
 
 #endif

@@ -6,7 +6,7 @@
 #include "raft_fsm/base/assert.h"
 #include "rpc/client/os.h"
 
-#define LOOK_MS 1000u
+#define POLL_MS 1000u
 
 static void end_if_closed(struct api_clients *api_clients)
 {
@@ -14,7 +14,7 @@ static void end_if_closed(struct api_clients *api_clients)
     if (timer_ended && api_clients->closing == 0) api_clients->closed(api_clients);
 }
 
-static void on_uplink_closed(struct node_conn *node_conn)
+static void on_conn_closed(struct node_conn *node_conn)
 {
     struct api_client *api_client = RING_OWNER(node_conn, struct api_client, node_conn);
     struct api_clients *api_clients = api_client->api_clients;
@@ -24,20 +24,20 @@ static void on_uplink_closed(struct node_conn *node_conn)
     end_if_closed(api_clients);
 }
 
-static void visitor_close(struct api_client *api_client)
+static void client_close(struct api_client *api_client)
 {
-    KTH_ASSERT(api_client->holders == 0);
+    KTH_ASSERT(api_client->ref_count == 0);
     ring_remove(&api_client->link);
     api_client->api_clients->count--;
     api_client->api_clients->closing++;
     session_pool_release(&api_client->leases);
-    node_conn_close(&api_client->node_conn, on_uplink_closed);
+    node_conn_close(&api_client->node_conn, on_conn_closed);
 }
 
 /* Returns true if the client has no references, connections or sessions, and can be freed. */
-static bool is_gone(const struct api_client *api_client)
+static bool is_unused(const struct api_client *api_client)
 {
-    return api_client->holders == 0 && !node_conn_is_open(&api_client->node_conn) &&
+    return api_client->ref_count == 0 && !node_conn_is_open(&api_client->node_conn) &&
            api_client->leases.count == 0;
 }
 
@@ -48,8 +48,8 @@ static void on_timer(uv_timer_t *timer)
     for (struct ring *at = api_clients->all.next; at != &api_clients->all; at = next) {
         struct api_client *api_client = RING_OWNER(at, struct api_client, link);
         next = at->next;
-        session_pool_look(&api_client->leases);
-        if (is_gone(api_client)) visitor_close(api_client);
+        session_pool_tick(&api_client->leases);
+        if (is_unused(api_client)) client_close(api_client);
     }
 }
 
@@ -62,7 +62,7 @@ void api_clients_init(struct api_clients *api_clients, uv_loop_t *loop,
     os_random_fill(&api_clients->seed, sizeof api_clients->seed);
     (void)uv_timer_init(loop, &api_clients->timer);
     api_clients->timer.data = api_clients;
-    (void)uv_timer_start(&api_clients->timer, on_timer, LOOK_MS, LOOK_MS);
+    (void)uv_timer_start(&api_clients->timer, on_timer, POLL_MS, POLL_MS);
 }
 
 static void on_timer_closed(uv_handle_t *handle)
@@ -77,12 +77,12 @@ void api_clients_close(struct api_clients *api_clients,
 {
     api_clients->closed = closed;
     while (!ring_is_empty(&api_clients->all)) {
-        visitor_close(RING_OWNER(api_clients->all.next, struct api_client, link));
+        client_close(RING_OWNER(api_clients->all.next, struct api_client, link));
     }
     uv_close((uv_handle_t *)&api_clients->timer, on_timer_closed);
 }
 
-static uint32_t count_new(const struct api_clients *api_clients)
+static uint32_t count_unauthenticated(const struct api_clients *api_clients)
 {
     uint32_t count = 0;
     for (struct ring *at = api_clients->all.next; at != &api_clients->all; at = at->next) {
@@ -94,25 +94,26 @@ static uint32_t count_new(const struct api_clients *api_clients)
 
 /* Makes space for a new client, evicting the least recently used idle client if necessary. Returns
  * false if all clients are in use or too many are waiting for authentication. */
-static bool make_room(struct api_clients *api_clients, bool urgent)
+static bool make_space(struct api_clients *api_clients, bool urgent)
 {
-    uint32_t kept = urgent ? api_clients->count_max / API_CLIENTS_KEPT_PART : 0;
-    uint32_t new_max = api_clients->count_max / API_CLIENTS_NEW_PART + kept;
-    if (api_clients->count >= new_max && count_new(api_clients) >= new_max) return false;
+    uint32_t kept = urgent ? api_clients->count_max / API_CLIENTS_RESERVE_DIVISOR : 0;
+    uint32_t new_max = api_clients->count_max / API_CLIENTS_UNAUTHENTICATED_DIVISOR + kept;
+    if (api_clients->count >= new_max && count_unauthenticated(api_clients) >= new_max)
+        return false;
     if (api_clients->count < api_clients->count_max + kept) return true;
     for (struct ring *at = api_clients->all.next; at != &api_clients->all; at = at->next) {
         struct api_client *api_client = RING_OWNER(at, struct api_client, link);
-        if (api_client->holders > 0) continue;
-        visitor_close(api_client);
+        if (api_client->ref_count > 0) continue;
+        client_close(api_client);
         return true;
     }
     return false;
 }
 
-static struct api_client *visitor_new(struct api_clients *api_clients, const struct token *token,
-                                      bool urgent)
+static struct api_client *client_new(struct api_clients *api_clients, const struct token *token,
+                                     bool urgent)
 {
-    if (!make_room(api_clients, urgent)) return NULL;
+    if (!make_space(api_clients, urgent)) return NULL;
     struct api_client *api_client = calloc(1, sizeof *api_client);
     if (api_client == NULL) return NULL;
     api_client->api_clients = api_clients;
@@ -140,7 +141,7 @@ struct api_client *api_clients_acquire(struct api_clients *api_clients, const st
         }
         api_client = NULL;
     }
-    if (api_client == NULL) api_client = visitor_new(api_clients, token, urgent);
+    if (api_client == NULL) api_client = client_new(api_clients, token, urgent);
     if (api_client == NULL) return NULL;
     api_client->hash = hash;
     ring_remove(&api_client->link);
@@ -151,13 +152,13 @@ struct api_client *api_clients_acquire(struct api_clients *api_clients, const st
 
 void api_client_ref(struct api_client *api_client)
 {
-    api_client->holders++;
+    api_client->ref_count++;
 }
 
 /* A client that failed authentication is freed immediately, so invalid tokens occupy no slots. */
 void api_client_unref(struct api_client *api_client)
 {
-    KTH_ASSERT(api_client->holders > 0);
-    api_client->holders--;
-    if (is_gone(api_client)) visitor_close(api_client);
+    KTH_ASSERT(api_client->ref_count > 0);
+    api_client->ref_count--;
+    if (is_unused(api_client)) client_close(api_client);
 }

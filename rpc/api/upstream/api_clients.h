@@ -20,11 +20,11 @@
 #define API_CLIENTS_MAX 500u
 
 /* Urgent requests (route_is_urgent()) may exceed the limit by one tenth. */
-#define API_CLIENTS_KEPT_PART 10u
+#define API_CLIENTS_RESERVE_DIVISOR 10u
 
 /* At most half of the clients may be waiting for authentication, so a flood of invalid tokens
  * cannot displace authenticated clients. */
-#define API_CLIENTS_NEW_PART 2u
+#define API_CLIENTS_UNAUTHENTICATED_DIVISOR 2u
 
 struct api_clients {
     uv_loop_t *loop;
@@ -45,7 +45,7 @@ struct api_client {
     struct ring link;
     struct node_conn node_conn;
     struct session_pool leases;
-    uint32_t holders;
+    uint32_t ref_count;
     uint64_t hash;      /* Hash of the access token. */
     struct token token; /* Empty for the anonymous user. */
 };

@@ -9,15 +9,15 @@
 #include "rpc/client/os.h"
 #include "rpc/net/ring.h"
 
-#define CONNECT_MS 2000u
-#define PLAIN_MS   10000u /* Then try traces again, in case the feature level was raised. */
+#define CONNECT_MS   2000u
+#define NO_TRACES_MS 10000u /* Then try traces again, in case the feature level was raised. */
 
 struct node_conn_channel {
     struct node_conn *node_conn;
     struct calls calls;
-    struct loop_driver pump;
-    uint32_t held_count;
-    bool holds; /* This channel carries long polls. */
+    struct loop_driver driver;
+    uint32_t long_poll_count;
+    bool for_long_polls; /* This channel carries long polls. */
 };
 
 void node_conn_init(struct node_conn *node_conn, uv_loop_t *loop, int (*open_fd)(void *context),
@@ -30,8 +30,8 @@ void node_conn_init(struct node_conn *node_conn, uv_loop_t *loop, int (*open_fd)
 bool node_conn_is_open(const struct node_conn *node_conn)
 {
     for (uint32_t i = 0; i < NODE_CONN_CHANNELS_MAX; i++) {
-        const struct node_conn_channel *line = node_conn->lines[i];
-        if (line != NULL && line->calls.dial.state == DIAL_OPEN) return true;
+        const struct node_conn_channel *channel = node_conn->channels[i];
+        if (channel != NULL && channel->calls.dial.state == DIAL_OPEN) return true;
     }
     return false;
 }
@@ -44,53 +44,56 @@ static bool get_token(void *context, struct token *token_out, struct error *err)
     return true;
 }
 
-static void on_step(struct loop_driver *pump)
+static void on_step(struct loop_driver *driver)
 {
-    struct node_conn_channel *line = RING_OWNER(pump, struct node_conn_channel, pump);
-    calls_step(&line->calls);
-    loop_driver_rearm(pump, UINT64_MAX, false);
+    struct node_conn_channel *channel = RING_OWNER(driver, struct node_conn_channel, driver);
+    calls_step(&channel->calls);
+    loop_driver_rearm(driver, UINT64_MAX, false);
 }
 
-static struct node_conn_channel *line_open(struct node_conn *node_conn, bool holds)
+static struct node_conn_channel *channel_open(struct node_conn *node_conn, bool for_long_polls)
 {
-    struct node_conn_channel *line = calloc(1, sizeof *line);
-    if (line == NULL) return NULL;
-    line->node_conn = node_conn;
-    line->holds = holds;
-    line->calls.endpoints = (struct endpoints){.count = 1, .alone = true, .hinted = ENDPOINTS_NONE};
-    (void)snprintf(line->calls.endpoints.nodes[0].host, sizeof line->calls.endpoints.nodes[0].host,
-                   "this node");
-    calls_init(&line->calls, "", CONNECT_MS);
-    line->calls.names_each = node_conn->names_each;
-    line->calls.sent_limit = 2 * NODE_CONN_HELD_MAX;
-    line->calls.dial.program = "http";
-    line->calls.dial.open_fd = node_conn->open_fd;
-    line->calls.dial.open_context = node_conn->context;
-    line->calls.dial.get_token = get_token;
-    line->calls.dial.token_context = node_conn;
-    loop_driver_init(&line->pump, node_conn->loop, &line->calls, on_step);
-    return line;
+    struct node_conn_channel *channel = calloc(1, sizeof *channel);
+    if (channel == NULL) return NULL;
+    channel->node_conn = node_conn;
+    channel->for_long_polls = for_long_polls;
+    channel->calls.endpoints =
+        (struct endpoints){.count = 1, .alone = true, .hinted = ENDPOINTS_NONE};
+    (void)snprintf(channel->calls.endpoints.nodes[0].host,
+                   sizeof channel->calls.endpoints.nodes[0].host, "this node");
+    calls_init(&channel->calls, "", CONNECT_MS);
+    channel->calls.names_each = node_conn->names_each;
+    channel->calls.sent_limit = 2 * NODE_CONN_LONG_POLLS_MAX;
+    channel->calls.dial.program = "http";
+    channel->calls.dial.open_fd = node_conn->open_fd;
+    channel->calls.dial.open_context = node_conn->context;
+    channel->calls.dial.get_token = get_token;
+    channel->calls.dial.token_context = node_conn;
+    loop_driver_init(&channel->driver, node_conn->loop, &channel->calls, on_step);
+    return channel;
 }
 
 /* Returns a channel with spare capacity, or NULL. Channel 0 carries ordinary calls, and the other
  * channels carry long polls. */
-static struct node_conn_channel *line_for(struct node_conn *node_conn, bool held)
+static struct node_conn_channel *channel_for(struct node_conn *node_conn, bool long_poll)
 {
-    uint32_t first = held ? 1 : 0;
-    uint32_t end = held ? NODE_CONN_CHANNELS_MAX : 1;
+    uint32_t first = long_poll ? 1 : 0;
+    uint32_t end = long_poll ? NODE_CONN_CHANNELS_MAX : 1;
     for (uint32_t i = first; i < end; i++) {
-        if (node_conn->lines[i] == NULL) node_conn->lines[i] = line_open(node_conn, held);
-        if (node_conn->lines[i] == NULL) return NULL;
-        if (node_conn->lines[i]->held_count < NODE_CONN_HELD_MAX) return node_conn->lines[i];
+        if (node_conn->channels[i] == NULL)
+            node_conn->channels[i] = channel_open(node_conn, long_poll);
+        if (node_conn->channels[i] == NULL) return NULL;
+        if (node_conn->channels[i]->long_poll_count < NODE_CONN_LONG_POLLS_MAX)
+            return node_conn->channels[i];
     }
     return NULL;
 }
 
 /* ---- Traces ---- */
 
-static void dress(const struct node_conn *node_conn, struct buffer *command)
+static void apply_trace_mode(const struct node_conn *node_conn, struct buffer *command)
 {
-    if (os_now_ms() < node_conn->plain_until_ms) {
+    if (os_now_ms() < node_conn->no_traces_until_ms) {
         (void)command_drop_traces(command);
     } else {
         command_request_traces(command);
@@ -99,82 +102,82 @@ static void dress(const struct node_conn *node_conn, struct buffer *command)
 
 static bool prepare(struct call *call, uint64_t now_ms)
 {
-    struct node_call *asked = RING_OWNER(call, struct node_call, call);
-    if (!asked->prepare(call, now_ms)) return false;
-    dress(asked->line->node_conn, &call->command);
+    struct node_call *upstream = RING_OWNER(call, struct node_call, call);
+    if (!upstream->prepare(call, now_ms)) return false;
+    apply_trace_mode(upstream->channel->node_conn, &call->command);
     return true;
 }
 
 static void on_done(struct call *call)
 {
-    struct node_call *asked = RING_OWNER(call, struct node_call, call);
-    struct node_conn_channel *line = asked->line;
+    struct node_call *upstream = RING_OWNER(call, struct node_call, call);
+    struct node_conn_channel *channel = upstream->channel;
     if (call->status == KTH_ERR_VERSION && command_drop_traces(&call->command)) {
-        line->node_conn->plain_until_ms = os_now_ms() + PLAIN_MS;
+        channel->node_conn->no_traces_until_ms = os_now_ms() + NO_TRACES_MS;
         call_reset(call);
-        calls_submit(&line->calls, call);
-        loop_driver_soon(&line->pump);
+        calls_submit(&channel->calls, call);
+        loop_driver_soon(&channel->driver);
         return;
     }
-    call->prepare = asked->prepare;
-    call->done = asked->done;
+    call->prepare = upstream->prepare;
+    call->done = upstream->done;
     call->done(call);
 }
 
 /* ---- Calls ---- */
 
-bool node_conn_submit(struct node_conn *node_conn, struct node_call *asked, bool held)
+bool node_conn_submit(struct node_conn *node_conn, struct node_call *upstream, bool long_poll)
 {
-    KTH_ASSERT(asked->line == NULL);
-    struct node_conn_channel *line = line_for(node_conn, held);
-    if (line == NULL) return false;
-    asked->line = line;
-    asked->prepare = asked->call.prepare;
-    asked->done = asked->call.done;
-    if (asked->prepare != NULL) asked->call.prepare = prepare;
-    asked->call.done = on_done;
-    dress(node_conn, &asked->call.command);
-    if (line->holds) line->held_count++;
-    calls_submit(&line->calls, &asked->call);
-    loop_driver_soon(&line->pump);
+    KTH_ASSERT(upstream->channel == NULL);
+    struct node_conn_channel *channel = channel_for(node_conn, long_poll);
+    if (channel == NULL) return false;
+    upstream->channel = channel;
+    upstream->prepare = upstream->call.prepare;
+    upstream->done = upstream->call.done;
+    if (upstream->prepare != NULL) upstream->call.prepare = prepare;
+    upstream->call.done = on_done;
+    apply_trace_mode(node_conn, &upstream->call.command);
+    if (channel->for_long_polls) channel->long_poll_count++;
+    calls_submit(&channel->calls, &upstream->call);
+    loop_driver_soon(&channel->driver);
     return true;
 }
 
-struct buffer *node_conn_renew(struct node_call *asked)
+struct buffer *node_conn_reset(struct node_call *upstream)
 {
-    KTH_ASSERT(asked->line == NULL);
-    call_reset(&asked->call);
-    buffer_clear(&asked->call.command);
-    return &asked->call.command;
+    KTH_ASSERT(upstream->channel == NULL);
+    call_reset(&upstream->call);
+    buffer_clear(&upstream->call.command);
+    return &upstream->call.command;
 }
 
-void node_conn_answered(struct node_call *asked)
+void node_conn_finished(struct node_call *upstream)
 {
-    KTH_ASSERT(asked->line != NULL);
-    if (asked->line->holds) asked->line->held_count--;
-    asked->line = NULL;
+    KTH_ASSERT(upstream->channel != NULL);
+    if (upstream->channel->for_long_polls) upstream->channel->long_poll_count--;
+    upstream->channel = NULL;
 }
 
-void node_conn_withdraw(struct node_call *asked)
+void node_conn_cancel(struct node_call *upstream)
 {
-    if (asked->line == NULL) return;
-    struct node_conn_channel *line = asked->line;
-    node_conn_answered(asked);
-    calls_withdraw(&line->calls, &asked->call);
-    asked->call.prepare = asked->prepare;
-    asked->call.done = asked->done;
-    loop_driver_soon(&line->pump);
+    if (upstream->channel == NULL) return;
+    struct node_conn_channel *channel = upstream->channel;
+    node_conn_finished(upstream);
+    calls_withdraw(&channel->calls, &upstream->call);
+    upstream->call.prepare = upstream->prepare;
+    upstream->call.done = upstream->done;
+    loop_driver_soon(&channel->driver);
 }
 
-static void on_line_closed(struct loop_driver *pump)
+static void on_channel_closed(struct loop_driver *driver)
 {
-    struct node_conn_channel *line = RING_OWNER(pump, struct node_conn_channel, pump);
-    struct node_conn *node_conn = line->node_conn;
-    free(line);
+    struct node_conn_channel *channel = RING_OWNER(driver, struct node_conn_channel, driver);
+    struct node_conn *node_conn = channel->node_conn;
+    free(channel);
     if (--node_conn->closing == 0) node_conn->closed(node_conn);
 }
 
-static void on_last_closed(uv_handle_t *handle)
+static void on_close_timer_closed(uv_handle_t *handle)
 {
     struct node_conn *node_conn = handle->data;
     if (--node_conn->closing == 0) node_conn->closed(node_conn);
@@ -183,15 +186,15 @@ static void on_last_closed(uv_handle_t *handle)
 void node_conn_close(struct node_conn *node_conn, void (*closed)(struct node_conn *node_conn))
 {
     node_conn->closed = closed;
-    (void)uv_timer_init(node_conn->loop, &node_conn->last);
-    node_conn->last.data = node_conn;
+    (void)uv_timer_init(node_conn->loop, &node_conn->close_timer);
+    node_conn->close_timer.data = node_conn;
     node_conn->closing = 1;
     for (uint32_t i = 0; i < NODE_CONN_CHANNELS_MAX; i++) {
-        if (node_conn->lines[i] == NULL) continue;
+        if (node_conn->channels[i] == NULL) continue;
         node_conn->closing++;
-        calls_release(&node_conn->lines[i]->calls);
-        loop_driver_close(&node_conn->lines[i]->pump, on_line_closed);
-        node_conn->lines[i] = NULL;
+        calls_release(&node_conn->channels[i]->calls);
+        loop_driver_close(&node_conn->channels[i]->driver, on_channel_closed);
+        node_conn->channels[i] = NULL;
     }
-    uv_close((uv_handle_t *)&node_conn->last, on_last_closed);
+    uv_close((uv_handle_t *)&node_conn->close_timer, on_close_timer_closed);
 }

@@ -16,8 +16,8 @@
 
 #include "rpc/client/calls.h"
 
-#define NODE_CONN_HELD_MAX     500u /* Long polls per channel. */
-#define NODE_CONN_CHANNELS_MAX 10u  /* Channel 0 carries the calls that do not wait. */
+#define NODE_CONN_LONG_POLLS_MAX 500u /* Long polls per channel. */
+#define NODE_CONN_CHANNELS_MAX   10u  /* Channel 0 carries the calls that do not wait. */
 
 struct node_conn_channel;
 
@@ -26,10 +26,11 @@ struct node_conn {
     int (*open_fd)(void *context); /* Returns a non-blocking socket connected to the node, or -1. */
     void *context;
     const struct token *token;
-    bool names_each;                                         /* See calls.h. */
-    struct node_conn_channel *lines[NODE_CONN_CHANNELS_MAX]; /* NULL until opened. */
-    uint64_t plain_until_ms; /* Omit traces until this time, because the cluster rejected them. */
-    uv_timer_t last;         /* Makes closing asynchronous even if no channel was opened. */
+    bool names_each;                                            /* See calls.h. */
+    struct node_conn_channel *channels[NODE_CONN_CHANNELS_MAX]; /* NULL until opened. */
+    uint64_t
+        no_traces_until_ms; /* Omit traces until this time, because the cluster rejected them. */
+    uv_timer_t close_timer; /* Makes closing asynchronous even if no channel was opened. */
     uint32_t closing;
     void (*closed)(struct node_conn *node_conn);
 };
@@ -37,7 +38,7 @@ struct node_conn {
 /* A call and the channel that carries it. */
 struct node_call {
     struct call call;
-    struct node_conn_channel *line; /* NULL unless the call is in flight. */
+    struct node_conn_channel *channel; /* NULL unless the call is in flight. */
     /* The caller's callbacks, saved while this module's wrappers replace them in `call`. */
     bool (*prepare)(struct call *call, uint64_t now_ms);
     void (*done)(struct call *call);
@@ -54,17 +55,17 @@ bool node_conn_is_open(const struct node_conn *node_conn);
 /* Closes all connections. No call may be in flight. @closed is called from the event loop. */
 void node_conn_close(struct node_conn *node_conn, void (*closed)(struct node_conn *node_conn));
 
-/* Sends @asked->call. Its `done` callback is called once from the event loop. @held marks a long
- * poll. Returns false if there are too many long polls or allocation fails. */
-bool node_conn_submit(struct node_conn *node_conn, struct node_call *asked, bool held);
+/* Sends @upstream->call. Its `done` callback is called once from the event loop. @long_poll marks a
+ * long poll. Returns false if there are too many long polls or allocation fails. */
+bool node_conn_submit(struct node_conn *node_conn, struct node_call *upstream, bool long_poll);
 
 /* Resets a call that is not in flight, and returns its empty command buffer. */
-struct buffer *node_conn_renew(struct node_call *asked);
+struct buffer *node_conn_reset(struct node_call *upstream);
 
 /* Cancels a call and tells the node to drop it. Does nothing if the call is not in flight. */
-void node_conn_withdraw(struct node_call *asked);
+void node_conn_cancel(struct node_call *upstream);
 
 /* Marks a call as finished, so that it can be sent again. Call this from the `done` callback. */
-void node_conn_answered(struct node_call *asked);
+void node_conn_finished(struct node_call *upstream);
 
 #endif

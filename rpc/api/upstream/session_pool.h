@@ -30,17 +30,17 @@ struct session_pool {
     struct lease_session *renewed; /* The session being renewed, or NULL. */
 };
 
-void session_pool_init(struct session_pool *leases, struct node_conn *node_conn);
+void session_pool_init(struct session_pool *pool, struct node_conn *node_conn);
 
 /* Frees the pool. All sessions must have been given back. */
-void session_pool_release(struct session_pool *leases);
+void session_pool_release(struct session_pool *pool);
 
 /* Renews one session that is due. Call this once per second. */
-void session_pool_look(struct session_pool *leases);
+void session_pool_tick(struct session_pool *pool);
 
 /* Takes a session for one claim. Returns NULL at the session limit or if allocation fails. */
-struct lease_session *session_pool_take(struct session_pool *leases);
-void session_pool_give_back(struct session_pool *leases, struct lease_session *session);
+struct lease_session *session_pool_take(struct session_pool *pool);
+void session_pool_give_back(struct session_pool *pool, struct lease_session *session);
 
 /* Encodes the command that opens or renews @session. */
 void lease_session_encode_open(const struct lease_session *session, struct buffer *to);

@@ -63,7 +63,7 @@ class DocumentTest(ApiTest):
     def test_it_has_each_kind_of_problem_and_no_other(self):
         sources = "".join(source.read_text() for source in API.glob("*.c"))
         kinds = set(re.findall(r'\{KTH_\w+, \d{3}, "(\w+)"', sources))
-        kinds |= set(re.findall(r'\brefuse\(exchange, \d{3}, "(\w+)"', sources))
+        kinds |= set(re.findall(r'\breject\(exchange, \d{3}, "(\w+)"', sources))
         kinds |= set(re.findall(r'problem_write_http\(\w+, "(\w+)"', sources))
         told = document.root["components"]["schemas"]["Problem"]["properties"]["type"]["enum"]
         self.assertEqual({"urn:kathikon:" + kind for kind in kinds}, set(told))

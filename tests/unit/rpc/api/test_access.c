@@ -8,9 +8,9 @@ static void assert_open(struct http_access access, bool is_client, bool is_local
                         const char *wanted)
 {
     char open[4];
-    open[0] = access_closed(&access, ROUTE_JSON, is_client, is_local) == NULL ? 'j' : '-';
-    open[1] = access_closed(&access, ROUTE_METRICS, is_client, is_local) == NULL ? 'm' : '-';
-    open[2] = access_closed(&access, ROUTE_PROBE, is_client, is_local) == NULL ? 'p' : '-';
+    open[0] = access_check(&access, ROUTE_JSON, is_client, is_local) == NULL ? 'j' : '-';
+    open[1] = access_check(&access, ROUTE_METRICS, is_client, is_local) == NULL ? 'm' : '-';
+    open[2] = access_check(&access, ROUTE_PROBE, is_client, is_local) == NULL ? 'p' : '-';
     open[3] = '\0';
     assert_string_equal(open, wanted);
 }

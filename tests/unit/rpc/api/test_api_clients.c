@@ -4,7 +4,7 @@
 #include "rpc/api/upstream/api_clients.h"
 #include "tests/support/test.h"
 
-#define NEW_MAX (API_CLIENTS_MAX / API_CLIENTS_NEW_PART)
+#define NEW_MAX (API_CLIENTS_MAX / API_CLIENTS_UNAUTHENTICATED_DIVISOR)
 
 static uv_loop_t loop;
 static struct api_clients api_clients;

@@ -55,7 +55,7 @@ static bool write_answer(unsigned damaged, size_t room)
     }
     assert_false(claimed.failed);
     buffer_init(&answer, room);
-    return claim_answer_write(buffer_slice(&claimed), false, &answer, &back);
+    return claim_response_write(buffer_slice(&claimed), false, &answer, &back);
 }
 
 /* The tokens of the jobs in the answer, which is sound to its last byte. */
@@ -147,7 +147,7 @@ TEST(a_job_without_its_arguments_is_failed_and_not_given)
 TEST(nobody_is_left_to_take_them)
 {
     assert_true(write_answer(0, ROOM));
-    claim_answer_refuse(buffer_slice(&claimed), &back);
+    claim_response_release_all(buffer_slice(&claimed), &back);
     assert_string_equal(told(), "release 1;release 2;release 3;release 4;release 5;");
 }
 

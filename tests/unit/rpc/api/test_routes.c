@@ -86,6 +86,8 @@ static void assert_id(struct kth_id id, const char *wanted)
 /* Worked out with another program's SHA-256: callers may do the same. */
 TEST(a_key_stands_for_the_same_id_for_ever)
 {
-    assert_id(key_id(slice_text("welcome-4711"), 0), "7f2c4acf5e77819aa5e025f250779b6a");
-    assert_id(key_id(slice_text("welcome-4711"), 17), "a754f203b6d3889eb2818d793c740340");
+    assert_id(idempotency_key_id(slice_text("welcome-4711"), 0),
+              "7f2c4acf5e77819aa5e025f250779b6a");
+    assert_id(idempotency_key_id(slice_text("welcome-4711"), 17),
+              "a754f203b6d3889eb2818d793c740340");
 }

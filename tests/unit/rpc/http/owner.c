@@ -15,7 +15,7 @@ static void answer(struct exchange *exchange, unsigned status, const char *text)
     struct buffer body;
     buffer_init(&body, 1024);
     buffer_put(&body, text, strlen(text));
-    exchange_answer(exchange, status, "text/plain", &body);
+    exchange_respond(exchange, status, "text/plain", &body);
 }
 
 /* ---- Those that wait ---- */
@@ -71,7 +71,7 @@ static void on_body(struct exchange *exchange, struct slice bytes)
     owner.bodies++;
     buffer_init(&body, bytes.size + 1);
     buffer_put(&body, bytes.data, bytes.size);
-    exchange_answer(exchange, 200, "application/octet-stream", &body);
+    exchange_respond(exchange, 200, "application/octet-stream", &body);
 }
 
 static bool on_piece(struct exchange *exchange, struct slice piece)
@@ -104,7 +104,7 @@ static void tell(const struct exchange *exchange)
     struct slice value;
     int used = snprintf(owner.told, sizeof(owner.told), "%s %s", exchange_method(exchange),
                         exchange_path(exchange));
-    for (size_t at = 0; exchange_next_argument(exchange, &at, &name, &value);) {
+    for (size_t at = 0; exchange_next_query_param(exchange, &at, &name, &value);) {
         used += snprintf(owner.told + used, sizeof(owner.told) - (size_t)used, " %.*s=%.*s",
                          (int)name.size, name.data, (int)value.size, value.data);
     }
@@ -114,7 +114,7 @@ static void answer_text(struct exchange *exchange)
 {
     char text[1024] = "";
     struct slice value;
-    if (exchange_argument(exchange, "text", &value)) memcpy(text, value.data, value.size);
+    if (exchange_query_param(exchange, "text", &value)) memcpy(text, value.data, value.size);
     exchange_add_header(exchange, "X-Text", text);
     answer(exchange, 200, "");
 }
@@ -123,7 +123,7 @@ static size_t bytes_max(const struct exchange *exchange)
 {
     char text[32] = "";
     struct slice value;
-    if (exchange_argument(exchange, "max", &value)) memcpy(text, value.data, value.size);
+    if (exchange_query_param(exchange, "max", &value)) memcpy(text, value.data, value.size);
     return text[0] == '\0' ? 4096 : strtoul(text, NULL, 10);
 }
 
@@ -132,7 +132,7 @@ void owner_take_one(void)
     struct exchange *exchange = owner.waiting[0];
     assert_true(owner.waiting_count > 0);
     forget(exchange);
-    exchange_take_body(exchange, bytes_max(exchange), on_body);
+    exchange_read_body(exchange, bytes_max(exchange), on_body);
 }
 
 static void on_request(void *context, struct exchange *exchange)
@@ -148,7 +148,7 @@ static void on_request(void *context, struct exchange *exchange)
     } else if (strcmp(path, "/wait") == 0) {
         keep(exchange);
     } else if (strcmp(path, "/long") == 0) {
-        if (exchange_wait(exchange)) {
+        if (exchange_reserve_wait_slot(exchange)) {
             keep(exchange);
         } else {
             answer(exchange, 503, "too many wait");
@@ -160,13 +160,13 @@ static void on_request(void *context, struct exchange *exchange)
     } else if (strcmp(path, "/who") == 0) {
         bool is_encrypted = exchange_is_encrypted(exchange);
         answer(exchange, 200,
-               exchange_client_is_known(exchange) ? "known"
-               : is_encrypted                     ? "encrypted"
-                                                  : "plain");
+               exchange_client_is_trusted(exchange) ? "known"
+               : is_encrypted                       ? "encrypted"
+                                                    : "plain");
     } else if (strcmp(path, "/text") == 0) {
         answer_text(exchange);
     } else if (strcmp(path, "/take") == 0 || strcmp(path, "/urgent/take") == 0) {
-        exchange_take_body(exchange, bytes_max(exchange), on_body);
+        exchange_read_body(exchange, bytes_max(exchange), on_body);
     } else if (strcmp(path, "/ponder") == 0) {
         keep(exchange);
     } else if (strcmp(path, "/stream") == 0) {
@@ -174,13 +174,13 @@ static void on_request(void *context, struct exchange *exchange)
     } else if (strcmp(path, "/begin") == 0) {
         exchange_stream_body(exchange, refuse_piece);
     } else if (strcmp(path, "/out") == 0) {
-        exchange_answer_stream(exchange, 200, "text/event-stream", owner.more);
+        exchange_respond_stream(exchange, 200, "text/event-stream", owner.more);
     } else {
         answer(exchange, 404, "not here");
     }
 }
 
-static void on_over(struct exchange *exchange)
+static void on_end(struct exchange *exchange)
 {
     assert_ptr_equal(exchange_data(exchange), &owner);
     forget(exchange);
@@ -194,7 +194,7 @@ static bool is_urgent(void *context, const struct exchange *exchange)
 }
 
 static const struct http_events events = {
-    .on_request = on_request, .on_over = on_over, .is_urgent = is_urgent};
+    .on_request = on_request, .on_end = on_end, .is_urgent = is_urgent};
 
 /* ---- The server ---- */
 

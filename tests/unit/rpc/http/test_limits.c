@@ -172,7 +172,8 @@ TEST(an_idle_connection_is_kept_for_a_while)
 
 TEST(a_body_keeps_a_pace)
 {
-    const struct http_limits limits = {.pace_bytes = 1000, .pace_ms = SHORT_MS, .head_ms = 600000};
+    const struct http_limits limits = {
+        .min_rate_bytes = 1000, .min_rate_ms = SHORT_MS, .head_ms = 600000};
     struct guest *guests[2];
     owner_start(&limits, NULL);
     open_all(guests, 2);

@@ -8,28 +8,28 @@
 
 TEST(a_pace_is_judged_by_whole_windows)
 {
-    struct pace pace = {0};
+    struct min_rate pace = {0};
     uint64_t now_ms = 50;
     uint64_t bytes = 777;
-    assert_false(pace_is_slow(&pace, now_ms, bytes, RATE, WINDOW_MS)); /* it begins here */
-    assert_false(pace_is_slow(&pace, now_ms + WINDOW_MS - 1, bytes, RATE, WINDOW_MS));
+    assert_false(min_rate_is_slow(&pace, now_ms, bytes, RATE, WINDOW_MS)); /* it begins here */
+    assert_false(min_rate_is_slow(&pace, now_ms + WINDOW_MS - 1, bytes, RATE, WINDOW_MS));
     now_ms += WINDOW_MS;
     bytes += 10 * RATE + 1;
-    assert_false(pace_is_slow(&pace, now_ms, bytes, RATE, WINDOW_MS));
+    assert_false(min_rate_is_slow(&pace, now_ms, bytes, RATE, WINDOW_MS));
     now_ms += WINDOW_MS;
     bytes += 10 * RATE;
-    assert_false(pace_is_slow(&pace, now_ms, bytes, RATE, WINDOW_MS));
+    assert_false(min_rate_is_slow(&pace, now_ms, bytes, RATE, WINDOW_MS));
     now_ms += WINDOW_MS;
     bytes += 10 * RATE - 1;
-    assert_true(pace_is_slow(&pace, now_ms, bytes, RATE, WINDOW_MS));
+    assert_true(min_rate_is_slow(&pace, now_ms, bytes, RATE, WINDOW_MS));
 }
 
 TEST(one_byte_in_time_is_enough_not_to_be_stuck)
 {
-    struct pace pace = {0};
-    assert_false(pace_is_stuck(&pace, 50, 777, 30000));
-    assert_false(pace_is_stuck(&pace, 50 + 29999, 777, 30000));
-    assert_false(pace_is_stuck(&pace, 50 + 30000, 778, 30000));
-    assert_false(pace_is_stuck(&pace, 50 + 59999, 778, 30000));
-    assert_true(pace_is_stuck(&pace, 50 + 60000, 778, 30000));
+    struct min_rate pace = {0};
+    assert_false(min_rate_is_stalled(&pace, 50, 777, 30000));
+    assert_false(min_rate_is_stalled(&pace, 50 + 29999, 777, 30000));
+    assert_false(min_rate_is_stalled(&pace, 50 + 30000, 778, 30000));
+    assert_false(min_rate_is_stalled(&pace, 50 + 59999, 778, 30000));
+    assert_true(min_rate_is_stalled(&pace, 50 + 60000, 778, 30000));
 }

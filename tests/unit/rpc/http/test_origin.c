@@ -36,7 +36,7 @@ static struct sockaddr_storage address_of(const char *number)
 
 static void expect_host(const char *host, const char *address, const char *hosts, unsigned status)
 {
-    char why[ORIGIN_WHY_SIZE] = "";
+    char why[ORIGIN_MESSAGE_SIZE] = "";
     struct origin origin = {.method = "GET", .host = host, .address = address_of(address)};
     unsigned answered = origin_check(&origin, hosts, why);
     if (answered != status) fail_msg("Host %s: %u, %s", host == NULL ? "?" : host, answered, why);
@@ -113,7 +113,7 @@ TEST(what_is_no_host_is_refused)
 
 TEST(the_names_in_the_certificate_are_the_nodes)
 {
-    char why[ORIGIN_WHY_SIZE];
+    char why[ORIGIN_MESSAGE_SIZE];
     struct origin origin = {
         .method = "GET", .address = address_of("127.0.0.1"), .tls = papers.node};
     origin.host = "queue.example.org:7680";
@@ -131,7 +131,7 @@ TEST(the_names_in_the_certificate_are_the_nodes)
 static void expect_from(const char *host, const char *site, const char *page, unsigned status)
 {
     static const char *const methods[] = {"POST", "PUT", "PATCH", "DELETE", "OPTIONS", "get"};
-    char why[ORIGIN_WHY_SIZE];
+    char why[ORIGIN_MESSAGE_SIZE];
     struct origin origin = {
         .host = host, .site = site, .origin = page, .address = address_of("127.0.0.1")};
     for (size_t i = 0; i < sizeof(methods) / sizeof(methods[0]); i++) {
@@ -188,7 +188,7 @@ TEST(a_page_under_a_listed_name_is_the_nodes_own)
         {"http://jobs.lan.evil.example", 403},
         {"null", 403},
     };
-    char why[ORIGIN_WHY_SIZE];
+    char why[ORIGIN_MESSAGE_SIZE];
     struct origin origin = {
         .method = "POST", .host = "127.0.0.1:7680", .address = address_of("127.0.0.1")};
     for (size_t i = 0; i < sizeof(pages) / sizeof(pages[0]); i++) {
@@ -207,7 +207,7 @@ TEST(a_page_under_a_listed_name_is_the_nodes_own)
 
 TEST(an_encrypted_node_has_no_unencrypted_pages)
 {
-    char why[ORIGIN_WHY_SIZE];
+    char why[ORIGIN_MESSAGE_SIZE];
     struct origin origin = {.method = "POST",
                             .host = "localhost",
                             .origin = "https://localhost",

@@ -1,4 +1,4 @@
-/* answer.c - Passes an exchange's response to libmicrohttpd. */
+/* response.c - Passes an exchange's response to libmicrohttpd. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -24,34 +24,34 @@ static const struct {
 
 /* ---- Streams ---- */
 
-/* Requests the next chunk from the application. Returns false if there is no data, and answer.state
- * then gives the reason. */
+/* Requests the next chunk from the application. Returns false if there is no data, and
+ * response.state then gives the reason. */
 static bool fetch_more(struct exchange *exchange)
 {
-    struct buffer *bytes = &exchange->answer.bytes;
-    if (exchange->answer.state == EXCHANGE_END) return false;
+    struct buffer *bytes = &exchange->response.bytes;
+    if (exchange->response.state == EXCHANGE_END) return false;
     /* If the last chunk came with EXCHANGE_WAIT, wait for exchange_resume(). */
-    if (exchange->answer.state == EXCHANGE_WAIT && !exchange->is_woken) return false;
+    if (exchange->response.state == EXCHANGE_WAIT && !exchange->is_woken) return false;
     buffer_release(bytes); /* A waiting stream holds no memory. */
-    exchange->answer.sent = 0;
+    exchange->response.sent = 0;
     exchange->is_woken = false;
-    exchange->answer.state = exchange->answer.more(exchange, bytes);
-    if (bytes->failed) exchange->answer.state = EXCHANGE_CUT;
+    exchange->response.state = exchange->response.more(exchange, bytes);
+    if (bytes->failed) exchange->response.state = EXCHANGE_CUT;
     exchange_count_memory(exchange);
-    return bytes->size > 0 && exchange->answer.state != EXCHANGE_CUT;
+    return bytes->size > 0 && exchange->response.state != EXCHANGE_CUT;
 }
 
 /* NOLINTNEXTLINE(readability-non-const-parameter): libmicrohttpd defines the signature */
 static ssize_t on_read(void *context, uint64_t position, char *to, size_t room)
 {
     struct exchange *exchange = context;
-    struct buffer *bytes = &exchange->answer.bytes;
+    struct buffer *bytes = &exchange->response.bytes;
     (void)position;
     if (exchange->connection->is_cut || exchange->connection->http->stopping) {
         return MHD_CONTENT_READER_END_WITH_ERROR;
     }
-    if (exchange->answer.sent == bytes->size && !fetch_more(exchange)) {
-        enum exchange_more state = exchange->answer.state;
+    if (exchange->response.sent == bytes->size && !fetch_more(exchange)) {
+        enum exchange_more state = exchange->response.state;
         if (state == EXCHANGE_END) return MHD_CONTENT_READER_END_OF_STREAM;
         if (state == EXCHANGE_CUT) {
             connection_abort(exchange->connection);
@@ -59,13 +59,13 @@ static ssize_t on_read(void *context, uint64_t position, char *to, size_t room)
         }
         /* If the chunk was empty but more data follows, retry in the next iteration. */
         if (state == EXCHANGE_MORE) exchange->is_woken = true;
-        exchange_hold(exchange); /* Returning 0 without suspending would busy-loop. */
+        exchange_suspend(exchange); /* Returning 0 without suspending would busy-loop. */
         return 0;
     }
-    size_t size = bytes->size - exchange->answer.sent;
+    size_t size = bytes->size - exchange->response.sent;
     if (size > room) size = room;
-    memcpy(to, bytes->data + exchange->answer.sent, size);
-    exchange->answer.sent += size;
+    memcpy(to, bytes->data + exchange->response.sent, size);
+    exchange->response.sent += size;
     return (ssize_t)size;
 }
 
@@ -73,9 +73,10 @@ static ssize_t on_read(void *context, uint64_t position, char *to, size_t room)
 
 static struct MHD_Response *response_new(struct exchange *exchange)
 {
-    if (exchange->answer.more != NULL) {
-        exchange->answer.state = EXCHANGE_MORE;
-        uint64_t length = exchange->answer.length != 0 ? exchange->answer.length : MHD_SIZE_UNKNOWN;
+    if (exchange->response.more != NULL) {
+        exchange->response.state = EXCHANGE_MORE;
+        uint64_t length =
+            exchange->response.length != 0 ? exchange->response.length : MHD_SIZE_UNKNOWN;
         struct MHD_Response *response =
             MHD_create_response_from_callback(length, BLOCK_SIZE, on_read, exchange, NULL);
         if (response == NULL || strcmp(exchange->method, MHD_HTTP_METHOD_HEAD) != 0) {
@@ -89,22 +90,22 @@ static struct MHD_Response *response_new(struct exchange *exchange)
         return response;
     }
     /* The buffer stays valid until the exchange ends. */
-    return MHD_create_response_from_buffer(exchange->answer.bytes.size, exchange->answer.bytes.data,
-                                           MHD_RESPMEM_PERSISTENT);
+    return MHD_create_response_from_buffer(exchange->response.bytes.size,
+                                           exchange->response.bytes.data, MHD_RESPMEM_PERSISTENT);
 }
 
 /* Adds the Connection or Keep-Alive header. The advertised timeout is 90% of the real one, so that
  * a client does not send a request just as the server closes the connection. */
-static bool add_keeping(const struct exchange *exchange, struct MHD_Response *response)
+static bool add_keep_alive(const struct exchange *exchange, struct MHD_Response *response)
 {
     const struct http *http = exchange->connection->http;
-    const char *wish = exchange_header(exchange, MHD_HTTP_HEADER_CONNECTION);
+    const char *requested = exchange_header(exchange, MHD_HTTP_HEADER_CONNECTION);
     char value[32];
     if (exchange->is_last || http->draining) {
         return MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close") == MHD_YES;
     }
     uint32_t seconds = http->options.limits.idle_ms / 1000 * 9 / 10;
-    if (seconds == 0 || (wish != NULL && strcasecmp(wish, "close") == 0)) return true;
+    if (seconds == 0 || (requested != NULL && strcasecmp(requested, "close") == 0)) return true;
     (void)snprintf(value, sizeof value, "timeout=%" PRIu32, seconds);
     return MHD_add_response_header(response, "Keep-Alive", value) == MHD_YES;
 }
@@ -121,9 +122,9 @@ static bool add_hsts(const struct exchange *exchange, struct MHD_Response *respo
 
 static bool add_headers(const struct exchange *exchange, struct MHD_Response *response)
 {
-    bool good = !exchange->answer.headers.failed;
-    const char *at = (const char *)exchange->answer.headers.data;
-    const char *end = at + exchange->answer.headers.size;
+    bool good = !exchange->response.headers.failed;
+    const char *at = (const char *)exchange->response.headers.data;
+    const char *end = at + exchange->response.headers.size;
     while (good && at < end) {
         const char *value = at + strlen(at) + 1;
         good = MHD_add_response_header(response, at, value) == MHD_YES;
@@ -133,23 +134,23 @@ static bool add_headers(const struct exchange *exchange, struct MHD_Response *re
         if (MHD_get_response_header(response, defaults[i].name) != NULL) continue;
         good = MHD_add_response_header(response, defaults[i].name, defaults[i].value) == MHD_YES;
     }
-    return good && add_hsts(exchange, response) && add_keeping(exchange, response);
+    return good && add_hsts(exchange, response) && add_keep_alive(exchange, response);
 }
 
-enum MHD_Result answer_give(struct exchange *exchange)
+enum MHD_Result response_send(struct exchange *exchange)
 {
     struct http_connection *connection = exchange->connection;
-    KTH_ASSERT(exchange->answer.status != 0);
+    KTH_ASSERT(exchange->response.status != 0);
     struct MHD_Response *response = response_new(exchange);
     if (response == NULL) return MHD_NO;
     enum MHD_Result result = MHD_NO;
     if (add_headers(exchange, response)) {
         /* libmicrohttpd closes the connection after a response that precedes the request body. */
-        bool has_body = exchange->stage == STAGE_ASKED && exchange->body.size > 0;
+        bool has_body = exchange->stage == STAGE_DISPATCHED && exchange->body.size > 0;
         if (exchange->stage == STAGE_HEAD || has_body) connection->has_unread = true;
-        exchange->stage = STAGE_ANSWER;
-        connection->pace = (struct pace){0}; /* Start measuring the response. */
-        result = MHD_queue_response(connection->base, exchange->answer.status, response);
+        exchange->stage = STAGE_RESPONSE;
+        connection->rate = (struct min_rate){0}; /* Start measuring the response. */
+        result = MHD_queue_response(connection->base, exchange->response.status, response);
     }
     MHD_destroy_response(response);
     return result;
