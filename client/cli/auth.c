@@ -1,10 +1,12 @@
-/* auth.c - whose token this process, and what it starts, shows to the cluster. */
+/* auth.c - Selects the access token that this process and its child processes send to the
+ * cluster. */
 #include <stdlib.h>
 
 #include "client/cli/tool_start.h"
 
-/* NOLINTBEGIN(concurrency-mt-unsafe): the tool has one thread */
-/* NULL: there is none. That of a job's lease is a number. */
+/* NOLINTBEGIN(concurrency-mt-unsafe): the CLI is single-threaded */
+/* Returns the access token in KATHIKON_TOKEN, or NULL if there is none. A value that starts with a
+ * digit is a lease token and is ignored. */
 static const char *user_token(void)
 {
     const char *token = getenv("KATHIKON_TOKEN");
@@ -12,7 +14,8 @@ static const char *user_token(void)
     return token[0] < '0' || token[0] > '9' ? token : NULL;
 }
 
-/* By the environment, which all handles read, and the commands that `work` runs. */
+/* The path is passed through the environment, where every client handle and every command started
+ * by `kathikon work` finds it. */
 bool tool_sign_in(const char *path, bool wins)
 {
     if (wins && user_token() != NULL) (void)unsetenv("KATHIKON_TOKEN");

@@ -1,4 +1,5 @@
-/* cmd_completion.c - kathikon completion: scripts for bash and zsh, made from the tables. */
+/* cmd_completion.c - `kathikon completion`: generates bash and zsh completion scripts from the
+ * command table. */
 #include <stdio.h>
 #include <string.h>
 
@@ -11,7 +12,8 @@ static void words_print(const struct tool_flag *flags)
     }
 }
 
-/* The cases that say what may follow a flag with a choice, and which flags take a file or any text. */
+/* Prints a `case` branch for each flag that takes a value. The branch completes the flag's choices,
+ * file names, or nothing. */
 static void values_print(const char *name, const struct tool_flag *flags)
 {
     for (; flags != NULL && flags->name != NULL; flags++) {
@@ -31,7 +33,7 @@ static void values_print(const char *name, const struct tool_flag *flags)
     }
 }
 
-/* The second words of the commands that begin with the first @length bytes of @name. */
+/* Prints the subcommands of the group whose name is the first @length bytes of @name. */
 static void seconds_print(const char *name, size_t length)
 {
     for (size_t i = 0; commands[i] != NULL; i++) {
@@ -41,7 +43,7 @@ static void seconds_print(const char *name, size_t length)
     }
 }
 
-/* True for the first command whose name begins with this word. */
+/* Returns true if no earlier command in the table starts with the same word as command @index. */
 static bool word_is_first(size_t index)
 {
     const char *space = strchr(commands[index]->name, ' ');

@@ -8,7 +8,7 @@
 const struct tool_command *const commands[] = {TOOL_COMMANDS(TOOL_COMMAND_ENTRY) NULL};
 #undef TOOL_COMMAND_ENTRY
 
-/* In the order of enum tool_global. */
+/* Indexed by enum tool_global. */
 const struct tool_flag global_flags[] = {
     {"nodes", "HOST:PORT,...",
      .help = "client ports of any of the cluster's nodes (127.0.0.1:7600)"},
@@ -32,7 +32,7 @@ const char *commands_nearest(const char *words)
     return nearest.name;
 }
 
-/* How many words of @argv the name is; 0: it is another command. */
+/* Returns the number of words in @name if @argv starts with those words, and 0 otherwise. */
 static int words_match(const char *name, int argc, char **argv)
 {
     int words = 0;

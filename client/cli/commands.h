@@ -1,5 +1,6 @@
-/* commands.h - all commands of the tool, in the order of its help: the one place where a new one is named.
- * `command_NAME` is defined in the cmd_*.c that runs it. */
+/* commands.h - The table of CLI commands, in the order in which the help lists them.
+ *
+ * Register a new command here, and define `command_NAME` in the cmd_*.c file that implements it. */
 #ifndef KTH_CLIENT_CLI_COMMANDS_H
 #define KTH_CLIENT_CLI_COMMANDS_H
 
@@ -77,17 +78,18 @@
 TOOL_COMMANDS(TOOL_COMMAND_DECLARE)
 #undef TOOL_COMMAND_DECLARE
 
-/* All of them; NULL ends the list. */
+/* All commands, terminated by NULL. */
 extern const struct tool_command *const commands[];
 
-/* The command whose name the first words of @argv are (the longest such name); NULL: there is none. The
- * number of words taken is in @words_out. */
+/* Returns the command with the longest name that matches the first words of @argv, or NULL if none
+ * matches. Stores the number of matched words in @words_out. */
 const struct tool_command *commands_find(int argc, char **argv, int *words_out);
 
-/* The name that is nearest to @words, or NULL; see raft_fsm/base/suggest.h. */
+/* Returns the command name closest to @words for a "did you mean" hint, or NULL if none is
+ * close. */
 const char *commands_nearest(const char *words);
 
-/* The flags that every command takes, before and after its name: their places in the table. */
+/* Indexes into global_flags. Every command accepts these flags, before or after its name. */
 enum tool_global {
     TOOL_GLOBAL_NODES,
     TOOL_GLOBAL_TOKEN_FILE,
@@ -100,20 +102,21 @@ enum tool_global {
 };
 extern const struct tool_flag global_flags[];
 
-/* What stands behind "kathikon --help", "kathikon WORD --help" for the first of two words, and
- * "kathikon COMMAND --help". */
+/* Print the output of `kathikon --help`, `kathikon GROUP --help` and `kathikon COMMAND --help`. */
 void help_print(void);
-bool help_group(const char *word); /* false: no command begins with that word */
+bool help_group(const char *word); /* Returns false if @word is not a command group. */
 void help_command(const struct tool_command *command);
 void examples_print(const struct tool_command *command);
 
-/* For `enqueue`, with one job and with a file of them. The first is as tool_connect(), with a spool unless it is NULL; the others
- * say what became of a job that was not refused, and its state. */
+/* Helpers shared by `enqueue` and `enqueue --jsonl`. enqueue_connect() calls tool_connect() and
+ * enables spooling unless @spool is NULL. The other two return the outcome and the state to print
+ * for a job that was not rejected. */
 bool enqueue_connect(struct tool *tool, const char *spool);
 const char *enqueue_outcome(const struct kth_new_job *job);
 const char *enqueue_state(const struct kth_new_job *job);
 
-/* `enqueue --jsonl`: the jobs have batch and predecessors of @common. @spool: as for enqueue_connect(). */
+/* Runs `enqueue --jsonl` on the file @path and returns the exit code. @common supplies the defaults
+ * for each job, including its batch and dependencies. @spool may be NULL. */
 int enqueue_lines(struct tool *tool, const char *path, const char *spool,
                   const struct kth_new_job *common);
 

@@ -1,4 +1,4 @@
-/* config.c - what the environment and the configuration file of a user say. */
+/* config.c - Reads the CLI's settings from the configuration file and the environment. */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -36,7 +36,7 @@ static char *trimmed(char *text)
     return text;
 }
 
-/* As in a shell and elsewhere, quotes around a value are no part of it. */
+/* Strips a matching pair of quotes from @value, as a shell would, and returns the result. */
 static char *unquoted(char *value)
 {
     size_t size = strlen(value);
@@ -49,7 +49,7 @@ static char *unquoted(char *value)
 
 static const char *key_unknown(const char *key)
 {
-    static char words[128]; /* the tool has one thread */
+    static char words[128]; /* The CLI is single-threaded. */
     struct suggest nearest;
     suggest_init(&nearest, slice_text(key));
     for (size_t i = 0; i < KEYS; i++) {
@@ -85,7 +85,8 @@ const char *config_line_take(struct tool *tool, char *line)
     return key_unknown(key);
 }
 
-/* True for a line that only a node's file has: KATHIKON_CONFIG is read by kathikond too. */
+/* Returns true if @line sets a key that only a node's configuration has. kathikond also reads
+ * KATHIKON_CONFIG, so the variable may point to a node's file. */
 static bool is_of_node(const char *line)
 {
     static const char *const marks[] = {"data", "node_id", "members", "join", "listen_client"};
@@ -97,7 +98,8 @@ static bool is_of_node(const char *line)
     return false;
 }
 
-/* @shared: it may be a node's file, of which only our own keys count. The first line that is wrong is told. */
+/* Applies every line of the file. Prints the first error and returns false if a line is invalid. If
+ * @shared is set and the file turns out to be a node's configuration, errors are ignored. */
 static bool lines_take(struct tool *tool, int fd, const char *path, bool shared)
 {
     struct lines_in in;
@@ -125,7 +127,7 @@ static bool lines_take(struct tool *tool, int fd, const char *path, bool shared)
     return false;
 }
 
-/* NOLINTBEGIN(concurrency-mt-unsafe): the tool has one thread */
+/* NOLINTBEGIN(concurrency-mt-unsafe): the CLI is single-threaded */
 static bool file_start(struct tool *tool)
 {
     char path[PATH_MAX];
@@ -135,7 +137,7 @@ static bool file_start(struct tool *tool)
     int length;
     if (given != NULL && given[0] != '\0') {
         length = snprintf(path, sizeof(path), "%s", given);
-    } else if (base != NULL && base[0] == '/') { /* the standard says: a relative one is ignored */
+    } else if (base != NULL && base[0] == '/') { /* XDG says to ignore a relative path. */
         length = snprintf(path, sizeof(path), "%s/kathikon/config", base);
     } else if (home != NULL && home[0] != '\0') {
         length = snprintf(path, sizeof(path), "%s/.config/kathikon/config", home);

@@ -10,24 +10,25 @@
 #include "client/lib/core/client.h"
 #include "rpc/client/os.h"
 
-#define LOOK_MS      1000u /* without an answer: looks what is wrong, and tells a person */
-#define SAY_MS       5000u /* tells others, who need not hear of a fail-over */
-#define PORT_MS      300u  /* for one node */
-#define PORTS_MS_MAX 1000u /* for all of them */
-#define LOOKS_MAX    10u   /* the last one comes after a quarter of an hour */
+#define LOOK_MS 1000u /* Delay before the first probe, and before a message on a terminal. */
+/* Delay before a message elsewhere, so that failovers stay out of logs. */
+#define SAY_MS       5000u
+#define PORT_MS      300u  /* Probe timeout for one node. */
+#define PORTS_MS_MAX 1000u /* Probe timeout for all nodes together. */
+#define LOOKS_MAX    10u   /* The last probe runs after about 15 minutes. */
 
 static struct {
     struct kth_client *client;
-    uint64_t call;     /* the last that was submitted */
-    uint64_t since_ms; /* no node has taken it */
-    uint64_t look_ms;  /* when to probe the ports next */
-    uint32_t looks;    /* probes so far; each one doubles the pause */
-    bool over;         /* none of the ports will ever do */
+    uint64_t call;     /* Number of the most recently submitted call. */
+    uint64_t since_ms; /* When the CLI started waiting for a node to accept that call. */
+    uint64_t look_ms;  /* When to probe the ports next. */
+    uint32_t looks;    /* Probes so far. Each one doubles the delay before the next. */
+    bool over;         /* None of the listed ports can ever serve this client. */
     bool said;
     char found[ENDPOINT_TEXT_SIZE + 128];
-} patience; /* the tool has one thread, and waits for one thing */
+} patience; /* The CLI is single-threaded and waits for one call at a time. */
 
-/* Why a port that speaks so never serves this client; NULL: it may. */
+/* Returns why a port with this protocol can never serve this client, or NULL if it might. */
 static const char *misfit(enum port_speaks speaks)
 {
     bool tls = patience.client->tls != NULL;
@@ -41,7 +42,8 @@ static const char *misfit(enum port_speaks speaks)
     return NULL;
 }
 
-/* Asks the ports themselves. True: none of them will ever do. */
+/* Probes the listed ports and records the first problem found. Returns true if none of them can
+ * ever serve this client. */
 static bool look(const struct endpoints *endpoints)
 {
     uint32_t misfits = 0;
@@ -77,7 +79,8 @@ static void say(const struct calls *calls)
     }
 }
 
-/* A node has it and does not answer: it may be busy with it, or know no leader. */
+/* Reports that a node has received the request but has not responded. The node may be busy, or it
+ * may have no leader. */
 static void say_slow(const struct calls *calls)
 {
     char address[ENDPOINT_TEXT_SIZE];
@@ -87,7 +90,8 @@ static void say_slow(const struct calls *calls)
                  address);
 }
 
-/* No node has taken the request since patience.since_ms. Returns when to look again. */
+/* Probes the ports and prints a message when either is due. Called while no node has accepted the
+ * request. Returns the time at which to call again. */
 static uint64_t wait_on(struct calls *calls, uint64_t now_ms, bool person)
 {
     if (now_ms >= patience.look_ms) {
@@ -111,7 +115,7 @@ static uint64_t watch(void *context, uint64_t now_ms, uint64_t due_ms)
     const struct open_calls *open = &calls->open;
     bool person = isatty(STDERR_FILENO) == 1;
     bool taken = calls->dial.state == DIAL_OPEN && open->sent.count > 0;
-    bool long_call = taken && open->sent.count == open->sent_slow_count; /* as it was asked to be */
+    bool long_call = taken && open->sent.count == open->sent_slow_count; /* Expected to block. */
     if (taken && calls->trouble[0] == '\0') patience.found[0] = '\0';
     if (long_call || patience.call != open->number) {
         patience.call = open->number;
@@ -129,7 +133,7 @@ static uint64_t watch(void *context, uint64_t now_ms, uint64_t due_ms)
 
 void diagnose_begin(const struct tool *tool)
 {
-    /* These ask again and again, and say themselves what is wrong. */
+    /* These commands retry indefinitely and report connection errors themselves. */
     if (tool->command == &command_work || tool->command == &command_relay ||
         tool->command == &command_top) {
         return;

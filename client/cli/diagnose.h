@@ -1,26 +1,30 @@
-/* diagnose.h - what the tool does while no node takes its request. A cluster that fails over will, so that it waits, and
- * says for what; but not for a port that never serves clients, or speaks TLS where none was asked for. */
+/* diagnose.h - Connection diagnostics.
+ *
+ * While no node accepts a request, the CLI keeps waiting and tells the user why, because the
+ * cluster may be in a failover. The CLI gives up early if the listed ports can never serve it, for
+ * example because they are HTTP ports or their TLS setting differs from the client's. */
 #ifndef KTH_CLIENT_CLI_DIAGNOSE_H
 #define KTH_CLIENT_CLI_DIAGNOSE_H
 
 #include "client/cli/tool.h"
 
-/* For tool->client, which was opened. */
+/* Enables diagnostics for tool->client, which must be open. */
 void diagnose_begin(const struct tool *tool);
 
-/* What was found out about the nodes that were named, and keeps them from answering; "": nothing. */
+/* Returns the problem that probing found with the listed nodes, or "" if it found none. */
 const char *diagnose_reason(void);
 
-/* True if none of the ports that were named will ever serve this client: asking again is of no use. */
+/* Returns true if none of the listed ports can ever serve this client, so retrying is pointless. */
 bool diagnose_is_hopeless(const struct tool *tool);
 
-/* True if nobody listens where no node was named. */
+/* Returns true if the user listed no nodes and nothing listens on the default address. */
 bool diagnose_no_local_node(const struct tool *tool);
 
-/* Says it if no node of @list leads, and why: all that changes something waits then. True: it did. */
+/* Checks @list for a leader. If there is none, prints the reason and returns true. */
 bool leader_check(const struct kth_member_list *list);
 
-/* After a call that no node answered in time: the same for the cluster, if one of its nodes tells. */
+/* Fetches the member list after a request has timed out, and calls leader_check() on it. Prints
+ * nothing if no node responds. */
 void diagnose_leader(const struct tool *tool);
 
 #endif

@@ -1,9 +1,10 @@
-/* examples.c - what `help COMMAND` shows last: command lines to begin with. */
+/* examples.c - Example command lines, shown at the end of `kathikon help COMMAND`. */
 #include <stdio.h>
 
 #include "client/cli/commands.h"
 
-/* Each begins with the name of its command; what follows belongs behind "kathikon ". A test tries all of them. */
+/* Each example starts with a command name and is printed after "kathikon ". test_cli_help.sh checks
+ * that every example parses. */
 static const char *const examples[] = {
     "enqueue mail.send --args '{\"to\":\"ada@example.org\"}'",
     "enqueue report.daily --queue reports --in 1h --priority 5",
@@ -86,7 +87,7 @@ static const char *const examples[] = {
     "completion bash >/etc/bash_completion.d/kathikon",
 };
 
-/* The one whose example it is. */
+/* Returns the command that @example demonstrates. */
 static const struct tool_command *command_of(const char *example)
 {
     char words[2][32] = {"", ""};

@@ -1,4 +1,4 @@
-/* flags.c - reads the flags of a command and the global ones by the tables of both. */
+/* flags.c - Parses a command's flags and the global flags, using their tables. */
 #include <getopt.h>
 #include <limits.h>
 #include <stdio.h>
@@ -13,13 +13,14 @@
 
 #define FLAGS_MAX 48u
 
-/* What getopt_long() returns for the first flag of each table: no letter, and not its '?'. */
+/* getopt_long() returns these values plus the flag's index in its table. They cannot collide with a
+ * short option or '?'. */
 enum { OWN = 256, GLOBAL = 512 };
 
-/* What getopt_long() works from. */
+/* The input for getopt_long(). */
 struct flag_parser {
     struct option options[FLAGS_MAX + 1];
-    char *argv[]; /* "COMMAND", then the arguments, then NULL */
+    char *argv[]; /* The program name, then the arguments, then NULL. */
 };
 
 static const struct tool_flag *flags_of(const struct tool *tool)
@@ -40,7 +41,7 @@ static size_t options_add(struct option *options, size_t count, const struct too
 
 static struct flag_parser *parser_new(const struct tool *tool)
 {
-    static char name[] = "kathikon"; /* getopt's words begin with it */
+    static char name[] = "kathikon"; /* getopt prefixes its error messages with this. */
     size_t bytes = sizeof(struct flag_parser) + ((size_t)tool->argc + 2) * sizeof(char *);
     struct flag_parser *parser = calloc(1, bytes);
     if (parser == NULL) {
@@ -51,11 +52,11 @@ static struct flag_parser *parser_new(const struct tool *tool)
     (void)options_add(parser->options, count, global_flags, GLOBAL);
     parser->argv[0] = name;
     memcpy(parser->argv + 1, tool->argv, (size_t)tool->argc * sizeof(char *));
-    optind = 0; /* getopt begins anew */
+    optind = 0; /* Resets getopt. */
     return parser;
 }
 
-/* ---- One flag ---- */
+/* ---- A single flag ---- */
 
 static void number_put(const struct tool_number *number, uint64_t value)
 {
@@ -67,7 +68,8 @@ static void number_put(const struct tool_number *number, uint64_t value)
     }
 }
 
-/* Sets what the flag is for. False: its value is wrong, and it was said. */
+/* Parses @text and stores it in the flag's variable. If the value is invalid, prints an error and
+ * returns false. */
 static bool value_take(const struct tool_flag *flag, const char *text)
 {
     char option[64];
@@ -110,7 +112,8 @@ bool tool_global_take(struct tool *tool, enum tool_global flag, const char *text
     }
 }
 
-/* An empty value comes from a variable that is not set: no flag takes it for "none". */
+/* Prints an error and returns true if @text is empty and the flag does not allow that. An empty
+ * value usually comes from an unset shell variable, so it must not select the default. */
 static bool is_missing(const struct tool_flag *flag, const char *text)
 {
     if (text == NULL || text[0] != '\0') return false;
@@ -119,22 +122,22 @@ static bool is_missing(const struct tool_flag *flag, const char *text)
     return true;
 }
 
-/* @key: as getopt_long() returned it. False: there is no use in reading on. */
+/* Handles the flag for which getopt_long() returned @key. Returns false if parsing should stop. */
 static bool flag_take(struct tool *tool, int key, const char *text)
 {
     if (key >= GLOBAL) {
         int flag = key - GLOBAL;
         if (is_missing(&global_flags[flag], text)) return false;
         if (!tool_global_take(tool, (enum tool_global)flag, text)) return false;
-        return !tool->help || tool->command == NULL; /* whatever else is wrong */
+        return !tool->help || tool->command == NULL; /* --help skips the remaining flags. */
     }
-    unsigned place = (unsigned)(key - OWN) % FLAGS_MAX; /* a table has no more */
+    unsigned place = (unsigned)(key - OWN) % FLAGS_MAX; /* A table has at most FLAGS_MAX flags. */
     const struct tool_flag *flag = &flags_of(tool)[place];
     tool->given |= (uint64_t)1 << place;
     return !is_missing(flag, text) && value_take(flag, text);
 }
 
-/* ---- All of them ---- */
+/* ---- All flags ---- */
 
 static void look_at(struct suggest *nearest, const struct tool_flag *flags)
 {
@@ -143,7 +146,7 @@ static void look_at(struct suggest *nearest, const struct tool_flag *flags)
     }
 }
 
-/* getopt has said which flag it does not know. */
+/* Prints a "did you mean" hint after getopt has reported the unknown flag @text. */
 static void say_nearest(const struct tool *tool, const char *text)
 {
     struct suggest nearest;
@@ -157,12 +160,12 @@ static void say_nearest(const struct tool *tool, const char *text)
 
 bool tool_flags(struct tool *tool)
 {
-    /* Before the command's name the first word that is no flag ends them. */
+    /* Before the command name, stop at the first argument that is not a flag. */
     const char *letters = tool->command == NULL ? "+h" : "h";
     struct flag_parser *parser = parser_new(tool);
     bool good = parser != NULL;
     while (good) {
-        /* NOLINTNEXTLINE(concurrency-mt-unsafe): the tool has one thread */
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
         int key = getopt_long(tool->argc + 1, parser->argv, letters, parser->options, NULL);
         if (key == -1) break;
         if (key == '?' && optopt == 0) say_nearest(tool, parser->argv[optind - 1]);
@@ -173,7 +176,7 @@ bool tool_flags(struct tool *tool)
         memcpy(tool->argv, parser->argv + 1, (size_t)tool->argc * sizeof(char *));
         tool->argv += optind - 1;
         tool->argc -= optind - 1;
-        output_begin(tool->color); /* known now, wherever it stood */
+        output_begin(tool->color); /* The value of --color is final now. */
     }
     free(parser);
     return good;
@@ -230,7 +233,8 @@ bool tool_read(struct tool *tool)
     int low = 0;
     int high = 0;
     if (!tool_flags(tool)) return false;
-    /* "NODE [HOST:PORT]" are one or two, "ID..." any number; "NODE,NODE,..." is one. */
+    /* Derive the argument count from the usage text. "NODE [HOST:PORT]" means one or two, "ID..."
+     * means one or more, and "NODE,NODE,..." is a single argument. */
     for (const char *at = tool->command->arguments; *at != '\0'; at += strspn(at, " ")) {
         size_t size = strcspn(at, " ");
         bool list = size > 3 && at[size - 1] == '.' && at[size - 4] != ',';

@@ -1,4 +1,4 @@
-/* help.c - what `--help` prints, from the tables alone. */
+/* help.c - Generates the `--help` output from the command and flag tables. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,4 +1,4 @@
-/* main.c - the `kathikon` tool: finds the command and runs it. */
+/* main.c - Entry point of the `kathikon` CLI. Finds the command and runs it. */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -21,7 +21,8 @@ static bool help_asked(int argc, char **argv)
     return false;
 }
 
-/* @words: one or two, as somebody typed them; @word: the first of them. */
+/* Reports an unknown command and returns TOOL_USAGE. @words holds the one or two words that the
+ * user typed, and @word holds the first of them. */
 static int command_unknown(const char *words, const char *word)
 {
     const char *meant = commands_nearest(words);
@@ -46,7 +47,7 @@ static int command_missing(const struct tool *tool)
     return command_unknown(words, word);
 }
 
-/* kathikon help [COMMAND] */
+/* Runs `kathikon help [COMMAND]` and returns the exit code. */
 static int help_run(int argc, char **argv)
 {
     int words;
@@ -80,7 +81,7 @@ static int command_run(struct tool *tool)
 
 static int tool_run(struct tool *tool)
 {
-    /* Help needs no sound configuration. */
+    /* Help must work even if the configuration is invalid. */
     if (tool->argc > 0 && is_help(tool->argv[0])) return help_run(0, NULL);
     if (tool->argc > 0 && strcmp(tool->argv[0], "help") == 0) {
         return help_run(tool->argc - 1, tool->argv + 1);
@@ -101,14 +102,16 @@ static int tool_run(struct tool *tool)
     return command_run(tool);
 }
 
-/* What was printed must have arrived: on a full disk it has not. What a code tells of jobs that were sent stays. */
+/* Flushes stdout and returns the final exit code. If output was lost, for example on a full disk, a
+ * code that reports a result becomes TOOL_REFUSED. Error codes are kept, because they tell the
+ * caller whether the request was sent. */
 static int output_end(int code)
 {
     bool lost = ferror(stdout) != 0;
     errno = 0;
     if (fflush(stdout) != 0) lost = true;
     if (!lost) return code;
-    /* The command that noticed it first may have used up the cause. */
+    /* errno is lost if the write failed earlier, inside the command. */
     const char *why = "its reader or its disk takes no more";
     if (errno != 0) why = strerror(errno); /* NOLINT(concurrency-mt-unsafe): one thread */
     tool_message("the result could not be written: %s", why);
@@ -120,6 +123,6 @@ int main(int argc, char **argv)
 {
     struct tool tool = {.argc = argc - 1, .argv = argv + 1};
     descriptors_keep_standard();
-    (void)signal(SIGPIPE, SIG_IGN); /* a reader that went away is an error of the write */
+    (void)signal(SIGPIPE, SIG_IGN); /* Report a closed pipe as a write error. */
     return output_end(tool_run(&tool));
 }

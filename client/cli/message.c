@@ -1,4 +1,4 @@
-/* message.c - how the tool talks to people. */
+/* message.c - Prints messages for the user on stderr. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,7 +7,7 @@
 #include "client/cli/tool.h"
 #include "rpc/net/secret.h"
 
-/* A token that was typed in the wrong place would stay in the logs of scripts. */
+/* Masks access tokens, so that a token passed as the wrong argument does not end up in a log. */
 static void hide_tokens(char *words)
 {
     while ((words = strstr(words, SECRET_TOKEN_START)) != NULL) {

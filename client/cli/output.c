@@ -9,18 +9,18 @@
 
 #define EXACT_MAX ((uint64_t)1 << 53)
 
-/* A tool without memory cannot go on; it holds nothing that would be lost. */
+/* Exiting is safe, because the CLI holds no state that could be lost. */
 void *output_need(void *memory)
 {
     if (memory == NULL) {
         (void)fputs("kathikon: out of memory\n", stderr);
-        /* NOLINTNEXTLINE(concurrency-mt-unsafe): the tool has one thread */
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
         exit(1);
     }
     return memory;
 }
 
-static struct buffer line; /* the tool has one thread, and one stdout */
+static struct buffer line; /* The CLI is single-threaded and has one stdout. */
 static struct json_out out;
 
 void output_open(void)

@@ -22,7 +22,7 @@ static enum port_speaks tell(struct slice answer)
     struct frame frame;
     if (answer.size >= 4 && memcmp(answer.data, "HTTP", 4) == 0) return PORT_HTTP;
     if (answer.size >= 2 && answer.data[0] == 0x15 &&
-        answer.data[1] == 3) { /* an alert, RFC 8446 */
+        answer.data[1] == 3) { /* A TLS alert record (RFC 8446). */
         return PORT_TLS;
     }
     bool ours = frame_decode(answer, &frame) == KTH_OK && frame.type == FRAME_ERROR;
@@ -31,7 +31,8 @@ static enum port_speaks tell(struct slice answer)
 
 static enum port_speaks ask_address(const struct addrinfo *address, uint64_t until_ms)
 {
-    /* Long enough for a port that looks at whole headers of frames. */
+    /* The request must be at least as long as a frame header, or a client port would wait for
+     * more. */
     static const char request[] =
         "GET / HTTP/1.0\r\nUser-Agent: kathikon, which asks what speaks here\r\n\r\n";
     enum port_speaks speaks = PORT_SILENT;

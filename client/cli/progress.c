@@ -27,7 +27,7 @@ void progress_show(struct progress *progress, uint64_t bytes, uint64_t items)
                       items * 1000 / ms);
     } else {
         char bar[BAR_WIDTH + 1];
-        if (bytes > progress->total) bytes = progress->total; /* the file grows */
+        if (bytes > progress->total) bytes = progress->total; /* The file has grown. */
         uint64_t percent = bytes * 100 / progress->total;
         for (unsigned i = 0; i < BAR_WIDTH; i++) {
             bar[i] = i < percent * BAR_WIDTH / 100 ? '#' : '.';

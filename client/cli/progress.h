@@ -1,5 +1,5 @@
-/* progress.h - one line on stderr that says how far a long command has come. It is there only if a person
- * sees it: stderr is a terminal, and results do not go to the same one. */
+/* progress.h - A progress bar on stderr. It is shown only if stderr is a terminal and stdout is
+ * not, so that it does not mix with the results. */
 #ifndef KTH_CLIENT_CLI_PROGRESS_H
 #define KTH_CLIENT_CLI_PROGRESS_H
 
@@ -7,18 +7,18 @@
 
 struct progress {
     bool shown;
-    uint64_t total; /* bytes; 0: not known */
+    uint64_t total; /* Total bytes, or 0 if unknown. */
     uint64_t began_ms;
     uint64_t drawn_ms;
 };
 
-/* @total: the bytes that will be read; 0: not known. */
+/* Initializes @progress. @total is the number of bytes to read, or 0 if unknown. */
 void progress_begin(struct progress *progress, uint64_t total);
 
-/* Draws at most ten times a second. @bytes of the total were read, and @items done. */
+/* Redraws the bar with @bytes read and @items done, at most ten times per second. */
 void progress_show(struct progress *progress, uint64_t bytes, uint64_t items);
 
-/* Takes the line away, so that words can be printed in its place; progress_show() draws it again. */
+/* Erases the bar so that a message can be printed. The next progress_show() redraws it. */
 void progress_clear(struct progress *progress);
 
 #endif

@@ -1,21 +1,22 @@
-/* shared_flags.h - flags that several commands have, and what they said: there is one command in a process. */
+/* shared_flags.h - Flags that several commands share. Their values are globals, because a process
+ * runs only one command. */
 #ifndef KTH_CLIENT_CLI_SHARED_FLAGS_H
 #define KTH_CLIENT_CLI_SHARED_FLAGS_H
 
 #include "client/cli/tool.h"
 
-/* Of a command that prints a page of a list and takes nothing else: --limit and --cursor. */
+/* --limit and --cursor, for list commands that have no other flags. */
 extern const struct tool_flag page_flags[];
 extern struct page {
     uint32_t limit;
-    const char *cursor; /* NULL: the first page */
+    const char *cursor; /* NULL for the first page. */
 } page;
 
-/* Of one that waits until the thing of that ID has ended: --for. */
+/* --for, for commands that wait until a job or batch has finished. */
 extern const struct tool_flag waiting_flags[];
 extern uint32_t waiting_ms;
 
-/* Of one that may ask a node without a leader: --stale. */
+/* --stale, for commands that can read from a node without a leader. */
 extern const struct tool_flag stale_flags[];
 
 #endif

@@ -9,13 +9,13 @@
 #include "client/cli/output.h"
 #include "raft_fsm/base/text.h"
 
-#define COLUMN_MIN 6u /* what a column keeps when the table is cut */
+#define COLUMN_MIN 6u /* A truncated column keeps at least this width. */
 #define GAP        2u
 
 static bool colored;
-static size_t columns_max; /* 0: no limit */
+static size_t columns_max; /* Terminal width, or 0 for no limit. */
 
-/* NOLINTBEGIN(concurrency-mt-unsafe): the tool has one thread */
+/* NOLINTBEGIN(concurrency-mt-unsafe): the CLI is single-threaded */
 void output_begin(enum tool_color color)
 {
     struct winsize size = {0};
@@ -69,7 +69,7 @@ enum output_color output_state_color(int job_state)
     }
 }
 
-/* The length of the UTF-8 character at @in, and what it is; 0: these bytes are none. */
+/* Decodes the UTF-8 character at @in into @point_out. Returns its length, or 0 if it is invalid. */
 static size_t character_read(const uint8_t *in, size_t size, uint32_t *point_out)
 {
     size_t length = text_utf8_char_size(slice_of(in, size));
@@ -108,7 +108,7 @@ static size_t point_columns(uint32_t point)
     return in_ranges(point, wide, sizeof(wide) / sizeof(wide[0])) ? 2 : 1;
 }
 
-/* Control characters of both sets, and those that turn the direction of writing. */
+/* Returns true for C0 and C1 control characters and for bidirectional text controls. */
 static bool drives_terminal(uint32_t point)
 {
     return point < ' ' || (point >= 0x7f && point < 0xa0) || (point >= 0x202a && point <= 0x202e) ||
@@ -154,7 +154,7 @@ size_t columns_of(const char *text)
 void columns_cut(const char *text, size_t columns, char *cut)
 {
     size_t size = strlen(text);
-    size_t used = 0; /* columns */
+    size_t used = 0; /* In terminal columns. */
     size_t at = 0;
     bool fits = columns_of(text) <= columns;
     size_t room = fits || columns == 0 ? columns : columns - 1;
@@ -229,7 +229,8 @@ void table_color(struct table *table, enum output_color color)
     table->colors[table->count - 1] = (uint8_t)color;
 }
 
-/* Takes columns from the widest ones that may be cut until the table fits, or none can give any more. */
+/* Narrows the widest truncatable column until the table fits the terminal or no column can
+ * shrink. */
 static void widths_fit(const struct table *table, size_t widths[TABLE_COLUMNS_MAX])
 {
     size_t sum = 0;

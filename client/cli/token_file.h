@@ -1,11 +1,12 @@
-/* token_file.h - files with tokens are for their owner alone. */
+/* token_file.h - Keeps files that contain access tokens private to their owner. */
 #ifndef KTH_CLIENT_CLI_TOKEN_FILE_H
 #define KTH_CLIENT_CLI_TOKEN_FILE_H
 
-/* Before a token goes to stdout: if that is a new file, as a shell has made it, nobody but its owner may read it from then on. */
+/* Removes group and other permissions from stdout if it is an empty regular file, as created by a
+ * shell redirection. Call this before printing an access token. */
 void token_file_close_stdout(void);
 
-/* Says so if others may read the file that KATHIKON_TOKEN_FILE names, and its owner is who asks. */
+/* Warns if the current user owns the file in KATHIKON_TOKEN_FILE and other users can read it. */
 void token_file_look(void);
 
 #endif

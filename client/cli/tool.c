@@ -57,11 +57,12 @@ enum kth_status tool_open(const char *nodes, uint32_t timeout_ms, const char *na
     return kth_client_open(&options, client_out, why_out);
 }
 
-/* A silent node may be the only one of a new cluster, about which the other nodes know nothing. */
+/* Warns about each node that did not respond to the survey. Such a node could be the only member of
+ * a new cluster that the other nodes know nothing about. */
 static void warn_of_silent_nodes(const struct tool *tool, const struct survey *survey)
 {
     char address[ENDPOINT_TEXT_SIZE];
-    if (survey_rival(survey, 0) == 0) return; /* no node answered: the command fails */
+    if (survey_rival(survey, 0) == 0) return; /* No node responded, so the command will fail. */
     for (uint32_t i = 0; i < survey->count; i++) {
         if (survey->cluster_ids[i] != 0) continue;
         endpoint_show(&tool->client->share.calls.endpoints.nodes[i], address);
@@ -72,7 +73,8 @@ static void warn_of_silent_nodes(const struct tool *tool, const struct survey *s
     }
 }
 
-/* `cluster` commands combine several answers, which must all come from one cluster. After a forced recovery that is the new one. */
+/* Pins the client to one cluster, because `cluster` commands combine several responses. After a
+ * forced recovery, the new cluster is chosen. Prints an error and returns false on failure. */
 static bool cluster_pin(struct tool *tool)
 {
     static const char prefix[] = "cluster ";
@@ -121,7 +123,7 @@ int tool_exit_of(enum kth_status status)
     return TOOL_REFUSED;
 }
 
-/* No node was named, and none runs on this machine. */
+/* Prints a hint for the case that no nodes were listed and none runs on this machine. */
 static void say_alone(void)
 {
     const char *url = getenv("KATHIKON_URL"); /* NOLINT(concurrency-mt-unsafe): one thread */

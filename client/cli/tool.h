@@ -1,23 +1,23 @@
-/* tool.h - what all commands of the `kathikon` tool share: the shape of a command, its flags, exit codes,
- * errors, values. README.md beside this file says how a command is added.
+/* tool.h - The framework that all CLI commands share: command and flag definitions, exit codes,
+ * error reporting and value parsing. README.md explains how to add a command.
  *
- * Results go to stdout, talk to stderr. One thread. */
+ * Results go to stdout and messages go to stderr. Call these functions from the main thread. */
 #ifndef KTH_CLIENT_CLI_TOOL_H
 #define KTH_CLIENT_CLI_TOOL_H
 
 #include <kathikon/kathikon.h>
 
-/* What the process ends with; kathikon(1) has the same list, a test compares them. */
+/* Process exit codes. test_man checks that kathikon(1) documents each of them. */
 enum tool_exit {
     TOOL_OK = 0,
-    TOOL_REFUSED = 1,     /* the cluster or the system said no, or a person did */
-    TOOL_USAGE = 2,       /* wrong arguments or configuration; nothing was sent */
-    TOOL_NOT_FOUND = 3,   /* no such job, queue, entry ... */
-    TOOL_UNREACHABLE = 4, /* no node, or no answer before the deadline */
-    TOOL_UNKNOWN = 5,     /* sent, but its outcome is not known */
-    TOOL_CANCELLED = 6,   /* wait: the job was cancelled */
-    TOOL_DISCARDED = 7,   /* wait: the job failed for good */
-    TOOL_BROKEN = 8,      /* chaos: a job was lost, or done twice */
+    TOOL_REFUSED = 1,     /* The cluster, the system or the user rejected the operation. */
+    TOOL_USAGE = 2,       /* Invalid arguments or configuration. Nothing was sent. */
+    TOOL_NOT_FOUND = 3,   /* The job, queue or other object does not exist. */
+    TOOL_UNREACHABLE = 4, /* No node was reachable, or the request timed out. */
+    TOOL_UNKNOWN = 5,     /* The request was sent, but its outcome is unknown. */
+    TOOL_CANCELLED = 6,   /* `wait`: the job was cancelled. */
+    TOOL_DISCARDED = 7,   /* `wait`: the job failed permanently. */
+    TOOL_BROKEN = 8,      /* `chaos`: a job was lost or completed twice. */
 };
 
 enum tool_color { TOOL_COLOR_AUTO, TOOL_COLOR_ALWAYS, TOOL_COLOR_NEVER };
@@ -26,117 +26,129 @@ struct tool_command;
 
 struct tool {
     const struct tool_command *command;
-    const char *nodes;   /* NULL: the library's default */
-    uint32_t timeout_ms; /* of each call */
+    const char *nodes;   /* NULL selects the library's default. */
+    uint32_t timeout_ms; /* Timeout for each request. */
     enum tool_color color;
     bool json;
-    bool yes;                  /* do not ask: see tool_confirm() */
-    bool help;                 /* --help was given */
-    bool version;              /* --version was given */
-    struct kth_client *client; /* opened by tool_connect() */
-    int argc;       /* before tool_flags(): all after the command's name; then what is left: */
-    char **argv;    /* the arguments that are no flags, from argv[0] on */
-    uint64_t given; /* flags of the command that were read, by their place in its table */
-    char config_words[512]; /* holds what the configuration file gave */
-    bool lists_old_cluster; /* --nodes names a forced cluster and the one that it replaced */
+    bool yes;                  /* --yes was given. See tool_confirm(). */
+    bool help;                 /* --help was given. */
+    bool version;              /* --version was given. */
+    struct kth_client *client; /* Opened by tool_connect(). */
+    int argc;                  /* Number of entries in argv. */
+    char **argv;            /* Everything after the command name. tool_flags() removes the flags. */
+    uint64_t given;         /* Bit i is set if flag i of the command's table was given. */
+    char config_words[512]; /* Storage for `nodes` from the configuration file. */
+    bool lists_old_cluster; /* --nodes lists both sides of a forced recovery. */
 };
 
-/* Where a number goes, and its range. */
+/* The destination and the valid range of a numeric flag. */
 struct tool_number {
-    void *to; /* unsigned, of @size bytes */
+    void *to; /* An unsigned integer of @size bytes. */
     size_t size;
     uint64_t low;
     uint64_t high;
 };
 #define INTO(variable) &(variable), sizeof(variable)
 
-/* A flag of a command, and the one thing that it sets; none: see tool_given(). A list of them ends with TOOL_FLAGS_END. */
+/* A command-line flag. At most one of the fields from `text` to `take` is set, and it receives
+ * the value. Test for a flag without a value with tool_given(). A flag table ends with
+ * TOOL_FLAGS_END. */
 struct tool_flag {
-    const char *name;   /* without the dashes */
-    const char *value;  /* what follows it, "NAME"; NULL: nothing. Only a
-                         * "TEXT" and a "CURSOR" may be empty */
-    const char *help;   /* one line, no full stop */
-    const char *choice; /* "a|b|c": all that it may be, for the completion; NULL: anything */
+    const char *name; /* Without the leading dashes. */
+    /* Placeholder for the value in the help, such as "NAME", or NULL if the flag takes no value.
+     * Only "TEXT" and "CURSOR" values may be empty. */
+    const char *value;
+    const char *help;   /* One line without a final period. */
+    const char *choice; /* Values for shell completion, as "a|b|c", or NULL. */
     const char **text;
     struct tool_number number;
-    struct tool_number ms; /* a duration */
+    struct tool_number ms; /* A duration. */
     uint64_t *time_ms;
     struct kth_id *id;
-    int *state;                     /* of a job */
-    bool (*take)(const char *text); /* anything else; false: wrong, and it was said */
+    int *state; /* A job state. */
+    /* Custom parser. Prints an error and returns false if the value is invalid. */
+    bool (*take)(const char *text);
 };
 #define TOOL_FLAGS_END \
     {                  \
         .name = NULL   \
     }
 
-/* One command. Help, completion and the test of the man page are made from it. */
+/* A CLI command. The help, shell completion and the man page test are generated from it. */
 struct tool_command {
-    const char *name;      /* "show", or of two words: "cluster status" */
-    const char *arguments; /* "ID"; "" for none */
-    const char *help;      /* one line, no full stop; then further ones for its --help, ended */
-    const struct tool_flag *flags; /* NULL: none but the global ones */
-    int (*run)(struct tool *tool); /* its exit code is that of the process */
+    const char *name;      /* One word ("show") or two ("cluster status"). */
+    const char *arguments; /* Usage text such as "ID", or "" for no arguments. */
+    /* A summary line without a final period. Any further lines appear in the command's --help and
+     * must each end with a newline. */
+    const char *help;
+    const struct tool_flag *flags; /* NULL if the command has only the global flags. */
+    int (*run)(struct tool *tool); /* Returns the process exit code. */
 };
 
-/* Each of these reads the flags, wherever they stand, and does a bit more. False: something is wrong, and it was said: the
- * command returns TOOL_USAGE. The first is for commands that look at their arguments themselves. */
+/* Parse the flags, which may appear anywhere among the arguments. On failure these functions print
+ * an error and return false, and the command should return TOOL_USAGE. Use tool_flags() if the
+ * command checks its arguments itself. */
 bool tool_flags(struct tool *tool);
-bool tool_read(struct tool *tool);  /* there are as many arguments as the command's help says */
-bool tool_begin(struct tool *tool); /* and tool->client is open */
+bool tool_read(struct tool *tool);  /* Also checks the argument count against the usage text. */
+bool tool_begin(struct tool *tool); /* Calls tool_read(), then tool_connect(). */
 bool tool_begin_with_id(struct tool *tool,
-                        struct kth_id *id_out); /* the same; the argument is an id */
+                        struct kth_id *id_out); /* Also parses argv[0] as an id. */
 
-/* Once all flags are read: was --@name, which the command has, among them? */
+/* Returns true if --@name was given. Call this after parsing, with a flag that the command has. */
 bool tool_given(const struct tool *tool, const char *name);
 
-/* False: --@name was given without --@other, to which it belongs, and it was said. */
+/* Prints a usage error and returns false if --@name was given without --@other. */
 bool tool_needs(const struct tool *tool, const char *name, const char *other);
 
-/* False: both were given, and only one would hold; it was said. */
+/* Prints a usage error and returns false if both --@name and --@other were given. */
 bool tool_excludes(const struct tool *tool, const char *name, const char *other);
 
-/* True if @low to @high arguments are there; else says which ones the command wants. */
+/* Prints a usage error and returns false unless there are @low to @high arguments. */
 bool tool_arguments(const struct tool *tool, int low, int high);
 
-/* Prints "kathikon: " and the words to stderr. */
+/* Prints "kathikon: " and the message to stderr. */
 void tool_message(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
-/* Says what is wrong with the arguments and returns TOOL_USAGE. */
+/* Prints a usage error and returns TOOL_USAGE. */
 int tool_usage(const struct tool *tool, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Asks before something is lost. The words say how much it is: "12 jobs of queue 'mail' are deleted". With
- * --yes, or after a yes on the terminal, it returns TOOL_OK: go on. After a no, and where there is no
- * terminal, it has said so and returns TOOL_REFUSED. */
+/* Asks for confirmation before a destructive operation. The message should state the extent, as in
+ * "this will delete 12 jobs". Returns TOOL_OK if --yes was given or the user agrees. If the user
+ * declines or there is no terminal, prints a message and returns TOOL_REFUSED. */
 int tool_confirm(const struct tool *tool, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Opens the handle, and pins it to one cluster for `cluster` commands (client/lib/core/cluster_pin.h). False: the error was printed. */
+/* Opens tool->client. For `cluster` commands, also pins the client to one cluster (see
+ * cluster_pin.h). Prints an error and returns false on failure. */
 bool tool_connect(struct tool *tool);
 
-/* Makes a further one, as kth_client_open() does; @name is for the logs of nodes. */
+/* Opens an additional client and returns the status of kth_client_open(). @name identifies the
+ * client in the nodes' logs. */
 enum kth_status tool_open(const char *nodes, uint32_t timeout_ms, const char *name,
                           struct kth_client **client_out, const char **why_out);
 
-/* Says why @what failed, with the library's words, and returns the exit code for @status. */
+/* Prints the client's last error, prefixed with @what, and returns the exit code for @status. */
 int tool_failed(const struct tool *tool, const char *what, enum kth_status status);
 int tool_exit_of(enum kth_status status);
 
-/* Values of flags. Each is false after having said what is wrong, naming @option and the range. */
+/* Parsers for flag values. On invalid input, each prints an error with @option and the valid range,
+ * and returns false. */
 bool value_number(const char *option, const char *text, uint64_t low, uint64_t high,
                   uint64_t *number_out);
-/* "250ms", "30s", "5m", "2h", "1d"; a number without unit is refused. With @option NULL nothing is said. */
+/* Parses "250ms", "30s", "5m", "2h" or "1d". The unit is required. Prints no error if @option is
+ * NULL. */
 bool value_duration(const char *option, const char *text, uint64_t low_ms, uint64_t high_ms,
                     uint64_t *ms_out);
-/* "2026-11-25T12:00:00Z" or with an offset "+01:00", with or without fraction: a time without zone, or in
- * another unit, is refused and not guessed (case C22). */
+/* Parses a time such as "2026-11-25T12:00:00Z". Fractional seconds and offsets such as "+01:00" are
+ * allowed. A time without a zone, or a bare number, is rejected as ambiguous (case C22). */
 bool value_time(const char *option, const char *text, uint64_t *ms_out);
 bool value_id(const char *option, const char *text, struct kth_id *id_out);
-/* Who sends this: a command that `kathikon work` has started may add to the batch of its job also when that
- * is closed, and finds id and token of the job in its environment. All zero: it is none. */
+/* Reads the job id and lease token that `kathikon work` puts in a command's environment. They allow
+ * a running batch member to add jobs to its batch after the batch is closed. Leaves the outputs
+ * unchanged if there is no lease. Prints an error and returns false if a value is invalid. */
 bool value_member_lease(struct kth_id *member_out, uint64_t *token_out);
-/* A name of a job's state; TOOL_STATES are the ones that there are. */
+/* The job state names that value_state() accepts. */
 #define TOOL_STATES "scheduled|available|executing|retryable|completed|cancelled|discarded"
 bool value_state(const char *option, const char *text, int *state_out);
 bool value_color(const char *option, const char *text, enum tool_color *color_out);

@@ -1,11 +1,11 @@
-/* values.c - values of options: strict, with words that name the option and the range. */
+/* values.c - Strict parsers for flag values. Errors name the flag and the valid range. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "client/cli/tool.h"
 #include "rpc/json/user_input.h"
 
-/* Decimal digits only: no sign, no blank, no overflow. */
+/* Parses decimal digits and advances *@text. Returns false on a sign, whitespace or overflow. */
 static bool digits_read(const char **text, uint64_t *number_out)
 {
     uint64_t number = 0;
@@ -80,7 +80,7 @@ bool value_state(const char *option, const char *text, int *state_out)
 
 bool value_color(const char *option, const char *text, enum tool_color *color_out)
 {
-    static const char *const names[] = {"auto", "always", "never"}; /* enum tool_color */
+    static const char *const names[] = {"auto", "always", "never"}; /* By enum tool_color. */
     for (int i = 0; i < 3; i++) {
         if (strcmp(text, names[i]) != 0) continue;
         *color_out = (enum tool_color)i;
@@ -92,12 +92,12 @@ bool value_color(const char *option, const char *text, enum tool_color *color_ou
 
 bool value_member_lease(struct kth_id *member_out, uint64_t *token_out)
 {
-    /* NOLINTBEGIN(concurrency-mt-unsafe): the tool has one thread */
+    /* NOLINTBEGIN(concurrency-mt-unsafe): the CLI is single-threaded */
     const char *id = getenv("KATHIKON_JOB_ID");
     const char *token = getenv("KATHIKON_TOKEN");
     /* NOLINTEND(concurrency-mt-unsafe) */
     if (id == NULL || token == NULL) return true;
-    /* It may have been given a user's token by that name, which is nobody's business. */
+    /* The variable may hold an access token instead, which must not appear in an error message. */
     if (token[0] < '0' || token[0] > '9') return true;
     return value_id("KATHIKON_JOB_ID", id, member_out) &&
            value_number("KATHIKON_TOKEN", token, 1, UINT64_MAX, token_out);

@@ -1,5 +1,7 @@
-/* cmd_backup.c - kathikon cluster backup: the whole state as one file, which gets its name when it is whole; or as a
- * stream, to standard output, a pipe or a device. */
+/* cmd_backup.c - `kathikon cluster backup`: downloads a snapshot of the whole state.
+ *
+ * A backup to a regular file is written under a temporary name and renamed when complete. A backup
+ * to stdout, a pipe or a device is streamed. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -20,13 +22,13 @@
 #include "client/lib/core/cluster_pin.h"
 #include "rpc/client/os.h"
 
-#define TRIES 3 /* nodes may go away half-way */
+#define TRIES 3 /* A node can fail during the transfer. */
 
-/* Written with a sync after each so many bytes: one of the whole file at the end would keep the disk from a node
- * beside it. */
+/* Sync after this many bytes. A single large sync at the end would stall a node that shares the
+ * disk. */
 #define SYNC_BYTES (8u * 1024 * 1024)
 
-static const char *from; /* NULL: any node of the cluster */
+static const char *from; /* The value of --from, or NULL for any node. */
 
 static const struct tool_flag backup_flags[] = {
     {"from", "HOST:PORT", "take the backup from this node (a random node of the cluster)",
@@ -35,18 +37,19 @@ static const struct tool_flag backup_flags[] = {
     TOOL_FLAGS_END};
 
 struct backup_file {
-    const char *path;    /* as it was given */
-    bool streams;        /* what was written cannot be taken back */
-    char name[PATH_MAX]; /* which it gets; a link stays one */
-    char part[PATH_MAX]; /* which it has until then */
+    const char *path;    /* As given on the command line. */
+    bool streams;        /* The output is a stream and cannot be rewound. */
+    char name[PATH_MAX]; /* The final name, with symbolic links resolved. */
+    char part[PATH_MAX]; /* The temporary name. */
     int fd;
-    int error; /* errno of a write that failed */
+    int error; /* errno of a failed write. */
     uint64_t bytes;
     uint64_t bytes_synced;
-    uint32_t timeout_ms; /* how long the reader of a stream may take no bytes */
+    uint32_t timeout_ms; /* How long a stream's reader may stall. */
 };
 
-/* The partial file that a signal removes. It is reset before the name is given up, because another backup may then take it. */
+/* The partial file that the signal handler removes. Clear this before renaming or removing the
+ * file, because another backup could then reuse the name. */
 static const char *_Atomic part_owned;
 
 static void on_signal(int number)
@@ -58,12 +61,13 @@ static void on_signal(int number)
     (void)sigemptyset(&only);
     (void)sigaddset(&only, number);
     (void)pthread_sigmask(SIG_UNBLOCK, &only, NULL);
-    (void)raise(number); /* SA_RESETHAND has restored the default action */
+    (void)raise(number); /* SA_RESETHAND has restored the default action. */
     /* cppcheck-suppress unreachableCode ; raise() can return */
-    _exit(128 + number); /* the kernel ignores that action for process 1 of a container */
+    _exit(128 + number); /* The kernel ignores that action for PID 1 of a container. */
 }
 
-/* Removes @part if a signal ends the process. Ignored signals stay ignored, as nohup expects. */
+/* Installs handlers that remove @part if a signal terminates the process. Ignored signals stay
+ * ignored, as nohup expects. */
 static void part_guard(const char *part)
 {
     static const int numbers[] = {SIGTERM, SIGINT, SIGHUP};
@@ -77,15 +81,16 @@ static void part_guard(const char *part)
     }
 }
 
-/* Pipes and the like have nothing to sync. */
+/* Syncs the output and returns true on success. Streams that cannot be synced count as success. */
 static bool file_sync(struct backup_file *file)
 {
     file->bytes_synced = file->bytes;
     return fdatasync(file->fd) == 0 || (file->streams && errno == EINVAL);
 }
 
-/* Writes some bytes to a stream, like write(). Fails with ETIMEDOUT if its reader takes nothing. The descriptor may be shared with
- * other programs, so it stays blocking; a pipe that is writable has room for PIPE_BUF bytes. */
+/* Writes to a stream like write(), but fails with ETIMEDOUT if the reader stalls. The descriptor
+ * stays in blocking mode, because other programs may share it. Writing at most PIPE_BUF bytes to a
+ * writable pipe does not block. */
 static ssize_t stream_write(const struct backup_file *file, const char *bytes, size_t size)
 {
     struct pollfd writable = {.fd = file->fd, .events = POLLOUT};
@@ -114,7 +119,8 @@ static int bytes_write(void *context, const void *bytes, size_t size)
     return -1;
 }
 
-/* Syncs what was written, gives it its name, and syncs that. */
+/* Syncs the file, renames it to its final name and syncs the directory. Returns false and sets
+ * errno on failure. */
 static bool file_publish(struct backup_file *file)
 {
     char folder[PATH_MAX];
@@ -131,7 +137,7 @@ static bool file_publish(struct backup_file *file)
     return result == 0;
 }
 
-/* Discards what an earlier try wrote to the file. */
+/* Discards what an earlier attempt wrote to the file. Returns false on failure. */
 static bool file_rewind(struct backup_file *file)
 {
     if (file->streams) return true;
@@ -146,14 +152,15 @@ static enum kth_status download(struct kth_client *client, uint64_t index, struc
 {
     enum kth_status status = KTH_ERR_NOT_FOUND;
     for (int i = 0; i < TRIES && status == KTH_ERR_NOT_FOUND; i++) {
-        if (file->streams && file->bytes > 0) break; /* a stream cannot start again */
+        if (file->streams && file->bytes > 0) break; /* A stream cannot be restarted. */
         if (!file_rewind(file)) return KTH_ERR_IO;
         status = kth_backup(client, index, bytes_write, file, index_out);
     }
     return status;
 }
 
-/* Gets the index that the backup must cover. Finding the cluster took @spent_ms, which counts toward --timeout. */
+/* Fetches the log index that the backup must cover, and returns the status. @spent_ms is the time
+ * already spent on finding the cluster, which counts toward --timeout. */
 static enum kth_status index_get(const struct tool *tool, uint64_t spent_ms, uint64_t *index_out)
 {
     struct kth_stats stats;
@@ -167,8 +174,9 @@ static enum kth_status index_get(const struct tool *tool, uint64_t spent_ms, uin
     return status;
 }
 
-/* Downloads through a second handle, because the first one stays with the leader. With --stale no leader is involved, and the
- * node that gave the index also gives the bytes. */
+/* Downloads the backup and returns the exit code. The download uses a second client, because the
+ * first stays connected to the leader. With --stale, one node provides both the index and the
+ * data. */
 static int fetch(struct tool *tool, uint64_t spent_ms, struct backup_file *file,
                  uint64_t *index_out)
 {
@@ -206,7 +214,7 @@ static int fetch(struct tool *tool, uint64_t spent_ms, struct backup_file *file,
         tool_message("cluster backup: %s", kth_client_error(client));
     }
     kth_client_close(second, 0);
-    /* KTH_ERR_NOT_FOUND means here that the node was lost during the transfer. */
+    /* Here KTH_ERR_NOT_FOUND means that the node was lost during the transfer. */
     return status == KTH_ERR_NOT_FOUND ? TOOL_UNREACHABLE : tool_exit_of(status);
 }
 
@@ -228,8 +236,8 @@ static int report(const struct tool *tool, const struct backup_file *file, uint6
     return TOOL_OK;
 }
 
-/* Opens the unfinished file for this process alone: another backup of that name could write into it, or give it
- * its name, at any time. False: said why. */
+/* Opens and locks the partial file, so that a concurrent backup to the same name cannot write to it
+ * or rename it. Prints an error and returns false on failure. */
 static bool part_open(struct backup_file *file)
 {
     struct stat mine;
@@ -248,13 +256,14 @@ static bool part_open(struct backup_file *file)
             mine.st_ino == there.st_ino && mine.st_dev == there.st_dev) {
             return true;
         }
-        (void)close(file->fd); /* the other one has just given it its name */
+        (void)close(file->fd); /* Another backup has just renamed the file. Try again. */
     }
     (void)close(file->fd);
     return false;
 }
 
-/* "-", and what is there and is no file: it gets the bytes, and keeps its name. */
+/* Returns true if @path is "-", the current stdout, or an existing pipe or device. These are
+ * written directly instead of being replaced. */
 static bool is_stream(const char *path)
 {
     struct stat there;
@@ -263,10 +272,10 @@ static bool is_stream(const char *path)
     if (stat(path, &there) != 0) return false;
     if (!S_ISREG(there.st_mode)) return !S_ISDIR(there.st_mode);
     return fstat(STDOUT_FILENO, &out) == 0 && there.st_ino == out.st_ino &&
-           there.st_dev == out.st_dev; /* /dev/stdout, say */
+           there.st_dev == out.st_dev; /* For example, /dev/stdout. */
 }
 
-/* Returns true if stderr leads into the stream at @path, as it does under nohup or after 2>&1. */
+/* Returns true if stderr goes to the same stream as @path, as it does under nohup or after 2>&1. */
 static bool takes_messages(const char *path)
 {
     struct stat out;
@@ -276,14 +285,15 @@ static bool takes_messages(const char *path)
            out.st_ino == messages.st_ino && out.st_dev == messages.st_dev;
 }
 
-/* Opens a device or a named pipe. Fails with ETIMEDOUT if a pipe gets no reader. */
+/* Opens a device or named pipe and returns the descriptor, or -1 with errno set. Fails with
+ * ETIMEDOUT if no reader opens the pipe. */
 static int named_stream_open(const struct backup_file *file)
 {
     struct stat there;
     uint64_t until_ms = os_now_ms() + file->timeout_ms;
     bool is_pipe = stat(file->path, &there) == 0 && S_ISFIFO(there.st_mode);
     do {
-        /* cppcheck-suppress knownConditionTrueFalse ; it does not know S_ISFIFO() */
+        /* cppcheck-suppress knownConditionTrueFalse ; cppcheck does not know S_ISFIFO() */
         int fd = open(file->path, O_WRONLY | O_CLOEXEC | (is_pipe ? O_NONBLOCK : 0));
         /* cppcheck-suppress knownConditionTrueFalse ; likewise */
         if (fd >= 0 || !is_pipe || errno != ENXIO) return fd;
@@ -312,7 +322,8 @@ static bool stream_open(struct backup_file *file)
     return false;
 }
 
-/* Finds the names; asks before a file is lost. Anything but TOOL_OK: it was said. */
+/* Computes the final and temporary names, and asks for confirmation before replacing a file.
+ * Returns TOOL_OK, or prints an error and returns another exit code. */
 static int names_find(const struct tool *tool, struct backup_file *file)
 {
     int code = TOOL_OK;

@@ -1,4 +1,4 @@
-/* cmd_cluster.c - kathikon queues, stats, cluster status: the whole at a glance. */
+/* cmd_cluster.c - `kathikon queues`, `stats` and `cluster status`: overviews of the cluster. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -161,16 +161,16 @@ static void members_print(const struct kth_member_list *list, const uint64_t *la
     (void)puts("* the node that answered");
 }
 
-#define LEVEL_ASK_MS 2000u /* one that hangs must not hold up the rest */
+#define LEVEL_ASK_MS 2000u /* Keeps an unresponsive node from delaying the output. */
 
-/* At which feature level the cluster works, and the highest one that it could: the same but after an upgrade
- * of all nodes. Both 0: the node that answers does not know yet. */
+/* Finds the cluster's current feature level and the highest level that all nodes support. They
+ * differ only after all nodes have been upgraded. Both are 0 if the responding node cannot tell. */
 static void levels_find(const struct tool *tool, const struct kth_member_list *list,
                         uint32_t *level_out, uint32_t *possible_out)
 {
     char why[WHY_SIZE];
     struct kth_stats stats = {.level = 0};
-    kth_client_set_stale(tool->client, true); /* also without a leader */
+    kth_client_set_stale(tool->client, true); /* Must work without a leader. */
     if (kth_stats(tool->client, &stats) != KTH_OK) stats = (struct kth_stats){.level = 0};
     *level_out = *possible_out = stats.level;
     uint32_t timeout_ms = tool->timeout_ms < LEVEL_ASK_MS ? tool->timeout_ms : LEVEL_ASK_MS;
@@ -193,7 +193,7 @@ static int status_run(struct tool *tool)
     uint64_t *lag_ms = output_need(calloc(list->count + 1, sizeof(*lag_ms)));
     lags_find(tool->client, list, lag_ms);
     levels_find(tool, list, &level, &possible);
-    if (leader_check(list)) possible = level; /* the first leader of a new cluster raises it */
+    if (leader_check(list)) possible = level; /* A new cluster's first leader raises it. */
     if (tool->json) {
         output_open();
         output_array("members");

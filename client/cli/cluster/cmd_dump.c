@@ -1,5 +1,5 @@
-/* cmd_dump.c - kathikon cluster dump: queues, schedules and jobs as JSON lines, for another version or another
- * system. `kathikon cluster load` reads them (cmd_load.c). */
+/* cmd_dump.c - `kathikon cluster dump`: exports queues, schedules and jobs as JSON Lines, for
+ * migration to another version or system. cmd_load.c imports them. */
 #include <stdio.h>
 
 #include "client/cli/cluster/dump_jobs.h"
@@ -15,7 +15,7 @@ static enum kth_status line_end(void)
     return output_close() ? KTH_OK : KTH_ERR_IO;
 }
 
-/* What was deleted since it was listed is passed over. */
+/* Maps KTH_ERR_NOT_FOUND to KTH_OK, to skip an object that was deleted after it was listed. */
 static enum kth_status or_gone(enum kth_status status)
 {
     return status == KTH_ERR_NOT_FOUND ? KTH_OK : status;
@@ -82,7 +82,7 @@ static enum kth_status schedules_put(const struct tool *tool)
     return status;
 }
 
-/* What somebody who loads it has to know. */
+/* Prints the summary and any warnings about the dump's consistency. Returns the exit code. */
 static int result_tell(const struct dump_jobs *jobs)
 {
     tool_message("%llu jobs", (unsigned long long)(jobs->jobs - jobs->late));

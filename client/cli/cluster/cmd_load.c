@@ -1,7 +1,10 @@
-/* cmd_load.c - kathikon cluster load: what `cluster dump` printed, into a cluster. Jobs keep their ids, so that
- * it may be run again. Jobs that had ended are left out: they have nothing to do, unless one failed for which
- * another waits until it is retried. Such a one is stored and cancelled, and so is a job whose last attempt was
- * running: nobody knows how that ended, and only a person may give it one more. */
+/* cmd_load.c - `kathikon cluster load`: imports the output of `cluster dump`.
+ *
+ * Jobs keep their ids, so loading is idempotent. Finished jobs are skipped. Two kinds of job are
+ * stored and then cancelled, so that an operator can retry them:
+ *
+ * - A failed job that another job depends on and is waiting for.
+ * - A job that was running its last attempt, whose outcome is unknown. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,34 +16,34 @@
 #include "client/lib/calls/enqueue_traced.h"
 #include "rpc/json/imported_job.h"
 
-#define GROUP_MAX       200u               /* jobs sent together */
-#define GROUP_BYTES_MAX (4u * 1024 * 1024) /* of their lines */
+#define GROUP_MAX       200u               /* Jobs sent together. */
+#define GROUP_BYTES_MAX (4u * 1024 * 1024) /* Total size of their lines. */
 
 struct load {
     struct tool *tool;
-    uint64_t number; /* of the line */
-    int error;       /* errno of a read that failed */
+    uint64_t number; /* Current line number. */
+    int error;       /* errno of a failed read. */
     struct kth_new_job jobs[GROUP_MAX];
-    const char *traces[GROUP_MAX];     /* theirs; NULL: it has none */
-    struct dump_line lines[GROUP_MAX]; /* theirs; the next one holds what is read */
+    const char *traces[GROUP_MAX];     /* Each job's trace context, or NULL. */
+    struct dump_line lines[GROUP_MAX]; /* Each job's line. The next slot is being parsed. */
     size_t count;
     size_t bytes;
-    FILE *later; /* jobs that wait for others which are not there yet */
+    FILE *later; /* Deferred jobs, mostly those whose dependencies are not stored yet. */
     uint64_t later_count;
-    bool changed;          /* one of them is another now than it was: it may be stored yet */
-    struct buffer awaited; /* ids that others wait for; sorted after the first round */
-    FILE *failed;          /* jobs that were cancelled or discarded, or on their last attempt */
+    bool changed;          /* A deferred job was modified, so another round may store it. */
+    struct buffer awaited; /* Ids of all dependencies. Sorted after the first round. */
+    FILE *failed;          /* Jobs that were cancelled, discarded or on their last attempt. */
     enum { FIRST, REVIVING, AGAIN, LAST } round;
-    enum kth_status refused; /* why the last one was that cannot be stored */
+    enum kth_status refused; /* Status of the last rejected job. */
     uint64_t stored;
     uint64_t existing;
     uint64_t ended;
-    uint64_t members; /* of batches */
-    uint64_t others;  /* queues and schedules */
+    uint64_t members; /* Jobs that belonged to a batch. */
+    uint64_t others;  /* Queues and schedules. */
     bool jobs_only;
 };
 
-/* ---- Lines ---- */
+/* ---- Queues and schedules ---- */
 
 static enum kth_status wrong(const struct load *load, const char *why)
 {
@@ -104,7 +107,7 @@ static enum kth_status keep(FILE *file, struct slice object)
     return KTH_ERR_IO;
 }
 
-/* True: no attempt is left behind the one that was running. */
+/* Returns true if the job was running its last attempt when it was dumped. */
 static bool is_last_run(const struct dump_line *line, const char *state)
 {
     uint64_t attempts = 0;
@@ -124,7 +127,8 @@ static void say_last_run(const struct kth_id *id)
                  text, text);
 }
 
-/* A job that failed, and for which others wait, is stored for a time that never comes. */
+/* Cancels a failed job that has just been restored. The job was scheduled for OLD_JOB_NEVER_MS, so
+ * no worker can have claimed it. Returns the status. */
 static enum kth_status fail_again(struct load *load, size_t index)
 {
     struct dump_line *line = &load->lines[index];
@@ -132,7 +136,8 @@ static enum kth_status fail_again(struct load *load, size_t index)
     struct kth_client *client = load->tool->client;
     struct kth_job *job = NULL;
     enum kth_status status = kth_get(client, id, &job);
-    if (status == KTH_ERR_NOT_FOUND) return KTH_OK; /* it was stored once, and removed since */
+    /* An earlier load stored it, and it was deleted since. */
+    if (status == KTH_ERR_NOT_FOUND) return KTH_OK;
     if (status == KTH_OK && job->state == KTH_JOB_SCHEDULED &&
         job->available_at_ms == OLD_JOB_NEVER_MS) {
         status = kth_cancel(client, id, false, NULL);
@@ -145,7 +150,8 @@ static enum kth_status fail_again(struct load *load, size_t index)
     return status;
 }
 
-/* Says why; what speaks against this job alone does not keep the others from being stored. */
+/* Reports a rejected job. Returns KTH_OK if the error concerns only this job, so that loading
+ * continues, and the job's status otherwise. */
 static enum kth_status refuse(struct load *load, const struct kth_new_job *job)
 {
     char id[KTH_ID_TEXT_SIZE];
@@ -157,7 +163,8 @@ static enum kth_status refuse(struct load *load, const struct kth_new_job *job)
                                                                                 : job->status;
 }
 
-/* Only one of those that wanted a key for some time had it still, and the dump cannot always tell which. */
+/* Defers the job to the next round without its unique key, and returns the status. Several jobs can
+ * have the same expiring key, and the dump does not always show which one still held it. */
 static enum kth_status without_key(struct load *load, size_t index)
 {
     char id[KTH_ID_TEXT_SIZE];
@@ -175,7 +182,7 @@ static enum kth_status without_key(struct load *load, size_t index)
     while (json_next_member(&cursor, &key, &value)) {
         if (json_key_is(key, "unique_key")) continue;
         buffer_put_u8(&without, without.size == 0 ? '{' : ',');
-        buffer_put(&without, key.data - 1, key.size + 2); /* with its quotes */
+        buffer_put(&without, key.data - 1, key.size + 2); /* Include the quotes. */
         buffer_put_u8(&without, ':');
         buffer_put(&without, value.data, value.size);
     }
@@ -186,12 +193,13 @@ static enum kth_status without_key(struct load *load, size_t index)
     return status;
 }
 
-/* What became of the job at @index. It is tried again if those that it waits for may come behind it. */
+/* Handles the response for job @index and returns the status. A job with a missing dependency is
+ * deferred, because the dependency may appear later in the file. */
 static enum kth_status outcome(struct load *load, size_t index)
 {
     const struct kth_new_job *job = &load->jobs[index];
-    bool existed =
-        job->status == KTH_ERR_EXISTS || job->status == KTH_ERR_CONFLICT; /* changed since */
+    /* A conflict means that the job exists and was modified after an earlier load. */
+    bool existed = job->status == KTH_ERR_EXISTS || job->status == KTH_ERR_CONFLICT;
     if (job->status == KTH_ERR_DUPLICATE && job->unique_until != KTH_UNIQUE_DONE) {
         return without_key(load, index);
     }
@@ -227,14 +235,14 @@ static int by_bytes(const void *a, const void *b)
     return memcmp(a, b, sizeof(struct kth_id));
 }
 
-/* Once the first round is over. */
+/* Returns true if another job depends on @id. Valid only after the first round. */
 static bool is_awaited(const struct load *load, const struct kth_id *id)
 {
     size_t count = load->awaited.size / sizeof(*id);
     return count > 0 && bsearch(id, load->awaited.data, count, sizeof(*id), by_bytes) != NULL;
 }
 
-/* True if the job has nothing to do here. */
+/* Returns true if this round skips the job. Failed jobs are saved for the REVIVING round. */
 static bool is_left_out(struct load *load, const struct dump_line *line, const struct kth_id *id,
                         const char *state, enum kth_status *status_out)
 {
@@ -254,7 +262,8 @@ static bool is_left_out(struct load *load, const struct dump_line *line, const s
     return true;
 }
 
-/* *@kept_out: the job waits to be sent, and its line with it. */
+/* Parses a job line and returns the status. Sets *@kept_out if the job was added to the pending
+ * group, in which case @line must stay open. */
 static enum kth_status job_take(struct load *load, struct dump_line *line, bool *kept_out)
 {
     struct kth_new_job *job = &load->jobs[load->count];
@@ -280,7 +289,7 @@ static enum kth_status job_take(struct load *load, struct dump_line *line, bool 
     if (load->round == FIRST) {
         buffer_put(&load->awaited, job->after, job->after_count * sizeof(id));
     }
-    if (load->round == REVIVING) { /* a retry gives it all its attempts again */
+    if (load->round == REVIVING) { /* A manual retry restores all of the job's attempts. */
         job->unique_key = NULL;
         job->after_count = 0;
         at_ms = OLD_JOB_NEVER_MS;
@@ -320,7 +329,7 @@ static enum kth_status line_take(struct load *load, struct slice text)
     return group_send(load);
 }
 
-/* Takes all lines of @file from where it stands, and sends what they hold. */
+/* Loads every line from the current position of @file. Returns the status. */
 static enum kth_status file_take(struct load *load, FILE *file)
 {
     struct lines_in in;
@@ -338,7 +347,7 @@ static enum kth_status file_take(struct load *load, FILE *file)
     return status;
 }
 
-/* The same for a temporary file, from its beginning; closes it. */
+/* Loads a temporary file from its start, closes it and returns the status. */
 static enum kth_status kept_take(struct load *load, FILE *file)
 {
     enum kth_status status = KTH_ERR_IO;
@@ -351,7 +360,8 @@ static enum kth_status kept_take(struct load *load, FILE *file)
     return status;
 }
 
-/* The jobs that had failed and are waited for; then those that wait, again and again while it gets on. */
+/* Restores the failed jobs that are still needed, then retries the deferred jobs for as long as
+ * that makes progress. Returns the status. */
 static enum kth_status later_take(struct load *load)
 {
     if (load->awaited.failed) return KTH_ERR_NOMEM;
@@ -376,7 +386,7 @@ static enum kth_status later_take(struct load *load)
         }
         status = kept_take(load, file);
         if (load->later_count >= before && !load->changed) {
-            load->round = LAST; /* which says what is left, and why */
+            load->round = LAST; /* The last round reports the remaining jobs. */
         }
     }
     return status == KTH_OK ? load->refused : status;
@@ -387,7 +397,7 @@ static const struct tool_flag flags[] = {
 
 static int load_run(struct tool *tool)
 {
-    static struct load load; /* too large for the stack */
+    static struct load load; /* Too large for the stack. */
     enum kth_status status = KTH_OK;
     if (!tool_read(tool)) return TOOL_USAGE;
     load.jobs_only = tool_given(tool, "jobs-only");
@@ -410,7 +420,7 @@ static int load_run(struct tool *tool)
     uint64_t members = load.members;
     bool bad = load.error != 0;
     if (bad) {
-        /* NOLINTNEXTLINE(concurrency-mt-unsafe): the tool has one thread */
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
         tool_message("%s cannot be read to its end: %s", tool->argv[0], strerror(load.error));
     }
     if (file != stdin) (void)fclose(file);

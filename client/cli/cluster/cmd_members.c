@@ -1,4 +1,5 @@
-/* cmd_members.c - kathikon cluster add, remove, replace, transfer, snapshot: changes of the cluster itself. */
+/* cmd_members.c - Cluster administration: `kathikon cluster add`, `remove`, `replace`, `role`,
+ * `transfer` and `snapshot`. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -8,10 +9,11 @@
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
 
-#define LOOK_MS    200u /* between two looks at a node that catches up */
-#define GONE_AFTER 10u  /* looks in which it is no member */
+#define LOOK_MS    200u /* Poll interval while a node catches up. */
+#define GONE_AFTER 10u  /* Polls without the node before it counts as removed. */
 
-/* Says how it ended: in @words, or as JSON with @id (0: none) and whether anything was done. */
+/* Prints the outcome and returns the exit code. Text output is @words. JSON output has @changed,
+ * and @id unless it is 0. */
 static int report(const struct tool *tool, enum kth_status status, uint64_t id, bool changed,
                   const char *words)
 {
@@ -31,13 +33,14 @@ static bool node_read(const struct tool *tool, uint64_t *id_out)
     return value_number("NODE", tool->argv[0], 1, INT64_MAX, id_out);
 }
 
-/* ---- Until a node has its vote ---- */
+/* ---- Waiting for promotion ---- */
 
 static const struct tool_flag wait_flags[] = {
     {"no-wait", .help = "do not wait until the node has caught up and has a vote"}, TOOL_FLAGS_END};
 
-/* As long as it takes: the state may be large. Whoever interrupts this loses nothing. A standby has no vote to
- * wait for, unless it was just @given one, which not every node knows yet. */
+/* Waits until node @id is a voter, and returns the exit code. There is no timeout, because the
+ * state can be large, and interrupting the wait is harmless. The wait also ends if the node is a
+ * standby, unless @given says that its promotion was just requested and may not be visible yet. */
 static int wait_for_vote(const struct tool *tool, uint64_t id, bool given)
 {
     const struct timespec pause = {.tv_nsec = LOOK_MS * 1000000L};
@@ -50,7 +53,7 @@ static int wait_for_vote(const struct tool *tool, uint64_t id, bool given)
         const struct kth_member *member = member_find(list, id);
         bool stays = member != NULL && member->standby && !given;
         bool done = stays || (member != NULL && member->voter);
-        missed = member == NULL ? missed + 1 : 0; /* a node that lags may not know of it yet */
+        missed = member == NULL ? missed + 1 : 0; /* A lagging node may not list it yet. */
         kth_member_list_free(list);
         if (stays) {
             tool_message("node %" PRIu64
@@ -69,7 +72,7 @@ static int wait_for_vote(const struct tool *tool, uint64_t id, bool given)
     return TOOL_REFUSED;
 }
 
-/* ---- The commands ---- */
+/* ---- Commands ---- */
 
 static int add_run(struct tool *tool)
 {
@@ -111,7 +114,8 @@ const struct tool_command command_cluster_remove = {
     "If the node leads, it hands the lead over first. Stop it afterwards.\n",
     NULL, remove_run};
 
-/* Where the cluster knows node @id; false: it does not. */
+/* Looks up the peer address of node @id. On failure, prints an error, stores the exit code in
+ * *@code_out and returns false. */
 static bool address_find(const struct tool *tool, uint64_t id, char *address, size_t size,
                          int *code_out)
 {

@@ -1,4 +1,5 @@
-/* cmd_move.c - kathikon cluster move: other nodes vote and lead, as in another data centre, while clients are at work. */
+/* cmd_move.c - `kathikon cluster move`: moves the votes and leadership to another set of nodes, for
+ * example in another data center, without downtime. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <time.h>
@@ -11,18 +12,17 @@
 #include "client/lib/core/cluster_pin.h"
 #include "rpc/client/os.h"
 
-#define LOOK_MS 200u /* between two looks */
-#define BEGIN_MS \
-    5000u /* for which it looks before it refuses: a new leader knows little of the others */
-#define STUCK_MS 60000u /* without a step, after which it gives up half-way */
+#define LOOK_MS  200u   /* Poll interval. */
+#define BEGIN_MS 5000u  /* Retry the first check this long. A new leader knows little at first. */
+#define STUCK_MS 60000u /* Give up after this long without progress. */
 
 struct moving {
     const struct tool *tool;
     struct move move;
-    bool agreed;  /* somebody was asked, and said yes */
-    bool changed; /* something was done */
+    bool agreed;  /* The user has confirmed the move. */
+    bool changed; /* At least one step was performed. */
     uint64_t until_ms;
-    enum kth_status status; /* of the last try */
+    enum kth_status status; /* Status of the last attempt. */
     char why[WHY_SIZE];
 };
 
@@ -32,13 +32,14 @@ static bool is_leaders(const struct kth_member_list *list)
     return self != NULL && self->leader;
 }
 
-/* The leader's list: the handle may talk to another node, which passes on what it is asked. */
+/* Fetches the member list from the leader itself, because the client may be connected to a follower
+ * that forwards its requests. Returns the status, and sets moving->why on failure. */
 static enum kth_status look(struct moving *moving, struct kth_member_list **list_out)
 {
     struct kth_client *client = moving->tool->client;
     struct kth_member_list *list = NULL;
     struct kth_stats ignored;
-    enum kth_status status = kth_stats(client, &ignored); /* returns once somebody leads */
+    enum kth_status status = kth_stats(client, &ignored); /* Blocks until there is a leader. */
     if (status == KTH_OK) status = kth_cluster(client, &list);
     if (status != KTH_OK) {
         (void)snprintf(moving->why, sizeof(moving->why), "%s", kth_client_error(client));
@@ -62,7 +63,8 @@ static enum kth_status look(struct moving *moving, struct kth_member_list **list
     return KTH_ERR_UNAVAILABLE;
 }
 
-/* The next step. False: there is none, or nobody wants it, and *@code_out is what to end with. */
+/* Performs the next step. Returns false if the move is complete or the user declines, and in the
+ * latter case sets *@code_out. */
 static bool go_on(struct moving *moving, const struct kth_member_list *list, int *code_out)
 {
     static const char *const done[] = {"", "votes", "leads", "is a standby"};
@@ -93,7 +95,7 @@ static bool go_on(struct moving *moving, const struct kth_member_list *list, int
     return true;
 }
 
-/* True if it is of no use to try again: it was said, and *@code_out is what to end with. */
+/* Returns true if retrying is pointless, after printing the error and setting *@code_out. */
 static bool is_over(const struct moving *moving, int *code_out)
 {
     enum kth_status status = moving->status;
@@ -119,7 +121,7 @@ static int move(struct moving *moving)
         bool more = moving->status != KTH_OK || go_on(moving, list, &code);
         kth_member_list_free(list);
         if (!more || is_over(moving, &code)) return code;
-        if (moving->until_ms == until_ms) (void)nanosleep(&pause, NULL); /* no step was done */
+        if (moving->until_ms == until_ms) (void)nanosleep(&pause, NULL); /* No progress. */
     }
 }
 

@@ -1,4 +1,4 @@
-/* cmd_ready.c - kathikon cluster wait: until nodes are ready. */
+/* cmd_ready.c - `kathikon cluster wait`: waits until nodes are ready. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,12 +13,11 @@
 
 #define WAIT_MS     600000u
 #define WAIT_MS_MAX (24u * 3600 * 1000)
-#define LOOK_MS     200u /* between two looks */
-#define ANSWER_MS \
-    2000u            /* for one answer: a node that hangs must not use up the time of the others */
-#define LAST_MS 500u /* for one shortly before the end: no time at all would be no reason to tell */
-#define SAY_MS  3000u  /* after which it says what it waits for */
-#define GONE_MS 10000u /* a node that is rebuilt is no member for a moment */
+#define LOOK_MS     200u   /* Poll interval. */
+#define ANSWER_MS   2000u  /* Request timeout. A hung node must not use up the whole wait. */
+#define LAST_MS     500u   /* Minimum request timeout, so that the last poll yields a reason. */
+#define SAY_MS      3000u  /* Delay before the first progress message. */
+#define GONE_MS     10000u /* A node that is being replaced briefly drops out of the member list. */
 
 static uint64_t wait_ms = WAIT_MS;
 
@@ -26,16 +25,17 @@ static const struct tool_flag ready_flags[] = {
     {"for", "DURATION", "wait no longer than that (10m)", .ms = {INTO(wait_ms), 0, WAIT_MS_MAX}},
     TOOL_FLAGS_END};
 
-/* What is waited for: node @id, the node at @address, or with neither all members. */
+/* The state of a wait for node @id, for the node at @address, or for all members if neither is
+ * set. */
 struct wait {
     struct kth_client *client;
     uint64_t id;
     const char *address;
     uint64_t until_ms;
-    uint64_t entry;         /* the last that a node has to have applied; 0: that of now */
-    uint64_t missing_ms;    /* since when node @id is no member; 0: it is */
-    size_t count;           /* of the nodes that are ready */
-    enum kth_status status; /* of what the cluster was asked last */
+    uint64_t entry;         /* Log index that nodes must have applied, or 0 to fetch it again. */
+    uint64_t missing_ms;    /* When node @id was first missing from the list, or 0. */
+    size_t count;           /* Number of ready nodes. */
+    enum kth_status status; /* Status of the last request to the cluster. */
     char why[WHY_SIZE + 320];
 };
 
@@ -91,10 +91,10 @@ static enum ready look(struct wait *wait)
     struct kth_stats stats;
     wait->count = 0;
     kth_client_set_timeout(wait->client, answer_ms(wait));
-    wait->status = kth_stats(wait->client, &stats); /* the leader answers: the cluster serves */
+    wait->status = kth_stats(wait->client, &stats); /* Succeeds only if there is a leader. */
     if (wait->status == KTH_OK) wait->status = kth_cluster(wait->client, &list);
     if (wait->status != KTH_OK) {
-        wait->missing_ms = 0; /* nobody says that it is no member */
+        wait->missing_ms = 0; /* Without a list, the node does not count as missing. */
         (void)snprintf(wait->why, sizeof(wait->why), "the cluster does not answer: %s",
                        kth_client_error(wait->client));
         return READY_NO;
@@ -103,12 +103,13 @@ static enum ready look(struct wait *wait)
     enum ready ready =
         wait->address != NULL ? look_at_node(wait, 0, wait->address) : look_at_members(wait, list);
     kth_member_list_free(list);
-    /* The log goes on: a node that is there has caught up with where it ended then. */
+    /* Keep the target index while nodes are merely behind, or they would chase a growing log. If a
+     * node is down, fetch a new target on the next poll. */
     if (ready == READY_NO) wait->entry = 0;
     return ready;
 }
 
-/* NODE: a number, or an address. */
+/* Parses the NODE argument as a node id or an address. Returns false after a usage error. */
 static bool node_read(const struct tool *tool, struct wait *wait)
 {
     if (tool->argc == 0) return true;
@@ -118,7 +119,7 @@ static bool node_read(const struct tool *tool, struct wait *wait)
     return value_number("NODE", tool->argv[0], 1, INT64_MAX, &wait->id);
 }
 
-/* True if asking again is of no use: that was said, and *@code_out is what to end with. */
+/* Returns true if further polling is pointless, after printing the error and setting *@code_out. */
 static bool is_hopeless(const struct tool *tool, const struct wait *wait, int *code_out)
 {
     if (wait->missing_ms != 0 && os_now_ms() - wait->missing_ms >= GONE_MS) {
@@ -126,7 +127,7 @@ static bool is_hopeless(const struct tool *tool, const struct wait *wait, int *c
         *code_out = TOOL_NOT_FOUND;
         return true;
     }
-    /* All else may pass: a node that starts or stops gives many answers. */
+    /* Any other error can be temporary while a node starts or stops. */
     bool refused = wait->status == KTH_ERR_REFUSED || wait->status == KTH_ERR_VERSION;
     if (!refused && (wait->status == KTH_OK || !diagnose_is_hopeless(tool))) return false;
     *code_out = tool_failed(tool, "cluster wait", wait->status);
@@ -176,7 +177,8 @@ static int ready_run(struct tool *tool)
     struct wait wait = {.id = 0};
     if (!tool_read(tool) || !node_read(tool, &wait)) return TOOL_USAGE;
     wait.until_ms = os_now_ms() + wait_ms;
-    /* The cluster survey in tool_connect() waits for a part of the timeout, and must end within --for. */
+    /* The cluster survey in tool_connect() uses part of the timeout, and must finish within
+     * --for. */
     uint64_t limit_ms = wait_ms > LAST_MS ? wait_ms : LAST_MS;
     if (tool->timeout_ms > limit_ms) tool->timeout_ms = (uint32_t)limit_ms;
     if (!tool_connect(tool)) return TOOL_USAGE;

@@ -1,7 +1,7 @@
-/* cmd_top.c - kathikon top: the cluster on a screen that is drawn again and again.
+/* cmd_top.c - `kathikon top`: a live view of the cluster in the terminal.
  *
- * A frame is made whole in memory and written at once, so that the screen does not flicker; without a terminal
- * frames are written one behind the other. Only plain ANSI sequences are used. */
+ * Each frame is built in memory and written at once to avoid flicker. Only basic ANSI sequences are
+ * used. Without a terminal, frames are printed one after another. */
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
@@ -18,7 +18,7 @@
 #include "rpc/client/os.h"
 
 #define QUEUES_MAX 500u
-#define CALL_MS    2000u /* a screen that waits longer is of no use */
+#define CALL_MS    2000u /* A short timeout keeps the screen responsive. */
 
 static uint64_t interval_ms = 1000;
 static uint64_t frames;
@@ -33,15 +33,15 @@ static const struct tool_flag flags[] = {
 struct top {
     struct tool *tool;
     struct kth_stats stats;
-    struct kth_stats before; /* of the last frame; wall_ms 0: there was none */
+    struct kth_stats before; /* Statistics of the previous frame, or zeros. */
     uint64_t at_ms;
     uint64_t before_at_ms;
     struct kth_queue_list *queues;
-    bool paused[QUEUES_MAX]; /* of these */
+    bool paused[QUEUES_MAX]; /* One for each entry of `queues`. */
     struct kth_member_list *members;
     enum kth_status status;
     char words[256];
-    FILE *out; /* the frame that is being made */
+    FILE *out; /* The frame being built. */
     size_t rows;
     size_t columns;
     size_t row;
@@ -60,7 +60,7 @@ static void on_signal(int number)
     }
 }
 
-/* Asks for all that a frame shows; what could not be asked is missing in it, with the reason. */
+/* Fetches the data for one frame. Stores the outcome in top->status and top->words. */
 static void top_ask(struct top *top)
 {
     struct kth_client *client = top->tool->client;
@@ -86,7 +86,7 @@ static void top_ask(struct top *top)
                    words[0] == '\0' ? kth_status_text(top->status) : words);
 }
 
-/* So many a second since the frame before, in tenths; 0 if there was none. */
+/* Returns the rate since the previous frame in tenths per second, or 0 for the first frame. */
 static uint64_t rate_of(const struct top *top, uint64_t now, uint64_t before)
 {
     uint64_t ms = top->at_ms - top->before_at_ms;
@@ -94,7 +94,8 @@ static uint64_t rate_of(const struct top *top, uint64_t now, uint64_t before)
     return (now - before) * 10000 / ms;
 }
 
-/* Ends the line that was written to @text; nothing is written below the last row. */
+/* Adds @text to the frame as one line, truncated to the screen width. Lines below the last row are
+ * dropped. */
 static void line_end(struct top *top, const char *text, enum output_color color)
 {
     char cut[4 * 512 + 4];
@@ -137,7 +138,7 @@ static void members_draw(struct top *top)
     char line[512];
     for (size_t i = 0; i < top->members->count; i++) {
         const struct kth_member *member = &top->members->members[i];
-        char applied[24] = "-"; /* only the node that answers tells it */
+        char applied[24] = "-"; /* Known only for the responding node. */
         if (member->applied_index > 0) {
             (void)snprintf(applied, sizeof(applied), "%" PRIu64, member->applied_index);
         }
@@ -207,7 +208,7 @@ static bool frame_json(const struct top *top)
     return output_close();
 }
 
-/* Writes one frame. False: it could not be written. */
+/* Writes one frame. Returns false on a write error. */
 static bool frame_write(struct top *top, bool screen)
 {
     struct winsize size = {0};
@@ -221,7 +222,7 @@ static bool frame_write(struct top *top, bool screen)
     top->rows = SIZE_MAX;
     top->columns = 512;
     if (screen && ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_row > 1) {
-        top->rows = size.ws_row - 1u; /* the last one stays free: a line end there would scroll */
+        top->rows = size.ws_row - 1u; /* Leave the last row empty, or its newline would scroll. */
         top->columns = size.ws_col;
     }
     top->out = output_need(open_memstream(&frame, &frame_size));
@@ -234,7 +235,7 @@ static bool frame_write(struct top *top, bool screen)
     return good;
 }
 
-/* Until the next frame is due, or the screen changed its size; true: it is to end. */
+/* Waits until the next frame is due or the window is resized. Returns true if the user quits. */
 static bool pause_or_quit(bool keys)
 {
     uint64_t end = os_now_ms() + interval_ms;
@@ -256,7 +257,7 @@ static void terminal_begin(void)
     raw = terminal_before;
     raw.c_lflag &= (tcflag_t) ~(ICANON | ECHO);
     (void)tcsetattr(STDIN_FILENO, TCSANOW, &raw);
-    (void)fputs("\033[?1049h\033[?25l\033[2J", stdout); /* a screen of its own, no cursor */
+    (void)fputs("\033[?1049h\033[?25l\033[2J", stdout); /* Alternate screen, hidden cursor. */
 }
 
 static void terminal_end(void)

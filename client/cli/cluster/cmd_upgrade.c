@@ -1,4 +1,4 @@
-/* cmd_upgrade.c - kathikon cluster upgrade: after all nodes run a later release, switches on what it brings. */
+/* cmd_upgrade.c - `kathikon cluster upgrade`: raises the feature level after a rolling upgrade. */
 #include <inttypes.h>
 #include <stdio.h>
 

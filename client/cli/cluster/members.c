@@ -33,8 +33,8 @@ const struct kth_member *member_answering(const struct kth_member_list *list)
 const char *member_role_text(const struct kth_member *member)
 {
     if (member->leader) return "leader";
-    if (strcmp(member->state, "emptied") == 0) return "emptied";         /* it takes no part */
-    if (strcmp(member->state, "left behind") == 0) return "left behind"; /* nor does this one */
+    if (strcmp(member->state, "emptied") == 0) return "emptied";         /* Lost its data. */
+    if (strcmp(member->state, "left behind") == 0) return "left behind"; /* Fenced off. */
     return member->voter ? "voter" : member->standby ? "standby" : "joining";
 }
 
@@ -47,7 +47,7 @@ enum kth_status members_ask(const struct node_probe *probe, struct kth_member_li
     enum kth_status status =
         tool_open(probe->address, probe->timeout_ms, probe->name, &client, &why);
     if (status == KTH_OK) {
-        pin_set(client, 0); /* a node that is in no cluster yet may answer, too */
+        pin_set(client, 0); /* Also accept a node that is not in a cluster yet. */
         status = kth_cluster(client, &list);
         why = kth_client_error(client);
     }
@@ -78,7 +78,7 @@ static bool level_ask(const struct kth_member *member, uint32_t timeout_ms, uint
         status = tool_open(member->client_address, timeout_ms, "kathikon upgrade", &client, &why);
     }
     if (status == KTH_OK) {
-        kth_client_set_stale(client, true); /* that node, and no other, is to answer */
+        kth_client_set_stale(client, true); /* This node itself must respond. */
         status = kth_stats(client, &stats);
         why = kth_client_error(client);
     }

@@ -70,7 +70,8 @@ enum kth_status move_check(const struct move *move, const struct kth_member_list
     return KTH_OK;
 }
 
-/* Adds @lead and "nodes 4, 5, 6": the members that @move wants, or the others that vote. Nothing, if there are none. */
+/* Appends @lead and a list such as "nodes 4, 5, 6" to @text. The list has the new voters if @wanted
+ * is set, and the outgoing voters otherwise. Appends nothing if the list is empty. */
 static void add_nodes(char text[MOVE_TEXT_SIZE], const char *lead, const struct move *move,
                       const struct kth_member_list *list, bool wanted)
 {
@@ -105,9 +106,9 @@ enum move_step move_next(const struct move *move, const struct kth_member_list *
                          uint64_t *id_out)
 {
     const struct kth_member *leader = member_leading(list);
-    uint64_t votes = 0;    /* the first of the nodes that votes */
-    uint64_t lacks = 0;    /* the first that does not */
-    uint64_t too_many = 0; /* has or gets a vote, and is not wanted */
+    uint64_t votes = 0;    /* The first listed node that is a voter. */
+    uint64_t lacks = 0;    /* The first listed node that is not a voter. */
+    uint64_t too_many = 0; /* The first unlisted node that is a voter or is joining. */
     size_t voters = 0;
     for (size_t i = move->count; i-- > 0;) {
         const struct kth_member *member = member_find(list, move->nodes[i]);

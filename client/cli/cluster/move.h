@@ -1,5 +1,8 @@
-/* move.h - which step is next when other nodes are to vote: one for another, so that there are always enough voters. What was done
- * already follows from how things are, so that a move which broke off goes on where it was. Pure. */
+/* move.h - Plans the steps that move the votes to another set of nodes.
+ *
+ * Voters are swapped one at a time, so that there are always enough of them. Each step is derived
+ * from the current member list, so an interrupted move resumes where it stopped. This module makes
+ * no requests. */
 #ifndef KTH_CLIENT_CLI_CLUSTER_MOVE_H
 #define KTH_CLIENT_CLI_CLUSTER_MOVE_H
 
@@ -7,9 +10,9 @@
 
 #define MOVE_NODES_MAX   16u
 #define MOVE_TEXT_SIZE   400u
-#define MOVE_ENTRIES_MAX 1000u /* that a node may lack when it is to vote */
+#define MOVE_ENTRIES_MAX 1000u /* Maximum replication lag of a new voter, in log entries. */
 
-/* The nodes that are to vote, and no others. */
+/* The desired set of voters. */
 struct move {
     size_t count;
     uint64_t nodes[MOVE_NODES_MAX];
@@ -17,24 +20,29 @@ struct move {
 
 enum move_step {
     MOVE_DONE,
-    MOVE_VOTE,    /* the node gets its vote */
-    MOVE_LEAD,    /* the node gets the lead */
-    MOVE_STANDBY, /* the node becomes a standby */
+    MOVE_VOTE,    /* Promote the node to voter. */
+    MOVE_LEAD,    /* Transfer leadership to the node. */
+    MOVE_STANDBY, /* Demote the node to standby. */
 };
 
-/* "4,5,6". False: it said what is wrong. */
+/* Parses a node list such as "4,5,6". Prints an error and returns false if it is invalid. */
 bool move_read(const char *text, struct move *move_out);
 
-/* @list is the leader's: no other node knows how far the rest is. KTH_OK: each of the nodes may vote now. KTH_ERR_NOT_FOUND: one is
- * no member. KTH_ERR_STATE: one has lost its data, or lacks too much. KTH_ERR_UNAVAILABLE: one is away. @why_out has the words. */
+/* Checks that every node in @move can become a voter now. @list must come from the leader, which
+ * alone knows each node's progress. Returns KTH_OK, or writes the reason to @why_out and returns:
+ *
+ * - KTH_ERR_NOT_FOUND if a node is not a member.
+ * - KTH_ERR_STATE if a node has lost its data or lags too far behind.
+ * - KTH_ERR_UNAVAILABLE if a node is unreachable. */
 enum kth_status move_check(const struct move *move, const struct kth_member_list *list,
                            char why_out[WHY_SIZE]);
 
-/* What a move does to these members, in words: who votes then, and who stands by. */
+/* Describes the effect of @move for the confirmation prompt. */
 void move_describe(const struct move *move, const struct kth_member_list *list,
                    char text_out[MOVE_TEXT_SIZE]);
 
-/* Whoever is no member is passed over: see move_check(). */
+/* Returns the next step and stores its node in @id_out. Nodes that are not members are skipped, so
+ * call move_check() first. */
 enum move_step move_next(const struct move *move, const struct kth_member_list *list,
                          uint64_t *id_out);
 

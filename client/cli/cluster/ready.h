@@ -1,5 +1,5 @@
-/* ready.h - what a node's own answer says of it: may the next one be restarted? The same as /readyz of its HTTP port, but over the
- * client protocol, and by a query that nodes of each release answer. */
+/* ready.h - Readiness check for rolling restarts. It matches the HTTP endpoint /readyz, but uses a
+ * client protocol query that every release supports. */
 #ifndef KTH_CLIENT_CLI_CLUSTER_READY_H
 #define KTH_CLIENT_CLI_CLUSTER_READY_H
 
@@ -7,16 +7,17 @@
 
 enum ready {
     READY_YES,
-    READY_BEHIND, /* it lacks the end of the log, and nothing else */
+    READY_BEHIND, /* Healthy, but has not applied the latest log entries. */
     READY_NO,
 };
 
-/* @list was given by the node. @id: which node it has to be; 0: any. @entry: it has to have applied the log up to there.
- * Anything but READY_YES: @why_out says why. */
+/* Returns the readiness of the node that sent @list. The node must have id @id (0 accepts any id)
+ * and must have applied the log up to @entry. Unless it is ready, @why_out gets the reason. */
 enum ready ready_look(const struct kth_member_list *list, uint64_t id, uint64_t entry,
                       char why_out[WHY_SIZE]);
 
-/* Asks the node for its list of members, and judges it as ready_look() does. */
+/* Fetches the node's member list and returns the result of ready_look(), or READY_NO on an
+ * error. */
 enum ready ready_ask(const struct node_probe *probe, uint64_t id, uint64_t entry,
                      char why_out[WHY_SIZE]);
 

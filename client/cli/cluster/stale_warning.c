@@ -12,7 +12,8 @@ void stale_warn(const struct tool *tool)
             "warning: this reads the cluster that --force-new-cluster created. To read a node "
             "of the old cluster, list only that node in --nodes");
     }
-    if (kth_cluster(tool->client, &list) != KTH_OK) return; /* the command itself reports that */
+    /* The command reports this error itself. */
+    if (kth_cluster(tool->client, &list) != KTH_OK) return;
     const struct kth_member *node = member_answering(list);
     if (node != NULL && member_leading(list) == NULL && node->applied_index < node->last_index) {
         tool_message("warning: node %" PRIu64

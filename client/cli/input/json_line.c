@@ -10,7 +10,8 @@ enum kth_status line_open(struct line *line, struct slice text, struct error *er
     if (json_type(value) != JSON_OBJECT) {
         return error_set(err, KTH_ERR_FORMAT, "a JSON object is wanted");
     }
-    /* What a text means is no longer than its quotes and what is between them, with a zero at its end. */
+    /* A decoded string plus its NUL terminator is never longer than its quoted form, so twice the
+     * size is enough. */
     buffer_init(&line->memory, 2 * value.size);
     if (!buffer_reserve(&line->memory, 2 * value.size)) {
         return error_set(err, KTH_ERR_NOMEM, "out of memory");

@@ -1,27 +1,31 @@
-/* json_line.h - a JSON object on a line of a file, and its values as the library wants them. */
+/* json_line.h - Holds one JSON object from an input file and decodes its values into C types. */
 #ifndef KTH_CLIENT_CLI_INPUT_JSON_LINE_H
 #define KTH_CLIENT_CLI_INPUT_JSON_LINE_H
 
 #include "rpc/json/json_read.h"
 
 struct line {
-    struct buffer memory; /* the text, and behind it what was taken from it: it never moves */
-    struct slice object;  /* in it */
+    struct buffer memory; /* The JSON text, followed by decoded strings. Never reallocated. */
+    struct slice object;  /* The JSON text within `memory`. */
 };
 
-/* Copies @text and sees that it is a sound object. Else @err says what is wrong, and there is nothing to close. */
+/* Copies @text and checks that it is a valid JSON object. On failure, sets @err and returns its
+ * status, and @line does not need to be closed. */
 enum kth_status line_open(struct line *line, struct slice text, struct error *err);
-void line_close(struct line *line); /* one of zeros, too */
+void line_close(struct line *line); /* Also accepts a zeroed struct. */
 
-/* ---- A value of the object: of size 0 if it is not there. There is room to take each text once ---- */
+/* ---- Decoders. An absent value has size 0. There is space to decode each string once. ---- */
 
-/* It ends with a zero, and lives as long as the line. NULL: it is not there, no text, or has a zero inside. */
+/* Returns the decoded, NUL-terminated string, which stays valid until line_close(). Returns NULL if
+ * @value is absent, is not a string, or contains a NUL. */
 const char *line_text(struct line *line, struct slice value);
 
-/* As output_bytes() wrote them: text, or {"base64": text}. False: neither. */
+/* Decodes a string or {"base64": string}, as written by output_bytes(). Returns false for any other
+ * value. */
 bool line_bytes(struct line *line, struct slice value, const void **data_out, size_t *size_out);
 
-/* As output_number() wrote it: a number, or its digits as a text. False: neither, or above @most. */
+/* Decodes a number or a string of digits, as written by output_number(). Returns false for any
+ * other value, or if the number exceeds @most. */
 bool line_number(struct slice value, uint64_t most, uint64_t *number_out);
 
 #endif

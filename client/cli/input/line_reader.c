@@ -20,8 +20,8 @@ void lines_in_release(struct lines_in *in)
     buffer_release(&in->text);
 }
 
-/* What the file's first bytes say. Text that begins with ASCII, as JSON does, has a zero beside its first letter in
- * UTF-16. */
+/* Returns the encoding indicated by the first bytes of a file. Without a byte-order mark, UTF-16 is
+ * recognized by the zero byte in its first character, which is ASCII in JSON. */
 static enum lines_coding coding_of(const uint8_t *bytes, size_t size)
 {
     if (size < 2) return LINES_UTF8;
@@ -37,8 +37,8 @@ static uint32_t unit_at(const struct lines_in *in, const uint8_t *at)
                                         : (uint32_t)(at[0] << 8 | at[1]);
 }
 
-/* Appends whole characters and returns how many bytes they took. A half of a pair alone becomes the bytes that UTF-8
- * does not allow, so that whoever reads the line says so. */
+/* Converts complete UTF-16 characters to UTF-8 and returns the number of input bytes consumed. An
+ * unpaired surrogate becomes invalid UTF-8, so that the line's parser rejects it. */
 static size_t take_utf16(struct lines_in *in, const uint8_t *bytes, size_t size)
 {
     size_t at = 0;
@@ -59,7 +59,7 @@ static size_t take_utf16(struct lines_in *in, const uint8_t *bytes, size_t size)
     return at;
 }
 
-/* Takes what was read, of which the last bytes may have to wait for others. */
+/* Decodes @bytes into in->text. An incomplete character at the end is kept for the next call. */
 static void take_bytes(struct lines_in *in, const uint8_t *bytes, size_t size)
 {
     if (in->coding == LINES_UNKNOWN) {
@@ -109,7 +109,8 @@ static void fill(struct lines_in *in)
     }
 }
 
-/* Moves what is left to the beginning; of a line that is too long no more than shows it is kept. */
+/* Moves the unread text to the start of the buffer. An overlong line is truncated to line_max + 1
+ * bytes, which is enough for the caller to detect it. */
 static void make_room(struct lines_in *in)
 {
     struct buffer *text = &in->text;
@@ -121,8 +122,8 @@ static void make_room(struct lines_in *in)
     in->searched = left;
 }
 
-/* Without a carriage return at its end, and a byte-order mark at its beginning: also in the middle of a file that was
- * put together from several. */
+/* Returns @line without a trailing carriage return or a leading byte-order mark. Any line can start
+ * with a mark, because files may have been concatenated. */
 static struct slice bare(struct slice line)
 {
     if (line.size > 0 && line.data[line.size - 1] == '\r') line.size--;

@@ -1,6 +1,8 @@
-/* line_reader.h - the lines of a text file as people and other systems save it: UTF-8 or UTF-16, with a byte-order mark or
- * without, and line ends with or without a carriage return. A line is given as soon as it is there, also while
- * the file, a pipe say, goes on. One owner. */
+/* line_reader.h - Reads a text file line by line.
+ *
+ * The reader accepts UTF-8 and UTF-16, with or without a byte-order mark, and both LF and CRLF line
+ * endings. It returns each line as soon as the line is complete, so it works on pipes. It is not
+ * thread-safe. */
 #ifndef KTH_CLIENT_CLI_INPUT_LINE_READER_H
 #define KTH_CLIENT_CLI_INPUT_LINE_READER_H
 
@@ -13,31 +15,32 @@ enum lines_coding { LINES_UNKNOWN, LINES_UTF8, LINES_UTF16_LE, LINES_UTF16_BE };
 
 struct lines_in {
     int fd;
-    int error;       /* errno of a read that failed; 0: none did */
-    uint64_t bytes;  /* read so far */
-    size_t line_max; /* a longer line is given with more bytes than that, and not whole */
+    int error;       /* errno of a failed read, or 0. */
+    uint64_t bytes;  /* Bytes read so far. */
+    size_t line_max; /* A longer line may be truncated, but still exceeds this size. */
     enum lines_coding coding;
     bool over;
-    uint8_t left[4]; /* of a character, or of the beginning, whose other bytes are yet to come */
+    uint8_t left[4]; /* An incomplete character, or the first bytes of the file. */
     size_t left_size;
-    struct buffer text; /* UTF-8 */
-    size_t used;        /* of it: given out */
-    size_t searched;    /* of it: there is no line end before */
+    struct buffer text; /* Decoded text in UTF-8. */
+    size_t used;        /* Bytes of `text` already returned. */
+    size_t searched;    /* Bytes of `text` already searched for a newline. */
 };
 
-/* @fd stays the caller's. */
+/* Initializes the reader. The caller keeps ownership of @fd. */
 void lines_in_init(struct lines_in *in, int fd, size_t line_max);
 void lines_in_release(struct lines_in *in);
 
-/* Waits for the next line and gives it without its end, as UTF-8; it is there until the next call. False: there is no
- * more, or in->error says why. */
+/* Blocks until the next line is available and stores it in @line_out, as UTF-8 without the line
+ * ending. The line is valid until the next call. Returns false at the end of the file or on an
+ * error, which is then in in->error. */
 bool lines_in_next(struct lines_in *in, struct slice *line_out);
 
-/* True if lines_in_next() would wait for whoever writes the file. */
+/* Returns true if lines_in_next() would block. */
 bool lines_in_pauses(const struct lines_in *in);
 
-/* The whole of a file that is in memory already, as UTF-8, its byte-order mark included. @text_out is the caller's to
- * release; it has failed if there is no memory. */
+/* Converts a whole in-memory file to UTF-8, keeping any byte-order mark. The caller must release
+ * @text_out, which is marked as failed if memory ran out. */
 void lines_in_decode(struct slice file, struct buffer *text_out);
 
 #endif

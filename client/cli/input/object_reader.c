@@ -27,7 +27,7 @@ static struct slice trimmed(struct slice text)
     return text;
 }
 
-/* True if the first line that is not blank begins an array, or an object that goes on in the next one. */
+/* Returns true if @line, the first non-blank line, starts an array or a multi-line object. */
 static bool begins_spread(struct slice line)
 {
     uint8_t last = line.data[line.size - 1];
@@ -35,7 +35,7 @@ static bool begins_spread(struct slice line)
     return line.data[0] == '[' || (line.data[0] == '{' && goes_on);
 }
 
-/* Takes a byte of an object; true: it was its last one. */
+/* Appends a byte to the current object. Returns true if the byte completes the object. */
 static bool take_byte(struct objects_in *in, uint8_t byte)
 {
     buffer_put_u8(&in->object, byte);
@@ -58,7 +58,8 @@ static bool give(struct objects_in *in, struct slice *object_out, uint64_t *numb
     return true;
 }
 
-/* Goes on in the line at hand. True: an object has ended, or something else than one begins. */
+/* Scans the rest of the current line. Returns true and sets the outputs when an object ends, grows
+ * too large, or the line continues with something other than an object. */
 static bool gather(struct objects_in *in, struct slice *object_out, uint64_t *number_out)
 {
     while (in->rest.size > 0) {
@@ -92,7 +93,8 @@ bool objects_in_next(struct objects_in *in, struct slice *object_out, uint64_t *
     while (!in->spread || !gather(in, object_out, number_out)) {
         struct slice line;
         if (!lines_in_next(&in->lines, &line)) {
-            /* One that does not end is given as far as it goes. */
+            /* Return an unterminated object as it is, so that the caller reports the syntax
+             * error. */
             return in->began != 0 && in->lines.error == 0 && give(in, object_out, number_out);
         }
         in->number++;

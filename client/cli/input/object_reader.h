@@ -1,5 +1,7 @@
-/* object_reader.h - the JSON objects of a file: one on each line, or spread over lines as programs print them for people, in
- * an array or one behind the other. One owner. */
+/* object_reader.h - Reads a sequence of JSON objects from a file.
+ *
+ * The file may contain JSON Lines, concatenated pretty-printed objects, or an array of objects. The
+ * reader is not thread-safe. */
 #ifndef KTH_CLIENT_CLI_INPUT_OBJECT_READER_H
 #define KTH_CLIENT_CLI_INPUT_OBJECT_READER_H
 
@@ -7,26 +9,27 @@
 
 struct objects_in {
     struct lines_in lines;
-    uint64_t number;      /* of the line that was read last */
-    bool spread;          /* over lines; else each line is one object */
-    struct slice rest;    /* of that line, if they are */
-    struct buffer object; /* one that is being gathered */
-    uint64_t began;       /* the line in which it did; 0: none is */
+    uint64_t number;      /* Number of the last line read. */
+    bool spread;          /* Objects can span lines. Otherwise each line is one object. */
+    struct slice rest;    /* Unscanned part of the last line, if objects can span lines. */
+    struct buffer object; /* The object being assembled. */
+    uint64_t began;       /* Line on which that object began, or 0 if there is none. */
     size_t depth;
     bool in_text;
     bool escaped;
 };
 
-/* @fd stays the caller's. An object of more than @size_max bytes is given with more than that, and not whole. */
+/* Initializes the reader. The caller keeps ownership of @fd. An object larger than @size_max may be
+ * truncated, but is still returned with more than @size_max bytes. */
 void objects_in_init(struct objects_in *in, int fd, size_t size_max);
 void objects_in_release(struct objects_in *in);
 
-/* Waits for the next object and gives it with the number of the line in which it begins; it is there until the next
- * call. What is no object is given as well, a line of it, to be refused. False: there is no more, or
- * in->lines.error says why. */
+/* Blocks until the next object is available, and stores it and its first line number. The object is
+ * valid until the next call. A line that is not an object is returned too, for the caller to
+ * reject. Returns false at the end of the file or on an error, which is then in in->lines.error. */
 bool objects_in_next(struct objects_in *in, struct slice *object_out, uint64_t *number_out);
 
-/* True if objects_in_next() would wait for whoever writes the file. */
+/* Returns true if objects_in_next() would block. */
 bool objects_in_pauses(const struct objects_in *in);
 
 #endif

@@ -16,7 +16,7 @@ static bool bytes_read(const char *path, struct buffer *bytes)
     bool is_stdin = strcmp(path, "-") == 0;
     FILE *file = is_stdin ? stdin : fopen(path, "re");
     if (file == NULL) {
-        /* NOLINTNEXTLINE(concurrency-mt-unsafe): the tool has one thread */
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
         tool_message("--args-file: cannot read '%s': %s", path, strerror(errno));
         return false;
     }
@@ -29,7 +29,8 @@ static bool bytes_read(const char *path, struct buffer *bytes)
     return false;
 }
 
-/* True if @text, which is @file as UTF-8, is JSON that its worker could not read as it was saved. */
+/* Returns true if @file is JSON in UTF-16 or with a byte-order mark, which a handler could not
+ * parse. @text is @file converted to UTF-8. */
 static bool is_marked_json(struct slice file, struct slice text, struct slice *json_out)
 {
     struct error ignored;

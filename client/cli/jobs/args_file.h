@@ -1,4 +1,4 @@
-/* args_file.h - the arguments of a job from a file. */
+/* args_file.h - Reads a job's arguments from a file. */
 #ifndef KTH_CLIENT_CLI_JOBS_ARGS_FILE_H
 #define KTH_CLIENT_CLI_JOBS_ARGS_FILE_H
 
@@ -6,8 +6,9 @@
 
 #include "raft_fsm/base/buffer.h"
 
-/* Reads all of the file @path (- is stdin), at most 1 MiB. JSON that was saved in UTF-16 or with a byte-order mark becomes
- * what a worker can read; other bytes stay what they are. False: said what is wrong. The caller releases @args_out. */
+/* Reads the file @path ("-" for stdin), up to 1 MiB. JSON in UTF-16 or with a byte-order mark is
+ * converted to plain UTF-8. Any other content is left unchanged. On success the caller must release
+ * @args_out. On failure, prints an error and returns false. */
 bool args_file_read(const char *path, struct buffer *args_out);
 
 #endif

@@ -1,4 +1,4 @@
-/* cmd_batch.c - kathikon batch: jobs that belong together, and one that is made when all have ended. */
+/* cmd_batch.c - `kathikon batch`: manages groups of jobs with an optional callback job. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -7,7 +7,7 @@
 #include "client/cli/output.h"
 #include "client/cli/shared_flags.h"
 
-/* ---- Show ---- */
+/* ---- Output ---- */
 
 static void members_put(const struct kth_batch *batch)
 {
@@ -144,7 +144,7 @@ static int list_run(struct tool *tool)
 const struct tool_command command_batch_list = {
     "batch list", "", "list the batches, the youngest first", page_flags, list_run};
 
-/* ---- One batch ---- */
+/* ---- show, close, cancel, delete, wait ---- */
 
 static int show_run(struct tool *tool)
 {
@@ -217,9 +217,9 @@ const struct tool_command command_batch_wait = {
     "Exit code: 0 the batch succeeded, 7 it failed, 4 it did not end in that time.\n",
     waiting_flags, wait_run};
 
-/* ---- Open ---- */
+/* ---- open ---- */
 
-/* Sends a command: kth_batch_open() or kth_batch_open_patient(). */
+/* The type of kth_batch_open() and kth_batch_open_patient(). */
 typedef enum kth_status open_call(struct kth_client *client, struct kth_new_batch *batch);
 
 static struct kth_new_batch asked;

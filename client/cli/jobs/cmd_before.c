@@ -1,4 +1,4 @@
-/* cmd_before.c - the jobs that came before one, with their results: for the command that works on it. */
+/* cmd_before.c - `kathikon before`: prints a job's upstream results, typically for its handler. */
 #include <stdio.h>
 
 #include "client/cli/output.h"
@@ -6,7 +6,7 @@
 
 #define PAGE 1000u
 
-/* What it made, or why it failed. */
+/* Returns the job's result, or its last error if it has failed and not completed. */
 static struct kth_bytes outcome_of(const struct kth_job *job)
 {
     if (job->error_count == 0 || job->state == KTH_JOB_COMPLETED) return job->result;
@@ -27,7 +27,7 @@ static void print_rows(const struct kth_job_list *jobs)
     }
 }
 
-/* A line for each, so that a script reads them as they come. */
+/* Prints one object per line, so that scripts can stream them. Returns false on a write error. */
 static bool print_json(const struct kth_job_list *jobs)
 {
     for (size_t i = 0; i < jobs->count; i++) {
@@ -45,7 +45,8 @@ static bool print_json(const struct kth_job_list *jobs)
     return true;
 }
 
-/* Prints a page. False: that was the last, or @code has another one than TOOL_OK. */
+/* Fetches and prints the next page. Returns false after the last page, or after an error, for which
+ * it sets *@code. */
 static bool print_page(struct tool *tool, const struct kth_id *id, struct kth_before **page,
                        int *code)
 {

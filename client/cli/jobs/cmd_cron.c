@@ -1,4 +1,4 @@
-/* cmd_cron.c - kathikon cron: schedules. */
+/* cmd_cron.c - `kathikon cron`: manages schedules for recurring jobs. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,7 +11,7 @@
 
 static const char *const missed_names[] = {"skip", "once", "all"};
 
-/* ---- Show ---- */
+/* ---- Output ---- */
 
 static void past_put(const struct kth_schedule_past *past)
 {
@@ -122,7 +122,7 @@ static int list_run(struct tool *tool)
     return code;
 }
 
-/* ---- One schedule ---- */
+/* ---- list, show, pause, resume, delete, run ---- */
 
 const struct tool_command command_cron_list = {"cron list", "", "list the schedules", page_flags,
                                                list_run};
@@ -207,7 +207,7 @@ static int run_run(struct tool *tool)
 const struct tool_command command_cron_run = {
     "cron run", "NAME", "make a job of a schedule now, and print its id", run_flags, run_run};
 
-/* ---- Set ---- */
+/* ---- set ---- */
 
 static struct kth_new_schedule asked;
 
@@ -254,7 +254,7 @@ static int set_run(struct tool *tool)
     char *cron = tool->argv[1] + (plain.data - (const uint8_t *)tool->argv[1]);
     cron[plain.size] = '\0';
     asked.cron = cron;
-    for (char *at = cron; *at != '\0'; at++) { /* as crontabs have them */
+    for (char *at = cron; *at != '\0'; at++) { /* Crontab files may separate fields with tabs. */
         if (*at == '\t') *at = ' ';
     }
     if (!tool_connect(tool)) return TOOL_USAGE;

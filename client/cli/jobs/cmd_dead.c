@@ -1,4 +1,4 @@
-/* cmd_dead.c - kathikon dead list, retry, delete: the dead-letter set. */
+/* cmd_dead.c - `kathikon dead`: lists, retries and deletes jobs in the dead-letter set. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -10,14 +10,14 @@
 #define LIMIT_MAX     1000u
 
 struct dead {
-    bool retry; /* else delete */
+    bool retry; /* True to retry the jobs, false to delete them. */
     struct kth_dead_filter filter;
     uint64_t limit;
     const char *cursor;
     bool keep_attempts;
 };
 
-/* The words of the last error, which is why it is here. */
+/* Returns the job's last error message, or "-" if it has none. */
 static struct kth_bytes last_error(const struct kth_job *job)
 {
     static const struct kth_bytes none = {.data = "-", .size = 1};
@@ -80,7 +80,8 @@ static int list_all(struct tool *tool, const struct dead *dead)
     return code;
 }
 
-/* How many discarded jobs there are that could match. */
+/* Counts the discarded jobs in the filter's queue, or in all queues, as an upper bound for the
+ * number of matches. Returns an exit code. */
 static int most(struct tool *tool, const struct dead *dead, uint64_t *count_out)
 {
     struct kth_queue_info *info = NULL;

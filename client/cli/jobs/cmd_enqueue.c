@@ -1,4 +1,4 @@
-/* cmd_enqueue.c - kathikon enqueue: one job from the command line. */
+/* cmd_enqueue.c - `kathikon enqueue`: enqueues a job described on the command line. */
 #include <stdio.h>
 #include <string.h>
 
@@ -16,7 +16,8 @@ static struct {
     struct kth_id after[KTH_AFTER];
 } asked;
 
-/* ID,ID,... */
+/* Parses the comma-separated ids of --after. Prints an error and returns false if they are
+ * invalid. */
 static bool after_take(const char *text)
 {
     char id[64];
@@ -111,7 +112,7 @@ static int enqueue_one(struct tool *tool, struct kth_new_job *job)
     return code;
 }
 
-/* Once all flags are read; false: said which of them mean nothing beside each other. */
+/* Checks the combination of flags. Prints a usage error and returns false if it is invalid. */
 static bool flags_agree(const struct tool *tool)
 {
     return tool_excludes(tool, "in", "at") && tool_excludes(tool, "args", "args-file") &&

@@ -1,6 +1,8 @@
-/* cmd_enqueue_lines.c - kathikon enqueue --jsonl: a job from each object of a file, any number of them, with bounded
- * memory. Lines that cannot be read, and jobs that are refused, are named; the others are stored. Jobs of a stream that
- * pauses are stored at once. */
+/* cmd_enqueue_lines.c - `kathikon enqueue --jsonl`: enqueues one job per JSON object in a file.
+ *
+ * Jobs are sent in bulk requests, so memory use is bounded for any file size. Invalid lines and
+ * rejected jobs are reported by line number, and the other jobs are still enqueued. When the input
+ * would block, the pending jobs are sent immediately. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -15,8 +17,8 @@
 #include "client/cli/progress.h"
 #include "client/lib/calls/enqueue.h"
 
-#define GROUP_MAX       500u               /* jobs sent together */
-#define GROUP_BYTES_MAX (4u * 1024 * 1024) /* of their lines */
+#define GROUP_MAX       500u               /* Jobs sent together. */
+#define GROUP_BYTES_MAX (4u * 1024 * 1024) /* Total size of their lines. */
 #define LINE_MAX_BYTES  (4u * 1024 * 1024)
 
 const char *enqueue_outcome(const struct kth_new_job *job)
@@ -41,21 +43,21 @@ bool enqueue_connect(struct tool *tool, const char *spool)
 
 struct lines {
     struct tool *tool;
-    const struct kth_new_job *common; /* what all lines have */
+    const struct kth_new_job *common; /* Defaults for every job. */
     struct objects_in in;
     struct progress progress;
     struct kth_new_job jobs[GROUP_MAX];
     struct job_line lines[GROUP_MAX];
-    uint64_t numbers[GROUP_MAX]; /* of these lines */
+    uint64_t numbers[GROUP_MAX]; /* Line number of each pending job. */
     size_t count;
     size_t bytes;
     uint64_t created;
     uint64_t existing;
     uint64_t spooled;
     uint64_t refused;
-    uint64_t open; /* may be stored or not */
+    uint64_t open; /* Jobs whose outcome is unknown. */
     uint64_t first_open;
-    uint64_t last_sent; /* of these lines, the last one */
+    uint64_t last_sent; /* Number of the last line sent. */
 };
 
 static void line_refuse(struct lines *reader, uint64_t number, const char *why)
@@ -80,7 +82,8 @@ static void job_print(const struct lines *reader, const char *id, uint64_t numbe
     }
 }
 
-/* No node has answered for it: it may be stored, and only with this id it is not stored twice. */
+/* Reports a job whose outcome is unknown. The job may have been stored, so the user needs its id to
+ * retry without creating a duplicate. */
 static void job_leave(struct lines *reader, const struct kth_new_job *job, uint64_t number)
 {
     char text[KTH_ID_TEXT_SIZE];
@@ -119,7 +122,8 @@ static void job_report(struct lines *reader, const struct kth_new_job *job, uint
     job_print(reader, text, number, enqueue_outcome(job), enqueue_state(job));
 }
 
-/* Sends what has gathered: side by side if it takes several requests, unless a job waits for others, which may be before it. */
+/* Sends the pending jobs and returns the status. If they need several requests, the requests run
+ * concurrently, unless a job has dependencies, which could be in an earlier request. */
 static enum kth_status group_send(struct lines *reader)
 {
     enum kth_status status = KTH_OK;
@@ -145,7 +149,7 @@ static enum kth_status group_send(struct lines *reader)
     return status;
 }
 
-/* What people mean who give a file that is none of JSON: a header and rows of cells. */
+/* Returns true if @text looks like a row of a CSV or TSV file. */
 static bool is_table(struct slice text)
 {
     return text.data[0] != '{' && (memchr(text.data, ',', text.size) != NULL ||
@@ -153,7 +157,7 @@ static bool is_table(struct slice text)
                                    memchr(text.data, '\t', text.size) != NULL);
 }
 
-/* False: there is no use in reading on. */
+/* Parses one object and adds it to the pending jobs. Returns false if reading should stop. */
 static bool object_take(struct lines *reader, struct slice text, uint64_t number)
 {
     struct error err;
@@ -181,7 +185,8 @@ static bool object_take(struct lines *reader, struct slice text, uint64_t number
     return true;
 }
 
-/* Reads and sends all; KTH_ERR_IO: the ids cannot be printed. */
+/* Reads and sends all jobs. Returns KTH_ERR_IO if the ids cannot be written to stdout, or the
+ * status of a failed request. */
 static enum kth_status objects_take(struct lines *reader)
 {
     enum kth_status status = KTH_OK;
@@ -209,7 +214,7 @@ static int lines_run(struct lines *reader)
     int error = reader->in.lines.error;
     progress_clear(&reader->progress);
     if (error != 0) {
-        /* NOLINTNEXTLINE(concurrency-mt-unsafe): the tool has one thread */
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
         tool_message("--jsonl: the file could not be read to its end: %s", strerror(error));
     }
     tool_message("%llu new, %llu existed already, %llu refused",
@@ -240,11 +245,11 @@ static int lines_run(struct lines *reader)
 int enqueue_lines(struct tool *tool, const char *path, const char *spool,
                   const struct kth_new_job *common)
 {
-    static struct lines reader; /* too large for the stack */
+    static struct lines reader; /* Too large for the stack. */
     struct stat about;
     int fd = strcmp(path, "-") == 0 ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
-        /* NOLINTNEXTLINE(concurrency-mt-unsafe): the tool has one thread */
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
         tool_message("--jsonl: cannot read '%s': %s", path, strerror(errno));
         return TOOL_USAGE;
     }

@@ -1,4 +1,4 @@
-/* cmd_job.c - kathikon show, jobs, cancel. */
+/* cmd_job.c - `kathikon show`, `jobs` and `cancel`. */
 #include <stdio.h>
 
 #include "client/cli/commands.h"
@@ -9,7 +9,7 @@
 #define PAGE_MAX     1000u
 #define TEXT_WIDTH   200u
 
-/* A field that is only there if it is set. */
+/* Adds a timestamp to the JSON output, unless it is 0. */
 static void time_put(const char *key, uint64_t ms)
 {
     if (ms != 0) output_number(key, ms);
@@ -41,7 +41,7 @@ static void options_put(const struct kth_job *job)
     output_text("unique_until", until_text(&unique, text));
 }
 
-/* Its batch, and what it was to run after. */
+/* Adds the job's batch and dependencies to the JSON output. */
 static void ties_put(const struct kth_job *job)
 {
     struct kth_id ids[KTH_AFTER];
@@ -131,7 +131,7 @@ static void line_id(const char *name, const struct kth_id *id)
     (void)printf("%-14s%s\n", name, text);
 }
 
-/* What it was to run after, and what happens if one of these fails. */
+/* Prints the job's dependencies and what happens if one of them fails. */
 static void after_print(const struct kth_job *job)
 {
     static const char *const rules[] = {"it is cancelled", "it runs all the same", "it waits"};
@@ -227,7 +227,7 @@ static int show_run(struct tool *tool)
 const struct tool_command command_show = {
     "show", "ID", "show one job with its errors and its history", NULL, show_run};
 
-/* @mixed: they are in several states, which are shown. */
+/* Prints the jobs and returns the exit code. If @mixed is set, the table has a STATE column. */
 static int jobs_print(const struct tool *tool, const struct job_pages *found, bool mixed)
 {
     if (tool->json) {

@@ -1,4 +1,5 @@
-/* cmd_job_admin.c - kathikon retry, rerun, delete, change: what an operator does to single jobs. */
+/* cmd_job_admin.c - `kathikon retry`, `rerun`, `delete` and `change`: operator actions on
+ * individual jobs. */
 #include <stdio.h>
 
 #include "client/cli/commands.h"
@@ -6,7 +7,7 @@
 
 #define DELAY_MAX_MS (10ull * 365 * 24 * 60 * 60 * 1000)
 
-/* Says where the job is now. */
+/* Prints the job's new state and returns the exit code. */
 static int state_print(const struct tool *tool, const struct kth_id *id, uint8_t state)
 {
     char text[KTH_ID_TEXT_SIZE];
@@ -105,8 +106,9 @@ static int delete_run(struct tool *tool)
 const struct tool_command command_delete = {"delete", "ID...", "remove finished jobs; asks first",
                                             NULL, delete_run};
 
-/* What the cluster's clock says, by which jobs become due: that of this machine may be another. It is read from the
- * last command, so that one is sent for it, which changes nothing. */
+/* Reads the cluster's clock, which decides when jobs are due and may differ from the local clock.
+ * The statistics only hold the time of the last command, so this first deletes a random id to
+ * refresh that time. Returns the status. */
 static enum kth_status clock_ask(struct tool *tool, uint64_t *now_ms_out)
 {
     struct kth_id nobody;

@@ -1,4 +1,4 @@
-/* cmd_queue.c - kathikon queues show, pause, resume, set, delete, purge: one queue, or all of them. */
+/* cmd_queue.c - `kathikon queues show`, `pause`, `resume`, `set`, `delete` and `purge`. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -19,7 +19,7 @@ static const char *backoff_text(uint8_t backoff)
     return backoff == KTH_BACKOFF_FIXED ? "fixed" : "quadratic";
 }
 
-/* @note: of a paused queue, if there is one. */
+/* Prints a queue as JSON and returns the exit code. @note describes a pause and may be NULL. */
 static int info_json(const struct kth_queue_info *info, const struct kth_queue_note *note)
 {
     const struct kth_queue_settings *settings = &info->settings;
@@ -52,7 +52,7 @@ static int info_json(const struct kth_queue_info *info, const struct kth_queue_n
     return output_close() ? TOOL_OK : TOOL_REFUSED;
 }
 
-/* "-" for a field that nobody has set. */
+/* Prints a setting, or "-" if it is not set. */
 static void line_number(const char *name, uint64_t number, const char *unit)
 {
     if (number == 0) {
@@ -123,7 +123,7 @@ static int show_run(struct tool *tool)
     if (status != KTH_OK) return tool_failed(tool, tool->argv[0], status);
     if (info->settings.paused != 0 &&
         kth_queue_paused(tool->client, tool->argv[0], &note) != KTH_OK) {
-        note.since_at_ms = 0; /* an earlier leader has none */
+        note.since_at_ms = 0; /* A leader on an older release stores no note. */
     }
     int code = info_print(tool, info, &note);
     kth_queue_info_free(info);
@@ -135,7 +135,7 @@ const struct tool_command command_queues_show = {
 
 /* --- pause, resume --- */
 
-static const char *reason; /* of a pause; NULL: none */
+static const char *reason; /* The value of --reason, or NULL. */
 
 static int set_one(struct tool *tool, const char *queue, uint32_t mask,
                    const struct kth_queue_settings *settings)
@@ -157,7 +157,8 @@ static int set_one(struct tool *tool, const char *queue, uint32_t mask,
     return code;
 }
 
-/* A queue may be paused before its first job; but whoever mistyped its name has to hear of it. */
+/* Pauses or resumes one queue and returns the exit code. Pausing a queue that does not exist
+ * creates it, and prints a notice in case the name was mistyped. */
 static int set_named(struct tool *tool, const char *queue,
                      const struct kth_queue_settings *settings)
 {
@@ -172,7 +173,7 @@ static int set_named(struct tool *tool, const char *queue,
     return code;
 }
 
-/* Each queue that is there now. */
+/* Pauses or resumes every existing queue and returns the exit code. */
 static int set_all(struct tool *tool, const struct kth_queue_settings *settings)
 {
     struct kth_queue_list *list = NULL;
@@ -228,7 +229,9 @@ const struct tool_command command_queues_resume = {
 
 /* --- set --- */
 
-/* "24h", "1000" (jobs), "24h,1000", or "default"; NULL: nothing was said. */
+/* Parses a retention setting: an age ("24h"), a job count ("1000"), both ("24h,1000") or "default".
+ * @text is NULL if the flag was not given. Prints an error and returns false if the value is
+ * invalid. */
 static bool keep_read(const char *option, const char *text, uint64_t *ms, uint32_t *count)
 {
     char part[32];
@@ -254,7 +257,7 @@ static bool keep_read(const char *option, const char *text, uint64_t *ms, uint32
 
 static struct kth_queue_settings asked;
 
-/* "100/1m", or "none". */
+/* Parses a rate limit such as "100/1m", or "none". */
 static bool rate_take(const char *text)
 {
     char count[32];
@@ -284,7 +287,7 @@ static bool backoff_take(const char *text)
     return false;
 }
 
-static const char *keep[3]; /* completed, cancelled and discarded jobs */
+static const char *keep[3]; /* Retention of completed, cancelled and discarded jobs. */
 
 static const struct tool_flag set_flags[] = {
     {"executing-max", "N", "run at most N at once in the whole cluster (0: no limit)",
@@ -310,7 +313,7 @@ static const struct tool_flag set_flags[] = {
 
 static int set_run(struct tool *tool)
 {
-    /* Of each flag above. */
+    /* The settings mask bit for each entry of set_flags. */
     static const uint32_t bits[] = {
         KTH_QUEUE_EXECUTING_MAX, KTH_QUEUE_RATE,      KTH_QUEUE_LEASE,     KTH_QUEUE_MAX_ATTEMPTS,
         KTH_QUEUE_BACKOFF,       KTH_QUEUE_BACKOFF,   KTH_QUEUE_BACKOFF,   KTH_QUEUE_JITTER,
@@ -386,7 +389,7 @@ static int purge_all(struct tool *tool, const char *queue)
 static bool state_take(const char *text)
 {
     purge.state = kth_job_state_parse(text);
-    return true; /* the command says what it wants */
+    return true; /* purge_run() reports an invalid state. */
 }
 
 static const struct tool_flag purge_flags[] = {

@@ -1,4 +1,4 @@
-/* cmd_wait_events.c - kathikon wait, events. */
+/* cmd_wait_events.c - `kathikon wait` and `kathikon events`. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -7,7 +7,7 @@
 #include "client/cli/output.h"
 #include "client/cli/shared_flags.h"
 
-#define HOLD_MS  10000u /* how long one call of --follow blocks */
+#define HOLD_MS  10000u /* Duration of each long poll with --follow. */
 #define PAGE_MAX 1000u
 
 /* ---- wait ---- */
@@ -74,10 +74,10 @@ static bool event_write(const struct tool *tool, const struct kth_event *event)
 struct follow {
     struct kth_events_options options;
     bool forever;
-    uint64_t left; /* events to show yet */
+    uint64_t left; /* Events still to print. */
 };
 
-/* False: it could not be written. */
+/* Prints the events. Returns false on a write error. */
 static bool list_write(const struct tool *tool, const struct kth_event_list *list)
 {
     for (size_t i = 0; i < list->count; i++) {
@@ -86,7 +86,8 @@ static bool list_write(const struct tool *tool, const struct kth_event_list *lis
     return fflush(stdout) == 0;
 }
 
-/* Where the events end now: who does not follow is shown those up to here, however many come meanwhile. */
+/* Fetches the cursor of the newest event and returns the status. Without --follow the listing ends
+ * there, even if new events keep arriving. */
 static enum kth_status end_find(struct tool *tool, uint64_t *end_out)
 {
     struct kth_events_options options;
@@ -100,7 +101,7 @@ static enum kth_status end_find(struct tool *tool, uint64_t *end_out)
     return KTH_OK;
 }
 
-/* Shows the next page. *@over_out: it was the last that is wanted, or there is. */
+/* Prints the next page and returns an exit code. Sets *@over_out after the last page. */
 static int page_show(struct tool *tool, struct follow *follow, uint64_t end, bool *over_out)
 {
     struct kth_events_options *options = &follow->options;
@@ -111,8 +112,10 @@ static int page_show(struct tool *tool, struct follow *follow, uint64_t end, boo
     *over_out = false;
     if (status != KTH_OK) {
         int code = tool_failed(tool, "events", status);
+        /* With --follow, continue after the
         return status == KTH_ERR_BEHIND && follow->forever ? TOOL_OK
-                                                           : code; /* it goes on behind the gap */
+                                                            * gap. */
+                                                           : code;
     }
     bool more = list->cursor < end && list->cursor != options->cursor;
     int code = list_write(tool, list) ? TOOL_OK : TOOL_REFUSED;

@@ -22,7 +22,7 @@ bool job_until_read(const char *option, const char *text, struct kth_new_job *jo
 
 bool job_if_failed_read(const char *text, uint8_t *if_failed_out)
 {
-    static const char *const names[] = {"cancel", "run", "wait"}; /* enum kth_if_failed */
+    static const char *const names[] = {"cancel", "run", "wait"}; /* By enum kth_if_failed. */
     for (uint8_t i = 0; i < 3; i++) {
         if (strcmp(text, names[i]) != 0) continue;
         *if_failed_out = i;
@@ -54,12 +54,13 @@ bool job_until_take(const char *text)
     return job_until_read("--unique-until", text, &job_given.job);
 }
 
-/* No queue has blanks in its name, and what comes from a table often ends in one. */
+/* Returns the queue name without surrounding whitespace. Queue names cannot contain spaces, and
+ * values copied from a spreadsheet often end with one. */
 static const char *queue_of(const char *text)
 {
-    static char name[KTH_QUEUE_NAME_MAX + 1]; /* the tool has one thread, and one such flag */
+    static char name[KTH_QUEUE_NAME_MAX + 1]; /* The CLI is single-threaded and has one --queue. */
     struct slice bare = user_input_bare(slice_text(text));
-    if (bare.size > KTH_QUEUE_NAME_MAX) return text; /* the cluster refuses it */
+    if (bare.size > KTH_QUEUE_NAME_MAX) return text; /* The cluster will reject it. */
     memcpy(name, bare.data, bare.size);
     name[bare.size] = '\0';
     return name;

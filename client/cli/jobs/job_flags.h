@@ -1,11 +1,10 @@
-/* job_flags.h - what can be said about a new job on the command line, whoever makes it: `enqueue` now,
- * `cron set` later. */
+/* job_flags.h - The flags that describe a new job, shared by `enqueue` and `cron set`. */
 #ifndef KTH_CLIENT_CLI_JOBS_JOB_FLAGS_H
 #define KTH_CLIENT_CLI_JOBS_JOB_FLAGS_H
 
 #include "client/cli/tool.h"
 
-/* For the list of a command's flags. */
+/* Entries to include in a command's flag table. */
 #define JOB_FLAGS                                                                              \
     {"args", "TEXT", "the arguments of the job", .text = &job_given.args},                     \
         {"queue", "NAME", "its queue (default)", .text = &job_given.queue},                    \
@@ -26,7 +25,7 @@
         "replace", .help = "cancel the job that holds the key if it never ran"                 \
     }
 
-/* Where these flags go. */
+/* The values of these flags. */
 extern struct job_given {
     struct kth_new_job job;
     const char *tags[KTH_JOB_TAGS_MAX];
@@ -37,17 +36,19 @@ extern struct job_given {
 bool job_tag_take(const char *text);
 bool job_until_take(const char *text);
 
-/* Before the flags are read, and once they are: the job, with all that they said. */
+/* Call job_flags_begin() before parsing the flags and job_flags_end() afterwards. The latter
+ * returns the job that the flags describe. */
 void job_flags_begin(void);
 struct kth_new_job *job_flags_end(const struct tool *tool);
 
-/* False: one of the flags means nothing without another, and it was said. */
+/* Prints a usage error and returns false if a flag lacks another flag that it requires. */
 bool job_flags_agree(const struct tool *tool);
 
-/* "start", "done" or a time. False: it is none of them; with @option not NULL it was said. */
+/* Parses "start", "done" or a duration into @job. Returns false if @text is invalid, and prints an
+ * error unless @option is NULL. */
 bool job_until_read(const char *option, const char *text, struct kth_new_job *job);
 
-/* "cancel", "run" or "wait". False: it is none of them. */
+/* Parses "cancel", "run" or "wait". Returns false for any other text. */
 bool job_if_failed_read(const char *text, uint8_t *if_failed_out);
 
 #endif

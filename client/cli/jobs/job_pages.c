@@ -6,9 +6,9 @@
 
 #include "client/cli/output.h"
 
-#define PAGE_JOBS 20000u /* the cluster looks at so many for one page: see kth_find() */
+#define PAGE_JOBS 20000u /* Jobs that the cluster scans per page. See kth_find(). */
 
-/* A page, of which the one before it was the @pages th. */
+/* Shows the progress on a terminal after @pages pages with @count matches. */
 static void say_progress(uint64_t pages, size_t count)
 {
     if (isatty(STDERR_FILENO) != 1) return;
@@ -22,7 +22,7 @@ static void clear_progress(uint64_t pages)
     if (pages > 1 && isatty(STDERR_FILENO) == 1) (void)fputs("\r\033[K", stderr);
 }
 
-/* Only the last list may be empty: its cursor is wanted. */
+/* Appends a page to @found. An empty page is kept only while it is the last, for its cursor. */
 static void take_list(struct job_pages *found, struct kth_job_list *list)
 {
     if (found->list_count > 0 && found->lists[found->list_count - 1]->count == 0) {

@@ -6,13 +6,13 @@
 #include <string.h>
 #include <time.h>
 
-#define THREADS      4u /* of each kind */
+#define THREADS      4u /* Default number of producers, and of workers. */
 #define CALL_MS      5000u
 #define LEASE_MS     10000u
-#define PERIOD_MS    20u /* of a producer, from one call to the next */
+#define PERIOD_MS    20u /* Interval between a producer's requests. */
 #define MANY_MAX     500u
 #define CLAIM_MAX    100u
-#define NUMBER_BYTES 5u /* at the end of an id */
+#define NUMBER_BYTES 5u /* The last bytes of a job id hold the job's number. */
 
 static uint64_t now_us(void)
 {
@@ -50,7 +50,8 @@ static struct kth_client *client_open(const struct chaos_load *load)
     return kth_client_open(&options, &client, NULL) == KTH_OK ? client : NULL;
 }
 
-/* The outcome is open, or the cluster was away or full: the same call is made again. */
+/* Returns true if the request should be retried, because its outcome is unknown or the cluster was
+ * unavailable or full. */
 static bool is_open(enum kth_status status)
 {
     return status == KTH_ERR_UNKNOWN || status == KTH_ERR_TIMEOUT ||
@@ -59,7 +60,7 @@ static bool is_open(enum kth_status status)
            status == KTH_ERR_NOT_LEADER || status == KTH_ERR_NOSPACE;
 }
 
-/* ---- Jobs by number ---- */
+/* ---- Job numbers ---- */
 
 struct kth_id chaos_load_id(const struct chaos_load *load, uint64_t number)
 {
@@ -82,7 +83,7 @@ bool chaos_load_number(const struct chaos_load *load, const struct kth_id *id, u
     return kth_id_equal(&ours, id) && number < load->options.jobs_max;
 }
 
-/* Returns true if the bit of job @number was set already. */
+/* Sets the bit of job @number. Returns true if it was already set. */
 static bool bit_set(atomic_uchar *bits, uint64_t number)
 {
     unsigned char bit = (unsigned char)(1u << number % 8);
@@ -104,14 +105,14 @@ static void jobs_make(const struct chaos_load *load, struct kth_new_job *jobs, u
         jobs[i].id = chaos_load_id(load, first + i);
         jobs[i].queue = load->options.queue;
         jobs[i].worker = "chaos";
-        jobs[i].args = jobs[i].id.bytes; /* so that a mix-up is seen */
+        jobs[i].args = jobs[i].id.bytes; /* Lets workers detect mixed-up arguments. */
         jobs[i].args_size = KTH_ID_BYTES;
         jobs[i].lease_ms = load->options.lease_ms;
         jobs[i].max_attempts = 1000;
     }
 }
 
-/* Keeps at them until the cluster has answered for each, or nobody wants to know any more. */
+/* Retries until every job has a definite outcome or the producers are told to stop. */
 static void jobs_enqueue(struct chaos_load *load, struct kth_client *client,
                          struct kth_new_job *jobs, unsigned count)
 {
@@ -160,7 +161,7 @@ static void jobs_note(struct chaos_load *load, const struct kth_new_job *jobs, u
     if (acked > 0) note_served(load, begin_ms);
 }
 
-/* That is no pause of the cluster's. */
+/* Blocks while the workers are too far behind. This time does not count as a cluster outage. */
 static void wait_for_workers(struct chaos_load *load)
 {
     uint64_t behind_max = load->options.behind_max;
@@ -179,7 +180,7 @@ static void *producer_run(void *argument)
     const struct chaos_load_options *options = &load->options;
     struct kth_client *client = client_open(load);
     struct kth_new_job *jobs = calloc(MANY_MAX, sizeof(*jobs));
-    uint32_t calls = 1000 / PERIOD_MS * options->producers; /* in a second */
+    uint32_t calls = 1000 / PERIOD_MS * options->producers; /* Requests per second. */
     unsigned count = options->per_second == 0 ? 1 : (options->per_second + calls - 1) / calls;
     uint64_t due_us = now_us();
     while (client != NULL && jobs != NULL && !atomic_load(&load->producers_stop)) {
@@ -197,7 +198,7 @@ static void *producer_run(void *argument)
         due_us += 1000000ull * count * options->producers / options->per_second;
         uint64_t now = now_us();
         if (due_us > now) pause_us(due_us - now);
-        if (due_us + 1000000 < now) due_us = now; /* an outage is not made up for in a burst */
+        if (due_us + 1000000 < now) due_us = now; /* Do not catch up in a burst after an outage. */
     }
     free(jobs);
     kth_client_close(client, 1000);
@@ -206,7 +207,7 @@ static void *producer_run(void *argument)
 
 /* ---- Workers ---- */
 
-/* True: this worker is to complete it. */
+/* Validates a claimed job. Returns true if the worker should complete it. */
 static bool job_take(struct chaos_load *load, struct kth_client *client,
                      const struct kth_claimed *job)
 {
@@ -224,7 +225,7 @@ static bool job_take(struct chaos_load *load, struct kth_client *client,
 static void job_done(struct chaos_load *load, const struct kth_done *done)
 {
     uint64_t number;
-    if (done->status == KTH_ERR_FENCED) return; /* its lease has ended: it comes again */
+    if (done->status == KTH_ERR_FENCED) return; /* The lease expired, so the job runs again. */
     if (done->status == KTH_ERR_NOT_FOUND && load->options.forgets) return;
     if (done->status != KTH_OK) {
         atomic_fetch_add(&load->refused, 1);
@@ -280,9 +281,10 @@ static void *worker_run(void *argument)
     return NULL;
 }
 
-/* ---- The whole ---- */
+/* ---- Starting and stopping ---- */
 
-/* Completed jobs must be there in the end, however long it takes until then. */
+/* Creates the queue with a long retention, so that completed jobs can be counted at the end.
+ * Returns false on failure. */
 static bool queue_make(const struct chaos_load *load)
 {
     const struct kth_queue_settings settings = {.completed_ms = 7ull * 86400000};
@@ -363,7 +365,8 @@ static void threads_join(struct chaos_load *load, atomic_bool *stop, unsigned fi
     }
 }
 
-/* A completion may have been taken although nobody heard of it. False: the cluster did not say. */
+/* Checks whether a job is completed, since the response to a completion can be lost. Returns false
+ * if the query fails. */
 static bool job_is_completed(struct kth_client *client, const struct kth_id *id,
                              bool *completed_out)
 {
@@ -389,7 +392,7 @@ static bool jobs_judge(const struct chaos_load *load, struct kth_client *client,
     return true;
 }
 
-/* The jobs of the queue that are not completed yet, and those that are. False: the cluster does not say. */
+/* Counts the queue's uncompleted and completed jobs. Returns false if the query fails. */
 static bool queue_count(const struct chaos_load *load, struct kth_client *client,
                         uint64_t *open_out, uint64_t *completed_out)
 {
@@ -424,7 +427,8 @@ bool chaos_load_end(struct chaos_load *load, uint64_t ms, struct chaos_verdict *
     load->thread_count = 0;
     known =
         known && jobs_judge(load, client, &verdict) && queue_count(load, client, &open, &completed);
-    /* Jobs of which a worker was told that they are completed, and of which there is no trace any more. */
+    /* A job also counts as lost if its completion was acknowledged but the cluster no longer has
+     * it. */
     if (known && !load->options.forgets && completed < verdict.completed) {
         verdict.lost += verdict.completed - completed;
         verdict.completed = completed;

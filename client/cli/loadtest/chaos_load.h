@@ -1,8 +1,12 @@
-/* chaos_load.h - a load whose every job is accounted for: that of `kathikon chaos`, and of tests with real nodes.
+/* chaos_load.h - A load generator that accounts for every job. It is used by `kathikon chaos` and
+ * by tests with real nodes.
  *
- * Threads enqueue jobs and complete them all the time, each with a handle of its own, and keep at them until the cluster
- * has answered. A job's id ends with its number, and two bits say what became of it: a hundred million take 25 MB. The
- * functions belong to the thread that started it. Times are ms on the monotonic clock. */
+ * Producer and worker threads enqueue and complete jobs continuously. Each thread has its own
+ * client and retries until the cluster responds. A job's id ends with its number, and two bits per
+ * job record its progress, so 100 million jobs take 25 MB.
+ *
+ * Call these functions only from the thread that started the load. Times are in milliseconds on the
+ * monotonic clock. */
 #ifndef KTH_CLIENT_CLI_LOADTEST_CHAOS_LOAD_H
 #define KTH_CLIENT_CLI_LOADTEST_CHAOS_LOAD_H
 
@@ -15,84 +19,88 @@
 #define CHAOS_THREADS_MAX 32u
 
 struct chaos_load_options {
-    const char *nodes; /* as in struct kth_client_options */
+    const char *nodes; /* As in struct kth_client_options. */
     const char *queue;
-    uint32_t per_second; /* of all producers; 0: see pause_us */
+    uint32_t per_second; /* Total enqueue rate, or 0 to use pause_us. */
     uint64_t jobs_max;
-    /* What follows is for tests. */
-    const char *name;    /* of the handles; NULL: the tool's */
-    unsigned producers;  /* 0: 4 */
-    unsigned workers;    /* 0: 4 */
-    uint32_t pause_us;   /* of a producer between one job and the next, without per_second */
-    uint32_t lease_ms;   /* 0: 10 s */
-    uint64_t behind_max; /* producers wait for workers that are further behind; 0: they do not */
-    unsigned pollers;    /* so many workers ask without waiting for jobs */
-    bool forgets;        /* completed jobs need not be there in the end */
-    bool records;        /* chaos_load.records is kept */
-    /* True: the job was dealt with, and is not to be completed. */
+    /* The remaining options are for tests. */
+    const char *name;    /* Client name, or NULL for "kathikon chaos". */
+    unsigned producers;  /* 0 means 4. */
+    unsigned workers;    /* 0 means 4. */
+    uint32_t pause_us;   /* A producer's delay between jobs if per_second is 0. */
+    uint32_t lease_ms;   /* 0 means 10 s. */
+    uint64_t behind_max; /* Producers pause at this backlog. 0 means no limit. */
+    unsigned pollers;    /* Number of workers that poll instead of blocking in a claim. */
+    bool forgets;        /* Completed jobs may be gone at the end. */
+    bool records;        /* Fill chaos_load.records. */
+    /* Optional hook. Returns true if it has handled the job, which the worker then does not
+     * complete. */
     bool (*refuses)(void *context, struct kth_client *client, const struct kth_claimed *job);
     void *context;
 };
 
 struct chaos_record {
-    uint64_t begin_ms;           /* when its enqueue was first tried */
-    atomic_uint_fast64_t end_ms; /* and was acknowledged; 0: not yet */
-    uint64_t token;              /* of the completion that a worker was told of; 0: none */
+    uint64_t begin_ms;           /* When the enqueue was first attempted. */
+    atomic_uint_fast64_t end_ms; /* When it was acknowledged, or 0. */
+    uint64_t token;              /* Lease token of the acknowledged completion, or 0. */
 };
 
 struct chaos_load {
     struct chaos_load_options options;
-    struct kth_id id; /* of job 0 */
+    struct kth_id id; /* The id of job 0. */
     atomic_uint_fast64_t numbers;
-    atomic_uchar *acked; /* a bit for each job: the cluster has it */
-    atomic_uchar *done;  /* a worker was told that it is completed */
+    atomic_uchar *acked; /* One bit per job: the enqueue was acknowledged. */
+    atomic_uchar *done;  /* One bit per job: the completion was acknowledged. */
     struct chaos_record *records;
     atomic_uint_fast64_t acked_count;
     atomic_uint_fast64_t done_count;
-    atomic_uint_fast64_t doubled;  /* completed under two tokens */
-    atomic_uint_fast64_t repeated; /* given out a second time */
-    atomic_uint_fast64_t refused;  /* for good */
-    atomic_uint_fast64_t no_room;  /* refused for now, for want of room on disks */
-    atomic_uint_fast64_t again;    /* enqueues that had to be made again for another reason */
-    atomic_uint_fast64_t strange;  /* jobs that nobody made, or with the arguments of another */
+    atomic_uint_fast64_t doubled;  /* Jobs completed with two different lease tokens. */
+    atomic_uint_fast64_t repeated; /* Jobs claimed a second time. */
+    atomic_uint_fast64_t refused;  /* Permanent rejections. */
+    atomic_uint_fast64_t no_room;  /* Enqueues retried because the disks were full. */
+    atomic_uint_fast64_t again;    /* Enqueues retried for any other reason. */
+    atomic_uint_fast64_t strange;  /* Unknown jobs, or jobs with the wrong arguments. */
     atomic_bool producers_stop;
     atomic_bool workers_stop;
     atomic_uint worker_number;
-    pthread_mutex_t lock; /* guards the four below */
-    uint64_t since_ms;    /* see chaos_load_wait() */
+    pthread_mutex_t lock; /* Protects the next four fields. */
+    uint64_t since_ms;    /* See chaos_load_wait(). */
     uint64_t served_ms;
-    uint64_t last_ms;  /* of an acknowledgement */
-    uint64_t pause_ms; /* the longest time without one */
+    uint64_t last_ms;  /* Time of the latest acknowledgment. */
+    uint64_t pause_ms; /* Longest gap between acknowledgments. */
     unsigned thread_count;
-    pthread_t threads[CHAOS_THREADS_MAX]; /* producers first */
+    pthread_t threads[CHAOS_THREADS_MAX]; /* Producers come first. */
 };
 
 struct chaos_verdict {
-    uint64_t enqueued;  /* acknowledged */
-    uint64_t completed; /* of these, by the cluster's own word */
-    uint64_t lost;      /* acknowledged, and not completed in the end, or without a trace */
-    uint64_t doubled;   /* whose completion was accepted twice */
-    uint64_t repeated;  /* given out more than once, because a lease had ended: no fault */
-    uint64_t refused;   /* calls that the cluster refused for good */
+    uint64_t enqueued;  /* Acknowledged jobs. */
+    uint64_t completed; /* Acknowledged jobs that the cluster reports as completed. */
+    uint64_t lost;      /* Acknowledged jobs that never completed or have disappeared. */
+    uint64_t doubled;   /* Jobs whose completion was accepted twice. */
+    uint64_t repeated;  /* Jobs claimed again after a lease expired. This is not an error. */
+    uint64_t refused;   /* Requests that the cluster rejected permanently. */
 };
 
 uint64_t chaos_now_ms(void);
 void chaos_pause_ms(uint32_t ms);
 
-/* NULL: no memory, no thread, or no queue; it was said. */
+/* Starts the load. Returns NULL if the memory, a thread or the queue cannot be created, usually
+ * after printing an error. */
 struct chaos_load *chaos_load_start(const struct chaos_load_options *options);
 
-/* When the next enqueue was acknowledged that began at or after @since_ms; 0: none was within @ms. */
+/* Waits for the acknowledgment of an enqueue that began at or after @since_ms. Returns the time of
+ * that acknowledgment, or 0 if none arrives within @ms. */
 uint64_t chaos_load_wait(struct chaos_load *load, uint64_t since_ms, uint64_t ms);
 
 struct kth_id chaos_load_id(const struct chaos_load *load, uint64_t number);
 
-/* The number of a job of this load; false: it is none. */
+/* Extracts the job number from @id. Returns false if the job does not belong to this load. */
 bool chaos_load_number(const struct chaos_load *load, const struct kth_id *id,
                        uint64_t *number_out);
 
-/* No new jobs; waits at most @ms until all are done, and asks the cluster for those that seem not to be.
- * False: it could not be asked, and nothing is known of them. */
+/* Stops the producers and waits up to @ms for the queue to drain. Then queries the cluster for
+ * every job that seems unfinished, and fills @verdict_out. Returns false if those queries fail, in
+ * which case the verdict is incomplete. */
 bool chaos_load_end(struct chaos_load *load, uint64_t ms, struct chaos_verdict *verdict_out);
 void chaos_load_free(struct chaos_load *load);
 

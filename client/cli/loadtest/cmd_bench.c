@@ -1,5 +1,7 @@
-/* cmd_bench.c - kathikon bench: how fast this cluster is for this machine. Jobs are stored, then taken and
- * completed, by threads that share one handle, in a queue that is there for nothing else. */
+/* cmd_bench.c - `kathikon bench`: measures throughput and latency from this machine.
+ *
+ * Threads that share one client first enqueue all jobs in a temporary queue, then claim and
+ * complete them. */
 #include <inttypes.h>
 #include <pthread.h>
 #include <signal.h>
@@ -14,11 +16,11 @@
 
 #define THREADS_MAX 256u
 #define BATCH_MAX   1000u
-#define BUCKETS     (40u * 16u) /* 16 for each power of two of us: 6 % apart */
+#define BUCKETS     (40u * 16u) /* 16 per power of two microseconds, about 6% apart. */
 
 enum phase { ENQUEUE, CLAIM, COMPLETE, PHASES };
 
-/* How long the requests of a phase took. */
+/* A histogram of the request latencies in one phase. */
 struct latencies {
     atomic_uint_fast64_t count;
     atomic_uint_fast64_t max_us;
@@ -34,14 +36,14 @@ struct bench {
     uint64_t batch;
     uint64_t args_size;
     enum phase phase;
-    atomic_uint_fast64_t begun; /* jobs that a thread has taken on */
+    atomic_uint_fast64_t begun; /* Jobs reserved by threads so far. */
     atomic_uint_fast64_t done;
     atomic_bool failed;
-    enum kth_status status; /* of the first failure */
+    enum kth_status status; /* Status of the first failure. */
     char words[256];
-    pthread_mutex_t lock;          /* of the two above */
-    uint64_t took_us[PHASES];      /* the last two: together */
-    struct latencies look[PHASES]; /* at the requests of each */
+    pthread_mutex_t lock;          /* Protects the two fields above. */
+    uint64_t took_us[PHASES];      /* CLAIM and COMPLETE are timed together. */
+    struct latencies look[PHASES]; /* Request latencies by phase. */
 };
 
 static struct bench asked = {.jobs = 10000, .threads = 16, .batch = 1, .args_size = 100};
@@ -84,7 +86,7 @@ static unsigned bucket_of(uint64_t us)
     return bucket < BUCKETS ? bucket : BUCKETS - 1;
 }
 
-/* The largest value that falls into it. */
+/* Returns the largest value that falls into @bucket. */
 static uint64_t bucket_end(unsigned bucket)
 {
     if (bucket < 16) return bucket;
@@ -96,13 +98,13 @@ static void latencies_add(struct latencies *latencies, uint64_t us)
 {
     uint64_t most = atomic_load(&latencies->max_us);
     while (us > most && !atomic_compare_exchange_weak(&latencies->max_us, &most, us)) {
-        /* most was read anew */
+        /* The failed exchange has reloaded `most`. */
     }
     (void)atomic_fetch_add(&latencies->count, 1);
     (void)atomic_fetch_add(&latencies->buckets[bucket_of(us)], 1);
 }
 
-/* So many ms that @percent of the requests took no longer. */
+/* Returns the latency at percentile @percent, in milliseconds. */
 static double latencies_ms(const struct latencies *latencies, unsigned percent)
 {
     uint64_t most = atomic_load(&latencies->max_us);
@@ -119,7 +121,8 @@ static double latencies_ms(const struct latencies *latencies, unsigned percent)
 
 /* ---- Load ---- */
 
-/* False: the call failed, and the whole ends. */
+/* Records a request's latency or its error. Returns false if it failed, which ends the
+ * benchmark. */
 static bool note(struct bench *bench, enum phase phase, uint64_t begun_us, enum kth_status status)
 {
     if (status == KTH_OK) {
@@ -136,7 +139,7 @@ static bool note(struct bench *bench, enum phase phase, uint64_t begun_us, enum 
     return false;
 }
 
-/* The next jobs for this thread, one request's; 0: there are no more. */
+/* Reserves the jobs for this thread's next request. Returns their number, or 0 when done. */
 static uint64_t take_on(struct bench *bench)
 {
     if (stop_asked || atomic_load(&bench->failed)) return 0;
@@ -190,7 +193,7 @@ static void work(struct bench *bench, struct kth_done *done)
         uint64_t got = list->count;
         bool good = got == 0 || complete(bench, list, done);
         kth_claimed_list_free(list);
-        if (!good || got == 0) return; /* others have the rest */
+        if (!good || got == 0) return; /* Other threads have claimed the rest. */
         (void)atomic_fetch_add(&bench->done, got);
         count -= got;
         if (count == 0) count = take_on(bench);
@@ -212,7 +215,7 @@ static void *thread_run(void *argument)
     return NULL;
 }
 
-/* False: not all jobs went through; why was said. */
+/* Runs one phase. Prints the reason and returns false if not all jobs were processed. */
 static bool run_phase(struct bench *bench, enum phase phase)
 {
     pthread_t threads[THREADS_MAX];
@@ -241,7 +244,7 @@ static bool run_phase(struct bench *bench, enum phase phase)
     return false;
 }
 
-/* Removes what the run has left, however it ended. */
+/* Deletes the benchmark's jobs and queue, even after a failure. */
 static void clean(const struct bench *bench)
 {
     static const int states[] = {KTH_JOB_AVAILABLE, KTH_JOB_COMPLETED};

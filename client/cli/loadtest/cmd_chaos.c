@@ -1,6 +1,8 @@
-/* cmd_chaos.c - kathikon chaos: a fail-over test for those who run a cluster. It lets nodes be killed and paused
- * by commands that it is given, one at a time and only while all others are well, keeps a load of its own
- * going, and says what was lost and for how long nobody was served. */
+/* cmd_chaos.c - `kathikon chaos`: a failover test for operators.
+ *
+ * It kills or pauses nodes with user-supplied commands while it runs a background load. Faults are
+ * injected one at a time, and only while the cluster is healthy. The report shows lost jobs and the
+ * length of each outage. */
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
@@ -15,9 +17,9 @@
 #include "client/cli/output.h"
 
 #define STRIKES_MAX 100000u
-#define COMMAND_MS  60000u  /* a command that takes longer is ended */
-#define BACK_MS     60000u  /* after a fault the cluster is to serve within this */
-#define WHOLE_MS    300000u /* and to be complete again within this */
+#define COMMAND_MS  60000u  /* A fault command is killed after this long. */
+#define BACK_MS     60000u  /* The cluster must serve again this soon after a fault. */
+#define WHOLE_MS    300000u /* All voters must be back this soon after a fault. */
 #define DRAIN_MS    120000u
 #define NODES_MAX   16u
 
@@ -29,7 +31,7 @@ static const char *const hurt_words[HURT_COUNT] = {"was killed", "was paused", "
 
 struct node {
     uint64_t id;
-    char address[272]; /* where clients reach it */
+    char address[272]; /* The node's client address. */
 };
 
 struct chaos {
@@ -47,8 +49,8 @@ struct chaos {
     struct chaos_load *load;
     unsigned counts[HURT_COUNT];
     unsigned strikes;
-    uint64_t *outages; /* STRIKES_MAX */
-    char trouble[256]; /* why it ended early; "" if it did not */
+    uint64_t *outages; /* Outage per fault in ms. Has STRIKES_MAX entries. */
+    char trouble[256]; /* Why the test ended early, or "". */
 };
 
 static volatile sig_atomic_t stop_asked;
@@ -59,7 +61,7 @@ static void on_stop_signal(int number)
     stop_asked = 1;
 }
 
-/* ---- Commands ---- */
+/* ---- Running the user's commands ---- */
 
 static _Noreturn void command_exec(const char *command, const struct node *node)
 {
@@ -73,8 +75,8 @@ static _Noreturn void command_exec(const char *command, const struct node *node)
     (void)snprintf(host, sizeof(host), "%s", node->address);
     char *colon = strrchr(host, ':');
     if (colon != NULL) *colon = '\0';
-    if (dup2(STDERR_FILENO, STDOUT_FILENO) < 0) _exit(126); /* results are ours alone */
-    /* NOLINTBEGIN(concurrency-mt-unsafe): a process that was just forked has one thread */
+    if (dup2(STDERR_FILENO, STDOUT_FILENO) < 0) _exit(126); /* Keep stdout for the report. */
+    /* NOLINTBEGIN(concurrency-mt-unsafe): a newly forked process is single-threaded */
     if (setenv("KATHIKON_NODE", id, 1) != 0 || setenv("KATHIKON_HOST", host, 1) != 0 ||
         setenv("KATHIKON_ADDRESS", node->address, 1) != 0) {
         _exit(126);
@@ -84,7 +86,7 @@ static _Noreturn void command_exec(const char *command, const struct node *node)
     _exit(127);
 }
 
-/* Runs it for @node, and waits. False: it failed, and chaos->trouble says so. */
+/* Runs @command for @node and waits for it. On failure, sets chaos->trouble and returns false. */
 static bool command_run(struct chaos *chaos, const char *flag, const char *command,
                         const struct node *node)
 {
@@ -106,7 +108,7 @@ static bool command_run(struct chaos *chaos, const char *flag, const char *comma
 
 /* ---- Nodes ---- */
 
-/* Every voter is connected, and one leads: then one of them may be hurt. */
+/* Returns true if every voter is connected and there is a leader, so a fault is safe to inject. */
 static bool is_whole(const struct kth_member_list *list)
 {
     size_t leaders = 0;
@@ -125,7 +127,8 @@ static bool is_target(const struct chaos *chaos, const struct kth_member *member
     return member->leader == (chaos->target == TARGET_LEADER);
 }
 
-/* One of those that the target means, in turn. False: the cluster is not whole. */
+/* Picks the next node that matches --target, round-robin. Returns false if the cluster is not
+ * healthy. */
 static bool node_pick(const struct chaos *chaos, struct node *node_out)
 {
     struct kth_member_list *list = NULL;
@@ -171,7 +174,7 @@ static bool transfer(struct chaos *chaos)
     return false;
 }
 
-/* False: it did not work; chaos->trouble says so, and the node is as it was. */
+/* Injects a fault. On failure, sets chaos->trouble and returns false. */
 static bool hurt(struct chaos *chaos, const struct node *node, enum hurt how)
 {
     if (how == HURT_TRANSFER) return transfer(chaos);
@@ -188,12 +191,13 @@ static bool mend(struct chaos *chaos, const struct node *node, enum hurt how)
     return command_run(chaos, "start", chaos->start, node);
 }
 
-/* Hurts the node, measures, and mends it whatever happened. */
+/* Injects a fault, measures the outage, and always restores the node. Returns false if the test
+ * must end. */
 static bool strike(struct chaos *chaos, const struct node *node, enum hurt how)
 {
     uint64_t begin_ms = chaos_now_ms();
     if (!hurt(chaos, node, how)) {
-        /* A command that failed may have done its work all the same: no node is left down for that. */
+        /* A failed command may still have taken effect, so restore the node anyway. */
         char trouble[sizeof(chaos->trouble)];
         memcpy(trouble, chaos->trouble, sizeof(trouble));
         (void)mend(chaos, node, how);
@@ -221,7 +225,7 @@ static bool strike(struct chaos *chaos, const struct node *node, enum hurt how)
     return mended;
 }
 
-/* What was asked for, in turn. */
+/* Returns the next of the requested fault kinds, round-robin. */
 static enum hurt hurt_pick(const struct chaos *chaos)
 {
     enum hurt kinds[HURT_COUNT];
@@ -235,7 +239,7 @@ static enum hurt hurt_pick(const struct chaos *chaos)
 static void strikes_run(struct chaos *chaos)
 {
     uint64_t end_ms = chaos_now_ms() + chaos->for_ms;
-    uint64_t next_ms = chaos_now_ms() + 1000; /* the load has begun by then */
+    uint64_t next_ms = chaos_now_ms() + 1000; /* Give the load time to start. */
     while (stop_asked == 0 && chaos_now_ms() < end_ms && chaos->strikes < STRIKES_MAX) {
         struct node node = {.id = 0};
         if (chaos_now_ms() < next_ms) {
@@ -257,7 +261,7 @@ static int order(const void *a, const void *b)
     return (left > right) - (left < right);
 }
 
-/* The smallest value that @percent of them do not pass; sorted. */
+/* Returns the value at percentile @percent of the sorted @values, or 0 if there are none. */
 static uint64_t percentile(const uint64_t *values, size_t count, size_t percent)
 {
     return count == 0 ? 0 : values[(count * percent + 99) / 100 - 1];
@@ -300,7 +304,7 @@ static void verdict_print(const struct chaos *chaos, const struct chaos_verdict 
                  verdict->doubled, verdict->repeated, verdict->refused, p50, p99, max);
 }
 
-/* The queue was made for this run: it goes with its jobs. */
+/* Deletes the temporary queue and its jobs. */
 static void queue_remove(const struct chaos *chaos)
 {
     struct kth_client *client = chaos->tool->client;
@@ -326,7 +330,7 @@ static int finish(struct chaos *chaos)
     if (!known) tool_message("the cluster does not say what became of the jobs");
     if (chaos->strikes > 0) qsort(chaos->outages, chaos->strikes, sizeof(uint64_t), order);
     verdict_print(chaos, &verdict, broken ? "broken" : whole ? "kept" : "unfinished");
-    if (broken) return TOOL_BROKEN; /* the queue stays, to be looked into */
+    if (broken) return TOOL_BROKEN; /* Keep the queue for investigation. */
     if (!known) return TOOL_UNREACHABLE;
     queue_remove(chaos);
     return whole ? TOOL_OK : TOOL_REFUSED;
@@ -366,7 +370,7 @@ static const struct tool_flag flags[] = {
      .number = {INTO(asked.rate), 1, 10000}},
     TOOL_FLAGS_END};
 
-/* False: it was said what is missing. */
+/* Prints a usage error and returns false if the combination of flags is invalid. */
 static bool arguments_check(const struct chaos *chaos)
 {
     if (chaos->kill == NULL && chaos->pause == NULL && !tool_given(chaos->tool, "transfer")) {
@@ -389,7 +393,8 @@ static bool arguments_check(const struct chaos *chaos)
     return true;
 }
 
-/* Enough nodes that one may be missing; and somebody said yes. */
+/* Checks that the cluster can tolerate the loss of a node, and asks for confirmation. Returns an
+ * exit code. */
 static int permission(const struct chaos *chaos)
 {
     struct kth_member_list *list = NULL;

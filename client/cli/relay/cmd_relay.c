@@ -1,5 +1,7 @@
-/* cmd_relay.c - kathikon relay: makes jobs of the rows that an application inserts in its own transactions, and of the files that
- * producers wrote while no node could be reached. Each has its job's id, so whatever dies on the way, it may be sent again. */
+/* cmd_relay.c - `kathikon relay`: enqueues jobs from a transactional outbox in PostgreSQL, or from
+ * a spool directory that producers write to while the cluster is unreachable.
+ *
+ * Every row and line carries its job id, so it is safe to send again after any crash. */
 #include <stdio.h>
 
 #include "client/cli/commands.h"
@@ -67,7 +69,7 @@ static int wrong(const struct error *err)
 
 static int outbox_run(struct tool *tool)
 {
-    static struct relay_outbox outbox; /* too large for the stack */
+    static struct relay_outbox outbox; /* Too large for the stack. */
     struct error err;
     if (relay_db_init(&outbox.db, asked.from, asked.table, &err) != KTH_OK) {
         return wrong(&err);
@@ -86,7 +88,7 @@ static int outbox_run(struct tool *tool)
 
 static int spool_run(struct tool *tool)
 {
-    static struct relay_spool spool; /* too large for the stack */
+    static struct relay_spool spool; /* Too large for the stack. */
     struct error err;
     if (relay_spool_init(&spool, asked.spool, asked.group, &err) != KTH_OK) {
         return wrong(&err);

@@ -13,17 +13,17 @@
 
 #define STATEMENT_MAX (1024u * 1024)
 #define REFUSED       "kathikon_refused"
-#define VERSION_MIN   130000  /* of the server: gen_random_uuid() */
-#define LOCK_CLASS    1802788 /* of the advisory lock; the other half is the table's number */
-#define WAIT_STEP_MS  1000    /* between two looks whether it is to stop */
-#define STOP_MS       5000u   /* what a database may take then */
+#define VERSION_MIN   130000  /* PostgreSQL 13, for gen_random_uuid(). */
+#define LOCK_CLASS    1802788 /* First key of the advisory lock. The second is the table's OID. */
+#define WAIT_STEP_MS  1000    /* Maximum interval between checks for a stop request. */
+#define STOP_MS       5000u   /* Time that the database gets to respond after a stop request. */
 #define COLUMNS       "seq, id, worker, args, queue, priority, run_at, options, created_at"
-/* Of a row. PostgreSQL refuses to subtract an infinite time. */
+/* A row's age in seconds. PostgreSQL cannot subtract an infinite timestamp. */
 #define AGE_S                         \
     "CASE WHEN isfinite(created_at) " \
     "THEN greatest(extract(epoch FROM now() - created_at), 0)::bigint ELSE 0 END"
 
-/* The compiler does not tell make that it reads this file: the Makefile does. */
+/* Embeds relay.sql. The compiler does not report this dependency, so the Makefile lists it. */
 __asm__(".section .rodata\n"
         ".balign 8\n"
         "relay_sql_size: .quad relay_sql_end - relay_sql_text\n"
@@ -39,9 +39,9 @@ struct slice relay_db_schema(void)
     return slice_of(relay_sql_text, relay_sql_size);
 }
 
-/* ---- Names ---- */
+/* ---- Table names ---- */
 
-/* Appends @name as SQL has it. False: it cannot be one. */
+/* Appends @name as a quoted SQL identifier. Returns false if the name is invalid. */
 static bool name_put(char to[RELAY_TABLE_MAX], const char *name, size_t length)
 {
     size_t used = strlen(to);
@@ -49,7 +49,8 @@ static bool name_put(char to[RELAY_TABLE_MAX], const char *name, size_t length)
     return snprintf(to + used, RELAY_TABLE_MAX - used, "\"%.*s\"", (int)length, name) > 0;
 }
 
-/* What was refused lies beside the outbox, in the same schema. */
+/* Builds the quoted names of the outbox and of the table for rejected rows, which is in the same
+ * schema. Returns false if @table is invalid. */
 static bool names_make(struct relay_db *db, const char *table)
 {
     const char *dot = strchr(table, '.');
@@ -63,7 +64,7 @@ static bool names_make(struct relay_db *db, const char *table)
            name_put(db->refused, REFUSED, strlen(REFUSED));
 }
 
-/* libpq's words for people, which may be several lines with tabs, as one. */
+/* Flattens a libpq error message, which can contain newlines and tabs, into one line. */
 static void line_take(const char *words, char line[ERROR_TEXT_SIZE])
 {
     char copy[ERROR_TEXT_SIZE];
@@ -93,10 +94,10 @@ enum kth_status relay_db_init(struct relay_db *db, const char *from, const char 
     char *why = NULL;
     PQconninfoOption *options = NULL;
     bool is_address = strstr(db->from, "://") != NULL;
-    if (!is_address && strchr(db->from, '=') == NULL) return KTH_OK; /* a database's name */
+    if (!is_address && strchr(db->from, '=') == NULL) return KTH_OK; /* A plain database name. */
     options = db->pq->PQconninfoParse(db->from, &why);
     if (options == NULL) {
-        /* libpq repeats what its words are about. */
+        /* libpq's message quotes the input, which could contain a password. */
         bool may_tell = !is_address && strstr(db->from, "password") == NULL && why != NULL;
         (void)error_set(err, KTH_ERR_INVALID, "--from cannot be read: " RELAY_FROM_WORDS);
         if (may_tell) line_take(why, err->text);
@@ -134,7 +135,8 @@ void relay_db_release(struct relay_db *db)
     buffer_release(&db->again);
 }
 
-/* ---- Statements. Nothing is prepared, and a setting holds for its transaction: so it works behind a pooler ---- */
+/* ---- Statements. To support connection poolers, none is prepared and all settings are local.
+ * ---- */
 
 static enum kth_status fail(struct relay_db *db, const char *words, const char *hint,
                             struct error *err)
@@ -150,14 +152,15 @@ static enum kth_status fail_result(struct relay_db *db, const PGresult *result, 
     const char *words = db->pq->PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
     const char *code = db->pq->PQresultErrorField(result, PG_DIAG_SQLSTATE);
     bool no_table = code != NULL && strcmp(code, "42P01") == 0;  /* undefined_table */
-    bool bad_data = code != NULL && strncmp(code, "22", 2) == 0; /* data exceptions */
+    bool bad_data = code != NULL && strncmp(code, "22", 2) == 0; /* Class 22: data exception. */
     if (words == NULL) words = db->pq->PQerrorMessage(db->connection);
     (void)fail(db, words, no_table ? "; kathikon relay --schema makes it" : "", err);
     if (bad_data) err->status = KTH_ERR_FORMAT;
     return err->status;
 }
 
-/* Waits until PQgetResult() does not block. False: the connection is lost, or somebody wants to stop. */
+/* Waits until PQgetResult() would not block. Returns false if the connection is lost, or if the
+ * database is too slow after a stop request. */
 static bool result_wait(struct relay_db *db)
 {
     int wait_ms = 1;
@@ -166,7 +169,8 @@ static bool result_wait(struct relay_db *db)
     while (db->pq->PQisBusy(db->connection) != 0) {
         int ready = poll(&polled, 1, wait_ms);
         if (ready < 0 && errno != EINTR) return false;
-        /* Also if nothing came: of a large TLS record libpq takes a part at a time, and poll() does not see the rest. */
+        /* Read even if poll() reported nothing. libpq consumes a large TLS record in parts, and
+         * poll() cannot see the buffered remainder. */
         if (db->pq->PQconsumeInput(db->connection) == 0) return false;
         wait_ms = ready > 0 ? 0 : wait_ms * 2 + (wait_ms == 0);
         if (wait_ms > WAIT_STEP_MS) wait_ms = WAIT_STEP_MS;
@@ -177,7 +181,8 @@ static bool result_wait(struct relay_db *db)
     return true;
 }
 
-/* Runs db->statement, which may be several. *@result_out (NULL: nobody wants it) is that of the last one. */
+/* Runs the statements in db->statement and returns the status. Stores the last result in
+ * *@result_out, unless that is NULL. */
 static enum kth_status run(struct relay_db *db, PGresult **result_out, struct error *err)
 {
     PGresult *last = NULL;
@@ -212,7 +217,7 @@ static enum kth_status run(struct relay_db *db, PGresult **result_out, struct er
 static void put(struct buffer *to, const char *format, ...) __attribute__((format(printf, 2, 3)));
 static void put(struct buffer *to, const char *format, ...)
 {
-    char text[2048]; /* the longest statement that is no list has 1,500 bytes */
+    char text[2048]; /* The longest statement, apart from id lists, has 1,500 bytes. */
     va_list args;
     va_start(args, format);
     int size = vsnprintf(text, sizeof(text), format, args);
@@ -225,7 +230,7 @@ static uint64_t number_at(const struct relay_db *db, const PGresult *result, int
     return strtoull(db->pq->PQgetvalue(result, row, column), NULL, 10);
 }
 
-/* ---- The connection ---- */
+/* ---- Connection ---- */
 
 static void notice_drop(void *context, const char *words)
 {
@@ -235,8 +240,9 @@ static void notice_drop(void *context, const char *words)
 
 static PGconn *connect_to(const struct relay_db *db)
 {
-    /* What stands before dbname is a default that @from may change (PQconnectdbParams). A database that is cut off is
-     * noticed after 15 s: unanswered data by tcp_user_timeout, silence by keepalives. */
+    /* The keys before dbname are defaults that db->from can override (see PQconnectdbParams). A
+     * network partition is detected after 15 s, by tcp_user_timeout if data is in flight and by
+     * keepalives otherwise. */
     static const char *const keys[] = {
         "connect_timeout",           "tcp_user_timeout", "keepalives_idle", "keepalives_interval",
         "fallback_application_name", "dbname",           "client_encoding", NULL};
@@ -245,7 +251,7 @@ static PGconn *connect_to(const struct relay_db *db)
     return db->pq->PQconnectdbParams(keys, values, 1);
 }
 
-/* A replica takes no deletes, and an old server has not all that the tables need. */
+/* Rejects a read-only replica, and a server that is too old for the schema. Returns the status. */
 static enum kth_status server_check(struct relay_db *db, struct error *err)
 {
     PGresult *result = NULL;
@@ -283,7 +289,7 @@ enum kth_status relay_db_open(struct relay_db *db, bool *new_out, struct error *
     return status;
 }
 
-/* ---- A turn ---- */
+/* ---- One relay round ---- */
 
 enum kth_status relay_db_look(struct relay_db *db, uint64_t from, uint64_t *first_out,
                               struct error *err)
@@ -299,12 +305,17 @@ enum kth_status relay_db_look(struct relay_db *db, uint64_t from, uint64_t *firs
     return KTH_OK;
 }
 
-/* The columns of take_put(). */
+/* The result columns of the query in take_put(). */
 enum { SEQ, ID, WORKER, ARGS, QUEUE, PRIORITY, RUN_AT, OPTIONS, AGE };
 
-/* Who holds the lock is asked for first, and once. Rows are cut where they would not fit one request (bulk_call.h): further ones
- * could arrive before them. Times are cut to ms before they are numbers, which all versions of PostgreSQL do alike. A lost
- * delete is made again, so that nobody has to wait for the disk. */
+/* Builds the statements that begin a round.
+ *
+ * - The advisory lock is tried once, before any row is read.
+ * - The rows are limited to one bulk request (bulk_call.h), because concurrent requests could
+ *   arrive out of order.
+ * - Times are truncated to milliseconds before conversion, which gives the same result in all
+ *   PostgreSQL versions.
+ * - The commit is asynchronous, because a lost delete only causes a harmless resend. */
 static void take_put(const struct relay_db *db, uint64_t from, struct buffer *to)
 {
     put(to,
@@ -361,8 +372,8 @@ static bool is_gone(const struct relay_outcome *outcome)
     return outcome->fate != RELAY_STAYS && outcome->fate != RELAY_REFUSED;
 }
 
-/* Also by their ids: if it is made again later, another row may have the number, since a server that took over was
- * behind. */
+/* Builds the DELETE for the delivered rows. It matches ids as well as sequence numbers, because it
+ * may be repeated after a failover to a lagging server that has reused the numbers. */
 static void delete_put(const struct relay_db *db, const struct relay_outcome *outcomes,
                        struct buffer *to)
 {
@@ -383,7 +394,7 @@ static void delete_put(const struct relay_db *db, const struct relay_outcome *ou
     put(to, "}')");
 }
 
-/* Puts a row aside with the reason. */
+/* Moves a row to the table of rejected rows, with the reason. Returns the status. */
 static enum kth_status refuse(struct relay_db *db, const struct relay_row *row, const char *why,
                               struct error *err)
 {
@@ -404,7 +415,7 @@ enum kth_status relay_db_sift(struct relay_db *db, uint64_t from, struct relay_s
     PGresult *result = NULL;
     *sifted_out = (struct relay_sifted){0};
     buffer_clear(&db->statement);
-    /* Statements that are sent together are one transaction, and now() is its begin. */
+    /* Statements sent together form one transaction, so now() identifies the rows moved here. */
     put(&db->statement,
         "DO $relay$ DECLARE place bigint; BEGIN "
         "FOR place IN SELECT seq FROM %s WHERE seq > %llu ORDER BY seq LIMIT %u LOOP BEGIN "

@@ -1,8 +1,10 @@
-/* relay_db.h - the outbox in a PostgreSQL database: the only file that knows SQL.
+/* relay_db.h - Access to the outbox in PostgreSQL. All of the relay's queries are in this module.
  *
- * A turn is relay_db_take(), then relay_db_settle(): one transaction, which holds a lock so that only one relay at a time
- * is at it. What makes that right are the ids of the jobs; the lock saves work and keeps their order. A call that fails
- * lets go of the connection, and the next one makes another. One owner, one thread. */
+ * A round is one transaction, from relay_db_take() to relay_db_settle(). It holds an advisory lock,
+ * so only one relay works at a time. Correctness depends only on the job ids. The lock avoids
+ * duplicate work and preserves the order of jobs.
+ *
+ * A failed call closes the connection, and relay_db_open() reconnects. Not thread-safe. */
 #ifndef KTH_CLIENT_CLI_RELAY_RELAY_DB_H
 #define KTH_CLIENT_CLI_RELAY_RELAY_DB_H
 
@@ -12,49 +14,52 @@
 #include "client/cli/relay/relay_pq.h"
 #include "client/cli/relay/relay_source.h"
 
-#define RELAY_TABLE_MAX 136u /* "SCHEMA"."NAME", each of at most 63 bytes */
+#define RELAY_TABLE_MAX 136u /* Fits "SCHEMA"."NAME" with up to 63 bytes each. */
 
 struct relay_db {
     const struct relay_pq *pq;
     char from[RELAY_FROM_MAX];
-    const volatile sig_atomic_t
-        *stop;                    /* not 0: the database may not take long any more; NULL: never */
-    char outbox[RELAY_TABLE_MAX]; /* as SQL has them */
+    const volatile sig_atomic_t *stop; /* Nonzero shortens database waits. May be NULL. */
+    char outbox[RELAY_TABLE_MAX];      /* Quoted table names. */
     char refused[RELAY_TABLE_MAX];
-    PGconn *connection; /* NULL: none */
-    PGresult *taken;    /* holds the texts of the rows */
+    PGconn *connection; /* NULL if not connected. */
+    PGresult *taken;    /* Owns the strings in `rows`. */
     struct relay_row rows[RELAY_ROWS_MAX];
     size_t count;
-    uint64_t oldest_s;       /* how old the first of them is */
-    struct buffer statement; /* that is being made */
-    struct buffer again;     /* a delete whose commit failed, or may have; empty: none */
+    uint64_t oldest_s;       /* Age of the first row. */
+    struct buffer statement; /* The statement being built. */
+    struct buffer again;     /* A DELETE whose commit may have failed, or empty. */
 };
 
-/* @from: see relay_dsn.h. @table: "NAME" or "SCHEMA.NAME". KTH_ERR_INVALID, or what
- * relay_pq_load() says. */
+/* Initializes @db without connecting. relay_dsn.h describes @from. @table is "NAME" or
+ * "SCHEMA.NAME". Returns KTH_ERR_INVALID for a bad argument, or the error of relay_pq_load(). */
 enum kth_status relay_db_init(struct relay_db *db, const char *from, const char *table,
                               struct error *err);
 void relay_db_release(struct relay_db *db);
 
-/* True if everybody on this machine can read a password in @db->from. */
+/* Returns true if db->from contains a password, which other local users can see. */
 bool relay_db_shows_password(const struct relay_db *db);
 
-/* Connects unless that is done, and first of all deletes what a lost connection left. *@new_out: it did. */
+/* Connects if necessary, and repeats any DELETE that a lost connection interrupted. Sets *@new_out
+ * if it opened a new connection. Returns the status. */
 enum kth_status relay_db_open(struct relay_db *db, bool *new_out, struct error *err);
 
-/* The number of the first row behind @from; 0: there is none. */
+/* Stores the sequence number of the first row after @from in *@first_out, or 0 if there is none.
+ * Returns the status. */
 enum kth_status relay_db_look(struct relay_db *db, uint64_t from, uint64_t *first_out,
                               struct error *err);
 
-/* Begins a turn: @db->rows are the next ones, as many as make one request; none if another relay is at it.
- * KTH_ERR_FORMAT: the database cannot give one of them; relay_db_sift() puts that aside. */
+/* Begins a round and fills db->rows with as many rows as fit into one request. There are no rows if
+ * another relay holds the lock. Returns KTH_ERR_FORMAT if the database cannot return one of the
+ * rows. Call relay_db_sift() in that case. */
 enum kth_status relay_db_take(struct relay_db *db, uint64_t from, struct error *err);
 
-/* Ends it: rows that do not stay are deleted, and kept with their reason if they were refused. */
+/* Ends the round and returns the status. Deletes the delivered rows, and moves rejected rows to
+ * kathikon_refused with their reason. */
 enum kth_status relay_db_settle(struct relay_db *db, const struct relay_outcome *outcomes,
                                 struct error *err);
 
-/* Rows that were put aside, and the first of them. */
+/* The number of rows that relay_db_sift() rejected, and details of the first. */
 struct relay_sifted {
     uint64_t rows;
     uint64_t seq;
@@ -62,14 +67,15 @@ struct relay_sifted {
     char why[ERROR_TEXT_SIZE];
 };
 
-/* Puts aside those of the next rows whose text is no UTF-8 and cannot become it: an old database holds any bytes. */
+/* Rejects those of the next rows that cannot be converted to UTF-8. A database with a legacy
+ * encoding can hold arbitrary bytes. Returns the status. */
 enum kth_status relay_db_sift(struct relay_db *db, uint64_t from, struct relay_sifted *sifted_out,
                               struct error *err);
 
 enum kth_status relay_db_status(struct relay_db *db, struct relay_status *status_out,
                                 struct error *err);
 
-/* The tables and the function, as SQL for psql. */
+/* Returns the SQL that creates the tables and the enqueue function. */
 struct slice relay_db_schema(void);
 
 #endif

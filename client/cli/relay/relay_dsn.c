@@ -6,7 +6,7 @@
 
 #define SCHEME_END "://"
 
-/* "host:5432,[::1]:5432": no port that is none. */
+/* Returns true if every port in a host list such as "host:5432,[::1]:5432" is numeric. */
 static bool ports_are_numbers(const char *hosts, size_t size)
 {
     bool in_brackets = false;
@@ -20,8 +20,9 @@ static bool ports_are_numbers(const char *hosts, size_t size)
     return true;
 }
 
-/* libpq takes what stands before the first @ for user and password if no / comes first (conninfo_uri_parse_options() in its
- * fe-connect.c), and looks at nothing of the rest. */
+/* Returns true if libpq will not mistake part of the password for a host or port. libpq treats the
+ * text before the first '@' as user and password, unless a '/' comes first (see
+ * conninfo_uri_parse_options() in fe-connect.c). */
 static bool is_clear(const char *address)
 {
     size_t end = strcspn(address, "?");
@@ -33,7 +34,8 @@ static bool is_clear(const char *address)
     return memchr(hosts, '@', left) == NULL && ports_are_numbers(hosts, strcspn(hosts, "/?"));
 }
 
-/* Cuts "+psycopg2" out of the scheme, which ends at @colon. False: it is another database's. */
+/* Removes a driver suffix such as "+psycopg2" from the scheme, which ends at @colon. Returns false
+ * if the scheme is not PostgreSQL's. */
 static bool scheme_take(char *text, char *colon)
 {
     size_t name = strcspn(text, "+:");

@@ -1,16 +1,17 @@
-/* relay_dsn.h - where the outbox is, as people and frameworks write it. What is wrong with it is said without a part of it:
- * it may hold a password. Pure. */
+/* relay_dsn.h - Normalizes the PostgreSQL connection string. Error messages never quote the string,
+ * because it may contain a password. This module does no I/O. */
 #ifndef KTH_CLIENT_CLI_RELAY_RELAY_DSN_H
 #define KTH_CLIENT_CLI_RELAY_RELAY_DSN_H
 
 #include "rpc/net/error.h"
 
-#define RELAY_FROM_MAX   4096u /* with the zero at its end */
+#define RELAY_FROM_MAX   4096u /* Includes the NUL terminator. */
 #define RELAY_FROM_WORDS "postgresql://USER@HOST/NAME or host=HOST dbname=NAME is wanted"
 
-/* Gives libpq's form of @from: without quotes and blanks around it, and without a framework's driver ("postgresql+psycopg2://").
- * KTH_ERR_INVALID also for an address of which libpq would take a part of the password for the host, the port or the name, and
- * repeat that in its errors. */
+/* Converts @from to the form that libpq expects, by removing surrounding quotes and whitespace and
+ * any driver suffix ("postgresql+psycopg2://"). Returns KTH_ERR_INVALID if @from is malformed. That
+ * includes a URL in which libpq would take part of the password for the host, port or database
+ * name, and then print it in an error. */
 enum kth_status relay_from_read(const char *from, char text_out[RELAY_FROM_MAX], struct error *err);
 
 #endif

@@ -16,7 +16,7 @@
 static const struct {
     const char *name;
     const char *level;
-    const char *priority; /* as sd-daemon(3) has it */
+    const char *priority; /* The prefix defined by sd-daemon(3). */
 } events[RELAY_EVENTS] = {
     [RELAY_CONNECTED] = {"connected", "info", "<6>"},
     [RELAY_DB_AWAY] = {"db_away", "warning", "<4>"},
@@ -27,9 +27,10 @@ static const struct {
     [RELAY_DID] = {"did", "info", "<6>"},
 };
 
-static uint64_t said_ms[RELAY_EVENTS]; /* the tool has one thread; 0: not since it was over */
+static uint64_t said_ms[RELAY_EVENTS]; /* When each event was last logged, or 0. */
 
-/* systemd names the file that it reads, as "device:inode" (systemd.exec(5), JOURNAL_STREAM). */
+/* Returns true if stderr goes to the systemd journal. systemd sets JOURNAL_STREAM to the stream's
+ * "device:inode" (see systemd.exec(5)). */
 static bool is_journal(void)
 {
     char own[64];

@@ -1,8 +1,9 @@
-/* relay_log.h - what the relay says on stderr: a line for each event, as kathikond's are. deploy/outbox.md and deploy/spool.md explain them. */
+/* relay_log.h - The relay's log on stderr, with one line per event in the same format as
+ * kathikond. */
 #ifndef KTH_CLIENT_CLI_RELAY_RELAY_LOG_H
 #define KTH_CLIENT_CLI_RELAY_RELAY_LOG_H
 
-#define RELAY_LOG_MS 60000u /* a trouble that lasts is said again after it */
+#define RELAY_LOG_MS 60000u /* Interval at which a persistent problem is logged again. */
 
 enum relay_event {
     RELAY_CONNECTED,
@@ -15,15 +16,16 @@ enum relay_event {
     RELAY_EVENTS
 };
 
-/* Writes "time=... level=... part=relay event=... " and the words. What cannot be printed becomes a question mark. */
+/* Logs "time=... level=... part=relay event=... " followed by the message. Unprintable characters
+ * become question marks. */
 void relay_log(enum relay_event event, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* The same, once in RELAY_LOG_MS for each event. */
+/* Like relay_log(), but logs each event at most once per RELAY_LOG_MS. */
 void relay_log_seldom(enum relay_event event, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* That trouble is over: the next one is said at once. */
+/* Marks the problem as resolved, so that its next occurrence is logged immediately. */
 void relay_log_over(enum relay_event event);
 
 #endif

@@ -18,7 +18,8 @@ static enum kth_status outbox_open(void *context, char words_out[RELAY_WORDS_MAX
     return status;
 }
 
-/* One of the rows behind @from cannot be read, and @err says why. The others go on without it. */
+/* Rejects the unreadable rows after @from, so that the others can proceed. Returns KTH_ERR_FORMAT
+ * and leaves @err unchanged if it finds no such row. */
 static enum kth_status sift(struct relay_db *db, uint64_t from, struct relay_turn *turn_out,
                             struct error *err)
 {

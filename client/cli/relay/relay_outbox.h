@@ -1,4 +1,5 @@
-/* relay_outbox.h - the outbox in a database as a source of jobs: where to look for rows, and what to do with odd ones. */
+/* relay_outbox.h - The PostgreSQL outbox as a relay source. Decides where to scan for rows, and
+ * sets unreadable rows aside. */
 #ifndef KTH_CLIENT_CLI_RELAY_RELAY_OUTBOX_H
 #define KTH_CLIENT_CLI_RELAY_RELAY_OUTBOX_H
 
@@ -6,7 +7,7 @@
 #include "client/cli/relay/relay_watermark.h"
 
 struct relay_outbox {
-    struct relay_db db; /* the caller's: relay_db_init(), relay_db_release() */
+    struct relay_db db; /* The caller initializes and releases this. */
     struct relay_mark mark;
 };
 

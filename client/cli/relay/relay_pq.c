@@ -4,7 +4,7 @@
 #include <stddef.h>
 #include <string.h>
 
-#define LIBRARY "libpq.so.5" /* its interface since PostgreSQL 8.2 */
+#define LIBRARY "libpq.so.5" /* The soname since PostgreSQL 8.2. */
 
 static const struct {
     const char *name;
@@ -17,12 +17,12 @@ static const struct {
 
 const struct relay_pq *relay_pq_load(struct error *err)
 {
-    static struct relay_pq pq; /* the tool has one thread */
+    static struct relay_pq pq; /* The CLI is single-threaded. */
     void *library = dlopen(LIBRARY, RTLD_NOW | RTLD_LOCAL);
     if (library == NULL) {
         (void)error_set(err, KTH_ERR_NOT_FOUND,
                         "PostgreSQL's client library is missing: apt install libpq5 (%s)",
-                        dlerror()); /* NOLINT(concurrency-mt-unsafe): the tool has one thread */
+                        dlerror()); /* NOLINT(concurrency-mt-unsafe): the CLI is single-threaded */
         return NULL;
     }
     for (size_t i = 0; i < sizeof(functions) / sizeof(*functions); i++) {
@@ -31,7 +31,7 @@ const struct relay_pq *relay_pq_load(struct error *err)
             (void)error_set(err, KTH_ERR_VERSION, "%s has no %s", LIBRARY, functions[i].name);
             return NULL;
         }
-        /* It becomes a function's by its bytes: ISO C has no cast for that (dlsym(3)). */
+        /* ISO C cannot cast a data pointer to a function pointer, so copy the bytes (dlsym(3)). */
         memcpy((char *)&pq + functions[i].place, &address, sizeof(address));
     }
     return &pq;

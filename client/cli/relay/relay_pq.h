@@ -1,5 +1,5 @@
-/* relay_pq.h - libpq, PostgreSQL's client library, loaded when it is needed: linked in, it and what it brings would double
- * the time that each start of the tool takes. */
+/* relay_pq.h - Loads libpq, the PostgreSQL client library, on demand. Linking it with its
+ * dependencies would double the CLI's startup time. */
 #ifndef KTH_CLIENT_CLI_RELAY_RELAY_PQ_H
 #define KTH_CLIENT_CLI_RELAY_RELAY_PQ_H
 
@@ -31,14 +31,14 @@
     X(PQsocket)               \
     X(PQstatus)
 
-/* Each under its own name, with the type that the header gives it. */
+/* Pointers to the libpq functions, with their original names and types. */
 struct relay_pq {
 #define X(name) __typeof__(name) *name;
     RELAY_PQ_FUNCTIONS(X)
 #undef X
 };
 
-/* NULL: it is not there, and @err says what to install. */
+/* Loads libpq and returns its functions. On failure, sets @err and returns NULL. */
 const struct relay_pq *relay_pq_load(struct error *err);
 
 #endif

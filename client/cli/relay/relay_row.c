@@ -2,7 +2,8 @@
 
 #include "raft_fsm/base/limits.h"
 
-/* The database's checks refuse all of this in the application's own transaction; but they may have been changed. */
+/* Parses the priority, and returns false if it is invalid. The table's CHECK constraints should
+ * have rejected such a row, but they may have been altered. */
 
 static bool priority_read(const char *text, uint16_t *priority_out)
 {
@@ -12,7 +13,8 @@ static bool priority_read(const char *text, uint16_t *priority_out)
     return true;
 }
 
-/* What is before 1970 runs at once, as all that is past. */
+/* Parses run_at, and returns false if it is invalid. A time before 1970 becomes 0, which means
+ * now. */
 static bool time_read(const char *text, uint64_t *ms_out)
 {
     *ms_out = 0;
@@ -20,14 +22,15 @@ static bool time_read(const char *text, uint64_t *ms_out)
     return json_u64(slice_text(text), ms_out) && *ms_out <= KTH_TIME_MS_MAX;
 }
 
-/* Each try has to be the same job. */
+/* Parses a spool line and returns the status. Every resend must produce an identical job, so the
+ * line needs an id and cannot use a relative time. */
 static enum kth_status line_job(struct slice text, struct job_line *line,
                                 struct kth_new_job *job_out, struct error *err)
 {
     struct kth_new_job job;
     const char *why = NULL;
     kth_new_job_init(&job);
-    job.queue = ""; /* the default one */
+    job.queue = ""; /* The default queue. */
     enum kth_status status = job_line_open(line, text, &job, err);
     if (status != KTH_OK) return status;
     if (kth_id_is_zero(&job.id)) why = "id: is missing; a second try would make a second job";

@@ -1,25 +1,27 @@
-/* relay_row.h - the job that a row of the outbox is, or a line of a spool. Pure: it gives the same bytes in every release, or
- * the cluster would take a repeat for another job. */
+/* relay_row.h - Converts an outbox row or a spool line into a job.
+ *
+ * The conversion must produce the same bytes in every release. Otherwise the cluster would treat a
+ * resent row as a different job with the same id. */
 #ifndef KTH_CLIENT_CLI_RELAY_RELAY_ROW_H
 #define KTH_CLIENT_CLI_RELAY_RELAY_ROW_H
 
 #include "client/cli/jobs/job_line.h"
 
-/* As the database gives it, each a text. */
+/* An outbox row with its columns in PostgreSQL's text format, or a spool line. */
 struct relay_row {
-    struct slice line; /* of a spool, with all that the job has; empty: what follows */
+    struct slice line; /* A spool line. If it is not empty, the other fields are unused. */
     uint64_t seq;
     const char *id;
     const char *worker;
     struct slice args;
     const char *queue;
     const char *priority;
-    const char *run_at;   /* ms since 1970, "" for none, or "infinity" */
-    struct slice options; /* empty: none */
+    const char *run_at;   /* Milliseconds since 1970, "infinity", or "" if not set. */
+    struct slice options; /* Empty if not set. */
 };
 
-/* @job_out points into @row and @line; close that. Else @err says why it can be no job, and there is nothing to
- * close. */
+/* Fills @job_out, which points into @row and @line, and returns the status. After KTH_OK the caller
+ * must close @line. On failure, @err has the reason and there is nothing to close. */
 enum kth_status relay_row_job(const struct relay_row *row, struct job_line *line,
                               struct kth_new_job *job_out, struct error *err);
 

@@ -9,16 +9,16 @@
 struct sending {
     const struct relay_cluster *cluster;
     struct relay_outcome *outcomes;
-    struct kth_new_job jobs[RELAY_ROWS_MAX]; /* of the rows that can be jobs */
+    struct kth_new_job jobs[RELAY_ROWS_MAX]; /* The jobs of the valid rows. */
     struct job_line lines[RELAY_ROWS_MAX];
-    size_t places[RELAY_ROWS_MAX]; /* of these among the rows */
+    size_t places[RELAY_ROWS_MAX]; /* The row index of each job. */
     size_t count;
-    enum kth_status status; /* why the first row stays */
+    enum kth_status status; /* Why the first undelivered row must be retried. */
 };
 
 static enum relay_fate fate_of(enum kth_status status)
 {
-    /* What no repeat can mend. All else is the cluster's trouble and not the row's. */
+    /* Errors that a retry cannot fix. Any other error is blamed on the cluster, not on the row. */
     static const enum kth_status refusals[] = {
         KTH_ERR_INVALID,   KTH_ERR_FORMAT, KTH_ERR_TOO_LARGE, KTH_ERR_CONFLICT,
         KTH_ERR_NOT_FOUND, KTH_ERR_STATE,  KTH_ERR_MISUSE,
@@ -35,17 +35,17 @@ static enum relay_fate fate_of(enum kth_status status)
 static void outcome_set(struct relay_outcome *outcome, enum relay_fate fate, const char *why)
 {
     outcome->fate = fate;
-    /* It may end within a character, which the database would not store. */
+    /* The message may be truncated inside a UTF-8 character, which the database would reject. */
     safe_text_set(outcome->why, sizeof(outcome->why), slice_text(why), "");
 }
 
-/* Takes what the cluster said about the jobs from @begin to @end. */
+/* Records the cluster's responses for the jobs from @begin up to @end. */
 static void answers_take(struct sending *sending, size_t begin, size_t end, enum kth_status status)
 {
     for (size_t i = begin; i < end; i++) {
         const struct kth_new_job *job = &sending->jobs[i];
         enum relay_fate fate = fate_of(job->status);
-        /* The job that it is to wait for may be one that stays. */
+        /* The missing dependency may be an earlier row that is still to be retried. */
         if (job->status == KTH_ERR_NOT_FOUND && sending->status != KTH_OK) fate = RELAY_STAYS;
         if (fate == RELAY_STAYS && sending->status == KTH_OK) {
             sending->status = status != KTH_OK ? status : job->status;
@@ -55,12 +55,13 @@ static void answers_take(struct sending *sending, size_t begin, size_t end, enum
     }
 }
 
-/* In requests that follow each other, since a job may wait for one before it. */
+/* Sends the jobs in sequential requests, because a job can depend on an earlier one. Returns the
+ * status of the last request. */
 static enum kth_status jobs_send(const struct relay_cluster *cluster, struct kth_new_job *jobs,
                                  size_t count)
 {
     enum kth_status status = KTH_OK;
-    /* A call that fails at once may leave jobs as they are, and KTH_OK is 0. */
+    /* A call that fails early may not set each job's status, and the initial 0 means KTH_OK. */
     for (size_t i = 0; i < count; i++) {
         jobs[i].status = KTH_ERR_UNKNOWN;
     }
@@ -71,7 +72,8 @@ static enum kth_status jobs_send(const struct relay_cluster *cluster, struct kth
     return status;
 }
 
-/* A job before @end whose queue this relay may not use, and which is the queue of job @end; else @end. */
+/* Returns the index of an earlier job in the same queue as job @end that was denied permission.
+ * Returns @end if there is none. */
 static size_t forbidden_find(const struct sending *sending, size_t end)
 {
     for (size_t i = 0; i < end; i++) {
@@ -83,7 +85,7 @@ static size_t forbidden_find(const struct sending *sending, size_t end)
     return end;
 }
 
-/* Jobs from @begin to @end, all of one queue. */
+/* Sends the jobs from @begin up to @end, which all belong to one queue. */
 static void queue_send(struct sending *sending, size_t begin, size_t end)
 {
     const struct relay_cluster *cluster = sending->cluster;
@@ -91,7 +93,7 @@ static void queue_send(struct sending *sending, size_t begin, size_t end)
     size_t forbidden = forbidden_find(sending, begin);
     enum kth_status status = KTH_ERR_REFUSED;
     if (forbidden == begin) status = jobs_send(cluster, jobs, end - begin);
-    /* Who may do nothing at all has a wrong token, of which the rows are innocent. */
+    /* If the cluster denies every request, the access token is at fault, so keep the rows. */
     bool refused =
         status == KTH_ERR_REFUSED && (forbidden < begin || cluster->answers(cluster->context));
     if (!refused) {
@@ -105,8 +107,8 @@ static void queue_send(struct sending *sending, size_t begin, size_t end)
     }
 }
 
-/* One queue that this relay may not use has the cluster refuse a request as a whole: so ask queue by queue, and leave the
- * jobs in their order. */
+/* Sends each run of jobs with the same queue separately, in order. This isolates a forbidden queue,
+ * which makes the cluster reject a whole bulk request. */
 static void queues_send(struct sending *sending)
 {
     uint64_t until_ms = sending->cluster->now_ms() + RELAY_SEND_MS;
@@ -132,13 +134,14 @@ static void row_read(struct sending *sending, const struct relay_row *row, size_
     enum relay_fate fate = status == KTH_OK ? RELAY_STAYS : fate_of(status);
     outcome_set(&sending->outcomes[place], fate, err.text);
     if (status == KTH_OK) sending->places[sending->count++] = place;
-    if (fate == RELAY_STAYS && sending->status == KTH_OK) sending->status = status; /* no memory */
+    /* Out of memory. */
+    if (fate == RELAY_STAYS && sending->status == KTH_OK) sending->status = status;
 }
 
 enum kth_status relay_send(const struct relay_cluster *cluster, const struct relay_row *rows,
                            size_t count, struct relay_outcome *outcomes_out)
 {
-    static struct sending sending; /* the tool has one thread; too large for the stack */
+    static struct sending sending; /* Too large for the stack. The CLI is single-threaded. */
     KTH_ASSERT(count <= RELAY_ROWS_MAX);
     sending.cluster = cluster;
     sending.outcomes = outcomes_out;

@@ -1,38 +1,38 @@
-/* relay_send.h - hands rows of the outbox to the cluster and says what becomes of each. */
+/* relay_send.h - Sends rows to the cluster and classifies the outcome of each. */
 #ifndef KTH_CLIENT_CLI_RELAY_RELAY_SEND_H
 #define KTH_CLIENT_CLI_RELAY_RELAY_SEND_H
 
 #include "client/cli/relay/relay_row.h"
 
-#define RELAY_ROWS_MAX 1000u /* of one turn: one request */
+#define RELAY_ROWS_MAX 1000u /* Rows per round, which fit into one bulk request. */
 #define RELAY_SEND_MS  5000u
 
 enum relay_fate {
-    RELAY_STAYS,     /* no answer, or no room: to be sent again */
-    RELAY_NEW,       /* the cluster has it */
-    RELAY_KNOWN,     /* it had it before */
-    RELAY_DUPLICATE, /* another job holds its unique key */
-    RELAY_REFUSED,   /* it never will be a job */
+    RELAY_STAYS,     /* No response, or the cluster is full. Retry the row. */
+    RELAY_NEW,       /* The job was created. */
+    RELAY_KNOWN,     /* The job already existed. */
+    RELAY_DUPLICATE, /* Another job holds the unique key. */
+    RELAY_REFUSED,   /* The row was rejected permanently. */
     RELAY_FATES
 };
 
 struct relay_outcome {
     enum relay_fate fate;
-    char why[ERROR_TEXT_SIZE]; /* unless the cluster has taken it */
+    char why[ERROR_TEXT_SIZE]; /* The error message, if the job was not accepted. */
 };
 
-/* The cluster as the relay needs it. */
+/* The cluster operations that the relay needs. */
 struct relay_cluster {
     void *context;
-    /* As kth_enqueue_many(). */
+    /* Behaves like kth_enqueue_many(). */
     enum kth_status (*enqueue)(void *context, struct kth_new_job *jobs, size_t count);
-    /* Does it take this relay's token at all? */
+    /* Returns true if the cluster responds and accepts the relay's access token. */
     bool (*answers)(void *context);
     uint64_t (*now_ms)(void);
 };
 
-/* Sends @rows, at most RELAY_ROWS_MAX, in the order of their numbers. KTH_OK: none stays. Else why the first of them
- * does. Takes at most about RELAY_SEND_MS. */
+/* Sends up to RELAY_ROWS_MAX rows in order, taking at most about RELAY_SEND_MS. Returns KTH_OK if
+ * no row needs a retry, and otherwise the error of the first such row. */
 enum kth_status relay_send(const struct relay_cluster *cluster, const struct relay_row *rows,
                            size_t count, struct relay_outcome *outcomes_out);
 

@@ -8,20 +8,21 @@
 #include "client/cli/relay/relay_watermark.h"
 #include "rpc/client/os.h"
 
-#define PAUSE_MS_MIN 50u /* after a failure; it doubles */
+#define PAUSE_MS_MIN 50u /* Initial backoff after a failure. It doubles each time. */
 #define PAUSE_MS_MAX 2000u
 #define ANSWER_MS    2000u
-#define STEP_MS      250u /* of a pause: how soon a signal is heard */
+#define STEP_MS      250u /* Sleep in steps of this length, to notice signals. */
 #define BEHIND_S     60u
-#define LATE_MS      (RELAY_MARK_MS + 1000u) /* a relay that works has taken a late row by then */
+/* A healthy relay finds a late row within this time. */
+#define LATE_MS (RELAY_MARK_MS + 1000u)
 
 struct relay {
     const struct relay_source *source;
-    uint64_t busy_ms;  /* when it last saw a row */
-    uint64_t said_ms;  /* when it last said what it did */
-    uint64_t pause_ms; /* after the next failure */
-    uint64_t clear_ms; /* when it last knew that no row waited; 0: never */
-    bool ends;         /* after the next look, if that finds no row anywhere */
+    uint64_t busy_ms;  /* When the relay last saw a row. */
+    uint64_t said_ms;  /* When the relay last logged its counts. */
+    uint64_t pause_ms; /* Backoff after the next failure. */
+    uint64_t clear_ms; /* When the backlog was last known to be empty, or 0. */
+    bool ends;         /* Exit if the next full scan finds no rows. */
     uint64_t counts[RELAY_FATES];
     struct relay_cluster cluster;
     struct relay_turn turn;
@@ -41,9 +42,10 @@ const volatile sig_atomic_t *relay_stop(void)
     return &stop_asked;
 }
 
-/* ---- The cluster ---- */
+/* ---- Cluster operations ---- */
 
-/* The database waits meanwhile, and not for ever: a longer --timeout does not hold. */
+/* Caps the request timeout at @most_ms, even if --timeout is longer, because the open database
+ * transaction would time out. */
 static void timeout_set(const struct tool *tool, uint32_t most_ms)
 {
     bool shorter = tool->timeout_ms > 0 && tool->timeout_ms < most_ms;
@@ -67,9 +69,9 @@ static bool cluster_answers(void *context)
     return true;
 }
 
-/* ---- A turn ---- */
+/* ---- One round ---- */
 
-/* The first row that has @fate; -1: none has. */
+/* Returns the index of the first row with @fate, or -1 if there is none. */
 static ssize_t row_find(const struct relay *relay, enum relay_fate fate)
 {
     for (size_t i = 0; i < relay->turn.count; i++) {
@@ -83,7 +85,9 @@ static void aside_tell(uint64_t rows, const char *words)
     relay_log(RELAY_PUT_ASIDE, "rows=%llu %s", (unsigned long long)rows, words);
 }
 
-/* A row is as old as its transaction, which may have been long; it has waited at most since the source was last empty. */
+/* Logs a warning if the backlog is old. A row's timestamp is the start of its transaction, which
+ * may have run for a long time, so the age is capped at the time since the source was last
+ * empty. */
 static void node_fence_fill_hello(const struct relay *relay)
 {
     uint64_t oldest_s = (os_now_ms() - relay->clear_ms) / 1000;
@@ -93,7 +97,7 @@ static void node_fence_fill_hello(const struct relay *relay)
     }
 }
 
-/* Says what somebody should look at. */
+/* Logs rejected rows, cluster errors and an old backlog. */
 static void turn_tell(struct relay *relay, enum kth_status status, const uint64_t *counts)
 {
     ssize_t refused = row_find(relay, RELAY_REFUSED);
@@ -114,12 +118,13 @@ static void turn_tell(struct relay *relay, enum kth_status status, const uint64_
     bool more = status != KTH_OK || relay->turn.count == RELAY_ROWS_MAX;
     if (more) {
         node_fence_fill_hello(relay);
-    } else if (relay->turn.count > 0) { /* else another relay is at it */
+    } else if (relay->turn.count > 0) { /* With no rows, another relay holds the lock. */
         relay->clear_ms = os_now_ms();
     }
 }
 
-/* Sends what was taken. *@sent_out: the cluster has answered for all of it. */
+/* Sends and settles the current rows, and returns the status of settling them. Sets *@sent_out if
+ * no row needs a retry. */
 static enum kth_status turn_run(struct relay *relay, bool *sent_out, struct error *err)
 {
     const struct relay_source *source = relay->source;
@@ -138,7 +143,8 @@ static enum kth_status turn_run(struct relay *relay, bool *sent_out, struct erro
     return status;
 }
 
-/* One look, and a turn if there are rows. *@next_ms_out: when to look again, unless that is @poll_ms. */
+/* Polls the source once, runs a round if it has rows, and returns the status. Sets *@next_ms_out to
+ * 0 if the next poll should follow immediately. */
 static enum kth_status step(struct relay *relay, uint64_t *next_ms_out, struct error *err)
 {
     const struct relay_source *source = relay->source;
@@ -167,7 +173,7 @@ static enum kth_status step(struct relay *relay, uint64_t *next_ms_out, struct e
     return status == KTH_OK && !sent ? KTH_ERR_UNAVAILABLE : status;
 }
 
-/* ---- The service ---- */
+/* ---- Main loop ---- */
 
 static void rest(uint64_t ms)
 {
@@ -198,7 +204,7 @@ static void did_tell(struct relay *relay, bool now)
 int relay_serve(struct tool *tool, const struct relay_source *source,
                 const struct relay_times *times)
 {
-    static struct relay relay; /* too large for the stack */
+    static struct relay relay; /* Too large for the stack. */
     struct error err;
     struct sigaction action = {.sa_handler = on_signal};
     (void)sigaction(SIGINT, &action, NULL);
@@ -210,7 +216,8 @@ int relay_serve(struct tool *tool, const struct relay_source *source,
     while (!stop_asked) {
         uint64_t next_ms = times->poll_ms;
         enum kth_status status = step(&relay, &next_ms, &err);
-        /* Another relay may have put the row aside, and then the next look succeeds. */
+        /* Log an unreadable row only if the error persists. Another relay may have just set it
+         * aside. */
         bool lasts = relay.pause_ms == PAUSE_MS_MAX;
         if (status == KTH_ERR_IO || (status == KTH_ERR_FORMAT && lasts)) {
             relay_log_seldom(source->away, "why=%s", err.text);
@@ -235,7 +242,8 @@ int relay_serve(struct tool *tool, const struct relay_source *source,
 
 /* ---- --status ---- */
 
-/* A transaction that was long leaves old rows for a moment: what is old must still be there after it. */
+/* Reads the source's status. A long transaction commits rows that already look old, so an old
+ * backlog is reported only if it is still there after LATE_MS. Returns the status code. */
 static enum kth_status status_take(const struct relay_source *source,
                                    struct relay_status *found_out, struct error *err)
 {

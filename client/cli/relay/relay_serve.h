@@ -1,5 +1,5 @@
-/* relay_serve.h - the relay's loop: it takes jobs from a source, hands them to the cluster, pauses after failures, and tells what
- * happens. */
+/* relay_serve.h - The relay's main loop. It moves jobs from a source to the cluster, backs off
+ * after failures and logs its progress. */
 #ifndef KTH_CLIENT_CLI_RELAY_RELAY_SERVE_H
 #define KTH_CLIENT_CLI_RELAY_RELAY_SERVE_H
 
@@ -8,18 +8,19 @@
 #include "client/cli/relay/relay_source.h"
 
 struct relay_times {
-    uint64_t poll_ms; /* how often to look */
-    uint64_t idle_ms; /* it ends after this time without a job; 0: it does not end */
+    uint64_t poll_ms; /* Poll interval. */
+    uint64_t idle_ms; /* Exit after this long without a job. 0 means never. */
 };
 
-/* Not 0: somebody wants the relay to end. */
+/* Returns a flag that becomes nonzero when a signal asks the relay to stop. */
 const volatile sig_atomic_t *relay_stop(void);
 
-/* Runs until a signal. Never ends because a side is away. */
+/* Runs until a signal or the idle timeout, and returns the exit code. Outages of the source or the
+ * cluster are retried indefinitely. */
 int relay_serve(struct tool *tool, const struct relay_source *source,
                 const struct relay_times *times);
 
-/* Prints how many rows wait, and for how long. */
+/* Prints the size and age of the backlog, and returns the exit code. */
 int relay_status_show(const struct tool *tool, const struct relay_source *source);
 
 #endif

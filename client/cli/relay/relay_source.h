@@ -1,7 +1,7 @@
-/* relay_source.h - where a relay finds its jobs: the outbox in a database, or a spool on a disk.
+/* relay_source.h - The interface to a source of jobs: a database outbox or a spool directory.
  *
- * A turn is take(), then settle(). Only one relay at a time is in it; what makes that right are the ids of the jobs, and so
- * whatever fails is done again. One owner, one thread. */
+ * A round consists of take() followed by settle(), and only one relay runs a round at a time. Job
+ * ids make delivery idempotent, so a failed round is simply repeated. Not thread-safe. */
 #ifndef KTH_CLIENT_CLI_RELAY_RELAY_SOURCE_H
 #define KTH_CLIENT_CLI_RELAY_RELAY_SOURCE_H
 
@@ -11,12 +11,12 @@
 #define RELAY_WORDS_MAX 1024u
 
 struct relay_turn {
-    const struct relay_row *rows; /* until it is settled */
-    size_t count;                 /* 0: there are none, or another relay is at them */
-    bool waits;                   /* there are some */
-    uint64_t oldest_s;            /* how old the first of them is */
-    uint64_t aside; /* so many could not be read and were put aside; then count is 0 */
-    char aside_words[RELAY_WORDS_MAX]; /* which one was the first, and why */
+    const struct relay_row *rows; /* Valid until settle(). */
+    size_t count;                 /* 0 if the source is empty or another relay holds the lock. */
+    bool waits;                   /* The source is not empty. */
+    uint64_t oldest_s;            /* Age of the first row. */
+    uint64_t aside;               /* Unreadable rows that were set aside. If nonzero, count is 0. */
+    char aside_words[RELAY_WORDS_MAX]; /* Log fields for the first such row. */
 };
 
 struct relay_status {
@@ -27,16 +27,18 @@ struct relay_status {
 
 struct relay_source {
     void *context;
-    enum relay_event away; /* what is said when it fails */
-    /* Opens it unless that is done. @words_out: what was opened; "": nothing. */
+    enum relay_event away; /* The event to log when the source fails. */
+    /* Opens the source if necessary. @words_out receives log fields that describe a newly opened
+     * source, or "" if it was already open. */
     enum kth_status (*open)(void *context, char words_out[RELAY_WORDS_MAX], struct error *err);
-    /* @all: looks everywhere, however long that takes; else a row may wait for some seconds where it seldom looks.
-     * KTH_ERR_FORMAT: a row cannot be read, and another relay may have put it aside. */
+    /* Begins a round. If @all is set, scans the whole source. Otherwise a row that committed late
+     * can be missed for a few seconds. Returns KTH_ERR_FORMAT if a row is unreadable, although
+     * another relay may have set it aside already. */
     enum kth_status (*take)(void *context, bool all, struct relay_turn *turn_out,
                             struct error *err);
-    /* Names a row of the turn in the log. */
+    /* Writes log fields that identify a row of the current round. */
     void (*name)(void *context, size_t row, char words_out[RELAY_WORDS_MAX]);
-    /* What does not stay is deleted, and kept with the reason if it was refused. */
+    /* Ends the round. Deletes delivered rows, and sets rejected rows aside with their reason. */
     enum kth_status (*settle)(void *context, const struct relay_outcome *outcomes,
                               struct error *err);
     enum kth_status (*status)(void *context, struct relay_status *status_out, struct error *err);

@@ -15,12 +15,12 @@
 #include "rpc/client/os.h"
 
 #define REFUSED      "refused"
-#define LEFT_S       3600             /* so old a file is that a producer began and did not end */
-#define NAMED_MS_MIN 1000000000000ull /* since 1970: 13 digits */
+#define LEFT_S       3600 /* Age at which a producer's temporary file counts as abandoned. */
+#define NAMED_MS_MIN 1000000000000ull /* The smallest 13-digit timestamp. */
 #define NO_GROUP     ((gid_t)-1)
 #define TEXT_BYTES   (SPOOL_BYTES_MAX + 1)
 
-/* ---- The folder ---- */
+/* ---- The directory ---- */
 
 enum kth_status relay_spool_init(struct relay_spool *spool, const char *path, const char *group,
                                  struct error *err)
@@ -38,7 +38,7 @@ enum kth_status relay_spool_init(struct relay_spool *spool, const char *path, co
     return error_set(err, KTH_ERR_NOMEM, "out of memory");
 }
 
-/* Ends the turn, and with it the lock. */
+/* Ends the round and releases the lock. */
 static void folder_close(struct relay_spool *spool)
 {
     if (spool->folder >= 0) (void)close(spool->folder);
@@ -52,7 +52,8 @@ void relay_spool_release(struct relay_spool *spool)
     buffer_release(&spool->text);
 }
 
-/* Opens the folder @name in @at, and makes it if it is not there. Returns -1 and errno if that fails. */
+/* Opens the directory @name relative to @at, creating it if allowed. Returns the descriptor, or -1
+ * with errno set. */
 static int folder_open(const struct relay_spool *spool, int at, const char *name)
 {
     bool is_new = spool->makes && mkdirat(at, name, 0700) == 0;
@@ -61,7 +62,7 @@ static int folder_open(const struct relay_spool *spool, int at, const char *name
     struct stat about;
     bool is_right = !is_new && fstat(fd, &about) == 0 && about.st_gid == spool->group &&
                     (about.st_mode & 07777) == 02770;
-    /* Who gives a file away loses its set-group-ID bit: so the mode comes second. */
+    /* fchown() can clear the set-group-ID bit, so set the mode afterwards. */
     if (is_right || (fchown(fd, (uid_t)-1, spool->group) == 0 && fchmod(fd, 02770) == 0)) return fd;
     int error = errno;
     (void)close(fd);
@@ -85,7 +86,7 @@ static enum kth_status spool_source_open(void *context, char words_out[RELAY_WOR
     return KTH_OK;
 }
 
-/* ---- The names in it ---- */
+/* ---- File names ---- */
 
 static bool is_of_jobs(const char *name)
 {
@@ -99,7 +100,7 @@ static int name_order(const void *a, const void *b)
     return strcmp(a, b);
 }
 
-/* Sorts what there is, and forgets all but the first. */
+/* Sorts the names and keeps only the first SPOOL_NAMES. */
 static void names_sort(struct relay_spool *spool)
 {
     qsort(spool->names, spool->name_count, sizeof(*spool->names), name_order);
@@ -112,7 +113,7 @@ static void name_keep(struct relay_spool *spool, const char *name)
     (void)snprintf(spool->names[spool->name_count++], sizeof(*spool->names), "%s", name);
 }
 
-/* A producer that was killed has left it. */
+/* Removes a temporary file if it is old enough to have been left by a killed producer. */
 static void left_remove(int folder, const char *name)
 {
     struct stat about;
@@ -122,7 +123,7 @@ static void left_remove(int folder, const char *name)
     }
 }
 
-/* By its name; 0 for what a person has named. */
+/* Returns a file's age from the timestamp in its name, or 0 if the name has no timestamp. */
 static uint64_t age_s(const char *name)
 {
     uint64_t ms = strtoull(name, NULL, 10);
@@ -130,7 +131,9 @@ static uint64_t age_s(const char *name)
     return ms > NAMED_MS_MIN && ms < now_ms ? (now_ms - ms) / 1000 : 0;
 }
 
-/* Counts the files of jobs in @name of the spool, with the age of the oldest; @keeper (NULL: nobody) keeps their names. */
+/* Counts the job files in the spool's subdirectory @name and finds the age of the oldest. Unless
+ * @keeper is NULL, also collects their names there and removes abandoned temporary files. Returns
+ * the status. */
 static enum kth_status look(const struct relay_spool *spool, const char *name,
                             struct relay_spool *keeper, struct relay_status *found,
                             struct error *err)
@@ -144,7 +147,7 @@ static enum kth_status look(const struct relay_spool *spool, const char *name,
         if (fd >= 0) (void)close(fd);
         return error_sys(err, errno, "cannot read the folder %s/%s", spool->path, name);
     }
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): the tool has one thread */
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
     while ((entry = readdir(stream)) != NULL) {
         if (!is_of_jobs(entry->d_name)) continue;
         if (entry->d_name[0] == '.') {
@@ -160,15 +163,17 @@ static enum kth_status look(const struct relay_spool *spool, const char *name,
     return KTH_OK;
 }
 
-/* ---- Its files ---- */
+/* ---- File contents ---- */
 
-/* Appends the file to the text. KTH_ERR_NOT_FOUND: another relay was faster. KTH_ERR_LIMIT: no room is left in this turn.
- * KTH_ERR_FORMAT: it cannot be read, ever. */
+/* Appends the file to spool->text. Returns KTH_ERR_NOT_FOUND if another relay has already handled
+ * it, KTH_ERR_LIMIT if it does not fit into this round, and KTH_ERR_FORMAT if it is permanently
+ * unreadable. */
 static enum kth_status file_load(struct relay_spool *spool, const char *name, struct error *err)
 {
     struct stat about;
     struct buffer *text = &spool->text;
-    /* A producer's link could name what only the relay may read; and a pipe would hold it up. */
+    /* Do not follow links, which could expose files that only the relay can read. Do not block on a
+     * named pipe. */
     int fd = openat(spool->folder, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0 && errno == ENOENT) return KTH_ERR_NOT_FOUND;
     if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM)) {
@@ -193,7 +198,7 @@ static enum kth_status file_load(struct relay_spool *spool, const char *name, st
     return status;
 }
 
-/* Makes a row of each line behind @begin. False: there are too many. */
+/* Adds a row for each line after offset @begin. Returns false if there are too many lines. */
 static bool rows_make(struct relay_spool *spool, size_t begin)
 {
     const uint8_t *at = spool->text.data + begin;
@@ -211,7 +216,7 @@ static bool rows_make(struct relay_spool *spool, size_t begin)
     return true;
 }
 
-/* Adds a file to the turn; what it returns is as from file_load(). */
+/* Adds a file to the round. Returns the same codes as file_load(). */
 static enum kth_status file_take(struct relay_spool *spool, const char *name, struct error *err)
 {
     size_t begin = spool->text.size;
@@ -232,8 +237,9 @@ static enum kth_status file_take(struct relay_spool *spool, const char *name, st
     return KTH_OK;
 }
 
-/* Keeps what is refused: the file @name as it is, or these @lines of it. The reasons come first, in a file beside it, so that
- * there are no jobs without them. */
+/* Saves rejected jobs in the "refused" directory: @lines, or the whole file @name if @lines is
+ * NULL. The file with the reasons is written first, so that no rejected job lacks one. Returns the
+ * status. */
 static enum kth_status refuse(const struct relay_spool *spool, const char *name,
                               const struct buffer *lines, struct slice why, struct error *err)
 {
@@ -242,7 +248,8 @@ static enum kth_status refuse(const struct relay_spool *spool, const char *name,
     int folder = folder_open(spool, spool->folder, REFUSED);
     if (folder < 0) return error_sys(err, errno, "cannot use the folder %s/" REFUSED, spool->path);
     (void)snprintf(to, sizeof(to), "%s", name);
-    if (faccessat(folder, to, F_OK, AT_SYMLINK_NOFOLLOW) == 0) spool_name(to); /* it is taken */
+    /* The name is taken. */
+    if (faccessat(folder, to, F_OK, AT_SYMLINK_NOFOLLOW) == 0) spool_name(to);
     (void)snprintf(why_to, sizeof(why_to), "%.*s.why", (int)(strlen(to) - strlen(SPOOL_END)), to);
     enum kth_status status = spool_write(folder, why_to, why, err);
     if (status == KTH_OK && lines != NULL) {
@@ -254,7 +261,7 @@ static enum kth_status refuse(const struct relay_spool *spool, const char *name,
     return status;
 }
 
-/* Puts a whole file aside that cannot be read, as @err says. */
+/* Sets aside an unreadable file, with the reason in @err. Returns the status. */
 static enum kth_status file_refuse(const struct relay_spool *spool, const char *name,
                                    struct relay_turn *turn_out, struct error *err)
 {
@@ -266,9 +273,10 @@ static enum kth_status file_refuse(const struct relay_spool *spool, const char *
     return refuse(spool, name, NULL, slice_text(why), err);
 }
 
-/* ---- A turn ---- */
+/* ---- One round ---- */
 
-/* False: another relay is at it. A file system that knows no locks does without: two relays do no harm. */
+/* Returns false if another relay holds the lock. On a file system without locks it returns true,
+ * because concurrent relays are harmless. */
 static bool lock(const struct relay_spool *spool)
 {
     return flock(spool->folder, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK;
@@ -277,7 +285,7 @@ static bool lock(const struct relay_spool *spool)
 static enum kth_status spool_source_take(void *context, bool all, struct relay_turn *turn_out,
                                          struct error *err)
 {
-    (void)all; /* it always does */
+    (void)all; /* Every scan of a spool is a full scan. */
     struct relay_spool *spool = context;
     struct relay_status found;
     enum kth_status status = KTH_OK;
@@ -290,7 +298,7 @@ static enum kth_status spool_source_take(void *context, bool all, struct relay_t
     if (status != KTH_OK || spool->name_count == 0) return status;
     turn_out->waits = true;
     if (!lock(spool)) {
-        spool->name_next = spool->name_count; /* look again */
+        spool->name_next = spool->name_count; /* Rescan next time. */
         return KTH_OK;
     }
     buffer_clear(&spool->text);
@@ -299,7 +307,7 @@ static enum kth_status spool_source_take(void *context, bool all, struct relay_t
            spool->file_count < RELAY_ROWS_MAX) {
         const char *name = spool->names[spool->name_next];
         status = file_take(spool, name, err);
-        if (status == KTH_ERR_FORMAT && spool->file_count > 0) break; /* alone, the next time */
+        if (status == KTH_ERR_FORMAT && spool->file_count > 0) break; /* Gets its own round. */
         if (status == KTH_ERR_LIMIT) break;
         spool->name_next++;
         if (status == KTH_ERR_FORMAT) return file_refuse(spool, name, turn_out, err);
@@ -326,8 +334,9 @@ static void line_put(struct buffer *to, struct slice line)
     buffer_put_u8(to, '\n');
 }
 
-/* Keeps what was refused, and of the file what stays: jobs that were answered for are not sent again, for one day the
- * cluster forgets their ids. */
+/* Sets the file's rejected lines aside, and rewrites the file with only the lines to retry, or
+ * deletes it. Delivered jobs must not be resent indefinitely, because the cluster eventually
+ * forgets their ids. Returns the status. */
 static enum kth_status file_settle(const struct relay_spool *spool,
                                    const struct relay_spool_file *file,
                                    const struct relay_outcome *outcomes, struct error *err)
@@ -380,7 +389,7 @@ static enum kth_status spool_source_settle(void *context, const struct relay_out
         *err = other;
     }
     for (size_t i = 0; i < spool->row_count; i++) {
-        if (outcomes[i].fate == RELAY_STAYS) spool->name_next = spool->name_count; /* look again */
+        if (outcomes[i].fate == RELAY_STAYS) spool->name_next = spool->name_count; /* Rescan. */
     }
     folder_close(spool);
     return status;

@@ -1,7 +1,7 @@
-/* relay_spool.h - a spool as a source of jobs: files of lines, in the order of their names (deploy/spool.md).
+/* relay_spool.h - A spool directory as a relay source. Its JSON Lines files are read in name order.
  *
- * A file goes away once the cluster has answered for each of its jobs. What is refused moves to the folder "refused", with the
- * reasons beside it. */
+ * A file is deleted once all of its jobs have a definite outcome. Rejected jobs move to the
+ * subdirectory "refused", next to a file with the reasons. */
 #ifndef KTH_CLIENT_CLI_RELAY_RELAY_SPOOL_H
 #define KTH_CLIENT_CLI_RELAY_RELAY_SPOOL_H
 
@@ -10,31 +10,32 @@
 
 #include "client/cli/relay/relay_source.h"
 
-#define SPOOL_NAMES 4096u /* are kept of a look; there may be millions */
+#define SPOOL_NAMES 4096u /* Names kept per scan. A directory can hold millions. */
 
 struct relay_spool_file {
-    const char *name; /* in names */
-    size_t begin;     /* its rows */
+    const char *name; /* Points into relay_spool.names. */
+    size_t begin;     /* The range of this file's rows. */
     size_t end;
 };
 
 struct relay_spool {
     const char *path;
-    gid_t group;                               /* -1: the folder is for one user alone */
-    bool makes;                                /* the folder, if it is not there */
-    bool known;                                /* it was there the last time */
-    int folder;                                /* open, and locked, during a turn; else -1 */
-    char names[2 * SPOOL_NAMES][NAME_MAX + 1]; /* of a look, which several turns may take */
+    gid_t group;                               /* -1 if only the owner has access. */
+    bool makes;                                /* Create the directory if it is missing. */
+    bool known;                                /* The last open succeeded. */
+    int folder;                                /* Open and locked during a round, else -1. */
+    char names[2 * SPOOL_NAMES][NAME_MAX + 1]; /* From one scan, for several rounds. */
     size_t name_count;
     size_t name_next;
-    struct relay_spool_file files[RELAY_ROWS_MAX]; /* of this turn */
+    struct relay_spool_file files[RELAY_ROWS_MAX]; /* The files of the current round. */
     size_t file_count;
     struct relay_row rows[RELAY_ROWS_MAX];
     size_t row_count;
-    struct buffer text; /* of the files; it does not move during a turn */
+    struct buffer text; /* The files' contents. Never reallocated during a round. */
 };
 
-/* @group: its members may write to the folder; NULL: only this user. KTH_ERR_INVALID: there is no such group. */
+/* Initializes @spool. Members of @group may write to the directory. If @group is NULL, only the
+ * current user may. Returns KTH_ERR_INVALID if the group does not exist. */
 enum kth_status relay_spool_init(struct relay_spool *spool, const char *path, const char *group,
                                  struct error *err);
 void relay_spool_release(struct relay_spool *spool);

@@ -8,7 +8,7 @@ void relay_mark_init(struct relay_mark *mark, uint64_t now_ms)
 uint64_t relay_mark_from(struct relay_mark *mark, uint64_t now_ms)
 {
     if (now_ms >= mark->due_ms) {
-        /* Not the highest of all times: a table that was restored or emptied may count from 1 again. */
+        /* The mark can also move down, because a restored or truncated table may restart at 1. */
         if (mark->before != 0) mark->mark = mark->before;
         mark->before = mark->seen;
         mark->seen = 0;

@@ -1,33 +1,34 @@
-/* relay_watermark.h - from where on the relay looks for rows.
+/* relay_watermark.h - The watermark from which the relay scans the outbox.
  *
- * A database keeps deleted rows for as long as anybody reads what was there before, and who looks from the beginning walks
- * over all of them. So the relay looks behind what it had seen some seconds ago, and now and then from the beginning, for
- * who committed late: numbers are given at the insert. Pure. */
+ * PostgreSQL keeps deleted rows while any old snapshot is in use, and a scan from the start must
+ * skip all of them. The relay therefore scans from the highest sequence number that it saw a few
+ * seconds ago. Numbers are assigned at insert time, so a slow transaction can commit a row below
+ * the watermark. A periodic full scan finds such rows. This module does no I/O. */
 #ifndef KTH_CLIENT_CLI_RELAY_RELAY_WATERMARK_H
 #define KTH_CLIENT_CLI_RELAY_RELAY_WATERMARK_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#define RELAY_MARK_MS 5000u /* between two looks from the beginning */
+#define RELAY_MARK_MS 5000u /* Interval between full scans. */
 
 struct relay_mark {
-    uint64_t mark;   /* usually only rows behind it are looked for */
-    uint64_t before; /* the highest seen in the last period; becomes the mark */
-    uint64_t seen;   /* and in this one; 0: none was */
-    uint64_t due_ms; /* when the next period begins */
-    bool sweeps;     /* from the beginning, until nothing is left before the mark */
+    uint64_t mark;   /* A normal scan starts after this sequence number. */
+    uint64_t before; /* Highest number seen in the previous period. It is the next mark. */
+    uint64_t seen;   /* Highest number seen in the current period, or 0. */
+    uint64_t due_ms; /* Start of the next period. */
+    bool sweeps;     /* Scan from the start until no rows remain below the mark. */
 };
 
 void relay_mark_init(struct relay_mark *mark, uint64_t now_ms);
 
-/* Rows behind this one are to be looked for. */
+/* Returns the sequence number after which the next scan should start. */
 uint64_t relay_mark_from(struct relay_mark *mark, uint64_t now_ms);
 
-/* The next look is from the beginning. */
+/* Makes the next scan a full scan. */
 void relay_mark_sweep(struct relay_mark *mark);
 
-/* What that look found: the rows from @first to @last, or none (0, 0). */
+/* Records that a scan found the rows @first to @last. Pass 0 for both if it found none. */
 void relay_mark_saw(struct relay_mark *mark, uint64_t first, uint64_t last);
 
 #endif

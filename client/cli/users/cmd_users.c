@@ -1,4 +1,4 @@
-/* cmd_users.c - kathikon users, whoami: who may do what, and who one is to the cluster. */
+/* cmd_users.c - `kathikon users` and `kathikon whoami`: shows users and their permissions. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,7 +10,7 @@
 #include "client/lib/core/client.h"
 #include "rpc/net/secret.h"
 
-/* --- for both --- */
+/* --- Shared output --- */
 
 static void put_rights(const char *rights)
 {
@@ -39,7 +39,7 @@ static void put_token(const char *key, const struct kth_user_token *token)
 
 static const char columns[] = "!USER,RIGHTS,!TOKEN,!EXPIRES";
 
-/* One line for each token; who and what stands on the first. @token NULL: none. */
+/* Adds a table row for one of a user's access tokens. @token is NULL if the user has none. */
 static void add_line(struct table *table, const char *name, const char *rights,
                      enum output_color color, const struct kth_user_token *token)
 {
@@ -71,7 +71,7 @@ static void add_user(struct table *table, const struct kth_user *user)
     }
 }
 
-/* Whoever shows no token comes first. */
+/* Prints the users, with the anonymous user first, and returns the exit code. */
 static int print_table(const struct user_pages *found)
 {
     struct table table;
@@ -125,10 +125,11 @@ const struct tool_command command_users = {
 
 /* --- whoami --- */
 
-/* Who asks. No answer says that: who may not everything sees himself alone, and for the others it follows from what
- * they show. */
+/* The caller's identity. No response states it, so it is inferred. A user without the `cluster`
+ * permission is the only entry in the user list. Other callers are identified by their
+ * credentials. */
 struct self {
-    const char *name; /* NULL: it is no user, or that of a certificate */
+    const char *name; /* NULL for a local admin token or an unidentified certificate. */
     const char *instead;
     const char *rights;
     const struct kth_user_token *token;
@@ -158,7 +159,7 @@ static struct self find_self(const struct user_pages *found, struct slice token)
     if (is_pass(token)) return (struct self){.instead = "(a node)", .rights = "cluster"};
     if (secret_hash(token, hash)) find_token(found, user_token_id(hash), &self);
     if (self.name != NULL) return self;
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): the tool has one thread */
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
     bool certified = getenv("KATHIKON_TLS_CERT") != NULL;
     const struct kth_user *user = certified ? NULL : users_find(found, USERS_ANONYMOUS);
     if (found->count == 1) user = found->users[0];
@@ -195,7 +196,7 @@ static int whoami_run(struct tool *tool)
     int code = TOOL_OK;
     if (!tool_begin(tool)) return TOOL_USAGE;
     if (!users_find_all(tool, &found, &code)) return code;
-    /* One that can no longer be read was good a moment ago. */
+    /* Ignore a read error, because the same credential has just been accepted. */
     (void)credential_get(&tool->client->credential, &token, &err);
     struct self self = find_self(&found, token_slice(&token));
     token_wipe(&token);

@@ -50,7 +50,7 @@ const struct kth_user *users_find(const struct user_pages *found, const char *na
     return NULL;
 }
 
-/* Such a right may stand beside others. */
+/* The `cluster` permission can appear anywhere in the list. */
 bool user_may_all(const struct kth_user *user)
 {
     static const char all[] = "cluster";

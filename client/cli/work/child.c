@@ -28,7 +28,7 @@ static void close_fd(int *fd)
     *fd = -1;
 }
 
-/* ---- Start ---- */
+/* ---- Starting the command ---- */
 
 static void write_settings(const struct kth_claimed *job, char settings[SETTINGS][SETTING_SIZE])
 {
@@ -44,7 +44,8 @@ static void write_settings(const struct kth_claimed *job, char settings[SETTINGS
     (void)snprintf(settings[5], SETTING_SIZE, "KATHIKON_BATCH=%s", batch);
 }
 
-/* All signals are blocked meanwhile: one that is meant for the worker is not the keeper's. */
+/* Forks the watchdog and returns true on success. All signals are blocked during the fork, so that
+ * the watchdog never runs the worker's signal handlers. */
 static bool start_keeper(const struct keeper_order *order)
 {
     sigset_t all;
@@ -59,12 +60,13 @@ static bool start_keeper(const struct keeper_order *order)
     return pid > 0;
 }
 
-/* Hears whether there is a command. */
+/* Waits for the watchdog's first message. Returns true if the command started, and otherwise sets
+ * errno. */
 static bool is_started(struct child *child)
 {
     struct keeper_word word = {.says = KEEPER_FAILED, .value = ECHILD};
     while (recv(child->keeper, &word, sizeof word, 0) < 0 && errno == EINTR) {
-        /* again */
+        /* Retry. */
     }
     child->pid = word.value;
     if (word.says == KEEPER_STARTED) return true;
@@ -72,20 +74,21 @@ static bool is_started(struct child *child)
     return false;
 }
 
-/* @ends: three pipes and a socket pair, ours first; all -1 before. */
+/* Opens three pipes and a socket pair. Even indexes of @ends are the worker's ends. All entries
+ * must be -1 on entry. Returns false on failure. */
 static bool open_ends(int ends[8])
 {
     int pipes[6];
     for (int i = 0; i < 3; i++) {
         if (pipe2(pipes, O_CLOEXEC) != 0) return false;
-        ends[2 * i] = pipes[i == 0 ? 1 : 0]; /* we write to its stdin, and read the others */
+        ends[2 * i] = pipes[i == 0 ? 1 : 0]; /* Write to stdin, read from the others. */
         ends[2 * i + 1] = pipes[i == 0 ? 0 : 1];
         if (fcntl(ends[2 * i], F_SETFL, O_NONBLOCK) != 0) return false;
     }
     return socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends + 6) == 0;
 }
 
-/* False: errno says why. */
+/* Starts the watchdog and the command. Returns false and sets errno on failure. */
 static bool start(struct child *child, const char *command, char *const *crash_report)
 {
     char settings[SETTINGS][SETTING_SIZE];
@@ -134,7 +137,7 @@ struct child *child_start(const char *command, char *const *crash_report,
     return NULL;
 }
 
-/* ---- While it runs ---- */
+/* ---- While the command runs ---- */
 
 static void feed(struct child *child)
 {
@@ -144,13 +147,14 @@ static void feed(struct child *child)
             write(child->in, args + child->args_sent, child->job->args_size - child->args_sent);
         if (n < 0 && errno == EAGAIN) return;
         if (n < 0 && errno == EINTR) continue;
-        if (n <= 0) break; /* it does not want them: that is its right */
+        if (n <= 0) break; /* The command does not have to read its input. */
         child->args_sent += (size_t)n;
     }
     close_fd(&child->in);
 }
 
-/* The end of what it said on stderr is what tells why it failed. */
+/* Appends to the saved stderr output. Only the end is kept, because it usually explains a
+ * failure. */
 static void keep_errors(struct child *child, const char *bytes, size_t size)
 {
     if (size > CHILD_ERRORS_MAX) {
@@ -179,7 +183,7 @@ static void keep_result(struct child *child, const char *bytes, size_t size)
     child->result_size += size;
 }
 
-/* Reads one piece, @most bytes at most, of stdout or stderr. */
+/* Reads up to @most bytes from the command's stdout or stderr. Returns the number of bytes read. */
 static size_t listen_to(struct child *child, int *fd, size_t most)
 {
     ssize_t n = read(*fd, child->piece, most < CHILD_PIECE ? most : CHILD_PIECE);
@@ -196,7 +200,8 @@ static size_t listen_to(struct child *child, int *fd, size_t most)
     return (size_t)n;
 }
 
-/* What was in the pipe when all was over: a process that left the session may go on writing. */
+/* Reads what is in the pipe now, without waiting for EOF. A process that left the command's session
+ * could keep the pipe open indefinitely. */
 static void listen_last(struct child *child, int *fd)
 {
     int left = 0;
@@ -206,14 +211,16 @@ static void listen_last(struct child *child, int *fd)
     }
 }
 
-/* The keeper's last word. Without one it was killed: the command too, and the rest of it is our part. */
+/* Reads the watchdog's final message and the remaining output. If there is no message, the watchdog
+ * was killed and the command died with it, so the worker kills the rest of the process group. */
 static void take_end(struct child *child)
 {
     struct keeper_word word = {.says = 0};
-    /* A socket that is closed before it has read all says so first, once, and then gives what it had sent. */
+    /* If the watchdog closed its socket with unread data, recv() fails once with ECONNRESET before
+     * it returns the pending message. */
     while (recv(child->keeper, &word, sizeof word, 0) < 0 &&
            (errno == EINTR || errno == ECONNRESET)) {
-        /* again */
+        /* Retry. */
     }
     if (word.says != KEEPER_ENDED) {
         (void)kill(-child->pid, SIGKILL);
@@ -265,9 +272,9 @@ void child_free(struct child *child)
     free(child);
 }
 
-/* ---- Its last words ---- */
+/* ---- Failure reason ---- */
 
-/* Where the words begin, and whole characters with them: the first may have been cut. */
+/* Returns the saved stderr output without trailing whitespace or a truncated first character. */
 static struct slice errors_of(const struct child *child)
 {
     struct slice words = slice_of(child->errors, child->errors_size);

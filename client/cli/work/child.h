@@ -1,55 +1,59 @@
-/* child.h - one command run for one job, as the worker sees it: arguments on its stdin, its output and the end of its
- * errors kept within bounds. The process in between is its keeper (keeper.h).
+/* child.h - The worker's side of a command that runs for one job.
  *
- * Used by the thread that started it; several threads have one each. */
+ * The worker writes the job's arguments to the command's stdin, and captures the start of stdout
+ * and the end of stderr. The command's parent is a watchdog process (keeper.h). Only the thread
+ * that started a child may use it. */
 #ifndef KTH_CLIENT_CLI_WORK_CHILD_H
 #define KTH_CLIENT_CLI_WORK_CHILD_H
 
 #include <kathikon/kathikon.h>
 #include <sys/types.h>
 
-#define CHILD_RESULT_MAX (64u * 1024) /* of stdout; what is over is read and thrown away */
-#define CHILD_ERRORS_MAX 2048u        /* the end of stderr */
+#define CHILD_RESULT_MAX (64u * 1024) /* Further stdout output is read and dropped. */
+#define CHILD_ERRORS_MAX 2048u        /* Bytes kept from the end of stderr. */
 #define CHILD_REASON_MAX (CHILD_ERRORS_MAX + 128u)
-#define CHILD_PIECE      (64u * 1024) /* as much as a pipe holds */
+#define CHILD_PIECE      (64u * 1024) /* The capacity of a pipe. */
 
 struct child {
     const struct kth_claimed *job;
-    pid_t pid;  /* its session and group too */
-    int keeper; /* the socket to it; -1: closed, like the next three */
+    pid_t pid;  /* Also the command's session id and process group id. */
+    int keeper; /* Socket to the watchdog. This and the next three are -1 once closed. */
     int in;
     int out;
     int err;
-    int how;             /* once it has ended: as waitpid() gives it */
-    uint64_t held_at_ms; /* the keeper was told that the lease holds */
+    int how;             /* The waitpid() status, once the command has exited. */
+    uint64_t held_at_ms; /* When the last heartbeat was sent to the watchdog. */
     size_t args_sent;
     size_t result_size;
     size_t errors_size;
-    bool result_cut; /* there was more */
+    bool result_cut; /* The output was truncated. */
     bool errors_cut;
     char result[CHILD_RESULT_MAX];
     char errors[CHILD_ERRORS_MAX];
-    char piece[CHILD_PIECE]; /* that is read just now */
+    char piece[CHILD_PIECE]; /* Read buffer. */
 };
 
-/* Runs @command with /bin/sh -c. @job stays the caller's, and there. @crash_report: as in struct keeper_order. NULL: errno
- * says why. */
+/* Runs @command with /bin/sh -c. The caller owns @job and must keep it alive. For @crash_report,
+ * see struct keeper_order. Returns NULL and sets errno on failure. */
 struct child *child_start(const char *command, char *const *crash_report,
                           const struct kth_claimed *job);
 
-/* Feeds and reads, or waits for something to do for @ms at most. Requires: the lease holds, or it was signalled; who
- * does not call this for as long as a lease finds it killed. True: it has ended with all that it started, and its
- * output was read. */
+/* Transfers pending input and output, waiting at most @ms. Returns true once the command and its
+ * descendants have exited and the output has been read.
+ *
+ * Each call also serves as a heartbeat: the watchdog kills the command if there is no call for a
+ * whole lease period. Call this only while the lease is valid, or after signaling the command. */
 bool child_serve(struct child *child, int ms);
 
-/* Signals all that belongs to it. */
+/* Sends a signal to every process in the command's session. */
 void child_signal(const struct child *child, int number);
 
-/* What still runs is killed. NULL is fine. */
+/* Kills any remaining processes and frees @child, which may be NULL. */
 void child_free(struct child *child);
 
-/* How it ended, and what it said last: "exit code 7: no such file". UTF-8; what is none, and control characters but line
- * feed and tab, are question marks. Returns where the last line of its words begins, behind how it ended. */
+/* Writes the exit status and the end of stderr to @reason, as in "exit code 7: no such file".
+ * Invalid UTF-8 and control characters other than newline and tab become question marks. Returns a
+ * pointer to the last line of the stderr text within @reason. */
 const char *child_reason(const struct child *child, char reason[CHILD_REASON_MAX]);
 
 #endif

@@ -1,7 +1,8 @@
-/* cmd_work.c - kathikon work: a worker of the library (worker.h) whose handler runs a command for each job.
+/* cmd_work.c - `kathikon work`: a worker that runs a shell command for each job.
  *
- * The handler's thread serves the command, and tells it when to end: because its lease is gone, a cancel was
- * requested, or the grace time is over. All else - claims, leases, reports - is the library's. */
+ * The library's worker (worker.h) handles claims, leases and reporting. The handler in this file
+ * feeds the command, and signals it when the lease is lost, a cancellation is requested, or the
+ * grace period ends. */
 #include <errno.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -22,14 +23,15 @@
 
 #define SLOTS_MAX         256u
 #define QUEUES_MAX        64u
-#define LOOK_MS           100 /* how often a command's lease is looked at */
+#define LOOK_MS           100 /* How often to check a running job's lease. */
 #define EXIT_PERMANENT    100
-#define EXIT_NOT_RUNNABLE 126 /* of the shell: the program may not be run */
-#define EXIT_NOT_FOUND    127 /* and: there is none */
+#define EXIT_NOT_RUNNABLE 126 /* The shell could not execute the program. */
+#define EXIT_NOT_FOUND    127 /* The shell could not find the program. */
 #define WORDS_MAX         300u
 
-/* The end of a worker: after the grace time commands get SIGTERM, 2 s later SIGKILL, and the last second is for
- * telling the cluster. With the default that is less than the 10 s after which `docker stop` kills. */
+/* Graceful shutdown: commands get SIGTERM when the grace period ends and SIGKILL 2 s later. One
+ * more second is reserved for reporting to the cluster. By default the total stays below the 10 s
+ * after which `docker stop` sends SIGKILL. */
 #define GRACE_MS_DEFAULT 6000u
 #define LAST_MS          1000u
 #define ENDING_MS        (2000u + LAST_MS)
@@ -37,15 +39,15 @@
 struct work {
     struct tool *tool;
     const char *command;
-    char *crash_report[6]; /* see keeper.h */
+    char *crash_report[6]; /* See struct keeper_order. */
     const char *queues[QUEUES_MAX];
     uint16_t weights[QUEUES_MAX];
     size_t queue_count;
     bool weighted;
-    uint32_t lease_ms; /* 0: each job's own */
+    uint32_t lease_ms; /* 0 uses each job's own lease. */
     uint64_t slots_max;
-    uint64_t jobs_max; /* 0: no end */
-    uint64_t idle_ms;  /* 0: never */
+    uint64_t jobs_max; /* 0 means no limit. */
+    uint64_t idle_ms;  /* 0 disables the idle timeout. */
     uint64_t grace_ms;
     atomic_uint running;
     atomic_bool told_stop;
@@ -53,11 +55,12 @@ struct work {
 
 /* ---- Signals ---- */
 
-static struct kth_worker *_Atomic worker; /* NULL: there is none any more */
+static struct kth_worker *_Atomic worker; /* NULL once the worker has stopped. */
 static unsigned ending_s;
 static volatile sig_atomic_t stops;
 
-/* Nothing outlasts the end: commands end with this process, and the cluster gives their jobs to others. */
+/* Enforces the shutdown deadline. The commands die with this process, and the cluster gives their
+ * jobs to other workers. */
 static void on_alarm(int number)
 {
     (void)number;
@@ -70,7 +73,7 @@ static void on_stop(int number)
         stops = 1;
         kth_worker_stop(worker);
         (void)alarm(ending_s);
-    } else if (number != SIGHUP) { /* a session that is closed may send several */
+    } else if (number != SIGHUP) { /* A closing terminal can send SIGHUP more than once. */
         kth_worker_stop_within(worker, LAST_MS);
         (void)alarm(2);
     }
@@ -86,18 +89,18 @@ static void take_signals(const struct work *work)
     (void)sigaction(SIGALRM, &last, NULL);
     (void)sigaction(SIGTERM, &stop, NULL);
     (void)sigaction(SIGINT, &stop, NULL);
-    /* Not with nohup(1). */
+    /* Keep ignoring SIGHUP under nohup(1). */
     if (sigaction(SIGHUP, NULL, &before) == 0 && before.sa_handler != SIG_IGN) {
         (void)sigaction(SIGHUP, &stop, NULL);
     }
-    /* Keepers tell by their sockets how commands ended. So nobody waits for a child, and the first process of a
-     * container, to which all orphans come, leaves no zombies. */
+    /* Watchdogs report exit statuses over their sockets, so the worker never waits for a child.
+     * Ignoring SIGCHLD also reaps the orphans that the worker inherits as PID 1 of a container. */
     (void)signal(SIGCHLD, SIG_IGN);
 }
 
-/* ---- One job ---- */
+/* ---- Running a job ---- */
 
-/* A line for people, whole even if several threads have one. */
+/* Prints a message about @job without interleaving with other threads. */
 static void say_job(const struct kth_claimed *job, const char *words)
 {
     char id[KTH_ID_TEXT_SIZE];
@@ -115,7 +118,7 @@ static void say_stop(struct work *work)
     funlockfile(stderr);
 }
 
-/* What the command is to be told now; 0: nothing. */
+/* Returns the signal that the command should receive now, or 0 for none. */
 static int signal_due(const struct kth_task *task)
 {
     uint32_t left_ms = kth_task_grace_ms(task);
@@ -123,8 +126,8 @@ static int signal_due(const struct kth_task *task)
     return left_ms <= ENDING_MS || kth_task_cancelled(task) ? SIGTERM : 0;
 }
 
-/* Why a command has ended. What it did by itself counts, also if no node answered until its lease was over: the token
- * decides. */
+/* Why a command exited. If it exited by itself, its outcome is reported even if the lease has
+ * expired in the meantime. The cluster then uses the lease token to accept or reject the report. */
 enum ending { BY_ITSELF, LEASE_GONE, GRACE_OVER };
 
 static enum ending serve(struct work *work, const struct kth_task *task, struct child *child)
@@ -189,7 +192,7 @@ static void run_job(struct kth_task *task, void *data)
         (void)snprintf(words, sizeof words, "cannot run the command: %s",
                        strerror_r(errno, why, sizeof why));
         say_job(kth_task_job(task), words);
-        kth_task_release(task); /* this machine is in trouble, not the job */
+        kth_task_release(task); /* The problem is this machine, not the job. */
         return;
     }
     (void)atomic_fetch_add(&work->running, 1);
@@ -207,7 +210,7 @@ static void run_job(struct kth_task *task, void *data)
     child_free(child);
 }
 
-/* ---- After kill -9 ---- */
+/* ---- Crash reporting ---- */
 
 static void prepare_last_words(struct work *work)
 {
@@ -219,8 +222,8 @@ static void prepare_last_words(struct work *work)
     work->crash_report[count++] = name;
     if (work->tool->nodes != NULL) {
         work->crash_report[count++] = option;
-        work->crash_report[count++] =
-            strdup(work->tool->nodes); /* NULL ends the list: it says nothing */
+        /* If strdup() fails, the NULL ends the list early and no crash is reported. */
+        work->crash_report[count++] = strdup(work->tool->nodes);
     }
     work->crash_report[count++] = command;
     work->crash_report[count] = flag;
@@ -242,7 +245,7 @@ static int work_run(struct work *work)
     struct kth_worker *mine = NULL;
     const char *why = "";
     if (!tool_hand_on()) return TOOL_REFUSED;
-    if (!tool_connect(work->tool)) return TOOL_USAGE; /* says what is wrong with the settings */
+    if (!tool_connect(work->tool)) return TOOL_USAGE; /* Validates the connection settings. */
     kth_client_close(work->tool->client, 0);
     work->tool->client = NULL;
     prepare_last_words(work);
@@ -257,7 +260,7 @@ static int work_run(struct work *work)
     options.grace_ms = (uint32_t)work->grace_ms + ENDING_MS;
     enum kth_status status = kth_worker_open(&options, &mine, &why);
     if (status == KTH_OK) {
-        mine->keeper.needless = true; /* each command has one */
+        mine->keeper.needless = true; /* Each command has its own watchdog. */
         kth_worker_listen(mine, on_words, work);
         kth_worker_end_after(mine, work->jobs_max, work->idle_ms);
         status = kth_worker_handle_others(mine, run_job, work, 0);
@@ -273,15 +276,15 @@ static int work_run(struct work *work)
     return good ? TOOL_OK : TOOL_REFUSED;
 }
 
-/* ---- Its flags ---- */
+/* ---- Flags ---- */
 
 static struct work asked = {.slots_max = 1, .grace_ms = GRACE_MS_DEFAULT};
 
-/* "a,b" are two queues in strict order, "a=5,b=2" two with weights; one without has 0. False: said
- * what is wrong. */
+/* Parses --queue. "a,b" lists queues in strict priority order, and "a=5,b=2" gives them weights. A
+ * queue without a weight gets 0. Prints an error and returns false if the list is invalid. */
 static bool queues_take(const char *text)
 {
-    static char names[8192]; /* of all lists that were given, for as long as the tool runs */
+    static char names[8192]; /* Holds the names from every --queue until exit. */
     static size_t used;
     int length = snprintf(names + used, sizeof(names) - used, "%s", text);
     bool fits = length >= 0 && (size_t)length < sizeof(names) - used;
@@ -329,7 +332,7 @@ static int work_command(struct tool *tool)
     if (!tool_flags(tool) || !tool_arguments(tool, 0, 0)) return TOOL_USAGE;
     if (asked.command == NULL) return tool_usage(tool, "--exec COMMAND is wanted");
     if (asked.queue_count == 0) asked.queues[asked.queue_count++] = "default";
-    /* A command's own `kathikon enqueue` finds the same cluster, unless the environment names another.
+    /* Let job commands reach the same cluster, unless the environment already names one.
      * NOLINTNEXTLINE(concurrency-mt-unsafe): one thread */
     if (tool->nodes != NULL) (void)setenv("KATHIKON_NODES", tool->nodes, 0);
     asked.tool = tool;

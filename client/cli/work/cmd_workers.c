@@ -1,5 +1,5 @@
-/* cmd_workers.c - kathikon workers: who claims jobs, from where, and how many each holds; and what an operator
- * wants of them: workers quiet, workers stop. */
+/* cmd_workers.c - `kathikon workers`: lists worker sessions and sends them the control requests
+ * quiet and stop. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -77,7 +77,8 @@ const struct tool_command command_workers = {
 
 /* --- quiet, stop --- */
 
-/* The session with that number, as the list shows it. TOOL_NOT_FOUND: there is none (any more). */
+/* Finds the id of the session with this number. Returns an exit code, which is TOOL_NOT_FOUND if
+ * there is no such session. */
 static int find_numbered(struct tool *tool, uint64_t number, struct kth_id *id_out)
 {
     struct kth_session_list *list = NULL;

@@ -11,13 +11,13 @@
 #include "client/lib/worker/worker_internal.h"
 
 #define SOCKET      STDIN_FILENO
-#define PATIENCE_MS 60000u /* by then the cluster has ended the sessions itself */
+#define PATIENCE_MS 60000u /* By then the cluster has expired the sessions anyway. */
 
 static const char reason[] = "the worker's process ended";
 
-/* ---- For one command of `kathikon work` ---- */
+/* ---- Reporting for one command of `kathikon work` ---- */
 
-/* That this is its lease, its token says. */
+/* Fails the job whose id and lease token are in the environment. Returns the exit code. */
 static int speak_for_command(struct tool *tool)
 {
     struct kth_fail_options options;
@@ -31,15 +31,16 @@ static int speak_for_command(struct tool *tool)
     return status == KTH_OK ? TOOL_OK : tool_failed(tool, "work", status);
 }
 
-/* ---- For a program with a worker of the library: see struct worker_keeper ---- */
+/* ---- Watchdog for a program that uses the library's worker (see struct worker_keeper) ---- */
 
-/* Its sessions, as it told them last. */
+/* The session ids that the program sent most recently. */
 struct sessions {
     size_t count;
     struct kth_id ids[CLIENT_LANES_MAX];
 };
 
-/* They become this handle's: a heartbeat says which jobs they hold, and closing the handle ends them. */
+/* Takes over the dead program's sessions and fails their jobs. A heartbeat lists the jobs, and
+ * closing the client later ends the sessions. Returns the exit code. */
 static int speak_for_program(struct tool *tool, const struct sessions *sessions)
 {
     struct kth_held_list *held = NULL;
@@ -48,7 +49,8 @@ static int speak_for_program(struct tool *tool, const struct sessions *sessions)
         return TOOL_USAGE;
     }
     for (size_t i = 0; i < sessions->count; i++) {
-        /* Busy: else the heartbeat would give back what no claim of this handle was answered with. */
+        /* Mark the session busy. Otherwise the heartbeat would release its jobs, because this
+         * client did not claim them. */
         tool->client->lanes[i] =
             (struct client_session){.id = sessions->ids[i], .open = true, .busy = true};
     }
@@ -60,8 +62,10 @@ static int speak_for_program(struct tool *tool, const struct sessions *sessions)
     return TOOL_OK;
 }
 
-/* True: the process @host has ended. False: it needs no keeper. Its end counts, not that of the socket, which its forks hold
- * open, and which a program may have closed with all that it does not know. */
+/* Waits for process @host to exit, and keeps @sessions up to date. Returns true if the process
+ * exited, or false if it no longer needs a watchdog. EOF on the socket is not a reliable signal:
+ * forked children can keep the socket open, and a program can close descriptors that it does not
+ * know. */
 static bool wait_end(pid_t host, struct sessions *sessions)
 {
     struct pollfd polled[] = {{.fd = SOCKET, .events = POLLIN},
@@ -69,7 +73,7 @@ static bool wait_end(pid_t host, struct sessions *sessions)
     for (;;) {
         struct sessions told;
         int ready = poll(polled, 2, polled[0].fd < 0 ? (int)PATIENCE_MS : -1);
-        if (ready == 0) return false; /* the process has become another program */
+        if (ready == 0) return false; /* The process has probably called exec. */
         if (ready < 0) continue;
         if (polled[0].revents == 0) return true;
         ssize_t size = recv(SOCKET, told.ids, sizeof told.ids, 0);
@@ -80,18 +84,19 @@ static bool wait_end(pid_t host, struct sessions *sessions)
             continue;
         }
         polled[0].fd = -1;
-        if (polled[1].fd < 0) return true; /* a kernel before 5.3, or the process was gone before */
+        if (polled[1].fd < 0) return true; /* No pidfd: Linux before 5.3, or @host is gone. */
     }
 }
 
-/* The program gets this process as a child, which ends at once: the keeper is nobody's. */
+/* Runs the watchdog for process @host and returns the exit code. It forks first and lets the parent
+ * exit, so that the watchdog is not a child of the program. */
 static int keep(struct tool *tool, pid_t host)
 {
     struct sessions sessions = {.count = 0};
     keeper_take_name();
     pid_t pid = fork();
     if (pid != 0) return pid > 0 ? TOOL_OK : TOOL_REFUSED;
-    /* Sent to all of a service; the worker decides. */
+    /* A service manager sends these signals to every process. Leave them to the worker. */
     (void)signal(SIGINT, SIG_IGN);
     (void)signal(SIGTERM, SIG_IGN);
     (void)signal(SIGHUP, SIG_IGN);

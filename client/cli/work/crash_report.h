@@ -1,14 +1,15 @@
-/* crash_report.h - what the cluster hears when a worker has died: its jobs fail, and need not wait for the ends of their
- * leases. `kathikon work` says it, with flags that are not for people. */
+/* crash_report.h - Crash reporting. Fails a dead worker's jobs without waiting for their leases to
+ * expire. Watchdog processes invoke this through hidden flags of `kathikon work`. */
 #ifndef KTH_CLIENT_CLI_WORK_CRASH_REPORT_H
 #define KTH_CLIENT_CLI_WORK_CRASH_REPORT_H
 
 #include "client/cli/tool.h"
 
-/* For the job of one command, whose id and token are in the environment; see keeper.h. */
+/* Fails the one job whose id and lease token are in the environment. See keeper.h. */
 #define CRASH_REPORT_FLAG "--worker-died"
 
-/* True: the command line has one of these flags, all was done, and *@code_out is the exit code. */
+/* Handles the hidden flags. If the command line has one, runs it, stores the exit code in
+ * *@code_out and returns true. */
 bool crash_report(struct tool *tool, int *code_out);
 
 #endif

@@ -16,7 +16,7 @@
 #include "rpc/client/os.h"
 
 #define SOCKET     3
-#define ROUNDS_MAX 2000 /* of 1 ms, for processes that were killed to be gone */
+#define ROUNDS_MAX 2000 /* How many times to wait 1 ms for killed processes to exit. */
 
 static void say(enum keeper_says says, int value)
 {
@@ -24,7 +24,8 @@ static void say(enum keeper_says says, int value)
     (void)send(SOCKET, &word, sizeof word, MSG_NOSIGNAL);
 }
 
-/* Leaves the worker's descriptors, other commands' pipes among them, which would never end else. */
+/* Sets up descriptors 0 to 3 and closes all others. They include the pipes of other commands, which
+ * would otherwise never reach EOF. */
 static void take_descriptors(const struct keeper_order *order)
 {
     for (int i = 0; i < 3; i++) {
@@ -32,8 +33,7 @@ static void take_descriptors(const struct keeper_order *order)
     }
     if (order->socket != SOCKET && dup3(order->socket, SOCKET, O_CLOEXEC) < 0) _exit(1);
     if (close_range(SOCKET + 1, ~0u, 0) == 0) return;
-    struct rlimit files = {
-        .rlim_cur = 0}; /* a kernel before 5.9, or a filter that does not know the call */
+    struct rlimit files = {.rlim_cur = 0}; /* Fallback for Linux before 5.9, or a seccomp filter. */
     (void)getrlimit(RLIMIT_NOFILE, &files);
     for (int i = SOCKET + 1; (rlim_t)i < files.rlim_cur; i++) {
         (void)close(i);
@@ -44,7 +44,7 @@ static _Noreturn void run_command(const struct keeper_order *order, int failure)
 {
     sigset_t none;
     (void)setsid();
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* should somebody kill the keeper */
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* In case the watchdog is killed. */
     (void)signal(SIGPIPE, SIG_DFL);
     (void)sigemptyset(&none);
     (void)sigprocmask(SIG_SETMASK, &none, NULL); /* NOLINT(concurrency-mt-unsafe): one thread */
@@ -54,10 +54,10 @@ static _Noreturn void run_command(const struct keeper_order *order, int failure)
     _exit(127);
 }
 
-/* 0: errno says why. */
+/* Starts the command and returns its pid. Returns 0 and sets errno on failure. */
 static pid_t start_command(const struct keeper_order *order)
 {
-    int failure[2]; /* closed by execle() */
+    int failure[2]; /* Closed by a successful execle(). */
     int error = 0;
     if (pipe2(failure, O_CLOEXEC) != 0) return 0;
     pid_t pid = fork();
@@ -70,13 +70,14 @@ static pid_t start_command(const struct keeper_order *order)
     return error == 0 ? pid : 0;
 }
 
-/* Reaps orphans. True: @pid has ended; it stays a zombie, so that nobody else gets the number of its session. */
+/* Reaps orphans, and returns true if @pid has exited. @pid is left as a zombie, so that its session
+ * id cannot be reused yet. */
 static bool has_ended(pid_t pid, int *how_out)
 {
     for (;;) {
         siginfo_t info = {.si_pid = 0};
         if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) != 0) {
-            *how_out = W_EXITCODE(255, 0); /* nobody can say how: it has not succeeded */
+            *how_out = W_EXITCODE(255, 0); /* The status is unknown, so report a failure. */
             return true;
         }
         if (info.si_pid == 0) return false;
@@ -90,7 +91,7 @@ static bool has_ended(pid_t pid, int *how_out)
     }
 }
 
-/* The number that @name is; 0: it is none. */
+/* Returns the pid in a /proc entry's @name, or 0 if the name is not a number. */
 static pid_t read_pid(const char *name)
 {
     pid_t pid = 0;
@@ -100,11 +101,11 @@ static pid_t read_pid(const char *name)
     return *name == '\0' ? pid : 0;
 }
 
-/* Signals each process of @session, and returns how many there are. */
+/* Signals every process in @session and returns their number. */
 static unsigned signal_session(pid_t session, int number)
 {
     union {
-        struct dirent64 first; /* for its alignment */
+        struct dirent64 first; /* For alignment. */
         char bytes[8192];
     } entries;
     unsigned count = 0;
@@ -124,18 +125,18 @@ static unsigned signal_session(pid_t session, int number)
     return count;
 }
 
-/* True: there are children that live. */
+/* Reaps all exited children. Returns true if any children are still running. */
 static bool reap(void)
 {
     pid_t pid;
     while ((pid = waitpid(-1, NULL, WNOHANG)) > 0) {
-        /* the next one */
+        /* Reap the next child. */
     }
     return pid == 0;
 }
 
-/* The first group at once, so that none of it slips away by forking. What lives then is in another group, or has left
- * the session. */
+/* Kills every process in @session. The command's own process group is killed atomically first, so
+ * that no member escapes by forking. Other groups are found by scanning /proc. */
 static void end_session(pid_t session)
 {
     (void)kill(-session, SIGKILL);
@@ -147,10 +148,11 @@ static void end_session(pid_t session)
 static int left_ms(uint64_t until_ms)
 {
     uint64_t now_ms = os_now_ms();
-    return now_ms < until_ms ? (int)(until_ms - now_ms) : 0; /* a lease has 24 hours at most */
+    return now_ms < until_ms ? (int)(until_ms - now_ms) : 0; /* A lease is at most 24 hours. */
 }
 
-/* Until the command @pid has ended, or is to be killed because its lease is over. False: the worker is gone. */
+/* Forwards signals until the command @pid exits or the worker's heartbeats stop for @lease_ms.
+ * Returns true in both cases, and false if the worker has died. */
 static bool wait_end(pid_t pid, int children, uint32_t lease_ms, int *how_out)
 {
     uint64_t until_ms = os_now_ms() + lease_ms;

@@ -1,19 +1,22 @@
-/* keeper.h - the process between a worker and one command. It owns the command: what that has started ends with it, and
- * all of it ends with the worker, however the worker ends.
+/* keeper.h - The watchdog process between a worker and one job command.
  *
- * The command leads a session of its own, so it has no terminal, and no signal meant for the worker reaches it. What
- * belongs to that session, in whichever process group, is the command's; who calls setsid(2) leaves it, and lives on.
- * The keeper adopts the orphans of all of them (PR_SET_CHILD_SUBREAPER), and reaps them. */
+ * The watchdog kills the command's descendants when the command exits. It also kills the command
+ * and its descendants when the worker dies, even by SIGKILL.
+ *
+ * The command runs in a new session, so it has no terminal and does not receive signals meant for
+ * the worker. Every process in that session counts as part of the command, whatever its process
+ * group. A process that calls setsid(2) leaves the session and survives. The watchdog adopts and
+ * reaps all orphans (PR_SET_CHILD_SUBREAPER). */
 #ifndef KTH_CLIENT_CLI_WORK_KEEPER_H
 #define KTH_CLIENT_CLI_WORK_KEEPER_H
 
 #include <stdint.h>
 
-/* What a keeper says on its socket, a packet each. */
+/* The messages that the watchdog sends to the worker, one per packet. */
 enum keeper_says {
-    KEEPER_FAILED = 1, /* value: errno; there is no command */
-    KEEPER_STARTED,    /* value: the command's process, session and group */
-    KEEPER_ENDED,      /* value: how, as waitpid() gives it; all that it started is dead */
+    KEEPER_FAILED = 1, /* The command did not start. The value is errno. */
+    KEEPER_STARTED,    /* The value is the command's pid, session id and group id. */
+    KEEPER_ENDED,      /* The whole session is dead. The value is the waitpid() status. */
 };
 
 struct keeper_word {
@@ -22,23 +25,24 @@ struct keeper_word {
 };
 
 struct keeper_order {
-    const char *command; /* for /bin/sh -c */
-    /* This program's arguments with which it fails the job, in the command's environment: run when the worker is gone, and all
-     * that the command started is dead. */
+    const char *command; /* Passed to /bin/sh -c. */
+    /* The argv for the crash report. If the worker dies, the watchdog kills the session and then
+     * re-executes the CLI with these arguments and the command's environment to fail the job. */
     char *const *crash_report;
     char **environment;
-    int standard[3]; /* the command's stdin, stdout and stderr; all descriptors here are above 2 */
-    /* Of packets: takes an int, the number of a signal, or 0: the job's lease holds. Closed, or silent for as long as a
-     * lease, it ends the command: the worker is gone, or was stopped while somebody else got the job. */
+    int standard[3]; /* The command's stdin, stdout and stderr. All must be above 2. */
+    /* A packet socket to the worker, also above 2. Each incoming packet is an int: a signal to
+     * forward, or 0 as a heartbeat. The watchdog kills the command if the socket closes, or if it
+     * is silent for a whole lease period, because another worker may have the job by then. */
     int socket;
     uint32_t lease_ms;
 };
 
-/* In a child that was forked with all signals blocked, also by a process of several threads: calls only what is
- * async-signal-safe. */
+/* Runs the watchdog. Call this in a child that was forked with all signals blocked. It uses only
+ * async-signal-safe functions, so the parent may be multithreaded. */
 _Noreturn void keeper_run(const struct keeper_order *order);
 
-/* This process is one: who kills all that is called kathikon, or has it in its command line, does not mean it. */
+/* Renames this process to "job-keeper", so that killing all processes named kathikon spares it. */
 void keeper_take_name(void);
 
 #endif
