@@ -1,7 +1,8 @@
-/* service.h - what the RPC server needs of a node: a vtable, so that a fake one serves its tests.
+/* service.h - The interface between the RPC server and the node.
  *
- * Whoever asks for something says for whom: the service alone decides if that caller may. Loop thread only. Requests
- * are answered exactly once, never from inside submit() or query(). */
+ * The interface is a table of functions, so that tests can run the server against a fake node.
+ * Every request names its caller, and only the service checks permissions. Each request is
+ * completed exactly once, never from inside submit() or query(). Loop thread only. */
 #ifndef KTH_RPC_SERVICE_H
 #define KTH_RPC_SERVICE_H
 
@@ -17,82 +18,97 @@
 struct command;
 struct service;
 
-#define SERVICE_USER_MAX 64u /* bytes of a name that user() gives */
+#define SERVICE_USER_MAX 64u /* Maximum length of a name from user(). */
 
-/* Who is at the other end of a connection: the service's own, made by login(). */
+/* An authenticated client. The service creates it in login(), and it is opaque to the server. */
 struct caller;
 
-/* What a connection shows of itself. */
+/* The credentials that a connection presents. */
 struct service_login {
-    struct slice token;       /* as in its hello; empty: none */
-    struct slice certificate; /* the one common name of its certificate; empty: none */
-    const char *client;       /* its address, for the log */
+    struct slice token;       /* Access token from the hello; empty if there is none. */
+    struct slice certificate; /* Common name of the client certificate; empty if there is none. */
+    const char *client;       /* The client's address, for logging. */
 };
 
-/* One command or query, and who sends it. */
+/* A command or query, together with its caller. */
 struct service_ask {
     const struct caller *caller;
-    const struct command *command; /* decoded; it and its bytes may go after the return */
-    bool stale;                    /* the client accepts this node's own state, however old */
+    const struct command *command; /* Decoded. It and its bytes are valid only during the call. */
+    bool stale;                    /* The client accepts this node's local state, however old. */
 };
 
-/* One request; embedded in the caller's and untouched between submit and answer or cancel. */
+/* A request in progress. The server embeds this struct and must not touch it between submission and
+ * answer() or cancel(). */
 struct service_request {
-    /* KTH_OK: @result is one encoded result, valid during the call. Anything else: see
-     * node/replica/replica.h, struct proposal. */
+    /* Completes the request. For KTH_OK, @result is one encoded result that is valid only during
+     * the call. See struct proposal in node/replica/replica.h for the other statuses. */
     void (*answer)(struct service_request *request, enum kth_status status, struct slice result);
-    uint64_t own[14]; /* the service's */
+    uint64_t own[14]; /* Private storage for the service. */
 };
 
 struct service_leader {
-    uint64_t id; /* 0: not known */
+    uint64_t id; /* 0 if there is no known leader. */
     bool is_self;
-    struct slice address; /* its client address; empty: not known; valid until the loop turns */
-    struct slice nodes;   /* those of all members that are known, as wire_welcome has them */
+    /* The leader's client address, or empty. Valid during this event-loop iteration. */
+    struct slice address;
+    struct slice nodes; /* Client addresses of all known members, in the format of wire_welcome. */
 };
 
 struct service_ops {
-    /* What a node knows and the state machine does not (cron text, time zones): looked at where the
-     * client is connected. @command was decoded. KTH_OK, or the status to refuse it with, and words.
-     * May be NULL: there is nothing to look at. */
+    /* Validates the parts of @command that the state machine cannot check, such as cron expressions
+     * and time zones. Runs on the node that the client is connected to. Returns KTH_OK, or the
+     * status with which to reject the command and a message in @err. May be NULL. */
     enum kth_status (*check)(struct service *service, const struct caller *caller,
                              const struct command *command, struct error *err);
-    /* KTH_OK: *@caller_out lasts until logout(). KTH_ERR_REFUSED: nobody is let in with that, or may do nothing.
-     * KTH_ERR_UNAVAILABLE: this node does not know yet. */
+    /* Authenticates a client. On success, *@caller_out is valid until logout(). Returns
+     * KTH_ERR_REFUSED if the credentials are invalid or grant no permissions, and
+     * KTH_ERR_UNAVAILABLE if this node cannot decide yet. */
     enum kth_status (*login)(struct service *service, const struct service_login *login,
                              struct caller **caller_out, struct error *err);
-    void (*logout)(struct service *service, struct caller *caller); /* NULL is fine */
-    /* Another number than last time: callers may have lost their rights, so ask is_welcome() for each. */
+    void (*logout)(struct service *service, struct caller *caller); /* Accepts a NULL caller. */
+    /* Returns a number that changes whenever callers may have lost permissions. The server then
+     * calls is_welcome() for each caller. */
     uint64_t (*rights_index)(const struct service *service);
-    /* False: the token has ended, or the rights are others now. */
+    /* Returns false if the caller's access token has expired or was revoked, or its permissions
+     * have changed. */
     bool (*is_welcome)(struct service *service, const struct caller *caller);
-    /* The user that a link to the leader has to speak for; empty: nobody, as for a client without a token. And what
-     * such a link says in its hello. */
+    /* user() returns the user on whose behalf the caller's requests are forwarded, or an empty name
+     * for an anonymous client. vouch() writes the token for the hello of that user's link to the
+     * leader. */
     struct slice (*user)(const struct caller *caller);
     void (*vouch)(const struct service *service, struct slice user,
                   char token_out[WIRE_TOKEN_MAX + 1]);
-    /* What @caller asks from now on is for a client at @address, as the log is to have it. Nothing happens unless he comes
-     * from @inside of this process, or is a node that speaks for a user. May be NULL, like the next one. */
+    /* Attributes the later requests of @caller to a client at @address, for logging. Does
+     * nothing unless the caller is @inside this process or is a node that forwards for a user.
+     * May be NULL. */
     void (*speak_for)(struct caller *caller, bool inside, struct slice address);
-    /* That address, or his own. NULL: the leader need not hear it with a command of @type. */
+    /* Returns the address from speak_for(), or else the caller's own address. Returns NULL if the
+     * leader does not need an address for a command of @type. May be NULL. */
     const char *(*client)(const struct service *service, const struct caller *caller,
                           uint16_t type);
-    /* False: what this node does not know yet may be why a caller was refused. */
+    /* Returns false if this node may be too far behind to identify its callers correctly. */
     bool (*is_current)(const struct service *service);
 
-    /* One command, checked by the server. KTH_OK: answer() will come. KTH_ERR_VERSION: it is of a
-     * later feature level than the cluster. KTH_ERR_REFUSED: the caller may not, @err says what. KTH_ERR_UNAVAILABLE: this
-     * node may serve it soon; but if @err has that status, too, it never will, and @err says why. Of no other
-     * status does it have words. */
+    /* Submits a command that the server has validated. Returns:
+     *
+     * - KTH_OK if the command was accepted. answer() is called later.
+     * - KTH_ERR_VERSION if the command needs a higher feature level than the cluster has.
+     * - KTH_ERR_REFUSED, with the reason in @err, if the caller lacks permission.
+     * - KTH_ERR_UNAVAILABLE if this node cannot serve the command yet. If @err has the same status,
+     *   the node never will, and @err gives the reason.
+     *
+     * @err holds no message for any other status. */
     enum kth_status (*submit)(struct service *service, const struct service_ask *ask,
                               struct service_request *request, struct error *err);
-    /* A linearizable query. */
+    /* Starts a linearizable query. */
     enum kth_status (*query)(struct service *service, const struct service_ask *ask,
                              struct service_request *request, struct error *err);
-    /* Answered from this node's state at once, into @result, or KTH_ERR_REFUSED. Also QUERY_CLUSTER and QUERY_NODE. */
+    /* Runs a query against this node's local state and writes the response to @result immediately.
+     * Also serves QUERY_CLUSTER and QUERY_NODE. Returns KTH_ERR_REFUSED if the caller lacks
+     * permission. */
     enum kth_status (*query_stale)(struct service *service, const struct service_ask *ask,
                                    struct buffer *result, struct error *err);
-    /* False: such queries have had their share of the loop for now. */
+    /* Returns false if stale queries have used up their share of the event loop for now. */
     bool (*may_query_stale)(const struct service *service);
     void (*cancel)(struct service *service, struct service_request *request);
     void (*leader)(const struct service *service, struct service_leader *leader_out);
@@ -100,7 +116,7 @@ struct service_ops {
     uint64_t (*cluster_id)(const struct service *service);
 };
 
-struct service { /* first member of every maker's struct */
+struct service { /* The first member of each implementation's struct. */
     const struct service_ops *ops;
 };
 

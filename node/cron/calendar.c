@@ -6,10 +6,10 @@
 
 #include "node/cron/cron.h"
 
-struct kept {          /* a zone that was read, and the file as it was then */
-    uint8_t name_size; /* 0: nothing is kept here */
+struct kept {          /* A cached zone and the identity of its file. */
+    uint8_t name_size; /* 0 if the slot is unused. */
     uint8_t name[ZONE_NAME_MAX];
-    size_t target_size; /* 0: the name has a file of its own */
+    size_t target_size; /* 0 unless the name is an alias without a file. */
     char target[ZONE_NAME_MAX];
     uint64_t inode;
     int64_t changed_s;
@@ -18,13 +18,14 @@ struct kept {          /* a zone that was read, and the file as it was then */
 };
 
 struct cron_calendar {
-    struct planner face; /* first: whoever has it frees all */
+    struct planner face; /* Must be first, so that free() on it frees everything. */
     const char *folder;
     uint32_t replace_next;
     struct kept kept[ZONES_KEPT];
 };
 
-/* What tells one state of the file from another; zero for UTC, which has none. */
+/* Stores the inode and modification time of a zone file in @of, to detect changes. Both are zero if
+ * there is no file, as for UTC. */
 static void stamp(const struct cron_calendar *calendar, struct slice name, struct kept *of)
 {
     char path[512];
@@ -50,7 +51,8 @@ static struct kept *kept_find(struct cron_calendar *calendar, struct slice name)
     return NULL;
 }
 
-/* Zones are files, whose names have capital letters. */
+/* Reports an unknown zone. Zone names are case-sensitive, so this suggests a name that differs only
+ * in case. */
 static enum kth_status missing(const struct cron_calendar *calendar, struct slice name,
                                struct error *err)
 {
@@ -66,7 +68,7 @@ static enum kth_status zone_of(struct cron_calendar *calendar, struct slice name
 {
     static const char utc[] = "UTC";
     if (name.size == 0) name = slice_text(utc);
-    if (!zone_name_is_valid(name)) { /* before a path is made of it */
+    if (!zone_name_is_valid(name)) { /* Never build a path from an invalid name. */
         struct zone unused;
         return zone_read(calendar->folder, name, &unused, err);
     }
@@ -107,7 +109,7 @@ static enum kth_status zone_of(struct cron_calendar *calendar, struct slice name
     return KTH_OK;
 }
 
-/* NOLINTNEXTLINE(readability-function-size): one parameter more, the context of a callback */
+/* NOLINTNEXTLINE(readability-function-size): the planner interface fixes the signature */
 static enum kth_status next(void *context, struct slice text, struct slice zone_name,
                             uint64_t after_ms, uint64_t *next_ms_out, struct error *err)
 {
@@ -116,7 +118,7 @@ static enum kth_status next(void *context, struct slice text, struct slice zone_
     enum kth_status status = cron_parse(text, &cron, err);
     if (status != KTH_OK) return status;
     status = zone_of(context, zone_name, &zone, err);
-    /* For the replica "not found" means that nothing comes any more. */
+    /* The replica would take KTH_ERR_NOT_FOUND to mean that the schedule never fires again. */
     if (status == KTH_ERR_NOT_FOUND) return KTH_ERR_IO;
     if (status != KTH_OK) return status;
     status = cron_next(&cron, zone, after_ms, next_ms_out);

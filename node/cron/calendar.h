@@ -1,7 +1,7 @@
-/* calendar.h - the calendar of this machine: cron text, and the zone files of a folder.
+/* calendar.h - Implements the planner interface with cron expressions and the system's time zones.
  *
- * Zones that were read are kept (ZONES_KEPT of them) and read again when their file changes. One
- * thread. */
+ * Up to ZONES_KEPT parsed zones are cached, and a zone is reloaded when its file changes. Not
+ * thread-safe. */
 #ifndef KTH_NODE_CRON_CALENDAR_H
 #define KTH_NODE_CRON_CALENDAR_H
 
@@ -10,7 +10,8 @@
 #define ZONE_FOLDER "/usr/share/zoneinfo"
 #define ZONES_KEPT  32u
 
-/* free() it. NULL: no memory. @folder is kept by reference. */
+/* Creates a planner that reads zone files from the given directory. The path is not copied. Returns
+ * NULL if allocation fails. Release the planner with free(). */
 struct planner *cron_calendar_new(const char *folder);
 
 #endif

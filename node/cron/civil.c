@@ -2,9 +2,10 @@
 
 #include "raft_fsm/base/assert.h"
 
-#define ERA_DAYS  146097 /* of 400 years */
+#define ERA_DAYS  146097 /* Days in 400 years. */
 #define ERA_YEARS 400
-#define EPOCH_DAY 719468 /* 1970-01-01, counted from 0000-03-01: years here begin in March */
+/* Days from 0000-03-01 to 1970-01-01. Years start in March in these calculations. */
+#define EPOCH_DAY 719468
 
 int64_t civil_floor_div(int64_t number, int64_t divisor)
 {

@@ -1,4 +1,4 @@
-/* civil.h - dates of the Gregorian calendar as days since 1970-01-01. Pure; any thread. */
+/* civil.h - Converts between Gregorian dates and days since 1970-01-01. Pure and thread-safe. */
 #ifndef KTH_NODE_CRON_CIVIL_H
 #define KTH_NODE_CRON_CIVIL_H
 
@@ -13,19 +13,19 @@ struct civil_date {
     uint8_t day;   /* 1 to 31 */
 };
 
-/* The day of @date, whose month and day are in range. */
+/* Returns the day number of @date, whose month and day must be in range. */
 int64_t civil_days(struct civil_date date);
 
-/* The date of a day from year 1 on. */
+/* Returns the date of a day number, which must be in year 1 or later. */
 struct civil_date civil_date_of(int64_t days);
 
 bool civil_is_leap(int32_t year);
 uint8_t civil_month_days(int32_t year, uint8_t month);
 
-/* 0 Sunday to 6 Saturday. */
+/* Returns the day of the week, from 0 (Sunday) to 6 (Saturday). */
 uint8_t civil_weekday(int64_t days);
 
-/* As division does, but towards minus infinity. @divisor > 0. */
+/* Divides and rounds toward negative infinity. @divisor must be positive. */
 int64_t civil_floor_div(int64_t number, int64_t divisor);
 
 #endif

@@ -1,4 +1,4 @@
-/* cron.c - the text of a schedule to sets of numbers. */
+/* cron.c - Parses a cron expression into bit sets. */
 #include "node/cron/cron.h"
 
 #include "node/cron/civil.h"
@@ -9,7 +9,7 @@ struct field {
     const char *name;
     uint8_t low;
     uint8_t high;
-    const char *words; /* of three letters each, the first one for `low`; NULL: none */
+    const char *words; /* Concatenated three-letter names, starting at `low`; or NULL. */
 };
 
 static const struct field fields[FIELD_COUNT] = {
@@ -24,11 +24,11 @@ struct text {
     const uint8_t *begin;
     const uint8_t *at;
     const uint8_t *end;
-    const struct field *field; /* that is being read */
+    const struct field *field; /* The field being parsed. */
     struct error *err;
 };
 
-/* Bytes are counted from 1, as people do. */
+/* Reports a syntax error and returns false. Byte positions start at 1. */
 static bool fault(struct text *text, const char *what)
 {
     (void)error_set(text->err, KTH_ERR_INVALID, "cron: %s %s (byte %zu)", text->field->name, what,
@@ -66,7 +66,7 @@ static bool take(struct text *text, char c)
     return true;
 }
 
-/* Digits; what would be above 999 stays there, so that no number of digits wraps it. */
+/* Parses a decimal number. The result saturates at 999, so that it cannot overflow. */
 static uint32_t digits(struct text *text)
 {
     uint32_t value = 0;
@@ -78,7 +78,7 @@ static uint32_t digits(struct text *text)
     return value;
 }
 
-/* A name of the field at the cursor. */
+/* Parses a month or weekday name. Returns false if there is none at the cursor. */
 static bool word(struct text *text, uint32_t *value_out)
 {
     const char *words = text->field->words;
@@ -113,7 +113,7 @@ static bool value_of(struct text *text, uint32_t *value_out)
     return true;
 }
 
-/* One value, or (*@two_out) two with - between them. */
+/* Parses a single value or a range `a-b`. Sets *@two_out for a range. */
 static bool range(struct text *text, uint32_t *low_out, uint32_t *high_out, bool *two_out)
 {
     const uint8_t *begin = text->at;
@@ -140,7 +140,7 @@ static bool step_of(struct text *text, uint32_t *step_out)
     return true;
 }
 
-/* One item of a list: adds its values to @set. */
+/* Parses one list item and adds its values to @set. */
 static bool item(struct text *text, uint64_t *set)
 {
     uint32_t low = text->field->low;
@@ -151,9 +151,9 @@ static bool item(struct text *text, uint64_t *set)
     if (!star && !range(text, &low, &high, &two)) return false;
     if (take(text, '/')) {
         if (!step_of(text, &step)) return false;
-        if (!star && !two) high = text->field->high; /* a/n: from a to the end */
+        if (!star && !two) high = text->field->high; /* a/n runs from a to the maximum. */
     }
-    if (star && high == 7) high = 6; /* Sunday has two numbers, and is one day */
+    if (star && high == 7) high = 6; /* 7 is only an alias for Sunday. */
     for (uint32_t n = low; n <= high; n += step) {
         *set |= (uint64_t)1 << n;
     }
@@ -174,7 +174,7 @@ static bool field(struct text *text, uint64_t *set_out, bool *star_out)
     return true;
 }
 
-/* @weekly and so on: the fields that they stand for; NULL: not known. */
+/* Returns the five fields for a preset such as @weekly, or NULL if the preset is unknown. */
 static const char *preset(struct slice text)
 {
     static const struct {
@@ -211,10 +211,10 @@ static uint32_t field_count(struct slice text)
     return count;
 }
 
-/* True if some month has a day that is meant: 30 February and its like never come. */
+/* Returns true if the expression matches some real date, unlike February 30. */
 static bool can_come(const struct cron *cron)
 {
-    if (!cron->any_weekday) return true; /* either day will do */
+    if (!cron->any_weekday) return true; /* A matching weekday is enough. */
     for (uint8_t month = 1; month <= 12; month++) {
         if ((cron->months >> month & 1) == 0) continue;
         for (uint8_t day = 1; day <= civil_month_days(2000, month); day++) {
@@ -224,7 +224,7 @@ static bool can_come(const struct cron *cron)
     return false;
 }
 
-/* The five fields, of which there are five. */
+/* Parses an expression that is known to have five fields. */
 static enum kth_status fields_read(struct slice bytes, struct cron *cron_out, struct error *err)
 {
     struct text text = {bytes.data, bytes.data, bytes.data + bytes.size, NULL, err};
@@ -255,7 +255,8 @@ static enum kth_status fields_read(struct slice bytes, struct cron *cron_out, st
     return KTH_OK;
 }
 
-/* True if @text begins with five sound fields, and what stands behind them is no day of the week. */
+/* Returns true if @text looks like a crontab line: five valid fields, followed by text that is not
+ * a day of the week. */
 static bool has_command(struct slice text)
 {
     struct cron unused;
@@ -287,7 +288,7 @@ static bool has_blank_in_list(struct slice text)
     return false;
 }
 
-/* Why @text has not five fields, as far as that can be seen. */
+/* Reports a wrong number of fields, with the most likely cause. */
 static enum kth_status count_fault(struct slice text, uint32_t count, struct error *err)
 {
     if (has_blank_in_list(text)) {

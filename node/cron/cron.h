@@ -1,18 +1,21 @@
-/* cron.h - cron text: what it means, and when it comes due in a time zone.
+/* cron.h - Parses cron expressions and computes their next run time in a time zone.
  *
- * Five fields: minute 0-59, hour 0-23, day of the month 1-31, month 1-12 or JAN-DEC, day of the week
- * 0-7 or SUN-SAT (0 and 7 are Sunday). Each is a list of items separated by commas: `*`, a number, a
- * range `a-b`, and with `/n` every n-th of a range or of `*` (`a/n` is from a to the end). If both
- * days are restricted (neither field begins with `*`) a day that fits either is meant, as cron has
- * always read it. Instead of fields: @yearly @annually @monthly @weekly @daily @midnight @hourly.
+ * An expression has five fields: minute (0-59), hour (0-23), day of the month (1-31), month (1-12
+ * or JAN-DEC) and day of the week (0-7 or SUN-SAT, where 0 and 7 are Sunday). The presets @yearly,
+ * @annually, @monthly, @weekly, @daily, @midnight and @hourly can replace the fields.
  *
- * When the clocks change, with the rule of Vixie's cron:
- * - Text whose minute or hour begins with `*` keeps its pace in real time: in a repeated hour it comes
- *   due in both, and times that are left out do not exist for it.
- * - All other text names times of the day: in a repeated hour it comes due in the first one only, and
- *   what falls into a gap comes due once, at the moment at which the gap ends.
+ * Each field is a comma-separated list. An item is `*`, a number or a range `a-b`. The suffix `/n`
+ * selects every nth value, and `a/n` runs from a to the field's maximum. If neither day field
+ * starts with `*`, a day matches when either field matches, as in traditional cron.
  *
- * Pure: no clock, no file. Any thread. */
+ * Daylight saving time follows the rules of Vixie cron:
+ *
+ * - If the minute or the hour starts with `*`, the schedule follows real time. It fires in both
+ *   occurrences of a repeated hour and ignores skipped times.
+ * - Any other expression names fixed times of day. It fires only in the first occurrence of a
+ *   repeated hour. If it matches skipped times, it fires once, at the end of the gap.
+ *
+ * These functions read no clocks or files and are safe on any thread. */
 #ifndef KTH_NODE_CRON_CRON_H
 #define KTH_NODE_CRON_CRON_H
 
@@ -25,25 +28,27 @@
 #include "rpc/net/error.h"
 
 #define CRON_TEXT_MAX  256u
-#define CRON_YEARS_MAX 12 /* how far ahead is looked: 29 February may be 8 years away */
+#define CRON_YEARS_MAX 12 /* Search limit. The next February 29 can be 8 years away. */
 
-struct cron { /* bit n of a set: the value n is in it */
+struct cron { /* Each field is a bit set in which bit n stands for the value n. */
     uint64_t minutes;
     uint32_t hours;
     uint32_t days;
     uint16_t months;
     uint8_t weekdays;
-    bool any_day; /* the field of days begins with `*` */
+    bool any_day; /* The day-of-month field starts with `*`. */
     bool any_weekday;
-    bool is_paced; /* minute or hour begins with `*` */
+    bool is_paced; /* The minute or the hour starts with `*`. */
 };
 
-/* Reads @text. KTH_ERR_INVALID: @err says what is wrong and at which byte; also of text that names
- * no day that can come (30 February). On an error *@cron_out is untouched. */
+/* Parses @text. Returns KTH_ERR_INVALID, with the problem and its byte position in @err, if the
+ * expression is malformed. An expression that can never match, such as February 30, is also
+ * invalid. *@cron_out is unchanged on error. */
 enum kth_status cron_parse(struct slice text, struct cron *cron_out, struct error *err);
 
-/* The first time after @after_ms (ms since the epoch) at which @cron comes due in @zone.
- * KTH_ERR_NOT_FOUND: none within CRON_YEARS_MAX years, or none before the year 9999 ends. */
+/* Finds the first time after @after_ms at which @cron fires in @zone. Times are in milliseconds
+ * since the Unix epoch. Returns KTH_ERR_NOT_FOUND if there is no such time within CRON_YEARS_MAX
+ * years or before the end of the year 9999. */
 enum kth_status cron_next(const struct cron *cron, const struct zone *zone, uint64_t after_ms,
                           uint64_t *next_ms_out);
 

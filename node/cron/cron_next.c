@@ -1,4 +1,6 @@
-/* cron_next.c - when a schedule comes due: local time is searched span by span of equal offset. */
+/* cron_next.c - Finds the next run time of a cron expression.
+ *
+ * The search walks through the zone's spans, each of which has a constant UTC offset. */
 #include "node/cron/civil.h"
 #include "node/cron/cron.h"
 #include "raft_fsm/base/assert.h"
@@ -6,7 +8,7 @@
 
 #define YEAR_SECONDS_MAX (366ll * CIVIL_DAY_SECONDS)
 #define DAY_MINUTES      1440u
-/* Each turn moves to the next span: those that a file lists, then two a year by rule. */
+/* Bounds the search loop. A zone has one span per listed transition, and then two per year. */
 #define SPANS_MAX (ZONE_TRANSITIONS_MAX + 4u * CRON_YEARS_MAX)
 
 static bool has(uint64_t set, uint32_t n)
@@ -22,7 +24,8 @@ static bool day_is_meant(const struct cron *cron, int64_t day, struct civil_date
     return by_day && by_weekday;
 }
 
-/* The first minute of a day from @minute on that is meant; DAY_MINUTES: none. */
+/* Returns the first matching minute of the day at or after @minute, or DAY_MINUTES if there is
+ * none. */
 static uint32_t minute_from(const struct cron *cron, uint32_t minute)
 {
     while (minute < DAY_MINUTES) {
@@ -37,8 +40,8 @@ static uint32_t minute_from(const struct cron *cron, uint32_t minute)
     return minute;
 }
 
-/* The first local time in [@from, @to) that is meant, in s. The range is at most CRON_YEARS_MAX
- * years and some days. */
+/* Finds the first matching local time in [@from, @to), in seconds. Returns false if there is none.
+ * The range covers at most CRON_YEARS_MAX years plus a few days. */
 static bool find_local(const struct cron *cron, int64_t from, int64_t to, int64_t *found_out)
 {
     int64_t minutes = civil_floor_div(from + 59, 60);
@@ -65,7 +68,7 @@ static bool find_local(const struct cron *cron, int64_t from, int64_t to, int64_
     return false;
 }
 
-/* The first time in @span from @from on, and before @end. */
+/* Finds the first run time in [@from, @end) within @span. Returns false if there is none. */
 static bool find_in_span(const struct cron *cron, const struct zone_span *span, int64_t from,
                          int64_t end, int64_t *found_out)
 {
@@ -75,10 +78,10 @@ static bool find_in_span(const struct cron *cron, const struct zone_span *span, 
         int64_t before = span->begin + span->offset_before;
         int64_t after = span->begin + span->offset;
         if (from == span->begin && before < after && find_local(cron, before, after, &found)) {
-            *found_out = span->begin; /* what the gap left out comes at its end */
+            *found_out = span->begin; /* A skipped time fires at the end of the gap. */
             return true;
         }
-        if (local < before) local = before; /* an hour that is repeated was served already */
+        if (local < before) local = before; /* Do not fire again in a repeated hour. */
     }
     if (!find_local(cron, local, end + span->offset, &found)) return false;
     *found_out = found - span->offset;

@@ -20,9 +20,9 @@ void zone_init_utc(struct zone *zone)
     zone->has_rule = false;
 }
 
-/* --- TZif --- */
+/* ---- TZif ---- */
 
-/* Big-endian, as TZif has it. */
+/* TZif integers are big-endian. */
 static uint32_t be32(const uint8_t *at)
 {
     return (uint32_t)at[0] << 24 | (uint32_t)at[1] << 16 | (uint32_t)at[2] << 8 | at[3];
@@ -33,7 +33,7 @@ static int64_t be64_signed(const uint8_t *at)
     return (int64_t)((uint64_t)be32(at) << 32 | be32(at + 4));
 }
 
-struct block { /* the counts of a header */
+struct block { /* The counts in a TZif header. */
     uint32_t utc_flags;
     uint32_t standard_flags;
     uint32_t leaps;
@@ -42,7 +42,8 @@ struct block { /* the counts of a header */
     uint32_t chars;
 };
 
-/* Reads the header at the beginning of @file; *@size_out is what the block behind it takes. */
+/* Parses the header at the start of @file, and stores the size of the following data block in
+ * *@size_out. Returns false if the header is invalid or the block is truncated. */
 static bool block_read(struct slice file, uint32_t time_bytes, struct block *block_out,
                        uint64_t *size_out)
 {
@@ -120,9 +121,9 @@ enum kth_status zone_decode(struct slice file, struct zone *zone_out, struct err
     return KTH_OK;
 }
 
-/* --- spans --- */
+/* ---- Spans ---- */
 
-/* The span of the rule that holds @at, which is not before @floor, the last listed transition. */
+/* Returns the span that contains @at according to @rule. */
 static struct zone_span rule_span(const struct zone_rule *rule, int64_t at)
 {
     struct zone_span span = {
@@ -133,7 +134,7 @@ static struct zone_span rule_span(const struct zone_rule *rule, int64_t at)
     };
     if (!rule->has_daylight) return span;
     int32_t year = civil_date_of(civil_floor_div(at, CIVIL_DAY_SECONDS)).year;
-    /* The changes around @at are among those of three years. */
+    /* The nearest changes lie in the previous, current or next year. */
     for (int32_t y = year - 1; y <= year + 1; y++) {
         int64_t change[2];
         zone_rule_year(rule, y, &change[0], &change[1]);
@@ -152,7 +153,7 @@ static struct zone_span rule_span(const struct zone_rule *rule, int64_t at)
 
 struct zone_span zone_span_at(const struct zone *zone, int64_t at)
 {
-    uint32_t low = 0; /* the number of transitions at or before @at, by bisection */
+    uint32_t low = 0; /* Binary search for the number of transitions at or before @at. */
     uint32_t high = zone->count;
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
@@ -173,11 +174,11 @@ struct zone_span zone_span_at(const struct zone *zone, int64_t at)
     if (!zone->has_rule) return span;
     struct zone_span by_rule = rule_span(&zone->rule, at);
     if (by_rule.begin > span.begin) return by_rule;
-    span.end = by_rule.end; /* the last listed transition is later than the rule's last change */
+    span.end = by_rule.end; /* The last listed transition is later than the rule's latest change. */
     return span;
 }
 
-/* --- files --- */
+/* ---- Files ---- */
 
 bool zone_name_is_valid(struct slice name)
 {

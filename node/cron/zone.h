@@ -1,8 +1,9 @@
-/* zone.h - a time zone: which offset from UTC holds when.
+/* zone.h - Time zones: reads TZif files and looks up the UTC offset for a given time.
  *
- * Read from a TZif file (RFC 8536, versions 2 to 4) with our own reader, which trusts no byte of it:
- * transitions first, then the rule of its footer for all later times. Leap seconds are refused (the
- * zones of the `right/` folder): our clocks count as POSIX does. Pure but for zone_read(). */
+ * The parser supports TZif versions 2 to 4 (RFC 8536) and validates all input. A file lists
+ * transitions, and the rule in its footer covers all later times. Files with leap seconds (the
+ * `right/` zones) are rejected, because Kathikon uses POSIX time. All functions are pure, except
+ * those that take a directory. */
 #ifndef KTH_NODE_CRON_ZONE_H
 #define KTH_NODE_CRON_ZONE_H
 
@@ -16,82 +17,88 @@
 #define ZONE_NAME_MAX        64u
 #define ZONE_FILE_BYTES_MAX  (64u * 1024)
 #define ZONE_TRANSITIONS_MAX 512u
-#define ZONE_OFFSET_MAX      (26 * 3600) /* seconds, either way */
+#define ZONE_OFFSET_MAX      (26 * 3600) /* Seconds east or west of UTC. */
 
-/* The day and second of a change, as the rule of a POSIX TZ string has it. */
+/* The day and time of a daylight saving change, as a POSIX TZ string specifies it. */
 struct zone_change {
-    char kind;     /* 'M': day @weekday of week @week of @month; 'J': day 1-365 without 29 February;
-                    * 'N': day 0-365 */
+    /* 'M' selects @weekday in @week of @month. 'J' selects @day from 1 to 365, not counting
+     * February 29. 'N' selects @day from 0 to 365. */
+    char kind;
     uint8_t month; /* 1 to 12 */
-    uint8_t week;  /* 1 to 5; 5 is the last */
+    uint8_t week;  /* 1 to 5, where 5 means the last. */
     uint8_t weekday;
     uint16_t day;
-    int32_t second; /* of that day, local time before the change; may be outside of the day */
+    int32_t second; /* Local time of day before the change; can fall outside the day. */
 };
 
 struct zone_rule {
-    int32_t standard; /* seconds east of UTC */
+    int32_t standard; /* Seconds east of UTC. */
     int32_t daylight;
     bool has_daylight;
-    struct zone_change begin; /* of daylight time */
+    struct zone_change begin; /* Start of daylight saving time. */
     struct zone_change end;
 };
 
 struct zone_transition {
-    int64_t at;     /* s since the epoch; from here on... */
-    int32_t offset; /* ...local time is so many seconds ahead of UTC */
+    int64_t at;     /* Seconds since the Unix epoch. */
+    int32_t offset; /* Seconds east of UTC from then on. */
 };
 
 struct zone {
-    int32_t offset_first; /* before the first transition */
+    int32_t offset_first; /* Offset before the first transition. */
     uint32_t count;
     struct zone_transition transition[ZONE_TRANSITIONS_MAX];
-    bool has_rule; /* for times after the last transition; else the last offset stays */
+    bool has_rule; /* @rule applies after the last transition. Otherwise the last offset stays. */
     struct zone_rule rule;
 };
 
-/* A stretch of time with one offset. */
+/* A period with a constant UTC offset. */
 struct zone_span {
-    int64_t begin; /* s since the epoch; INT64_MIN: since ever */
-    int64_t end;   /* the first second behind it; INT64_MAX: for ever */
+    int64_t begin; /* Seconds since the Unix epoch; INT64_MIN if unbounded. */
+    int64_t end;   /* Exclusive; INT64_MAX if unbounded. */
     int32_t offset;
-    int32_t offset_before; /* of the span before; the same as offset if there is none */
+    int32_t offset_before; /* Offset of the previous span; equals @offset if there is none. */
 };
 
-/* UTC, which needs no file. */
+/* Initializes @zone as UTC, which needs no file. */
 void zone_init_utc(struct zone *zone);
 
-/* Reads the bytes of a TZif file. KTH_ERR_FORMAT with words. On an error *@zone_out may be half
- * written. */
+/* Parses the contents of a TZif file. Returns KTH_ERR_FORMAT, with a message in @err, if the file
+ * is invalid. *@zone_out may be partly written on error. */
 enum kth_status zone_decode(struct slice file, struct zone *zone_out, struct error *err);
 
-/* Reads a rule as "CET-1CEST,M3.5.0,M10.5.0/3". False: it is none. */
+/* Parses a POSIX TZ string such as "CET-1CEST,M3.5.0,M10.5.0/3". Returns false if it is invalid. */
 bool zone_rule_parse(struct slice text, struct zone_rule *rule_out);
 
-/* True for a name that may be looked up: 1 to ZONE_NAME_MAX bytes of [A-Za-z0-9._+/-], no part of it
- * empty or beginning with a dot, no slash at its ends. */
+/* Returns true if @name is safe to use as a relative path. A valid name has 1 to ZONE_NAME_MAX
+ * bytes from [A-Za-z0-9._+/-]. No path component may be empty or start with a dot. */
 bool zone_name_is_valid(struct slice name);
 
-/* Reads zone @name from the zone files in @folder; "UTC" needs none. Blocks for a small file.
- * KTH_ERR_INVALID: no zone can have that name. KTH_ERR_NOT_FOUND: there is none. KTH_ERR_FORMAT. */
+/* Loads zone @name from the given directory, with a small blocking read. "UTC" needs no file.
+ * Returns KTH_ERR_INVALID for an invalid name, KTH_ERR_NOT_FOUND for an unknown zone, and
+ * KTH_ERR_FORMAT for an invalid file. */
 enum kth_status zone_read(const char *folder, struct slice name, struct zone *zone_out,
                           struct error *err);
 
-/* The span that holds @at (s since the epoch). */
+/* Returns the span that contains @at, in seconds since the Unix epoch. */
 struct zone_span zone_span_at(const struct zone *zone, int64_t at);
 
-/* When daylight time begins and ends in @year, in s since the epoch. Requires: has_daylight. */
+/* Computes the start and end of daylight saving time in @year, in seconds since the Unix epoch.
+ * rule->has_daylight must be true. */
 void zone_rule_year(const struct zone_rule *rule, int32_t year, int64_t *begin_out,
                     int64_t *end_out);
 
-/* ---- Former names of zones. Debian 13 keeps their files in a package of its own (tzdata-legacy), and tzdata.zi still says
- * what each name stands for. ---- */
+/* ---- Zone aliases ----
+ *
+ * Debian 13 ships the files for old zone names in a separate package, tzdata-legacy. Even without
+ * that package, tzdata.zi lists the current zone for each old name. */
 
-/* The zone that @name stands for, by the lines "L TARGET NAME" of tzdata.zi in @folder. Blocks for a file of 100 KB.
- * Returns the size of what is in @target; 0: it stands for none. */
+/* Resolves the alias @name through the "L TARGET NAME" lines of tzdata.zi, with a blocking read of
+ * about 100 KB. Returns the length of the name stored in @target, or 0 if @name is not an alias. */
 size_t zone_link_find(const char *folder, struct slice name, char target[ZONE_NAME_MAX]);
 
-/* The name in tzdata.zi that is @name but for capital letters. Returns its size in @meant; 0: there is none. */
+/* Finds a name in tzdata.zi that equals @name when case is ignored. Returns the length of the
+ * stored name, or 0 if there is none. */
 size_t zone_meant(const char *folder, struct slice name, char meant[ZONE_NAME_MAX]);
 
 #endif

@@ -4,10 +4,10 @@
 #include <string.h>
 #include <strings.h>
 
-#define LINE_BYTES 256u   /* the longest has 80 */
-#define LINES_MAX  20000u /* there are 4,000 */
+#define LINE_BYTES 256u   /* The longest real line has about 80 bytes. */
+#define LINES_MAX  20000u /* The real file has about 4,000 lines. */
 
-/* Whether a line says what is looked for, which is then in @found_out. */
+/* Returns true if @line matches @name, and stores the result in @found_out. */
 typedef bool asks(char *line, struct slice name, struct slice *found_out);
 
 static bool is_link_to(char *line, struct slice name, struct slice *target_out)
@@ -21,7 +21,7 @@ static bool is_link_to(char *line, struct slice name, struct slice *target_out)
     return slice_equal(slice_text(rest), name) && zone_name_is_valid(*target_out);
 }
 
-/* "L TARGET NAME" or "Z NAME ...". */
+/* Compares @name, ignoring case, with the NAME in a line "L TARGET NAME" or "Z NAME ...". */
 static bool is_meant(char *line, struct slice name, struct slice *meant_out)
 {
     bool is_link = strncmp(line, "L ", 2) == 0;

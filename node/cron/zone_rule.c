@@ -1,5 +1,6 @@
-/* zone_rule.c - the rule in the footer of a zone file, in the form of a POSIX TZ string: which offset
- * holds after the last transition that the file lists. */
+/* zone_rule.c - Parses and evaluates the POSIX TZ string in the footer of a zone file.
+ *
+ * The string gives the UTC offset for all times after the file's last transition. */
 #include "node/cron/civil.h"
 #include "node/cron/zone.h"
 
@@ -25,7 +26,7 @@ static bool is_letter(uint8_t c)
     return (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z');
 }
 
-/* One to three digits, up to @most. */
+/* Parses a number of one to three digits that is at most @most. */
 static bool number(struct cursor *text, uint32_t most, uint32_t *out)
 {
     uint32_t value = 0;
@@ -38,7 +39,7 @@ static bool number(struct cursor *text, uint32_t most, uint32_t *out)
     return true;
 }
 
-/* "CET", or "<+0330>" for names with signs and digits. */
+/* Skips a zone abbreviation, such as "CET" or the quoted form "<+0330>". */
 static bool name(struct cursor *text)
 {
     const uint8_t *begin = text->at;
@@ -54,7 +55,7 @@ static bool name(struct cursor *text)
     return text->at - begin >= 3;
 }
 
-/* [+-]h[h][h][:mm[:ss]] in seconds. */
+/* Parses [+-]h[h][h][:mm[:ss]] as a number of seconds. */
 static bool span(struct cursor *text, int32_t *out)
 {
     uint32_t hours = 0;
@@ -102,7 +103,7 @@ bool zone_rule_parse(struct slice bytes, struct zone_rule *rule_out)
     struct zone_rule rule = {.has_daylight = false};
     int32_t west = 0;
     if (!name(&text) || !span(&text, &west)) return false;
-    rule.standard = -west; /* POSIX counts westwards */
+    rule.standard = -west; /* POSIX offsets are positive west of UTC. */
     if (text.at < text.end) {
         rule.has_daylight = true;
         rule.daylight = rule.standard + 3600;
@@ -120,7 +121,8 @@ bool zone_rule_parse(struct slice bytes, struct zone_rule *rule_out)
     return true;
 }
 
-/* The second at which @change takes place in @year if local time is @offset ahead of UTC. */
+/* Returns the Unix time of @change in @year, given that local time is @offset seconds ahead of
+ * UTC. */
 static int64_t change_at(const struct zone_change *change, int32_t year, int32_t offset)
 {
     int64_t day;
@@ -129,7 +131,7 @@ static int64_t change_at(const struct zone_change *change, int32_t year, int32_t
         day = civil_days(first);
         day += (7 + change->weekday - civil_weekday(day)) % 7;
         day += 7 * (change->week - 1);
-        /* The fifth is the last one, which may be the fourth. */
+        /* Week 5 means the last week, which may be the fourth. */
         if (civil_date_of(day).month != change->month) day -= 7;
     } else {
         struct civil_date first = {.year = year, .month = 1, .day = 1};

@@ -6,7 +6,7 @@
 #include "raft_fsm/base/assert.h"
 
 #define STRANGER_BYTES_MAX (16u * 1024)
-#define QUEUE_BYTES        (64u * 1024) /* only hellos are sent */
+#define QUEUE_BYTES        (64u * 1024) /* Only hellos are sent on inbound connections. */
 #define KEEPALIVE_S        15u
 
 _Static_assert(sizeof(struct accepted) + PEER_HEADER_BYTES + PEER_HELLO_BYTES_MAX <
@@ -55,8 +55,8 @@ static void on_closed(struct stream *stream, const struct error *why)
 static void on_due(struct deadline *deadline)
 {
     struct accepted *accepted = RING_OWNER(deadline, struct accepted, deadline);
-    /* One that never said a word is a probe, which is nothing to tell; one that was refused has been
-     * told of. */
+    /* A connection that sent nothing is a port probe, and a rejected connection has already been
+     * logged. Neither deserves a warning. */
     bool news = accepted->heard && accepted->stream.state == STREAM_OPEN;
     note_end(accepted, news ? NOTE_WARNING : NOTE_FINE, "no hello in time");
     accepted_close(accepted);
@@ -69,7 +69,8 @@ static bool send_hello(struct accepted *accepted, uint64_t to, enum net_channel 
     return frame != NULL && stream_write(&accepted->stream, frame, size);
 }
 
-/* A node that dials again has given up its older connection, even if this side has not noticed. */
+/* Closes any older connection from the same node on the same channel. A node that reconnects has
+ * abandoned its old connection, even if this side has not noticed yet. */
 static void replace_older(struct accepted *accepted)
 {
     struct peers *peers = accepted->peers;
@@ -101,7 +102,7 @@ static enum kth_status check_hello(struct accepted *accepted, const struct peer_
     return KTH_OK;
 }
 
-/* The first hello. */
+/* Handles the first hello on a connection. */
 static enum kth_status greet(struct accepted *accepted, struct slice frame, struct error *err)
 {
     struct peers *peers = accepted->peers;
@@ -113,7 +114,7 @@ static enum kth_status greet(struct accepted *accepted, struct slice frame, stru
     enum net_channel channel = (enum net_channel)hello->channel;
     (void)error_set(err, KTH_ERR_REFUSED, "its hello was refused");
     if (!peers->options.hello_check(peers->options.context, hello, err)) {
-        /* Our own hello tells the other side what does not fit. */
+        /* Reply with a hello anyway, so that the peer can see why it was rejected. */
         note_end(accepted, NOTE_WARNING, err->text);
         (void)send_hello(accepted, hello->from, channel);
         stream_end(&accepted->stream);
@@ -209,7 +210,8 @@ void accepted_take(struct peers *peers, int fd)
         return;
     }
     if (peers->stranger_count >= peers->options.connections_max) {
-        /* A member says hello at once, so that the oldest stranger is none. */
+        /* Members send their hello immediately, so the oldest unidentified connection is unlikely
+         * to be a member. */
         accepted_close(RING_OWNER(peers->strangers.next, struct accepted, stranger));
     }
     options.context = accepted;

@@ -11,16 +11,16 @@
 #define KEEPALIVE_S          15u
 #define UNACKED_MS_RAFT      5000u
 #define UNACKED_MS_BULK      15000u
-#define STEADY_MS            1000u /* up for so long: the next pause is short again */
+#define STEADY_MS            1000u /* A connection that stays up this long resets the backoff. */
 #define FAILURE_NOTE_EACH_MS 60000u
 #define PAUSE_DOUBLINGS_MAX  5u
-#define TRIES_MAX            1000000u /* the count stays there: it only chooses */
+#define TRIES_MAX            1000000u /* The attempt counter saturates here. */
 
 _Static_assert(2 * DIALLED_PAUSE_MS_MIN << PAUSE_DOUBLINGS_MAX >= DIALLED_PAUSE_MS_MAX,
                "the longest pause is reached");
 
-/* The pause before the next try: twice as long after each failure, and by chance between its half and
- * its whole, so that nodes do not dial each other in step. */
+/* Returns the delay before the next attempt. The exponential backoff has 50% jitter, so that nodes
+ * do not reconnect in lockstep. */
 static uint32_t pause_ms(struct dialled *dialled)
 {
     uint32_t doublings =
@@ -30,7 +30,7 @@ static uint32_t pause_ms(struct dialled *dialled)
     return whole / 2 + (uint32_t)(peers_random(dialled->peers) % (whole / 2 + 1));
 }
 
-/* It is not to be up any more. */
+/* Returns true if the connection is no longer wanted. */
 static bool is_over(const struct dialled *dialled)
 {
     return dialled->peers->stopping || dialled->neighbour->left;
@@ -44,7 +44,8 @@ static void wait_again(struct dialled *dialled)
     if (dialled->tries < TRIES_MAX) dialled->tries++;
 }
 
-/* The first failure is news and one a minute a reminder; between them only debug lines. */
+/* Logs a connection failure. The first failure, and then one per minute, is a warning. All others
+ * are logged at debug level. */
 static void note_failure(struct dialled *dialled, bool was_up, const struct error *why)
 {
     struct peers *peers = dialled->peers;
@@ -58,7 +59,7 @@ static void note_failure(struct dialled *dialled, bool was_up, const struct erro
                        dialled->address.host, dialled->address.port, why->text);
 }
 
-/* ---- The stream's events ---- */
+/* ---- Stream callbacks ---- */
 
 static void close_why(struct dialled *dialled, const struct error *why)
 {
@@ -82,7 +83,7 @@ static void on_closed(struct stream *stream, const struct error *why)
         note_failure(dialled, was_up, why->status == KTH_OK ? &dialled->why : why);
     }
     wait_again(dialled);
-    peers_closed_one(peers); /* stops here if it was the last */
+    peers_closed_one(peers); /* May complete a shutdown. */
     if (was_up && !is_over(dialled)) {
         peers->options.on_connection(peers->options.context, dialled->member_id, dialled->channel,
                                      false);
@@ -103,7 +104,8 @@ static void send_hello(struct dialled *dialled)
     }
 }
 
-/* Its answer to our hello, and what has changed later. */
+/* Handles a hello from the peer, which is either the reply to this node's hello or a later
+ * update. */
 static enum kth_status take_hello(struct dialled *dialled, struct slice frame, struct error *err)
 {
     struct peers *peers = dialled->peers;
@@ -130,7 +132,7 @@ static enum kth_status take_hello(struct dialled *dialled, struct slice frame, s
                        dialled->address.host, dialled->address.port);
     peers->options.on_connection(peers->options.context, dialled->member_id, dialled->channel,
                                  true);
-    /* What we said when we dialled may be old by now, and nobody would tell it again. */
+    /* The local hello may have changed during the handshake, and nothing else would resend it. */
     if (dialled->hello_changed && dialled_is_up(dialled)) send_hello(dialled);
     return KTH_OK;
 }
@@ -160,7 +162,7 @@ static const struct stream_events events = {
     .on_closed = on_closed,
 };
 
-/* ---- Trying ---- */
+/* ---- Connecting ---- */
 
 static void connect_to(struct dialled *dialled, const struct sockaddr *to)
 {
@@ -197,7 +199,7 @@ static void connect_to(struct dialled *dialled, const struct sockaddr *to)
     stream_connect(&dialled->stream, &peers->group, &options, to);
 }
 
-/* A name may have several addresses: each try takes the next. */
+/* Picks one of the host's addresses, rotating through them with each attempt. */
 static const struct addrinfo *choose(const struct addrinfo *found, uint32_t tries)
 {
     uint32_t count = 0;

@@ -6,7 +6,7 @@
 #include "raft_fsm/base/assert.h"
 
 #define FIRST_BYTES (PEER_HEADER_BYTES + PEER_HELLO_BYTES_MAX)
-#define KEPT_BYTES  (256u * 1024) /* a larger buffer is given back after its frame */
+#define KEPT_BYTES  (256u * 1024) /* A larger buffer is freed after its frame. */
 
 static void advance(struct slice *input, size_t size)
 {
@@ -28,7 +28,7 @@ static enum kth_status find_size(const struct frame_reader *reader, const uint8_
     return KTH_OK;
 }
 
-/* Moves up to @wanted bytes from the input behind what is there. */
+/* Appends up to @wanted bytes of @input to the buffer. */
 static enum kth_status gather(struct frame_reader *reader, struct slice *input, size_t wanted,
                               struct error *err)
 {

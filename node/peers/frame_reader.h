@@ -1,8 +1,8 @@
-/* frame_reader.h - cuts a stream of bytes into frames.
+/* frame_reader.h - Splits a byte stream into peer frames.
  *
- * A frame that lies whole in the bytes that came is not copied. Of one that does not, memory grows
- * with what has come, not with what its header announces; a stranger may announce nothing but a
- * hello. No I/O; the caller releases. */
+ * A frame that arrives in one piece is not copied. For a partial frame, the buffer grows with the
+ * bytes received, not with the size that the header announces. An unidentified peer may send only a
+ * hello. This module does no I/O. Free the buffer with frame_reader_release(). */
 #ifndef KTH_NODE_PEERS_FRAME_READER_H
 #define KTH_NODE_PEERS_FRAME_READER_H
 
@@ -14,20 +14,23 @@
 #include "rpc/net/error.h"
 
 struct frame_reader {
-    bool hello_only; /* refuse every other type as soon as its header is there */
-    bool given;      /* the frame in @bytes was given out */
-    uint8_t *bytes;  /* the part of a frame that has come */
+    bool hello_only; /* Reject any other frame type as soon as its header arrives. */
+    bool given;      /* The frame in @bytes has been returned to the caller. */
+    uint8_t *bytes;  /* The part of a frame received so far. */
     size_t size;
     size_t capacity;
-    size_t frame_size; /* 0: its header is not complete */
+    size_t frame_size; /* 0 until the header is complete. */
 };
 
 void frame_reader_init(struct frame_reader *reader, bool hello_only);
 void frame_reader_release(struct frame_reader *reader);
 
-/* Takes bytes off the front of @input and gives the next whole frame, valid until the next call and
- * as long as the input's memory. Size 0: all input is taken, more must come. An error is that of
- * peer_header_decode(), or KTH_ERR_NOMEM; the stream cannot be read any further then. */
+/* Consumes bytes from the front of @input and stores the next complete frame in @frame_out. The
+ * frame is valid until the next call, provided that the input's memory stays valid. A frame of size
+ * 0 means that all input was consumed and more is needed.
+ *
+ * Returns KTH_ERR_NOMEM or an error from peer_header_decode() on failure. The stream cannot be read
+ * after an error. */
 enum kth_status frame_reader_next(struct frame_reader *reader, struct slice *input,
                                   struct slice *frame_out, struct error *err);
 

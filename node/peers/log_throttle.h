@@ -1,26 +1,26 @@
-/* log_throttle.h - lines for the operator that strangers cannot turn into a flood.
+/* log_throttle.h - Rate-limits log messages, so that unknown clients cannot flood the log.
  *
- * Each class of lines has so many in ten seconds; the first one of a later time says how many were
- * left out. Loop thread only. */
+ * Each class of message has a limit per ten-second window. The next message that is logged reports
+ * how many were suppressed. Loop thread only. */
 #ifndef KTH_NODE_PEERS_LOG_THROTTLE_H
 #define KTH_NODE_PEERS_LOG_THROTTLE_H
 
 #include <stdint.h>
 
 enum note_class {
-    NOTE_MEMBER,   /* of members of the cluster */
-    NOTE_STRANGER, /* of connections that have not said who they are */
+    NOTE_MEMBER,   /* About cluster members. */
+    NOTE_STRANGER, /* About connections that have not identified themselves. */
     NOTE_DEBUG,
     NOTE_CLASSES,
 };
 
-/* Levels of on_note. */
+/* Log levels for on_note. */
 #define NOTE_WARNING 1
 #define NOTE_INFO    2
 #define NOTE_FINE    3
 
 struct log_throttle {
-    void (*on_note)(void *context, int level, const char *text); /* NULL: nobody reads them */
+    void (*on_note)(void *context, int level, const char *text); /* NULL discards all messages. */
     void *context;
     struct note_window {
         uint64_t start_ms;
@@ -32,7 +32,8 @@ struct log_throttle {
 void log_throttle_init(struct log_throttle *notes,
                        void (*on_note)(void *context, int level, const char *text), void *context);
 
-/* @now_ms on any clock that does not go back. A debug note belongs to NOTE_DEBUG whatever is said. */
+/* Logs a message unless its class has reached the limit. @now_ms can come from any monotonic clock.
+ * Debug-level messages always count against NOTE_DEBUG, regardless of @class. */
 void log_throttle_write(struct log_throttle *notes, uint64_t now_ms, enum note_class class,
                         int level, const char *format, ...) __attribute__((format(printf, 5, 6)));
 

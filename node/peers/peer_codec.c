@@ -7,7 +7,7 @@
 #include "node/peers/peer_codec_raft.h"
 #include "raft_fsm/base/assert.h"
 
-#define PEER_MAGIC           0x5048544bu /* "KTHP" in memory order */
+#define PEER_MAGIC           0x5048544bu /* "KTHP" in little-endian order. */
 #define HELLO_FIXED_BYTES    72u
 #define SNAPSHOT_BEGIN_BYTES 40u
 #define CHUNK_FIXED_BYTES    16u
@@ -16,7 +16,7 @@
 
 _Static_assert(HELLO_FIXED_BYTES + 2 * PEER_ADDRESS_MAX <= PEER_HELLO_BYTES_MAX, "a hello fits");
 
-/* The largest payload of a type; 0: no such type. */
+/* Returns the maximum payload size of a frame type, or 0 for an unknown type. */
 static uint32_t payload_max(uint16_t type)
 {
     switch (type) {
@@ -32,8 +32,8 @@ static uint32_t payload_max(uint16_t type)
     }
 }
 
-/* The type seeds the checksum, so that the header's fields are all covered: the others are fixed or
- * known from the frame's own size. */
+/* Returns the payload checksum. Seeding it with the type protects the whole header, because the
+ * other fields are constant or follow from the frame's size. */
 static uint64_t checksum(const uint8_t *payload, size_t size, uint16_t type)
 {
     return XXH3_64bits_withSeed(payload, size, type);
@@ -252,7 +252,7 @@ enum kth_status peer_decode(const uint8_t *frame, size_t size, uint64_t from,
     case PEER_FRAME_ROOM: status = decode_room(&reader, &message.room, err); break;
     case PEER_FRAME_PASS: status = decode_pass(&reader, &message.pass, err); break;
     case PEER_FRAME_VITALS: status = decode_vitals(&reader, &message.vitals, err); break;
-    default: KTH_ASSERT(false); /* peer_header_decode() has refused it */
+    default: KTH_ASSERT(false); /* peer_header_decode() rejects other types. */
     }
     if (status != KTH_OK) return status;
     *message_out = message;
@@ -272,7 +272,8 @@ void peer_message_release(struct peer_message *message, bool batch_too)
 
 /* ---- Encoding ---- */
 
-/* A frame whose payload is still to be written; NULL: no memory, or over the limit. */
+/* Allocates a frame and fills in its header, except for the checksum. Returns NULL if allocation
+ * fails or the payload exceeds its limit. */
 static uint8_t *frame_new(uint16_t type, size_t payload_bytes)
 {
     if (payload_bytes > payload_max(type)) return NULL;

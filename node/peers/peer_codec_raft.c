@@ -6,8 +6,8 @@
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/limits.h"
 
-/* Every payload begins so:   0 u8 type, 1 u8 flags, 2 u16 zero, 4 u16 features, 6 u16 capacity, 8 u64
- * term. What follows is in node/peers/README.md. */
+/* Every payload starts with a u8 type, u8 flags, a u16 zero, u16 features, a u16 capacity and a u64
+ * term. node/peers/README.md describes the remaining fields. */
 #define START_BYTES        16u
 #define RESULT_BYTES       (START_BYTES + 16u)
 #define VOTE_BYTES         (START_BYTES + 24u)
@@ -16,11 +16,12 @@
 #define APPEND_BYTES       (START_BYTES + 32u)
 #define ENTRY_HEADER_BYTES 16u
 
-#define FLAG_DISRUPT_LEADER 1u /* of a vote */
-#define FLAG_GRANTED        1u /* of a vote's result */
-#define FLAG_PRE_VOTE       2u /* of both */
+#define FLAG_DISRUPT_LEADER 1u /* In RequestVote. */
+#define FLAG_GRANTED        1u /* In a RequestVote result. */
+#define FLAG_PRE_VOTE       2u /* In both. */
 
-/* The version of a message tells libraft which fields it has; all that we decode are complete. */
+/* libraft uses a message's version to know which fields are set. Decoded messages have all
+ * fields. */
 #define VERSION_REQUEST_VOTE          2u
 #define VERSION_REQUEST_VOTE_RESULT   2u
 #define VERSION_APPEND_ENTRIES_RESULT 2u
@@ -60,13 +61,13 @@ size_t peer_raft_payload_size(const struct raft_message *message)
     case RAFT_REQUEST_VOTE: return VOTE_BYTES;
     case RAFT_REQUEST_VOTE_RESULT: return VOTE_RESULT_BYTES;
     case RAFT_TIMEOUT_NOW: return TIMEOUT_NOW_BYTES;
-    case RAFT_INSTALL_SNAPSHOT: /* goes in frames of its own */
+    case RAFT_INSTALL_SNAPSHOT: /* Snapshots use separate frame types. */
     default: KTH_ASSERT(false);
     }
     return 0;
 }
 
-/* The numbers behind the start are all u64. */
+/* Writes two consecutive u64 fields. */
 static void put_numbers(uint8_t *at, uint64_t first, uint64_t second)
 {
     put_u64(at, first);
@@ -152,7 +153,8 @@ static enum kth_status refuse(struct error *err, const char *message, const char
                      (unsigned long long)value, rule);
 }
 
-/* The last entry of a log, as a message names it: both 0, or both set. */
+/* Validates the index and term of a log entry that a message refers to. Either both are 0 or
+ * neither is. */
 static enum kth_status check_position(const char *message, uint64_t index, uint64_t index_term,
                                       uint64_t term, struct error *err)
 {
@@ -206,13 +208,13 @@ static enum kth_status decode_timeout_now(struct reader *reader, struct raft_tim
                           timeout->term, err);
 }
 
-/* What is known of the entries before memory is taken for them. */
+/* The entries of a frame, as they are validated before any memory is allocated. */
 struct entries {
     struct slice headers;
-    struct slice bytes; /* each entry's, with its padding */
+    struct slice bytes; /* All payloads, with padding. */
     uint32_t count;
-    uint64_t term_first; /* entry terms lie from here */
-    uint64_t term_last;  /* to here */
+    uint64_t term_first; /* Lowest allowed entry term. */
+    uint64_t term_last;  /* Highest allowed entry term. */
 };
 
 static enum kth_status check_entry(const uint8_t *header, struct slice bytes, uint64_t term_before,
@@ -270,7 +272,8 @@ static enum kth_status check_entries(const struct entries *entries, struct error
     return KTH_OK;
 }
 
-/* One piece of memory for all payloads, which the core takes as a batch, and the array. */
+/* Allocates the entries array and copies all payloads into one buffer, which libraft later owns
+ * (raft_entry.batch). */
 static enum kth_status take_entries(const struct entries *entries,
                                     struct raft_append_entries *append, struct error *err)
 {
@@ -279,7 +282,8 @@ static enum kth_status take_entries(const struct entries *entries,
     append->n_entries = 0;
     if (entries->count == 0) return KTH_OK;
     struct raft_entry *array = calloc(entries->count, sizeof(*array));
-    /* Never 0 bytes: the pointer is what marks the entries as a batch. */
+    /* Never allocate 0 bytes, because libraft recognizes a shared buffer by its non-NULL
+     * pointer. */
     uint8_t *batch = array == NULL ? NULL : raft_malloc(size == 0 ? 8 : size);
     if (batch == NULL) {
         free(array);
@@ -350,7 +354,8 @@ struct start {
     uint64_t term;
 };
 
-/* Which flags a type may have, and whether it carries features and capacity. */
+/* Validates the common fields: the size and flags that the type allows, and whether the type
+ * carries features and capacity. */
 static enum kth_status check_start(const struct start *start, size_t size, struct error *err)
 {
     static const struct {
@@ -437,7 +442,7 @@ enum kth_status peer_raft_payload_decode(struct slice payload, uint64_t from,
         status = decode_timeout_now(&reader, &message.timeout_now, err);
         break;
     case RAFT_INSTALL_SNAPSHOT:
-    default: KTH_ASSERT(false); /* check_start() has refused it */
+    default: KTH_ASSERT(false); /* check_start() rejects other types. */
     }
     if (status != KTH_OK) return status;
     KTH_ASSERT(reader_done(&reader));

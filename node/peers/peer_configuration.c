@@ -1,6 +1,8 @@
-/* The configurations that libraft encodes into its log: u8 format, u64 count, and for each server u64
- * id, address with an end mark, u8 role; zeros up to a multiple of 8. libraft's own decoder reads past
- * the end of a short one, so that nothing reaches it that was not checked here. */
+/* peer_configuration.c - Validates Raft configurations before libraft decodes them.
+ *
+ * libraft's decoder reads past the end of a truncated configuration, so it must see only validated
+ * input. The encoding is a u8 format and a u64 count, followed by a u64 id, a NUL-terminated
+ * address and a u8 role for each server. Zeros pad the result to a multiple of 8 bytes. */
 #include "node/peers/peer_codec.h"
 
 #define CONFIGURATION_FORMAT 1u
@@ -26,11 +28,11 @@ static struct slice read_address(struct reader *reader)
         return slice_of(NULL, 0);
     }
     struct slice address = read_slice(reader, (size_t)(end - start));
-    (void)read_u8(reader); /* the end mark */
+    (void)read_u8(reader); /* The terminating NUL. */
     return address;
 }
 
-/* libraft refuses a second server with the same id or address: so must we, before. */
+/* Returns true if no earlier server has the same id or address. libraft rejects duplicates. */
 static bool is_new(const struct server *servers, uint64_t count, const struct server *server)
 {
     for (uint64_t i = 0; i < count; i++) {
@@ -79,7 +81,7 @@ enum kth_status peer_configuration_decode(struct slice bytes,
 
     union {
         const uint8_t *bytes;
-        void *base; /* raft_buffer wants it; nothing writes through it */
+        void *base; /* raft_buffer needs a non-const pointer, but nothing writes to it. */
     } memory = {.bytes = bytes.data};
     struct raft_buffer buffer = {.base = memory.base, .len = bytes.size};
     struct raft_configuration configuration;

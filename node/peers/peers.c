@@ -7,7 +7,7 @@
 #include "raft_fsm/base/assert.h"
 #include "rpc/net/status_uv.h"
 
-/* ---- What the parts share ---- */
+/* ---- Helpers for inbound and outbound connections ---- */
 
 static struct neighbour *neighbour_of(struct ring *link)
 {
@@ -51,7 +51,7 @@ uint8_t *peers_hello_encode(struct peers *peers, uint64_t to, enum net_channel c
     return peer_encode_hello(&hello, size_out);
 }
 
-/* splitmix64: it only spreads the tries of several nodes. */
+/* Uses splitmix64, which is good enough for reconnect jitter. */
 uint64_t peers_random(struct peers *peers)
 {
     uint64_t z = (peers->random += 0x9e3779b97f4a7c15u);
@@ -65,7 +65,7 @@ const char *peers_channel_name(enum net_channel channel)
     return channel == NET_CHANNEL_RAFT ? "raft" : "bulk";
 }
 
-/* ---- Stopping: what is open, then the deadlines, then the streams' group ---- */
+/* ---- Shutdown: connections first, then the deadlines, then the stream group ---- */
 
 static void peers_free(struct peers *peers)
 {
@@ -98,7 +98,7 @@ void peers_closed_one(struct peers *peers)
     KTH_ASSERT(peers->open_count > 0);
     peers->open_count--;
     if (peers->open_count > 0) return;
-    KTH_ASSERT(peers->stopping); /* the acceptor counts until then */
+    KTH_ASSERT(peers->stopping); /* The acceptor is counted until shutdown. */
     KTH_ASSERT(ring_is_empty(&peers->accepted));
     deadlines_close(&peers->deadlines, on_deadlines_closed);
 }
@@ -108,7 +108,7 @@ static void on_port_closed(void *context)
     peers_closed_one(context);
 }
 
-/* ---- Neighbours ---- */
+/* ---- Remote nodes ---- */
 
 static enum kth_status check_address(const struct peers_options *options,
                                      const struct peers_member *member, struct address *address_out,
@@ -134,7 +134,7 @@ static enum kth_status check_address(const struct peers_options *options,
     return KTH_OK;
 }
 
-/* Prepares the connections to @member; dialled_start() is the caller's. */
+/* Sets up the outbound connections to @member. The caller starts them with dialled_start(). */
 static enum kth_status neighbour_add(struct peers *peers, const struct peers_member *member,
                                      struct error *err)
 {
@@ -169,7 +169,7 @@ static bool address_is(const struct neighbour *neighbour, const char *text)
            strcmp(address.host, now->host) == 0;
 }
 
-/* ---- net.h ---- */
+/* ---- The net.h interface ---- */
 
 static void net_dial(struct net *net, uint64_t to, const char *address)
 {
@@ -237,7 +237,7 @@ static const struct net_ops net_ops = {
     .queued_bytes = net_queued_bytes,
 };
 
-/* ---- Starting ---- */
+/* ---- Startup ---- */
 
 static void on_connection(void *context, int fd)
 {
@@ -263,7 +263,8 @@ static enum kth_status open_port(const struct peers_options *options,
     return KTH_OK;
 }
 
-/* From here on there are handles, and nothing may fail. */
+/* Creates the libuv handles. Nothing may fail from here on, because handles close
+ * asynchronously. */
 static void start_handles(struct peers *peers, const struct listeners *listeners)
 {
     uv_loop_t *loop = peers->options.loop;
@@ -305,7 +306,7 @@ enum kth_status peers_start(const struct peers_options *options, struct peers **
         peers_free(peers);
         return status;
     }
-    peers->options.members = NULL; /* the caller's */
+    peers->options.members = NULL; /* These point to the caller's memory. */
     peers->options.listen = NULL;
     start_handles(peers, &listeners);
     *peers_out = peers;

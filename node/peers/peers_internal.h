@@ -1,7 +1,7 @@
-/* peers_internal.h - what peers, dialled and accepted share; nobody else includes it.
+/* peers_internal.h - Private state of the peer transport.
  *
- * peers.c owns listener and life cycle, dialled.c the connections that this node makes, accepted.c
- * those that others make to it. Loop thread only. */
+ * peers.c starts and stops the transport, dialled.c handles outbound connections, and accepted.c
+ * handles inbound connections. Loop thread only. */
 #ifndef KTH_NODE_PEERS_PEERS_INTERNAL_H
 #define KTH_NODE_PEERS_PEERS_INTERNAL_H
 
@@ -19,9 +19,9 @@
 #define PEERS_TICK_MS       10u
 
 enum dialled_state {
-    DIALLED_WAITING, /* for the next try; or stopped */
-    DIALLED_LOOKUP,  /* the host's name is being looked up */
-    DIALLED_OPENING, /* connecting, or hello was sent and the other's has not come */
+    DIALLED_WAITING, /* Waiting for the next attempt, or stopped. */
+    DIALLED_LOOKUP,  /* Resolving the host name. */
+    DIALLED_OPENING, /* Connecting, or waiting for the peer's hello. */
     DIALLED_UP,
 };
 
@@ -34,113 +34,118 @@ struct dialled {
     struct address address;
     struct stream stream;
     struct frame_reader reader;
-    struct deadline deadline; /* until the next try, or until hello must be done */
+    struct deadline deadline; /* Time of the next attempt, or the handshake timeout. */
     uv_getaddrinfo_t lookup;
-    uint32_t tries; /* since it was up for long: chooses pause and address */
+    /* Attempts since the last stable connection; selects the backoff and the address. */
+    uint32_t tries;
     uint64_t up_since_ms;
-    bool hello_changed;    /* since ours was sent; said again once it is up */
-    uint64_t note_next_ms; /* failures before are said at debug level only */
-    struct error why;      /* of the close under way, if this side closed it */
+    bool hello_changed;    /* The local hello changed during the handshake and must be resent. */
+    uint64_t note_next_ms; /* Failures before this time are logged at debug level. */
+    struct error why;      /* Reason for closing, if this side closed the connection. */
 };
 
-/* A node that this one dials. */
+/* A remote node that this node connects to. */
 struct neighbour {
-    struct ring link; /* in peers->neighbours */
+    struct ring link; /* In peers->neighbours. */
     uint64_t id;
-    bool left; /* no more: its memory goes once both connections are closed */
+    bool left; /* The node was removed. The struct is freed once both connections are closed. */
     struct dialled dialled[PEERS_CHANNELS];
 };
 
 struct accepted {
-    struct ring link;     /* in peers->accepted */
-    struct ring stranger; /* in peers->strangers until its hello was accepted */
+    struct ring link;     /* In peers->accepted. */
+    struct ring stranger; /* In the list of unidentified connections until its hello is accepted. */
     struct peers *peers;
     struct stream stream;
     struct frame_reader reader;
-    struct deadline deadline; /* until hello */
-    uint64_t member_id;       /* 0: no hello yet */
+    struct deadline deadline; /* Handshake timeout. */
+    uint64_t member_id;       /* 0 until the hello is accepted. */
     enum net_channel channel;
-    bool heard; /* it sent something */
+    bool heard; /* The peer has sent at least one byte. */
 };
 
 struct peers {
-    struct net net; /* first: net.h's functions are given this */
+    struct net net; /* Must be first, because the net_ops functions cast from it. */
     struct peers_options options;
     struct ring neighbours;
     struct ring accepted;
-    struct ring strangers; /* oldest first */
+    struct ring strangers; /* Inbound connections without an accepted hello, oldest first. */
     uint32_t stranger_count;
     struct stream_group group;
     struct deadlines deadlines;
     struct acceptor acceptor;
     uint64_t random;
     struct log_throttle notes;
-    uint32_t open_count; /* acceptor, streams and lookups that stopping waits for */
+    uint32_t open_count; /* Acceptor, streams and DNS lookups that shutdown waits for. */
     bool stopping;
     void (*stopped)(void *context);
     void *stopped_context;
 };
 
-/* NULL: no such neighbour. */
+/* Returns the outbound connection to @member_id on @channel, or NULL if the node is unknown. */
 struct dialled *peers_dialled_find(struct peers *peers, uint64_t member_id,
                                    enum net_channel channel);
 
-/* Frees @neighbour if it has left and nothing of it is open. */
+/* Frees a remote node if it was removed and both of its connections are closed. */
 void peers_neighbour_settle(struct neighbour *neighbour);
 
-/* The hello of this node to @to; NULL: no memory. */
+/* Returns this node's encoded hello for node @to, or NULL if allocation fails. */
 uint8_t *peers_hello_encode(struct peers *peers, uint64_t to, enum net_channel channel,
                             size_t *size_out);
 
 uint64_t peers_random(struct peers *peers);
 
-/* Something that open_count counted is closed. */
+/* Decrements open_count, and continues the shutdown when the count reaches 0. */
 void peers_closed_one(struct peers *peers);
 
 const char *peers_channel_name(enum net_channel channel);
 
-/* Time for notes and pauses. */
+/* Returns the event loop's time, for log throttling and backoff. */
 static inline uint64_t peers_now(const struct peers *peers)
 {
     return uv_now(peers->options.loop);
 }
 
-/* ---- accepted.c: a connection that another node made to this one: it must say hello in time, then each
- * of its frames is handed on. A stranger costs its stream, at most one hello's bytes and one of
- * connections_max places; when these are taken, the oldest stranger makes room. ---- */
+/* ---- Inbound connections (accepted.c) ----
+ *
+ * An inbound connection must send a hello in time, and its later frames go to on_frame. Until then
+ * it is unidentified and costs one stream, one hello buffer and one of connections_max slots. When
+ * all slots are in use, the oldest unidentified connection is closed. */
 
-/* Takes @fd, a connection to this node's port. */
+/* Takes ownership of @fd, a new connection to the peer port. */
 void accepted_take(struct peers *peers, int fd);
 
 void accepted_close(struct accepted *accepted);
 
-/* Sends this node's hello again, if the other has said its own. */
+/* Resends this node's hello if the handshake is complete. */
 void accepted_hello(struct accepted *accepted);
 
-/* ---- dialled.c: a connection that this node makes to another: look up, connect, say hello, hear hello,
- * and again after a pause when it ends. ---- */
+/* ---- Outbound connections (dialled.c) ----
+ *
+ * An outbound connection resolves the address, connects and exchanges hellos. When the connection
+ * closes, it starts over after a backoff. */
 
 #define DIALLED_PAUSE_MS_MIN 50u
 #define DIALLED_PAUSE_MS_MAX 2000u
 
-/* Sets it up in memory that is zeroed; dialled_start() makes the first try. */
+/* Initializes a zeroed struct. dialled_start() schedules the first attempt. */
 void dialled_init(struct dialled *dialled, struct peers *peers, struct neighbour *neighbour,
                   enum net_channel channel, const struct address *address);
 void dialled_start(struct dialled *dialled);
 
-/* No further try; what is open is closed and counted in peers->open_count until then. Requires: all
- * stops, or the neighbour has left. */
+/* Stops reconnecting and closes the connection, which counts in peers->open_count until it is
+ * closed. The transport must be stopping, or the remote node must have been removed. */
 void dialled_stop(struct dialled *dialled);
 
-/* The other node is there: tries at once if it only waits. */
+/* Skips the remaining backoff. Call this when the remote node is known to be up. */
 void dialled_hurry(struct dialled *dialled);
 
 bool dialled_is_up(const struct dialled *dialled);
 
-/* As net_ops.send(). */
+/* Sends a frame, as net_ops.send() does. */
 bool dialled_send(struct dialled *dialled, uint8_t *frame, size_t size);
 
-/* Sends this node's hello again, or as soon as it is up. */
+/* Resends this node's hello, either now or once the connection is up. */
 void dialled_hello(struct dialled *dialled);
 
 #endif

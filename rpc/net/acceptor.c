@@ -12,7 +12,8 @@ static int spare_open(void)
     return open("/dev/null", O_RDONLY | O_CLOEXEC);
 }
 
-/* A connection that is not taken would wake the loop again and again. False: there is none, or nothing to take it with. */
+/* Accepts one connection with the spare descriptor and closes it, because a pending connection
+ * would wake the event loop forever. Returns false if no connection could be accepted. */
 static bool turn_away(struct acceptor *acceptor, int listener)
 {
     if (acceptor->spare_fd >= 0) (void)close(acceptor->spare_fd);
@@ -54,7 +55,7 @@ void acceptor_open(struct acceptor *acceptor, uv_loop_t *loop, const struct list
     for (uint32_t i = 0; i < listeners->count; i++) {
         uv_poll_t *poll = &acceptor->polls[i];
         int code = uv_poll_init(loop, poll, listeners->fds[i]);
-        KTH_ASSERT(code == 0); /* a socket can always be polled */
+        KTH_ASSERT(code == 0); /* A socket can always be polled. */
         poll->data = acceptor;
         code = uv_poll_start(poll, UV_READABLE, on_ready);
         KTH_ASSERT(code == 0);
@@ -77,6 +78,6 @@ void acceptor_close(struct acceptor *acceptor, void (*closed)(void *context))
     for (uint32_t i = 0; i < acceptor->listeners.count; i++) {
         uv_close((uv_handle_t *)&acceptor->polls[i], on_poll_closed);
     }
-    listeners_close(&acceptor->listeners); /* libuv has let go of them */
+    listeners_close(&acceptor->listeners); /* libuv no longer polls them. */
     if (acceptor->spare_fd >= 0) (void)close(acceptor->spare_fd);
 }

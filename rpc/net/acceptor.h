@@ -1,8 +1,9 @@
-/* acceptor.h - takes the connections that come to the listening sockets of one port.
+/* acceptor.h - Accepts connections on the listening sockets of one port.
  *
- * A TLS handshake costs the time of twenty requests, and when thousands come at once the loop still has other work:
- * so each socket gives ACCEPTOR_TURN_MAX connections in one turn of the loop, and the rest waits in the system's
- * queue. When no descriptor is left, those that come are closed at once. Loop thread only. */
+ * A TLS handshake costs as much as twenty requests, so a burst of connections could starve the
+ * event loop. Each socket therefore accepts at most ACCEPTOR_TURN_MAX connections per iteration,
+ * and the rest wait in the kernel's backlog. If the process is out of file descriptors, new
+ * connections are closed immediately. Loop thread only. */
 #ifndef KTH_RPC_NET_ACCEPTOR_H
 #define KTH_RPC_NET_ACCEPTOR_H
 
@@ -12,23 +13,23 @@
 
 #define ACCEPTOR_TURN_MAX 16u
 
-struct acceptor { /* in the owner's memory */
+struct acceptor { /* Embedded in its owner. */
     uv_poll_t polls[ADDRESS_LIST_MAX];
     struct listeners listeners;
-    int spare_fd; /* given up for a moment to take a connection when no descriptor is left */
+    int spare_fd; /* Closed briefly to accept a connection when no other descriptor is free. */
     uint32_t open_count;
     void (*on_connection)(void *context, int fd);
     void (*closed)(void *context);
     void *context;
 };
 
-/* The sockets are the acceptor's from now on. @on_connection gets each connection, a descriptor that does not block
- * and is its own to close; it may call acceptor_close(). */
+/* Takes ownership of the sockets and starts accepting. @on_connection receives each connection as a
+ * non-blocking descriptor, which it must close. The callback may call acceptor_close(). */
 void acceptor_open(struct acceptor *acceptor, uv_loop_t *loop, const struct listeners *listeners,
                    void (*on_connection)(void *context, int fd), void *context);
 
-/* Nobody can connect any more when this returns. @closed is called from the loop, and the memory may go then. A second
- * call does nothing. */
+/* Closes the sockets, so that no client can connect once this returns. Calls @closed from the event
+ * loop, after which the acceptor may be freed. A second call does nothing. */
 void acceptor_close(struct acceptor *acceptor, void (*closed)(void *context));
 
 #endif

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #define PORT_DIGITS_MAX 5u
-#define MAPPED_AT       12u /* an IPv4 address within one of IPv6: the last four bytes */
+#define MAPPED_AT       12u /* Offset of the IPv4 address in an IPv4-mapped IPv6 address. */
 
 static bool parse_port(const char *text, size_t size, uint16_t *port_out)
 {
@@ -27,8 +27,8 @@ static bool is_host_byte(char c)
            c == '-' || c == '_';
 }
 
-/* A name, or four numbers: what has only digits and dots is no name, whatever a resolver makes of
- * "127.1". */
+/* Returns true for a host name or a dotted-quad IPv4 address. Other strings of digits and dots,
+ * such as "127.1", are invalid even though a resolver may accept them. */
 static bool host_is_valid(const char *host)
 {
     struct in_addr v4;
@@ -108,7 +108,8 @@ bool address_numeric(const struct address *address, struct sockaddr_storage *soc
     return true;
 }
 
-/* The host as IPv6 writes it, ::ffff:192.0.2.1 for one of IPv4, so that each has one form. False: it is neither. */
+/* Normalizes the IP address to IPv6, mapping IPv4 to the form ::ffff:192.0.2.1. Returns false for
+ * any other address family. */
 static bool host_of(const struct sockaddr *socket, struct in6_addr *host_out)
 {
     const struct sockaddr_in *v4 = (const void *)socket;
@@ -189,7 +190,7 @@ const char *address_show(const struct sockaddr *socket, char text[ADDRESS_SHOW_M
     return text;
 }
 
-/* ---- Looking up ---- */
+/* ---- Resolving ---- */
 
 bool address_next(const char **at, char text_out[ADDRESS_TEXT_MAX + 2])
 {
@@ -215,7 +216,7 @@ static bool list_has(const struct address_list *list, const struct sockaddr *soc
     return false;
 }
 
-/* False: @found has no address that may be used. */
+/* Adds the addresses in @found to @list. Returns false if none of them is usable. */
 static bool list_fill(struct address_list *list, uint8_t name, const struct addrinfo *found,
                       bool loopback_only)
 {

@@ -1,7 +1,7 @@
-/* address.h - where to connect or listen: "host:port", "192.0.2.1:port", "[v6]:port".
+/* address.h - Parses and resolves network addresses: "host:port", "192.0.2.1:port" or "[v6]:port".
  *
- * The text is what a person wrote in a file, so that each refusal says what is wrong and how it is
- * written. Pure but address_resolve(); any thread. */
+ * Addresses come from configuration that people write, so each error explains the problem and the
+ * correct form. All functions are thread-safe, and only address_resolve() does I/O. */
 #ifndef KTH_RPC_NET_ADDRESS_H
 #define KTH_RPC_NET_ADDRESS_H
 
@@ -12,68 +12,75 @@
 
 #include "rpc/net/error.h"
 
-#define ADDRESS_HOST_MAX 253u /* the longest name of DNS */
-#define ADDRESS_TEXT_MAX 255u /* of the whole text */
-#define ADDRESS_SHOW_MAX 56u  /* of what address_show() writes, end mark included */
+#define ADDRESS_HOST_MAX 253u /* Maximum length of a DNS name. */
+#define ADDRESS_TEXT_MAX 255u /* Maximum length of "host:port". */
+#define ADDRESS_SHOW_MAX 56u  /* Buffer size for address_show(), including the NUL. */
 
 struct address {
-    char host[ADDRESS_HOST_MAX + 1]; /* a name or a number, without brackets */
-    uint16_t port;                   /* 0 means any, which makes sense only for listening */
+    char host[ADDRESS_HOST_MAX + 1]; /* Host name or IP address, without brackets. */
+    uint16_t port;                   /* 0 means any port, which is useful only for listening. */
 };
 
-/* Reads @text. KTH_ERR_INVALID, and @err names the fault. No name is looked up. */
+/* Parses @text without resolving it. Returns KTH_ERR_INVALID, with the reason in @err, if the
+ * address is malformed. */
 enum kth_status address_parse(const char *text, struct address *address_out, struct error *err);
 
-/* False: the host is a name, which has to be looked up. */
+/* Converts an IP address to a socket address. Returns false if the host is a name that must be
+ * resolved. */
 bool address_numeric(const struct address *address, struct sockaddr_storage *socket_out);
 
-/* Where a port listens may be several addresses, parted by blanks or commas. */
+/* A listen setting can hold several addresses, separated by spaces or commas. */
 #define ADDRESSES_MAX 8u
 #define ADDRESSES_TEXT_MAX \
-    (ADDRESSES_MAX * (ADDRESS_TEXT_MAX + 1) - 1) /* of all, one byte between them */
+    (ADDRESSES_MAX * (ADDRESS_TEXT_MAX + 1) - 1) /* Maximum length of such a list. */
 
-/* Takes the next address off the text that *@at points to, which moves behind it. False: none is left. One that is too
- * long comes with a byte more than address_parse() takes, which says so. */
+/* Copies the next address of a list to @text_out and advances *@at past it. Returns false at the
+ * end of the list. An overlong address is cut to one byte more than the limit, so that
+ * address_parse() reports it. */
 bool address_next(const char **at, char text_out[ADDRESS_TEXT_MAX + 2]);
 
-#define ADDRESS_NAME_MAX 8u /* addresses of one name that are looked at */
+#define ADDRESS_NAME_MAX 8u /* Maximum number of IP addresses used per host name. */
 #define ADDRESS_LIST_MAX (ADDRESSES_MAX * ADDRESS_NAME_MAX)
 
 struct address_list {
-    uint32_t count; /* from 1 */
+    uint32_t count; /* At least 1. */
     struct sockaddr_storage at[ADDRESS_LIST_MAX];
-    uint8_t names[ADDRESS_LIST_MAX]; /* which address of the text each is of; they rise */
+    uint8_t names[ADDRESS_LIST_MAX]; /* Position of each entry's host in the text; ascending. */
 };
 
-/* Reads all addresses in @text and looks their hosts up, which blocks while a name server is asked: for start-up and
- * tools; a loop asks uv_getaddrinfo() itself. Gives the IPv4 and IPv6 addresses of each in their order, each once, and
- * leaves out what a name has beyond the limit. `localhost` is this machine alone, whatever else a hosts file makes of it.
- * An error says which one it is about. */
+/* Parses and resolves all addresses in @text. This blocks on DNS, so use it only at startup and in
+ * command-line programs. Code on an event loop calls uv_getaddrinfo() instead.
+ *
+ * The list holds the IPv4 and IPv6 addresses of each host in order, without duplicates, and at most
+ * ADDRESS_NAME_MAX per host. `localhost` yields only loopback addresses, whatever the hosts file
+ * says. An error names the address that failed. */
 enum kth_status address_resolve(const char *text, struct address_list *list_out, struct error *err);
 
-/* True if nothing outside this machine can reach any of them. */
+/* Returns true if every address in @list is a loopback address. */
 bool address_list_is_loopback(const struct address_list *list);
 
-/* A socket that listens on [::] shows 192.0.2.1 as ::ffff:192.0.2.1. For the functions from here on both are the
- * same. */
+/* A socket that listens on [::] reports 192.0.2.1 as ::ffff:192.0.2.1. The functions below treat
+ * the two forms as equal. */
 
-/* True if nothing outside this machine can reach or be reached under the address. */
+/* Returns true for a loopback address. */
 bool address_is_loopback(const struct sockaddr *socket);
 
-/* True of 0.0.0.0 and [::], which listen on all addresses and lead nowhere. */
+/* Returns true for the wildcard addresses 0.0.0.0 and [::], which are only for listening. */
 bool address_is_any(const struct sockaddr *socket);
 
-/* Whatever the ports are. */
+/* Returns true if both addresses have the same IP address, regardless of port. */
 bool address_same_host(const struct sockaddr *one, const struct sockaddr *other);
 
-/* The part that @first has of @left_ms, the time for it and all addresses behind it; rounded up. */
+/* Returns the connect timeout for @first: @left_ms divided evenly among @first and the addresses
+ * after it, rounded up. */
 uint64_t address_share_ms(const struct addrinfo *first, uint64_t left_ms);
 
-/* Bytes of a sockaddr of this family; 0: neither IPv4 nor IPv6. */
+/* Returns the size of the socket address, or 0 if it is neither IPv4 nor IPv6. */
 socklen_t address_size(const struct sockaddr *socket);
 uint16_t address_port(const struct sockaddr *socket);
 
-/* Writes "192.0.2.1:7400" or "[::1]:7400" (or "?") and returns @text. */
+/* Formats the address as "192.0.2.1:7400" or "[::1]:7400", or as "?" for another family. Returns
+ * @text. */
 const char *address_show(const struct sockaddr *socket, char text[ADDRESS_SHOW_MAX]);
 
 #endif

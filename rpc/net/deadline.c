@@ -7,7 +7,7 @@ static struct ring *slot_of(struct deadlines *deadlines, uint64_t tick)
     return &deadlines->slots[tick % DEADLINE_SLOTS];
 }
 
-/* Of the turn of the wheel in which @tick is. */
+/* Returns the slot of the second wheel that covers @tick. */
 static struct ring *turn_of(struct deadlines *deadlines, uint64_t tick)
 {
     return &deadlines->turns[tick / DEADLINE_SLOTS % DEADLINE_SLOTS];
@@ -18,7 +18,7 @@ static uint64_t tick_of(const struct deadlines *deadlines, const struct deadline
     return (deadline->due_ms + deadlines->tick_ms - 1) / deadlines->tick_ms;
 }
 
-/* A turn begins with @tick: its deadlines go to their slots. */
+/* Moves the deadlines of the revolution that starts at @tick into the first wheel. */
 static void turn_begin(struct deadlines *deadlines, uint64_t tick)
 {
     struct ring *turn = turn_of(deadlines, tick);
@@ -27,14 +27,14 @@ static void turn_begin(struct deadlines *deadlines, uint64_t tick)
         struct deadline *deadline = RING_OWNER(link, struct deadline, link);
         uint64_t due = tick_of(deadlines, deadline);
         link = link->next;
-        if (due >= tick + DEADLINE_SLOTS) continue; /* after as many turns as there are slots for */
+        if (due >= tick + DEADLINE_SLOTS) continue; /* Due on a later pass of the second wheel. */
         ring_remove(&deadline->link);
         ring_add(slot_of(deadlines, due), &deadline->link);
     }
 }
 
-/* Wakes at the tick of the next slot that holds something: a wheel with one far deadline does not
- * wake the process at each tick. */
+/* Sets the timer for the next non-empty slot, so that one distant deadline does not wake the
+ * process on every tick. */
 static void timer_set(struct deadlines *deadlines, uv_timer_cb on_timer)
 {
     uint64_t now_ms = uv_now(deadlines->timer.loop);
@@ -50,8 +50,8 @@ static void timer_set(struct deadlines *deadlines, uv_timer_cb on_timer)
     KTH_ASSERT(code == 0);
 }
 
-/* Moves what is due out of the slots of all ticks that are over. Each slot is looked at once, however
- * long the loop was busy. */
+/* Moves the expired deadlines of all elapsed ticks to the due list. Visits each slot at most once,
+ * however long the event loop was busy. */
 static void collect(struct deadlines *deadlines)
 {
     uint64_t now_ms = uv_now(deadlines->timer.loop);
@@ -69,7 +69,7 @@ static void collect(struct deadlines *deadlines)
         while (link != slot) {
             struct deadline *deadline = RING_OWNER(link, struct deadline, link);
             link = link->next;
-            if (deadline->due_ms > now_ms) continue; /* it is of the turn that has just begun */
+            if (deadline->due_ms > now_ms) continue; /* Due in the revolution that just began. */
             ring_remove(&deadline->link);
             ring_add(&deadlines->due, &deadline->link);
         }
@@ -140,8 +140,8 @@ void deadline_arm(struct deadlines *deadlines, struct deadline *deadline, uint32
     deadline->armed = deadlines;
     deadlines->armed_count++;
 
-    /* A timer that was set for a deadline that is gone wakes once for nothing; it is not worth a
-     * change at each byte that comes. */
+    /* The timer is never moved to a later time. One spurious wakeup is cheaper than restarting the
+     * timer on every read. */
     bool waking = uv_is_active((uv_handle_t *)&deadlines->timer) != 0;
     if (!waking || tick < deadlines->tick_wake) timer_set(deadlines, on_tick);
 }

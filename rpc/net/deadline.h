@@ -1,10 +1,12 @@
-/* deadline.h - cheap deadlines for many connections on one timer.
+/* deadline.h - A two-level timer wheel that runs many deadlines on one libuv timer.
  *
- * A wheel of slots, each @tick_ms wide, and a second one whose slots are as wide as a turn of the first: to
- * arm, to move and to cancel a deadline is O(1) and asks no kernel, so that an idle deadline may be armed again at
- * each byte that comes, and one that is far away is not looked at before its turn. A deadline is never
- * early and about one tick late at most. Time is uv_now(), so it does not go on within a callback.
- * Loop thread only. */
+ * Each slot of the first wheel covers @tick_ms, and each slot of the second covers one revolution
+ * of the first. Arming, moving and canceling a deadline take O(1) time and no system call, so an
+ * idle timeout can be rearmed on every read. A distant deadline costs nothing until its revolution
+ * begins.
+ *
+ * A deadline never fires early, and fires at most about one tick late. Time comes from uv_now(), so
+ * it does not advance within a callback. Loop thread only. */
 #ifndef KTH_RPC_NET_DEADLINE_H
 #define KTH_RPC_NET_DEADLINE_H
 
@@ -17,35 +19,36 @@
 #define DEADLINE_SLOTS 256u
 
 struct deadlines {
-    uv_timer_t timer; /* runs while something is armed */
+    uv_timer_t timer; /* Active while any deadline is armed. */
     uint32_t tick_ms;
     uint32_t armed_count;
-    uint64_t tick_next; /* the first tick whose slot was not looked at yet */
-    uint64_t tick_wake; /* when the timer runs: the tick that it wakes for */
+    uint64_t tick_next; /* First tick whose slot has not been processed. */
+    uint64_t tick_wake; /* Tick for which the active timer is set. */
     void (*closed)(struct deadlines *deadlines);
-    struct ring due;                   /* taken out of a slot, callback not called yet */
-    struct ring slots[DEADLINE_SLOTS]; /* of the ticks from tick_next on */
-    struct ring turns[DEADLINE_SLOTS]; /* of later turns of the wheel */
+    struct ring due;                   /* Expired deadlines whose callbacks have not run yet. */
+    struct ring slots[DEADLINE_SLOTS]; /* First wheel: the ticks from tick_next onward. */
+    struct ring turns[DEADLINE_SLOTS]; /* Second wheel: later revolutions. */
 };
 
 struct deadline {
     struct ring link;
-    struct deadlines *armed; /* NULL: not armed */
+    struct deadlines *armed; /* NULL if not armed. */
     uint64_t due_ms;
     void (*on_due)(struct deadline *deadline);
 };
 
-/* Requires: tick_ms > 0. */
+/* Initializes the wheel. @tick_ms must be positive. */
 void deadlines_init(struct deadlines *deadlines, uv_loop_t *loop, uint32_t tick_ms);
 
-/* Requires: nothing is armed. @closed is called from the loop; the memory may go then. */
+/* Closes the wheel, which must have no armed deadlines. Calls @closed from the event loop, after
+ * which the wheel may be freed. */
 void deadlines_close(struct deadlines *deadlines, void (*closed)(struct deadlines *deadlines));
 
-/* @on_due is called from the loop with the deadline no longer armed; it may do anything, freeing the
- * deadline's memory included. */
+/* Initializes an unarmed deadline. @on_due runs from the event loop after the deadline is disarmed,
+ * and may rearm or free the deadline. */
 void deadline_init(struct deadline *deadline, void (*on_due)(struct deadline *deadline));
 
-/* Due @after_ms from uv_now(); replaces an earlier time. */
+/* Arms @deadline to fire @after_ms after uv_now(), replacing any earlier time. */
 void deadline_arm(struct deadlines *deadlines, struct deadline *deadline, uint32_t after_ms);
 void deadline_cancel(struct deadline *deadline);
 

@@ -7,7 +7,8 @@ void descriptors_keep_standard(void)
 {
     for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
         if (fcntl(fd, F_GETFD) >= 0) continue;
-        /* The lowest free number is this one. Opened for what nobody does with it. */
+        /* open() returns the lowest free number, which is @fd. The access mode is deliberately the
+         * wrong one, so that I/O fails. */
         int taken = open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY);
         if (taken < 0) return;
     }

@@ -1,9 +1,10 @@
-/* descriptors.h - the three that each program is started with. */
+/* descriptors.h - Protects the descriptor numbers of stdin, stdout and stderr. */
 #ifndef KTH_RPC_NET_DESCRIPTORS_H
 #define KTH_RPC_NET_DESCRIPTORS_H
 
-/* Takes the places of those that were closed at the start, as daemons and cron jobs may have it: the next file or socket
- * would get the number, and what is meant for people would be written to it. Reading and writing still fail. */
+/* Opens /dev/null for each standard descriptor that is closed, as it can be under a daemon or cron.
+ * Otherwise the next file or socket would get that number and receive the program's output. Reading
+ * from or writing to such a descriptor still fails. */
 void descriptors_keep_standard(void);
 
 #endif

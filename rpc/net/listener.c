@@ -34,7 +34,7 @@ static enum kth_status open_one(const struct sockaddr *to, int *fd_out, uint16_t
     int v6_only = address_is_any(to) ? 0 : 1;
     int fd = socket(to->sa_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0) return refuse(err, to, "open a socket for");
-    /* Connections of the process before us that still linger do not keep the port. */
+    /* Lingering connections of a previous process must not block the port. */
     (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
     if (to->sa_family == AF_INET6) {
         (void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &v6_only, sizeof(v6_only));
@@ -49,7 +49,7 @@ static enum kth_status open_one(const struct sockaddr *to, int *fd_out, uint16_t
     }
     *port_out = address_port((struct sockaddr *)&bound);
     *fd_out = fd;
-    fd = -1; /* handed over */
+    fd = -1; /* The caller owns the socket now. */
 
 done:
     if (fd >= 0) (void)close(fd);
@@ -72,7 +72,8 @@ static void set_port(struct sockaddr_storage *to, uint16_t port)
     if (to->ss_family == AF_INET6) v6->sin6_port = htons(port);
 }
 
-/* Linux gives one port once: to a socket for all addresses, or to those for single ones. */
+/* Returns true if a wildcard address in @list covers entry @at. Linux cannot bind one port to both
+ * a wildcard and a specific address. */
 static bool is_covered(const struct address_list *list, uint32_t at)
 {
     const struct sockaddr *one = (const struct sockaddr *)&list->at[at];
@@ -84,7 +85,8 @@ static bool is_covered(const struct address_list *list, uint32_t at)
     return false;
 }
 
-/* All addresses of one name, the first of which is at *@at; that moves behind them. */
+/* Opens sockets for all addresses of the host name that starts at *@at, and advances *@at past
+ * them. */
 static enum kth_status open_name(const struct address_list *list, uint32_t *at,
                                  struct listeners *listeners, struct error *err)
 {
@@ -133,7 +135,7 @@ enum kth_status listeners_open(const struct address_list *list, struct listeners
             return KTH_OK;
         }
         listeners_close(&listeners);
-        /* What is free on the first address may be taken on the next. */
+        /* Retry, because a port that is free on the first address may be in use on another. */
         if (status != KTH_ERR_BUSY || !any_port || tries == PORT_TRIES_MAX) return status;
     }
 }

@@ -1,9 +1,11 @@
-/* listener.h - opens the sockets of a port, before any handle of the loop exists: whatever is wrong
- * with the address is an error to return, and there is nothing to close in the loop's own time.
+/* listener.h - Opens the listening sockets of a port.
  *
- * Connections wait in the system's queue until they are accepted, as many as it allows: SOMAXCONN, or net.core.somaxconn if
- * that is less (listen(2)). When the queue is full the system drops what comes, and a client's system only tries again after
- * a second, then later and later. */
+ * This runs before any libuv handle exists, so a bad address can be returned as a plain error, with
+ * no asynchronous cleanup.
+ *
+ * The backlog is SOMAXCONN, or net.core.somaxconn if that is lower (listen(2)). When the backlog is
+ * full, the kernel drops new connection attempts. The client's kernel then retries after one
+ * second, with increasing delays. */
 #ifndef KTH_RPC_NET_LISTENER_H
 #define KTH_RPC_NET_LISTENER_H
 
@@ -16,13 +18,16 @@
 struct listeners {
     uint32_t count;
     int fds[ADDRESS_LIST_MAX];
-    uint16_t port; /* of the first */
+    uint16_t port; /* Port of the first socket. */
 };
 
-/* Sockets that listen on all addresses of @list. Port 0 means that of the first one, which gets any that is free. [::]
- * takes IPv4 clients, too; what is covered by it or by 0.0.0.0 gets no socket of its own. An address that this machine
- * does not have is passed over if another one of the same name works. KTH_ERR_BUSY: another process has the port of one
- * of them; KTH_ERR_NOT_FOUND: this machine has no address of one name; KTH_ERR_IO. Nothing is open then. */
+/* Listens on all addresses in @list. Port 0 selects the port of the first socket, which itself gets
+ * any free port. [::] also accepts IPv4 clients, and an address that [::] or 0.0.0.0 covers gets no
+ * separate socket. An address that this machine lacks is skipped if another address of the same
+ * host name works.
+ *
+ * Returns KTH_ERR_BUSY if a port is in use, KTH_ERR_NOT_FOUND if this machine has none of a host
+ * name's addresses, and KTH_ERR_IO for other failures. No socket stays open after an error. */
 enum kth_status listeners_open(const struct address_list *list, struct listeners *listeners_out,
                                struct error *err);
 void listeners_close(struct listeners *listeners);

@@ -1,7 +1,8 @@
-/* ring.h - an intrusive doubly linked ring: add, remove and ask in O(1), no memory of its own.
+/* ring.h - An intrusive, circular, doubly linked list.
  *
- * A head and its members are all links; a link that is in no ring points to itself, so that removing
- * it twice does nothing. One thread. */
+ * All operations take O(1) time and allocate nothing. The head and the members use the same link
+ * type. A link that is not in a list points to itself, so removing it twice is harmless. Not
+ * thread-safe. */
 #ifndef KTH_RPC_NET_RING_H
 #define KTH_RPC_NET_RING_H
 
@@ -13,7 +14,7 @@ struct ring {
     struct ring *previous;
 };
 
-/* The struct that holds the link @link as its member @member. */
+/* Returns the @type that contains @link as its field @member, like container_of(). */
 #define RING_OWNER(link, type, member) \
     ((type *)(void *)((char *)(link)-offsetof(type, member))) /* NOLINT */
 
@@ -28,7 +29,7 @@ static inline bool ring_is_empty(const struct ring *ring)
     return ring->next == ring;
 }
 
-/* Adds @link behind all others. Requires: @link is in no ring. */
+/* Appends @link, which must not be in a list, to the list @head. */
 static inline void ring_add(struct ring *head, struct ring *link)
 {
     link->next = head;
@@ -44,7 +45,7 @@ static inline void ring_remove(struct ring *link)
     ring_init(link);
 }
 
-/* Moves all members of @from behind those of @to; @from is empty then. */
+/* Appends all members of @from to @to and leaves @from empty. */
 static inline void ring_move(struct ring *to, struct ring *from)
 {
     if (ring_is_empty(from)) return;

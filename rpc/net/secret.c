@@ -6,8 +6,9 @@
 #include <string.h>
 #include <sys/random.h>
 
-/* A stock client of Faktory answers the challenge "i":1,"s":SALT with the hex form of SHA-256(password ‖ SALT). One
- * stored hash serves all doors because the inner hash is just that. It adds nothing to random bits, so it is fixed. */
+/* A stock Faktory client responds to the challenge "i":1,"s":SALT with the hex form of
+ * SHA-256(password ‖ SALT). The inner hash is that same value, so one stored hash works for every
+ * protocol. The salt is fixed because salting adds nothing to a random token. */
 #define SALT "6b617468696b6f6e"
 
 static void put_hex(char *to, const uint8_t *bytes, size_t count)
@@ -23,7 +24,7 @@ bool secret_random(void *to, size_t size)
 {
     ssize_t got;
     do {
-        got = getrandom(to, size, 0); /* up to 256 bytes come whole, or not at all */
+        got = getrandom(to, size, 0); /* Reads of up to 256 bytes are never short. */
     } while (got < 0 && errno == EINTR);
     return got == (ssize_t)size;
 }

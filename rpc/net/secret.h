@@ -1,8 +1,9 @@
-/* secret.h - tokens: a prefix and 64 hex digits, which are 32 random bytes.
+/* secret.h - Generates and hashes access tokens.
  *
- * A cluster stores of a token only its hash, from which nobody can log in. As there is nothing to guess in 256
- * random bits the hash may be a fast one, and what is not of the form of a token is refused: nobody can choose
- * a word of his own. Pure but for secret_make(). Any thread. */
+ * A token is a prefix followed by 64 hex digits, which encode 32 random bytes. The cluster stores
+ * only the token's hash, which cannot be used to log in. A fast hash is safe because 256 random
+ * bits cannot be guessed. Strings of any other form are rejected, so users cannot choose weak
+ * passwords. All functions are thread-safe. */
 #ifndef KTH_RPC_NET_SECRET_H
 #define KTH_RPC_NET_SECRET_H
 
@@ -14,32 +15,35 @@
 
 #define SECRET_DIGITS      64u
 #define SECRET_HASH_BYTES  32u
-#define SECRET_TOKEN_START "kth_"  /* of a user's token */
-#define SECRET_PASS_START  "kthn_" /* of a node's pass, see node/access/README.md */
-#define SECRET_TOKEN_SIZE  69u     /* with the zero byte at its end */
-#define SECRET_PASS_SIZE   70u     /* the same */
+#define SECRET_TOKEN_START "kth_" /* Prefix of a user's access token. */
+/* Prefix of a node's local admin token; see node/access/README.md. */
+#define SECRET_PASS_START "kthn_"
+#define SECRET_TOKEN_SIZE 69u /* Includes the NUL. */
+#define SECRET_PASS_SIZE  70u /* Includes the NUL. */
 
-/* Draws a token from the system's generator into @token_out, which has room for @start, SECRET_DIGITS and a zero
- * byte. False: the system gives no random bytes. */
+/* Generates a token with the prefix @start. @token_out must have space for the prefix,
+ * SECRET_DIGITS digits and a NUL. Returns false if the system's random generator fails. */
 bool secret_make(const char *start, char *token_out);
 
-/* Fills @to, of up to SECRET_RANDOM_MAX bytes, from there. False: as above. */
+/* Fills @to with up to SECRET_RANDOM_MAX random bytes. Returns false if the system's random
+ * generator fails. */
 #define SECRET_RANDOM_MAX 256u
 bool secret_random(void *to, size_t size);
 
-/* If @token is @start and SECRET_DIGITS lower-case hex digits. */
+/* Returns true if @token is @start followed by SECRET_DIGITS lowercase hex digits. */
 bool secret_is(const char *start, struct slice token);
 
-/* What is stored of @token. False: it is no user's token. */
+/* Computes the hash that the cluster stores for @token. Returns false if @token is not a
+ * well-formed user token. */
 bool secret_hash(struct slice token, uint8_t hash_out[SECRET_HASH_BYTES]);
 
-/* Takes the same time whatever is in them. */
+/* Compares two buffers in constant time. */
 bool secret_equal(const void *a, const void *b, size_t size);
 
-/* Overwrites @memory in a way that no compiler leaves out. */
+/* Zeroes @memory in a way that the compiler cannot optimize away. */
 void secret_wipe(void *memory, size_t size);
 
-/* The SHA-256 of @bytes. False: the library cannot. */
+/* Computes the SHA-256 of @bytes. Returns false if GnuTLS fails. */
 bool secret_sha256(struct slice bytes, uint8_t hash_out[SECRET_HASH_BYTES]);
 
 #endif

@@ -8,7 +8,7 @@
 #include "raft_fsm/base/assert.h"
 #include "rpc/net/status_uv.h"
 
-#define SEAL_BYTES (1024u * 1024) /* encrypted in one turn of the loop, about */
+#define SEAL_BYTES (1024u * 1024) /* Roughly the most that one event-loop iteration encrypts. */
 
 static struct stream *stream_of(void *handle)
 {
@@ -23,7 +23,7 @@ static void on_handle_closed(uv_handle_t *handle)
     write_queue_release(&stream->queue);
     tls_session_free(stream->tls);
     stream->tls = NULL;
-    struct error why = stream->why; /* the memory of the stream may go within the call */
+    struct error why = stream->why; /* The callback may free the stream. */
     stream->options.events->on_closed(stream, &why);
 }
 
@@ -49,7 +49,7 @@ static void drop_sent(struct stream *stream, size_t size)
     stream->sealed = stream->sealed > gone ? stream->sealed - gone : 0;
 }
 
-/* Describes what may go in the group's array and returns the number of pieces. */
+/* Fills the group's buffer array with the pieces that are ready to send. Returns their number. */
 static unsigned gather(struct stream *stream, size_t *bytes_out)
 {
     size_t ready = stream->tls == NULL ? stream->queue.count : stream->sealed;
@@ -57,7 +57,8 @@ static unsigned gather(struct stream *stream, size_t *bytes_out)
     return write_queue_gather(&stream->queue, count_max, stream->group->parts, bytes_out);
 }
 
-/* Puts what TLS has for the other side behind what it had before, in front of all that is plain. */
+/* Queues the TLS session's output after the earlier ciphertext and in front of all plaintext.
+ * Returns false if allocation fails. */
 static bool take_sealed(struct stream *stream)
 {
     size_t size = 0;
@@ -71,7 +72,8 @@ static bool take_sealed(struct stream *stream)
     return true;
 }
 
-/* Encrypts what is queued, up to a bound, and after the last of it the end. False: no memory. */
+/* Encrypts about SEAL_BYTES of queued plaintext at most. If the stream is ending, adds the TLS
+ * close_notify after the last piece. Returns false if allocation fails. */
 static bool seal(struct stream *stream)
 {
     size_t bytes = 0;
@@ -101,7 +103,7 @@ static void on_shutdown(uv_shutdown_t *request, int code)
 
 static void on_idle(uv_idle_t *idle)
 {
-    (void)idle; /* it is there to keep the loop from waiting */
+    (void)idle; /* An active idle handle keeps the event loop from blocking. */
 }
 
 static void mark_dirty(struct stream *stream)
@@ -109,13 +111,13 @@ static void mark_dirty(struct stream *stream)
     struct stream_group *group = stream->group;
     if (!ring_is_empty(&stream->dirty)) return;
     if (ring_is_empty(&group->dirty)) {
-        /* Our prepare handle may have run in this loop turn already. */
+        /* The prepare handle may already have run in this iteration. */
         (void)uv_idle_start(&group->idle, on_idle);
     }
     ring_add(&group->dirty, &stream->dirty);
 }
 
-/* After the queue has shrunk. */
+/* Starts a pending shutdown or calls on_drained, after the queue has shrunk. */
 static void settle(struct stream *stream)
 {
     if (stream->state == STREAM_ENDING && stream->queue.bytes == 0 && !stream->shutdown_sent) {
@@ -151,7 +153,7 @@ static void flush(struct stream *stream, uv_write_cb on_written)
         if (sent > 0) drop_sent(stream, (size_t)sent);
         count = gather(stream, &bytes);
     }
-    if (count > 0) { /* the socket is full: libuv waits until it takes more */
+    if (count > 0) { /* The socket is full, so let libuv wait for it. */
         stream->flight_bytes = bytes;
         int code = uv_write(&stream->write, (uv_stream_t *)&stream->tcp, stream->group->parts,
                             count, on_written);
@@ -161,7 +163,7 @@ static void flush(struct stream *stream, uv_write_cb on_written)
         }
         stream->write_in_flight = true;
     } else if (stream->tls != NULL && stream->queue.count > 0 && tls_is_ready(stream->tls)) {
-        mark_dirty(stream); /* there is more to encrypt */
+        mark_dirty(stream); /* There is more to encrypt. */
     }
     settle(stream);
 }
@@ -183,7 +185,7 @@ static void on_written(uv_write_t *request, int code)
 
 void stream_group_flush(struct stream_group *group)
 {
-    struct ring now; /* what becomes dirty from now on waits for the next turn */
+    struct ring now; /* Streams that become dirty during the flush wait for the next iteration. */
     ring_init(&now);
     ring_move(&now, &group->dirty);
     (void)uv_idle_stop(&group->idle);
@@ -201,7 +203,7 @@ static void on_prepare(uv_prepare_t *prepare)
 
 /* ---- TLS ---- */
 
-/* TLS has failed: the other side may still hear why. */
+/* Closes the stream after a TLS error, and first tries to send the alert to the peer. */
 static void close_tls(struct stream *stream, const struct error *err)
 {
     if (!stream->write_in_flight && take_sealed(stream)) {
@@ -215,7 +217,7 @@ static void close_tls(struct stream *stream, const struct error *err)
     close_now(stream);
 }
 
-/* Bytes of the other side, or none to begin. */
+/* Passes received bytes to the TLS session. Empty @data starts the handshake. */
 static void feed_tls(struct stream *stream, struct slice data)
 {
     struct error err = {.status = KTH_OK};
@@ -246,7 +248,8 @@ static void feed_tls(struct stream *stream, struct slice data)
     }
 }
 
-/* False: no memory for a session, and the stream closes. */
+/* Creates the TLS session, if the stream uses TLS. Closes the stream and returns false if
+ * allocation fails. */
 static bool start_tls(struct stream *stream)
 {
     if (stream->options.tls == NULL) return true;
@@ -263,7 +266,8 @@ static void on_read_room(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 {
     struct stream *stream = stream_of(handle);
     (void)suggested;
-    /* libuv reads into it and calls on_read_done() at once, so that all streams can share it. */
+    /* All streams can share the buffer, because libuv calls on_read_done() right after each
+     * read. */
     if (stream->tls != NULL) {
         *buf = uv_buf_init((char *)stream->group->tls_bytes, STREAM_TLS_BYTES);
     } else {
@@ -314,7 +318,7 @@ static void set_options(struct stream *stream)
 {
     uv_os_fd_t fd = -1;
     unsigned unacked_ms = stream->options.unacked_ms_max;
-    /* All three make a connection better; it works without them. */
+    /* These options are optimizations, so errors are ignored. */
     (void)uv_tcp_nodelay(&stream->tcp, 1);
     if (stream->options.keepalive_s > 0) {
         (void)uv_tcp_keepalive(&stream->tcp, 1, stream->options.keepalive_s);
@@ -333,7 +337,7 @@ static void on_connected(uv_connect_t *request, int code)
         return;
     }
     stream->wired = true;
-    if (stream->tls != NULL) { /* on_connected() comes with the end of the handshake */
+    if (stream->tls != NULL) { /* The owner's on_connected runs after the handshake. */
         read_start(stream);
         if (stream->state == STREAM_CONNECTING) feed_tls(stream, slice_of(NULL, 0));
         return;
@@ -384,7 +388,7 @@ void stream_adopt(struct stream *stream, struct stream_group *group,
     int code = uv_tcp_init(group->prepare.loop, &stream->tcp);
     KTH_ASSERT(code == 0);
     stream->tcp.data = stream;
-    /* libuv asks nothing of it but that it is a stream: sockets of other families do as well. */
+    /* libuv needs only a stream socket, so other address families work too. */
     code = uv_tcp_open(&stream->tcp, fd);
     if (code != 0) {
         (void)close(fd);
@@ -404,7 +408,7 @@ void stream_connect(struct stream *stream, struct stream_group *group,
     init(stream, group, options);
     uv_loop_t *loop = group->prepare.loop;
     int code = uv_tcp_init_ex(loop, &stream->tcp, to->sa_family);
-    if (code != 0) { /* no socket; the handle is still needed to close in the loop's own time */
+    if (code != 0) { /* Without a socket, a handle is still needed to close asynchronously. */
         int again = uv_tcp_init(loop, &stream->tcp);
         KTH_ASSERT(again == 0);
     }
@@ -422,7 +426,8 @@ bool stream_write(struct stream *stream, uint8_t *bytes, size_t size)
     KTH_ASSERT(bytes != NULL);
     KTH_ASSERT(size > 0);
     bool taken = stream->state == STREAM_OPEN || stream->state == STREAM_CONNECTING;
-    size_t queued = stream->queue.bytes; /* TLS may make a full queue a little fuller */
+    /* TLS overhead can push the queue slightly over its limit. */
+    size_t queued = stream->queue.bytes;
     if (!taken || size > stream->options.queue_bytes_max ||
         queued > stream->options.queue_bytes_max - size ||
         !write_queue_insert(&stream->queue, stream->queue.count,
@@ -495,6 +500,6 @@ void stream_peer(const struct stream *stream, struct sockaddr_storage *socket_ou
     memset(socket_out, 0, sizeof(*socket_out));
     if (stream->state == STREAM_CLOSING ||
         uv_tcp_getpeername(&stream->tcp, (struct sockaddr *)socket_out, &size) != 0) {
-        memset(socket_out, 0, sizeof(*socket_out)); /* AF_UNSPEC is 0 */
+        memset(socket_out, 0, sizeof(*socket_out)); /* AF_UNSPEC is 0. */
     }
 }

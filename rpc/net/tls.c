@@ -17,9 +17,10 @@
 #include "raft_fsm/base/bytes.h"
 
 #define PRIORITIES "NORMAL:-VERS-ALL:+VERS-TLS1.3"
-#define OUT_MAX    (64u * 1024 * 1024) /* far above what any queue hands over at once */
+#define OUT_MAX    (64u * 1024 * 1024) /* Far more than a write queue passes at once. */
 
-/* What one reading of the files gave; lives as long as a session uses it. */
+/* Reference-counted credentials from one load of the files. They outlive a reload while a session
+ * uses them. */
 struct tls_keys {
     gnutls_certificate_credentials_t credentials;
     unsigned uses;
@@ -29,21 +30,21 @@ struct tls {
     gnutls_priority_t priorities;
     struct tls_keys *keys;
     char *ca;
-    char *cert; /* NULL: none */
+    char *cert; /* NULL if there is no certificate. */
     char *key;
-    char name[TLS_NODE_NAME_MAX]; /* of the certificate; "": whatever it is */
+    char name[TLS_NODE_NAME_MAX]; /* Required certificate name; empty accepts any. */
 };
 
 struct tls_session {
     gnutls_session_t gnutls;
     struct tls_keys *keys;
-    struct slice in; /* what tls_read() was given and GnuTLS has not taken yet */
+    struct slice in; /* Input to tls_read() that GnuTLS has not consumed yet. */
     struct buffer out;
     bool ready;
     bool corked;
     char *peer_name;
     unsigned char purpose[32];
-    gnutls_typed_vdata_st wanted[2]; /* of the other side's certificate */
+    gnutls_typed_vdata_st wanted[2]; /* Requirements on the peer's certificate. */
     unsigned wanted_count;
 };
 
@@ -61,7 +62,8 @@ void tls_keys_return(struct tls_keys *keys)
     free(keys);
 }
 
-/* GnuTLS says of any trouble that a file could not be read, and not why. */
+/* Checks that @path is readable. GnuTLS reports every file error the same way, without the
+ * cause. */
 static enum kth_status try_to_read(const char *path, struct error *err)
 {
     char byte;
@@ -98,7 +100,8 @@ static enum kth_status read_files(gnutls_certificate_credentials_t credentials,
     return KTH_OK;
 }
 
-/* Would the others believe it? Who only finds out by their refusals has left the cluster by then. */
+/* Verifies this node's certificate as its peers would. Otherwise the operator would learn of a bad
+ * certificate only after the node had dropped out of the cluster. */
 static enum kth_status judge_own(gnutls_certificate_credentials_t credentials,
                                  const struct tls *tls, unsigned flags, struct error *err)
 {
@@ -200,7 +203,7 @@ void tls_node_name(uint64_t id, char name[TLS_NODE_NAME_MAX])
     (void)snprintf(name, TLS_NODE_NAME_MAX, "node-%" PRIu64 ".kathikon", id);
 }
 
-/* ---- Where GnuTLS thinks the network is ---- */
+/* ---- In-memory transport for GnuTLS ---- */
 
 static ssize_t on_push(gnutls_transport_ptr_t pointer, const void *data, size_t size)
 {
@@ -227,13 +230,13 @@ static ssize_t on_pull(gnutls_transport_ptr_t pointer, void *data, size_t size)
 static int on_pull_timeout(gnutls_transport_ptr_t pointer, unsigned ms)
 {
     const struct tls_session *session = pointer;
-    (void)ms; /* nothing can come while we are asked */
+    (void)ms; /* No input can arrive during this call. */
     return session->in.size > 0;
 }
 
 /* ---- Sessions ---- */
 
-/* What the other side's certificate must be for, and its name. */
+/* Sets the key purpose and the name that the peer's certificate must have. */
 static void set_wanted(struct tls_session *session, enum tls_role role)
 {
     const char *purpose = role == TLS_CLIENT ? GNUTLS_KP_TLS_WWW_SERVER : GNUTLS_KP_TLS_WWW_CLIENT;
@@ -250,7 +253,8 @@ static void set_wanted(struct tls_session *session, enum tls_role role)
     };
 }
 
-/* What @gnutls speaks and shows, and whom it believes. */
+/* Sets the protocol versions and credentials of @gnutls. Returns a new reference to the
+ * credentials, or NULL on failure. */
 static struct tls_keys *lend(const struct tls *tls, gnutls_session_t gnutls)
 {
     if (gnutls_priority_set(gnutls, tls->priorities) != 0 ||
@@ -273,7 +277,7 @@ static ssize_t on_source_pull(gnutls_transport_ptr_t pointer, void *data, size_t
     ssize_t n = recv(source->fd, data, size, 0);
     int number = errno;
     if (n < 0 && number == EAGAIN && !source->is_ready) source->on_wait(source);
-    errno = number; /* which GnuTLS looks at */
+    errno = number; /* GnuTLS reads errno. */
     return n;
 }
 
@@ -281,7 +285,7 @@ static int on_source_timeout(gnutls_transport_ptr_t pointer, unsigned ms)
 {
     const struct tls_source *source = pointer;
     struct pollfd poll_fd = {.fd = source->fd, .events = POLLIN};
-    (void)ms; /* it must not block */
+    (void)ms; /* Never block. */
     return poll(&poll_fd, 1, 0);
 }
 
@@ -304,7 +308,7 @@ void tls_read_from(struct gnutls_session_int *gnutls, struct tls_source *source)
     gnutls_transport_ptr_t old_source = NULL;
     gnutls_transport_ptr_t sink = NULL;
     gnutls_transport_get_ptr2(gnutls, &old_source, &sink);
-    gnutls_transport_set_ptr2(gnutls, source, sink); /* what it sends goes where it went */
+    gnutls_transport_set_ptr2(gnutls, source, sink); /* Output keeps its old destination. */
     gnutls_transport_set_pull_function(gnutls, on_source_pull);
     gnutls_transport_set_pull_timeout_function(gnutls, on_source_timeout);
     gnutls_handshake_set_hook_function(gnutls, GNUTLS_HANDSHAKE_FINISHED, GNUTLS_HOOK_POST,
@@ -325,7 +329,7 @@ static int set_up(struct tls_session *session, const struct tls *tls, enum tls_r
         gnutls_certificate_server_set_request(
             session->gnutls, role == TLS_SERVER ? GNUTLS_CERT_REQUEST : GNUTLS_CERT_REQUIRE);
     }
-    /* A client that may come without a certificate is looked at after the handshake. */
+    /* An optional client certificate is verified after the handshake. */
     if (role != TLS_SERVER) {
         set_wanted(session, role);
         gnutls_session_set_verify_cert2(session->gnutls, session->wanted, session->wanted_count, 0);
@@ -367,7 +371,8 @@ void tls_session_free(struct tls_session *session)
     free(session);
 }
 
-/* Words for people about what a handshake or a record failed of; tells the other side as well. */
+/* Handles a failed handshake or record: queues an alert for the peer, describes the failure in
+ * @err, and returns KTH_ERR_REFUSED. */
 static enum kth_status refuse(struct tls_session *session, int code, struct error *err)
 {
     (void)gnutls_alert_send_appropriate(session->gnutls, code);
@@ -387,7 +392,8 @@ static enum kth_status refuse(struct tls_session *session, int code, struct erro
     return fault(err, KTH_ERR_REFUSED, "TLS", code);
 }
 
-/* A client that may come without a certificate, but must have a good one if it shows any. */
+/* Verifies an optional client certificate. Returns 0 if the certificate is valid or absent, and a
+ * GnuTLS error otherwise. */
 static int check_client(gnutls_session_t gnutls, bool *shown_out)
 {
     unsigned char purpose[] = GNUTLS_KP_TLS_WWW_CLIENT;
@@ -418,7 +424,7 @@ static enum kth_status shake_hands(struct tls_session *session, struct error *er
     do {
         code = gnutls_handshake(session->gnutls);
     } while (code < 0 && code != GNUTLS_E_AGAIN && !is_over(code));
-    /* Where a certificate is wanted the handshake has looked at it. */
+    /* A required certificate was already verified during the handshake. */
     if (code == 0 && session->wanted_count == 0) code = check_client(session->gnutls, &shown);
     if (is_over(code)) return refuse(session, code, err);
     session->ready = code == 0;
@@ -439,7 +445,9 @@ enum kth_status tls_read(struct tls_session *session, struct slice data, uint8_t
     while (got < room) {
         size_t left = session->in.size;
         ssize_t count = gnutls_record_recv(session->gnutls, plain + got, room - got);
-        /* Said also of a record that holds no data, such as new keys or a ticket: others may follow it. */
+        /* GnuTLS also returns GNUTLS_E_AGAIN after a record without data, such as a key update
+         * or a ticket. More records may follow, so stop only when no input is left or none was
+         * consumed. */
         if (count == GNUTLS_E_AGAIN && (session->in.size == 0 || session->in.size == left)) break;
         if (count == 0) {
             *plain_size_out = got;
@@ -470,7 +478,7 @@ enum kth_status tls_write(struct tls_session *session, const void *data, size_t 
     }
     while (size > 0) {
         ssize_t count = gnutls_record_send(session->gnutls, at, size);
-        if (count < 0) return KTH_ERR_NOMEM; /* nothing else can fail: on_push() takes all */
+        if (count < 0) return KTH_ERR_NOMEM; /* on_push() fails only when out of memory. */
         at += count;
         size -= (size_t)count;
     }
@@ -492,7 +500,7 @@ uint8_t *tls_take(struct tls_session *session, size_t *size_out)
     return buffer_take(&session->out, size_out);
 }
 
-/* @certificate: as it is sent. */
+/* Returns true if the DER-encoded @certificate is valid for @name. */
 static bool certificate_has_name(const gnutls_datum_t *certificate, const char *name)
 {
     gnutls_x509_crt_t read = NULL;
@@ -517,7 +525,7 @@ bool tls_peer_user(const struct tls_session *session, char name_out[TLS_USER_SIZ
 
 bool tls_has_name(const struct tls *tls, const char *name)
 {
-    gnutls_datum_t own; /* stays the credentials' */
+    gnutls_datum_t own; /* Points into the credentials and must not be freed. */
     return tls->cert != NULL &&
            gnutls_certificate_get_crt_raw(tls->keys->credentials, 0, 0, &own) == 0 &&
            certificate_has_name(&own, name);

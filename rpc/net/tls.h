@@ -1,12 +1,16 @@
-/* tls.h - TLS 1.3 between bytes and bytes: who carries them is the caller's business.
+/* tls.h - TLS 1.3 over memory buffers, independent of the transport.
  *
- * `tls` holds certificates and is shared by all connections of a port; `tls_session` is one connection.
- * A session is fed what came from the other side and gives plain bytes; what the other side is to get
- * gathers in it and is taken with tls_take(). It never blocks and opens no socket.
+ * A `struct tls` holds the certificates that all connections of a port share. A `struct
+ * tls_session` is one connection. The caller passes received bytes to the session and gets
+ * plaintext back, and collects the bytes to send with tls_take(). A session never blocks and opens
+ * no socket.
  *
- * Both sides know each other by certificates of one authority, which the operator makes for this
- * cluster alone (deploy/tls). What a certificate was made for counts: a client's does not make a server.
- * A node's carries the name `node-<id>.kathikon`, so that no node can speak for another. Threads: a session has one owner; `tls` may be shared. */
+ * Both sides authenticate with certificates from one certificate authority (CA), which the operator
+ * creates for this cluster only (deploy/tls). Key purposes are enforced, so a client certificate
+ * cannot act as a server. A node's certificate has the name `node-<id>.kathikon`, so one node
+ * cannot impersonate another.
+ *
+ * Only one thread may use a session. A `struct tls` may be shared. */
 #ifndef KTH_RPC_NET_TLS_H
 #define KTH_RPC_NET_TLS_H
 
@@ -17,99 +21,108 @@
 #include "raft_fsm/base/bytes.h"
 #include "rpc/net/error.h"
 
-#define TLS_USER_SIZE     65u /* of what tls_peer_user() writes, end mark included */
-#define TLS_NODE_NAME_MAX 40u /* "node-18446744073709551615.kathikon", end mark included */
+#define TLS_USER_SIZE     65u /* Buffer size for tls_peer_user(), including the NUL. */
+#define TLS_NODE_NAME_MAX 40u /* Fits "node-18446744073709551615.kathikon" and a NUL. */
 
 /* Paths of PEM files. */
 struct tls_files {
-    const char *ca;   /* the authority's certificate: who is believed */
-    const char *cert; /* this side's certificate; NULL: a client without one */
+    const char *ca;   /* Certificate of the trusted CA. */
+    const char *cert; /* This side's certificate; NULL for a client without one. */
     const char *key;
-    const char *name; /* that `cert` must have, as a server's of that authority; NULL: any */
+    /* If not NULL, `cert` must be a server certificate from the CA for this name. */
+    const char *name;
 };
 
 struct tls;
 
-/* Reads the files. KTH_ERR_IO, KTH_ERR_INVALID, KTH_ERR_NOMEM, with words that name the file. */
+/* Loads the files. Returns KTH_ERR_IO, KTH_ERR_INVALID or KTH_ERR_NOMEM on failure, with the file
+ * name in @err. */
 enum kth_status tls_new(const struct tls_files *files, struct tls **tls_out, struct error *err);
-void tls_free(struct tls *tls); /* NULL is fine; not before its sessions */
+void tls_free(struct tls *tls); /* Accepts NULL. Free all sessions first. */
 
-/* Reads the same files again: new sessions use what they hold now. On an error all stays as it was; that is also if
- * the certificate has ended, which tls_new() takes: a clock may be wrong after a start, and be set later. */
+/* Reloads the same files for use by new sessions. Nothing changes on error. An expired certificate
+ * is an error here, although tls_new() accepts one because the clock may still be wrong just after
+ * boot. */
 enum kth_status tls_reload(struct tls *tls, struct error *err);
 
 enum tls_role {
-    TLS_CLIENT,        /* wants the server's certificate to be the authority's */
-    TLS_SERVER,        /* takes clients without a certificate too */
-    TLS_SERVER_MUTUAL, /* refuses them */
+    TLS_CLIENT,        /* Requires a server certificate from the CA. */
+    TLS_SERVER,        /* Also accepts clients without a certificate. */
+    TLS_SERVER_MUTUAL, /* Requires a client certificate. */
 };
 
 struct tls_session;
 
-/* @peer_name: a name or address that the other side's certificate must have; NULL: any of the
- * authority's will do. Copied. NULL: no memory. */
+/* Creates a session. The peer's certificate must be valid for the name or IP address @peer_name,
+ * which is copied. If @peer_name is NULL, any certificate from the CA is accepted. Returns NULL if
+ * allocation fails. */
 struct tls_session *tls_session_new(const struct tls *tls, enum tls_role role,
                                     const char *peer_name);
-void tls_session_free(struct tls_session *session); /* NULL is fine */
+void tls_session_free(struct tls_session *session); /* Accepts NULL. */
 
-/* Takes what came from the other side (nothing: to begin) and writes plain bytes to @plain, which needs
- * room for TLS_PLAIN_EXTRA more than @data has. KTH_ERR_CLOSED: the other side has ended; KTH_ERR_REFUSED: its
- * certificate, or ours to it, is no good, or it speaks no TLS 1.3. There may be something to take in
- * either case. */
+/* Processes bytes from the peer and writes the plaintext to @plain, which must hold TLS_PLAIN_EXTRA
+ * bytes more than @data. Pass empty @data to start the handshake.
+ *
+ * Returns KTH_ERR_CLOSED if the peer closed the session. Returns KTH_ERR_REFUSED if either side
+ * rejected the other's certificate or the peer does not speak TLS 1.3. Even after an error,
+ * tls_take() may have bytes to send. */
 #define TLS_PLAIN_EXTRA (17u * 1024)
 enum kth_status tls_read(struct tls_session *session, struct slice data, uint8_t *plain,
                          size_t *plain_size_out, struct error *err);
 
-/* True once both sides have shown who they are: only then may be written. */
+/* Returns true once the handshake is complete. tls_write() must not be called earlier. */
 bool tls_is_ready(const struct tls_session *session);
 
-/* Encrypts. @more: further bytes follow at once, so that small ones share a record. */
+/* Encrypts @data. Set @more if more data follows immediately, so that small writes share a
+ * record. */
 enum kth_status tls_write(struct tls_session *session, const void *data, size_t size, bool more);
 
-/* Says that nothing more comes. */
+/* Queues a close_notify alert, which ends the output. */
 void tls_end(struct tls_session *session);
 
-/* Hands over what the other side is to get: malloc()ed, or NULL if there is nothing. */
+/* Returns the bytes to send to the peer, which the caller must free(). Returns NULL if there are
+ * none. */
 uint8_t *tls_take(struct tls_session *session, size_t *size_out);
 
-/* True if the other side's certificate has that name. False also if it showed none. */
+/* Returns true if the peer presented a certificate for @name. */
 bool tls_peer_has_name(const struct tls_session *session, const char *name);
 
-/* Writes the common name of the other side's certificate. False: it showed none, or its subject has none, several, or
- * one that is longer. */
+/* Copies the common name of the peer's certificate to @name_out. Returns false if there is no
+ * certificate, the subject does not have exactly one common name, or the name is too long. */
 bool tls_peer_user(const struct tls_session *session, char name_out[TLS_USER_SIZE]);
 
-/* True if this side's own certificate has that name or address. */
+/* Returns true if this side's certificate is valid for the name or IP address @name. */
 bool tls_has_name(const struct tls *tls, const char *name);
 
-/* The name in the certificate of node @id. */
+/* Formats the name that the certificate of node @id must have. */
 void tls_node_name(uint64_t id, char name[TLS_NODE_NAME_MAX]);
 
-/* ---- For a library that runs GnuTLS itself ---- */
+/* ---- For a library that manages its own GnuTLS sessions ---- */
 
 struct tls_keys;
-struct gnutls_session_int; /* GnuTLS's own name for it */
+struct gnutls_session_int; /* The struct behind gnutls_session_t. */
 
-/* Makes @gnutls, a server's session that has not begun, speak and ask as a TLS_SERVER's does. What is
- * returned is needed as long as the session; NULL: it must not begin. */
+/* Configures the server session @gnutls like a TLS_SERVER session, before its handshake. Returns a
+ * reference to the credentials, which must be held as long as the session exists. Returns NULL on
+ * failure, and the handshake must not start in that case. */
 struct tls_keys *tls_lend(const struct tls *tls, struct gnutls_session_int *gnutls);
-void tls_keys_return(struct tls_keys *keys); /* NULL is fine */
+void tls_keys_return(struct tls_keys *keys); /* Releases the reference. Accepts NULL. */
 
-/* Where such a session reads from: a socket that does not block. */
+/* The non-blocking socket from which such a session reads. */
 struct tls_source {
     int fd;
-    bool is_ready; /* both sides have shown who they are */
-    /* The handshake waits for the other side. Called from inside GnuTLS, each time that it looks in vain. */
+    bool is_ready; /* The handshake is complete. */
+    /* Called from inside GnuTLS each time that a read during the handshake would block. */
     void (*on_wait)(struct tls_source *source);
 };
 
-/* @source stays where it is as long as the session. */
+/* Makes @gnutls read from @source, which must stay at the same address while the session exists. */
 void tls_read_from(struct gnutls_session_int *gnutls, struct tls_source *source);
 
-/* True if the other side of @gnutls has shown a client's certificate that is the authority's. */
+/* Returns true if the peer of @gnutls presented a valid client certificate from the CA. */
 bool tls_client_is_known(struct gnutls_session_int *gnutls);
 
-/* As tls_peer_user(). */
+/* Works like tls_peer_user(), for a GnuTLS session. */
 bool tls_client_user(struct gnutls_session_int *gnutls, char name_out[TLS_USER_SIZE]);
 
 #endif

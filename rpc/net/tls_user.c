@@ -1,14 +1,15 @@
-/* tls_user.c - whom a client's certificate is for: its subject's common name, if there is exactly one. */
+/* tls_user.c - Extracts the user name from a client certificate: the subject's only common name. */
 #include <gnutls/gnutls.h>
 #include <gnutls/x509.h>
 #include <string.h>
 
 #include "rpc/net/tls.h"
 
-/* The common name number @index. False: there is none, it has a zero byte in it, or it is too long. */
+/* Copies the common name at position @index. Returns false if that name is missing, contains a NUL
+ * byte or is too long. */
 static bool name_at(gnutls_x509_crt_t certificate, unsigned index, char name[TLS_USER_SIZE])
 {
-    size_t size = TLS_USER_SIZE; /* then without the end mark that is written behind it */
+    size_t size = TLS_USER_SIZE; /* GnuTLS replaces this with the length, excluding the NUL. */
     return gnutls_x509_crt_get_dn_by_oid(certificate, GNUTLS_OID_X520_COMMON_NAME, index, 0, name,
                                          &size) == 0 &&
            size > 0 && strlen(name) == size;

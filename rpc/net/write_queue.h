@@ -1,6 +1,6 @@
-/* write_queue.h - bytes that wait for a socket, in the pieces in which they came.
+/* write_queue.h - A queue of buffers that are waiting to be written to a socket.
  *
- * Owns the pieces, which are malloc()ed. No thread-safety of its own. */
+ * The queue owns the buffers, which must come from malloc(). Not thread-safe. */
 #ifndef KTH_RPC_NET_WRITE_QUEUE_H
 #define KTH_RPC_NET_WRITE_QUEUE_H
 
@@ -14,30 +14,32 @@ struct write_piece {
     size_t size;
 };
 
-struct write_queue { /* all zero: empty */
+struct write_queue { /* A zeroed struct is an empty queue. */
     struct write_piece *room;
-    size_t first; /* in room */
+    size_t first; /* Array index of the first piece. */
     size_t count;
     size_t capacity;
-    size_t first_sent; /* bytes of the first piece that are gone already */
-    size_t bytes;      /* not gone */
+    size_t first_sent; /* Bytes of the first piece that were already sent. */
+    size_t bytes;      /* Unsent bytes. */
     uint64_t sent_bytes;
 };
 
-/* The piece at @place, 0 being the next to go. */
+/* Returns the piece at the given position, where 0 is the next piece to send. */
 struct write_piece *write_queue_at(const struct write_queue *queue, size_t place);
 
-/* Puts a piece in front of the one at @place, or behind all. False: no memory, and it stays the caller's. */
+/* Inserts @piece at the given position, which may be the end of the queue. If allocation fails,
+ * returns false and the caller keeps the piece. */
 bool write_queue_insert(struct write_queue *queue, size_t place, struct write_piece piece);
 
-/* Frees @count pieces from @place on, none of which has begun to go. */
+/* Removes and frees @count pieces from the given position. None of them may be partly sent. */
 void write_queue_remove(struct write_queue *queue, size_t place, size_t count);
 
-/* Describes up to @count_max pieces from the first on; returns how many. */
+/* Fills @buffers with up to @count_max pieces from the front. Returns the number of buffers. */
 unsigned write_queue_gather(const struct write_queue *queue, size_t count_max, uv_buf_t *buffers,
                             size_t *bytes_out);
 
-/* The next @size bytes are gone; returns how many pieces went with them. */
+/* Records that @size more bytes were sent. Returns the number of pieces that were completed and
+ * freed. */
 size_t write_queue_sent(struct write_queue *queue, size_t size);
 
 void write_queue_release(struct write_queue *queue);

@@ -8,13 +8,13 @@
 #include "rpc/server/handlers.h"
 #include "rpc/server/server_internal.h"
 
-#define END_MS         5000u /* for the other side to take the last bytes and to end */
+#define END_MS         5000u /* Time for the client to read the last bytes and close. */
 #define END_DRAIN_MS   1000u
 #define KEEPALIVE_S    30u
-#define IN_KEPT_BYTES  (16u * 1024) /* an empty buffer that is larger is given back */
-#define OVERRUN_FACTOR 4u           /* how far answers may pass write_queue_max */
-#define SPARE_PART     8u           /* of connections_max: with no more free, late ones go */
-#define SLACK_BYTES    (64u * 1024) /* of a buffer that is queued; more is given back */
+#define IN_KEPT_BYTES  (16u * 1024) /* A larger input buffer is freed when it empties. */
+#define OVERRUN_FACTOR 4u /* Unsent responses may reach this multiple of write_queue_max. */
+#define SPARE_PART     8u /* Slow handshakes time out once only 1/8 of connections_max is free. */
+#define SLACK_BYTES    (64u * 1024) /* A queued buffer with more unused space is shrunk. */
 
 static struct connection *connection_of(struct stream *stream)
 {
@@ -26,7 +26,8 @@ size_t connection_unsent(const struct connection *connection)
     return connection->out.size + stream_queued_bytes(&connection->stream);
 }
 
-/* No request more; but who has as many open as it may is heard when it pings or cancels. */
+/* Returns true if the connection has reached its limit of outstanding requests. Pings and
+ * cancellations are still handled at the limit. */
 static bool is_full(const struct connection *connection)
 {
     return connection->by_id.count >= connection->server->options.requests_max;
@@ -66,7 +67,7 @@ static void note(struct connection *connection, int level, const char *event, co
                      connection_client(connection, text), why);
 }
 
-/* ---- Ending ---- */
+/* ---- Closing ---- */
 
 static void drop_requests(struct connection *connection)
 {
@@ -75,7 +76,7 @@ static void drop_requests(struct connection *connection)
     }
 }
 
-/* What is queued goes out, then the stream ends. */
+/* Closes the connection gracefully, after sending the queued output. */
 static void end(struct connection *connection)
 {
     struct server *server = connection->server;
@@ -164,9 +165,11 @@ static void clock_arm(struct connection *connection, uint32_t after_ms)
     deadline_arm(&connection->server->deadlines, &connection->clock, after_ms);
 }
 
-/* A client that comes with thousands of others, or runs on a busy machine, needs a while for the handshake. Sent away it
- * would begin anew, which costs both sides more: so it has as long as an idle one, while there are places for others. False:
- * its time is over. */
+/* Extends the hello timeout, up to idle_ms, while the server has enough free connection slots.
+ * Returns false if the time is up.
+ *
+ * The handshake can be slow during a connection storm or on a busy client machine. A rejected
+ * client would only start over, which costs both sides more than waiting. */
 static bool wait_on(struct connection *connection)
 {
     const struct server *server = connection->server;
@@ -284,11 +287,12 @@ void connection_flush(struct connection *connection)
         size_t size = 0;
         size_t slack = connection->out.capacity - connection->out.size;
         uint8_t *bytes = buffer_take(&connection->out, &size);
-        if (slack > SLACK_BYTES) { /* who reads slowly holds it for long */
+        if (slack > SLACK_BYTES) { /* A slow reader would pin the unused space. */
             uint8_t *fitting = realloc(bytes, size);
             if (fitting != NULL) bytes = fitting;
         }
-        /* The next loop turn will need about as much; a single large answer shall not stick. */
+        /* The next iteration probably needs a similar size. The cap keeps one large response from
+         * inflating later buffers. */
         connection->out_hint = size < STREAM_READ_BYTES ? size : STREAM_READ_BYTES;
         if (!stream_write(&connection->stream, bytes, size)) {
             if (connection->stream.state == STREAM_OPEN) {
@@ -312,7 +316,8 @@ void connection_flushed(struct connection *connection)
 
 /* ---- Reading ---- */
 
-/* Throws a frame away that is larger than one read while memory is short, instead of growing. */
+/* Rejects a frame that is larger than one read if memory is low. The frame's bytes are discarded
+ * instead of buffered. */
 static void skip_if_large(struct connection *connection, struct slice rest, size_t frame_size)
 {
     struct server *server = connection->server;
@@ -340,7 +345,8 @@ void connection_pause(struct connection *connection)
     stream_pause(&connection->stream);
 }
 
-/* Thousands of them would else keep the loop from all others. */
+/* Returns true if @frame is a stale query that must wait for a later iteration. Thousands of stale
+ * queries could otherwise starve the event loop. */
 static bool must_wait(const struct connection *connection, const struct frame *frame)
 {
     const struct service *service = connection->server->options.service;
@@ -348,7 +354,8 @@ static bool must_wait(const struct connection *connection, const struct frame *f
            !service->ops->may_query_stale(service);
 }
 
-/* The frame at the start of @rest, and its size. 0: it is not whole yet, cannot be taken now, or was refused. */
+/* Decodes the frame at the start of @rest and returns its size. Returns 0 if the frame is
+ * incomplete, has to wait or was rejected. */
 static size_t next_frame(struct connection *connection, struct slice rest, struct frame *frame_out)
 {
     size_t payload_max =
@@ -372,7 +379,7 @@ static size_t next_frame(struct connection *connection, struct slice rest, struc
     return 0;
 }
 
-/* Handles whole frames at the start of @bytes and returns how many bytes are done with. */
+/* Handles the complete frames at the start of @bytes. Returns the number of bytes consumed. */
 static size_t take_frames(struct connection *connection, struct slice bytes)
 {
     size_t used = 0;
@@ -445,7 +452,7 @@ void connection_resume(struct connection *connection)
 {
     ring_remove(&connection->resumed);
     if (connection->state != CONNECTION_OPEN || !connection->paused) return;
-    /* The next answer or drained byte asks again. */
+    /* The next response or drain event tries again. */
     if (must_pause(connection) || is_full(connection)) return;
     connection->paused = false;
     take_kept_frames(connection);
@@ -483,7 +490,7 @@ static size_t queue_bytes_max(const struct server_options *options)
     return (size_t)options->write_queue_max * OVERRUN_FACTOR + FRAME_RESULT_BYTES_MAX;
 }
 
-/* Everything but its stream. */
+/* Creates a connection, but does not open its stream. */
 static struct connection *connection_new(struct server *server, bool counted)
 {
     struct connection *connection = calloc(1, sizeof(*connection));
@@ -518,7 +525,7 @@ static struct stream_options stream_options_of(const struct server_options *opti
         .queue_bytes_max = queue_bytes_max(options),
         .drain_bytes = options->write_queue_max / 2,
         .keepalive_s = KEEPALIVE_S,
-        /* A client that stalls is told from one that is gone: our own check comes first. */
+        /* Longer than the stall timeout, so that a stalled client is not reported as a lost one. */
         .unacked_ms_max = 2 * options->write_stall_ms,
         .tls = options->tls,
         .tls_role = options->tls_clients ? TLS_SERVER_MUTUAL : TLS_SERVER,

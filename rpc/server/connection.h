@@ -1,9 +1,15 @@
-/* connection.h - one client of the server: reads frames as they come, writes answers once a loop turn.
+/* connection.h - One client connection to the RPC server.
  *
- * Life: HELLO (only a hello of at most 1 KiB is read, in time; see greeting.h) -> OPEN -> ENDING (what
- * is queued goes out, nothing is read) -> CLOSING. Requests are dropped when it leaves OPEN.
- * What it read but may not handle yet (too many requests unanswered, or answers not taken) is kept,
- * at most one frame and one read, and the socket is not read from. Loop thread only. */
+ * A connection handles frames as they arrive, and writes its responses once per event-loop
+ * iteration. It passes through these states:
+ *
+ * - HELLO: accepts only a hello of at most 1 KiB, within a timeout. See greeting.h.
+ * - OPEN: serves requests. Leaving this state drops all outstanding requests.
+ * - ENDING: sends the queued output and handles no more input.
+ * - CLOSING: waits for the stream to close.
+ *
+ * A connection pauses if it has too many outstanding requests or too many unsent responses. It then
+ * stops reading and buffers at most one frame plus one read. Loop thread only. */
 #ifndef KTH_RPC_SERVER_CONNECTION_H
 #define KTH_RPC_SERVER_CONNECTION_H
 
@@ -31,80 +37,85 @@ enum connection_state {
 struct connection {
     struct stream stream;
     struct server *server;
-    struct ring link;    /* in the server's list */
-    struct ring dirty;   /* something to write at the end of the loop turn */
-    struct ring resumed; /* may handle kept bytes again, or once its stale query may be asked */
+    struct ring link;    /* In server->connections. */
+    struct ring dirty;   /* In server->dirty while there is output to flush. */
+    struct ring resumed; /* In server->resumed, or in server->readers while a stale query waits. */
     enum connection_state state;
-    struct caller *caller; /* who asks; NULL until the welcome */
-    struct doubt *doubt;   /* what is looked at once more before it is refused; or NULL */
+    struct caller *caller; /* The authenticated client; NULL until login succeeds. */
+    struct doubt *doubt;   /* A failed login that is waiting for its retry, or NULL. */
     bool paused;
-    bool goodbye;        /* was told to take another node */
-    bool is_inside;      /* it was adopted: the HTTP port of this process asks */
-    bool counted;        /* against connections_max; those that are only told so are not */
-    uint64_t skip_bytes; /* of a frame that is thrown away */
-    struct buffer in;    /* read, not handled */
-    struct buffer out;   /* to be written at the end of the loop turn */
+    bool goodbye;   /* The client was told to move to another node. */
+    bool is_inside; /* An internal connection from this process's HTTP server. */
+    bool counted; /* Counts toward connections_max. False if it was accepted only to be rejected. */
+    uint64_t skip_bytes; /* Remaining bytes of a frame that is being discarded. */
+    struct buffer in;    /* Input that has not been handled yet. */
+    struct buffer out;   /* Output for the next flush. */
     size_t out_hint;
     struct id_table by_id;
-    struct ring requests;  /* all outstanding ones, oldest first */
-    struct deadline clock; /* until the hello, the next frame, or the end */
-    uint32_t waited_ms;    /* for the hello */
+    struct ring requests;  /* Outstanding requests, oldest first. */
+    struct deadline clock; /* Hello, idle or close timeout, depending on the state. */
+    uint32_t waited_ms;    /* Time spent waiting for the hello. */
     struct deadline stall;
     uint64_t stall_sent_bytes;
-    size_t memory; /* as it was last counted in the server */
+    size_t memory; /* This connection's share of server->memory. */
 };
 
-/* Takes @fd, a connection to the server's port. @refusal, if not KTH_OK: it is only told so.
- * False: no memory; @fd is still the caller's. */
+/* Takes ownership of @fd, a new connection to the client port. If @refusal is not KTH_OK, sends
+ * that error and closes the connection. If allocation fails, returns false and the caller keeps
+ * @fd. */
 bool connection_accept(struct server *server, int fd, enum kth_status refusal);
 
-/* See server_adopt(). False: no memory; @fd is still the caller's. */
+/* Implements server_adopt(). If allocation fails, returns false and the caller keeps @fd. */
 bool connection_adopt(struct server *server, int fd);
 
-/* Appends a frame to what goes out at the end of the loop turn. */
+/* Queues a frame, which is written at the end of the event-loop iteration. */
 void connection_send(struct connection *connection, const struct frame *frame);
 
-/* The same for an answer whose words are ours; fills in the leader. @id 0: about the connection. */
+/* Queues an error from this node, with the current leader's id and address. An @id of 0 means that
+ * the error concerns the whole connection. */
 void connection_send_error(struct connection *connection, uint16_t type, uint64_t id,
                            enum kth_status status, const char *text);
 
-/* The same with words and leader of another node. */
+/* Queues an error from another node, keeping its message and leader. */
 void connection_send_wire_error(struct connection *connection, uint16_t type, uint64_t id,
                                 const struct wire_error *error);
 
-/* Says why in a FRAME_ERROR without a request, then ends: for what breaks the protocol. */
+/* Logs the reason, sends it in a connection-level FRAME_ERROR, and closes the connection
+ * gracefully. Use this for protocol violations. */
 void connection_refuse(struct connection *connection, enum kth_status status, const char *text);
 
-/* The same without a line in the log. */
+/* Works like connection_refuse(), but logs nothing. */
 void connection_turn_away(struct connection *connection, enum kth_status status, const char *text);
 
-/* Says goodbye once; it ends when its last request is answered. */
+/* Sends FRAME_GOODBYE, at most once. The connection closes after its last response. */
 void connection_goodbye(struct connection *connection, enum kth_status status, const char *text);
 
-/* A request of it was answered or dropped, or its queue became shorter: see if it can go on. */
+/* Resumes or closes the connection if that has become possible. Call this after a request finishes
+ * or the write queue shrinks. */
 void connection_settle(struct connection *connection);
 
-/* Reads no more until connection_settle() finds that it may go on. */
+/* Stops reading until connection_settle() resumes the connection. */
 void connection_pause(struct connection *connection);
 
-/* The address of the other side; @text has room for ADDRESS_SHOW_MAX. */
+/* Formats the client's address into @text, which must hold ADDRESS_SHOW_MAX bytes. Returns
+ * @text. */
 const char *connection_client(const struct connection *connection, char *text);
 
-/* Hands what has gathered to the stream; called once at the end of each loop turn in which it was
- * dirty. connection_flushed() follows once the stream has written. */
+/* Passes the buffered output to the stream. The server calls this for each dirty connection at the
+ * end of an event-loop iteration, and calls connection_flushed() after the stream has written. */
 void connection_flush(struct connection *connection);
 void connection_flushed(struct connection *connection);
 
-/* Handles bytes that were kept and reads again. */
+/* Handles the buffered input and resumes reading. */
 void connection_resume(struct connection *connection);
 
-/* Bytes of answers that it has not taken yet. */
+/* Returns the number of response bytes that have not been sent yet. */
 size_t connection_unsent(const struct connection *connection);
 
-/* Closes it for the sake of the others. */
+/* Evicts the connection to free memory for the others. */
 void connection_sacrifice(struct connection *connection);
 
-/* Drops its requests and closes at once. */
+/* Drops the outstanding requests and closes the connection immediately. */
 void connection_close(struct connection *connection);
 
 #endif

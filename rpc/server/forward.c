@@ -9,7 +9,7 @@
 #include "rpc/server/handlers.h"
 #include "rpc/server/server_internal.h"
 
-#define BACKOFF_MS 100u /* after a link that never became ready */
+#define BACKOFF_MS 100u /* Delay after a link fails to become ready. */
 
 static uint64_t now_ms(const struct forward *forward)
 {
@@ -27,8 +27,9 @@ static bool leads_to(const struct forward_link *link, const struct service_leade
     return link->leader_id == leader->id && slice_equal(slice_text(link->address), leader->address);
 }
 
-/* An election takes a while. Who comes long after the leader was lost, to a node that is cut off or was emptied,
- * shall ask another one at once. */
+/* Returns the time at which a newly parked request fails. Waiting covers an election. If the leader
+ * was lost long ago, this node is probably partitioned or wiped, and the client should try another
+ * node immediately. */
 static uint64_t wait_until_ms(struct forward *forward)
 {
     uint64_t since_ms = forward->leaderless_ms != 0 ? forward->leaderless_ms : now_ms(forward);
@@ -51,7 +52,7 @@ static void on_retry(struct deadline *deadline)
     forward_pump(RING_OWNER(deadline, struct forward, retry));
 }
 
-/* Takes its bytes, which the caller frees. */
+/* Removes @request from the parked list. Returns its bytes, which the caller must free. */
 static uint8_t *unpark(struct forward *forward, struct request *request)
 {
     KTH_ASSERT(request->state == REQUEST_PARKED);
@@ -93,7 +94,7 @@ static void route_parked(struct forward *forward, struct request *request)
     uint8_t *bytes = unpark(forward, request);
     struct command command;
     enum kth_status status = command_decode(slice_of(bytes, size), &command, NULL);
-    KTH_ASSERT(status == KTH_OK); /* it was decoded when it came */
+    KTH_ASSERT(status == KTH_OK); /* The same bytes were decoded on arrival. */
     if (until_ms <= now_ms(forward)) {
         request_fail(request, KTH_ERR_UNAVAILABLE, NULL);
     } else if (!request_route(request, &command)) {
@@ -107,7 +108,8 @@ void forward_pump(struct forward *forward)
 {
     KTH_ASSERT(ring_is_empty(&forward->unparked));
     ring_move(&forward->unparked, &forward->parked);
-    /* To answer one can end its connection, which drops others: the list is read anew each time. */
+    /* A response can close a connection and drop its other requests, so always take the current
+     * head of the list. */
     while (!ring_is_empty(&forward->unparked)) {
         route_parked(forward, RING_OWNER(forward->unparked.next, struct request, place));
     }
@@ -124,7 +126,7 @@ void forward_init(struct forward *forward, struct server *server)
     deadline_init(&forward->retry, on_retry);
 }
 
-/* Closes a link that has nothing to do, since another user needs one. */
+/* Retires one idle link, so that another user can open one. */
 static void make_room(struct forward *forward)
 {
     for (struct ring *at = forward->links.next; at != &forward->links; at = at->next) {
@@ -251,7 +253,7 @@ void forward_link_closed(struct forward *forward, struct forward_link *link)
 void forward_link_refused(struct forward *forward, struct forward_link *link, struct slice why)
 {
     const struct service *service = forward->server->options.service;
-    link->was_ready = true; /* the others need not wait */
+    link->was_ready = true; /* Do not delay the links of other users. */
     if (!service->ops->is_current(service)) return;
     (void)snprintf(forward->refusal.user, sizeof(forward->refusal.user), "%.*s",
                    (int)link->user_size, link->user);

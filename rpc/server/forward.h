@@ -1,13 +1,19 @@
-/* forward.h - requests for which this node is not the leader: sent to the leader's client port on
- * pipelined connections of the client protocol, marked as forwarded so that no circle can arise.
+/* forward.h - Forwards requests from a follower to the leader.
  *
- * A request that was not sent yet is parked: tried again whenever the leader or a link changes, and
- * answered KTH_ERR_UNAVAILABLE after FORWARD_WAIT_MS, or soon if the node has had no leader for so long.
- * Requests that wait for something to happen take three quarters of all places at most, so that they never stand
- * in the way of others; beyond it is KTH_ERR_OVERLOADED.
- * A link speaks for one user alone, and the leader judges by what it knows of that user; so nothing in a request says
- * for whom it is. One that was sent is never sent again: if its link breaks, a command is answered KTH_ERR_UNKNOWN (the
- * client repeats it, which the state machine recognises) and a query KTH_ERR_UNAVAILABLE. Loop thread only. */
+ * Requests travel over links, which are pipelined client connections to the leader. Each request is
+ * flagged as forwarded, so it cannot be forwarded again in a loop. A link authenticates as one user
+ * and the leader checks that user's permissions, so requests carry no identity.
+ *
+ * A request that cannot be sent yet is parked, and is retried whenever the leader or a link
+ * changes. It fails with KTH_ERR_UNAVAILABLE after FORWARD_WAIT_MS, or sooner if the node has
+ * already been without a leader for that long.
+ *
+ * Blocking requests may use at most three quarters of the link capacity, so that they cannot starve
+ * other requests. Further blocking requests fail with KTH_ERR_OVERLOADED.
+ *
+ * A request is never sent twice. If its link breaks, a query fails with KTH_ERR_UNAVAILABLE and a
+ * command with KTH_ERR_UNKNOWN. The client then retries the command, and the state machine detects
+ * a duplicate. Loop thread only. */
 #ifndef KTH_RPC_SERVER_FORWARD_H
 #define KTH_RPC_SERVER_FORWARD_H
 
@@ -19,53 +25,56 @@
 
 #define FORWARD_LINKS_MAX 256u
 #define FORWARD_USER_MAX \
-    32u /* links for one user; each takes as many requests as the leader allows a connection */
-#define FORWARD_WAIT_MS  3000u /* an election takes one to two election time-outs */
-#define FORWARD_RETRY_MS 50u   /* parked requests are looked at so often at least */
+    32u /* Links per user. Each link carries as many requests as the leader allows per connection. */
+#define FORWARD_WAIT_MS  3000u /* An election takes one or two election timeouts. */
+#define FORWARD_RETRY_MS 50u   /* Parked requests are retried at least this often. */
 
 struct forward {
     struct server *server;
     struct ring links;
     struct ring parked;
-    struct ring unparked; /* those of `parked` that forward_pump() has still to look at */
+    struct ring unparked; /* Parked requests that forward_pump() has yet to retry. */
     uint32_t link_count;
-    uint32_t sent_count;    /* requests on all links */
-    uint32_t waiting_count; /* those of them that wait for something to happen */
+    uint32_t sent_count;    /* Requests in flight on all links. */
+    uint32_t waiting_count; /* Blocking requests among them. */
     uint64_t id_last;
-    uint64_t connect_after_ms; /* on the loop's clock: no new link before */
-    struct {                   /* the leader let nobody in for this user */
-        uint64_t until_ms;     /* what is asked until then need not try it again */
+    uint64_t connect_after_ms; /* No link is opened before this event-loop time. */
+    struct {                   /* The latest login that the leader rejected. */
+        uint64_t until_ms;     /* Until then, this user's requests fail immediately. */
         char user[SERVICE_USER_MAX + 1];
         char why[WIRE_TEXT_MAX + 1];
     } refusal;
-    uint64_t leaderless_ms; /* since when the node knows no leader; 0: it knows one */
+    uint64_t leaderless_ms; /* When the node lost its leader, or 0 if it has one. */
     struct deadline retry;
-    bool leader_is_old; /* as it has just said in plain text; for the links that are opened now */
+    bool leader_is_old; /* Set while opening links to a leader that runs a release before 0.3. */
     bool stopping;
 };
 
 void forward_init(struct forward *forward, struct server *server);
 
-/* Sends @request to the leader, or refuses it. False: there is no leader, or no link to it that has room; a link is
- * on its way if one can be made. */
+/* Sends @request to the leader, or fails it. Returns false if there is no leader or no link with
+ * free capacity. A new link is then opened if possible. */
 bool forward_send(struct forward *forward, struct request *request, struct slice bytes);
 
-/* Keeps a copy of @request, which is NEW, until it can be routed. False: no memory. */
+/* Copies the bytes of @request, which must be NEW, and holds it until it can be routed. Returns
+ * false if allocation fails. */
 bool forward_park(struct forward *forward, struct request *request, struct slice bytes);
 
-/* Takes @request out of its link (which is told to forget it) or out of the parked ones. */
+/* Removes @request from the parked list, or from its link. A forwarded request is also canceled on
+ * the leader. */
 void forward_recall(struct forward *forward, struct request *request);
 
-/* Routes parked requests again. */
+/* Tries to route all parked requests again. */
 void forward_pump(struct forward *forward);
 
-/* Links to what is no longer the leader end soon. */
+/* Retires the links to a node that is no longer the leader. */
 void forward_leader_changed(struct forward *forward);
 
-/* Closes all links; server_settle() is called as each has gone, and forward->links is empty then. */
+/* Closes all links. server_settle() is called as each link finishes closing, until forward->links
+ * is empty. */
 void forward_stop(struct forward *forward);
 
-/* --- called by links --- */
+/* ---- Link events ---- */
 void forward_link_ready(struct forward *forward, struct forward_link *link);
 void forward_link_closed(struct forward *forward, struct forward_link *link);
 void forward_link_refused(struct forward *forward, struct forward_link *link, struct slice why);

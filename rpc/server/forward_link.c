@@ -38,7 +38,7 @@ static void release(struct forward_link *link)
     free(link);
 }
 
-/* Takes @request off the link; it is NEW then. */
+/* Removes @request from the link and returns it to the NEW state. */
 static void detach(struct forward_link *link, struct request *request)
 {
     KTH_ASSERT(request->state == REQUEST_FORWARDED);
@@ -51,7 +51,8 @@ static void detach(struct forward_link *link, struct request *request)
     request->state = REQUEST_NEW;
 }
 
-/* What was sent may have been done. */
+/* Fails all requests in flight. A command's outcome is unknown, because the leader may have applied
+ * it. */
 static void fail_sent(struct forward_link *link)
 {
     while (!ring_is_empty(&link->requests)) {
@@ -81,7 +82,8 @@ void forward_link_close(struct forward_link *link, const char *why)
     if (has_stream) {
         stream_close(&link->stream);
     } else if (link->looking_up) {
-        (void)uv_cancel((uv_req_t *)&link->lookup); /* its callback comes in either case */
+        /* The callback runs whether or not this succeeds. */
+        (void)uv_cancel((uv_req_t *)&link->lookup);
     }
 }
 
@@ -129,7 +131,8 @@ void forward_link_flush(struct forward_link *link)
     if (!stream_write(&link->stream, bytes, size)) forward_link_close(link, "it takes no more");
 }
 
-/* The leader's log is to have the client's address, not this node's. Without it the request goes all the same. */
+/* Sends the client's address in a ping, so that the leader logs that address instead of this
+ * node's. The request is forwarded even if this fails. */
 static void name_client(struct forward_link *link, const struct request *request)
 {
     const struct service *service = server_of(link)->options.service;
@@ -177,12 +180,12 @@ void forward_link_recall(struct forward_link *link, struct request *request)
 {
     struct frame frame = {.request_id = request->by_sent_id.id, .type = FRAME_CANCEL};
     detach(link, request);
-    /* If it cannot be told, the leader's answer finds nobody; no harm. */
+    /* A lost cancellation is harmless, because a response with an unknown id is ignored. */
     if (link->state == LINK_READY) (void)put(link, &frame);
     close_if_done(link);
 }
 
-/* ---- Greeting ---- */
+/* ---- Handshake ---- */
 
 static void say_hello(struct forward_link *link)
 {
@@ -233,13 +236,13 @@ static void handle_welcome(struct forward_link *link, const struct frame *frame)
     link->in_flight_max = welcome.in_flight_max > 0 ? welcome.in_flight_max : 1;
     link->ping_ms = welcome.idle_ms / 3 > 0 ? welcome.idle_ms / 3 : 1;
     if (link->ping_ms > FORWARD_PING_MS) link->ping_ms = FORWARD_PING_MS;
-    if (link->retired) return; /* the clock ends it */
+    if (link->retired) return; /* The retirement timeout will close it. */
     deadline_arm(&server->deadlines, &link->clock, link->ping_ms);
     forward_link_ready(link->forward, link);
 }
 
-/* A node that has just begun may take a user for nobody, and ask for nobody. What the leader refuses then is no final
- * answer. */
+/* Returns true if this node's view of the users is up to date. A node that has just started may
+ * treat a user as anonymous, so a rejection from the leader is not final until then. */
 static bool is_current(const struct forward_link *link)
 {
     const struct service *service = server_of(link)->options.service;
@@ -258,7 +261,7 @@ static void handle_answer(struct forward_link *link, const struct frame *frame)
         forward_link_close(link, kth_status_text(error.status));
         return;
     }
-    if (found == NULL) return; /* it was recalled while the answer was on its way */
+    if (found == NULL) return; /* The request was recalled before its response arrived. */
     struct request *request = RING_OWNER(found, struct request, by_sent_id);
     detach(link, request);
     if (frame->type == FRAME_RESULT) {
@@ -355,7 +358,8 @@ static void on_connected(struct stream *stream)
     if (link->state == LINK_CLOSING) return;
     link->state = LINK_GREETING;
     clock_arm(link, time_left_ms(link));
-    /* Before a pass goes out in clear text: a node answers a ping, and a port that speaks TLS does not. */
+    /* Probe with a ping before sending the admin token in plaintext. A plain node port responds,
+     * but a TLS port does not. */
     link->asks = server_of(link)->options.tls == NULL && link->user_size > 0 && !link->is_old;
     if (!link->asks) {
         say_hello(link);
@@ -439,7 +443,7 @@ static void on_clock(struct deadline *deadline)
     if (link->retired) {
         forward_link_close(link, "it is no longer the leader");
     } else if (has_next_address(link)) {
-        stream_close(&link->stream); /* and on to that one */
+        stream_close(&link->stream); /* on_closed() tries the next address. */
     } else if (link->state != LINK_READY || link->pinged) {
         forward_link_close(link, "it did not answer in time");
     } else if (is_unused(link)) {

@@ -1,8 +1,8 @@
-/* forward_link.h - one connection to the leader's client port, as its client.
+/* forward_link.h - One forwarding connection from this node to the leader's client port.
  *
- * RESOLVING -> CONNECTING (each address of the name in turn) -> GREETING (hello sent) -> READY -> CLOSING.
- * In any state but CLOSING it may be retired: it takes no new requests and closes when its last answer is
- * there, or after FORWARD_RETIRE_MS. Loop thread only. */
+ * A link passes through the states RESOLVING, CONNECTING (to each address in turn), GREETING, READY
+ * and CLOSING. It can be retired in any state except CLOSING. A retired link takes no new requests,
+ * and closes after its last response or after FORWARD_RETIRE_MS. Loop thread only. */
 #ifndef KTH_RPC_SERVER_FORWARD_LINK_H
 #define KTH_RPC_SERVER_FORWARD_LINK_H
 
@@ -17,12 +17,12 @@
 #include "rpc/server/id_table.h"
 #include "rpc/server/requests.h"
 
-#define FORWARD_CONNECT_MS 2000u /* from the look-up to the welcome */
+#define FORWARD_CONNECT_MS 2000u /* Timeout from DNS lookup to welcome. */
 #define FORWARD_RETIRE_MS  500u
 #define FORWARD_PING_MS \
-    5000u /* at most between two; a leader from whom nothing comes after one is gone */
+    5000u /* Maximum ping interval. The link closes if the leader stays silent until the next ping. */
 
-#define FORWARD_UNUSED_MS 60000u /* then a link that speaks for a user ends */
+#define FORWARD_UNUSED_MS 60000u /* A user's link closes after being idle this long. */
 
 enum forward_link_state {
     LINK_RESOLVING,
@@ -37,35 +37,36 @@ struct forward;
 struct forward_link {
     struct stream stream;
     struct forward *forward;
-    struct ring link;  /* in forward->links */
-    struct ring dirty; /* in the server's list */
+    struct ring link;  /* In forward->links. */
+    struct ring dirty; /* In server->dirty_links while there is output to flush. */
     enum forward_link_state state;
     bool retired;
     bool was_ready;
-    bool asks;   /* with a ping whether this is a node without TLS; the hello waits for the pong */
-    bool is_old; /* it is one of a release before 0.3, which wants the hello first */
+    bool asks; /* A ping is probing whether the port is plain TCP. The hello waits for the pong. */
+    bool is_old; /* The leader runs a release before 0.3, which needs the hello first. */
     uint64_t leader_id;
-    uint64_t used_ms;  /* on the loop's clock */
-    uint8_t user_size; /* 0: it speaks for whoever shows no token */
+    uint64_t used_ms;  /* Event-loop time of the last request. */
+    uint8_t user_size; /* 0 for anonymous clients. */
     char user[SERVICE_USER_MAX];
     uv_getaddrinfo_t lookup;
     bool looking_up;
-    struct addrinfo *found;    /* all addresses of the leader's name */
-    const struct addrinfo *to; /* the one that is tried */
-    uint64_t welcome_until_ms; /* on the loop's clock */
+    struct addrinfo *found;    /* All addresses of the leader's host name. */
+    const struct addrinfo *to; /* The address being tried. */
+    uint64_t welcome_until_ms; /* In event-loop time. */
     struct buffer in;
     struct buffer out;
     size_t out_hint;
     struct id_table sent;
-    struct ring requests; /* sent, oldest first */
+    struct ring requests; /* Requests in flight, oldest first. */
     uint32_t in_flight_max;
     uint32_t ping_ms;
-    bool pinged;           /* and nothing came since */
-    struct deadline clock; /* connecting, next ping, or end of a retired link */
+    bool pinged;           /* Nothing has arrived since the last ping. */
+    struct deadline clock; /* Connect timeout, next ping or retirement timeout. */
     char address[ADDRESS_TEXT_MAX + 1];
 };
 
-/* Starts a link to @address that speaks for @user. NULL: no memory, or the address cannot be read. */
+/* Opens a link to @address on behalf of @user. Returns NULL if allocation fails or the address is
+ * invalid. */
 struct forward_link *forward_link_open(struct forward *forward, uint64_t leader_id,
                                        struct slice address, struct slice user);
 
@@ -74,19 +75,21 @@ static inline bool forward_link_has_room(const struct forward_link *link)
     return link->state == LINK_READY && !link->retired && link->sent.count < link->in_flight_max;
 }
 
-/* Sends @bytes for @request under a number of its own and holds the request until it is answered or
- * recalled. False: no memory or its queue is full; nothing was sent. Requires: it has room. */
+/* Sends @bytes under a new request id, and holds @request until it gets a response or is recalled.
+ * The link must have free capacity. Returns false, without sending, if allocation fails or the
+ * write queue is full. */
 bool forward_link_send(struct forward_link *link, struct request *request, struct slice bytes);
 
-/* Forgets @request and tells the leader so. */
+/* Removes @request from the link and cancels it on the leader. */
 void forward_link_recall(struct forward_link *link, struct request *request);
 
 void forward_link_retire(struct forward_link *link);
 
-/* Writes what has gathered in this loop turn. */
+/* Writes the output that was buffered during this event-loop iteration. */
 void forward_link_flush(struct forward_link *link);
 
-/* Fails what was sent and closes; forward_link_closed() follows from the loop. */
+/* Fails the requests in flight and closes the link. forward_link_closed() runs later from the event
+ * loop. */
 void forward_link_close(struct forward_link *link, const char *why);
 
 #endif

@@ -8,14 +8,14 @@
 #include "rpc/net/secret.h"
 #include "rpc/server/server_internal.h"
 
-/* So small a part of all connections may wait for a second look that the others do not miss it. */
+/* At most about 1/64 of connections_max may wait for a login retry. */
 #define DOUBTS_PART 64u
 
 struct doubt {
-    struct ring link; /* of server->doubts: who came last is the last */
+    struct ring link; /* In the server's list of pending retries, oldest first. */
     struct connection *connection;
     size_t size;
-    uint8_t hello[]; /* as it came */
+    uint8_t hello[]; /* The hello's raw payload. */
 };
 
 static void send_welcome(struct connection *connection)
@@ -47,7 +47,7 @@ static void send_welcome(struct connection *connection)
     buffer_release(&payload);
 }
 
-/* ---- Doubts ---- */
+/* ---- Login retries ---- */
 
 static void doubt_end(struct connection *connection)
 {
@@ -60,7 +60,8 @@ static void doubt_end(struct connection *connection)
     free(doubt);
 }
 
-/* False: the refusal has to be said now. If too many wait, the first of them has done so for long enough. */
+/* Schedules a retry of a failed login. If too many retries are pending, runs the oldest one now.
+ * Returns false if allocation fails, in which case the caller must reject the login immediately. */
 static bool doubt_begin(struct connection *connection, struct slice hello)
 {
     struct server *server = connection->server;
@@ -80,7 +81,7 @@ static bool doubt_begin(struct connection *connection, struct slice hello)
     return true;
 }
 
-/* ---- Log-in ---- */
+/* ---- Login ---- */
 
 static enum kth_status log_in(struct connection *connection, const struct wire_hello *hello,
                               struct error *err)
@@ -116,7 +117,8 @@ static void let_in(struct connection *connection)
     if (server->state != SERVER_OPEN) connection_goodbye(connection, KTH_ERR_SHUTDOWN, NULL);
 }
 
-/* It lies in a buffer of ours that was read into. */
+/* Wipes the access token from the read buffer. The server owns that buffer, so casting away const
+ * is safe. */
 static void forget_token(const struct wire_hello *hello)
 {
     void *token = (void *)(uintptr_t)hello->token.data; /* NOLINT(performance-no-int-to-ptr) */
@@ -127,7 +129,7 @@ void greeting_begin(struct connection *connection, const struct frame *frame)
 {
     struct wire_hello hello;
     struct error err;
-    if (frame->type == FRAME_PING) { /* who has a token asks first if this is a node */
+    if (frame->type == FRAME_PING) { /* A client probes the port before it sends its token. */
         struct frame pong = *frame;
         pong.type = FRAME_PONG;
         connection_send(connection, &pong);
@@ -160,7 +162,7 @@ void greeting_again(struct connection *connection)
     struct wire_hello hello;
     struct error err;
     enum kth_status status = wire_hello_decode(slice_of(doubt->hello, doubt->size), &hello);
-    KTH_ASSERT(status == KTH_OK); /* it was read before */
+    KTH_ASSERT(status == KTH_OK); /* The same bytes were decoded on arrival. */
     status = log_in(connection, &hello, &err);
     doubt_end(connection);
     if (status != KTH_OK) {
@@ -179,7 +181,7 @@ void greeting_end(struct connection *connection)
     connection->caller = NULL;
 }
 
-/* ---- Rights that are gone ---- */
+/* ---- Revocation ---- */
 
 void greeting_review(struct server *server)
 {
@@ -191,7 +193,7 @@ void greeting_review(struct server *server)
         struct connection *connection = RING_OWNER(at, struct connection, link);
         if (connection->state != CONNECTION_OPEN) continue;
         if (service->ops->is_welcome(service, connection->caller)) continue;
-        buffer_clear(&connection->out); /* there may be jobs in it */
+        buffer_clear(&connection->out); /* Unsent responses may contain jobs. */
         connection_refuse(connection, KTH_ERR_REFUSED,
                           "the rights of this user have changed, or its token has ended: connect "
                           "again");

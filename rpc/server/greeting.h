@@ -1,25 +1,28 @@
-/* greeting.h - who is at the other end: hello, log-in and welcome, and the end of those who lose their rights.
+/* greeting.h - The connection handshake (hello, login, welcome) and the revocation of access.
  *
- * A log-in that fails is answered after doubt_ms, and only if it fails once more: that bounds what a client
- * in a loop costs, and this node may not have applied yet what was changed a moment ago. Meanwhile the connection
- * is not read from, and holds its hello and nothing else. Few may wait at once: one more, and the first is answered before its
- * time. So wrong tokens take nobody's place. Loop thread only. */
+ * A failed login is retried once after doubt_ms, and the client gets an error only if the retry
+ * fails too. The delay limits the cost of a client that reconnects in a loop, and lets this node
+ * apply a recent change to the users. Meanwhile the connection is paused and holds only its hello.
+ *
+ * Only a few logins may wait at once. When one more arrives, the oldest is retried early, so
+ * invalid tokens cannot use up the connection slots. Loop thread only. */
 #ifndef KTH_RPC_SERVER_GREETING_H
 #define KTH_RPC_SERVER_GREETING_H
 
 #include "rpc/server/connection.h"
 
-/* Handles @frame, the first one of @connection. */
+/* Handles a frame from a connection that has not logged in yet. */
 void greeting_begin(struct connection *connection, const struct frame *frame);
 
-/* The second look. Requires: connection->doubt. */
+/* Retries a failed login. The connection must have a retry pending. */
 void greeting_again(struct connection *connection);
 
-/* @connection is gone: so is its caller. */
+/* Logs out the caller of a closed connection and discards any pending retry. */
 void greeting_end(struct connection *connection);
 
-/* Ends the connections of those whose token or rights are gone, with all that they wait for. Called before answers
- * go out: who took the rights away hears of it after that. */
+/* Closes the connections whose access token was revoked or whose permissions changed, and drops
+ * their requests. This runs before responses are flushed, so the change is enforced before it is
+ * acknowledged. */
 void greeting_review(struct server *server);
 
 #endif

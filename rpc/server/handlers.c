@@ -11,7 +11,8 @@
 
 /* ---- Requests ---- */
 
-/* The first thing that is wrong with @command as a client's, or NULL. */
+/* Returns the reason why a client may not send @command in @frame, or NULL if the request is
+ * valid. */
 static const char *fault_of(const struct frame *frame, const struct command *command)
 {
     if ((frame->flags & ~FLAGS_KNOWN) != 0) return "the frame has flags that are not known";
@@ -46,7 +47,7 @@ static void answer_stale(struct connection *connection, const struct frame *fram
     buffer_release(&result);
 }
 
-/* How long the request may be open. What a client asks for is bounded as well. */
+/* Returns the timeout of a request, in milliseconds. A timeout from the client is capped. */
 static uint32_t deadline_of(const struct server *server, const struct frame *frame,
                             uint32_t wait_ms)
 {
@@ -84,8 +85,8 @@ static bool is_answered_at_once(const struct frame *frame, uint16_t type)
            type == QUERY_QUEUE_HISTORY || type == QUERY_VITALS;
 }
 
-/* What is never refused for the sake of others: the end of work, whether this node is well, and the question with which the
- * HTTP port sees whether somebody is let in. */
+/* Returns true for requests that are accepted even when memory is low: commands that finish work,
+ * health checks, and the query that the HTTP server uses to check an access token. */
 static bool is_urgent(uint16_t type)
 {
     return command_info(type)->kind == COMMAND_KIND_ENDS_WORK || type == QUERY_NODE ||
@@ -136,7 +137,7 @@ static void handle_request(struct connection *connection, const struct frame *fr
     }
 }
 
-/* The cluster's feature level is too low for it. */
+/* Fails a command that needs a higher feature level than the cluster has. */
 static void refuse_as_new(struct request *request, struct slice command)
 {
     char text[192];
@@ -164,7 +165,7 @@ bool request_route(struct request *request, const struct command *command)
         return true;
     }
     if (status == KTH_ERR_UNAVAILABLE && err.status != status) {
-        return false; /* this node leads, but not yet or no longer */
+        return false; /* This node is gaining or losing leadership. */
     }
     if (status == KTH_ERR_NOT_LEADER && (request->flags & FRAME_FLAG_FORWARDED) == 0) {
         return forward_send(&server->forward, request, command->bytes);
@@ -177,12 +178,12 @@ bool request_route(struct request *request, const struct command *command)
     return true;
 }
 
-/* ---- All frames ---- */
+/* ---- Frame dispatch ---- */
 
 static void handle_cancel(struct connection *connection, const struct frame *frame)
 {
     struct id_link *link = id_table_find(&connection->by_id, frame->request_id);
-    /* It may have been answered while the cancel was on its way. */
+    /* The request may have completed while the cancellation was in flight. */
     if (link != NULL) request_drop(RING_OWNER(link, struct request, by_id));
 }
 

@@ -1,15 +1,17 @@
-/* handlers.h - what a frame of a client leads to: frame -> command, checked -> service or leader. */
+/* handlers.h - Dispatches client frames: decodes and validates each request, then routes it to the
+ * local service or to the leader. */
 #ifndef KTH_RPC_SERVER_HANDLERS_H
 #define KTH_RPC_SERVER_HANDLERS_H
 
 #include "rpc/server/connection.h"
 #include "rpc/server/requests.h"
 
-/* Handles one frame that was decoded. It may end the connection. */
+/* Handles one decoded frame. This may close the connection. */
 void handle_frame(struct connection *connection, const struct frame *frame);
 
-/* Gives @request, which is NEW or PARKED, to the service or to the leader. False: neither can take it
- * now; its state has not changed. True: it was given, or answered. */
+/* Routes @request, which must be NEW, to the service or to the leader. Returns true if the request
+ * was passed on or completed. Returns false, leaving the request unchanged, if neither can take it
+ * now. */
 bool request_route(struct request *request, const struct command *command);
 
 #endif

@@ -9,7 +9,8 @@
 
 static struct id_link **slot_of(const struct id_table *table, uint64_t id)
 {
-    /* Ids mostly rise by one; the multiplication spreads those with a common stride as well. */
+    /* Most ids are consecutive. Multiplicative hashing also spreads ids that have a common
+     * stride. */
     uint64_t hash = id * 0x9E3779B97F4A7C15u;
     return &table->slots[(hash >> 32) & (table->slot_count - 1)];
 }

@@ -1,9 +1,8 @@
-/* id_table.h - number to object, for answers that come in any order: a chained hash whose links lie in
- * the objects.
+/* id_table.h - An intrusive chained hash table that maps request ids to objects.
  *
- * Only the table of slots is the table's own memory; it grows with the count and never shrinks, and
- * the caller bounds the count. Ids are chosen by the other side, which can make its own look-ups slow
- * but no one else's: each connection has its own table. One thread. */
+ * The table allocates only its slot array, which grows with the count and never shrinks. The caller
+ * must limit the count. Clients choose the ids, but each connection has a separate table, so
+ * deliberate collisions lengthen only that client's chains. Not thread-safe. */
 #ifndef KTH_RPC_SERVER_ID_TABLE_H
 #define KTH_RPC_SERVER_ID_TABLE_H
 
@@ -16,21 +15,22 @@ struct id_link {
 };
 
 struct id_table {
-    struct id_link **slots; /* NULL: nothing was ever added */
-    uint32_t slot_count;    /* a power of two */
+    struct id_link **slots; /* NULL until the first insertion. */
+    uint32_t slot_count;    /* A power of two. */
     uint32_t count;
 };
 
 void id_table_init(struct id_table *table);
 void id_table_release(struct id_table *table);
 
-/* NULL: none has @id. */
+/* Returns the link with @id, or NULL if there is none. */
 struct id_link *id_table_find(const struct id_table *table, uint64_t id);
 
-/* Requires: link->id is set and not in the table. False: no memory. */
+/* Adds @link, whose id must be set and must not be in the table yet. Returns false if allocation
+ * fails. */
 bool id_table_add(struct id_table *table, struct id_link *link);
 
-/* Requires: @link is in the table. */
+/* Removes @link, which must be in the table. */
 void id_table_remove(struct id_table *table, struct id_link *link);
 
 #endif

@@ -51,8 +51,8 @@ static void give_back(struct request_pool *pool, struct request *request)
     pool->free_count++;
 }
 
-/* Takes it off the books, before its answer is sent: a connection that cannot take the answer closes,
- * and drops all requests that are still on them. */
+/* Unlinks a request and returns it to the pool. This must happen before the response is sent,
+ * because a failed send closes the connection and drops all requests that are still linked. */
 static void strike(struct request *request)
 {
     KTH_ASSERT(request->state == REQUEST_NEW);
@@ -68,7 +68,7 @@ static void strike(struct request *request)
     server->request_count--;
 }
 
-/* The service's answer. */
+/* Receives the service's response. */
 static void on_answer(struct service_request *service, enum kth_status status, struct slice result)
 {
     struct request *request = RING_OWNER(service, struct request, service);

@@ -1,13 +1,14 @@
-/* requests.h - outstanding requests: each is answered exactly once, or dropped with its connection.
+/* requests.h - The lifecycle of a request in the RPC server.
  *
- * A request begins when its frame was read and ends with request_answer(), request_fail() or
- * request_drop(); its memory goes back to the server's pool then. Where it waits in between is its
- * state, and whoever holds it there gives it up before it ends:
+ * Each request gets exactly one response, unless it is canceled or its connection closes. A request
+ * starts when its frame is read. It ends with request_answer(), request_fail() or request_drop(),
+ * which return its memory to the server's pool. The state says which component holds the request,
+ * and that component must release the request before it ends:
  *
- *   NEW -> SERVICE    the node has it; answer() will come
- *       -> PARKED     no leader is known or it cannot be reached yet; its bytes were copied
- *       -> FORWARDED  sent to the leader on one of the links
- *   PARKED -> SERVICE, FORWARDED, PARKED */
+ *    NEW -> SERVICE    The local service has it and will call answer().
+ *        -> PARKED     The leader is unknown or unreachable. The request's bytes were copied.
+ *        -> FORWARDED  It was sent to the leader over a link.
+ *    PARKED -> SERVICE, FORWARDED, PARKED */
 #ifndef KTH_RPC_SERVER_REQUESTS_H
 #define KTH_RPC_SERVER_REQUESTS_H
 
@@ -25,7 +26,7 @@ struct forward_link;
 struct server;
 
 enum request_state {
-    REQUEST_FREE, /* in the pool */
+    REQUEST_FREE, /* In the pool. */
     REQUEST_NEW,
     REQUEST_SERVICE,
     REQUEST_PARKED,
@@ -35,22 +36,22 @@ enum request_state {
 struct request {
     struct service_request service;
     struct connection *connection;
-    struct id_link by_id;      /* in its connection's table, by the client's number */
-    struct ring link;          /* in its connection's list, or the pool's */
-    struct ring place;         /* parked, or in its forward link's list */
-    struct id_link by_sent_id; /* in its forward link's table, by the number given there */
-    struct forward_link *via;  /* FORWARDED */
-    struct deadline deadline;  /* then it is answered, whatever was heard */
-    uint64_t parked_until_ms;  /* PARKED: on the loop's clock */
-    uint8_t *bytes;            /* PARKED: its command or query */
+    struct id_link by_id;      /* In the connection's table, keyed by the client's id. */
+    struct ring link;          /* In the connection's list or in the pool. */
+    struct ring place;         /* In the parked list or in a link's list. */
+    struct id_link by_sent_id; /* In the link's table, keyed by the forwarded id. */
+    struct forward_link *via;  /* The link, while FORWARDED. */
+    struct deadline deadline;  /* The request fails when this expires. */
+    uint64_t parked_until_ms;  /* While PARKED: event-loop time at which it fails. */
+    uint8_t *bytes;            /* While PARKED: the encoded command or query. */
     size_t byte_count;
     uint16_t type;  /* enum command_type */
-    uint16_t flags; /* of its frame */
-    bool blocks;    /* a claim that may wait for jobs */
+    uint16_t flags; /* Flags of the request frame. */
+    bool blocks;    /* A claim that may wait for jobs. */
     enum request_state state;
 };
 
-/* Free ones are kept here, up to a number, so that a request costs no malloc(). */
+/* A bounded free list, which saves one malloc() per request. */
 struct request_pool {
     struct ring free;
     uint32_t free_count;
@@ -59,25 +60,28 @@ struct request_pool {
 void request_pool_init(struct request_pool *pool);
 void request_pool_release(struct request_pool *pool);
 
-/* Makes a request in state NEW that counts as outstanding for @connection. Requires: no other one of
- * the connection has @id. NULL: no memory. */
+/* Creates an outstanding request of @connection in the NEW state. No other request of the
+ * connection may have @id. Returns NULL if allocation fails. */
 struct request *request_new(struct connection *connection, uint64_t id, uint32_t deadline_ms);
 
-/* Ends it: @result is one encoded result, or @status with words (@text may be NULL). */
+/* Complete a request, either with one encoded result or with an error. If @text is NULL, the error
+ * has the default message for @status. */
 void request_answer(struct request *request, struct slice result);
 void request_fail(struct request *request, enum kth_status status, const char *text);
 
-/* Ends it with an error that another node gave: words and leader are that node's. */
+/* Completes a request with an error from another node, keeping that node's message and leader. */
 struct wire_error;
 void request_fail_as(struct request *request, const struct wire_error *error);
 
-/* Takes it back from wherever it waits and ends it without an answer. */
+/* Recalls a request and ends it without a response. */
 void request_drop(struct request *request);
 
-/* Takes it back from wherever it waits, so that it can be answered. It is NEW again. */
+/* Takes a request back from the service, the parked list or its link, and returns it to the NEW
+ * state so that it can be completed. */
 void request_recall(struct request *request);
 
-/* True if it changes the state machine: what cannot be told to have happened or not. */
+/* Returns true if the request changes the state machine. The outcome of such a request is unknown
+ * after a timeout. */
 bool request_is_write(const struct request *request);
 
 #endif

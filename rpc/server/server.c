@@ -10,10 +10,10 @@
 #include "rpc/server/greeting.h"
 #include "rpc/server/server_internal.h"
 
-#define RELIEVE_MS        100u /* from one connection that is closed for others to the next */
+#define RELIEVE_MS        100u /* Minimum interval between evictions. */
 #define RELIEVE_BYTES_MIN (1024u * 1024)
 #define TICK_MS           20u
-#define REFUSING_MAX      64u /* connections that are told at once that there are too many */
+#define REFUSING_MAX      64u /* Excess connections that may be waiting for their error at once. */
 
 void server_log_event(struct server *server, int level, const char *format, ...)
 {
@@ -62,7 +62,7 @@ static void on_port_closed(void *context)
     server_settle(server);
 }
 
-/* All connections and links are gone. */
+/* Closes the server's handles, once all connections and links are gone. */
 static void close_base(struct server *server)
 {
     if (server->closing_base) return;
@@ -82,7 +82,7 @@ static void settle_now(struct server *server)
         void (*drained)(void *context) = server->drained;
         server->drained = NULL;
         deadline_cancel(&server->grace);
-        drained(server->drained_context); /* may stop the server */
+        drained(server->drained_context); /* The callback may stop the server. */
     }
     if (server->state == SERVER_STOPPING && ring_is_empty(&server->forward.links) &&
         server->port_closed) {
@@ -97,7 +97,7 @@ void server_settle(struct server *server)
     server_wake(server);
 }
 
-/* ---- Loop turns ---- */
+/* ---- Event-loop hooks ---- */
 
 static void on_idle(uv_idle_t *idle)
 {
@@ -125,8 +125,8 @@ void server_wake(struct server *server)
     if (!server->closing_base) (void)uv_idle_start(&server->idle, on_idle);
 }
 
-/* The memory is short because of those who ask for much and read little of it: the worst of them goes, so that
- * the others need not. */
+/* Evicts the connection with the most unsent responses if memory is low. Clients that request much
+ * and read little cause the shortage, so closing the worst one protects the others. */
 static void relieve(struct server *server)
 {
     struct connection *worst = NULL;
@@ -146,7 +146,7 @@ static void relieve(struct server *server)
 
 static void on_later(struct deadline *deadline)
 {
-    (void)deadline; /* the loop turns */
+    (void)deadline; /* This deadline only wakes the event loop. */
 }
 
 static void resume_readers(struct server *server)
@@ -203,7 +203,7 @@ static void on_connection(void *context, int fd)
     (void)close(fd);
 }
 
-/* ---- The contract ---- */
+/* ---- Public interface ---- */
 
 void server_options_init(struct server_options *options)
 {
@@ -224,7 +224,7 @@ static void close_connections(struct server *server)
 {
     struct ring *next = NULL;
     for (struct ring *at = server->connections.next; at != &server->connections; at = next) {
-        next = at->next; /* a connection leaves the list from the loop, not from within */
+        next = at->next; /* Connections leave the list later, from the event loop. */
         connection_close(RING_OWNER(at, struct connection, link));
     }
 }
@@ -304,12 +304,12 @@ void server_stats(const struct server *server, struct server_stats *stats_out)
 
 void server_leader_changed(struct server *server)
 {
-    server->leader_changed = true; /* this may be called from within the service: not now */
+    server->leader_changed = true; /* Deferred, because the service may be the caller. */
     server_wake(server);
 }
 
-/* Claims that wait for jobs would hold up the drain for as long as they like. Nothing is lost if one
- * was carried out this very moment: asked again under its number, it gives the same jobs. */
+/* Fails the blocking claims, which would otherwise delay the drain. A claim that has just been
+ * applied is not lost, because a retry with the same id returns the same jobs. */
 static void fail_blocked_claims(struct connection *connection)
 {
     struct ring *next = NULL;
@@ -319,7 +319,7 @@ static void fail_blocked_claims(struct connection *connection)
         if (!request->blocks) continue;
         request_recall(request);
         request_fail(request, KTH_ERR_SHUTDOWN, NULL);
-        if (connection->state >= CONNECTION_ENDING) return; /* its list is empty now */
+        if (connection->state >= CONNECTION_ENDING) return; /* Its list is empty now. */
     }
 }
 

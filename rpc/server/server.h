@@ -1,10 +1,14 @@
-/* server.h - the client port: accepts connections, checks and passes on requests, forwards them to the
- * leader when this node is not it.
+/* server.h - The RPC server on the client port.
  *
- * Each connection: hello within 5 s and in at most 1 KiB, then requests. Backpressure both ways: a
- * connection with requests_max unanswered requests or a full write queue is not read from; one that
- * does not read its answers for write_stall_ms is closed. A bad frame closes that connection, after
- * a FRAME_ERROR if it can still be told. All limits are options. Loop thread only. */
+ * The server accepts connections, validates requests and passes them to the service. If this node
+ * is not the leader, the server forwards requests to the leader.
+ *
+ * A connection must start with a hello of at most 1 KiB, within hello_ms. For backpressure, the
+ * server stops reading from a connection that has requests_max outstanding requests or a full write
+ * queue. It closes a connection that reads no responses for write_stall_ms. An invalid frame closes
+ * its connection, after a FRAME_ERROR if one can still be sent.
+ *
+ * All limits are options. Loop thread only. */
 #ifndef KTH_RPC_SERVER_SERVER_H
 #define KTH_RPC_SERVER_SERVER_H
 
@@ -20,26 +24,32 @@ struct server;
 struct server_options {
     uv_loop_t *loop;
     struct service *service;
-    const char *listen;       /* as address_resolve(), port 0: any */
-    uint32_t connections_max; /* 4096; further ones are told KTH_ERR_OVERLOADED and closed */
-    uint32_t requests_max;    /* unanswered per connection: 1024 */
-    uint32_t write_queue_max; /* bytes per connection: 16 MiB; reading pauses at half of it. Answers
-                               * to what was taken before may pass it up to four times. */
-    uint64_t memory_max;      /* bytes in all connections' buffers: 1 GiB; beyond: OVERLOADED */
-    uint32_t hello_ms;        /* 5000; idle_ms while an eighth of connections_max is free */
-    uint32_t doubt_ms;        /* 500: from a log-in that fails to the second look at it */
-    uint32_t idle_ms;         /* 60,000: no frame for so long and nothing unanswered: closed */
-    uint32_t write_stall_ms;  /* 30,000 */
-    uint32_t request_ms_max;  /* a request without deadline gets this one: 60,000 */
-    const struct tls *tls;    /* NULL: plain TCP; also for what is forwarded to the leader */
-    bool tls_clients;         /* clients must show a certificate */
+    const char *listen;       /* In the format of address_resolve(); port 0 means any. */
+    uint32_t connections_max; /* Further connections get KTH_ERR_OVERLOADED. Default 4096. */
+    uint32_t requests_max;    /* Outstanding requests per connection. Default 1024. */
+    /* Unsent bytes per connection. Reading pauses at half of this, but responses to earlier
+     * requests may fill the queue to four times this size. Default 16 MiB. */
+    uint32_t write_queue_max;
+    /* Bytes in all connection buffers, above which requests get KTH_ERR_OVERLOADED. Default 1
+     * GiB. */
+    uint64_t memory_max;
+    /* Hello timeout, which extends to idle_ms while more than 1/8 of connections_max is free.
+     * Default 5000. */
+    uint32_t hello_ms;
+    uint32_t doubt_ms; /* Delay before a failed login is retried. Default 500. */
+    /* Timeout for a connection without input or outstanding requests. Default 60,000. */
+    uint32_t idle_ms;
+    uint32_t write_stall_ms; /* Default 30,000. */
+    uint32_t request_ms_max; /* Timeout for a request without a deadline. Default 60,000. */
+    const struct tls *tls;   /* NULL for plain TCP. Also used for links to the leader. */
+    bool tls_clients;        /* Require client certificates. */
     void *context;
     void (*on_note)(void *context, int level, const char *text);
 };
 
 struct server_stats {
     uint32_t connections;
-    uint32_t forwards; /* requests on their way to the leader */
+    uint32_t forwards; /* Forwarded requests in flight. */
     uint64_t accepted;
     uint64_t requests;
     uint64_t refused;
@@ -48,30 +58,33 @@ struct server_stats {
 
 void server_options_init(struct server_options *options);
 
-/* Opens the port. @options is copied, `listen` is not used afterwards. KTH_ERR_INVALID: the address
- * cannot be read; KTH_ERR_BUSY: the port is another process's; KTH_ERR_NOT_FOUND: its name is not
- * known. On an error nothing is left. */
+/* Opens the client port. Copies @options, and does not use `listen` after the call. Returns
+ * KTH_ERR_INVALID for a malformed address, KTH_ERR_BUSY if the port is in use, and
+ * KTH_ERR_NOT_FOUND for an unknown host. Nothing remains allocated after an error. */
 enum kth_status server_start(const struct server_options *options, struct server **server_out,
                              struct error *err);
 
-/* Takes @fd, a connected socket whose other end is in this process, as a client's connection; closes it if
- * that cannot be. It is not encrypted, and counts as any other. */
+/* Takes ownership of @fd, a socket whose other end is in this process, and serves it as a client
+ * connection. Closes @fd on failure. The connection is unencrypted and counts toward
+ * connections_max. */
 void server_adopt(struct server *server, int fd);
 
 uint16_t server_port(const struct server *server);
 void server_stats(const struct server *server, struct server_stats *stats_out);
 
-/* The leader changed: waiting requests of forwarding are tried again or answered. */
+/* Notifies the server of a leader change, so that it retries or fails the requests that are waiting
+ * for the leader. */
 void server_leader_changed(struct server *server);
 
-/* Says goodbye to all connections and takes no new ones or new requests; those unanswered still get
- * their answers, but claims that wait for jobs are answered KTH_ERR_SHUTDOWN. @drained is called once
- * from the loop, when all are answered and their connections gone, or @grace_ms passed. */
+/* Starts a graceful shutdown. The server sends FRAME_GOODBYE to all clients and accepts no new
+ * connections or requests. Outstanding requests still complete, except that blocking claims fail
+ * with KTH_ERR_SHUTDOWN. @drained is called once from the event loop, when all connections have
+ * closed or after @grace_ms. */
 void server_drain(struct server *server, uint32_t grace_ms, void (*drained)(void *context),
                   void *context);
 
-/* Closes all at once; @stopped is called once from the loop, then the memory is gone. @drained of a
- * drain that goes on is not called any more. */
+/* Closes all connections immediately, frees the server, and calls @stopped once from the event
+ * loop. If a drain is in progress, its callback is not called. */
 void server_stop(struct server *server, void (*stopped)(void *context), void *context);
 
 #endif

@@ -1,4 +1,4 @@
-/* server_internal.h - the server itself, for the files that make it up. */
+/* server_internal.h - Private state of the RPC server. */
 #ifndef KTH_RPC_SERVER_SERVER_INTERNAL_H
 #define KTH_RPC_SERVER_SERVER_INTERNAL_H
 
@@ -18,46 +18,47 @@ struct server {
     struct server_options options;
     enum server_state state;
     struct acceptor acceptor;
-    uv_prepare_t prepare; /* writes what has gathered in a loop turn */
-    uv_idle_t idle;       /* active while something below asks for another turn */
+    uv_prepare_t prepare; /* Flushes the output of each event-loop iteration. */
+    uv_idle_t idle;       /* Active while deferred work is pending. */
     struct stream_group group;
     struct deadlines deadlines;
     struct ring connections;
-    struct ring dirty;       /* connections */
-    struct ring dirty_links; /* of forward */
-    struct ring resumed;     /* connections */
-    struct ring readers;     /* connections whose stale query has to wait for a later turn */
-    struct deadline later;   /* and then there is one */
+    struct ring dirty;       /* Connections with output to flush. */
+    struct ring dirty_links; /* Forwarding links with output to flush. */
+    struct ring resumed;     /* Paused connections that can resume. */
+    struct ring readers;     /* Connections whose stale query waits for a later iteration. */
+    struct deadline later;   /* Wakes the event loop for those connections. */
     struct request_pool pool;
     struct forward forward;
     bool leader_changed;
-    struct ring doubts; /* of connections whose log-in has failed once */
+    struct ring doubts; /* Failed logins that are waiting for their retry. */
     uint32_t doubt_count;
-    uint64_t rights_index;  /* the service's, when it was last looked at who may stay */
-    uint32_t refusing;      /* connections that are only told that there are too many */
-    uint32_t request_count; /* outstanding, of all connections */
-    uint64_t memory;        /* in buffers of connections */
-    uint64_t relieved_ms; /* when a connection was last closed to make room; on the loop's clock */
+    uint64_t rights_index;  /* The service's value when connections were last checked. */
+    uint32_t refusing;      /* Connections that were accepted only to be rejected. */
+    uint32_t request_count; /* Outstanding requests of all connections. */
+    uint64_t memory;        /* Bytes in connection buffers and parked requests. */
+    uint64_t relieved_ms;   /* Event-loop time of the last eviction check. */
     struct server_stats stats;
-    struct deadline grace; /* draining */
+    struct deadline grace; /* End of the drain's grace period. */
     void (*drained)(void *context);
     void *drained_context;
     bool port_closed;
     bool settle_due;
-    uint32_t handles;  /* of libuv and of net, that are still to close */
-    bool closing_base; /* connections and links are gone, the rest is closing */
+    uint32_t handles;  /* Handles that have not finished closing. */
+    bool closing_base; /* All connections and links are gone, and the handles are closing. */
     void (*stopped)(void *context);
     void *stopped_context;
 };
 
-/* Words for the operator: key=value text. */
+/* Logs an event, formatted as key=value pairs. */
 void server_log_event(struct server *server, int level, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* Have another loop turn before the loop waits. */
+/* Schedules another event-loop iteration for the server's deferred work. */
 void server_wake(struct server *server);
 
-/* A connection, request or link has gone: see if draining or stopping is done. */
+/* Schedules a check of whether the drain or shutdown is complete. Call this after a connection or
+ * link closes. */
 void server_settle(struct server *server);
 
 static inline bool server_memory_short(const struct server *server)
