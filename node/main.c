@@ -49,7 +49,7 @@ static void on_reload(void)
         if (strcmp(name, "log_level") == 0) continue;
         if (strcmp(fresh->sources[i].text, process.config.sources[i].text) == 0) continue;
         log_write(&process.log, LOG_LEVEL_WARNING, "node",
-                  "event=setting_unchanged key=%s why=\"it takes a restart\"", name);
+                  "event=setting_unchanged key=%s why=\"this setting requires a restart\"", name);
     }
     free(fresh);
 }

@@ -13,7 +13,7 @@
 static const int signal_numbers[] = {SIGTERM, SIGINT, SIGHUP};
 
 _Static_assert(sizeof(signal_numbers) / sizeof(signal_numbers[0]) == NODE_SIGNALS,
-               "one handle each");
+               "one handle per signal");
 
 void node_log(struct node *node, enum log_level level, const char *event, const char *why)
 {
@@ -114,7 +114,7 @@ static void on_signal(uv_signal_t *handle, int number)
         return;
     }
     if (node->phase == NODE_STOPPING) {
-        node_log(node, LOG_LEVEL_ERROR, "event=stopped_at_once", "a second signal came");
+        node_log(node, LOG_LEVEL_ERROR, "event=stopped_at_once", "received a second signal");
         _exit(NODE_EXIT_FATAL);
     }
     log_write(node->log, LOG_LEVEL_INFO, "node", "event=stop signal=%d grace_ms=%llu", number,

@@ -57,8 +57,8 @@ static void warn_if_open(struct node *node)
     bool closed = !found || (rights_of(anonymous.rights).everywhere & COMMAND_VERB_CLUSTER) == 0;
     if (closed) return;
     node_log(node, LOG_LEVEL_WARNING, "event=open_to_all",
-             "who reaches the client port may do everything: kathikon user set NAME cluster, then "
-             "kathikon user set anonymous none");
+             "any client that reaches the client port has full access: run kathikon user set NAME "
+             "cluster, then kathikon user set anonymous none");
 }
 
 static void leader_refresh(struct node *node)
@@ -393,8 +393,8 @@ static enum node_exit raise_limits(struct node *node)
     if (limit == 0 || limit >= wanted) return NODE_EXIT_OK;
     if (limit <= FDS_RESERVED) {
         (void)error_set(&err, KTH_ERR_LIMIT,
-                        "only %llu files may be open, and %u are wanted beside those of clients: "
-                        "raise the limit (ulimit -n, LimitNOFILE)",
+                        "the limit on open files is %llu, but the node needs %u in addition to "
+                        "client connections: raise the limit (ulimit -n, LimitNOFILE)",
                         (unsigned long long)limit, FDS_RESERVED);
         return fail(node, "event=few_descriptors", &err, NODE_EXIT_CONFIG);
     }
@@ -426,8 +426,9 @@ enum node_exit node_start(struct node *node)
               "event=start version=%s node=%llu members=%u data=%s", NODE_VERSION,
               (unsigned long long)config->node_id, config->members.count, config->data);
     if (config->insecure) {
-        node_log(node, LOG_LEVEL_WARNING, "event=insecure",
-                 "ports may be open to other machines without encryption or authentication");
+        node_log(
+            node, LOG_LEVEL_WARNING, "event=insecure",
+            "other machines may be able to reach the ports without encryption or authentication");
     }
     node->is_local = is_local(config->listen_client);
     enum node_exit exit = raise_limits(node);

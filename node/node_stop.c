@@ -126,7 +126,7 @@ void node_stop(struct node *node)
 {
     node->phase = NODE_STOPPING;
     node->health.stopping = true;
-    (void)sd_notify(0, "STOPPING=1\nSTATUS=handing over and answering what is open");
+    (void)sd_notify(0, "STOPPING=1\nSTATUS=transferring leadership and finishing pending requests");
     if (node->peers != NULL) {
         replica_set_time(node->replica, node_time());
         replica_hand_over(node->replica, on_leadership_transferred, node);

@@ -9,7 +9,8 @@
 
 #include "raft_fsm/base/text.h"
 
-_Static_assert(sizeof(((struct peer_pass *)NULL)->hash) == SECRET_HASH_BYTES, "it is one");
+_Static_assert(sizeof(((struct peer_pass *)NULL)->hash) == SECRET_HASH_BYTES,
+               "hash sizes must match");
 
 void access_init(struct access *access, uint64_t node_id)
 {
@@ -33,7 +34,7 @@ static enum kth_status write_pass(const char *pass, int dir_fd, struct error *er
     secret_wipe(line, sizeof(line));
     if (failure == 0 && renameat(dir_fd, fresh, dir_fd, ACCESS_PASS_NAME) != 0) failure = errno;
     if (failure == 0) return KTH_OK;
-    return error_sys(err, failure, "cannot write the file '%s' in the data folder",
+    return error_sys(err, failure, "cannot write the file '%s' in the data directory",
                      ACCESS_PASS_NAME);
 }
 
@@ -42,7 +43,8 @@ enum kth_status access_generate_pass(struct access *access, int dir_fd, struct e
     if (!secret_make(SECRET_PASS_START, access->pass) ||
         !secret_sha256(slice_text(access->pass), access->pass_hash.hash)) {
         access->pass[0] = '\0';
-        return error_set(err, KTH_ERR_IO, "the system has no random bytes for the node's pass");
+        return error_set(err, KTH_ERR_IO,
+                         "cannot generate the local admin token: no random bytes are available");
     }
     return write_pass(access->pass, dir_fd, err);
 }
@@ -104,12 +106,13 @@ static enum kth_status by_pass(const struct login_context *login, struct slice t
     bool sure;
     uint64_t owner = pass_owner(login->access, login->replica, slice_of(token.data, size), &sure);
     if (owner == 0) {
-        return error_set(err, sure ? KTH_ERR_REFUSED : KTH_ERR_UNAVAILABLE,
-                         "that is no node's pass: each start makes a new one");
+        return error_set(
+            err, sure ? KTH_ERR_REFUSED : KTH_ERR_UNAVAILABLE,
+            "unknown local admin token: a node generates a new one each time it starts");
     }
     if (name.size == 0) return caller_new_superuser(owner, caller_out, err);
     if (login->fsm == NULL) {
-        return error_set(err, KTH_ERR_UNAVAILABLE, "this node has no users yet");
+        return error_set(err, KTH_ERR_UNAVAILABLE, "this node has not loaded the users yet");
     }
     enum kth_status status = caller_by_name(login->fsm, name, caller_out, err);
     if (status == KTH_OK) (*caller_out)->is_vouched = true;
@@ -142,8 +145,8 @@ static enum kth_status find(const struct login_context *login,
         return by_pass(login, credentials->token, caller_out, err);
     if (login->access->is_closed && (login->fsm == NULL || fsm_users_index(login->fsm) == 0)) {
         return error_set(err, KTH_ERR_UNAVAILABLE,
-                         "this cluster has no administrator yet: its leader makes the one of the "
-                         "setting first_admin");
+                         "this cluster has no administrator yet: the leader will create one from "
+                         "the first_admin setting");
     }
     /* There is no data to protect yet. */
     if (login->fsm == NULL) return caller_new_superuser(0, caller_out, err);
@@ -166,7 +169,7 @@ enum kth_status access_login(struct access *access, const struct replica *replic
     enum kth_status status = find(&login, credentials, caller_out, err);
     if (status == KTH_ERR_REFUSED && (replica == NULL || !replica_is_current(replica))) {
         return error_set(err, KTH_ERR_UNAVAILABLE,
-                         "this node does not know the cluster's users yet, or no more");
+                         "this node does not have an up-to-date list of users: try again");
     }
     if (status != KTH_OK) return status;
     (void)snprintf((*caller_out)->client, sizeof((*caller_out)->client), "%s", credentials->client);

@@ -31,8 +31,8 @@ static enum kth_status reject(const struct authorization *a, uint8_t verbs, cons
     bool anonymous = caller_is_anonymous(a->caller);
     (void)snprintf(who, sizeof(who), "user '%s'", a->caller->name);
     return error_set(err, KTH_ERR_REFUSED, "%s may not %s %s%s%.*s%s",
-                     anonymous ? "who shows no token (KATHIKON_TOKEN)" : who, verb_text(verbs),
-                     kind, name.size > 0 ? " '" : "", (int)name.size,
+                     anonymous ? "a client without an access token (KATHIKON_TOKEN)" : who,
+                     verb_text(verbs), kind, name.size > 0 ? " '" : "", (int)name.size,
                      name.size > 0 ? (const char *)name.data : "", name.size > 0 ? "'" : "");
 }
 
@@ -60,7 +60,8 @@ static enum kth_status put_id(struct authorization *a, size_t offset, const stru
     if (a->own.size == 0) {
         buffer_init(&a->own, KTH_COMMAND_BYTES_MAX);
         buffer_put(&a->own, a->bytes.data, a->bytes.size);
-        if (a->own.failed) return error_set(err, KTH_ERR_NOMEM, "no memory for the command");
+        if (a->own.failed)
+            return error_set(err, KTH_ERR_NOMEM, "out of memory while authorizing the command");
         a->bytes = buffer_slice(&a->own);
     }
     KTH_ASSERT(offset + KTH_ID_BYTES <= a->own.size);
@@ -219,7 +220,7 @@ static enum kth_status on_new_batch(struct authorization *a, const struct kth_id
     struct slice queue;
     struct kth_id other;
     if (a->command->batch_open.owner.size > 0) {
-        return error_set(err, KTH_ERR_REFUSED, "only the cluster says who owns a batch");
+        return error_set(err, KTH_ERR_REFUSED, "a client cannot set the owner of a batch");
     }
     if (!uses_scoped_ids(a)) return KTH_OK;
     enum kth_status status = scoped_id_of(a->caller, id, &other, err);
@@ -327,7 +328,8 @@ static enum kth_status check_session(struct authorization *a, uint8_t verbs, str
 
 static enum kth_status reject_needs_cluster(const struct authorization *a, struct error *err)
 {
-    return error_set(err, KTH_ERR_REFUSED, "user '%s' may not use %s: it takes the right 'cluster'",
+    return error_set(err, KTH_ERR_REFUSED,
+                     "user '%s' may not use %s: it requires the 'cluster' permission",
                      a->caller->name, command_info(a->command->type)->name);
 }
 
@@ -390,7 +392,8 @@ static enum kth_status set_paused_by(struct authorization *a, struct error *err)
     pause.by = slice_of(a->caller->name, is_known ? a->caller->name_size : 0);
     buffer_init(&a->own, KTH_COMMAND_BYTES_MAX);
     command_encode_queue_pause(&a->own, &pause);
-    if (a->own.failed) return error_set(err, KTH_ERR_NOMEM, "no memory for the command");
+    if (a->own.failed)
+        return error_set(err, KTH_ERR_NOMEM, "out of memory while authorizing the command");
     a->bytes = buffer_slice(&a->own);
     return KTH_OK;
 }
@@ -413,7 +416,7 @@ static enum kth_status check_permissions(struct authorization *a, struct error *
         if (status != KTH_OK) return status;
     }
     if (verbs == COMMAND_VERB_NOBODY) {
-        return error_set(err, KTH_ERR_REFUSED, "only a leader proposes that");
+        return error_set(err, KTH_ERR_REFUSED, "only the leader can propose this command");
     }
     if (caller_is_superuser(a->caller) || verbs == COMMAND_VERB_ANYBODY) return KTH_OK;
     if ((verbs & COMMAND_VERB_CLUSTER) != 0) return reject_needs_cluster(a, err);

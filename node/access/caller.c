@@ -7,7 +7,7 @@
 #include "raft_fsm/base/assert.h"
 #include "rpc/net/secret.h"
 
-_Static_assert(SECRET_HASH_BYTES == KTH_TOKEN_HASH_BYTES, "one hash for all");
+_Static_assert(SECRET_HASH_BYTES == KTH_TOKEN_HASH_BYTES, "hash sizes must match");
 
 static bool sees(const struct fsm_visibility *visible, struct slice name, uint8_t verbs)
 {
@@ -19,7 +19,8 @@ static enum kth_status caller_new(struct slice name, struct slice list, struct c
 {
     KTH_ASSERT(name.size <= KTH_USER_NAME_MAX);
     struct caller *caller = calloc(1, sizeof(*caller) + list.size);
-    if (caller == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory for one more client");
+    if (caller == NULL)
+        return error_set(err, KTH_ERR_NOMEM, "out of memory while authenticating the client");
     memcpy(caller->name, name.data, name.size);
     caller->name_size = (uint8_t)name.size;
     if (list.size > 0) memcpy(caller->list, list.data, list.size);
@@ -36,10 +37,10 @@ static enum kth_status of_user(const struct fsm_user *user, struct caller **call
     if (user->right_count > 0) return caller_new(user->name, user->rights, caller_out, err);
     if (slice_equal(user->name, slice_text(USER_ANONYMOUS))) {
         return error_set(err, KTH_ERR_REFUSED,
-                         "this cluster wants to know who asks: show the token of a user "
-                         "(KATHIKON_TOKEN, or KATHIKON_TOKEN_FILE)");
+                         "this cluster requires authentication: send an access token "
+                         "(KATHIKON_TOKEN or KATHIKON_TOKEN_FILE)");
     }
-    return error_set(err, KTH_ERR_REFUSED, "user '%.*s' has no rights", (int)user->name.size,
+    return error_set(err, KTH_ERR_REFUSED, "user '%.*s' has no permissions", (int)user->name.size,
                      (const char *)user->name.data);
 }
 
@@ -50,14 +51,15 @@ enum kth_status caller_by_token(const struct fsm *fsm, struct slice token, uint6
     struct fsm_user user;
     if (!secret_hash(token, hash)) {
         return error_set(err, KTH_ERR_REFUSED,
-                         "what was shown is no token: one is kth_ and 64 hex digits");
+                         "invalid access token: expected kth_ followed by 64 hex digits");
     }
     if (!fsm_user_by_token(fsm, hash, &user)) {
-        return error_set(err, KTH_ERR_REFUSED, "no user has token %08x", user_token_id(hash));
+        return error_set(err, KTH_ERR_REFUSED, "no user has access token %08x",
+                         user_token_id(hash));
     }
     if (user.token_expires_ms != 0 && user.token_expires_ms <= now_ms) {
-        return error_set(err, KTH_ERR_REFUSED, "token %08x of user '%.*s' has expired", user.token,
-                         (int)user.name.size, (const char *)user.name.data);
+        return error_set(err, KTH_ERR_REFUSED, "access token %08x of user '%.*s' has expired",
+                         user.token, (int)user.name.size, (const char *)user.name.data);
     }
     enum kth_status status = of_user(&user, caller_out, err);
     if (status != KTH_OK) return status;
@@ -71,7 +73,7 @@ enum kth_status caller_by_name(const struct fsm *fsm, struct slice name, struct 
 {
     struct fsm_user user;
     if (fsm_user_find(fsm, name, &user)) return of_user(&user, caller_out, err);
-    return error_set(err, KTH_ERR_NOT_FOUND, "no user is called '%.*s'",
+    return error_set(err, KTH_ERR_NOT_FOUND, "there is no user named '%.*s'",
                      (int)(name.size < KTH_USER_NAME_MAX ? name.size : KTH_USER_NAME_MAX),
                      (const char *)name.data);
 }

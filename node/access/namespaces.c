@@ -68,8 +68,8 @@ enum kth_status namespaces_assign(struct authorization *a, struct error *err)
     if (encoded.failed) {
         buffer_release(&encoded);
         return error_set(err, KTH_ERR_INVALID,
-                         "the jobs are too large together, with %u bytes for each unique key: send "
-                         "fewer at once",
+                         "the request is too large after adding up to %u bytes for each unique "
+                         "key: send fewer jobs per request",
                          KTH_PATTERN_MAX);
     }
     buffer_release(&a->own);

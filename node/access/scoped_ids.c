@@ -16,7 +16,7 @@ static enum kth_status hash_of(struct slice owner, const struct kth_id *id,
     if (owner.size > 0) memcpy(text, owner.data, owner.size);
     memcpy(text + owner.size + 1, id->bytes, sizeof(*id));
     if (secret_sha256(slice_of(text, owner.size + 1 + sizeof(*id)), hash_out)) return KTH_OK;
-    return error_set(err, KTH_ERR_NOMEM, "no memory for a hash");
+    return error_set(err, KTH_ERR_NOMEM, "out of memory while computing a scoped id");
 }
 
 static enum kth_status scoped_id_under(struct slice pattern, const struct kth_id *id,

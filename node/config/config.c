@@ -25,84 +25,87 @@
 
 static const struct config_key keys[] = {
     KEY(data, CONFIG_TEXT, "", 0, 0,
-        "The folder for this node's data. The node makes it if it is missing. Required."),
+        "The data directory. The node creates it if it does not exist. Required."),
     KEY(node_id, CONFIG_NUMBER, "1", 1, INT64_MAX,
-        "This node's number. It never changes, and no other node has it."),
+        "This node's id. It must be unique in the cluster and must never change."),
     KEY(members, CONFIG_MEMBERS_LIST, "", 0, 0,
-        "All nodes that found the cluster, and the addresses where they reach each other. Empty: a "
-        "cluster of one. Only the first start reads it: later members are in the log."),
+        "The initial members of the cluster and their peer addresses. If empty, the node forms a "
+        "single-node cluster. Used only on the first start."),
     KEY(join, CONFIG_BOOL, "no", 0, 0,
-        "Do not found a cluster, but wait until a running one adds this node (kathikon cluster "
-        "add)."),
+        "Wait to be added to a running cluster (kathikon cluster add) instead of bootstrapping a "
+        "new one."),
     KEY(listen_peer, CONFIG_ADDRESSES, "", 0, 0,
-        "The addresses where this node listens for the other nodes. Default: its address in "
+        "The addresses on which this node listens for other nodes. Default: this node's address in "
         "members."),
     KEY(listen_client, CONFIG_ADDRESSES, "127.0.0.1:7600", 0, 0,
-        "The addresses where this node listens for clients."),
+        "The addresses on which this node listens for clients."),
     KEY(advertise_client, CONFIG_ADDRESS, "", 0, 0,
-        "The address where clients and the other nodes reach the client port. Default: the first "
-        "address of listen_client that other machines can reach, else its first address."),
+        "The address that clients and other nodes use to reach the client port. Default: the first "
+        "non-loopback address of listen_client, or else its first address."),
     KEY(listen_http, CONFIG_ADDRESSES, "", 0, 0,
-        "The addresses where this node answers over HTTP: the JSON API, the dashboard, metrics and "
-        "probes. Empty: nowhere. Default: the client port + 80, at each address of listen_client "
-        "that only this machine can reach."),
+        "The addresses on which this node serves the JSON API, dashboard, metrics and health "
+        "probes. An empty value disables HTTP. Default: the client port + 80, on each loopback "
+        "address of listen_client."),
     KEY(http_hosts, CONFIG_HOSTS, "", 0, 0,
-        "Names under which programs and browsers reach the HTTP port, in addition to its address, "
-        "localhost and the names in the certificate: a.example,b.example."),
+        "Host names that the HTTP port accepts in addition to its address, localhost and the names "
+        "in the certificate, such as a.example,b.example."),
     KEY(http_tls, CONFIG_BOOL, "no", 0, 0,
-        "The HTTP port speaks TLS, with this node's certificate: for clients on other machines."),
+        "Serve HTTPS with this node's certificate, for clients on other machines."),
     KEY(http_idle, CONFIG_MS, "75000", 1000, 86400000,
-        "How long the HTTP port keeps an idle connection. It has to be longer than the load "
-        "balancer before it does, which is 60 s for most."),
+        "How long the HTTP port keeps an idle connection open. This must exceed the idle timeout "
+        "of your load balancer, which is often 60 s."),
     KEY(http_hsts, CONFIG_NUMBER, "0", 0, 730,
-        "With http_tls: for so many days browsers use TLS alone for this host name, at all its "
-        "ports (HSTS). 0: they are not told to."),
+        "With http_tls, the number of days that browsers must use HTTPS for all ports of this host "
+        "name (HSTS). 0 disables HSTS."),
     KEY(first_admin, CONFIG_TEXT, "", 0, 0,
-        "A file with a token (kathikon token). A cluster without users lets nobody in before its "
-        "user 'admin' has this token, and 'anonymous' has no rights."),
+        "A file with an access token (see kathikon token). A cluster without users rejects all "
+        "clients until it has created the user 'admin' with this token. 'anonymous' gets no "
+        "permissions."),
     KEY(audit_log, CONFIG_TEXT, "", 0, 0,
-        "A file that gets a line of JSON for each command that changes something, and for each "
-        "request that was refused. SIGHUP opens it again."),
+        "A file to which the node appends one line of JSON for each command that changes state and "
+        "for each rejected request. SIGHUP reopens the file."),
     KEY(election_timeout, CONFIG_MS, "1000", 100, 60000,
-        "The nodes replace a leader that was silent for one to two times as long."),
+        "Followers start an election if the leader is silent for one to two times this long."),
     KEY(heartbeat, CONFIG_MS, "", 10, 30000,
-        "How often a leader says that it is alive. Default: a tenth of election_timeout."),
+        "The interval between the leader's heartbeats. Default: one tenth of election_timeout."),
     KEY(log_level, CONFIG_LEVEL, "info", 0, 0,
-        "The node logs events of this level and of worse ones. SIGHUP reads this setting again."),
-    KEY(segment_size, CONFIG_SIZE, "64M", 8 * MIB, 256 * MIB, "The size of one file of the log."),
+        "The lowest severity to log. SIGHUP reloads this setting."),
+    KEY(segment_size, CONFIG_SIZE, "64M", 8 * MIB, 256 * MIB, "The size of each Raft log file."),
     KEY(snapshot_min, CONFIG_SIZE, "64M", 64 * KIB, 1024 * GIB,
-        "The node takes a snapshot when the log since the last one is as large as that one, and at "
-        "least as large as this."),
+        "The minimum amount of new log data that triggers a snapshot. The new data must also be as "
+        "large as the previous snapshot."),
     KEY(log_keep, CONFIG_SIZE, "64M", 0, 1024 * GIB,
-        "How much of the log the node keeps behind a snapshot, for nodes that were away."),
+        "How much of the log to keep after a snapshot, so that lagging nodes can catch up."),
     KEY(io_uring, CONFIG_BOOL, "yes", 0, 0,
-        "Write the log with io_uring where the system allows it. Otherwise a thread writes it."),
+        "Write the Raft log with io_uring if the system allows it. Otherwise, use a thread."),
     KEY(tls_ca, CONFIG_TEXT, "", 0, 0,
-        "The certificate of the cluster's authority. With it the ports for clients and nodes speak "
-        "TLS alone."),
-    KEY(tls_cert, CONFIG_TEXT, "", 0, 0, "This node's certificate, signed by that authority."),
+        "The certificate of the cluster's certificate authority (CA). If set, the client and peer "
+        "ports accept only TLS."),
+    KEY(tls_cert, CONFIG_TEXT, "", 0, 0, "This node's certificate, signed by the cluster's CA."),
     KEY(tls_key, CONFIG_TEXT, "", 0, 0,
-        "The key of this node's certificate. SIGHUP reads all three files again."),
+        "The private key for tls_cert. SIGHUP reloads all three TLS files."),
     KEY(tls_clients, CONFIG_BOOL, "no", 0, 0,
-        "Clients must show a certificate of the cluster's authority, too."),
+        "Require clients to present a certificate signed by the cluster's CA."),
     KEY(insecure, CONFIG_BOOL, "no", 0, 0,
-        "Allow other machines to reach the ports without encryption: for trusted networks."),
+        "Allow unencrypted connections from other machines. Use this only on trusted networks."),
     KEY(connections_max, CONFIG_NUMBER, "4096", 1, 1000000,
-        "How many connections of clients there may be at once."),
+        "The maximum number of concurrent client connections."),
     KEY(requests_max, CONFIG_NUMBER, "1024", 1, 65536,
-        "How many unanswered requests a connection may have. The node does not read further ones."),
+        "The maximum number of pending requests per connection. At the limit, the node stops "
+        "reading from the connection."),
     KEY(memory_max, CONFIG_SIZE, "1G", 16 * MIB, 1024 * GIB,
-        "Memory for the buffers of all connections. When it is used up the node refuses requests."),
+        "The memory limit for all connection buffers. At the limit, the node rejects requests."),
     KEY(state_max, CONFIG_SIZE, "", 16 * MIB, 1024 * GIB,
-        "Memory for jobs. When it is used up the cluster refuses new jobs. Default: half of the "
-        "memory of the machine or container."),
+        "The memory limit for jobs. At the limit, the cluster rejects new jobs. Default: half of "
+        "the memory of the machine or container."),
     KEY(grace, CONFIG_MS, "5000", 0, 600000,
-        "How long a node that stops waits for its unanswered requests."),
+        "How long a graceful shutdown waits for pending requests."),
     KEY(max_inflight_batches, CONFIG_NUMBER, "4", 1, 64,
-        "How many batches of commands may be on their way to disk and to the other nodes at once."),
+        "The maximum number of Raft log entries being written and replicated at once. This is "
+        "unrelated to batches of jobs."),
 };
 
-_Static_assert(sizeof(keys) / sizeof(keys[0]) == CONFIG_KEYS, "CONFIG_KEYS counts the table");
+_Static_assert(sizeof(keys) / sizeof(keys[0]) == CONFIG_KEYS, "CONFIG_KEYS must match the table");
 
 const struct config_key *config_keys(void)
 {
@@ -195,16 +198,14 @@ static char *read_line(char *to, int size, void *stream)
     while (used < size - 1 && (c = getc(reader->file)) != EOF) {
         if (c == '\0' || (c < ' ' && c != '\t' && c != '\n' && c != '\r')) {
             reader->line++;
-            (void)file_error(reader, c == '\0'
-                                         ? "the file is UTF-16, or none of text: save it as UTF-8"
-                                         : "a control character is not allowed");
+            (void)file_error(reader, c == '\0' ? "the file is UTF-16 or binary: save it as UTF-8"
+                                               : "control characters are not allowed");
             return NULL;
         }
         if (used > 0 && to[used - 1] == '\r' && c != '\r' && c != '\n') {
             reader->line++;
-            (void)file_error(reader,
-                             "a line ends in a carriage return alone: save the file with other "
-                             "line ends");
+            (void)file_error(reader, "a line ends in a bare carriage return: save the file with LF "
+                                     "or CRLF line endings");
             return NULL;
         }
         to[used++] = (char)c;
@@ -247,33 +248,33 @@ static int on_setting(void *user, const char *section, const char *name, const c
     struct file_reader *reader = user;
     char text[192];
     if (reader->status != KTH_OK) return 0;
-    if (section[0] != '\0') return file_error(reader, "the file has no sections");
+    if (section[0] != '\0') return file_error(reader, "sections are not supported");
     if (strstr(value, " #") != NULL || strstr(value, "\t#") != NULL) {
-        return file_error(
-            reader, "a comment needs a line of its own: behind a value it would be part of it");
+        return file_error(reader,
+                          "a # comment cannot follow a value: put the comment on a separate line");
     }
     const struct config_key *key = strchr(name, '-') == NULL ? key_find(name, strlen(name)) : NULL;
     if (key == NULL && is_cli_setting(name)) {
         if (reader->shared) return 1;
-        (void)snprintf(text, sizeof(text), "%s is a setting of the tool kathikon, and of no node",
+        (void)snprintf(text, sizeof(text), "%s is a setting of the kathikon CLI, not of a node",
                        name);
         return file_error(reader, text);
     }
     if (key == NULL) {
         char hint[HINT_MAX];
-        (void)snprintf(text, sizeof(text), "unknown key '%.60s'%s (kathikond --help lists all)",
-                       name, key_nearest(slice_text(name), "", hint));
+        (void)snprintf(text, sizeof(text), "unknown key '%.60s'%s (see kathikond --help)", name,
+                       key_nearest(slice_text(name), "", hint));
         return file_error(reader, text);
     }
     unsigned *line = &reader->lines_of[key - keys];
     if (*line != 0) {
-        (void)snprintf(text, sizeof(text), "%s was given in line %u already", key->name, *line);
+        (void)snprintf(text, sizeof(text), "%s is already set on line %u", key->name, *line);
         return file_error(reader, text);
     }
     *line = reader->line;
     if (reader->hides_items && config_value_is_list(key)) {
         return file_error(reader,
-                          "a ; behind a blank begins a comment: put commas between the items");
+                          "a ; after a space starts a comment: separate the items with commas");
     }
     char where[CONFIG_PATH_MAX + 32];
     (void)snprintf(where, sizeof(where), "%s:%u", reader->config->file, reader->line);
@@ -295,10 +296,11 @@ static enum kth_status read_file(struct config *config, bool shared, struct erro
     (void)fclose(reader.file);
     if (reader.status != KTH_OK) return reader.status;
     if (failed) return error_set(err, KTH_ERR_IO, "cannot read '%.150s'", config->file);
-    if (error_line < 0) return error_set(err, KTH_ERR_NOMEM, "no memory to read the file");
+    if (error_line < 0)
+        return error_set(err, KTH_ERR_NOMEM, "out of memory while reading the configuration file");
     if (error_line > 0) {
         reader.line = (unsigned)error_line;
-        (void)file_error(&reader, "the line is neither 'key = value' nor a comment (# ...)");
+        (void)file_error(&reader, "expected 'key = value' or a comment (# ...)");
     }
     return reader.status;
 }
@@ -370,7 +372,7 @@ static enum kth_status option_next(int argc, char *const *argv, int *at, struct 
 {
     const char *text = strcmp(argv[*at], "-h") == 0 ? "--help" : argv[*at];
     if (strncmp(text, "--", 2) != 0 || text[2] == '\0') {
-        return error_set(err, KTH_ERR_MISUSE, "'%.100s' is no option (kathikond --help lists all)",
+        return error_set(err, KTH_ERR_MISUSE, "'%.100s' is not an option (see kathikond --help)",
                          text);
     }
     struct option option = {.name = text + 2, .name_size = strcspn(text + 2, "=")};
@@ -435,8 +437,7 @@ static enum kth_status option_apply(struct config *config, const struct option *
     const struct config_key *key = key_find(option->name, option->name_size);
     if (key == NULL) {
         char hint[HINT_MAX];
-        return error_set(err, KTH_ERR_MISUSE,
-                         "unknown option '--%.*s'%s (kathikond --help lists all)",
+        return error_set(err, KTH_ERR_MISUSE, "unknown option '--%.*s'%s (see kathikond --help)",
                          option->name_size > 60 ? 60 : (int)option->name_size, option->name,
                          key_nearest(slice_of(option->name, option->name_size), "--", hint));
     }
@@ -469,7 +470,8 @@ enum kth_status config_load(int argc, char *const *argv, char *const *environmen
                             struct config *config_out, struct error *err)
 {
     struct config *config = calloc(1, sizeof(*config));
-    if (config == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory for the configuration");
+    if (config == NULL)
+        return error_set(err, KTH_ERR_NOMEM, "out of memory while loading the settings");
     const char *file = env_find(environment, ENV_PREFIX "CONFIG");
     struct slice named = user_input_plain(slice_text(file == NULL ? "" : file));
     if (file != NULL && access(file, F_OK) == 0) named = slice_text(file);
@@ -499,25 +501,24 @@ void config_help(FILE *to)
         "Usage: kathikond --data DIR [--KEY VALUE]...\n"
         "       kathikond --config FILE [--KEY VALUE]...\n"
         "\n"
-        "A node of the replicated job queue Kathikon. With --data alone it is a cluster of one.\n"
+        "Runs a node of Kathikon, a replicated job queue. With only --data, the node forms a\n"
+        "single-node cluster.\n"
         "\n"
-        "  --config FILE    read settings from FILE, lines of KEY = VALUE\n"
-        "  --check-config   read and check all settings, print them and end\n"
-        "  --restore FILE   make a new data folder that begins with this backup, and end. Do it "
-        "on\n"
-        "                   each node of a new cluster, before its first start\n"
-        "  --verify PATH    read a backup, or a data folder that no node uses, from end to end, "
-        "say\n"
-        "                   what is wrong with it, and end\n"
-        "  --rejoin         put this node's data aside, and end. At its next start the node gets\n"
-        "                   everything from the other nodes\n"
+        "  --config FILE    read settings from FILE, which has KEY = VALUE lines\n"
+        "  --check-config   validate and print the settings, then exit\n"
+        "  --restore FILE   create a data directory from a backup, then exit. Run this on each\n"
+        "                   node of a new cluster before its first start\n"
+        "  --verify PATH    check the integrity of a backup or of a stopped node's data\n"
+        "                   directory, then exit\n"
+        "  --rejoin         move this node's data aside, then exit. On its next start, the node\n"
+        "                   is rebuilt from the other nodes\n"
         "  --force-new-cluster CLUSTER\n"
-        "                   after most nodes were lost for good: say what is lost with them, make\n"
-        "                   this node a cluster of its own at its next start, and end\n"
-        "  --version        print the version and end\n"
-        "  --help           print this and end\n"
+        "                   recover from the permanent loss of a majority: make this node a new\n"
+        "                   single-node cluster on its next start. This can lose jobs\n"
+        "  --version        print the version and exit\n"
+        "  --help           print this help and exit\n"
         "\n"
-        "Settings. Each may also stand in the file, and as KATHIKON_KEY in the environment:\n",
+        "Settings, which can also be set in the file or as KATHIKON_KEY in the environment:\n",
         to);
     for (size_t i = 0; i < CONFIG_KEYS; i++) {
         char range[CONFIG_RANGE_TEXT];
@@ -529,10 +530,9 @@ void config_help(FILE *to)
         }
         (void)fputs(".\n", to);
     }
-    (void)fputs(
-        "\nExit codes: 0 the node was asked to stop; 1 it could not go on; 64 wrong command line;\n"
-        "69 a port cannot be opened; 73 the data folder cannot be used; 78 wrong settings.\n",
-        to);
+    (void)fputs("\nExit codes: 0 clean shutdown; 1 fatal error; 64 invalid command line;\n"
+                "69 cannot open a port; 73 cannot use the data directory; 78 invalid settings.\n",
+                to);
 }
 
 static void print_value(const struct config *config, const struct config_key *key, FILE *to)

@@ -75,19 +75,19 @@ static enum kth_status check_members(struct config *config, struct error *err)
 {
     if (config->join && config->members.count > 0) {
         return error_set(err, KTH_ERR_INVALID,
-                         "join = yes and members contradict each other: members are those that "
-                         "found a cluster, and this node is to be added to one");
+                         "join = yes conflicts with members: set members to bootstrap a new "
+                         "cluster, or join to be added to an existing one");
     }
     if (config->join && config->listen_peer[0] == '\0') {
         return error_set(err, KTH_ERR_INVALID,
-                         "listen_peer is required with join = yes: the port that the cluster's "
-                         "nodes connect to");
+                         "listen_peer is required with join = yes: set it to the address that the "
+                         "other nodes will connect to");
     }
     if (config->members.count == 0) return KTH_OK;
     const struct config_member *self = self_of(config);
     if (self == NULL) {
         return error_set(err, KTH_ERR_INVALID,
-                         "members has no node %llu, which is this node's node_id",
+                         "members does not include this node (node_id = %llu)",
                          (unsigned long long)config->node_id);
     }
     for (uint32_t i = 0; i < config->members.count; i++) {
@@ -112,11 +112,10 @@ static enum kth_status set_single_member(struct config *config, struct error *er
     choose_address(config->listen_peer[0] == '\0' ? "127.0.0.1:7700" : config->listen_peer,
                    self.address);
     if (is_wildcard(self.address) || !has_port(self.address)) {
-        return error_set(
-            err, KTH_ERR_INVALID,
-            "listen_peer = %s leads nowhere for other nodes: name the address that they "
-            "use with members = %llu=HOST:PORT",
-            self.address, (unsigned long long)config->node_id);
+        return error_set(err, KTH_ERR_INVALID,
+                         "other nodes cannot connect to listen_peer = %s: specify this node's "
+                         "address with members = %llu=HOST:PORT",
+                         self.address, (unsigned long long)config->node_id);
     }
     config->members = (struct config_members){.count = 1, .at = {self}};
     return KTH_OK;
@@ -138,18 +137,18 @@ static enum kth_status check_client(struct config *config, struct error *err)
         }
     }
     if (!alone && (is_wildcard(config->advertise_client) || !has_port(config->advertise_client))) {
-        return error_set(err, KTH_ERR_INVALID,
-                         "advertise_client = %s leads nowhere: name the address that clients use",
-                         config->advertise_client);
+        return error_set(
+            err, KTH_ERR_INVALID,
+            "clients cannot connect to advertise_client = %s: specify a concrete host and port",
+            config->advertise_client);
     }
     char open[ADDRESS_TEXT_MAX + 2];
     if (!config->insecure && config->tls_ca[0] == '\0' &&
         find_remote(config->listen_client, open)) {
         return error_set(
             err, KTH_ERR_INVALID,
-            "listen_client = %s lets other machines in without encryption: set tls_ca, "
-            "tls_cert and tls_key, listen on 127.0.0.1, or set insecure = yes if "
-            "everyone on that network is trusted",
+            "listen_client = %s accepts unencrypted connections from other machines: set tls_ca, "
+            "tls_cert and tls_key, listen on 127.0.0.1, or set insecure = yes on a trusted network",
             open);
     }
     return KTH_OK;
@@ -183,11 +182,11 @@ static enum kth_status check_http(const struct config *config, struct error *err
     if (config->insecure || config->http_tls || !find_remote(config->listen_http, open)) {
         return KTH_OK;
     }
-    return error_set(err, KTH_ERR_INVALID,
-                     "listen_http = %s lets other machines use your queues without encryption: "
-                     "set http_tls = yes, listen on 127.0.0.1, or set insecure = yes if "
-                     "everyone on that network is trusted",
-                     open);
+    return error_set(
+        err, KTH_ERR_INVALID,
+        "listen_http = %s accepts unencrypted connections from other machines: set http_tls = yes, "
+        "listen on 127.0.0.1, or set insecure = yes on a trusted network",
+        open);
 }
 
 static enum kth_status check_peers(const struct config *config, struct error *err)
@@ -197,17 +196,17 @@ static enum kth_status check_peers(const struct config *config, struct error *er
         if (is_local(config->members.at[i].address)) continue;
         return error_set(
             err, KTH_ERR_INVALID,
-            "members: %s is on another machine, and what nodes say to each other would not be "
-            "encrypted: set tls_ca, tls_cert and tls_key, or insecure = yes if everyone on that "
-            "network is trusted",
+            "members: %s is on another machine, and traffic between nodes would not be encrypted: "
+            "set tls_ca, tls_cert and tls_key, or set insecure = yes on a trusted network",
             config->members.at[i].address);
     }
     char open[ADDRESS_TEXT_MAX + 2];
     if (find_remote(config->listen_peer, open)) {
-        return error_set(err, KTH_ERR_INVALID,
-                         "listen_peer = %s lets other machines in: set tls_ca, tls_cert and "
-                         "tls_key, or insecure = yes if everyone on that network is trusted",
-                         open);
+        return error_set(
+            err, KTH_ERR_INVALID,
+            "listen_peer = %s accepts unencrypted connections from other machines: set tls_ca, "
+            "tls_cert and tls_key, or set insecure = yes on a trusted network",
+            open);
     }
     return KTH_OK;
 }
@@ -218,10 +217,9 @@ static enum kth_status check_tls(const struct config *config, struct error *err)
     if (ca == (config->tls_cert[0] != '\0') && ca == (config->tls_key[0] != '\0')) {
         const char *key = config->tls_clients ? "tls_clients" : "http_tls";
         if (ca || !(config->tls_clients || config->http_tls)) return KTH_OK;
-        return error_set(err, KTH_ERR_INVALID, "%s = yes is nothing without tls_ca", key);
+        return error_set(err, KTH_ERR_INVALID, "%s = yes requires tls_ca", key);
     }
-    return error_set(err, KTH_ERR_INVALID,
-                     "tls_ca, tls_cert and tls_key belong together: give all three, or none");
+    return error_set(err, KTH_ERR_INVALID, "tls_ca, tls_cert and tls_key must be set together");
 }
 
 static enum kth_status check_times(struct config *config, struct error *err)
@@ -242,7 +240,7 @@ enum kth_status config_complete(struct config *config, struct error *err)
     if (config->data[0] == '\0') {
         return error_set(
             err, KTH_ERR_INVALID,
-            "data is required: the folder for this node's data (kathikond --data DIR)");
+            "data is required: specify this node's data directory (kathikond --data DIR)");
     }
     /* The log consists of whole pages. */
     config->segment_size -= config->segment_size % PAGE_BYTES;

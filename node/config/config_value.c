@@ -54,12 +54,12 @@ void config_value_range(const struct config_key *key, char text[CONFIG_RANGE_TEX
     char high[32];
     const char *fixed = NULL;
     switch (key->type) {
-    case CONFIG_TEXT: fixed = "a text of 1 to 4095 bytes"; break;
+    case CONFIG_TEXT: fixed = "a string of 1 to 4095 bytes"; break;
     case CONFIG_ADDRESS: fixed = "an address, host:port or [IPv6]:port"; break;
     case CONFIG_ADDRESSES:
-        fixed = "addresses, host:port or [IPv6]:port, parted by blanks or commas, at most 8";
+        fixed = "up to 8 addresses (host:port or [IPv6]:port), separated by spaces or commas";
         break;
-    case CONFIG_HOSTS: fixed = "names, parted by blanks or commas"; break;
+    case CONFIG_HOSTS: fixed = "host names, separated by spaces or commas"; break;
     case CONFIG_BOOL: fixed = "yes or no"; break;
     case CONFIG_LEVEL: fixed = "error, warning, info or debug"; break;
     case CONFIG_MEMBERS_LIST:
@@ -68,8 +68,8 @@ void config_value_range(const struct config_key *key, char text[CONFIG_RANGE_TEX
     case CONFIG_SIZE:
         size_show(key->min, low);
         size_show(key->max, high);
-        (void)snprintf(text, CONFIG_RANGE_TEXT, "%s to %s (bytes; K, M or G may follow)", low,
-                       high);
+        (void)snprintf(text, CONFIG_RANGE_TEXT,
+                       "%s to %s (bytes, with an optional K, M or G suffix)", low, high);
         return;
     case CONFIG_NUMBER:
     case CONFIG_MS:
@@ -121,7 +121,8 @@ static enum kth_status addresses_set(const struct config_key *key, const char *t
     for (const char *at = text; address_next(&at, one); count++) {
         struct address address;
         if (count == ADDRESSES_MAX) {
-            return error_set(err, KTH_ERR_INVALID, "it has more than %u addresses", ADDRESSES_MAX);
+            return error_set(err, KTH_ERR_INVALID, "the list has more than %u addresses",
+                             ADDRESSES_MAX);
         }
         enum kth_status status = address_parse(one, &address, err);
         if (status != KTH_OK) return status;
@@ -139,7 +140,7 @@ static enum kth_status member_add(struct config_members *members, const char *te
     char item[ADDRESS_TEXT_MAX + 32];
     struct config_member member = {0};
     if (size >= sizeof(item)) {
-        return error_set(err, KTH_ERR_INVALID, "one of its addresses is longer than %u bytes",
+        return error_set(err, KTH_ERR_INVALID, "an address is longer than %u bytes",
                          ADDRESS_TEXT_MAX);
     }
     memcpy(item, text, size);
@@ -147,24 +148,23 @@ static enum kth_status member_add(struct config_members *members, const char *te
     const char *rest = number_parse(item, &member.id);
     if (rest == NULL || *rest != '=' || member.id == 0) {
         return error_set(err, KTH_ERR_INVALID,
-                         "'%.80s' in it must be written NUMBER=host:port, with a number from 1",
-                         item);
+                         "'%.80s' must have the form ID=host:port, with an id of at least 1", item);
     }
     enum kth_status status = address_set(rest + 1, member.address, err);
     if (status != KTH_OK) return status;
     for (uint32_t i = 0; i < members->count; i++) {
         if (members->at[i].id == member.id) {
-            return error_set(err, KTH_ERR_INVALID, "node %llu stands in it twice",
+            return error_set(err, KTH_ERR_INVALID, "node %llu is listed twice",
                              (unsigned long long)member.id);
         }
         if (strcmp(members->at[i].address, member.address) == 0) {
-            return error_set(err, KTH_ERR_INVALID,
-                             "nodes %llu and %llu have the same address in it",
+            return error_set(err, KTH_ERR_INVALID, "nodes %llu and %llu have the same address",
                              (unsigned long long)members->at[i].id, (unsigned long long)member.id);
         }
     }
     if (members->count == CONFIG_MEMBERS_MAX) {
-        return error_set(err, KTH_ERR_INVALID, "it has more than %u nodes", CONFIG_MEMBERS_MAX);
+        return error_set(err, KTH_ERR_INVALID, "the list has more than %u nodes",
+                         CONFIG_MEMBERS_MAX);
     }
     members->at[members->count++] = member;
     return KTH_OK;
@@ -272,7 +272,7 @@ enum kth_status config_value_set(struct config *config, const struct config_key 
     normalize(key, given, text);
     if (text[0] == '~' && (text[1] == '/' || text[1] == '\0') && access(text, F_OK) != 0) {
         return error_set(err, KTH_ERR_INVALID,
-                         "write the whole path: only a shell knows what ~ stands for");
+                         "use an absolute path, because only a shell expands ~");
     }
     char *field = (char *)config + key->offset;
     enum log_level level = LOG_LEVEL_INFO;

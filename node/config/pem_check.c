@@ -52,14 +52,14 @@ static enum kth_status key_check(const char *path, const struct pem *key, struct
 {
     if (key->size > 0 && key->text[0] == DER_SEQUENCE) {
         return error_set(err, KTH_ERR_INVALID,
-                         "tls_key: '%.100s' is in DER, and PEM is wanted: openssl pkey -inform DER "
-                         "-in OLD -out NEW makes it",
+                         "tls_key: '%.100s' is in DER format, but PEM is required: convert it with "
+                         "openssl pkey -inform DER -in OLD -out NEW",
                          path);
     }
     if (has(key, "ENCRYPTED")) {
         return error_set(err, KTH_ERR_INVALID,
-                         "tls_key: '%.100s' has a password, which nobody types when a node starts: "
-                         "openssl pkey -in OLD -out NEW takes it off",
+                         "tls_key: '%.100s' is protected by a password, which is not supported: "
+                         "remove the password with openssl pkey -in OLD -out NEW",
                          path);
     }
     return KTH_OK;
@@ -70,11 +70,11 @@ static enum kth_status kinds_check(const struct config *config, const struct pem
 {
     bool is_key = has(chain, KEY_END) && !has(chain, CERTIFICATE);
     if (is_key || (has(key, CERTIFICATE) && !has(key, KEY_END))) {
-        return error_set(err, KTH_ERR_INVALID, "%s: '%.100s' holds %s: tls_cert and tls_key are %s",
-                         is_key ? "tls_cert" : "tls_key",
-                         is_key ? config->tls_cert : config->tls_key,
-                         is_key ? "a key and no certificate" : "a certificate and no key",
-                         "swapped, or one of them names the wrong file");
+        return error_set(
+            err, KTH_ERR_INVALID, "%s: '%.100s' contains %s: tls_cert and tls_key are %s",
+            is_key ? "tls_cert" : "tls_key", is_key ? config->tls_cert : config->tls_key,
+            is_key ? "a key but no certificate" : "a certificate but no key",
+            "swapped, or one of them names the wrong file");
     }
     return key_check(config->tls_key, key, err);
 }
@@ -88,10 +88,10 @@ enum kth_status pem_check(const struct config *config, struct error *err)
     pem_read(config->tls_ca, &authority);
     pem_read(config->tls_cert, &chain);
     if (begins_with_ca(&chain, &authority)) {
-        return error_set(err, KTH_ERR_INVALID,
-                         "tls_cert: '%.100s' begins with the authority's certificate: this node's "
-                         "own comes first",
-                         config->tls_cert);
+        return error_set(
+            err, KTH_ERR_INVALID,
+            "tls_cert: '%.100s' starts with the CA certificate: put this node's certificate first",
+            config->tls_cert);
     }
     pem_read(config->tls_key, &key);
     enum kth_status status = kinds_check(config, &chain, &key, err);

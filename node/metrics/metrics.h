@@ -20,87 +20,86 @@
  * prefix "kathikon_", except for the standard process_ metrics. The metrics from LEVEL onward
  * describe the replicated state, and are omitted until the node has a state. */
 #define METRICS_MAP(X)                                                                             \
-    X(BUILD_INFO, "build_info", "gauge", "Always 1; the label has the version.")                   \
+    X(BUILD_INFO, "build_info", "gauge", "Always 1. The version is in the label.")                 \
     X(IS_LEADER, "is_leader", "gauge", "1 on the leader, 0 on other nodes.")                       \
-    X(HAS_LEADER, "has_leader", "gauge", "1 if this node knows a leader.")                         \
-    X(TERM, "term", "gauge",                                                                       \
-      "Term of the last election that this node knows; rises with each election.")                 \
-    X(LAST_INDEX, "log_last_index", "gauge", "Newest entry in this node's log.")                   \
-    X(COMMIT_INDEX, "log_commit_index", "gauge", "Newest entry that a majority of the nodes has.") \
-    X(APPLIED_INDEX, "log_applied_index", "gauge", "Newest entry in this node's state.")           \
-    X(SNAPSHOT_INDEX, "snapshot_index", "gauge", "Newest entry in this node's last snapshot.")     \
+    X(HAS_LEADER, "has_leader", "gauge", "1 if this node knows the current leader.")               \
+    X(TERM, "term", "gauge", "Current Raft term, which increases with each election.")             \
+    X(LAST_INDEX, "log_last_index", "gauge", "Index of the last entry in this node's log.")        \
+    X(COMMIT_INDEX, "log_commit_index", "gauge", "Index of the last entry known to be committed.") \
+    X(APPLIED_INDEX, "log_applied_index", "gauge",                                                 \
+      "Index of the last entry that this node applied.")                                           \
+    X(SNAPSHOT_INDEX, "snapshot_index", "gauge", "Log index of this node's latest snapshot.")      \
     X(LOG_WRITE, "log_write_seconds", "histogram",                                                 \
       "Time to write and sync a group of log entries.")                                            \
     X(MEMBER_CONNECTED, "member_connected", "gauge", "1 if this node is connected to the member.") \
     X(MEMBER_LAG, "member_lag_entries", "gauge",                                                   \
-      "Entries of the leader's log that the member does not have yet. Only the leader "            \
-      "reports it.")                                                                               \
+      "Number of log entries that the member is behind the leader. Only the leader reports it.")   \
     X(MEMBER_LAG_SECONDS, "member_lag_seconds", "gauge",                                           \
-      "How long the leader's log has had the first entry that the member lacks; 0: it lacks "      \
-      "none. Only the leader reports it.")                                                         \
+      "Age of the oldest log entry that the member lacks, or 0 if it is up to date. Only the "     \
+      "leader reports it.")                                                                        \
     X(CLOCK_AHEAD, "member_clock_ahead_seconds", "gauge",                                          \
-      "How far the member's clock is ahead of this node's.")                                       \
+      "How far the member's clock is ahead of this node's clock.")                                 \
     X(LOG_IO_URING, "log_io_uring", "gauge",                                                       \
-      "1 if the node writes its log with io_uring, 0 if with a thread.")                           \
-    X(DISK_FREE, "disk_free_bytes", "gauge", "Free space on the disk of the data folder.")         \
+      "1 if the node writes its log with io_uring, 0 if it uses a thread.")                        \
+    X(DISK_FREE, "disk_free_bytes", "gauge", "Free space on the data directory's disk.")           \
     X(SPACE_SHORT, "space_short", "gauge",                                                         \
-      "1 while new jobs are refused because the disk is nearly full.")                             \
+      "1 while new jobs are rejected because the disk is nearly full.")                            \
     X(BACKUP_TIME, "backup_time_seconds", "gauge",                                                 \
-      "When this node last completed a backup, in seconds since 1970; 0: not since its start.")    \
+      "Unix time of the last backup from this node, or 0 if there was none since it started.")     \
     X(LEVEL_POSSIBLE, "feature_level_possible", "gauge",                                           \
-      "Highest feature level that all members know. Only the leader reports it.")                  \
+      "Highest feature level that all members support. Only the leader reports it.")               \
     X(ENTRIES_PROPOSED, "batches_total", "counter",                                                \
       "Log entries that this node proposed as leader.")                                            \
     X(COMMANDS, "commands_total", "counter",                                                       \
-      "Commands in the log entries of kathikon_batches_total.")                                    \
+      "Commands in the log entries that this node proposed as leader.")                            \
     X(IDLE_TURNS, "idle_turns_total", "counter",                                                   \
-      "Turns of the loop that began at once and had nothing to do; thousands a second are a "      \
-      "fault that costs a processor core.")                                                        \
+      "Event-loop iterations that neither waited nor did any work. Thousands per second indicate " \
+      "a bug that wastes a CPU core.")                                                             \
     X(SCHEDULES_DEFERRED, "schedules_deferred_total", "counter",                                   \
-      "How often this leader could not tell when a schedule is due, because the file of its "      \
-      "time zone is missing.")                                                                     \
-    X(CLAIMS_WAITING, "claims_waiting", "gauge", "Claims that wait for jobs on this leader.")      \
+      "Times that this leader could not compute a schedule's next run because the time zone file " \
+      "is missing.")                                                                               \
+    X(CLAIMS_WAITING, "claims_waiting", "gauge", "Claims waiting for jobs on this leader.")        \
     X(QUERIES_WAITING, "queries_waiting", "gauge",                                                 \
-      "Queries that wait on this leader for events, or for the end of a job or batch.")            \
-    X(CONNECTIONS, "client_connections", "gauge", "Open connections of clients.")                  \
-    X(ACCEPTED, "client_connections_total", "counter", "Accepted connections of clients.")         \
-    X(REQUESTS, "client_requests_total", "counter", "Accepted requests of clients.")               \
+      "Queries waiting on this leader for events, or for a job or batch to finish.")               \
+    X(CONNECTIONS, "client_connections", "gauge", "Open client connections.")                      \
+    X(ACCEPTED, "client_connections_total", "counter", "Accepted client connections.")             \
+    X(REQUESTS, "client_requests_total", "counter", "Accepted client requests.")                   \
     X(REFUSED, "client_requests_refused_total", "counter",                                         \
-      "Requests refused because of overload.")                                                     \
+      "Requests rejected because of overload.")                                                    \
     X(LOGINS_REFUSED, "logins_refused_total", "counter",                                           \
-      "Refused log-ins: no user has the token, or the user has no rights.")                        \
+      "Logins rejected because the access token is invalid or the user has no permissions.")       \
     X(USER_CONNECTIONS, "user_connections", "gauge",                                               \
-      "Connections by user; clients without a token are anonymous.")                               \
+      "Connections per user. Unauthenticated clients count as anonymous.")                         \
     X(TOKEN_END, "token_end_time_seconds", "gauge",                                                \
-      "When the next token of a user expires, in seconds since 1970; 0: none expires.")            \
+      "Unix time when the next access token expires, or 0 if none expires.")                       \
     X(FORWARDS, "client_requests_forwarded", "gauge",                                              \
-      "Requests that this node has forwarded to the leader and that are in flight.")               \
-    X(MEMORY, "process_resident_memory_bytes", "gauge", "Memory of the process.")                  \
-    X(CPU, "process_cpu_seconds_total", "counter", "Processor time of the process.")               \
+      "In-flight requests that this node has forwarded to the leader.")                            \
+    X(MEMORY, "process_resident_memory_bytes", "gauge", "Resident memory size.")                   \
+    X(CPU, "process_cpu_seconds_total", "counter", "Total user and system CPU time.")              \
     X(FDS, "process_open_fds", "gauge", "Open file descriptors.")                                  \
-    X(START, "process_start_time_seconds", "gauge",                                                \
-      "When the process started, in seconds since 1970.")                                          \
-    X(LEVEL, "feature_level", "gauge", "Feature level at which the cluster works.")                \
-    X(JOBS, "jobs", "gauge", "Jobs by queue and state; the same on each node.")                    \
+    X(START, "process_start_time_seconds", "gauge", "Unix time when the process started.")         \
+    X(LEVEL, "feature_level", "gauge", "Current feature level of the cluster.")                    \
+    X(JOBS, "jobs", "gauge", "Jobs by queue and state. All nodes report the same values.")         \
     X(QUEUE_AGE, "queue_oldest_seconds", "gauge",                                                  \
       "How long the first job in the queue has been waiting for a worker.")                        \
-    X(QUEUE_PAUSED, "queue_paused", "gauge",                                                       \
-      "1 while no job of the queue is handed out, because somebody paused it.")                    \
+    X(QUEUE_PAUSED, "queue_paused", "gauge", "1 while the queue is paused.")                       \
     X(QUEUE_MOVES, "queue_moves_total", "counter",                                                 \
-      "Events in the 47 busiest queues, since this node began to count them.")                     \
+      "Job state transitions in the 47 busiest queues, since this node started tracking them.")    \
     X(WORKER_MOVES, "worker_moves_total", "counter",                                               \
-      "Events of the 48 busiest worker names, since this node began to count them.")               \
+      "Job state transitions of the 48 busiest tasks, since this node started tracking them.")     \
     X(QUEUES, "queues", "gauge", "Number of queues.")                                              \
-    X(SESSIONS, "sessions", "gauge", "Sessions of workers that are alive.")                        \
+    X(SESSIONS, "sessions", "gauge", "Active worker sessions.")                                    \
     X(STATE_BYTES, "state_bytes", "gauge",                                                         \
-      "Memory that the state takes: jobs and everything else.")                                    \
+      "Memory used by jobs and the rest of the replicated state.")                                 \
     X(STATE_BYTES_MAX, "state_bytes_max", "gauge",                                                 \
-      "Limit for kathikon_state_bytes; beyond it new jobs are refused.")                           \
-    X(ENQUEUED, "jobs_enqueued_total", "counter", "Jobs enqueued since the cluster began.")        \
-    X(COMPLETED, "jobs_completed_total", "counter", "Jobs completed since the cluster began.")     \
+      "Limit for kathikon_state_bytes, above which new jobs are rejected.")                        \
+    X(ENQUEUED, "jobs_enqueued_total", "counter", "Jobs enqueued since the cluster was created.")  \
+    X(COMPLETED, "jobs_completed_total", "counter",                                                \
+      "Jobs completed since the cluster was created.")                                             \
     X(FAILED, "attempts_failed_total", "counter",                                                  \
-      "Attempts that failed, expired or were lost since the cluster began.")                       \
-    X(EXPIRED, "leases_expired_total", "counter", "Leases that ran out since the cluster began.")
+      "Attempts that failed, expired or were lost since the cluster was created.")                 \
+    X(EXPIRED, "leases_expired_total", "counter",                                                  \
+      "Leases that expired since the cluster was created.")
 
 enum metric {
 #define X(id, name, type, help) METRIC_##id,

@@ -63,7 +63,7 @@ enum node_exit offline_restore(const struct config *config)
     if (status != KTH_OK) return fail("cannot restore", &err);
     offline_time_text(restored.wall_ms, when);
     (void)printf("restored  state of %s, entry %llu, digest %016llx\n"
-                 "next      the same on the other members of the new cluster, then start all\n",
+                 "next      restore the same backup on the other members, then start all nodes\n",
                  when, LL(restored.index), LL(restored.digest));
     return NODE_EXIT_OK;
 }
@@ -81,7 +81,7 @@ static void print_state(const struct verified *found)
 {
     char when[LOG_TIME_SIZE];
     offline_time_text(found->wall_ms, when);
-    (void)printf("state     of %s, %llu KiB in memory, digest %016llx\nsound\n", when,
+    (void)printf("state     of %s, %llu KiB in memory, digest %016llx\nintact\n", when,
                  LL(found->state_bytes / 1024), LL(found->digest));
 }
 

@@ -60,7 +60,8 @@ static bool hello_check(void *context, const struct peer_hello *hello, struct er
     bool is_voter = member != NULL && member->voter && member->instance == hello->instance &&
                     hello->membership == PEER_MEMBER_FULL &&
                     hello->cluster_id == probe->identity->cluster_id;
-    (void)error_set(why, KTH_ERR_REFUSED, "it has answered"); /* Never open a connection. */
+    (void)error_set(why, KTH_ERR_REFUSED,
+                    "the probe received its response"); /* Never open a connection. */
     if (!is_voter || is_available(probe, hello->from)) return false;
     probe->available[probe->count++] = hello->from;
     /* Stop from the timer, because the peers cannot be stopped inside this callback. */
@@ -106,12 +107,11 @@ static enum kth_status reject(const struct probe *probe, struct error *err)
         used += (size_t)snprintf(nodes + used, sizeof(nodes) - used, "%s%llu", i > 0 ? ", " : "",
                                  (unsigned long long)probe->available[i]);
     }
-    return error_set(
-        err, KTH_ERR_REFUSED,
-        "most voters of this cluster are there (%.80s), and nothing was changed: start "
-        "this node as it is, and the cluster goes on. If it is to end all the same, "
-        "stop them first. For a copy to try things with, restore a backup",
-        nodes);
+    return error_set(err, KTH_ERR_REFUSED,
+                     "a majority of voters is available (%.80s), so nothing was changed: start "
+                     "this node normally. To force a new cluster anyway, stop the other voters "
+                     "first. For a test copy, restore a backup",
+                     nodes);
 }
 
 enum kth_status quorum_probe_check(const struct config *config, const struct identity *identity,
@@ -125,7 +125,7 @@ enum kth_status quorum_probe_check(const struct config *config, const struct ide
     if (status != KTH_OK) return status;
     if (uv_loop_init(&probe.loop) != 0) {
         tls_free(tls);
-        return error_set(err, KTH_ERR_NOMEM, "no event loop");
+        return error_set(err, KTH_ERR_NOMEM, "cannot create an event loop");
     }
     status = start(&probe, config, tls, err);
     (void)uv_run(&probe.loop, UV_RUN_DEFAULT);

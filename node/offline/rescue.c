@@ -130,10 +130,9 @@ static enum kth_status quarantine(struct disk *disk, const struct config *config
     if (!has_others(disk, config)) {
         return error_set(
             err, KTH_ERR_REFUSED,
-            "this node is its whole cluster, as far as its data and settings tell: nobody "
-            "could rebuild it, and nothing was changed. Restore a backup into a new folder "
-            "(kathikond --restore). If others have its jobs, start it with an empty folder and "
-            "join = yes");
+            "this node appears to be the only member, so no other node can rebuild it. Nothing was "
+            "changed. Restore a backup into a new directory (kathikond --restore). If other nodes "
+            "do have the jobs, start with an empty directory and join = yes");
     }
     return quarantine_data_dir(disk, config->node_id, random_nonzero(), files_out, err);
 }
@@ -147,9 +146,9 @@ enum node_exit rescue_rejoin(const struct config *config)
     enum kth_status status = quarantine(disk_uv_disk(dir.disk), config, &files, &err);
     folder_close(&dir);
     if (status != KTH_OK) return fail(&err);
-    (void)printf("%u files are put aside as %s/" ASIDE_PREFIX
-                 "*; delete them when the node has its "
-                 "vote again.\nStart node %llu now: it is rebuilt from the others by itself.\n",
+    (void)printf("Moved %u files to %s/" ASIDE_PREFIX
+                 "*. Delete them once the node is a voter again.\n"
+                 "Start node %llu now. The other nodes will rebuild it automatically.\n",
                  files, config->data, (unsigned long long)config->node_id);
     return NODE_EXIT_OK;
 }
@@ -170,21 +169,15 @@ static void explain(const struct config *config, const struct identity *identity
     if (end->wall_ms != 0) offline_time_text(end->wall_ms, when);
     (void)fprintf(
         stderr,
-        "kathikond: nothing was changed. This is for a cluster that has lost most of its voters "
-        "for "
-        "good.\n"
-        "Node %llu of cluster %016llx would go on alone, as a new cluster, with what its log "
-        "holds:\n"
-        "up to entry %llu of term %llu; the last job or change is of %s.\n"
-        "Jobs that were acknowledged after that are lost; what was\n"
-        "acknowledged before may be done once more. Run this on each node that is left, and force "
-        "the "
-        "one\n"
-        "whose entry has the highest term, and the highest number in it. The others must not run "
-        "with "
-        "their\n"
-        "old data again: kathikond --rejoin each, then kathikon cluster add.\n"
-        "If this is what you want:\n\n"
+        "kathikond: nothing was changed. Use forced recovery only if a majority of voters is\n"
+        "permanently lost.\n"
+        "Node %llu of cluster %016llx would become a new single-node cluster.\n"
+        "Its log goes up to entry %llu of term %llu, and the last change was at %s.\n"
+        "Jobs acknowledged after that point will be lost, and earlier jobs may run again.\n"
+        "Run this command on every surviving node. Choose the node with the highest term and,\n"
+        "among those, the highest entry. The other nodes must not run with their old data: run\n"
+        "kathikond --rejoin on each, then kathikon cluster add.\n"
+        "To proceed, run:\n\n"
         "    kathikond %s --force-new-cluster %016llx\n",
         (unsigned long long)config->node_id, (unsigned long long)identity->cluster_id,
         (unsigned long long)end->index, (unsigned long long)end->term, when, which,
@@ -200,8 +193,8 @@ static enum node_exit force(struct disk *disk, const struct config *config)
     if (identity_read(disk, &identity, &err) != KTH_OK) return fail(&err);
     if (identity.cluster_id == 0 || identity.founding || identity.node_id != config->node_id) {
         (void)error_set(&err, KTH_ERR_REFUSED,
-                        "'%.150s' is not the folder of a member with node_id %llu", config->data,
-                        (unsigned long long)config->node_id);
+                        "'%.150s' is not the data directory of a member with node_id %llu",
+                        config->data, (unsigned long long)config->node_id);
         return fail(&err);
     }
     if (end_find(disk, config, &end, &err) != KTH_OK) return fail(&err);
@@ -215,9 +208,10 @@ static enum node_exit force(struct disk *disk, const struct config *config)
     identity.forced = true;
     identity.left_by = 0;
     if (identity_write(disk, &identity, &err) != KTH_OK) return fail(&err);
-    (void)printf("Start node %llu now: it goes on alone, as cluster %016llx, after entry %llu.\n",
-                 (unsigned long long)config->node_id, (unsigned long long)identity.cluster_id,
-                 (unsigned long long)end.index);
+    (void)printf(
+        "Start node %llu now. It will run alone as cluster %016llx, continuing after entry %llu.\n",
+        (unsigned long long)config->node_id, (unsigned long long)identity.cluster_id,
+        (unsigned long long)end.index);
     return NODE_EXIT_OK;
 }
 

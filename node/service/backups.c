@@ -66,7 +66,7 @@ static enum kth_status piece_put(struct backup *backup)
     backup_result_encode(&backup->result, &result);
     uint8_t *to = size == 0 ? NULL : buffer_grow(&backup->result, size);
     if (backup->result.failed) {
-        return error_set(&backup->err, KTH_ERR_NOMEM, "no memory for a piece of the backup");
+        return error_set(&backup->err, KTH_ERR_NOMEM, "out of memory while reading the backup");
     }
     result_end(&backup->result, begin);
     if (size == 0) return KTH_OK;
@@ -208,8 +208,9 @@ enum kth_status backups_query(struct backups *backups, struct replica *replica,
     if (query->offset == 0) {
         backup->status = snapshot_find(backup, replica, query->index);
     } else {
-        backup->status = error_set(&backup->err, KTH_ERR_NOT_FOUND,
-                                   "no such backup is being fetched from this node: begin again");
+        backup->status =
+            error_set(&backup->err, KTH_ERR_NOT_FOUND,
+                      "this node has no such backup in progress: start the backup again");
     }
     read_start(backup, request);
     return KTH_OK;

@@ -91,7 +91,8 @@ void history_sampler_respond(const struct history_sampler *sampler, const struct
 {
     if (!may_see(visible, query)) {
         result_encode_status(result, query->type, KTH_ERR_REFUSED,
-                             "these figures are for who may inspect the queue, or all queues");
+                             "this history requires the inspect permission on the queue, or on all "
+                             "queues for a task");
         return;
     }
     if (sampler->history == NULL) {

@@ -9,7 +9,7 @@
 
 #define METRICS_BYTES_MAX (4u * 1024 * 1024)
 
-_Static_assert(TOP_NAMES_SERIES <= METRICS_MOVES_MAX, "each has its lines");
+_Static_assert(TOP_NAMES_SERIES <= METRICS_MOVES_MAX, "every series must fit in the metrics");
 
 /* ---- Readiness ---- */
 
@@ -19,10 +19,11 @@ static const char *follower_unready_reason(const struct replica_status *status)
     bool votes = false;
     for (uint32_t i = 0; i < status->member_count; i++) {
         const struct replica_member_status *member = &status->members[i];
-        if (member->id == status->leader_id && !member->connected) return "the leader is away";
+        if (member->id == status->leader_id && !member->connected)
+            return "the leader is unreachable";
         if (member->id == status->id) votes = member->voter || member->stays;
     }
-    if (!votes) return "the node has no vote yet";
+    if (!votes) return "the node is not a voter yet";
     return status->caught_up ? NULL : "the node has not caught up with the leader yet";
 }
 
@@ -34,9 +35,11 @@ static const char *unready_reason(const struct node_health *health)
     if (health->server == NULL || health->service->replica == NULL) return "the node is starting";
     replica_status(health->service->replica, &status);
     if (status.left_by != 0) return NODE_FENCED_MESSAGE;
-    if (status.role == REPLICA_NEW) return "the cluster is not founded yet";
-    if (status.leader_id == 0) return "no leader is known: is there a majority?";
-    if (status.leader_id == status.id) return status.ready ? NULL : "the leader reads its log";
+    if (status.role == REPLICA_NEW) return "the cluster has not been bootstrapped yet";
+    if (status.leader_id == 0)
+        return "no leader is known: check that a majority of nodes is running";
+    if (status.leader_id == status.id)
+        return status.ready ? NULL : "the leader is still applying its log";
     return follower_unready_reason(&status);
 }
 

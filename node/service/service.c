@@ -14,8 +14,9 @@
 #include "raft_fsm/command/result.h"
 
 _Static_assert(sizeof(struct proposal) <= sizeof(((struct service_request *)NULL)->own),
-               "a proposal fits into a request");
-_Static_assert(_Alignof(struct proposal) <= _Alignof(uint64_t), "and lies well there");
+               "a proposal must fit in a request");
+_Static_assert(_Alignof(struct proposal) <= _Alignof(uint64_t),
+               "a request must align its proposal");
 
 static struct node_service *service_of(struct service *service)
 {
@@ -126,7 +127,8 @@ static enum kth_status check_service(const struct node_service *service, struct 
 {
     if (service->replica == NULL) return KTH_ERR_SHUTDOWN;
     if (!replica_is_left_behind(service->replica)) return KTH_OK;
-    return error_set(err, KTH_ERR_UNAVAILABLE, NODE_FENCED_MESSAGE ", which serves instead");
+    return error_set(err, KTH_ERR_UNAVAILABLE,
+                     NODE_FENCED_MESSAGE "; connect to that cluster instead");
 }
 
 static enum kth_status submit(struct service *base, const struct service_ask *ask,

@@ -11,7 +11,7 @@
 #include "rpc/wire/message.h"
 
 /* The reason that a node gives for being unavailable after a forced recovery has fenced it off. */
-#define NODE_FENCED_MESSAGE "this node was left behind: another one was made a new cluster"
+#define NODE_FENCED_MESSAGE "this node is fenced off: a forced recovery created a new cluster"
 
 struct node_health;
 struct history_sampler;

@@ -19,16 +19,17 @@ static enum kth_status check_address(const struct node_service *service, struct 
     if (address_parse(text, &address, err) != KTH_OK) return KTH_ERR_INVALID;
     bool is_number = address_numeric(&address, &to);
     if (address.port == 0 || (is_number && address_is_any((const struct sockaddr *)&to))) {
-        return error_set(
-            err, KTH_ERR_INVALID,
-            "address %.64s leads nowhere: name the one that the other nodes connect to", text);
+        return error_set(err, KTH_ERR_INVALID,
+                         "cannot connect to address %.64s: specify the host and port that the "
+                         "other nodes should use",
+                         text);
     }
     if (service->remote || !is_number || address_is_loopback((const struct sockaddr *)&to)) {
         return KTH_OK;
     }
     return error_set(err, KTH_ERR_REFUSED,
-                     "address %.64s is on another machine, and what nodes say to each other would "
-                     "not be encrypted: set up TLS, or insecure = yes",
+                     "address %.64s is on another machine, and traffic between nodes would not be "
+                     "encrypted: set up TLS, or set insecure = yes",
                      text);
 }
 
@@ -47,13 +48,14 @@ static enum kth_status check_level(const struct node_service *service, uint32_t 
                                    struct error *err)
 {
     if (level > process_level()) {
-        return error_set(err, KTH_ERR_INVALID, "level %u is higher than this node knows: %u", level,
-                         process_level());
+        return error_set(err, KTH_ERR_INVALID,
+                         "feature level %u is not supported: the highest level of this node is %u",
+                         level, process_level());
     }
     if (may_raise_level(service, level)) return KTH_OK;
     return error_set(err, KTH_ERR_VERSION,
-                     "not all nodes are known to have feature level %u: is each of them up, and of "
-                     "this release?",
+                     "not all nodes are known to support feature level %u: check that every node "
+                     "is running and upgraded",
                      level);
 }
 
@@ -67,8 +69,8 @@ static enum kth_status check_user(const struct caller *caller, const struct comm
                   (rights_of(set->rights).everywhere & COMMAND_VERB_CLUSTER) == 0;
     if (!closes || !caller_is_anonymous(caller)) return KTH_OK;
     return error_set(err, KTH_ERR_REFUSED,
-                     "only who shows a token takes rights from 'anonymous': make yourself one with "
-                     "kathikon user set NAME cluster, and use it (KATHIKON_TOKEN)");
+                     "you must authenticate before you can restrict 'anonymous': create an access "
+                     "token with kathikon user set NAME cluster, and set KATHIKON_TOKEN");
 }
 
 static enum kth_status check_schedule(const struct node_service *service,

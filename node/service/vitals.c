@@ -46,7 +46,7 @@ void vitals_store(struct node_vitals *vitals, uint64_t from, struct slice bytes)
     memcpy(report->bytes, bytes.data, bytes.size);
 }
 
-_Static_assert(VITALS_LAGS_MAX == REPLICA_MEMBERS_MAX - 1, "all but the leader");
+_Static_assert(VITALS_LAGS_MAX == REPLICA_MEMBERS_MAX - 1, "one lag value per follower");
 
 static void collect_lags(const struct replica_status *status, struct vitals *now)
 {

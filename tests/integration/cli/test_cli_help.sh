@@ -126,7 +126,7 @@ iconv -t UTF-16LE "$scratch/config" >"$scratch/config16"
 KATHIKON_CONFIG=$scratch/config16 "$kathikon" stats >/dev/null || fail "the tool does not read its file in UTF-16"
 KATHIKON_CONFIG=$scratch/config "$kathikond" --data "$scratch/x" --check-config >/dev/null 2>"$said" || fail "a node does not pass over the tool's file: $(cat "$said")"
 "$kathikond" --config "$scratch/config" --data "$scratch/x" --check-config >/dev/null 2>"$said" && fail 'a node takes a setting of the tool'
-expect_text "$said" 'nodes is a setting of the tool kathikon'
+expect_text "$said" 'nodes is a setting of the kathikon CLI'
 printf 'data = "%s"\n' "$scratch/x" >"$scratch/node.conf"
 "$kathikond" --config "$scratch/node.conf" --check-config >/dev/null 2>"$said" || fail "quotes are not understood: $(cat "$said")"
 echo 'data = ~/kathikon' >"$scratch/node.conf"

@@ -40,7 +40,7 @@ passed 'a backup of a follower, under load, without an election'
 
 # ---- It can be told from a damaged one ----
 "$kathikond" --verify "$scratch/backup" >"$scratch/out" || fail 'verify'
-expect_text "$scratch/out" sound
+expect_text "$scratch/out" intact
 cp "$scratch/backup" "$scratch/damaged"
 printf 'not as it was' | dd of="$scratch/damaged" bs=1 seek=100000 conv=notrunc status=none
 for broken in damaged cut; do
@@ -88,7 +88,7 @@ passed 'a new cluster of three begins with the backup, while the old one goes on
 # ---- Data folders are read from end to end ----
 node_stop fresh 1
 "$kathikond" --verify "$scratch/fresh/1" >"$scratch/out" || fail 'verify a folder'
-expect_text "$scratch/out" sound
+expect_text "$scratch/out" intact
 "$kathikond" --verify "$scratch/fresh/2" >"$scratch/out" 2>&1 && fail 'a folder in use was read'
 expect_text "$scratch/out" 'in use'
 snapshot=$(ls "$scratch"/fresh/1/snapshot-*)

@@ -134,12 +134,12 @@ within 20 is_behind "$first" || fail 'a restart has made it forget'
 http=127.0.0.1:$((${first#*:} + 80))
 within 20 curl -s -o "$scratch/ready" "http://$http/readyz" || fail 'no HTTP port'
 [ "$(curl -s -o "$scratch/ready" -w '%{http_code}' "http://$http/readyz")" = 503 ] || fail "readyz: $(cat "$scratch/ready")"
-expect_text "$scratch/ready" 'left behind'
+expect_text "$scratch/ready" 'fenced off'
 expect_text "$scratch/r/1.log" 'event=left_behind'
 [ "$(curl -s -o "$scratch/refusal" -w '%{http_code}' --json '{"worker":"w"}' "http://$http/v1/jobs")" = 503 ] || fail "$(cat "$scratch/refusal")"
-expect_text "$scratch/refusal" 'left behind'
+expect_text "$scratch/refusal" 'fenced off'
 "$kathikon" --nodes "$first" enqueue w >"$scratch/out" 2>&1 && fail 'it takes a job'
-expect_text "$scratch/out" 'left behind'
+expect_text "$scratch/out" 'fenced off'
 "$kathikon" --nodes "$first" cluster status >/dev/null 2>"$scratch/out"
 expect_text "$scratch/out" 'node 1 was left behind'
 # What its page makes of it: nobody is to start the other old nodes again.
@@ -154,7 +154,7 @@ passed 'it says so at /readyz, in its log, on its page, and to whoever asks it a
 
 # ---- Backups ----
 expect_backup 40 "$old,$new"
-expect_no_backup 4 'left behind' "$first" --timeout "$((500 * factor))ms"
+expect_no_backup 4 'fenced off' "$first" --timeout "$((500 * factor))ms"
 expect_backup 27 "$old,$new" --from "$first" --stale
 passed 'a fenced-off node serves a backup only with --stale'
 

@@ -18,7 +18,7 @@ start_alone
 id=$("$kathikon" --nodes "$alone" enqueue w) || fail enqueue
 kill -KILL "$node" && wait "$node" 2>/dev/null
 "$kathikond" --data "$scratch/alone" --rejoin >"$scratch/out" 2>&1 && fail 'the only copy was put aside'
-expect_text "$scratch/out" 'nobody could rebuild it'
+expect_text "$scratch/out" 'no other node can rebuild it'
 "$kathikond" --data "$scratch/new" --rejoin >"$scratch/out" 2>&1 && fail 'an empty folder is to be rebuilt by nobody'
 [ -z "$(find "$scratch/new" -name 'wal*')" ] || fail 'it has begun a log where there was none'
 start_alone
@@ -47,7 +47,7 @@ all_have_it() { # as the leader sees it
 within 10 all_have_it || fail 'a node lacks the job'
 for i in 1 2 3; do node_stop c "$i" KILL; done
 "$kathikond" --config "$scratch/c/2.conf" --force-new-cluster ask >"$scratch/out" 2>&1 && fail 'a cluster was forced by asking'
-said=$(sed -n 's/.* the last job or change is of \(.*\)\.$/\1/p' "$scratch/out")
+said=$(sed -n 's/.* the last change was at \(.*\)\.$/\1/p' "$scratch/out")
 [ "$(date -d "$said" +%s)" -ge "$enqueued" ] || fail "the last entry came at $enqueued, and not: $said"
 command=$(sed -n 's/^ *kathikond \(--config .*\)/\1/p' "$scratch/out")
 [ -n "$command" ] || fail "it names no command: $(cat "$scratch/out")"

@@ -96,7 +96,7 @@ class UsersTest(BrowserTest):
 
         self.button("Sign in").click()
         self.find("dialog [name=token]").send_keys("kth_" + "0" * 64, Keys.ENTER)
-        self.until(lambda: "no user has token" in self.dialog())
+        self.until(lambda: "no user has access token" in self.dialog())
         self.sign_in("boss", tokens["boss"])
         self.until(lambda: self.js("return document.querySelector('[aria-label=\"Rights…: anonymous\"]')")).click()
         self.fill(lines="")

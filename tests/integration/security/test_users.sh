@@ -46,7 +46,7 @@ expect_text "$scratch/out" 'no administrator yet'
 "$kathikon" token >"$scratch/first"
 [ "$("$kathikon" --token-file "$scratch/first" --timeout $((30 * factor))s --json whoami | jq -c '[.name, .rights]')" = '["admin",["cluster"]]' ] ||
   fail "the first administrator is not let in: $(tail -n 3 "$scratch/closed.log")"
-refused 1 'show the token of a user' stats
+refused 1 'send an access token' stats
 within 20 grep -q 'event=did.*command=user_set name=admin status=ok' "$scratch/closed.log" || fail 'the log does not tell of the first user'
 
 # ---- The audit log: also of what comes over HTTP, and through a rotation ----
@@ -82,7 +82,7 @@ expect_text "$scratch/warned" "others may read the token in $scratch/admin: chmo
 chmod 600 "$scratch/admin"
 "$kathikon" --token-file "$scratch/admin" whoami 2>&1 >/dev/null | grep . && fail 'it warns of a file of its owner alone'
 expect_text "$scratch/out" 'whoever shows no token may still do everything'
-refused 1 'only who shows a token' user set anonymous none
+refused 1 'you must authenticate before' user set anonymous none
 "$kathikon" user set mailer 'enqueue,claim,enqueue:mail.*' 'inspect:*' --expires 30d >"$scratch/mailer" 2>/dev/null || fail 'no second user'
 is_token "$scratch/mailer"
 [ "$(row '.users[] | select(.name == "mailer").rights')" = '["enqueue,claim:mail.*","inspect:*"]' ] || fail "rights: $(row .)"
@@ -146,7 +146,7 @@ as() { # USER COMMAND...
   KATHIKON_TOKEN_FILE=$scratch/page/$user.token "$kathikon" "$@"
 }
 KATHIKON_TOKEN_FILE='' refused 1 'KATHIKON_TOKEN' stats
-KATHIKON_TOKEN=$(cat "$scratch/mailer") refused 1 'no user has token' stats
+KATHIKON_TOKEN=$(cat "$scratch/mailer") refused 1 'no user has access token' stats
 refused 1 "user 'ci' may not enqueue" enqueue w --queue mail.x --token-file "$scratch/page/ci.token"
 refused 1 "user 'wall' may not" user set wall cluster --token-file "$scratch/page/wall.token"
 as mailer enqueue first --queue mail.x >/dev/null || fail 'mailer may not enqueue'
@@ -169,7 +169,7 @@ id=$(as mailer enqueue last --queue mail.z) || fail 'mailer may no longer enqueu
 as mailer wait "$id" --for $((60 * factor))s >/dev/null || fail "its worker has stopped: $(cat "$scratch/worker")"
 "$kathikon" user delete mailer --yes 2>/dev/null || fail 'mailer stays'
 wait $! && fail 'a worker ends well that is not let in'
-expect_text "$scratch/worker" 'no user has token'
+expect_text "$scratch/worker" 'no user has access token'
 passed 'a worker follows its user'
 
 # ---- Secrets: by file, by the environment, and by mistake ----

@@ -150,7 +150,7 @@ TEST(what_is_no_file_is_refused)
     struct error err;
     struct audit other;
     assert_int_equal(audit_open(&other, "/dev/null", &err), KTH_ERR_IO);
-    assert_non_null(strstr(err.text, "no regular file"));
+    assert_non_null(strstr(err.text, "not a regular file"));
     assert_int_equal(audit_open(&other, "/nowhere/log", &err), KTH_ERR_IO);
     assert_non_null(strstr(err.text, "/nowhere/log"));
 }

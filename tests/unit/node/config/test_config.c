@@ -186,12 +186,12 @@ TEST(what_is_no_option_is_wrong_use)
 TEST(lines_that_are_no_settings_are_named)
 {
     static const char *const wrong[][2] = {
-        {"data = /d\njust words\n", ":2: the line is neither"},
-        {"[node]\ndata = /d\n", ":2: the file has no sections"},
-        {"data = /d\ngrace = 1\ngrace = 2\n", ":3: grace was given in line 2 already"},
-        {"data = /d\ngrace = \x01\n", ":2: a control character"},
-        {"data = /d # the disk\n", ":1: a comment needs a line of its own"},
-        {"# all\rdata = /d\r", ":1: a line ends in a carriage return alone"},
+        {"data = /d\njust words\n", ":2: expected 'key = value'"},
+        {"[node]\ndata = /d\n", ":2: sections are not supported"},
+        {"data = /d\ngrace = 1\ngrace = 2\n", ":3: grace is already set on line 2"},
+        {"data = /d\ngrace = \x01\n", ":2: control characters"},
+        {"data = /d # the disk\n", ":1: a # comment cannot follow a value"},
+        {"# all\rdata = /d\r", ":1: a line ends in a bare carriage return"},
     };
     for (size_t i = 0; i < sizeof(wrong) / sizeof(*wrong); i++) {
         refused(KTH_ERR_INVALID, with_file(wrong[i][0]), wrong[i][1]);
@@ -211,16 +211,18 @@ static const struct {
     {"data", "“/d”", "/d", false},
     {"data", "/d\xc2\xa0", "/d", false},
     {"data", "/d\r", "/d", false},
-    {"data", "~/d", "write the whole path", false},
+    {"data", "~/d", "use an absolute path", false},
     {"members", "1=127.0.0.1:7;2=127.0.0.1:8", "1=127.0.0.1:7 2=127.0.0.1:8", false},
     {"members", "1=127.0.0.1:7; 2=127.0.0.1:8,", "1=127.0.0.1:7 2=127.0.0.1:8", false},
-    {"members", "1=127.0.0.1:7 ; 2=127.0.0.1:8 ; 3=127.0.0.1:9", "put commas between", true},
-    {"members", "1=127.0.0.1:7 ; 2=127.0.0.1:8 and one more", "put commas between", true},
+    {"members", "1=127.0.0.1:7 ; 2=127.0.0.1:8 ; 3=127.0.0.1:9", "separate the items with commas",
+     true},
+    {"members", "1=127.0.0.1:7 ; 2=127.0.0.1:8 and one more", "separate the items with commas",
+     true},
     {"members", "1=127.0.0.1:7 ; 12:30 ada", "1=127.0.0.1:7", true},
     {"members", "1=127.0.0.1:7 ; e.g. alone", "1=127.0.0.1:7", true},
-    {"listen_client", "127.0.0.1:7 ; 127.0.0.1:8", "put commas between", true},
+    {"listen_client", "127.0.0.1:7 ; 127.0.0.1:8", "separate the items with commas", true},
     {"listen_client", "127.0.0.1:7;127.0.0.1:8", "127.0.0.1:7,127.0.0.1:8", false},
-    {"http_hosts", "a.example ; b.example", "put commas between", true},
+    {"http_hosts", "a.example ; b.example", "separate the items with commas", true},
     {"http_hosts", "a.example;b.example", "a.example,b.example", false},
     {"http_hosts", "a.example ; the proxy", "a.example", true},
     {"insecure", "Yes", "yes", false},
@@ -229,7 +231,7 @@ static const struct {
     {"log_level", "DEBUG", "debug", false},
     {"memory_max", "512 M", "536870912", false},
     {"memory_max", "512m", "536870912", false},
-    {"memory_max", "512MB", "K, M or G may follow", false},
+    {"memory_max", "512MB", "optional K, M or G suffix", false},
     {"http_idle", "1d", "86400000", false},
     {"http_idle", "90 s", "90000", false},
     {"http_idle", "90 miles", "(ms)", false},
@@ -345,12 +347,12 @@ TEST(members_that_make_no_cluster_are_refused_by_name)
         const char *members;
         const char *words;
     } cases[] = {
-        {"2=127.0.0.1:1,3=127.0.0.1:2", "no node 1"},
-        {"1=127.0.0.1:1,1=127.0.0.1:2", "node 1 stands in it twice"},
+        {"2=127.0.0.1:1,3=127.0.0.1:2", "does not include this node (node_id = 1)"},
+        {"1=127.0.0.1:1,1=127.0.0.1:2", "node 1 is listed twice"},
         {"1=127.0.0.1:1,2=127.0.0.1:1", "same address"},
-        {"0=127.0.0.1:1", "a number from 1"},
-        {"a=127.0.0.1:1", "a number from 1"},
-        {"127.0.0.1:1", "NUMBER=host:port"},
+        {"0=127.0.0.1:1", "an id of at least 1"},
+        {"a=127.0.0.1:1", "an id of at least 1"},
+        {"127.0.0.1:1", "ID=host:port"},
         {"1=127.0.0.1", "no port"},
         {"1=127.0.0.1:0,2=127.0.0.1:2", "node 1 needs an address"},
         {"1=0.0.0.0:1,2=127.0.0.1:2", "node 1 needs an address"},
@@ -419,7 +421,7 @@ TEST(a_port_may_have_several_addresses)
     assert_int_equal(load("--data /d --listen_peer [::1]:1,10.0.0.1:2 --insecure yes", ""), KTH_OK);
     assert_string_equal(config.members.at[0].address, "10.0.0.1:2");
     refused(KTH_ERR_INVALID, "--data /d --listen_peer 0.0.0.0:1,[::1]:1 --insecure yes",
-            "listen_peer = 0.0.0.0:1 leads nowhere");
+            "cannot connect to listen_peer = 0.0.0.0:1");
 }
 
 TEST(a_list_of_addresses_is_refused_by_the_wrong_one)
@@ -441,13 +443,13 @@ TEST(a_restore_reads_the_settings_of_the_node)
 
 TEST(certificates_come_as_three_files_or_none)
 {
-    refused(KTH_ERR_INVALID, "--data /d --tls_ca a", "belong together");
-    refused(KTH_ERR_INVALID, "--data /d --tls_cert b --tls_key c", "belong together");
-    refused(KTH_ERR_INVALID, "--data /d --tls_clients yes", "nothing without tls_ca");
+    refused(KTH_ERR_INVALID, "--data /d --tls_ca a", "must be set together");
+    refused(KTH_ERR_INVALID, "--data /d --tls_cert b --tls_key c", "must be set together");
+    refused(KTH_ERR_INVALID, "--data /d --tls_clients yes", "requires tls_ca");
     assert_int_equal(load("--data /d --tls_ca a --tls_cert b --tls_key c --tls_clients yes", ""),
                      KTH_OK);
     refused(KTH_ERR_INVALID, "--data /d --listen_http 0.0.0.0:1 --http_tls yes",
-            "http_tls = yes is nothing without tls_ca");
+            "http_tls = yes requires tls_ca");
     assert_int_equal(load("--data /d --listen_http 0.0.0.0:1 --http_tls yes "
                           "--tls_ca a --tls_cert b --tls_key c",
                           ""),
@@ -462,7 +464,7 @@ TEST(others_must_be_told_where_clients_are_served)
     refused(KTH_ERR_INVALID, arguments, "advertise_client is required");
     (void)snprintf(arguments, sizeof(arguments),
                    "%s --listen_client 0.0.0.0:7600 --advertise_client [::]:7600", members);
-    refused(KTH_ERR_INVALID, arguments, "leads nowhere");
+    refused(KTH_ERR_INVALID, arguments, "cannot connect to advertise_client");
     (void)snprintf(arguments, sizeof(arguments),
                    "%s --listen_client 0.0.0.0:7600 --advertise_client q:7600", members);
     assert_int_equal(load(arguments, ""), KTH_OK);

@@ -33,11 +33,12 @@ TEST(each_mistake_is_named_with_its_cure)
         {CA, KEY, NULL},
         {CA KEY, CA KEY, NULL}, /* a node that is its own authority */
         {"", "", NULL},         /* the library says it */
-        {CA NODE, KEY, "own comes first"},
+        {CA NODE, KEY, "put this node's certificate first"},
         {KEY, NODE, "tls_cert: '/tmp/kathikon-pem-"},
-        {NODE, NODE, "holds a certificate and no key"},
-        {NODE, PEM("ENCRYPTED PRIVATE KEY", "MIIBkey"), "has a password"},
-        {NODE, PEM("RSA PRIVATE KEY", "Proc-Type: 4,ENCRYPTED\n\nMIIBkey"), "has a password"},
+        {NODE, NODE, "contains a certificate but no key"},
+        {NODE, PEM("ENCRYPTED PRIVATE KEY", "MIIBkey"), "protected by a password"},
+        {NODE, PEM("RSA PRIVATE KEY", "Proc-Type: 4,ENCRYPTED\n\nMIIBkey"),
+         "protected by a password"},
         {NODE, "\x30\x82\x01", "is in DER"},
     };
     static struct config config;
