@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "node/node_internal.h"
+#include "node/service/node_time.h"
 #include "raft_fsm/base/assert.h"
 
 #define HELLO_AGAIN_MS 30000u
@@ -14,11 +15,6 @@ static const int signal_numbers[] = {SIGTERM, SIGINT, SIGHUP};
 
 _Static_assert(sizeof(signal_numbers) / sizeof(signal_numbers[0]) == NODE_SIGNALS,
                "one handle per signal");
-
-void node_log(struct node *node, enum log_level level, const char *event, const char *why)
-{
-    log_write(node->log, level, "node", "%s why=\"%s\"", event, why);
-}
 
 /* ---- Event-loop iterations ---- */
 

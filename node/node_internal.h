@@ -58,7 +58,11 @@ struct node {
 
 /* Logs @event with the reason @why. @event must include the "event=" prefix, because a test
  * searches the sources for event names and compares them with the documented events. */
-void node_log(struct node *node, enum log_level level, const char *event, const char *why);
+static inline void node_log(struct node *node, enum log_level level, const char *event,
+                            const char *why)
+{
+    log_write(node->log, level, "node", "%s why=\"%s\"", event, why);
+}
 
 /* Starts all components, and returns NODE_EXIT_OK or the exit code of the failure. After a failure,
  * call node_stop_parts() to stop the components that did start. */

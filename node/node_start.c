@@ -6,6 +6,7 @@
 
 #include "node/config/certificates.h"
 #include "node/null_net.h"
+#include "node/service/node_time.h"
 #include "node/storage/disk/file_system.h"
 #include "node/system/process.h"
 #include "node/version.h"

@@ -1,4 +1,5 @@
 #include "node/node_internal.h"
+#include "node/service/node_time.h"
 
 #include <systemd/sd-daemon.h>
 

@@ -2,7 +2,7 @@
 
 #include "node/config/certificates.h"
 #include "node/peers/peers.h"
-#include "node/service/service.h"
+#include "node/service/node_time.h"
 
 #define PROBE_TIMEOUT_MS 5000u /* The same as the hello timeout of a running node. */
 

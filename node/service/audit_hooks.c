@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/access/audit_event.h"
+#include "node/service/node_time.h"
 #include "raft_fsm/command/result.h"
 
 static bool is_open(const struct node_service *service, const struct caller *caller,

@@ -1,6 +1,6 @@
 #include "node/service/history_sampler.h"
 
-#include "node/service/service.h"
+#include "node/service/local_query.h"
 #include "raft_fsm/base/assert.h"
 
 #define SCAN_MS SERIES_STEP_MS

@@ -3,6 +3,8 @@
 #include <stdio.h>
 
 #include "node/metrics/metrics.h"
+#include "node/service/local_query.h"
+#include "node/service/node_time.h"
 #include "node/system/process.h"
 #include "node/version.h"
 #include "raft_fsm/command/command.h"

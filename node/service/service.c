@@ -2,12 +2,12 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "node/access/authorize.h"
 #include "node/service/audit_hooks.h"
 #include "node/service/history_sampler.h"
 #include "node/service/node_health.h"
+#include "node/service/node_time.h"
 #include "node/service/vitals.h"
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/command.h"
@@ -28,21 +28,6 @@ static struct node_service *service_of(struct service *service)
 static struct node_service *mutable_service(const struct service *base)
 {
     return (struct node_service *)(uintptr_t)base; /* NOLINT(performance-no-int-to-ptr) */
-}
-
-static uint64_t clock_ms(clockid_t clock)
-{
-    struct timespec now = {0};
-    (void)clock_gettime(clock, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
-
-struct replica_time node_time(void)
-{
-    return (struct replica_time){
-        .mono_ms = clock_ms(CLOCK_MONOTONIC),
-        .wall_ms = clock_ms(CLOCK_REALTIME),
-    };
 }
 
 /* ---- Commands and queries ---- */
@@ -419,15 +404,4 @@ void node_service_init(struct node_service *service, uint64_t id)
 void node_service_changed(struct node_service *service)
 {
     service->leader_stale = true;
-}
-
-struct slice node_service_query_local(const struct node_service *service,
-                                      const struct buffer *query, struct buffer *answer)
-{
-    struct result_header header;
-    buffer_clear(answer);
-    replica_query_stale(service->replica, buffer_slice(query), NULL, answer);
-    bool good = !answer->failed && result_decode(buffer_slice(answer), &header) == KTH_OK &&
-                header.status == KTH_OK;
-    return good ? header.body : slice_of(NULL, 0);
 }

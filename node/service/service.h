@@ -46,17 +46,9 @@ void node_service_init(struct node_service *service, uint64_t node_id);
  * a member's client address may have changed. */
 void node_service_changed(struct node_service *service);
 
-/* Runs @query on the local state without authorization, for the node's internal use. Clears @answer
- * and stores the result there. Returns the result's body, or an empty slice on failure. */
-struct slice node_service_query_local(const struct node_service *service,
-                                      const struct buffer *query, struct buffer *answer);
-
 /* Validates @command, so that a command that cannot be executed never enters the log. See check()
  * in struct service_ops. */
 enum kth_status node_validate(struct service *base, const struct caller *caller,
                               const struct command *command, struct error *err);
-
-/* Returns the current monotonic and wall-clock times. */
-struct replica_time node_time(void);
 
 #endif

@@ -1,5 +1,6 @@
 /* validate.c - Checks commands against information that only the node has, before they reach the
  * state machine. */
+#include "node/service/node_time.h"
 #include "node/service/service.h"
 #include "node/system/process.h"
 #include "raft_fsm/command/command.h"

@@ -321,7 +321,7 @@ symbols() {
 # data, as that of the tool's commands, are no calls.
 circles() {
   local archive circle bad=0
-  for archive in "$programs"/lib{client,cli}.a; do
+  for archive in "$programs"/lib{client,cli,node}.a; do
     [ -e "$archive" ] || continue
     circle=$(nm -A "$archive" 2>/dev/null | awk '
       NF < 2 { next }
