@@ -45,7 +45,8 @@ static void apply_one(struct fsm *fsm, struct slice bytes, struct buffer *out)
         COMMAND_TABLE(X)
 #undef X
     default:
-        result_encode_status(out, command.type, KTH_ERR_INVALID, "a query has no place in the log");
+        result_encode_status(out, command.type, KTH_ERR_INVALID,
+                             "a query cannot be applied as a command");
         break;
     }
 }

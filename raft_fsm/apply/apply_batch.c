@@ -40,10 +40,11 @@ enum kth_status batch_admits(const struct fsm *fsm, const struct kth_id *id, uin
     const struct batch *batch = batch_at(&fsm->batches, slot);
     bool cancelled = was_cancelled(fsm, batch);
     if (batch->state == BATCH_OPEN || (slot == inside && !cancelled)) return KTH_OK;
-    *why_out = cancelled ? "the batch was cancelled"
-               : batch_has_ended(batch)
-                   ? "the batch has ended"
-                   : "the batch is closed; only who works on one of its members may add to it";
+    *why_out =
+        cancelled ? "the batch was cancelled"
+        : batch_has_ended(batch)
+            ? "the batch has already finished"
+            : "the batch is closed; only a worker that is running one of its members can add to it";
     return KTH_ERR_STATE;
 }
 
@@ -74,7 +75,7 @@ static enum kth_status check_capacity(const struct fsm *fsm, const struct comman
                                       const char **why)
 {
     if (fsm->batches.records.used >= KTH_BATCHES_MAX) {
-        *why = "there are 100000 batches already";
+        *why = "the limit of 100000 batches has been reached; delete finished batches";
         return KTH_ERR_BATCHES;
     }
     uint64_t cost = batch_cost_of(open->note.size + open->owner.size, open->job.size, true);
@@ -83,13 +84,14 @@ static enum kth_status check_capacity(const struct fsm *fsm, const struct comman
     if (open->job.size == 0) return KTH_OK;
     struct kth_id job = batch_job_id(&open->id);
     if (id_is_known(fsm, &job)) {
-        *why = "id was used before: the completion job of that batch is still known";
+        *why =
+            "the id was used by an earlier batch whose callback job is still known; use a new id";
         return KTH_ERR_CONFLICT;
     }
     *why = job_count_error(fsm);
     if (*why != NULL) return KTH_ERR_LIMIT;
     if (queue_table_count(&fsm->queues) + fsm->reserved >= KTH_QUEUES_MAX) {
-        *why = "there are 1000000 queues already";
+        *why = "the limit of 1000000 queues has been reached; delete unused queues";
         return KTH_ERR_QUEUES;
     }
     return KTH_OK;
@@ -106,7 +108,7 @@ void apply_batch_open(struct fsm *fsm, const struct command *command, struct buf
             put_row(fsm, command->type, slot, out);
         } else {
             result_encode_status(out, command->type, KTH_ERR_CONFLICT,
-                                 "id was used before, for another batch");
+                                 "the id is already used by a different batch");
         }
         return;
     }
@@ -119,7 +121,7 @@ void apply_batch_open(struct fsm *fsm, const struct command *command, struct buf
     if (status == KTH_OK && outer != SLOT_NONE &&
         batch_at(&fsm->batches, outer)->depth >= KTH_BATCH_DEPTH_MAX) {
         status = KTH_ERR_LIMIT;
-        why = "batches are at most 8 deep";
+        why = "batches can be nested at most 8 deep";
     }
     if (status != KTH_OK) {
         result_encode_status(out, command->type, status, why);
@@ -190,12 +192,13 @@ void apply_batch_cancel(struct fsm *fsm, const struct command *command, struct b
     }
     const struct batch *batch = batch_at(&fsm->batches, slot);
     if (batch_has_ended(batch) && !was_cancelled(fsm, batch)) {
-        result_encode_status(out, command->type, KTH_ERR_STATE, "the batch has ended");
+        result_encode_status(out, command->type, KTH_ERR_STATE, "the batch has already finished");
         return;
     }
     if (!member_scan_begin(&probe, fsm, batch, 0, cancel->cursor)) {
-        result_encode_status(out, command->type, KTH_ERR_INVALID,
-                             "cursor is not one that a command of this kind gave");
+        result_encode_status(
+            out, command->type, KTH_ERR_INVALID,
+            "invalid cursor: use the cursor from the previous response to this command");
         return;
     }
     if (!batch_has_ended(batch)) transition_batch_cancel(fsm, slot);
@@ -215,7 +218,7 @@ void apply_batch_delete(struct fsm *fsm, const struct command *command, struct b
     }
     if (!batch_has_ended(batch_at(&fsm->batches, slot))) {
         result_encode_status(out, command->type, KTH_ERR_STATE,
-                             "the batch has not ended; close it, and cancel its members");
+                             "the batch has not finished; cancel it or wait for it to finish");
         return;
     }
     transition_batch_remove(fsm, slot);

@@ -191,15 +191,16 @@ void apply_claim(struct fsm *fsm, const struct command *command, struct buffer *
     transition_session_touch(fsm, session);
     switch (session_claim_seen(session_at(&fsm->sessions, session), claim->claim_no)) {
     case CLAIM_TOO_OLD:
-        result_encode_status(out, COMMAND_CLAIM, KTH_ERR_INVALID,
-                             "claim_no is 64 or more below the highest one of the session");
+        result_encode_status(
+            out, COMMAND_CLAIM, KTH_ERR_INVALID,
+            "claim_no is too old: it is 64 or more below the session's highest claim number");
         return;
     case CLAIM_GIVEN: claim_repeated(fsm, session, claim, out); return;
     case CLAIM_NEW: break;
     }
     if (session_side_at(&fsm->sessions, session)->job_count >= KTH_SESSION_LEASES_MAX) {
         result_encode_status(out, COMMAND_CLAIM, KTH_ERR_LEASES,
-                             "the session holds 4096 jobs, which is the most it may");
+                             "the session has reached its limit of 4096 leased jobs");
         return;
     }
     claim_new(fsm, session, claim, out);

@@ -22,13 +22,14 @@ const char *state_size_error(const struct fsm *fsm, uint64_t cost)
 {
     uint64_t most = fsm_state_max(fsm);
     bool fits = fsm->state_bytes < most && cost <= most - fsm->state_bytes;
-    return fits ? NULL : "state_bytes_max is reached";
+    return fits ? NULL : "the state size limit (state_bytes_max) has been reached";
 }
 
 void apply_room(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     if (!fsm_has(fsm, FEATURE_STATE_MAX)) { /* Release 0.1.0 does not support this command. */
-        result_encode_status(out, command->type, KTH_ERR_VERSION, "the feature level is below 2");
+        result_encode_status(out, command->type, KTH_ERR_VERSION,
+                             "a state size limit requires feature level 2");
         return;
     }
     fsm->core.state_max_bytes = command->state_max.bytes;

@@ -12,8 +12,9 @@ void apply_dead(struct fsm *fsm, const struct command *command, struct buffer *o
     const struct command_dead *dead = &command->dead;
     struct dead_scan scan = {.fsm = fsm, .filter = &dead->filter, .budget = SCAN_MAX};
     if (!dead_scan_begin(&scan, dead->cursor)) {
-        result_encode_status(out, COMMAND_DEAD, KTH_ERR_INVALID,
-                             "cursor is not one that a command of this kind gave");
+        result_encode_status(
+            out, COMMAND_DEAD, KTH_ERR_INVALID,
+            "invalid cursor: use the cursor from the previous response to this command");
         return;
     }
     /* A job that is retried and discarded again gets a later order stamp, so it is skipped. */

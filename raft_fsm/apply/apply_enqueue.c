@@ -15,7 +15,7 @@ static struct outcome known_id_outcome(bool is_same, uint8_t state)
     if (!is_same) {
         return (struct outcome){.status = KTH_ERR_CONFLICT,
                                 .state = state,
-                                .why = "id was used before, for a job with other content"};
+                                .why = "the id is already used by a job with different content"};
     }
     return (struct outcome){
         .status = KTH_ERR_EXISTS,
@@ -67,7 +67,9 @@ static uint32_t key_holder_of(const struct fsm *fsm, const struct job_spec *spec
 const char *job_count_error(const struct fsm *fsm)
 {
     uint64_t used = (uint64_t)fsm->jobs.records.used + fsm->reserved;
-    return used >= fsm->options.jobs_max ? "jobs_max is reached" : NULL;
+    return used >= fsm->options.jobs_max
+               ? "the limit on the number of jobs (jobs_max) has been reached"
+               : NULL;
 }
 
 /* Returns KTH_OK if the job names no batch or may join its batch. Otherwise returns an error with a
@@ -127,13 +129,13 @@ static struct outcome store(struct fsm *fsm, const struct job_spec *spec, uint64
     if (status != KTH_OK) return rejection(status, why);
     if (!dependencies_exist(fsm, spec)) {
         return rejection(KTH_ERR_NOT_FOUND,
-                         "a job to wait for is not there: it never was, or was removed");
+                         "a dependency was not found: it never existed or was removed");
     }
     bool replace;
     uint32_t key_holder = key_holder_of(fsm, spec, &replace);
     if (key_holder != SLOT_NONE && !replace) return duplicate_key_outcome(fsm, key_holder);
     if (key_holder != SLOT_NONE && waits_for(spec, &job_at(&fsm->jobs, key_holder)->id)) {
-        return rejection(KTH_ERR_INVALID, "a job cannot wait for the one that it replaces");
+        return rejection(KTH_ERR_INVALID, "a job cannot depend on the job that it replaces");
     }
     uint32_t queue = queue_table_find(&fsm->queues, spec->queue);
     uint64_t cost = transition_enqueue_cost(spec) + (queue == SLOT_NONE ? QUEUE_COST : 0);
@@ -143,7 +145,8 @@ static struct outcome store(struct fsm *fsm, const struct job_spec *spec, uint64
     if (why != NULL) return rejection(KTH_ERR_MEMORY, why);
     if (queue == SLOT_NONE) {
         if (queue_table_count(&fsm->queues) + fsm->reserved >= KTH_QUEUES_MAX) {
-            return rejection(KTH_ERR_QUEUES, "there are 1000000 queues already");
+            return rejection(KTH_ERR_QUEUES,
+                             "the limit of 1000000 queues has been reached; delete unused queues");
         }
         queue = transition_queue_add(fsm, spec->queue);
     }
@@ -166,7 +169,7 @@ struct outcome enqueue_job(struct fsm *fsm, const struct job_spec *spec, uint64_
     const struct tombstone *removed = tombstone_table_find(&fsm->tombstones, &spec->id);
     if (removed != NULL) return known_id_outcome(removed->content_hash == content_hash, 0);
     if (fsm_has(fsm, FEATURE_BATCH_JOB_IDS) && generated_ids_is_reserved(fsm, &spec->id)) {
-        return rejection(KTH_ERR_CONFLICT, "the id is that of the completion job of a batch");
+        return rejection(KTH_ERR_CONFLICT, "the id is reserved for the callback job of a batch");
     }
     return store(fsm, spec, content_hash, inside);
 }

@@ -25,7 +25,7 @@ enum kth_status lease_find(const struct fsm *fsm, const struct kth_id *id, uint6
 const char *lease_error_message(enum kth_status status)
 {
     return status == KTH_ERR_NOT_FOUND ? "no job has that id"
-                                       : "token is not that of the job's current lease";
+                                       : "the lease token does not match the job's current lease";
 }
 
 static void put_moved(uint16_t type, uint8_t state, uint64_t available_ms, struct buffer *out)
@@ -204,8 +204,9 @@ void apply_cancel(struct fsm *fsm, const struct command *command, struct buffer 
     if (job->state != KTH_JOB_EXECUTING) {
         if (job->state != KTH_JOB_CANCELLED) transition_cancel(fsm, slot);
     } else if ((cancel->flags & CANCEL_REQUEST) == 0) {
-        result_encode_status(out, COMMAND_CANCEL, KTH_ERR_EXECUTING,
-                             "the job is executing; a cancel request would reach its worker");
+        result_encode_status(
+            out, COMMAND_CANCEL, KTH_ERR_EXECUTING,
+            "the job is executing; send a cancel request to ask its worker to stop");
         return;
     } else if ((job->flags & JOB_FLAG_CANCEL_REQUEST) == 0) {
         transition_request_cancel(fsm, slot);

@@ -45,7 +45,7 @@ void apply_retry(struct fsm *fsm, const struct command *command, struct buffer *
         return;
     case KTH_JOB_COMPLETED:
         result_encode_status(out, COMMAND_RETRY, KTH_ERR_STATE,
-                             "the job is completed; rerun makes a new one of it");
+                             "the job is completed; use rerun to enqueue a copy of it");
         return;
     default:
         result_encode_status(out, COMMAND_RETRY, KTH_ERR_STATE,
@@ -67,7 +67,7 @@ void apply_delete(struct fsm *fsm, const struct command *command, struct buffer 
     }
     if (!job_is_finished(job)) {
         result_encode_status(out, COMMAND_DELETE, KTH_ERR_STATE,
-                             "the job has not ended; cancel it first");
+                             "the job has not finished; cancel it first");
         return;
     }
     transition_remove(fsm, slot);
@@ -117,7 +117,7 @@ void apply_change(struct fsm *fsm, const struct command *command, struct buffer 
         return;
     }
     if (job_is_finished(job)) {
-        result_encode_status(out, COMMAND_CHANGE, KTH_ERR_STATE, "the job has ended");
+        result_encode_status(out, COMMAND_CHANGE, KTH_ERR_STATE, "the job has already finished");
         return;
     }
     struct job_change to = {

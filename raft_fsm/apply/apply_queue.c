@@ -9,7 +9,7 @@ static const char no_queue[] = "no queue has that name";
 enum kth_status queue_check_capacity(const struct fsm *fsm, const char **why_out)
 {
     if (queue_table_count(&fsm->queues) + fsm->reserved >= KTH_QUEUES_MAX) {
-        *why_out = "there are 1000000 queues already";
+        *why_out = "the limit of 1000000 queues has been reached; delete unused queues";
         return KTH_ERR_QUEUES;
     }
     *why_out = state_size_error(fsm, QUEUE_COST);
@@ -84,7 +84,7 @@ void apply_queue_delete(struct fsm *fsm, const struct command *command, struct b
     }
     if (queue_side_has_jobs(queue_side_at(&fsm->queues, slot))) {
         result_encode_status(out, COMMAND_QUEUE_DELETE, KTH_ERR_NOT_EMPTY,
-                             "the queue has jobs, finished ones included; purge it first");
+                             "the queue still has jobs (finished jobs count too); purge it first");
         return;
     }
     if (fsm_has(fsm, FEATURE_KEPT_NAMES)) {
@@ -143,7 +143,7 @@ void apply_queue_purge(struct fsm *fsm, const struct command *command, struct bu
     }
     if (purge->state == KTH_JOB_EXECUTING) {
         result_encode_status(out, COMMAND_QUEUE_PURGE, KTH_ERR_EXECUTING,
-                             "executing jobs are not purged; cancel them");
+                             "executing jobs cannot be purged; cancel them first");
         return;
     }
     struct purge_result result = {.order_max = purge->order_max};

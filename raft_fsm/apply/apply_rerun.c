@@ -52,7 +52,7 @@ void apply_rerun(struct fsm *fsm, const struct command *command, struct buffer *
     if (!job_is_finished(old)) {
         bool runs = old->state == KTH_JOB_EXECUTING;
         result_encode_status(out, COMMAND_RERUN, runs ? KTH_ERR_EXECUTING : KTH_ERR_STATE,
-                             runs ? "the job is executing" : "the job has not ended");
+                             runs ? "the job is executing" : "the job has not finished");
         return;
     }
     struct outcome outcome = make_copy(fsm, old, &rerun->id);

@@ -59,8 +59,9 @@ void apply_schedule_set(struct fsm *fsm, const struct command *command, struct b
         return;
     }
     if (fsm->schedules.records.used >= KTH_SCHEDULES_MAX) {
-        result_encode_status(out, command->type, KTH_ERR_SCHEDULES,
-                             "there are 10000 schedules already");
+        result_encode_status(
+            out, command->type, KTH_ERR_SCHEDULES,
+            "the limit of 10000 schedules has been reached; delete unused schedules");
         return;
     }
     slot = transition_schedule_add(fsm, set);
@@ -196,11 +197,11 @@ static const char *fire_error(const struct fsm *fsm, uint32_t slot,
     const struct schedule *schedule = schedule_at(&fsm->schedules, slot);
     if (schedule->paused != 0) return "the schedule is paused";
     if (schedule->revision != fire->revision) return "the schedule has changed";
-    if (schedule->due_ms != fire->due_ms) return "that occurrence was dealt with";
-    if (fire->run_ms > fsm->core.wall_ms) return "the occurrence has not come yet";
+    if (schedule->due_ms != fire->due_ms) return "the occurrence was already handled";
+    if (fire->run_ms > fsm->core.wall_ms) return "the occurrence is not due yet";
     bool plans = fire->what == SCHEDULE_FIRE_PLAN && fire->next_ms != 0;
     if (fsm_has(fsm, FEATURE_FIRST_OCCURRENCE) && plans && fire->next_ms <= schedule->changed_ms) {
-        return "that occurrence came before the schedule";
+        return "the occurrence is earlier than the schedule's last change";
     }
     return NULL;
 }

@@ -26,7 +26,7 @@ void apply_session_open(struct fsm *fsm, const struct command *command, struct b
     }
     if (fsm->sessions.records.used >= KTH_SESSIONS_MAX) {
         result_encode_status(out, COMMAND_SESSION_OPEN, KTH_ERR_SESSIONS,
-                             "there are 65536 sessions already");
+                             "the limit of 65536 sessions has been reached");
         return;
     }
     struct session session = {

@@ -13,7 +13,7 @@ static bool reject_if_level_too_low(const struct fsm *fsm, uint16_t type, struct
 {
     if (fsm_has(fsm, FEATURE_USERS)) return false;
     result_encode_status(out, type, KTH_ERR_VERSION,
-                         "the cluster works at feature level 1, which has no users");
+                         "users require feature level 2; run 'kathikon cluster upgrade'");
     return true;
 }
 
@@ -39,15 +39,15 @@ static enum kth_status add_token(const struct fsm *fsm, struct user *user, uint3
     uint32_t token;
     uint32_t owner = user_table_by_token(&fsm->users, set->hash, &token);
     if (owner != SLOT_NONE) {
-        *why = "another user has that token";
+        *why = "the access token belongs to another user";
         return owner == slot ? KTH_OK : KTH_ERR_CONFLICT;
     }
     if (user_token_find(user, user_token_id(set->hash)) != USER_NO_TOKEN) {
-        *why = "the user has a token of that id: make another one";
+        *why = "the user already has an access token with that id; generate another token";
         return KTH_ERR_CONFLICT;
     }
     if (user->token_count == KTH_TOKENS_MAX && !drop_expired(user, fsm->core.wall_ms)) {
-        *why = "the user has 4 tokens already: revoke one first";
+        *why = "the user has reached the limit of 4 access tokens; revoke one first";
         return KTH_ERR_LIMIT;
     }
     struct user_token *added = &user->tokens[user->token_count++];
@@ -67,7 +67,7 @@ static enum kth_status set_user(const struct fsm *fsm, struct user *user, uint32
             return KTH_ERR_NOT_FOUND;
         }
         if (fsm->users.records.used == KTH_USERS_MAX) {
-            *why = "there are 4096 users already";
+            *why = "the limit of 4096 users has been reached";
             return KTH_ERR_LIMIT;
         }
         user->name_size = (uint8_t)set->name.size;
@@ -108,7 +108,7 @@ static void delete_token(struct fsm *fsm, uint32_t slot, uint32_t id, struct buf
     uint32_t token = user_token_find(&user, id);
     if (token == USER_NO_TOKEN) {
         result_encode_status(out, COMMAND_USER_DELETE, KTH_ERR_NOT_FOUND,
-                             "the user has no token of that id");
+                             "the user has no access token with that id");
         return;
     }
     user_drop_token(&user, token);

@@ -16,7 +16,7 @@ COMMAND_TABLE(X)
 #undef X
 
 /* The error message for a command that needs a higher feature level. */
-#define WHY_LEVEL "the cluster works at a feature level that does not have it"
+#define WHY_LEVEL "this request needs a higher feature level; run 'kathikon cluster upgrade'"
 
 /* The outcome of enqueueing one job. */
 struct outcome {

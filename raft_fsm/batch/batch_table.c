@@ -240,7 +240,7 @@ static bool failures_are_valid(const struct batch *batch)
 /* Checks the fields added in feature level 3. Returns a description of the problem, or NULL. */
 static const char *level3_fields_error(const struct batch *batch)
 {
-    if (batch->owned > 1) return "it is unknown if a batch has an owner";
+    if (batch->owned > 1) return "a batch has an invalid owner flag";
     if (batch->patient > 1 || batch->lost > batch->cancelled + batch->discarded ||
         (batch->patient == 0 && batch->lost > 0)) {
         return "a batch has lost members that did not fail";
@@ -254,7 +254,7 @@ const char *batch_invalid_reason(const struct batch *batch)
     uint64_t left = batch->members;
     const uint64_t ended[3] = {batch->completed, batch->cancelled, batch->discarded};
     for (uint32_t i = 0; i < 3; i++) {
-        if (ended[i] > left) return "more members of a batch have ended than there are";
+        if (ended[i] > left) return "a batch has more finished members than members";
         left -= ended[i];
     }
     if (batch->state < BATCH_OPEN || batch->state > BATCH_FAILED) {
@@ -264,13 +264,14 @@ const char *batch_invalid_reason(const struct batch *batch)
     const char *fault = level3_fields_error(batch);
     if (fault != NULL) return fault;
     if (batch->state == BATCH_CLOSED && batch_outcome_is_final(batch)) {
-        return "a batch has nothing left to wait for";
+        return "a closed batch should have finished";
     }
     if (batch->opened_ms > KTH_TIME_MS_MAX || batch->closed_ms > KTH_TIME_MS_MAX ||
         batch->ended_ms > KTH_TIME_MS_MAX) {
         return "a time of a batch is out of range";
     }
-    if (batch->when > BATCH_WHEN_FAILED) return "a batch makes its job at an unknown time";
-    if (batch->depth < 1 || batch->depth > KTH_BATCH_DEPTH_MAX) return "a batch lies too deep";
-    return failures_are_valid(batch) ? NULL : "the failures of a batch are unsound";
+    if (batch->when > BATCH_WHEN_FAILED) return "a batch has an invalid callback condition";
+    if (batch->depth < 1 || batch->depth > KTH_BATCH_DEPTH_MAX)
+        return "a batch has an invalid nesting depth";
+    return failures_are_valid(batch) ? NULL : "a batch has an invalid list of failed members";
 }

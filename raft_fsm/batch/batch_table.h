@@ -51,7 +51,8 @@ struct batch {
     uint64_t owned;   /* 1 if the batch has an owner instead of a callback job. */
 };
 
-_Static_assert(offsetof(struct batch, text) == BATCH_WORDS * 8, "a new field goes to the end");
+_Static_assert(offsetof(struct batch, text) == BATCH_WORDS * 8,
+               "new fields must be added at the end");
 
 struct batch_side {
     struct slot_link by_number;

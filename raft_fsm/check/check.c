@@ -35,7 +35,7 @@ static const char *check_timer(const struct fsm *fsm, uint32_t slot, const struc
     bool waits = (job->flags & JOB_FLAG_WAITS) != 0; /* Blocked by dependencies. */
     if (job_is_claimable(job) || job_is_finished(job) || waits) {
         return job_side_at(&fsm->jobs, slot)->timer_place == 0 ? NULL
-                                                               : "a job has a timer without need";
+                                                               : "a job has an unexpected timer";
     }
     if (job->state == KTH_JOB_EXECUTING) {
         heap = &fsm->leases;
@@ -53,9 +53,11 @@ static const char *check_timer(const struct fsm *fsm, uint32_t slot, const struc
 static const char *check_holder(const struct fsm *fsm, uint32_t slot, const struct job *job)
 {
     uint32_t session = job_side_at(&fsm->jobs, slot)->session_slot;
-    if (session >= fsm->sessions.records.slot_count) return "a holder does not exist";
+    if (session >= fsm->sessions.records.slot_count)
+        return "the session of an executing job does not exist";
     const struct session *record = pages_peek(&fsm->sessions.records, session);
-    if (record == NULL || record->number != job->session) return "a holder is another session";
+    if (record == NULL || record->number != job->session)
+        return "an executing job refers to the wrong session";
     return NULL;
 }
 
@@ -108,12 +110,13 @@ static const char *check_jobs(const struct fsm *fsm, struct recount *sum)
         if (why != NULL) return why;
     }
     if (sum->jobs != fsm->jobs.records.used) return "the number of jobs is wrong";
-    if (sum->jobs != fsm->jobs.by_id.count) return "the index of ids has another number of jobs";
-    if (sum->keys != fsm->jobs.by_key.count) return "the index of keys has another number of jobs";
+    if (sum->jobs != fsm->jobs.by_id.count) return "the job id index has the wrong size";
+    if (sum->keys != fsm->jobs.by_key.count) return "the unique key index has the wrong size";
     if (sum->gone != fsm->jobs_gone) return "the number of removed jobs is wrong";
-    if (sum->due != fsm->due.count) return "the heap of due jobs has strangers";
-    if (sum->gone_timers != fsm->gone_timers.count) return "the heap of removed jobs has strangers";
-    if (sum->leases != fsm->leases.count) return "the heap of leases has strangers";
+    if (sum->due != fsm->due.count) return "the heap of due jobs has extra entries";
+    if (sum->gone_timers != fsm->gone_timers.count)
+        return "the heap of removed jobs has extra entries";
+    if (sum->leases != fsm->leases.count) return "the lease heap has extra entries";
     for (uint32_t state = 1; state < KTH_JOB_STATE_COUNT; state++) {
         if (sum->counts[state] != fsm->counts[state]) return "a counter of a state is wrong";
     }
@@ -139,11 +142,11 @@ static const char *check_list(const struct fsm *fsm, const struct slot_list *lis
         if (job->queue != kind.queue || job->state != kind.state ||
             job_is_claimable(job) != kind.claimable ||
             (kind.claimable && job->priority != kind.priority)) {
-            return "a job is in a list of another kind";
+            return "a job is in the wrong list";
         }
         if (job->order <= order) return "a list is out of order";
-        if (slot_link_at(links, slot)->prev != before) return "a list is torn";
-        if ((*count)++ > fsm->jobs.records.used) return "a list runs in circles";
+        if (slot_link_at(links, slot)->prev != before) return "a list has a broken link";
+        if ((*count)++ > fsm->jobs.records.used) return "a list has a cycle";
         order = job->order;
         before = slot;
     }
@@ -158,7 +161,7 @@ static const char *check_claimable(const struct fsm *fsm, uint32_t queue,
         const struct bucket *bucket = &claimable->bucket[i];
         if (i > 0 && bucket->priority <= bucket[-1].priority) return "priorities are out of order";
         if (slot_list_empty(&bucket->available) && slot_list_empty(&bucket->due)) {
-            return "a priority without jobs is kept";
+            return "a priority bucket is empty";
         }
         struct list_kind kind = {queue, KTH_JOB_AVAILABLE, true, bucket->priority};
         const char *why = check_list(fsm, &bucket->available, kind, &counts[kind.state]);
@@ -176,37 +179,38 @@ static const char *check_queue_settings_and_timers(const struct fsm *fsm, uint32
     const struct queue *queue = queue_at(&fsm->queues, slot);
     const struct queue_side *side = queue_side_at(&fsm->queues, slot);
     if (queue_settings_error(&queue->settings) != NULL) return "the settings of a queue are wrong";
-    if (!rate_is_valid(&queue->rate, &queue->settings)) return "the bucket of a queue is wrong";
+    if (!rate_is_valid(&queue->rate, &queue->settings))
+        return "the token bucket of a queue is invalid";
     if (queue->pause != NULL && (queue->settings.paused == 0 || !blob_is_valid(queue->pause))) {
-        return "the note of a pause is wrong";
+        return "the pause note of a queue is invalid";
     }
 
     uint8_t state;
     struct timer timer = {.due = retention_due(fsm, slot, &state), .seq = slot, .slot = slot};
-    if (timer.due != side->retention_due) return "a queue with finished jobs has another time";
+    if (timer.due != side->retention_due) return "a queue has the wrong retention time";
     if (timer.due != UINT64_MAX) {
         sum->retention++;
         if (!timer_heap_contains(&fsm->retention, &timer))
-            return "a queue is not in the heap of keeps";
+            return "a queue is missing from the retention heap";
     }
     timer.due = retention_oldest_completed(fsm, slot);
-    if (timer.due != side->oldest_completed_ms)
-        return "a queue with completed jobs has another time";
+    if (timer.due != side->oldest_completed_ms) return "a queue has the wrong eviction time";
     if (timer.due != UINT64_MAX) {
         sum->eviction++;
         if (!timer_heap_contains(&fsm->eviction, &timer))
-            return "a queue is not in the heap of spares";
+            return "a queue is missing from the eviction heap";
     }
     timer.due = idle_queue_expiry_ms(fsm, slot);
     if (timer.due != UINT64_MAX) {
         sum->idle++;
         if (!timer_heap_contains(&fsm->idle, &timer))
-            return "a queue is not in the heap of idle ones";
+            return "a queue is missing from the idle heap";
     }
     timer.due = rate_due_ms(&queue->rate, &queue->settings);
     if (timer.due != UINT64_MAX) {
         sum->rates++;
-        if (!timer_heap_contains(&fsm->rates, &timer)) return "a queue is not in the heap of rates";
+        if (!timer_heap_contains(&fsm->rates, &timer))
+            return "a queue is missing from the rate-limit heap";
     }
     return NULL;
 }
@@ -246,15 +250,15 @@ static const char *check_queues(const struct fsm *fsm, struct recount *sum)
         count++;
     }
     if (count != queue_table_count(&fsm->queues)) return "the number of queues is wrong";
-    if (sum->retention != fsm->retention.count) return "the heap of keeps has strangers";
-    if (sum->eviction != fsm->eviction.count) return "the heap of spares has strangers";
-    if (sum->rates != fsm->rates.count) return "the heap of rates has strangers";
-    if (sum->idle != fsm->idle.count) return "the heap of idle queues has strangers";
+    if (sum->retention != fsm->retention.count) return "the retention heap has extra entries";
+    if (sum->eviction != fsm->eviction.count) return "the eviction heap has extra entries";
+    if (sum->rates != fsm->rates.count) return "the rate-limit heap has extra entries";
+    if (sum->idle != fsm->idle.count) return "the idle heap has extra entries";
     count += fsm->queues.expired_count;
     if (count + fsm->queues.free_slots.count != fsm->queues.records.slot_count) {
         return "a free slot of a queue is lost";
     }
-    if (count != fsm->queues.by_name.count) return "the index of names has another number";
+    if (count != fsm->queues.by_name.count) return "the queue name index has the wrong size";
     if (sum->listed + sum->gone != sum->jobs) return "a job is in no list";
     return NULL;
 }
@@ -269,16 +273,16 @@ static const char *check_session(const struct fsm *fsm, uint32_t slot, struct re
         return "a session is not found by its id";
     }
     if (session->renewed > 1 || session->wish > SESSION_WISH_STOP) {
-        return "a session is steered as none can be";
+        return "a session has an invalid renewal flag or control request";
     }
     struct slot_links links = job_session_links(&fsm->jobs);
     uint64_t token = 0;
     uint32_t count = 0;
     for (uint32_t at = side->jobs.first; at != SLOT_NONE; at = slot_list_next(links, at)) {
         const struct job *job = job_at(&fsm->jobs, at);
-        if (job->session != session->number) return "a session lists a job of another one";
+        if (job->session != session->number) return "a session lists another session's job";
         if (job->token <= token) return "the jobs of a session are out of order";
-        if (count++ > side->job_count) return "the list of a session runs in circles";
+        if (count++ > side->job_count) return "the job list of a session has a cycle";
         token = job->token;
     }
     if (count != side->job_count) return "the number of a session's jobs is wrong";
@@ -296,9 +300,10 @@ static const char *check_dead(const struct fsm *fsm)
     uint64_t count = 0;
     for (uint32_t slot = fsm->dead.first; slot != SLOT_NONE; slot = slot_list_next(links, slot)) {
         const struct job *job = job_at(&fsm->jobs, slot);
-        if (job->state != KTH_JOB_DISCARDED) return "the dead-letter list has a stranger";
+        if (job->state != KTH_JOB_DISCARDED)
+            return "the dead-letter list has a job that is not discarded";
         if (job->order <= order) return "the dead-letter list is out of order";
-        if (count++ > fsm->counts[KTH_JOB_DISCARDED]) return "the dead-letter list runs in circles";
+        if (count++ > fsm->counts[KTH_JOB_DISCARDED]) return "the dead-letter list has a cycle";
         order = job->order;
     }
     return count == fsm->counts[KTH_JOB_DISCARDED] ? NULL : "the dead-letter list lacks a job";
@@ -313,15 +318,15 @@ static const char *check_sessions(const struct fsm *fsm, struct recount *sum)
     for (; slot != SLOT_NONE; slot = slot_list_next(links, slot)) {
         const struct session *session = session_at(&fsm->sessions, slot);
         if (session->number <= number) return "sessions are out of order";
-        if (session->number > fsm->core.session) return "a session is above the counter";
+        if (session->number > fsm->core.session) return "a session has a number above the counter";
         const char *why = check_session(fsm, slot, sum);
         if (why != NULL) return why;
         number = session->number;
         count++;
     }
     if (count != fsm->sessions.records.used) return "the number of sessions is wrong";
-    if (count != fsm->sessions.by_id.count) return "the index of sessions has another number";
-    if (count != fsm->lifetimes.count) return "the heap of sessions has strangers";
+    if (count != fsm->sessions.by_id.count) return "the session index has the wrong size";
+    if (count != fsm->lifetimes.count) return "the session heap has extra entries";
     if (sum->in_session != sum->leases) return "an executing job is held by no session";
     return NULL;
 }

@@ -21,28 +21,30 @@ static const char *check_batch(const struct fsm *fsm, uint32_t slot, uint64_t pe
         return "the text of a batch has changed";
     }
     if (batch_job_check(batch_job(batch), &batch->outer, &why) != KTH_OK) {
-        return "the completion job of a batch cannot be made";
+        return "the callback job of a batch is invalid";
     }
     if (batch->number > fsm->core.batch || batch->seq > fsm->core.seq) {
-        return "a batch is above the counter";
+        return "a batch has a number above the counter";
     }
     if (batch_table_find(&fsm->batches, &batch->id) != slot) {
         return "a batch is not found by its id";
     }
     struct kth_id job = batch_job_id(&batch->id);
     if ((batch_table_find_job(&fsm->batches, &job) == slot) != (batch_job(batch).size > 0)) {
-        return "a batch is not found by its completion job, or has none";
+        return "the callback job index is wrong for a batch";
     }
     if (!batch_has_ended(batch)) {
-        if (batch_side_at(&fsm->batches, slot)->timer_place != 0) return "a running batch retires";
-        return batch_pending(batch) == pending ? NULL : "a batch waits for other members";
+        if (batch_side_at(&fsm->batches, slot)->timer_place != 0)
+            return "an unfinished batch has a removal timer";
+        return batch_pending(batch) == pending ? NULL
+                                               : "a batch has the wrong number of pending members";
     }
     struct timer timer = {
         .due = batch->ended_ms + fsm->options.retention_ms,
         .seq = batch->number,
         .slot = slot,
     };
-    return timer_heap_contains(&fsm->ended, &timer) ? NULL : "an ended batch is not in its heap";
+    return timer_heap_contains(&fsm->ended, &timer) ? NULL : "a finished batch is not in its heap";
 }
 
 /* Checks that the batch lists only its own members, and adds their number to *@listed. */
@@ -55,14 +57,14 @@ static const char *check_list(const struct fsm *fsm, uint32_t slot, uint32_t *li
     for (uint32_t at = side->jobs.first; at != SLOT_NONE; at = slot_list_next(links, at)) {
         const struct job *job = job_at(&fsm->jobs, at);
         if ((job->flags & JOB_FLAG_MEMBER) == 0 || transition_batch_of_any(fsm, job) != slot) {
-            return "a batch lists a job that is no member";
+            return "a batch lists a job that is not a member";
         }
         if (job->seq <= seq) return "the members of a batch are out of order";
         seq = job->seq;
         count++;
     }
     *listed += count;
-    return count == side->job_count ? NULL : "a batch lists another number of jobs";
+    return count == side->job_count ? NULL : "the member list of a batch has the wrong length";
 }
 
 /* Counts the pending jobs and nested batches of each unfinished batch. */
@@ -81,7 +83,7 @@ static const char *count_pending(const struct fsm *fsm, uint64_t *pending, uint3
         if (batch == NULL || batch->number == 0 || batch_has_ended(batch)) continue;
         if (kth_id_is_zero(&batch->outer)) continue;
         uint32_t outer = batch_table_find(&fsm->batches, &batch->outer);
-        if (outer == SLOT_NONE) return "the outer batch of one that runs is gone";
+        if (outer == SLOT_NONE) return "the outer batch of an unfinished batch is missing";
         pending[outer]++;
     }
     return NULL;
@@ -118,5 +120,5 @@ const char *check_batches(const struct fsm *fsm, uint64_t *hash_sum, uint64_t *s
     if (count != table->records.used || count != table->by_id.count) {
         return "the number of batches is wrong";
     }
-    return reserved == fsm->reserved ? NULL : "room is kept for another number of jobs";
+    return reserved == fsm->reserved ? NULL : "the number of reserved callback jobs is wrong";
 }

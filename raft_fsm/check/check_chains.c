@@ -4,12 +4,14 @@
 static const char *check_waiting(const struct fsm *fsm, const struct job *job, uint64_t *pairs)
 {
     struct job_after after;
-    if (!job_after_find(job_payload(job).options, &after)) return "a job waits for nobody";
+    if (!job_after_find(job_payload(job).options, &after))
+        return "a waiting job has no dependencies";
     for (uint32_t i = 0; i < KTH_AFTER_MAX; i++) {
         if ((job->waits_for >> i & 1) == 0) continue;
         if (i >= after.count) return "a job waits for more jobs than it names";
         struct kth_id id = job_after_at(&after, i);
-        if (job_table_find(&fsm->jobs, &id) == SLOT_NONE) return "a job waits for one that is not";
+        if (job_table_find(&fsm->jobs, &id) == SLOT_NONE)
+            return "a job waits for a dependency that does not exist";
         (*pairs)++;
     }
     return NULL;
@@ -31,19 +33,18 @@ static const char *check_list(const struct fsm *fsm, const struct chain_group *g
         if ((dependent->flags & JOB_FLAG_WAITS) == 0 ||
             (dependent->waits_for >> edge->place & 1) == 0 ||
             !job_after_find(job_payload(dependent).options, &after)) {
-            return "a job is waited for by one that does not";
+            return "a dependency edge leads to a job that is not waiting";
         }
         struct kth_id id = job_after_at(&after, edge->place);
         if (!kth_id_equal(&id, upstream) || (after.failed == JOB_AFTER_WAIT) != awaits_retry) {
-            return "a job is waited for by one that names another";
+            return "a dependency edge does not match the dependent's options";
         }
-        if (dependent->seq < seq) return "those that wait for a job are out of order";
-        if (count++ > group->count[awaits_retry])
-            return "the list of those that wait runs in circles";
+        if (dependent->seq < seq) return "the dependents of a job are out of order";
+        if (count++ > group->count[awaits_retry]) return "a list of dependents has a cycle";
         seq = dependent->seq;
     }
     *edges += count;
-    return count == group->count[awaits_retry] ? NULL : "the number of those that wait is wrong";
+    return count == group->count[awaits_retry] ? NULL : "the number of dependents is wrong";
 }
 
 static const char *check_group(const struct fsm *fsm, uint32_t slot, uint64_t *edges)
@@ -54,10 +55,10 @@ static const char *check_group(const struct fsm *fsm, uint32_t slot, uint64_t *e
     bool ended = job_is_finished(job) || job->state == JOB_GONE;
     bool failed = ended && job->state != KTH_JOB_COMPLETED && job->state != JOB_GONE;
     bool ready = ended && (!failed || group->count[0] > 0);
-    if (group->count[0] + group->count[1] == 0) return "nobody waits, and it is kept";
+    if (group->count[0] + group->count[1] == 0) return "a group of dependents is empty";
     if (chain_table_group(&fsm->chains, group->upstream - 1) != slot)
-        return "who waits is not found";
-    if (ready != (*place != 0)) return "the turn of those that wait is missed";
+        return "a group of dependents is not found by its upstream job";
+    if (ready != (*place != 0)) return "the ready heap is wrong for a group of dependents";
     const char *why = check_list(fsm, group, false, edges);
     return why != NULL ? why : check_list(fsm, group, true, edges);
 }
@@ -77,6 +78,7 @@ const char *check_chains(const struct fsm *fsm)
         if (group != NULL && group->upstream != 0) why = check_group(fsm, slot, &edges);
     }
     if (why != NULL) return why;
-    if (pairs != edges || edges != fsm->chains.edges.used) return "a job that waits is not found";
+    if (pairs != edges || edges != fsm->chains.edges.used)
+        return "the number of dependency edges is wrong";
     return NULL;
 }

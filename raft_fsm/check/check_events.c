@@ -14,7 +14,7 @@ const char *check_events(const struct fsm *fsm, uint64_t *hash_sum)
         const struct event *event = event_ring_at(&fsm->events, seq);
         const char *why = event_invalid_reason(event);
         if (why != NULL) return why;
-        if (event->seq != seq) return "an event is in the place of another";
+        if (event->seq != seq) return "an event is in the wrong slot";
         if (event->at_ms < at_ms) return "events are out of order";
         at_ms = event->at_ms;
         *hash_sum += event_hash(event);
@@ -26,13 +26,13 @@ static const char *check_number(const struct fsm *fsm, uint32_t slot, uint32_t e
                                 uint32_t *expired)
 {
     const struct queue_side *side = queue_side_at(&fsm->queues, slot);
-    if (side->events != events) return "a queue has another number of events";
+    if (side->events != events) return "a queue has the wrong event count";
     if (!queue_table_has_expired(&fsm->queues, slot)) return NULL;
     (*expired)++;
-    if (events == 0) return "a lapsed queue is kept without need";
-    if (queue_side_has_jobs(side)) return "a lapsed queue has jobs";
+    if (events == 0) return "an expired queue has no events";
+    if (queue_side_has_jobs(side)) return "an expired queue has jobs";
     if (queue_table_find_any(&fsm->queues, queue_name(&fsm->queues, slot)) != slot) {
-        return "a lapsed queue is not found by name";
+        return "an expired queue is not found by name";
     }
     return NULL;
 }
@@ -46,7 +46,7 @@ const char *check_expired_queues(const struct fsm *fsm, uint64_t *hash_sum, uint
         uint32_t queue = event_ring_at(&fsm->events, seq)->queue;
         events[queue < count ? queue : count]++;
     }
-    const char *why = events[count] == 0 ? NULL : "an event has a number that no queue had";
+    const char *why = events[count] == 0 ? NULL : "an event has an unknown queue number";
     uint32_t expired = 0;
     for (uint32_t slot = 0; slot < count && why == NULL; slot++) {
         why = check_number(fsm, slot, events[slot], &expired);
@@ -56,5 +56,5 @@ const char *check_expired_queues(const struct fsm *fsm, uint64_t *hash_sum, uint
     }
     free(events);
     if (why != NULL) return why;
-    return expired == fsm->queues.expired_count ? NULL : "the number of lapsed queues is wrong";
+    return expired == fsm->queues.expired_count ? NULL : "the number of expired queues is wrong";
 }

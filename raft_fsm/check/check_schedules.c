@@ -10,17 +10,20 @@ static const char *check_schedule(const struct fsm *fsm, uint32_t slot)
         return "the text of a schedule has changed";
     }
     if (schedule_job_check(schedule_job(schedule), &why) != KTH_OK) {
-        return "the job of a schedule cannot be made";
+        return "the job of a schedule is invalid";
     }
-    if (schedule->revision > fsm->core.schedule) return "a schedule is above the counter";
+    if (schedule->revision > fsm->core.schedule)
+        return "a schedule has a revision above the counter";
     if (schedule_table_find(&fsm->schedules, schedule_name(schedule)) != slot) {
         return "a schedule is not found by its name";
     }
     if (schedule->paused != 0 || schedule->evaluate_ms == SCHEDULE_NEVER) {
-        return side->timer_place == 0 ? NULL : "a schedule that rests has a timer";
+        return side->timer_place == 0 ? NULL : "an inactive schedule has a timer";
     }
     struct timer timer = {.due = schedule->evaluate_ms, .seq = schedule->number, .slot = slot};
-    return timer_heap_contains(&fsm->calendar, &timer) ? NULL : "a schedule is not in the calendar";
+    return timer_heap_contains(&fsm->calendar, &timer)
+               ? NULL
+               : "a schedule is missing from the schedule heap";
 }
 
 const char *check_schedules(const struct fsm *fsm, uint64_t *hash_sum, uint64_t *state_bytes)
@@ -44,6 +47,6 @@ const char *check_schedules(const struct fsm *fsm, uint64_t *hash_sum, uint64_t 
         before = schedule_name(schedule);
         count++;
     }
-    if (count != fsm->schedules.records.used) return "a schedule is not in the order of names";
-    return timers == fsm->calendar.count ? NULL : "the calendar has strangers";
+    if (count != fsm->schedules.records.used) return "a schedule is missing from the name index";
+    return timers == fsm->calendar.count ? NULL : "the schedule heap has extra entries";
 }

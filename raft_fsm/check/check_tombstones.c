@@ -19,7 +19,7 @@ const char *check_tombstones(const struct fsm *fsm, uint64_t *hash_sum, uint64_t
         *state_bytes += TOMBSTONE_COST;
     }
     if (records->count != fsm->tombstones.by_id.count) {
-        return "the index of removed jobs has another number";
+        return "the tombstone index has the wrong size";
     }
     return NULL;
 }

@@ -34,6 +34,6 @@ const char *check_users(const struct fsm *fsm, uint64_t *hash_sum, uint64_t *sta
         before = user_name(user);
         count++;
     }
-    if (count != fsm->users.records.used) return "a user is not in the order of names";
-    return tokens == fsm->users.by_token.count ? NULL : "the index of tokens has another number";
+    if (count != fsm->users.records.used) return "a user is missing from the name index";
+    return tokens == fsm->users.by_token.count ? NULL : "the access token index has the wrong size";
 }

@@ -49,15 +49,15 @@ uint64_t event_ring_put(struct event_ring *ring, const struct event *event, uint
 const char *event_invalid_reason(const struct event *event)
 {
     if (event->seq == 0 || event->at_ms > KTH_TIME_MS_MAX || event->zero != 0) {
-        return "an event has impossible numbers";
+        return "an event has an invalid seq, time or padding";
     }
-    if (kth_id_is_zero(&event->job)) return "an event is of no job";
+    if (kth_id_is_zero(&event->job)) return "an event has no job id";
     if (event->event < KTH_EVENT_ENQUEUED || event->event > KTH_EVENT_CHANGED) {
-        return "an event is of an unknown kind";
+        return "an event has an unknown type";
     }
     if (event->from > KTH_JOB_DISCARDED || event->to < KTH_JOB_SCHEDULED ||
         event->to > KTH_JOB_DISCARDED) {
-        return "an event is between unknown states";
+        return "an event has an unknown job state";
     }
     return NULL;
 }

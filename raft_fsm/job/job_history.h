@@ -23,7 +23,7 @@ struct job_event {
 };
 
 _Static_assert(OFFSET_AFTER(struct job_event, zero) == JOB_EVENT_WORDS * 8,
-               "a new field goes to the end");
+               "new fields must be added at the end");
 
 struct job_history {          /* The contents of job->history. */
     uint64_t sum;             /* The sum of the events' hashes, updated in O(1). */

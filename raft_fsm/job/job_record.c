@@ -175,12 +175,12 @@ static bool times_are_valid(const struct job *job)
 
 static const char *numbers_error(const struct job *job)
 {
-    if (job->seq == 0 || job->order == 0) return "a job has no place in the order";
+    if (job->seq == 0 || job->order == 0) return "a job has no seq or no order stamp";
     if (job->max_attempts == 0) return "max_attempts of a job is 0";
     if (job->lease_ms < KTH_LEASE_MS_MIN || job->lease_ms > KTH_LEASE_MS_MAX) {
         return "lease_ms of a job is out of range";
     }
-    if (job->end > JOB_END_LAST) return "what ended the lease of a job is unknown";
+    if (job->end > JOB_END_LAST) return "a job has an invalid lease end reason";
     if (job->token == 0 && (job->started_ms != 0 || job->end != JOB_END_NONE)) {
         return "a job was claimed without a token";
     }
@@ -214,6 +214,6 @@ const char *job_invalid_reason(const struct job *job)
     if (!times_are_valid(job)) return "a time of a job is out of range";
     const char *why = numbers_error(job);
     if (why == NULL) why = blobs_error(job);
-    if (why == NULL && !key_is_valid(job)) why = "a job holds a unique key against its option";
+    if (why == NULL && !key_is_valid(job)) why = "a job's unique key flag contradicts its options";
     return why;
 }

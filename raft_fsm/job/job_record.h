@@ -84,10 +84,11 @@ struct job {
     struct blob *result;
 };
 
-_Static_assert(offsetof(struct job, payload) == JOB_WORDS * 8, "a new field goes to the end");
-_Static_assert(sizeof(struct job) <= 3 * 64, "a record stays within three lines of the cache");
+_Static_assert(offsetof(struct job, payload) == JOB_WORDS * 8,
+               "new fields must be added at the end");
+_Static_assert(sizeof(struct job) <= 3 * 64, "a job record must fit in three cache lines");
 #if __BYTE_ORDER__ != __ORDER_LITTLE_ENDIAN__
-#error "the words of a record are hashed as they lie in memory: little-endian machines only"
+#error "only little-endian machines are supported, because records are hashed in place"
 #endif
 
 static inline bool job_is_finished(const struct job *job)

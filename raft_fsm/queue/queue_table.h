@@ -75,8 +75,9 @@ struct queue_table {
 #define QUEUE_SLOTS_MAX (KTH_QUEUES_MAX + KTH_EVENTS_MAX)
 
 _Static_assert(sizeof(struct kth_queue_settings) == 80,
-               "programs of users and the words of a queue have it in them: it stays as it is");
-_Static_assert(OFFSET_AFTER(struct queue, name) == QUEUE_WORDS * 8, "a new field goes to the end");
+               "this struct is part of the public ABI and the digest, so it must not change");
+_Static_assert(OFFSET_AFTER(struct queue, name) == QUEUE_WORDS * 8,
+               "new fields must be added at the end");
 
 /* A queue's contribution to the state size. */
 #define QUEUE_COST 768u

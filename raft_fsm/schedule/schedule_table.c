@@ -155,9 +155,9 @@ static bool past_is_valid(const struct schedule *schedule)
 const char *schedule_invalid_reason(const struct schedule *schedule)
 {
     if (schedule->number == 0 || schedule->revision < schedule->number) {
-        return "the numbers of a schedule are out of order";
+        return "a schedule has an invalid number or revision";
     }
-    if (!text_is_queue_name(schedule_name(schedule))) return "a schedule has no sound name";
+    if (!text_is_queue_name(schedule_name(schedule))) return "a schedule has an invalid name";
     if (schedule->missed > SCHEDULE_MISSED_ALL || schedule->overlap > SCHEDULE_OVERLAP_SKIP ||
         schedule->paused > 1) {
         return "a schedule has an unknown policy";
@@ -166,11 +166,12 @@ const char *schedule_invalid_reason(const struct schedule *schedule)
         return "the times of a schedule are out of order";
     }
     bool never = schedule->due_ms == SCHEDULE_NEVER;
-    if (!never && schedule->due_ms > KTH_TIME_MS_MAX) return "a schedule is due after all time";
-    if (schedule->evaluate_ms < schedule->due_ms) return "a schedule is looked at before it is due";
+    if (!never && schedule->due_ms > KTH_TIME_MS_MAX)
+        return "the due time of a schedule is out of range";
+    if (schedule->evaluate_ms < schedule->due_ms) return "a schedule is evaluated before it is due";
     if (schedule->cron_size < 1 || schedule->cron_size > KTH_CRON_MAX ||
         schedule->zone_size > KTH_ZONE_MAX) {
         return "the text of a schedule is out of bounds";
     }
-    return past_is_valid(schedule) ? NULL : "the past of a schedule is unsound";
+    return past_is_valid(schedule) ? NULL : "a schedule has an invalid list of outcomes";
 }

@@ -38,7 +38,7 @@ struct session {
 };
 
 _Static_assert(OFFSET_AFTER(struct session, host) == SESSION_WORDS * 8,
-               "a new field goes to the end");
+               "new fields must be added at the end");
 
 struct session_side {
     struct slot_list jobs; /* The jobs that the session holds, ordered by lease token. */

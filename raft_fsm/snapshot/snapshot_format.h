@@ -27,7 +27,7 @@
 
 _Static_assert(CHUNK_HEADER_BYTES + CHUNK_RAW_MAX + CHUNK_RAW_MAX / 255 + 16 <=
                    FSM_SNAPSHOT_PIECE_MAX,
-               "a chunk is one piece, compressed or not");
+               "a chunk must fit in one piece, even if it is incompressible");
 
 static const uint8_t snapshot_magic[4] = {'K', 'S', 'N', 'P'};
 

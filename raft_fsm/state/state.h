@@ -46,7 +46,7 @@ struct fsm_core {
 };
 
 _Static_assert(OFFSET_AFTER(struct fsm_core, level) == CORE_WORDS * 8,
-               "a new field goes to the end");
+               "new fields must be added at the end");
 
 struct fsm {
     struct fsm_options options;

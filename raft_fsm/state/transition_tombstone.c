@@ -48,15 +48,15 @@ const char *tombstone_state_error(const struct fsm *fsm, const struct tombstone 
 {
     const char *why = tombstone_invalid_reason(tombstone);
     if (why != NULL) return why;
-    if (!fsm_has(fsm, FEATURE_TOMBSTONES)) return "a removed job has left its place too early";
+    if (!fsm_has(fsm, FEATURE_TOMBSTONES)) return "a tombstone exists below feature level 2";
     if (tombstone->end > JOB_END_LAST || (tombstone->token == 0) != (tombstone->end == 0)) {
-        return "what ended the lease of a removed job is unknown";
+        return "a tombstone has an invalid lease end reason";
     }
     if (tombstone->token > fsm->core.token || tombstone->removed_ms > fsm->core.lease_ms) {
         return "a removed job has a number above the counter";
     }
     bool is_there = job_table_find(&fsm->jobs, &tombstone->id) != SLOT_NONE;
-    return is_there ? "a job is there and removed" : NULL;
+    return is_there ? "an id belongs to both a job and a tombstone" : NULL;
 }
 
 void transition_tombstone_restore(struct fsm *fsm, const struct tombstone *tombstone)

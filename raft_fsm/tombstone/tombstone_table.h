@@ -23,7 +23,7 @@ struct tombstone {
 };
 
 _Static_assert(OFFSET_AFTER(struct tombstone, zero) == TOMBSTONE_WORDS * 8,
-               "a new field goes to the end");
+               "new fields must be added at the end");
 
 /* A tombstone's contribution to the state size, including its index entry. */
 #define TOMBSTONE_COST 64u

@@ -152,11 +152,11 @@ static bool is_zero(const void *bytes, size_t size)
 const char *user_invalid_reason(const struct user *user)
 {
     if (user->name_size > KTH_USER_NAME_MAX || !user_name_is_valid(user_name(user))) {
-        return "a user has no sound name";
+        return "a user has an invalid name";
     }
     if (user->rights_size > sizeof(user->rights) ||
         user_rights_error(user_rights(user), user->right_count) != NULL) {
-        return "the rights of a user are unsound";
+        return "a user has invalid permissions";
     }
     if (user->token_count > KTH_TOKENS_MAX) return "a user has too many tokens";
     if (user->token_count > 0 && slice_equal(user_name(user), slice_text(USER_ANONYMOUS))) {
@@ -166,7 +166,7 @@ const char *user_invalid_reason(const struct user *user)
         const struct user_token *token = &user->tokens[i];
         uint32_t id = user_token_id(token->hash);
         if (id == 0 || token->created_ms > KTH_TIME_MS_MAX || token->expires_ms > KTH_TIME_MS_MAX) {
-            return "a token of a user is unsound";
+            return "a user has an invalid access token";
         }
         for (uint32_t j = 0; j < i; j++) {
             if (user_token_id(user->tokens[j].hash) == id) return "two tokens have the same id";
@@ -178,5 +178,5 @@ const char *user_invalid_reason(const struct user *user)
                 (KTH_TOKENS_MAX - user->token_count) * sizeof(user->tokens[0])) &&
         is_zero(user->rights + user->rights_size, sizeof(user->rights) - user->rights_size) &&
         user->zero == 0;
-    return clean ? NULL : "something is left behind the end of a user's texts";
+    return clean ? NULL : "a user record has nonzero padding";
 }

@@ -37,7 +37,8 @@ struct user {
     uint8_t rights[KTH_RIGHTS_MAX * USER_RIGHT_SIZE]; /* See user_right_next(). */
 };
 
-_Static_assert(OFFSET_AFTER(struct user, rights) == USER_WORDS * 8, "a new field goes to the end");
+_Static_assert(OFFSET_AFTER(struct user, rights) == USER_WORDS * 8,
+               "new fields must be added at the end");
 
 struct user_table {
     struct pages records; /* struct user */

@@ -270,7 +270,7 @@ void job_scan_reject(uint16_t type, enum kth_status status, struct buffer *out)
 {
     result_encode_status(out, type, status,
                          status == KTH_ERR_INVALID
-                             ? "cursor is not one that a page of this query gave"
+                             ? "invalid cursor: use the cursor from the previous page of this query"
                              : "no queue has that name");
 }
 

@@ -15,7 +15,7 @@ void fsm_query(const struct fsm *fsm, struct slice query, const struct fsm_visib
     }
     if (!visibility_restrict(visible, fsm, &command)) {
         result_encode_status(result, command.type, KTH_ERR_REFUSED,
-                             "totals and workers are for who may inspect all queues");
+                             "totals and workers require the inspect permission on all queues");
         return;
     }
     switch (command.type) {
@@ -25,7 +25,7 @@ void fsm_query(const struct fsm *fsm, struct slice query, const struct fsm_visib
 #undef X
     default:
         result_encode_status(result, command.type, KTH_ERR_INVALID,
-                             "the state machine does not answer this query");
+                             "the state machine does not support this query");
         break;
     }
 }

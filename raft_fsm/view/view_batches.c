@@ -92,7 +92,7 @@ void view_batches(const struct fsm *fsm, const struct query_page *query,
         slot = batch_before(fsm, get_u64(at), get_u32(at + 8));
     } else if (query->cursor.size != 0) {
         result_encode_status(out, QUERY_BATCHES, KTH_ERR_INVALID,
-                             "cursor is not one that a page of this query gave");
+                             "invalid cursor: use the cursor from the previous page of this query");
         return;
     }
     struct buffer scratch;

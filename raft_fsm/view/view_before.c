@@ -168,7 +168,7 @@ void view_before(const struct fsm *fsm, const struct batch_members *query,
     }
     if (!read_cursor(&page)) {
         result_encode_status(out, QUERY_BEFORE, KTH_ERR_INVALID,
-                             "cursor is not one that a page of this query gave");
+                             "invalid cursor: use the cursor from the previous page of this query");
         return;
     }
     struct slice options = options_of(fsm, slot, &id);

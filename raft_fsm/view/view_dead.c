@@ -12,7 +12,7 @@ void view_dead(const struct fsm *fsm, const struct query_dead *query,
         .fsm = fsm, .filter = &query->filter, .visible = visible, .budget = SCAN_MAX};
     if (!dead_scan_begin(&scan, query->cursor)) {
         result_encode_status(out, QUERY_DEAD, KTH_ERR_INVALID,
-                             "cursor is not one that a page of this query gave");
+                             "invalid cursor: use the cursor from the previous page of this query");
         return;
     }
     size_t begin = result_begin(out, QUERY_DEAD);

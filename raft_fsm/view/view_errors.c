@@ -23,7 +23,7 @@ struct groups {
     struct group group[KTH_ERROR_GROUPS_MAX];
 };
 
-_Static_assert(KTH_ERROR_GROUPS_MAX * 2 < PLACES, "a place is found soon");
+_Static_assert(KTH_ERROR_GROUPS_MAX * 2 < PLACES, "the hash table must stay less than half full");
 
 /* Finds or creates the group for this task name and error. Returns NULL at the group limit. */
 static struct group *group_of(struct groups *groups, struct slice worker, struct slice kind)

@@ -6,7 +6,7 @@
 
 _Static_assert(PAGE_BYTES + KTH_RESULT_MAX + KTH_ERRORS_MAX * (KTH_REASON_MAX + 32u) + 4096u <
                    KTH_RESULT_BYTES_MAX,
-               "a page that ends at its limit with one largest row fits a result");
+               "a full page plus the largest possible row must fit in one result");
 
 static void put_page(const struct fsm *fsm, uint16_t type, const struct query_search *query,
                      struct buffer *out)

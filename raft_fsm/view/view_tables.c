@@ -219,8 +219,9 @@ static void list_sessions(const struct fsm *fsm, uint16_t type, const struct que
     uint32_t hint = SLOT_NONE;
     if (query->cursor.size != 0) {
         if (query->cursor.size != SESSION_CURSOR_BYTES) {
-            result_encode_status(out, type, KTH_ERR_INVALID,
-                                 "cursor is not one that a page of this query gave");
+            result_encode_status(
+                out, type, KTH_ERR_INVALID,
+                "invalid cursor: use the cursor from the previous page of this query");
             return;
         }
         number = get_u64(query->cursor.data);

@@ -24,7 +24,7 @@ batch=$("$kathikon" batch open --then report --args '{"of":"march"}' --queue end
 [ "$("$kathikon" batch open --id "$batch" --then report --args '{"of":"march"}' --queue ends --note 'march')" = "$batch" ] ||
   fail 'the same open again'
 "$kathikon" batch open --id "$batch" --then other >"$scratch/out" 2>&1 && fail 'another batch under the same id'
-expect_text "$scratch/out" 'another batch'
+expect_text "$scratch/out" 'a different batch'
 seq 1500 | sed 's/.*/{"worker":"page","args":&}/' >"$scratch/lines"
 "$kathikon" enqueue --batch "$batch" --jsonl "$scratch/lines" >"$scratch/out" 2>/dev/null || fail 'enqueue --jsonl --batch'
 "$kathikon" enqueue page --batch "$batch" >/dev/null || fail 'enqueue --batch'

@@ -51,7 +51,7 @@ within 10 is "$anyway" available || fail 'run: it does not run'
 is "$patient" scheduled || fail 'wait: it does not wait'
 "$kathikon" enqueue next --after "$(printf '%032d' 7)" >"$scratch/out" 2>&1
 [ $? -eq 3 ] || fail 'after a job that never was'
-expect_text "$scratch/out" 'never was, or was removed'
+expect_text "$scratch/out" 'never existed or was removed'
 "$kathikon" enqueue next --after "$bad" --if-failed maybe >"$scratch/out" 2>&1
 [ $? -eq 2 ] || fail 'an unknown rule'
 passed 'what becomes of a job when one before it fails is chosen with it'

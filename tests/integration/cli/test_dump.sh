@@ -85,7 +85,7 @@ cmp "$scratch/nul" "$scratch/came" || fail 'text with a NUL came as another'
 [ "$("$kathikon" --json show "$third" | jq -r .state)" = completed ] || fail 'the chain did not go on'
 jq -c --arg id "$first" 'select(.id != $id)' "$scratch/dump" >"$scratch/cut"
 "$kathikon" --nodes "$nodes_old" cluster load "$scratch/cut" 2>"$scratch/out" && fail 'a job without the one that it waits for was taken'
-expect_text "$scratch/out" 'a job to wait for is not there'
+expect_text "$scratch/out" 'a dependency was not found'
 for id in "$second" "$third"; do expect_text "$scratch/out" "$id"; done # all that are missing are named
 passed 'jobs wait for the same jobs after a load'
 

@@ -97,7 +97,7 @@ late=$(enqueue --queue line --in 1h)
 # shellcheck disable=SC2016 # the words with $ are for the command
 work 3 --exec "echo \"\$KATHIKON_JOB_ID\" >>'$scratch/order'" --queue line,other
 [ "$(tr '\n' ' ' <"$scratch/order")" = "$second $first $late " ] || fail "the order is $(cat "$scratch/order")"
-refused 1 'ended' change "$first" --priority 1
+refused 1 'finished' change "$first" --priority 1
 refused 1 'nothing' change "$first"
 refused 2 'priority' change "$first" --priority 65536
 passed 'change of priority, queue and time is seen by the workers'

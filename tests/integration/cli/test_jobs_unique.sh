@@ -40,7 +40,7 @@ passed 'lines have keys and tags too'
 [ "$("$kathikon" --json jobs --state cancelled --tag slow --worker report | jq -r '.jobs[].id')" = "$first" ] || fail 'jobs --tag'
 [ "$("$kathikon" --json jobs --state cancelled --tag slo | jq '.jobs | length')" -eq 0 ] || fail 'jobs --tag, another'
 again=$("$kathikon" enqueue job --queue again --args x)
-refused 1 'has not ended' rerun "$again"
+refused 1 'has not finished' rerun "$again"
 unless_hung "$kathikon" work --queue again --exec true --max-jobs 1 2>/dev/null
 copy=$("$kathikon" rerun "$again") || fail 'rerun'
 [ "$("$kathikon" --json show "$copy" | jq -r '.state + .args + .rerun_of')" = "availablex$again" ] || fail 'the copy'

@@ -82,7 +82,7 @@ expect_text "$scratch/said" 'event=refused rows=3'
 [ "$(field "$behind" .state)" = available ] || fail 'refused rows hold up the one behind them'
 rows outbox 0 || fail 'rows are left'
 why=$(sql 'SELECT worker, why FROM kathikon_refused ORDER BY seq')
-[[ $why = 'order.ship|id was used before, for a job with other content'*'chain|a job to wait for is not there'*'misspelt|max_attemps: no such key; did you mean max_attempts'* ]] ||
+[[ $why = 'order.ship|the id is already used by a job with different content'*'chain|a dependency was not found'*'misspelt|max_attemps: no such key; did you mean max_attempts'* ]] ||
   fail "the reasons are $why"
 "$kathikon" relay --from "$database" --status >"$scratch/out" || fail '--status'
 [ "$(tr -s ' ' <"$scratch/out" | tr '\n' ' ')" = 'waiting 0 oldest 0 s refused 3 ' ] || fail "--status says $(cat "$scratch/out")"

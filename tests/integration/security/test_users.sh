@@ -124,7 +124,7 @@ refused 2 'holds no token' user set x none --token-from <(echo hunter2)
 refused 3 'no user has that name' user token nobody
 refused 1 'say --yes to do it' user delete mailer
 refused 3 'no user has that name' user delete nobody --yes
-refused 3 'the user has no token of that id' user revoke mailer 00000001
+refused 3 'the user has no access token with that id' user revoke mailer 00000001
 refused 2 'is no id of a token' user revoke mailer "$(cat "$scratch/mailer")"
 passed 'what is mistyped is told'
 

@@ -71,9 +71,9 @@ TEST(faults_in_sums_are_found)
     FAULT(fsm->counts[KTH_JOB_EXECUTING], 3, "a counter of a state is wrong");
     FAULT(queue->counts[KTH_JOB_AVAILABLE], 1, "a counter of a queue is wrong");
     FAULT(fsm->jobs.records.used, 6, "the number of jobs is wrong");
-    FAULT(fsm->jobs.by_id.count, 6, "the index of ids has another number of jobs");
-    FAULT(fsm->queues.by_name.count, 2, "the index of names has another number");
-    FAULT(fsm->sessions.by_id.count, 3, "the index of sessions has another number");
+    FAULT(fsm->jobs.by_id.count, 6, "the job id index has the wrong size");
+    FAULT(fsm->queues.by_name.count, 2, "the queue name index has the wrong size");
+    FAULT(fsm->sessions.by_id.count, 3, "the session index has the wrong size");
     FAULT(fsm->sessions.records.used, 3, "the number of sessions is wrong");
 }
 
@@ -87,7 +87,7 @@ TEST(faults_in_records_are_found)
     struct job *five = job_of(fx, 5);
     struct job *six = job_of(fx, 6);
     struct job *seven = job_of(fx, 7);
-    FAULT(one->priority, 1, "a job is in a list of another kind");
+    FAULT(one->priority, 1, "a job is in the wrong list");
     FAULT(one->attempts, 1, "the digest is wrong");
     FAULT(one->queue, 1, "a job's queue does not exist");
     FAULT(one->seq, 100, "a job has a number above the counter");
@@ -101,7 +101,7 @@ TEST(faults_in_records_are_found)
     FAULT(seven->errors->data[0], 0xff, "the errors or the result of a job have changed");
     FAULT(((struct job_history *)blob_data(three->history))->sum, 0,
           "the sum of a history is wrong");
-    FAULT(three->session, 2, "a holder is another session");
+    FAULT(three->session, 2, "an executing job refers to the wrong session");
     FAULT(three->token, four->token, "the jobs of a session are out of order");
     FAULT(three->deadline_ms, 77, "a job is not in its heap");
     FAULT(six->available_ms, 77, "a job is not in its heap");
@@ -116,15 +116,15 @@ TEST(faults_in_lists_are_found)
     struct job_side *three = job_side_at(&fsm->jobs, slot_of(fx, 3));
     struct queue_side *queue = queue_side_at(&fsm->queues, 0);
     struct session_side *session = session_side_at(&fsm->sessions, three->session_slot);
-    FAULT(two->in_state.prev, SLOT_NONE, "a list is torn");
+    FAULT(two->in_state.prev, SLOT_NONE, "a list has a broken link");
     FAULT(one->in_state.next, SLOT_NONE, "the end of a list is wrong");
     FAULT(two->in_state.next, slot_of(fx, 1), "a list is out of order");
     FAULT(queue->in_state[KTH_JOB_COMPLETED].first, SLOT_NONE, "the end of a list is wrong");
-    FAULT(queue->claimable.bucket[0].priority, 3, "a job is in a list of another kind");
+    FAULT(queue->claimable.bucket[0].priority, 3, "a job is in the wrong list");
     FAULT(session->job_count, 1, "the number of a session's jobs is wrong");
     FAULT(session->jobs.first, slot_of(fx, 4), "the number of a session's jobs is wrong");
-    FAULT(three->in_session.next, slot_of(fx, 1), "a session lists a job of another one");
-    FAULT(three->session_slot, 1000, "a holder does not exist");
+    FAULT(three->in_session.next, slot_of(fx, 1), "a session lists another session's job");
+    FAULT(three->session_slot, 1000, "the session of an executing job does not exist");
     FAULT(fsm->sessions.by_number.first, 1, "the number of sessions is wrong");
     struct name_block *names = fsm->queues.names.block[0];
     FAULT(names->count, 0, "the number of queues is wrong");
@@ -150,7 +150,8 @@ TEST(faults_in_the_dead_letter_list_are_found)
     }
     assert_int_equal(fx_apply(fx), KTH_OK);
     uint32_t first = slot_of(fx, 30);
-    FAULT(fx->fsm->dead.first, slot_of(fx, 1), "the dead-letter list has a stranger");
+    FAULT(fx->fsm->dead.first, slot_of(fx, 1),
+          "the dead-letter list has a job that is not discarded");
     FAULT(fx->fsm->dead.first, slot_of(fx, 31), "the dead-letter list lacks a job");
     FAULT(job_side_at(&fx->fsm->jobs, first)->in_session.next, first,
           "the dead-letter list is out of order");
@@ -164,17 +165,17 @@ TEST(faults_in_heaps_are_found)
     struct job_side *one = job_side_at(&fsm->jobs, slot_of(fx, 1));
     struct timer *lease = chunks_at(&fsm->leases.timers, 0);
     struct timer *lifetime = chunks_at(&fsm->lifetimes.timers, 0);
-    FAULT(one->timer_place, 1, "a job has a timer without need");
+    FAULT(one->timer_place, 1, "a job has an unexpected timer");
     FAULT(three->timer_place, 0, "a job is not in its heap");
     FAULT(lease->due, 1, "a job is not in its heap");
     FAULT(lease->seq, 1000, "a job is not in its heap");
     FAULT(lifetime->due, 1, "a session is not in its heap");
     chunks_ensure(&fsm->leases.timers, fsm->leases.count);
-    FAULT(fsm->leases.count, fsm->leases.count + 1, "the heap of leases has strangers");
-    FAULT(fsm->due.count, fsm->due.count + 1, "the heap of due jobs has strangers");
+    FAULT(fsm->leases.count, fsm->leases.count + 1, "the lease heap has extra entries");
+    FAULT(fsm->due.count, fsm->due.count + 1, "the heap of due jobs has extra entries");
     FAULT(fsm->gone_timers.count, fsm->gone_timers.count + 1,
-          "the heap of removed jobs has strangers");
-    FAULT(fsm->lifetimes.count, fsm->lifetimes.count + 1, "the heap of sessions has strangers");
+          "the heap of removed jobs has extra entries");
+    FAULT(fsm->lifetimes.count, fsm->lifetimes.count + 1, "the session heap has extra entries");
     /* Two leases the wrong way round, each at the place that its job knows. */
     struct timer *other = chunks_at(&fsm->leases.timers, 1);
     struct job_side *four = job_side_at(&fsm->jobs, slot_of(fx, 4));
@@ -192,7 +193,7 @@ TEST(faults_in_sessions_are_found)
     struct session *first = pages_edit(&fx->fsm->sessions.records, 0);
     struct session *second = pages_edit(&fx->fsm->sessions.records, 1);
     FAULT(second->number, 1, "sessions are out of order");
-    FAULT(second->number, 9, "a session is above the counter");
+    FAULT(second->number, 9, "a session has a number above the counter");
     FAULT(second->id.bytes[0], 77, "a session is not found by its id");
     FAULT(first->claim_last, 2, "the digest is wrong");
     FAULT(second->deadline_ms, 2, "a session is not in its heap");
@@ -208,16 +209,16 @@ TEST(faults_in_queues_are_found)
     FAULT(queue->name[0], 'z', "a queue is not found by name");
     struct name_block *names = fx->fsm->queues.names.block[0];
     FAULT(names->slot[0], 0, "queues are out of order");
-    FAULT(job_of(fx, 20)->queue, 0, "a job is in a list of another kind");
+    FAULT(job_of(fx, 20)->queue, 0, "a job is in the wrong list");
     FAULT(queue->settings.paused, 2, "the settings of a queue are wrong");
     FAULT(queue->settings.paused, 1, "the digest is wrong");
     FAULT(queue->served, 1, "the digest is wrong");
-    FAULT(queue->rate.level, 1, "the bucket of a queue is wrong");
+    FAULT(queue->rate.level, 1, "the token bucket of a queue is invalid");
     struct queue_side *side = queue_side_at(&fx->fsm->queues, 0);
-    FAULT(side->retention_due, 5, "a queue with finished jobs has another time");
-    FAULT(side->retention_place, 0, "a queue is not in the heap of keeps");
-    FAULT(fx->fsm->retention.count, 2, "the heap of keeps has strangers");
-    FAULT(fx->fsm->rates.count, 1, "the heap of rates has strangers");
+    FAULT(side->retention_due, 5, "a queue has the wrong retention time");
+    FAULT(side->retention_place, 0, "a queue is missing from the retention heap");
+    FAULT(fx->fsm->retention.count, 2, "the retention heap has extra entries");
+    FAULT(fx->fsm->rates.count, 1, "the rate-limit heap has extra entries");
     FAULT(fx->fsm->queues.free_slots.count, 1, "a free slot of a queue is lost");
 }
 
