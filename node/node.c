@@ -33,11 +33,11 @@ static void on_timer(uv_timer_t *timer)
 
 static bool should_wait_for_commands(struct node *node)
 {
-    struct replica_batches batches = replica_batches(node->replica);
-    struct coalesce_input input = {.activity = node->service.requests + batches.over,
-                                   .commands = batches.commands,
-                                   .is_ready = batches.is_ready,
-                                   .has_in_flight = batches.in_flight > 0,
+    struct replica_pipeline pipeline = replica_pipeline(node->replica);
+    struct coalesce_input input = {.activity = node->service.requests + pipeline.finished,
+                                   .commands = pipeline.commands,
+                                   .is_ready = pipeline.is_ready,
+                                   .has_in_flight = pipeline.in_flight > 0,
                                    .now_ns = uv_hrtime()};
     return coalesce_should_wait(&node->coalesce, &input);
 }

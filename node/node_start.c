@@ -52,7 +52,8 @@ static void on_server_note(void *context, int level, const char *text)
 static void warn_if_open(struct node *node)
 {
     struct fsm_user anonymous;
-    if (node->is_local || node->replica == NULL || replica_leads(node->replica) != KTH_OK) return;
+    if (node->is_local || node->replica == NULL || replica_check_leader(node->replica) != KTH_OK)
+        return;
     bool found =
         fsm_user_find(replica_state(node->replica), slice_text(USER_ANONYMOUS), &anonymous);
     bool closed = !found || (rights_of(anonymous.rights).everywhere & COMMAND_VERB_CLUSTER) == 0;
@@ -282,11 +283,11 @@ static enum node_exit start_replica(struct node *node)
     options.address = node->peers == NULL ? "" : NULL;
     options.disk = disk_uv_disk(node->disk);
     options.net = node->peers != NULL ? peers_net(node->peers) : null_net();
-    options.calendar = node->calendar;
+    options.planner = node->calendar;
     options.election_timeout_ms = (uint32_t)config->election_timeout;
     options.heartbeat_ms = (uint32_t)config->heartbeat;
     options.seed = process_seed();
-    options.inflight_batches_max = (uint32_t)config->max_inflight_batches;
+    options.unapplied_entries_max = (uint32_t)config->max_inflight_batches;
     options.segment_bytes = (uint32_t)config->segment_size;
     options.snapshot_bytes_min = config->snapshot_min;
     options.log_keep_bytes = config->log_keep;
@@ -311,7 +312,7 @@ static enum node_exit start_replica(struct node *node)
     node->service.on_line = on_line;
     node->service.context = node;
     node->service.backups.disk = options.disk;
-    node->service.calendar = options.calendar;
+    node->service.calendar = options.planner;
     node->service.remote = config->insecure || node->tls != NULL;
     return NODE_EXIT_OK;
 }

@@ -130,7 +130,7 @@ void node_stop(struct node *node)
     (void)sd_notify(0, "STOPPING=1\nSTATUS=transferring leadership and finishing pending requests");
     if (node->peers != NULL) {
         replica_set_time(node->replica, node_time());
-        replica_hand_over(node->replica, on_leadership_transferred, node);
+        replica_transfer_leadership(node->replica, on_leadership_transferred, node);
     } else {
         drain(node);
     }

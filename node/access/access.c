@@ -72,7 +72,7 @@ static uint64_t pass_owner(const struct access *access, const struct replica *re
     bool own = access->pass[0] != '\0' &&
                secret_equal(hash.hash, access->pass_hash.hash, sizeof(hash.hash));
     if (own) return access->node_id;
-    return replica == NULL ? 0 : replica_pass_owner(replica, &hash, sure_out);
+    return replica == NULL ? 0 : replica_token_owner(replica, &hash, sure_out);
 }
 
 /* ---- Login ---- */

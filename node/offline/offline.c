@@ -45,7 +45,7 @@ static enum kth_status restore(const struct config *config, struct disk *disk,
     options.seed = process_seed();
     enum kth_status status = disk_single_open(config->path, &backup, err);
     if (status != KTH_OK) return status;
-    status = restore_folder(&options, &backup.disk, DISK_SINGLE_NAME, restored, err);
+    status = restore_directory(&options, &backup.disk, DISK_SINGLE_NAME, restored, err);
     disk_single_close(&backup);
     return status;
 }
@@ -112,7 +112,7 @@ static enum kth_status verify_dir_at(const char *path, struct verified *found, s
     enum kth_status status = folder_open(&dir, path, true, err);
     if (status != KTH_OK) return status;
     replica_options_init(&options);
-    status = verify_folder(&options, disk_uv_disk(dir.disk), found, err);
+    status = verify_directory(&options, disk_uv_disk(dir.disk), found, err);
     folder_close(&dir);
     return status;
 }

@@ -8,7 +8,7 @@
 
 /* Removes the first proposal from @list and releases its resources. Returns NULL if @list is
  * empty. */
-static struct proposal *take_back(struct replica *r, struct proposal_list *list)
+static struct proposal *take_proposal(struct replica *r, struct proposal_list *list)
 {
     struct proposal *proposal = proposal_list_take(list);
     if (proposal == NULL) return NULL;
@@ -17,37 +17,37 @@ static struct proposal *take_back(struct replica *r, struct proposal_list *list)
     return proposal;
 }
 
-static void answer_list(struct replica *r, struct proposal_list *list, enum kth_status status)
+static void fail_list(struct replica *r, struct proposal_list *list, enum kth_status status)
 {
     struct proposal *proposal;
-    while ((proposal = take_back(r, list)) != NULL) {
+    while ((proposal = take_proposal(r, list)) != NULL) {
         proposal->done(proposal, status, slice_of(NULL, 0));
     }
 }
 
-static void answer_batch(struct replica *r, struct entry *batch, enum kth_status status)
+static void fail_entry(struct replica *r, struct entry *pending, enum kth_status status)
 {
-    answer_list(r, &batch->proposals, status);
-    answer_list(r, &batch->reads, status);
-    proposer_recycle(&r->proposer, batch);
+    fail_list(r, &pending->proposals, status);
+    fail_list(r, &pending->reads, status);
+    proposer_recycle(&r->proposer, pending);
 }
 
-/* Completes the proposals of @entry from r->results, which holds one result per command. */
-static void answer_results(struct replica *r, struct entry *batch)
+/* Completes the proposals of @pending from r->results, which holds one result per command. */
+static void deliver_results(struct replica *r, struct entry *pending)
 {
     struct reader stream;
     reader_init(&stream, buffer_slice(&r->results));
-    for (uint64_t place = 0; batch->proposals.first != NULL; place++) {
+    for (uint64_t place = 0; pending->proposals.first != NULL; place++) {
         struct slice result;
         /* Results are missing if the whole entry was rejected or the buffer filled up. The client
          * can retry to get the result. */
         if (result_split(&stream, &result) != KTH_OK) break;
-        struct proposal *proposal = batch->proposals.first;
+        struct proposal *proposal = pending->proposals.first;
         if (proposal->own.number != place) continue;
         proposal_list_remove(proposal);
-        if (!claims_result(r, proposal, result)) proposal->done(proposal, KTH_OK, result);
+        if (!claims_on_result(r, proposal, result)) proposal->done(proposal, KTH_OK, result);
     }
-    answer_list(r, &batch->proposals, KTH_ERR_UNKNOWN);
+    fail_list(r, &pending->proposals, KTH_ERR_UNKNOWN);
 }
 
 /* Stops the replica if the cluster's feature level is too high for this release, because the local
@@ -67,19 +67,19 @@ static void level_check(struct replica *r)
 
 static void apply_command(struct replica *r, uint64_t index, uint64_t term, struct slice payload)
 {
-    struct entry *batch = proposer_take(&r->proposer, index, term);
+    struct entry *pending = proposer_take(&r->proposer, index, term);
     buffer_clear(&r->results);
     reads_listen(r);
     fsm_observe(r->fsm, r->options.on_move, r->options.context);
     uint64_t before = fsm_steps(r->fsm);
     /* A malformed entry only advances the index, and does so identically on every node. */
-    (void)fsm_apply(r->fsm, index, payload, batch == NULL ? NULL : &r->results);
+    (void)fsm_apply(r->fsm, index, payload, pending == NULL ? NULL : &r->results);
     budget_take(&r->apply_steps, fsm_steps(r->fsm) - before);
     level_check(r);
-    if (batch == NULL) return;
-    answer_results(r, batch);
-    reads_free(r, batch);
-    proposer_recycle(&r->proposer, batch);
+    if (pending == NULL) return;
+    deliver_results(r, pending);
+    reads_on_applied(r, pending);
+    proposer_recycle(&r->proposer, pending);
 }
 
 void configuration_applied(struct replica *r)
@@ -105,7 +105,7 @@ static void apply_change(struct replica *r, uint64_t index, struct slice payload
     r->configuration_size = (uint32_t)payload.size;
     r->configuration_index = index;
     members_from_raft(&r->committed, &event.configuration.conf);
-    if (r->behind.by != 0) { /* A fenced node applies uncommitted entries, so bypass libraft. */
+    if (r->fence.by != 0) { /* A fenced node applies uncommitted entries, so bypass libraft. */
         raft_configuration_close(&event.configuration.conf);
         configuration_applied(r);
         return;
@@ -138,7 +138,7 @@ static uint64_t apply_next(struct replica *r)
     r->applied_term = entry.term;
     struct entry *lost;
     while ((lost = proposer_take_lost(&r->proposer, entry.term)) != NULL) {
-        answer_batch(r, lost, KTH_ERR_NOT_LEADER);
+        fail_entry(r, lost, KTH_ERR_NOT_LEADER);
     }
     uint64_t size = entry.payload.size;
     if (entry.type == RAFT_COMMAND) {
@@ -155,63 +155,64 @@ bool apply_committed(struct replica *r, uint64_t bytes_max)
 {
     uint64_t bytes = 0;
     while (replica_is_up(r) && r->applied_index < r->commit_max) {
-        if (bytes >= bytes_max || !budget_has_room(&r->apply_steps)) return true;
+        if (bytes >= bytes_max || !budget_is_available(&r->apply_steps)) return true;
         bytes += apply_next(r) + WAL_RECORD_OVERHEAD;
     }
     return false;
 }
 
-void apply_answer_waiting(struct replica *r, enum kth_status status)
+void apply_fail_waiting(struct replica *r, enum kth_status status)
 {
-    struct entry *batch;
-    while ((batch = proposer_take_waiting(&r->proposer)) != NULL) {
-        answer_batch(r, batch, status);
+    struct entry *pending;
+    while ((pending = proposer_take_waiting(&r->proposer)) != NULL) {
+        fail_entry(r, pending, status);
     }
-    claims_answer_idle(r, status);
+    claims_fail_idle(r, status);
 }
 
-void apply_lost(struct replica *r)
+void apply_on_leadership_lost(struct replica *r)
 {
     proposer_orphan(&r->proposer);
     r->orphans_ms = r->now.mono_ms + 2ull * r->options.election_timeout_ms;
-    apply_answer_waiting(r, KTH_ERR_NOT_LEADER);
+    apply_fail_waiting(r, KTH_ERR_NOT_LEADER);
 }
 
-void apply_answer_unknown(struct replica *r, uint64_t index)
+void apply_fail_unknown(struct replica *r, uint64_t index)
 {
-    if (r->phase == PHASE_STOPPING) reads_end(r);
-    struct entry *batch;
-    while ((batch = proposer_take_below(&r->proposer, index)) != NULL) {
-        answer_batch(r, batch, KTH_ERR_UNKNOWN);
+    if (r->phase == PHASE_STOPPING) reads_fail_queued(r);
+    struct entry *pending;
+    while ((pending = proposer_take_below(&r->proposer, index)) != NULL) {
+        fail_entry(r, pending, KTH_ERR_UNKNOWN);
     }
 }
 
-void apply_give_up_orphans(struct replica *r)
+void apply_expire_orphans(struct replica *r)
 {
     if (!proposer_has_orphans(&r->proposer) || r->now.mono_ms < r->orphans_ms) return;
     if (replica_leader_id(r) == 0) {
-        apply_answer_unknown(r, UINT64_MAX);
+        apply_fail_unknown(r, UINT64_MAX);
     } else { /* The new leader's log will settle the outcome. */
         r->orphans_ms = r->now.mono_ms + r->options.election_timeout_ms;
     }
 }
 
-void apply_answer_refused(struct replica *r, uint64_t index, uint64_t term)
+void apply_fail_rejected(struct replica *r, uint64_t index, uint64_t term)
 {
-    struct entry *batch = proposer_take(&r->proposer, index, term);
-    KTH_ASSERT(batch != NULL);
-    answer_batch(r, batch, KTH_ERR_NOT_LEADER);
+    struct entry *pending = proposer_take(&r->proposer, index, term);
+    KTH_ASSERT(pending != NULL);
+    fail_entry(r, pending, KTH_ERR_NOT_LEADER);
 }
 
 void apply_forget_all(struct replica *r)
 {
     for (;;) {
-        struct entry *batch = proposer_take_waiting(&r->proposer);
-        if (batch == NULL) batch = proposer_take_below(&r->proposer, UINT64_MAX);
-        if (batch == NULL) break;
-        while (take_back(r, &batch->proposals) != NULL || take_back(r, &batch->reads) != NULL) {
+        struct entry *pending = proposer_take_waiting(&r->proposer);
+        if (pending == NULL) pending = proposer_take_below(&r->proposer, UINT64_MAX);
+        if (pending == NULL) break;
+        while (take_proposal(r, &pending->proposals) != NULL ||
+               take_proposal(r, &pending->reads) != NULL) {
         }
-        proposer_recycle(&r->proposer, batch);
+        proposer_recycle(&r->proposer, pending);
     }
     claims_forget_idle(r);
 }

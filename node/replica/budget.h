@@ -14,7 +14,7 @@ struct budget {
     uint64_t taken; /* Steps used but not yet paid off. */
 };
 
-static inline bool budget_has_room(const struct budget *budget)
+static inline bool budget_is_available(const struct budget *budget)
 {
     return budget->taken < budget->limit;
 }

@@ -71,7 +71,7 @@ bool driver_step(struct replica *r, struct raft_event *event)
 {
     struct raft_update update = {.flags = 0};
     bool submit = event->type == RAFT_SUBMIT;
-    r->idling.work++;
+    r->idle.work++;
     event->time = r->now.mono_ms;
     event->capacity = capacity_units(r);
     int rv = raft_step(&r->raft, event, &update);
@@ -105,7 +105,7 @@ void driver_durable(struct replica *r, uint64_t op)
     uint64_t index = pending_writes_done(&r->writes, op);
     if (index == 0) return;
     log_cache_durable(&r->log, index);
-    if (index <= r->raft.last_stored || r->behind.by != 0) return;
+    if (index <= r->raft.last_stored || r->fence.by != 0) return;
     struct raft_event event = {.type = RAFT_PERSISTED_ENTRIES};
     event.persisted_entries.index = index;
     (void)driver_step(r, &event);
@@ -141,7 +141,7 @@ static bool term_renew(struct replica *r)
 /* Demotes this node to a standby if @configuration refers to the data directory that the current
  * one replaced. Returns true if it did. libraft identifies nodes only by id, so it would otherwise
  * use the old instance's vote, and might become leader at once as the only voter. */
-static bool vote_hide(const struct replica *r, struct raft_configuration *configuration)
+static bool demote_replaced(const struct replica *r, struct raft_configuration *configuration)
 {
     struct members members;
     members_from_raft(&members, configuration);
@@ -154,14 +154,14 @@ static bool vote_hide(const struct replica *r, struct raft_configuration *config
     return true;
 }
 
-static void vote_hide_in_entry(const struct replica *r, struct raft_buffer *bytes)
+static void demote_replaced_in_entry(const struct replica *r, struct raft_buffer *bytes)
 {
     struct raft_configuration configuration;
     struct raft_buffer changed;
     enum kth_status status =
         peer_configuration_decode(slice_of(bytes->base, bytes->len), &configuration);
     if (status != KTH_OK) return; /* libraft will reject the entry. */
-    if (vote_hide(r, &configuration)) {
+    if (demote_replaced(r, &configuration)) {
         int rv = raft_configuration_encode(&configuration, &changed);
         KTH_ASSERT(rv == 0 && changed.len == bytes->len); /* A role is always one byte. */
         memcpy(bytes->base, changed.base, changed.len);
@@ -185,7 +185,7 @@ bool driver_start(struct replica *r)
 
     for (size_t i = 0; i < r->recovered.count; i++) {
         struct raft_entry *entry = &r->recovered.entries[i];
-        if (entry->type == RAFT_CHANGE) vote_hide_in_entry(r, &entry->buf);
+        if (entry->type == RAFT_CHANGE) demote_replaced_in_entry(r, &entry->buf);
     }
     struct raft_event event = {.type = RAFT_START};
     struct raft_snapshot_metadata metadata = {.index = 0};
@@ -206,7 +206,7 @@ bool driver_start(struct replica *r)
             replica_fail(r, &err);
             return false;
         }
-        (void)vote_hide(r, &metadata.configuration);
+        (void)demote_replaced(r, &metadata.configuration);
         event.start.metadata = &metadata;
     }
     bool started = driver_step(r, &event);
@@ -219,7 +219,7 @@ bool driver_start(struct replica *r)
 static void become_leader(struct replica *r)
 {
     /* Queries blocked in an earlier term may have missed events. */
-    reads_refuse(r, KTH_ERR_NOT_LEADER);
+    reads_fail_blocked(r, KTH_ERR_NOT_LEADER);
     /* The state is complete once all entries from earlier leaders are applied. */
     r->ready_index = raft_last_index(&r->raft);
     r->ready = false;
@@ -227,23 +227,23 @@ static void become_leader(struct replica *r)
         r->peers[i].capacity_known = false;
         r->peers[i].round_index = 0;
         r->peers[i].reached_index = 0;
-        r->peers[i].late_since_ms = 0;
+        r->peers[i].lagging_since_ms = 0;
     }
     r->lag = (struct lag){.count = 0};
-    feature_level_lead(r);
-    state_max_lead(r);
+    feature_level_on_leader(r);
+    state_max_on_leader(r);
 }
 
 static void lose_leadership(struct replica *r)
 {
     r->ready = false;
     snapshot_send_stop_all(r);
-    apply_lost(r);
+    apply_on_leadership_lost(r);
 }
 
-static enum replica_role role_now(const struct replica *r)
+static enum replica_role current_role(const struct replica *r)
 {
-    if (r->behind.by != 0) return REPLICA_FOLLOWER; /* A fenced node has no leader. */
+    if (r->fence.by != 0) return REPLICA_FOLLOWER; /* A fenced node has no leader. */
     switch (r->raft.state) {
     case RAFT_LEADER: return REPLICA_LEADER;
     case RAFT_CANDIDATE: return REPLICA_CANDIDATE;
@@ -251,9 +251,9 @@ static enum replica_role role_now(const struct replica *r)
     }
 }
 
-static void follow_role(struct replica *r)
+static void update_role(struct replica *r)
 {
-    enum replica_role role = role_now(r);
+    enum replica_role role = current_role(r);
     uint64_t term = raft_current_term(&r->raft);
     uint64_t leader = replica_leader_id(r);
     bool other_term = term != r->role_term;
@@ -268,7 +268,7 @@ static void follow_role(struct replica *r)
     if (r->options.on_role != NULL) r->options.on_role(r->options.context);
 }
 
-static void follow_readiness(struct replica *r)
+static void update_readiness(struct replica *r)
 {
     if (r->ready || r->role != REPLICA_LEADER || r->applied_index < r->ready_index) return;
     r->ready = true;
@@ -290,15 +290,15 @@ static void follow_readiness(struct replica *r)
 bool driver_settle(struct replica *r)
 {
     if (!r->raft_started || !replica_is_up(r)) return false;
-    follow_role(r);
-    bool more = apply_committed(r, APPLY_BYTES_PER_TURN);
-    if (replica_is_up(r)) reads_answer(r);
+    update_role(r);
+    bool more = apply_committed(r, APPLY_BYTES_PER_ITERATION);
+    if (replica_is_up(r)) reads_run(r);
     if (replica_is_up(r)) bootstrap_driver_joined(r);
     if (!replica_is_up(r)) return false;
-    follow_role(r); /* An applied configuration may have ended this node's leadership. */
-    follow_readiness(r);
+    update_role(r); /* An applied configuration may have ended this node's leadership. */
+    update_readiness(r);
     /* Call this even without waiters, or a new leader would find every queue marked as woken. */
-    claims_applied(r);
+    claims_on_applied(r);
     peer_table_update_log(r);
     snapshot_take_consider(r);
     return more;

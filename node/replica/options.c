@@ -8,7 +8,7 @@ void replica_options_init(struct replica_options *options)
     *options = (struct replica_options){
         .election_timeout_ms = 1000,
         .heartbeat_ms = 100,
-        .inflight_batches_max = 4,
+        .unapplied_entries_max = 4,
         .inflight_entries_max = 4096,
         .segment_bytes = WAL_SEGMENT_BYTES,
         .snapshot_bytes_min = 64u * 1024 * 1024,
@@ -46,7 +46,7 @@ enum kth_status options_check(const struct replica_options *options, struct erro
                          "heartbeat (%u ms) must be above 0 and below the election timeout (%u ms)",
                          options->heartbeat_ms, options->election_timeout_ms);
     }
-    if (options->inflight_batches_max == 0 || options->inflight_entries_max == 0) {
+    if (options->unapplied_entries_max == 0 || options->inflight_entries_max == 0) {
         return error_set(err, KTH_ERR_INVALID,
                          "inflight_batches_max and inflight_entries_max must be above 0");
     }
@@ -76,7 +76,7 @@ static enum kth_status take_member(struct members *members, const struct replica
     return KTH_OK;
 }
 
-enum kth_status options_take(struct replica *r, struct error *err)
+enum kth_status options_load(struct replica *r, struct error *err)
 {
     uint64_t ids[REPLICA_MEMBERS_MAX];
     for (uint32_t i = 0; i < r->options.member_count; i++) {
@@ -95,6 +95,6 @@ enum kth_status options_take(struct replica *r, struct error *err)
     if (address == NULL) address = self == NULL ? "" : self->address;
     memcpy(r->own_address, address, strlen(address) + 1);
     r->has_port = r->options.address == NULL || address[0] != '\0';
-    bootstrap_init(&r->founding, r->options.id, ids, r->members.count);
+    bootstrap_init(&r->bootstrap, r->options.id, ids, r->members.count);
     return KTH_OK;
 }

@@ -18,10 +18,10 @@ static void step_message(struct replica *r, struct raft_message *message)
 static void entries_drop(struct raft_append_entries *append, unsigned count)
 {
     KTH_ASSERT(count <= append->n_entries);
-    void *batch = append->n_entries > 0 ? append->entries[0].batch : NULL;
+    void *memory = append->n_entries > 0 ? append->entries[0].batch : NULL;
     append->entries += count;
     append->n_entries -= count;
-    if (append->n_entries == 0) raft_free(batch);
+    if (append->n_entries == 0) raft_free(memory);
 }
 
 /* Guard b: rebases a message that starts before the local log onto the snapshot. This is safe
@@ -48,13 +48,13 @@ static bool piece_copy(struct raft_entry *entries, unsigned count)
     for (unsigned i = 0; i < count; i++) {
         size += entries[i].buf.len;
     }
-    uint8_t *batch = raft_malloc(size);
-    if (batch == NULL) return false;
+    uint8_t *memory = raft_malloc(size);
+    if (memory == NULL) return false;
     size_t at = 0;
     for (unsigned i = 0; i < count; i++) {
-        if (entries[i].buf.len > 0) memcpy(batch + at, entries[i].buf.base, entries[i].buf.len);
-        entries[i].buf.base = batch + at;
-        entries[i].batch = batch;
+        if (entries[i].buf.len > 0) memcpy(memory + at, entries[i].buf.base, entries[i].buf.len);
+        entries[i].buf.base = memory + at;
+        entries[i].batch = memory;
         at += entries[i].buf.len;
     }
     return true;
@@ -66,7 +66,7 @@ static void step_in_pieces(struct replica *r, struct raft_message *message)
 {
     struct raft_message piece = *message;
     const struct raft_append_entries *append = &message->append_entries;
-    void *batch = append->entries[0].batch;
+    void *memory = append->entries[0].batch;
     unsigned first = 0;
     while (first < append->n_entries && replica_is_up(r)) {
         unsigned end = first + 1;
@@ -82,10 +82,10 @@ static void step_in_pieces(struct replica *r, struct raft_message *message)
         piece.append_entries.prev_log_term = last_term;
         first = end;
     }
-    raft_free(batch);
+    raft_free(memory);
 }
 
-static bool has_change_behind_first(const struct raft_append_entries *append)
+static bool has_change_after_first(const struct raft_append_entries *append)
 {
     for (unsigned i = 1; i < append->n_entries; i++) {
         if (append->entries[i].type == RAFT_CHANGE) return true;
@@ -113,7 +113,7 @@ static void take_what_fits(struct replica *r, struct raft_append_entries *append
 
 /* Marks this node as caught up once it has applied the leader's previously reported commit
  * index. */
-static void note_commit(struct replica *r, const struct raft_append_entries *append)
+static void record_commit(struct replica *r, const struct raft_append_entries *append)
 {
     if (append->term < r->raft.current_term) return;
     if (r->leader_commit != 0 && r->applied_index >= r->leader_commit) r->caught_up = true;
@@ -123,22 +123,22 @@ static void note_commit(struct replica *r, const struct raft_append_entries *app
 static void receive_append(struct replica *r, struct raft_message *message)
 {
     struct raft_append_entries *append = &message->append_entries;
-    note_commit(r, append);
+    record_commit(r, append);
     lost_tail_on_append(r, append);
     rebase(r, append);
     take_what_fits(r, append);
-    r->answer_stale_term = append->term < r->raft.current_term;
+    r->message_term_is_stale = append->term < r->raft.current_term;
     /* The current leader considers this node a member again. */
-    if (r->removed && !r->answer_stale_term) {
+    if (r->removed && !r->message_term_is_stale) {
         r->removed = false;
         r->members_stale = true;
     }
-    if (append->n_entries > 0 && has_change_behind_first(append)) {
+    if (append->n_entries > 0 && has_change_after_first(append)) {
         step_in_pieces(r, message);
     } else {
         step_message(r, message);
     }
-    r->answer_stale_term = false;
+    r->message_term_is_stale = false;
 }
 
 /* Guard e: forgets a leader that has been silent for an election timeout. libraft rejects every
@@ -172,8 +172,8 @@ static void step_vote_request(struct replica *r, struct raft_message *message)
     self->role = role;
 }
 
-static void note_capacity(struct replica *r, uint64_t from,
-                          const struct raft_append_entries_result *result)
+static void record_capacity(struct replica *r, uint64_t from,
+                            const struct raft_append_entries_result *result)
 {
     struct peer *peer = replica_peer(r, from);
     if (result->features == 0) return;
@@ -210,11 +210,11 @@ void receive_raft(struct replica *r, const struct peer *from, struct peer_messag
         raft_free(entries);
         return;
     case RAFT_APPEND_ENTRIES_RESULT:
-        note_capacity(r, from->id, &message->append_entries_result);
+        record_capacity(r, from->id, &message->append_entries_result);
         lost_tail_detect(r, replica_peer(r, from->id), &message->append_entries_result);
         step_message(r, message);
-        snapshot_send_heard(r, replica_peer(r, from->id),
-                            message->append_entries_result.last_log_index);
+        snapshot_send_on_append_result(r, replica_peer(r, from->id),
+                                       message->append_entries_result.last_log_index);
         return;
     case RAFT_REQUEST_VOTE: step_vote_request(r, message); return;
     case RAFT_TIMEOUT_NOW:

@@ -8,18 +8,18 @@
 #include "node/replica/replica_internal.h"
 #include "raft_fsm/base/assert.h"
 
-#define NOTE_SIZE    512
-#define RESULTS_MAX  (256u * 1024 * 1024)
-#define RESULTS_KEPT (4u * 1024 * 1024)
-#define WAKE_MAX_MS  1000u /* Wake at least this often, because the wall clock may jump. */
-#define STOP_POLL_MS 5u
+#define LOG_MESSAGE_SIZE 512
+#define RESULTS_MAX      (256u * 1024 * 1024)
+#define RESULTS_KEPT     (4u * 1024 * 1024)
+#define WAKE_MAX_MS      1000u /* Wake at least this often, because the wall clock may jump. */
+#define STOP_POLL_MS     5u
 
 /* ---- Shared helpers ---- */
 
 void replica_log_event(struct replica *r, int level, const char *format, ...)
 {
     if (r->options.on_note == NULL) return;
-    char text[NOTE_SIZE];
+    char text[LOG_MESSAGE_SIZE];
     va_list list;
     va_start(list, format);
     (void)vsnprintf(text, sizeof(text), format, list);
@@ -45,7 +45,7 @@ uint64_t replica_random(struct replica *r)
 
 uint64_t replica_leader_id(const struct replica *r)
 {
-    if (!r->raft_started || r->removed || r->behind.by != 0) return 0;
+    if (!r->raft_started || r->removed || r->fence.by != 0) return 0;
     switch (r->raft.state) {
     case RAFT_LEADER: return r->options.id;
     case RAFT_FOLLOWER: return r->raft.follower_state.current_leader.id;
@@ -64,23 +64,23 @@ enum kth_status replica_new(const struct replica_options *options, struct replic
     if (r == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory for a replica");
     r->options = *options;
     r->random = options->seed;
-    r->phase = PHASE_FOUNDING;
+    r->phase = PHASE_BOOTSTRAP;
     buffer_init(&r->results, RESULTS_MAX);
     pending_writes_init(&r->writes);
     log_cache_init(&r->log, LOG_CACHE_BYTES, 1);
     /* An entry must fit in one WAL segment, even if many commands accumulate during a stall. */
-    uint64_t batch_bytes = options->segment_bytes / 2;
-    if (batch_bytes > KTH_ENTRY_BYTES) batch_bytes = KTH_ENTRY_BYTES;
-    proposer_init(&r->proposer, options->inflight_batches_max, batch_bytes,
+    uint64_t entry_bytes = options->segment_bytes / 2;
+    if (entry_bytes > KTH_ENTRY_BYTES) entry_bytes = KTH_ENTRY_BYTES;
+    proposer_init(&r->proposer, options->unapplied_entries_max, entry_bytes,
                   options->pending_bytes_max);
-    r->apply_steps.limit = APPLY_STEPS_PER_TURN;
+    r->apply_steps.limit = APPLY_STEPS_PER_ITERATION;
     reads_init(r);
     waiters_init(&r->waiters, options->waiters_max, replica_random(r));
     if (options->client_address.size > 0) {
         memcpy(r->own_client_address, options->client_address.data, options->client_address.size);
     }
     r->options.client_address = slice_of(r->own_client_address, options->client_address.size);
-    status = options_take(r, err);
+    status = options_load(r, err);
     r->options.members = NULL; /* The caller owns these pointers. */
     r->options.address = NULL;
     if (status != KTH_OK) {
@@ -99,8 +99,8 @@ enum kth_status replica_start(const struct replica_options *options, struct repl
     enum kth_status status = replica_new(options, &r, err);
     if (r == NULL) return status;
     r->now = now;
-    majority_clock_init(&r->wall, now.wall_ms, now.mono_ms);
-    r->wall_told_ms = now.mono_ms;
+    majority_clock_init(&r->majority_clock, now.wall_ms, now.mono_ms);
+    r->clock_sent_ms = now.mono_ms;
     r->upkeep_ms = now.mono_ms + UPKEEP_MS;
     status = bootstrap_driver_open(r, err);
     if (status != KTH_OK) {
@@ -118,7 +118,7 @@ void replica_set_time(struct replica *r, struct replica_time now)
 {
     KTH_ASSERT(now.mono_ms >= r->now.mono_ms);
     r->now = now;
-    majority_clock_update(&r->wall, now.wall_ms, now.mono_ms);
+    majority_clock_update(&r->majority_clock, now.wall_ms, now.mono_ms);
 }
 
 static struct ticker_clocks clocks_now(const struct replica *r)
@@ -139,12 +139,13 @@ static uint64_t earlier(uint64_t a, uint64_t b)
 /* Returns true if there is work to do immediately. */
 static bool has_work(const struct replica *r)
 {
-    if (r->hello_changed || r->hand_over.finished || r->changes.asked.first != NULL) return true;
-    if (r->phase == PHASE_FOUNDING) {
-        enum bootstrap_action action = bootstrap_next(&r->founding);
+    if (r->hello_changed || r->leader_transfer.finished || r->admin.queued.first != NULL)
+        return true;
+    if (r->phase == PHASE_BOOTSTRAP) {
+        enum bootstrap_action action = bootstrap_next(&r->bootstrap);
         bool waits = action == BOOTSTRAP_NOTHING || action == BOOTSTRAP_WIPED ||
                      (action == BOOTSTRAP_ENTER && !capacity_to_enter(r));
-        bool starts = r->founding.state == BOOTSTRAP_DONE && capacity_to_lead(r);
+        bool starts = r->bootstrap.state == BOOTSTRAP_DONE && capacity_to_lead(r);
         return r->bootstrap_op == 0 && (!waits || starts);
     }
     return r->raft_started && r->applied_index < r->commit_max;
@@ -152,9 +153,9 @@ static bool has_work(const struct replica *r)
 
 static bool may_tick(const struct replica *r)
 {
-    return r->ready && r->phase == PHASE_RUNNING && !hand_over_is_on(r) &&
-           r->now.mono_ms >= r->duties.again_ms &&
-           proposer_has_room(&r->proposer, COMMAND_HEADER_BYTES) &&
+    return r->ready && r->phase == PHASE_RUNNING && !leader_transfer_is_active(r) &&
+           r->now.mono_ms >= r->timers.retry_ms &&
+           proposer_has_capacity(&r->proposer, COMMAND_HEADER_BYTES) &&
            capacity_for_command(r, false, COMMAND_HEADER_BYTES) == KTH_OK;
 }
 
@@ -170,7 +171,7 @@ uint64_t replica_timeout_ms(const struct replica *r)
     timeout = earlier(timeout, r->raft_timeout_ms);
     timeout = earlier(timeout, waiters_deadline_ms(&r->waiters));
     timeout = earlier(timeout, reads_due_ms(r));
-    if (r->hand_over.done != NULL) timeout = earlier(timeout, r->hand_over.deadline_ms);
+    if (r->leader_transfer.done != NULL) timeout = earlier(timeout, r->leader_transfer.deadline_ms);
     if (proposer_has_orphans(&r->proposer)) timeout = earlier(timeout, r->orphans_ms);
     if (may_tick(r)) {
         struct ticker_clocks clocks = clocks_now(r);
@@ -200,19 +201,19 @@ static void upkeep(struct replica *r)
 {
     if (r->wal == NULL || r->now.mono_ms < r->upkeep_ms) return;
     r->upkeep_ms = r->now.mono_ms + UPKEEP_MS;
-    if (r->now.mono_ms - r->wall_told_ms >= CLOCK_BROADCAST_MS) {
-        r->wall_told_ms = r->now.mono_ms;
+    if (r->now.mono_ms - r->clock_sent_ms >= CLOCK_BROADCAST_MS) {
+        r->clock_sent_ms = r->now.mono_ms;
         r->hello_changed = true;
     }
     wal_upkeep(r->wal, r->now.mono_ms);
     if (!r->raft_started || !replica_is_up(r)) return;
     capacity_update(r);
-    state_max_look(r);
+    state_max_update(r);
     node_tokens_send(r);
     if (replica_is_leader(r)) {
         log_retention_update(r);
         snapshot_send_check(r);
-        feature_level_look(r);
+        feature_level_check(r);
     }
     snapshot_receive_check(r);
     background_free_check(r);
@@ -224,10 +225,10 @@ static void upkeep(struct replica *r)
  * one. */
 static void count_idle(struct replica *r)
 {
-    struct idling *idling = &r->idling;
-    if (idling->woken_ms == r->now.mono_ms && idling->woken_work == idling->work) idling->turns++;
-    idling->woken_ms = r->now.mono_ms;
-    idling->woken_work = idling->work;
+    struct idle_counter *idle = &r->idle;
+    if (idle->woken_ms == r->now.mono_ms && idle->woken_work == idle->work) idle->turns++;
+    idle->woken_ms = r->now.mono_ms;
+    idle->woken_work = idle->work;
 }
 
 void replica_wake(struct replica *r)
@@ -236,7 +237,7 @@ void replica_wake(struct replica *r)
     upkeep(r);
     if (!r->raft_started || r->phase != PHASE_RUNNING) return;
     if (r->now.mono_ms >= r->raft_timeout_ms) {
-        bool has_vote = !r->removed && r->behind.by == 0 && !replica_is_replacing(r, &r->members);
+        bool has_vote = !r->removed && r->fence.by == 0 && !replica_is_replacing(r, &r->members);
         if (replica_is_leader(r) || (capacity_to_lead(r) && has_vote)) {
             struct raft_event event = {.type = RAFT_TIMEOUT};
             (void)driver_step(r, &event);
@@ -245,37 +246,37 @@ void replica_wake(struct replica *r)
         }
     }
     (void)driver_settle(r);
-    if (replica_is_up(r)) apply_give_up_orphans(r);
+    if (replica_is_up(r)) apply_expire_orphans(r);
 }
 
 /* ---- End of an event-loop iteration ---- */
 
 /* Submits the next log entry to libraft. */
-static void submit_batch(struct replica *r)
+static void submit_entry(struct replica *r)
 {
     uint64_t wall_ms = clocks_wall_ms(&r->clocks, replica_wall_ms(r), r->now.mono_ms);
     uint64_t lease_ms = clocks_lease_ms(&r->clocks, r->now.mono_ms);
     uint8_t *bytes;
     size_t size;
-    struct entry *batch = proposer_take_ready(&r->proposer, wall_ms, lease_ms, &bytes, &size);
+    struct entry *entry = proposer_take_ready(&r->proposer, wall_ms, lease_ms, &bytes, &size);
     clocks_stamped(&r->clocks, wall_ms, r->now.mono_ms);
-    struct raft_entry entry = {.term = raft_current_term(&r->raft),
-                               .type = RAFT_COMMAND,
-                               .buf = {.base = bytes, .len = size},
-                               .batch = bytes};
+    struct raft_entry raft_entry = {.term = raft_current_term(&r->raft),
+                                    .type = RAFT_COMMAND,
+                                    .buf = {.base = bytes, .len = size},
+                                    .batch = bytes};
     struct raft_event event = {.type = RAFT_SUBMIT};
-    event.submit.entries = &entry;
+    event.submit.entries = &raft_entry;
     event.submit.n = 1;
     /* Mark the entry as in flight first, so that code called during the step can find it. */
     uint64_t index = raft_last_index(&r->raft) + 1;
-    proposer_submitted(&r->proposer, batch, index, entry.term);
-    r->batches++;
-    r->commands += batch->count;
+    proposer_submitted(&r->proposer, entry, index, raft_entry.term);
+    r->entries++;
+    r->commands += entry->count;
     if (!driver_step(r, &event) && raft_last_index(&r->raft) < index) {
         free(bytes);
         /* Back off, because libraft would reject an immediate retry. */
-        r->duties.again_ms = r->now.mono_ms + UPKEEP_MS;
-        apply_answer_refused(r, index, entry.term);
+        r->timers.retry_ms = r->now.mono_ms + UPKEEP_MS;
+        apply_fail_rejected(r, index, raft_entry.term);
     }
 }
 
@@ -284,29 +285,29 @@ static void submit(struct replica *r)
     while (r->ready && r->phase == PHASE_RUNNING && proposer_is_ready(&r->proposer) &&
            raft_transferee(&r->raft) == 0) {
         if (!capacity_for_entries(r, proposer_front_bytes(&r->proposer), 1)) return;
-        submit_batch(r);
+        submit_entry(r);
     }
 }
 
-struct replica_batches replica_batches(const struct replica *r)
+struct replica_pipeline replica_pipeline(const struct replica *r)
 {
-    return (struct replica_batches){.over = proposer_over(&r->proposer),
-                                    .in_flight = r->proposer.inflight_count,
-                                    .commands = proposer_commands(&r->proposer),
-                                    .is_ready = proposer_is_ready(&r->proposer)};
+    return (struct replica_pipeline){.finished = proposer_finished(&r->proposer),
+                                     .in_flight = r->proposer.inflight_count,
+                                     .commands = proposer_commands(&r->proposer),
+                                     .is_ready = proposer_is_ready(&r->proposer)};
 }
 
 /* Completes the shutdown once no disk work is in flight. */
 static void stop_if_idle(struct replica *r)
 {
     if (r->phase != PHASE_STOPPING) return;
-    apply_answer_waiting(r, KTH_ERR_SHUTDOWN);
-    reads_refuse(r, KTH_ERR_SHUTDOWN);
-    admin_requests_answer_all(r, KTH_ERR_SHUTDOWN);
+    apply_fail_waiting(r, KTH_ERR_SHUTDOWN);
+    reads_fail_blocked(r, KTH_ERR_SHUTDOWN);
+    admin_requests_fail_all(r, KTH_ERR_SHUTDOWN);
     if (r->wal != NULL && !r->failed && !wal_idle(r->wal)) return;
-    if (r->taking.busy || r->receiving.storing.busy || r->fetching.busy) return;
-    if (r->disposal.busy) return;
-    apply_answer_unknown(r, UINT64_MAX);
+    if (r->snapshot_task.busy || r->incoming.store.busy || r->fetch.busy) return;
+    if (r->background_free.busy) return;
+    apply_fail_unknown(r, UINT64_MAX);
     r->phase = PHASE_STOPPED;
     void (*stopped)(void *context) = r->stopped;
     r->stopped = NULL;
@@ -330,9 +331,10 @@ void replica_run(struct replica *r)
         (void)driver_settle(r);
         admin_requests_run(r);
     }
-    if (!r->failed) hand_over_run(r);
+    if (!r->failed) leader_transfer_run(r);
     /* Refill the budgets for the next iteration. */
-    r->idling.work += budget_pay(&r->apply_steps, APPLY_STEPS_PER_TURN) + reads_next_turn(r);
+    r->idle.work +=
+        budget_pay(&r->apply_steps, APPLY_STEPS_PER_ITERATION) + reads_next_iteration(r);
     stop_if_idle(r);
 }
 
@@ -366,11 +368,11 @@ bool replica_receive(struct replica *r, uint64_t from, enum net_channel channel,
         peer_message_release(&message, true);
         return false;
     }
-    if (is_raft) bootstrap_raft_seen(&r->founding);
+    if (is_raft) bootstrap_raft_seen(&r->bootstrap);
     /* Accept this in any phase, because the peer will not resend it soon. */
     if (message.type == PEER_FRAME_PASS) {
         memcpy(peer->pass.hash, message.pass.hash, sizeof(peer->pass.hash));
-        peer->pass.heard = peer->pass.heard_since = true;
+        peer->pass.heard = peer->pass.heard_since_connect = true;
         return true;
     }
     if (!r->raft_started || r->phase != PHASE_RUNNING) {
@@ -396,10 +398,10 @@ void replica_connection(struct replica *r, uint64_t peer, enum net_channel chann
 {
     struct peer *other = replica_peer(r, peer);
     if (other == NULL || channel != NET_CHANNEL_RAFT) return;
-    other->pass.told_ms = 0; /* The peer may have restarted, possibly with another release. */
+    other->pass.sent_ms = 0; /* The peer may have restarted, possibly with another release. */
     other->pass.up_ms = r->now.mono_ms;
     if (up) return;
-    other->pass.heard_since = false;
+    other->pass.heard_since_connect = false;
     other->heard = false; /* The peer may return with a different data directory. */
     if (peer != replica_leader_id(r)) return;
     r->leader_commit = 0; /* The leader may commit many entries before it reconnects. */
@@ -408,16 +410,16 @@ void replica_connection(struct replica *r, uint64_t peer, enum net_channel chann
 
 /* ---- Shutdown ---- */
 
-void replica_hand_over(struct replica *r,
-                       void (*handed_over)(void *context, enum kth_status status), void *context)
+void replica_transfer_leadership(struct replica *r,
+                                 void (*done)(void *context, enum kth_status status), void *context)
 {
-    hand_over_start(r, 0, handed_over, context);
+    leader_transfer_start(r, 0, done, context);
     if (!replica_is_leader(r)) {
-        r->hand_over.finished = true;
-        r->hand_over.status = KTH_OK;
+        r->leader_transfer.finished = true;
+        r->leader_transfer.status = KTH_OK;
     } else if (members_voters(&r->members) <= 1) {
-        r->hand_over.finished = true;
-        r->hand_over.status = KTH_ERR_TIMEOUT; /* There is no other voter. */
+        r->leader_transfer.finished = true;
+        r->leader_transfer.status = KTH_ERR_TIMEOUT; /* There is no other voter. */
     }
 }
 
@@ -433,7 +435,8 @@ void replica_stop(struct replica *r, void (*stopped)(void *context), void *conte
 void replica_free(struct replica *r)
 {
     if (r == NULL) return;
-    if (r->taking.snapshot != NULL) fsm_snapshot_end(r->taking.fsm, r->taking.snapshot);
+    if (r->snapshot_task.snapshot != NULL)
+        fsm_snapshot_end(r->snapshot_task.fsm, r->snapshot_task.snapshot);
     snapshot_receive_release(r); /* After a simulated crash, its disk work never completes. */
     snapshot_send_stop_all(r);
     snapshot_fetch_release(r);

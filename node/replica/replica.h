@@ -42,14 +42,14 @@ struct replica_options {
     const char *address;
     struct disk *disk;
     struct net *net;
-    struct planner *calendar;     /* If NULL, schedules are stored but never fire. */
+    struct planner *planner;      /* If NULL, schedules are stored but never fire. */
     uint32_t election_timeout_ms; /* Default 1000. libraft's jitter can double it. */
     uint32_t heartbeat_ms;        /* Default 100. */
     uint64_t seed;                /* Seeds the election jitter and the cluster id. */
     /* Maximum number of log entries that the leader has submitted but not yet applied. The default
      * is 4, and 1 is no faster. The proposer does not delay commands to fill an entry, because that
      * would lower peak throughput, although it would make jobs cheaper at half load. */
-    uint32_t inflight_batches_max;
+    uint32_t unapplied_entries_max;
     /* Maximum number of unacknowledged entries per follower. Default 4096. */
     uint32_t inflight_entries_max;
     uint32_t segment_bytes;      /* Size of a WAL segment. Default 64 MiB. */
@@ -64,7 +64,7 @@ struct replica_options {
     uint32_t watchers_max;      /* Limit on blocked queries. Default 1,048,576. */
     struct fsm_options fsm;
     struct slice client_address; /* Sent in hellos. Copied. At most PEER_ADDRESS_MAX bytes. */
-    /* Hash of this node's local admin token, which is sent to peers. See replica_pass_owner(). */
+    /* Hash of this node's local admin token, which is sent to peers. See replica_token_owner(). */
     bool has_pass;
     struct peer_pass pass;
     void *context;
@@ -109,13 +109,13 @@ void replica_wake(struct replica *replica);
 void replica_run(struct replica *replica);
 
 /* The progress of the log entries that this node has proposed as leader. */
-struct replica_batches {
-    uint64_t over;      /* Number of entries that were applied or abandoned. */
+struct replica_pipeline {
+    uint64_t finished;  /* Number of entries that were applied or abandoned. */
     uint32_t in_flight; /* Number of entries submitted but not yet applied. */
     uint64_t commands;  /* Number of commands in those entries and in the next entry. */
     bool is_ready;      /* True if replica_run() would submit an entry. */
 };
-struct replica_batches replica_batches(const struct replica *replica);
+struct replica_pipeline replica_pipeline(const struct replica *replica);
 
 /* ---- Peers ---- */
 void replica_hello_fill(struct replica *replica, struct peer_hello *hello);
@@ -131,11 +131,11 @@ void replica_connection(struct replica *replica, uint64_t peer, enum net_channel
 
 /* Returns KTH_OK if this node can serve commands and linearizable queries now. Otherwise returns
  * the error that replica_submit() would return. */
-enum kth_status replica_leads(const struct replica *replica);
+enum kth_status replica_check_leader(const struct replica *replica);
 
 /* Returns true if this node was permanently fenced off by a forced recovery (kathikond
  * --force-new-cluster) on another node. A fenced node serves only stale queries. */
-bool replica_is_left_behind(const struct replica *replica);
+bool replica_is_fenced(const struct replica *replica);
 
 /* Returns true if the local state includes everything that was committed when this node last heard
  * from its leader. */
@@ -147,8 +147,8 @@ const struct fsm *replica_state(const struct replica *replica);
 
 /* Returns the id of the member whose local admin token has the hash @pass, or 0 if there is none.
  * Sets *@sure_out to false if a connected peer has not sent its hash yet. */
-uint64_t replica_pass_owner(const struct replica *replica, const struct peer_pass *pass,
-                            bool *sure_out);
+uint64_t replica_token_owner(const struct replica *replica, const struct peer_pass *pass,
+                             bool *sure_out);
 
 /* A pending command or query. The caller owns the struct and must keep it alive until done() is
  * called or replica_cancel() returns. */
@@ -215,7 +215,7 @@ enum replica_role { REPLICA_NEW, REPLICA_FOLLOWER, REPLICA_CANDIDATE, REPLICA_LE
 struct replica_member_status {
     uint64_t id;
     bool voter;
-    bool stays; /* An operator made this member a standby. */
+    bool permanent; /* An operator made this member a standby. */
     bool connected;
     bool emptied;           /* It lost its data and takes no part until it is replaced. */
     uint64_t match_index;   /* Known only on the leader. */
@@ -229,11 +229,11 @@ struct replica_status {
     uint64_t id;
     uint64_t cluster_id;
     enum replica_role role;
-    bool ready;       /* Leader only: the log is applied and commands are accepted. */
-    bool space_short; /* New jobs are rejected because disk space is low. */
-    bool caught_up;   /* Follower only: it has caught up with the current leader. */
-    bool removed;     /* This node is no longer a member. */
-    uint64_t left_by; /* Id of the new cluster that fenced this node off, or 0. */
+    bool ready;         /* Leader only: the log is applied and commands are accepted. */
+    bool space_short;   /* New jobs are rejected because disk space is low. */
+    bool caught_up;     /* Follower only: it has caught up with the current leader. */
+    bool removed;       /* This node is no longer a member. */
+    uint64_t fenced_by; /* Id of the new cluster that fenced this node off, or 0. */
     uint64_t term;
     uint64_t leader_id; /* 0 if unknown. */
     uint64_t first_index;
@@ -244,7 +244,7 @@ struct replica_status {
     uint64_t state_bytes_max; /* Limit on the state size, or 0 if there is no state yet. */
     uint64_t state_bytes;
     uint64_t digest;
-    uint64_t batches;            /* Log entries submitted as leader since startup. */
+    uint64_t entries;            /* Log entries submitted as leader since startup. */
     uint64_t schedules_deferred; /* Deferrals since startup due to missing zone files. */
     uint64_t commands;           /* Commands in the submitted entries. */
     uint64_t idle_turns;         /* Immediate wakeups that found nothing to do. */
@@ -260,7 +260,7 @@ struct replica_status {
 
 /* Sends this node's statistics (1 to PEER_VITALS_MAX bytes) to all peers, if the cluster's feature
  * level supports that message. */
-void replica_tell_vitals(struct replica *replica, struct slice vitals);
+void replica_broadcast_vitals(struct replica *replica, struct slice vitals);
 
 void replica_status(const struct replica *replica, struct replica_status *status_out);
 
@@ -283,12 +283,13 @@ bool replica_snapshot_failed(const struct replica *replica, struct error *why_ou
 /* Transfers leadership to the most up-to-date voter. The leader pauses submissions and waits until
  * the target has the whole log.
  *
- * @handed_over is called once, with KTH_OK if another node now leads, or with KTH_ERR_TIMEOUT if
+ * @done is called once, with KTH_OK if another node now leads, or with KTH_ERR_TIMEOUT if
  * the transfer did not finish within one election timeout. If this node is not the leader, the next
  * replica_run() reports KTH_OK. A second call replaces the first, whose callback is then never
  * called. */
-void replica_hand_over(struct replica *replica,
-                       void (*handed_over)(void *context, enum kth_status status), void *context);
+void replica_transfer_leadership(struct replica *replica,
+                                 void (*done)(void *context, enum kth_status status),
+                                 void *context);
 
 /* Stops accepting commands and fails pending requests, including blocked claims, with
  * KTH_ERR_SHUTDOWN. Calls @stopped on the event loop once all disk work has finished. The caller

@@ -47,18 +47,18 @@
 #include "node/storage/snapshot_file.h"
 #include "node/storage/wal/wal.h"
 
-#define LOG_CACHE_BYTES      (32u * 1024 * 1024)
-#define APPLY_BYTES_PER_TURN (4u * 1024 * 1024)
-#define APPLY_STEPS_PER_TURN 32768u /* A few milliseconds; see fsm_steps(). */
+#define LOG_CACHE_BYTES           (32u * 1024 * 1024)
+#define APPLY_BYTES_PER_ITERATION (4u * 1024 * 1024)
+#define APPLY_STEPS_PER_ITERATION 32768u /* A few milliseconds; see fsm_steps(). */
 /* Stop sending entries to a peer whose send queue is larger than this. */
 #define SEND_QUEUE_BYTES (8u * 1024 * 1024)
 #define UPKEEP_MS        100u
-#define NOTE_AGAIN_MS    60000u
+#define LOG_REPEAT_MS    60000u
 
 _Static_assert(MEMBERS_MAX == REPLICA_MEMBERS_MAX, "the same members");
 
 enum phase {
-    PHASE_FOUNDING, /* Raft is not running yet. */
+    PHASE_BOOTSTRAP, /* Raft is not running yet. */
     PHASE_RUNNING,
     PHASE_STOPPING,
     PHASE_STOPPED,
@@ -67,7 +67,7 @@ enum phase {
 
 /* Detects busy loops by counting the immediate wakeups in which the replica did no work. Such a
  * wakeup means that something is reported as due but is never handled. */
-struct idling {
+struct idle_counter {
     uint64_t turns;
     uint64_t work;       /* Total work so far: Raft events plus steps paid off. */
     uint64_t woken_work; /* Total work at the last wakeup. */
@@ -83,8 +83,8 @@ struct replica {
     struct members members;
     uint64_t members_index;       /* Log index of the newest configuration. */
     struct members committed;     /* From the last applied configuration. */
-    struct members before;        /* From the second newest configuration found at startup. */
-    uint64_t before_index;        /* Log index of that configuration, or 0 if there was none. */
+    struct members previous;      /* From the second newest configuration found at startup. */
+    uint64_t previous_index;      /* Log index of that configuration, or 0 if there was none. */
     struct peer peers[PEERS_MAX]; /* Sorted by id. Excludes this node. */
     uint32_t peer_count;
     uint32_t rank; /* Number of members with a lower id. */
@@ -101,13 +101,13 @@ struct replica {
     bool members_stale;     /* Reload the members even if the configuration index is unchanged. */
     bool hello_changed;
 
-    struct node_fence behind;
-    struct bootstrap founding;
-    uint64_t seed_digest;    /* Digest of the backup that was restored here, or 0. */
+    struct node_fence fence;
+    struct bootstrap bootstrap;
+    uint64_t backup_digest;  /* Digest of the backup that was restored here, or 0. */
     uint64_t instance;       /* Instance id of the data directory. */
     uint64_t forced_cluster; /* Id of the cluster that a forced recovery is creating, or 0. */
     uint64_t bootstrap_op;   /* WAL operation that is writing the first entry, or 0. */
-    uint64_t wiped_note_ms;  /* When to warn next about an empty data directory, or 0. */
+    uint64_t wiped_warn_ms;  /* When to warn next about an empty data directory, or 0. */
 
     struct meta meta;
     struct wal *wal;
@@ -115,7 +115,7 @@ struct replica {
     struct log_cache log;
     struct raft raft;
     bool raft_started;
-    bool answer_stale_term; /* Guard a: the message being processed has an old term. */
+    bool message_term_is_stale; /* Guard a: the message being processed has an old term. */
     uint64_t raft_timeout_ms;
     uint64_t upkeep_ms; /* When the next periodic maintenance is due. */
 
@@ -143,27 +143,27 @@ struct replica {
     struct budget apply_steps;
     struct reads reads;
     uint64_t orphans_ms; /* When to give up on orphaned entries if there is still no leader. */
-    struct leader_timers duties;
-    struct capacity space;
-    uint64_t batches;
+    struct leader_timers timers;
+    struct capacity capacity;
+    uint64_t entries;
     uint64_t commands;
-    struct idling idling;
+    struct idle_counter idle;
 
     /* The newest snapshot on disk. Its index is 0 if there is none. */
     struct snapshot_meta snapshot;
-    struct snapshot_task taking;
-    struct fetching fetching;
-    struct receiving receiving;
-    struct background_free disposal;
-    struct hand_over hand_over;
-    struct known_commit told;
+    struct snapshot_task snapshot_task;
+    struct snapshot_fetch fetch;
+    struct snapshot_incoming incoming;
+    struct background_free background_free;
+    struct leader_transfer leader_transfer;
+    struct known_commit known_commit;
     struct membership membership;
-    struct admin_requests changes;
-    struct feature_level levels;
+    struct admin_requests admin;
+    struct feature_level feature_level;
     struct lag lag; /* Used only on the leader. */
     struct state_max state_max;
-    struct majority_clock wall;
-    uint64_t wall_told_ms; /* When this node last sent its time to its peers. */
+    struct majority_clock majority_clock;
+    uint64_t clock_sent_ms; /* When this node last sent its time to its peers. */
     void (*stopped)(void *context);
     void *stopped_context;
 
@@ -198,13 +198,13 @@ static inline bool replica_is_replacing(const struct replica *r, const struct me
 }
 static inline bool replica_is_leader(const struct replica *r)
 {
-    return r->raft_started && r->raft.state == RAFT_LEADER && r->behind.by == 0;
+    return r->raft_started && r->raft.state == RAFT_LEADER && r->fence.by == 0;
 }
 uint64_t replica_leader_id(const struct replica *r); /* Returns 0 if the leader is unknown. */
 
 /* options.c */
 enum kth_status options_check(const struct replica_options *options, struct error *err);
-enum kth_status options_take(struct replica *r, struct error *err); /* Reads r->options. */
+enum kth_status options_load(struct replica *r, struct error *err); /* Reads r->options. */
 
 /* driver.c */
 
@@ -229,16 +229,16 @@ void receive_raft(struct replica *r, const struct peer *from, struct peer_messag
 bool apply_committed(struct replica *r, uint64_t bytes_max);
 void configuration_applied(struct replica *r); /* Call after r->committed changes. */
 /* Handles the loss of leadership. Fails unsubmitted proposals and orphans the submitted ones. */
-void apply_lost(struct replica *r);
+void apply_on_leadership_lost(struct replica *r);
 /* Fails unsubmitted proposals and idle claims with @status. */
-void apply_answer_waiting(struct replica *r, enum kth_status status);
+void apply_fail_waiting(struct replica *r, enum kth_status status);
 /* Fails submitted proposals up to entry @index with KTH_ERR_UNKNOWN. Pass UINT64_MAX for all. */
-void apply_answer_unknown(struct replica *r, uint64_t index);
+void apply_fail_unknown(struct replica *r, uint64_t index);
 /* Fails orphaned proposals with KTH_ERR_UNKNOWN if this node has known no leader for too long, so
  * that their clients can retry at another node. */
-void apply_give_up_orphans(struct replica *r);
+void apply_expire_orphans(struct replica *r);
 /* Fails the proposals of an entry that libraft rejected. */
-void apply_answer_refused(struct replica *r, uint64_t index, uint64_t term);
+void apply_fail_rejected(struct replica *r, uint64_t index, uint64_t term);
 void apply_forget_all(struct replica *r); /* Drops all proposals without calling done(). */
 
 #endif

@@ -129,11 +129,12 @@ static void send_append(struct replica *r, struct raft_message *message)
     }
 }
 
-static void answer_complete(const struct replica *r, struct raft_append_entries_result *result)
+static void complete_append_result(const struct replica *r,
+                                   struct raft_append_entries_result *result)
 {
-    result->features = feature_level_send(r, result->features);
+    result->features = feature_level_encode(r, result->features);
     /* Guard a: libraft leaves this field uninitialized, and the old leader would count it. */
-    if (r->answer_stale_term) result->last_log_index = 0;
+    if (r->message_term_is_stale) result->last_log_index = 0;
 }
 
 void send_messages(struct replica *r, struct raft_message *messages, unsigned count)
@@ -153,7 +154,7 @@ void send_messages(struct replica *r, struct raft_message *messages, unsigned co
             continue;
         }
         if (message->type == RAFT_APPEND_ENTRIES_RESULT) {
-            answer_complete(r, &message->append_entries_result);
+            complete_append_result(r, &message->append_entries_result);
         }
         if (message->type == RAFT_REQUEST_VOTE_RESULT) {
             /* Guard d: a rejection with the candidate's own term would hide the higher term. */

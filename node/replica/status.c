@@ -22,14 +22,14 @@ static void peer_fill(const struct replica *r, const struct member *member, cons
     copy_text(to->client_address, sizeof(to->client_address), peer->client_address,
               strlen(peer->client_address));
     to->connected = peer_is_connected(r, peer->id);
-    if (peer->wall_heard_ms != 0) {
-        to->clock_ahead_ms = peer->wall_ahead_ms - (int64_t)(r->now.wall_ms - r->now.mono_ms);
+    if (peer->clock_sample_ms != 0) {
+        to->clock_ahead_ms = peer->clock_offset_ms - (int64_t)(r->now.wall_ms - r->now.mono_ms);
     }
-    if (replica_is_leader(r) && peer->late_since_ms != 0) {
-        to->lag_ms = r->now.mono_ms - peer->late_since_ms;
+    if (replica_is_leader(r) && peer->lagging_since_ms != 0) {
+        to->lag_ms = r->now.mono_ms - peer->lagging_since_ms;
     }
     to->emptied = peer->heard && peer->heard_membership == PEER_MEMBER_NEW &&
-                  r->founding.state == BOOTSTRAP_DONE && peer->heard_instance != member->instance;
+                  r->bootstrap.state == BOOTSTRAP_DONE && peer->heard_instance != member->instance;
 }
 
 static void member_fill(const struct replica *r, const struct member *member,
@@ -38,7 +38,7 @@ static void member_fill(const struct replica *r, const struct member *member,
     raft_index match = 0;
     to->id = member->id;
     to->voter = member->voter;
-    to->stays = member->stays;
+    to->permanent = member->permanent;
     copy_text(to->address, sizeof(to->address), member->address, strlen(member->address));
     if (replica_is_leader(r) && raft_match_index(&r->raft, member->id, &match) == 0) {
         to->match_index = match;
@@ -53,22 +53,22 @@ void replica_status(const struct replica *r, struct replica_status *status_out)
 {
     struct replica_status status = {
         .id = r->options.id,
-        .cluster_id = r->founding.state == BOOTSTRAP_NEW ? 0 : r->founding.cluster_id,
+        .cluster_id = r->bootstrap.state == BOOTSTRAP_NEW ? 0 : r->bootstrap.cluster_id,
         .role = r->raft_started ? r->role : REPLICA_NEW,
         .ready = r->ready,
         .caught_up = r->caught_up,
         .removed = r->removed,
-        .left_by = r->behind.by,
-        .space_short = r->space.is_short,
+        .fenced_by = r->fence.by,
+        .space_short = r->capacity.is_short,
         .term = r->meta.term,
         .leader_id = replica_leader_id(r),
         .applied_index = r->applied_index,
         .commit_index = r->commit_max,
         .snapshot_index = r->snapshot.index,
-        .batches = r->batches,
-        .schedules_deferred = r->duties.deferred,
+        .entries = r->entries,
+        .schedules_deferred = r->timers.deferred,
         .commands = r->commands,
-        .idle_turns = r->idling.turns,
+        .idle_turns = r->idle.turns,
         .waiters = r->waiters.count,
         .watchers = r->reads.watchers.count,
         .level_possible = feature_level_possible(r),

@@ -4,13 +4,13 @@
 #include "node/replica/replica_internal.h"
 #include "raft_fsm/command/result.h"
 
-enum kth_status replica_leads(const struct replica *r)
+enum kth_status replica_check_leader(const struct replica *r)
 {
     if (r->phase == PHASE_STOPPING || r->phase == PHASE_STOPPED) return KTH_ERR_SHUTDOWN;
     if (r->phase == PHASE_FAILED) return KTH_ERR_SHUTDOWN;
-    if (r->behind.by != 0) return KTH_ERR_UNAVAILABLE;
+    if (r->fence.by != 0) return KTH_ERR_UNAVAILABLE;
     if (!replica_is_leader(r)) return KTH_ERR_NOT_LEADER;
-    if (!r->ready || hand_over_is_on(r) || raft_transferee(&r->raft) != 0) {
+    if (!r->ready || leader_transfer_is_active(r) || raft_transferee(&r->raft) != 0) {
         return KTH_ERR_UNAVAILABLE;
     }
     return KTH_OK;
@@ -30,22 +30,22 @@ enum kth_status replica_submit(struct replica *r, const struct command *command,
                                struct proposal *proposal)
 {
     size_t size = command->bytes.size;
-    enum kth_status status = replica_leads(r);
+    enum kth_status status = replica_check_leader(r);
     if (status != KTH_OK) return status;
     uint16_t type = command->type;
     const struct command_info *info = command_info(type);
     if (!command_is_write(type) || info->kind == COMMAND_KIND_LEADERS) return KTH_ERR_INVALID;
-    if (command_min_level(command->bytes) > feature_level_ahead(r)) return KTH_ERR_VERSION;
+    if (command_min_level(command->bytes) > feature_level_effective(r)) return KTH_ERR_VERSION;
     if (size > KTH_COMMAND_BYTES_MAX) return KTH_ERR_TOO_LARGE;
     bool makes_jobs = info->kind == COMMAND_KIND_MAKES_JOBS;
     status = capacity_for_command(r, makes_jobs, size);
     if (status != KTH_OK) return status;
-    if (!proposer_has_room(&r->proposer, size)) return KTH_ERR_OVERLOADED;
+    if (!proposer_has_capacity(&r->proposer, size)) return KTH_ERR_OVERLOADED;
     proposal_init(proposal);
     if (type == COMMAND_CLAIM) return claims_submit(r, command, proposal);
     proposer_append(&r->proposer, command->bytes, proposal);
     if (makes_jobs) proposer_mark_growth(&r->proposer, fsm_growth(r->fsm, command));
-    if (type == COMMAND_ENQUEUE) claims_follow(r, command->enqueue);
+    if (type == COMMAND_ENQUEUE) claims_on_enqueue(r, command->enqueue);
     return KTH_OK;
 }
 
@@ -53,13 +53,13 @@ enum kth_status replica_query(struct replica *r, const struct command *query,
                               struct proposal *proposal)
 {
     struct slice bytes = query->bytes;
-    enum kth_status status = replica_leads(r);
+    enum kth_status status = replica_check_leader(r);
     if (status != KTH_OK) return status;
     if (!command_is_query(query->type)) return KTH_ERR_INVALID;
     if (bytes.size > KTH_COMMAND_BYTES_MAX) return KTH_ERR_TOO_LARGE;
     status = capacity_for_command(r, false, ENTRY_HEADER_BYTES);
     if (status != KTH_OK) return status;
-    if (!proposer_has_room(&r->proposer, bytes.size)) return KTH_ERR_OVERLOADED;
+    if (!proposer_has_capacity(&r->proposer, bytes.size)) return KTH_ERR_OVERLOADED;
     uint8_t *copy = malloc(bytes.size);
     if (copy == NULL) return KTH_ERR_NOMEM;
     memcpy(copy, bytes.data, bytes.size);
@@ -67,7 +67,7 @@ enum kth_status replica_query(struct replica *r, const struct command *query,
     proposal->own.copy = copy;
     proposal->own.copy_size = bytes.size;
     if (query->type == QUERY_CHANGE) {
-        proposal_list_add(&r->changes.asked, proposal);
+        proposal_list_add(&r->admin.queued, proposal);
     } else {
         proposer_read(&r->proposer, proposal);
     }
@@ -84,12 +84,12 @@ void replica_query_stale(struct replica *r, struct slice query,
     }
     uint64_t before = fsm_steps(r->fsm);
     fsm_query(r->fsm, query, visible, result);
-    reads_count(r, READ_PAGES, fsm_steps(r->fsm) - before, result->size);
+    reads_charge(r, READ_PAGES, fsm_steps(r->fsm) - before, result->size);
 }
 
 bool replica_may_query_stale(const struct replica *r)
 {
-    return budget_has_room(&r->reads.steps[READ_PAGES]);
+    return budget_is_available(&r->reads.steps[READ_PAGES]);
 }
 
 void replica_cancel(struct replica *r, struct proposal *proposal)

@@ -105,7 +105,7 @@ void first_admin_run(struct first_admin *first, uint64_t now_ms)
     bool has_users = fsm_users_index(fsm) != 0 && !first->has_begun;
     if (has_users || fsm_user_find(fsm, slice_text(NAME), &user)) {
         first->path = "";
-    } else if (replica_leads(replica) == KTH_OK) {
+    } else if (replica_check_leader(replica) == KTH_OK) {
         create_users(first);
     }
 }

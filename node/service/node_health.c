@@ -23,7 +23,7 @@ static const char *follower_unready_reason(const struct replica_status *status)
         const struct replica_member_status *member = &status->members[i];
         if (member->id == status->leader_id && !member->connected)
             return "the leader is unreachable";
-        if (member->id == status->id) votes = member->voter || member->stays;
+        if (member->id == status->id) votes = member->voter || member->permanent;
     }
     if (!votes) return "the node is not a voter yet";
     return status->caught_up ? NULL : "the node has not caught up with the leader yet";
@@ -36,7 +36,7 @@ static const char *unready_reason(const struct node_health *health)
     if (health->stopping) return "the node is stopping";
     if (health->server == NULL || health->service->replica == NULL) return "the node is starting";
     replica_status(health->service->replica, &status);
-    if (status.left_by != 0) return NODE_FENCED_MESSAGE;
+    if (status.fenced_by != 0) return NODE_FENCED_MESSAGE;
     if (status.role == REPLICA_NEW) return "the cluster has not been bootstrapped yet";
     if (status.leader_id == 0)
         return "no leader is known: check that a majority of nodes is running";
@@ -61,7 +61,7 @@ static void collect_replica(struct metrics *m, const struct replica *replica)
     numbers[METRIC_COMMIT_INDEX] = status.commit_index;
     numbers[METRIC_APPLIED_INDEX] = status.applied_index;
     numbers[METRIC_SNAPSHOT_INDEX] = status.snapshot_index;
-    numbers[METRIC_ENTRIES_PROPOSED] = status.batches;
+    numbers[METRIC_ENTRIES_PROPOSED] = status.entries;
     numbers[METRIC_SCHEDULES_DEFERRED] = status.schedules_deferred;
     numbers[METRIC_COMMANDS] = status.commands;
     numbers[METRIC_IDLE_TURNS] = status.idle_turns;

@@ -92,7 +92,7 @@ static enum kth_status authorize_and_submit(struct node_service *service,
                                             struct error *err)
 {
     struct authorization auth;
-    enum kth_status status = replica_leads(service->replica);
+    enum kth_status status = replica_check_leader(service->replica);
     if (status == KTH_ERR_NOT_LEADER) audit_hook_forwarded(service, ask);
     if (status != KTH_OK) return status;
     status = authorize_request(service, ask, &auth, err);
@@ -111,7 +111,7 @@ static enum kth_status authorize_and_submit(struct node_service *service,
 static enum kth_status check_service(const struct node_service *service, struct error *err)
 {
     if (service->replica == NULL) return KTH_ERR_SHUTDOWN;
-    if (!replica_is_left_behind(service->replica)) return KTH_OK;
+    if (!replica_is_fenced(service->replica)) return KTH_OK;
     return error_set(err, KTH_ERR_UNAVAILABLE,
                      NODE_FENCED_MESSAGE "; connect to that cluster instead");
 }
@@ -192,7 +192,7 @@ static const char *role_text(enum replica_role role)
 static const char *state_text(const struct replica_status *status,
                               const struct replica_member_status *member)
 {
-    if (member->id == status->id && status->left_by != 0) return "left behind";
+    if (member->id == status->id && status->fenced_by != 0) return "left behind";
     if (member->id == status->id) return role_text(status->role);
     if (member->id == status->leader_id) return "leader";
     return member->emptied ? "emptied" : "";
@@ -205,9 +205,9 @@ static void row_put(struct buffer *result, const struct replica_status *status, 
     bool is_leader = member->id == status->leader_id;
     struct member_row row = {
         .id = member->id,
-        .role = member->voter   ? MEMBER_VOTER
-                : member->stays ? MEMBER_STANDBY
-                                : MEMBER_JOINING,
+        .role = member->voter       ? MEMBER_VOTER
+                : member->permanent ? MEMBER_STANDBY
+                                    : MEMBER_JOINING,
         .is_leader = is_leader,
         .is_self = is_self,
         .connected = member->connected,

@@ -100,7 +100,7 @@ void vitals_run(struct node_vitals *vitals, struct replica *replica, struct disk
     vitals_encode(&bytes, &now);
     if (!bytes.failed) {
         vitals_store(vitals, vitals->id, buffer_slice(&bytes));
-        replica_tell_vitals(replica, buffer_slice(&bytes));
+        replica_broadcast_vitals(replica, buffer_slice(&bytes));
     }
     buffer_release(&bytes);
 }

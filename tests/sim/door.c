@@ -48,7 +48,7 @@ enum kth_status door_admit(struct sim *sim, struct call *call)
     struct caller **caller = &door->callers[call->client];
     struct service_login shown = {.token = guest_token(call->guest), .client = "guest"};
     struct error err;
-    enum kth_status status = replica_leads(replica);
+    enum kth_status status = replica_check_leader(replica);
     if (status == KTH_OK && *caller == NULL) {
         status = access_login(&door->access, replica, &shown, caller, &err);
     }

@@ -322,7 +322,7 @@ static void do_transfer(struct nemesis *n)
 {
     uint64_t leader = cluster_leader(n->sim->cluster);
     if (leader == 0 || cluster_paused_until(n->sim->cluster, leader) > sim_now_ms(n->sim)) return;
-    replica_hand_over(cluster_replica(n->sim->cluster, leader), handed_over, NULL);
+    replica_transfer_leadership(cluster_replica(n->sim->cluster, leader), handed_over, NULL);
     cluster_touch(n->sim->cluster, leader);
 }
 

@@ -128,7 +128,7 @@ static void sim_start(struct sim *sim, const struct plan *plan, bool verbose)
     prng_init(&seeds, plan->seed ^ 0x51u);
     cluster_options_init(&options, plan->node_count, prng_u64(&seeds));
     options.replica = plan->replica;
-    options.replica.calendar = &calendar_sim;
+    options.replica.planner = &calendar_sim;
     options.delay_ms_max = plan->delay_ms_max;
     options.disk_ms_max = plan->disk_ms_max;
     options.verbose = verbose;

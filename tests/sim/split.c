@@ -103,7 +103,7 @@ static bool split_begin(struct sim *sim)
     split->forced = members->at[prng_below(&split->prng, members->count)].id;
     split->old = others(sim, members);
     if (split->old == 0 || !cluster_is_up(cluster, split->forced)) return false;
-    split->old_id = replica->founding.cluster_id;
+    split->old_id = replica->bootstrap.cluster_id;
     split->new_id = cluster_id_after(split->old_id, prng_u64(&split->prng));
     cluster_isolate(cluster, split->forced);
     cluster_crash(cluster, split->forced, DISK_MEM_KEEP_SOME);
@@ -148,7 +148,7 @@ static uint32_t count_behind(const struct sim *sim)
     uint32_t count = 0;
     for (uint64_t id = 1; id <= CLUSTER_NODES_MAX; id++) {
         if (!is_old(&sim->split, id) || !cluster_is_up(sim->cluster, id)) continue;
-        if (replica_is_left_behind(cluster_replica(sim->cluster, id))) count++;
+        if (replica_is_fenced(cluster_replica(sim->cluster, id))) count++;
     }
     return count;
 }

@@ -158,7 +158,7 @@ static void check_digest(struct cluster *cluster, struct node *node,
     if (status->applied_index == node->applied_seen) return;
     node->applied_seen = status->applied_index;
     if (status->applied_index >= DIGESTS_MAX) return;
-    if (status->left_by != 0) return; /* it applies what nobody has agreed on */
+    if (status->fenced_by != 0) return; /* it applies what nobody has agreed on */
     uint64_t *digest = &seen_of(cluster, status->cluster_id)->digest_at[status->applied_index];
     if (*digest == 0) *digest = status->digest;
     if (*digest != status->digest) {

@@ -97,7 +97,7 @@ static bool may_empty(const struct keeper *keeper, uint64_t id)
     struct error why;
     if (member == NULL || !member->voter || leader->options.id == id) return false;
     if (members_voters(&leader->members) < 3) return false;
-    return membership_is_free(cluster_replica(keeper->cluster, leader->options.id), id, &why);
+    return membership_can_change(cluster_replica(keeper->cluster, leader->options.id), id, &why);
 }
 
 static void empty(struct keeper *keeper, uint64_t id)
@@ -145,7 +145,7 @@ static void do_something(struct keeper *keeper)
     } else if (dice < 80 && may_empty(keeper, id)) {
         empty(keeper, id);
     } else if (dice >= 90) {
-        ask(keeper, member->stays ? CLUSTER_VOTER : CLUSTER_STANDBY, id);
+        ask(keeper, member->permanent ? CLUSTER_VOTER : CLUSTER_STANDBY, id);
     }
 }
 
@@ -153,7 +153,7 @@ static void complete(struct keeper *keeper)
 {
     for (uint64_t id = 1; id <= cluster_node_count(keeper->cluster); id++) {
         const struct member *member = member_of(keeper, id);
-        if (member != NULL && !member->stays) continue;
+        if (member != NULL && !member->permanent) continue;
         cluster_start(keeper->cluster, id);
         ask(keeper, member == NULL ? CLUSTER_ADD : CLUSTER_VOTER, id);
         return;

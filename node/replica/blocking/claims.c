@@ -26,7 +26,7 @@ static void waiter_end(struct replica *r, struct waiter *waiter)
     waiters_remove(&r->waiters, waiter);
 }
 
-static void answer_empty(struct replica *r, struct waiter *waiter)
+static void respond_empty(struct replica *r, struct waiter *waiter)
 {
     struct proposal *proposal = waiter->proposal;
     waiter_end(r, waiter);
@@ -49,8 +49,8 @@ static bool is_worth_proposing(const struct replica *r, const struct command_cla
 {
     for (uint16_t i = 0; i < claim->queue_count; i++) {
         if (!fsm_has_claimable(r->fsm, claim->queues[i])) continue;
-        const struct waiter_queue *line = waiters_queue_find(&r->waiters, claim->queues[i]);
-        if (line == NULL || waiters_queue_first(line) == NULL) return true;
+        const struct waiter_queue *waiting = waiters_queue_find(&r->waiters, claim->queues[i]);
+        if (waiting == NULL || waiters_queue_first(waiting) == NULL) return true;
     }
     return is_settled(r, claim);
 }
@@ -92,25 +92,25 @@ enum kth_status claims_submit(struct replica *r, const struct command *command,
 }
 
 /* Proposes a waiting claim, if one is needed, for a job that is being enqueued to @queue. */
-static void follow_one(struct replica *r, struct slice queue)
+static void propose_for_job(struct replica *r, struct slice queue)
 {
-    struct waiter_queue *line = waiters_queue_find(&r->waiters, queue);
-    if (line == NULL || !fsm_queue_is_open(r->fsm, queue)) return;
-    if (line->enqueue != r->enqueue_number) {
-        line->enqueue = r->enqueue_number;
-        line->room = 0;
+    struct waiter_queue *waiting = waiters_queue_find(&r->waiters, queue);
+    if (waiting == NULL || !fsm_queue_is_open(r->fsm, queue)) return;
+    if (waiting->enqueue != r->enqueue_number) {
+        waiting->enqueue = r->enqueue_number;
+        waiting->spare_claims = 0;
     }
-    if (line->room > 0) {
-        line->room--; /* The claim that was already proposed can take this job too. */
+    if (waiting->spare_claims > 0) {
+        waiting->spare_claims--; /* The claim that was already proposed can take this job too. */
         return;
     }
-    struct waiter *waiter = waiters_queue_first(line);
-    if (waiter == NULL || !proposer_has_room(&r->proposer, waiter->command.size)) return;
-    line->room = waiter->claim.count_max - 1;
+    struct waiter *waiter = waiters_queue_first(waiting);
+    if (waiter == NULL || !proposer_has_capacity(&r->proposer, waiter->command.size)) return;
+    waiting->spare_claims = waiter->claim.count_max - 1;
     propose(r, waiter, NULL);
 }
 
-void claims_follow(struct replica *r, struct command_enqueue jobs)
+void claims_on_enqueue(struct replica *r, struct command_enqueue jobs)
 {
     if (waiters_first_idle(&r->waiters) == NULL) return;
     r->enqueue_number++;
@@ -118,7 +118,7 @@ void claims_follow(struct replica *r, struct command_enqueue jobs)
     enum kth_status status;
     while (enqueue_next(&jobs, &spec, NULL, &status, NULL)) {
         bool at_once = spec.schedule_at_ms == 0 && spec.schedule_in_ms == 0;
-        if (status == KTH_OK && at_once) follow_one(r, spec.queue);
+        if (status == KTH_OK && at_once) propose_for_job(r, spec.queue);
     }
 }
 
@@ -131,7 +131,7 @@ static bool is_empty(struct slice result)
     return read_u16(&body) == 0 && !body.failed;
 }
 
-bool claims_result(struct replica *r, struct proposal *proposal, struct slice result)
+bool claims_on_result(struct replica *r, struct proposal *proposal, struct slice result)
 {
     struct waiter *waiter = waiter_of(proposal);
     if (waiter == NULL) return false;
@@ -159,24 +159,24 @@ static bool wake(struct replica *r, struct waiter_queue *queue)
     if (!fsm_has_claimable(r->fsm, name)) return false;
     for (uint32_t i = 0; i < queue->burst; i++) {
         struct waiter *waiter = waiters_queue_first(queue);
-        if (waiter == NULL || !proposer_has_room(&r->proposer, waiter->command.size)) break;
+        if (waiter == NULL || !proposer_has_capacity(&r->proposer, waiter->command.size)) break;
         propose(r, waiter, queue);
     }
     if (queue->burst < BURST_MAX) queue->burst *= 2;
     return queue->outstanding > 0 || waiters_queue_first(queue) != NULL;
 }
 
-void claims_applied(struct replica *r)
+void claims_on_applied(struct replica *r)
 {
     struct slice name;
     while (fsm_take_woken(r->fsm, &name)) {
         waiters_wake(&r->waiters, name);
     }
     struct waiter *waiter;
-    uint64_t over = proposer_over(&r->proposer);
+    uint64_t over = proposer_finished(&r->proposer);
     while ((waiter = waiters_take_recheck(&r->waiters, over)) != NULL) {
         if (is_settled(r, &waiter->claim) &&
-            proposer_has_room(&r->proposer, waiter->command.size)) {
+            proposer_has_capacity(&r->proposer, waiter->command.size)) {
             propose(r, waiter, NULL);
         } else {
             waiters_arm(&r->waiters, waiter);
@@ -187,7 +187,7 @@ void claims_applied(struct replica *r)
         if (wake(r, queue)) {
             waiters_put_hot(&r->waiters, queue);
         } else {
-            waiters_let_go(&r->waiters, queue);
+            waiters_clear_hot(&r->waiters, queue);
         }
     }
 }
@@ -196,21 +196,21 @@ void claims_expire(struct replica *r)
 {
     struct waiter *waiter;
     while ((waiter = waiters_expired(&r->waiters, r->now.mono_ms)) != NULL) {
-        answer_empty(r, waiter);
+        respond_empty(r, waiter);
     }
 }
 
-static void cool_all(struct replica *r)
+static void clear_all_hot(struct replica *r)
 {
     struct waiter_queue *queue;
     while ((queue = waiters_take_hot(&r->waiters)) != NULL) {
-        waiters_let_go(&r->waiters, queue);
+        waiters_clear_hot(&r->waiters, queue);
     }
 }
 
-void claims_answer_idle(struct replica *r, enum kth_status status)
+void claims_fail_idle(struct replica *r, enum kth_status status)
 {
-    cool_all(r);
+    clear_all_hot(r);
     struct waiter *waiter;
     while ((waiter = waiters_first_idle(&r->waiters)) != NULL) {
         struct proposal *proposal = waiter->proposal;
@@ -221,7 +221,7 @@ void claims_answer_idle(struct replica *r, enum kth_status status)
 
 void claims_forget_idle(struct replica *r)
 {
-    cool_all(r);
+    clear_all_hot(r);
     struct waiter *waiter;
     while ((waiter = waiters_first_idle(&r->waiters)) != NULL) {
         waiter_end(r, waiter);

@@ -8,13 +8,13 @@
 enum kth_status claims_submit(struct replica *r, const struct command *command,
                               struct proposal *proposal);
 /* Proposes waiting claims for @jobs. Call right after appending the enqueue command. */
-void claims_follow(struct replica *r, struct command_enqueue jobs);
+void claims_on_enqueue(struct replica *r, struct command_enqueue jobs);
 /* Handles the result of a proposed claim. Returns true if the claim keeps waiting or was completed
  * here, or false if the caller must deliver @result. */
-bool claims_result(struct replica *r, struct proposal *proposal, struct slice result);
-void claims_applied(struct replica *r); /* Wakes waiters. Call after applying entries. */
+bool claims_on_result(struct replica *r, struct proposal *proposal, struct slice result);
+void claims_on_applied(struct replica *r); /* Wakes waiters. Call after applying entries. */
 void claims_expire(struct replica *r);
-void claims_answer_idle(struct replica *r, enum kth_status status);
+void claims_fail_idle(struct replica *r, enum kth_status status);
 void claims_forget_idle(struct replica *r);
 void claims_forget(struct replica *r, struct proposal *proposal);
 

@@ -20,15 +20,15 @@
 /* The share of each expensive class while commands are being processed, which is at most a tenth of
  * the event loop's time. The per-iteration limit is needed because iterations are long when the
  * loop is busy or competes for the CPU. Without it, reads would get most of the remaining time. */
-#define SHARE_STEPS_PER_MS   1024u
-#define SHARE_STEPS_PER_TURN 256u
-#define SHARE_SAVED_MAX      4096u
-#define MOMENT_MS            5u /* The shares are lifted after this long without a command. */
+#define SHARE_STEPS_PER_MS        1024u
+#define SHARE_STEPS_PER_ITERATION 256u
+#define SHARE_SAVED_MAX           4096u
+#define QUIET_MS                  5u /* The shares are lifted after this long without a command. */
 
 void reads_init(struct replica *r)
 {
-    for (unsigned line = 0; line < READ_LINES; line++) {
-        r->reads.steps[line].limit = READ_STEPS_PER_TURN;
+    for (unsigned read_class = 0; read_class < READ_CLASSES; read_class++) {
+        r->reads.steps[read_class].limit = READ_STEPS_PER_ITERATION;
     }
     watchers_init(&r->reads.watchers, r->options.watchers_max);
 }
@@ -43,34 +43,34 @@ static uint16_t type_of(const struct proposal *proposal)
     return command_type_peek(query_of(proposal));
 }
 
-static enum read_line line_of(const struct proposal *proposal)
+static enum read_class class_of(const struct proposal *proposal)
 {
     uint16_t type = type_of(proposal);
     if (type == QUERY_EVENTS) return READ_EVENTS;
     return command_info(type)->kind == COMMAND_KIND_LONG ? READ_PAGES : READ_SMALL;
 }
 
-static void stand_in_line(struct replica *r, struct proposal *proposal)
+static void queue_read(struct replica *r, struct proposal *proposal)
 {
-    proposal_list_add(&r->reads.due[line_of(proposal)], proposal);
+    proposal_list_add(&r->reads.due[class_of(proposal)], proposal);
 }
 
-void reads_count(struct replica *r, enum read_line line, uint64_t looked, size_t bytes)
+void reads_charge(struct replica *r, enum read_class read_class, uint64_t examined, size_t bytes)
 {
-    budget_take(&r->reads.steps[line], ANSWER_STEPS + looked + bytes / STEP_BYTES);
+    budget_take(&r->reads.steps[read_class], ANSWER_STEPS + examined + bytes / STEP_BYTES);
 }
 
-static void answer(struct replica *r, struct proposal *proposal, enum kth_status status)
+static void respond(struct replica *r, struct proposal *proposal, enum kth_status status)
 {
     struct buffer *result = &r->results;
-    enum read_line line = line_of(proposal);
+    enum read_class read_class = class_of(proposal);
     uint64_t before = fsm_steps(r->fsm);
     buffer_clear(result);
     if (status == KTH_OK) {
         fsm_query(r->fsm, query_of(proposal), proposal->visible, result);
         if (result->failed) status = KTH_ERR_NOMEM;
     }
-    reads_count(r, line, fsm_steps(r->fsm) - before, result->size);
+    reads_charge(r, read_class, fsm_steps(r->fsm) - before, result->size);
     proposal_forget_query(proposal);
     proposal->done(proposal, status, status == KTH_OK ? buffer_slice(result) : slice_of(NULL, 0));
 }
@@ -91,7 +91,7 @@ static void wake(struct watchers *watchers, struct watch watch, uint64_t seq)
     watchers_wake(watchers, &watch, seq);
 }
 
-static void hear(void *context, const struct fsm_notification *news)
+static void on_event(void *context, const struct fsm_notification *news)
 {
     struct watchers *watchers = context;
     struct slice any = slice_of(NULL, 0);
@@ -114,11 +114,11 @@ static void hear(void *context, const struct fsm_notification *news)
 
 void reads_listen(struct replica *r)
 {
-    fsm_listen(r->fsm, r->reads.watchers.count > 0 ? hear : NULL, &r->reads.watchers);
+    fsm_listen(r->fsm, r->reads.watchers.count > 0 ? on_event : NULL, &r->reads.watchers);
 }
 
 /* Returns KTH_OK if another query may block, or else the error for the client. */
-static enum kth_status may_hold(const struct replica *r)
+static enum kth_status may_block(const struct replica *r)
 {
     if (r->phase != PHASE_RUNNING) return KTH_ERR_SHUTDOWN;
     if (!replica_is_leader(r)) return KTH_ERR_NOT_LEADER;
@@ -127,7 +127,7 @@ static enum kth_status may_hold(const struct replica *r)
 
 /* Blocks or requeues a query that has no result yet. Returns true if it did, or false if the caller
  * must respond now. */
-static bool hold(struct replica *r, struct proposal *proposal, enum kth_status *status_out)
+static bool try_block(struct replica *r, struct proposal *proposal, enum kth_status *status_out)
 {
     struct command query;
     struct due *due = &proposal->own.due;
@@ -141,10 +141,10 @@ static bool hold(struct replica *r, struct proposal *proposal, enum kth_status *
     if (type == QUERY_EVENTS) query_events_set_cursor(proposal->own.copy, cursor);
     if (type == QUERY_EVENTS && cursor < fsm_event_last(r->fsm)) {
         /* The scan reached its limit, so continue it later. */
-        stand_in_line(r, proposal);
+        queue_read(r, proposal);
         return true;
     }
-    *status_out = may_hold(r);
+    *status_out = may_block(r);
     if (*status_out != KTH_OK) return false;
     struct watch watch = watch_for(&query);
     watchers_add(&r->reads.watchers, proposal, &watch);
@@ -154,74 +154,74 @@ static bool hold(struct replica *r, struct proposal *proposal, enum kth_status *
 
 /* Queues a blocked query for evaluation. @seq is the first event that may match the query, or 0 if
  * none occurred. Returns false if @proposal is NULL. */
-static bool let_go(struct replica *r, struct proposal *proposal, uint64_t seq)
+static bool unblock(struct replica *r, struct proposal *proposal, uint64_t seq)
 {
     if (proposal == NULL) return false;
     proposal->own.state = 0;
     if (type_of(proposal) == QUERY_EVENTS) {
         query_events_set_cursor(proposal->own.copy, seq > 0 ? seq - 1 : fsm_event_last(r->fsm));
     }
-    stand_in_line(r, proposal);
+    queue_read(r, proposal);
     return true;
 }
 
-static bool refuse_one(struct replica *r, enum kth_status status)
+static bool fail_one(struct replica *r, enum kth_status status)
 {
     struct proposal *proposal = watchers_take_any(&r->reads.watchers);
     if (proposal == NULL) return false;
     proposal->own.state = 0;
-    answer(r, proposal, status);
+    respond(r, proposal, status);
     return true;
 }
 
 /* Unblocks one woken query and one expired query. Returns false if there was neither. After the
  * loss of leadership, rejects one blocked query instead, so that its client retries at the new
  * leader. */
-static bool let_some_go(struct replica *r)
+static bool unblock_next(struct replica *r)
 {
     struct watchers *watchers = &r->reads.watchers;
     uint64_t seq = 0;
-    if (!replica_is_leader(r)) return refuse_one(r, KTH_ERR_NOT_LEADER);
+    if (!replica_is_leader(r)) return fail_one(r, KTH_ERR_NOT_LEADER);
     struct proposal *proposal = watchers_take_woken(watchers, &seq);
-    bool woken = let_go(r, proposal, seq);
+    bool woken = unblock(r, proposal, seq);
     proposal = watchers_take_expired(watchers, r->now.mono_ms, &seq);
-    return let_go(r, proposal, seq) || woken;
+    return unblock(r, proposal, seq) || woken;
 }
 
 /* ---- Responding ---- */
 
-static bool look(struct replica *r, enum read_line line)
+static bool run_next(struct replica *r, enum read_class read_class)
 {
-    struct proposal *proposal = proposal_list_take(&r->reads.due[line]);
+    struct proposal *proposal = proposal_list_take(&r->reads.due[read_class]);
     if (proposal == NULL) return false;
     enum kth_status status = KTH_OK;
     uint64_t before = fsm_steps(r->fsm);
-    bool held = hold(r, proposal, &status);
-    budget_take(&r->reads.steps[line], 1 + fsm_steps(r->fsm) - before);
-    if (!held) answer(r, proposal, status);
+    bool held = try_block(r, proposal, &status);
+    budget_take(&r->reads.steps[read_class], 1 + fsm_steps(r->fsm) - before);
+    if (!held) respond(r, proposal, status);
     return true;
 }
 
-void reads_answer(struct replica *r)
+void reads_run(struct replica *r)
 {
     struct budget *steps = r->reads.steps;
     bool more = true;
-    while (more && budget_has_room(&steps[READ_SMALL])) {
-        more = let_some_go(r);
+    while (more && budget_is_available(&steps[READ_SMALL])) {
+        more = unblock_next(r);
         if (more) budget_take(&steps[READ_SMALL], 1);
-        more |= look(r, READ_SMALL);
+        more |= run_next(r, READ_SMALL);
     }
-    for (unsigned line = READ_EVENTS; line < READ_LINES; line++) {
-        while (budget_has_room(&steps[line]) && look(r, line)) {
+    for (unsigned read_class = READ_EVENTS; read_class < READ_CLASSES; read_class++) {
+        while (budget_is_available(&steps[read_class]) && run_next(r, read_class)) {
         }
     }
 }
 
-void reads_free(struct replica *r, struct entry *batch)
+void reads_on_applied(struct replica *r, struct entry *entry)
 {
     struct proposal *proposal;
-    while ((proposal = proposal_list_take(&batch->reads)) != NULL) {
-        stand_in_line(r, proposal);
+    while ((proposal = proposal_list_take(&entry->reads)) != NULL) {
+        queue_read(r, proposal);
     }
 }
 
@@ -230,17 +230,17 @@ static uint64_t smaller(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-uint64_t reads_next_turn(struct replica *r)
+uint64_t reads_next_iteration(struct replica *r)
 {
     struct reads *reads = &r->reads;
     uint64_t now_ms = r->now.mono_ms;
-    if (proposer_has_commands(&r->proposer)) reads->alone_ms = now_ms + MOMENT_MS;
+    if (proposer_has_commands(&r->proposer)) reads->alone_ms = now_ms + QUIET_MS;
     uint64_t saved = reads->saved + (now_ms - reads->paid_ms) * SHARE_STEPS_PER_MS;
-    uint64_t share = smaller(saved, SHARE_STEPS_PER_TURN);
+    uint64_t share = smaller(saved, SHARE_STEPS_PER_ITERATION);
     reads->saved = smaller(saved - share, SHARE_SAVED_MAX);
     reads->paid_ms = now_ms;
-    if (now_ms >= reads->alone_ms) share = READ_STEPS_PER_TURN;
-    return budget_pay(&reads->steps[READ_SMALL], READ_STEPS_PER_TURN) +
+    if (now_ms >= reads->alone_ms) share = READ_STEPS_PER_ITERATION;
+    return budget_pay(&reads->steps[READ_SMALL], READ_STEPS_PER_ITERATION) +
            budget_pay(&reads->steps[READ_EVENTS], share) +
            budget_pay(&reads->steps[READ_PAGES], share);
 }
@@ -252,9 +252,9 @@ uint64_t reads_due_ms(const struct replica *r)
     uint64_t due_ms = due_heap_ms(&watchers->deadlines);
     bool lost = watchers->count > 0 && !replica_is_leader(r);
     if (reads->due[READ_SMALL].first != NULL || watchers_has_woken(watchers) || lost) return 0;
-    for (unsigned line = READ_EVENTS; line < READ_LINES; line++) {
-        if (reads->due[line].first == NULL) continue;
-        if (budget_has_room(&reads->steps[line])) return 0;
+    for (unsigned read_class = READ_EVENTS; read_class < READ_CLASSES; read_class++) {
+        if (reads->due[read_class].first == NULL) continue;
+        if (budget_is_available(&reads->steps[read_class])) return 0;
         if (due_ms > r->now.mono_ms + 1) due_ms = r->now.mono_ms + 1;
     }
     return due_ms;
@@ -262,26 +262,26 @@ uint64_t reads_due_ms(const struct replica *r)
 
 /* ---- Cancellation and shutdown ---- */
 
-void reads_refuse(struct replica *r, enum kth_status status)
+void reads_fail_blocked(struct replica *r, enum kth_status status)
 {
-    while (refuse_one(r, status)) {
+    while (fail_one(r, status)) {
     }
 }
 
 static struct proposal *take_due(struct reads *reads)
 {
     struct proposal *proposal = NULL;
-    for (unsigned line = 0; line < READ_LINES && proposal == NULL; line++) {
-        proposal = proposal_list_take(&reads->due[line]);
+    for (unsigned read_class = 0; read_class < READ_CLASSES && proposal == NULL; read_class++) {
+        proposal = proposal_list_take(&reads->due[read_class]);
     }
     return proposal;
 }
 
-void reads_end(struct replica *r)
+void reads_fail_queued(struct replica *r)
 {
     struct proposal *proposal;
     while ((proposal = take_due(&r->reads)) != NULL) {
-        answer(r, proposal, KTH_ERR_SHUTDOWN);
+        respond(r, proposal, KTH_ERR_SHUTDOWN);
     }
 }
 

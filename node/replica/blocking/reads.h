@@ -6,22 +6,22 @@
 #include "node/replica/budget.h"
 #include "node/replica/log/proposal_list.h"
 
-#define READ_STEPS_PER_TURN 16384u
+#define READ_STEPS_PER_ITERATION 16384u
 
 struct entry;
 struct replica;
 
 /* Classes of queries, by cost. Each class has its own queue and budget. */
-enum read_line {
+enum read_class {
     READ_SMALL,  /* Reads one or a few records. */
     READ_EVENTS, /* Reads events. One event may wake thousands of subscribers. */
     READ_PAGES,  /* May scan thousands of records. */
-    READ_LINES,
+    READ_CLASSES,
 };
 
 struct reads {
-    struct proposal_list due[READ_LINES]; /* Queries that are ready to be evaluated. */
-    struct budget steps[READ_LINES];
+    struct proposal_list due[READ_CLASSES]; /* Queries that are ready to be evaluated. */
+    struct budget steps[READ_CLASSES];
     uint64_t paid_ms;         /* When the expensive classes were last credited with steps. */
     uint64_t saved;           /* Credited steps that have not been handed out yet. */
     uint64_t alone_ms;        /* After this time, reads no longer compete with commands. */
@@ -34,16 +34,16 @@ void reads_init(struct replica *r);
 void reads_listen(struct replica *r);
 /* Queues the reads attached to @entry, which was just applied. They remain linearizable even if
  * they run after later entries. */
-void reads_free(struct replica *r, struct entry *batch);
-void reads_answer(struct replica *r); /* Runs as many queries as the budgets allow. */
+void reads_on_applied(struct replica *r, struct entry *entry);
+void reads_run(struct replica *r); /* Runs as many queries as the budgets allow. */
 /* Refills the budgets for the next event-loop iteration. Returns the number of steps paid off. */
-uint64_t reads_next_turn(struct replica *r);
+uint64_t reads_next_iteration(struct replica *r);
 /* Returns the time at which there is work to do: 0 for now, or UINT64_MAX for never. */
 uint64_t reads_due_ms(const struct replica *r);
-/* Charges a class for a query that examined @looked records and returned @bytes. */
-void reads_count(struct replica *r, enum read_line line, uint64_t looked, size_t bytes);
-void reads_refuse(struct replica *r, enum kth_status status); /* Fails all blocked queries. */
-void reads_end(struct replica *r); /* Fails all queued queries with KTH_ERR_SHUTDOWN. */
+/* Charges a class for a query that examined @examined records and returned @bytes. */
+void reads_charge(struct replica *r, enum read_class read_class, uint64_t examined, size_t bytes);
+void reads_fail_blocked(struct replica *r, enum kth_status status); /* Fails all blocked queries. */
+void reads_fail_queued(struct replica *r); /* Fails all queued queries with KTH_ERR_SHUTDOWN. */
 void reads_forget(struct replica *r, struct proposal *proposal);
 void reads_forget_all(struct replica *r);
 

@@ -93,7 +93,7 @@ struct waiter_queue *waiters_queue_find(const struct waiters *waiters, struct sl
 
 struct waiter *waiters_queue_first(const struct waiter_queue *queue)
 {
-    const struct waiter_link *first = TAILQ_FIRST(&queue->line);
+    const struct waiter_link *first = TAILQ_FIRST(&queue->wait_list);
     return first == NULL ? NULL : first->waiter;
 }
 
@@ -106,7 +106,7 @@ static struct waiter_queue *queue_get(struct waiters *waiters, struct slice name
     if (waiters->queue_count >= waiters->bucket_count) buckets_grow(waiters);
     queue = calloc(1, sizeof(*queue));
     KTH_ASSERT(queue != NULL);
-    TAILQ_INIT(&queue->line);
+    TAILQ_INIT(&queue->wait_list);
     queue->hash = hash;
     queue->burst = 1;
     queue->name_size = (uint8_t)name.size;
@@ -121,7 +121,7 @@ static struct waiter_queue *queue_get(struct waiters *waiters, struct slice name
 /* Frees @queue if it is no longer in use. */
 static void queue_settle(struct waiters *waiters, struct waiter_queue *queue)
 {
-    if (!TAILQ_EMPTY(&queue->line) || queue->outstanding > 0 || queue->hot) return;
+    if (!TAILQ_EMPTY(&queue->wait_list) || queue->outstanding > 0 || queue->hot) return;
     struct waiter_queue **at = bucket_of(waiters, queue->hash);
     while (*at != queue) {
         at = &(*at)->bucket_next;
@@ -153,7 +153,7 @@ void waiters_put_hot(struct waiters *waiters, struct waiter_queue *queue)
     waiters->hot_count++;
 }
 
-void waiters_let_go(struct waiters *waiters, struct waiter_queue *queue)
+void waiters_clear_hot(struct waiters *waiters, struct waiter_queue *queue)
 {
     queue->hot = false;
     queue->burst = 1;
@@ -164,26 +164,26 @@ void waiters_let_go(struct waiters *waiters, struct waiter_queue *queue)
 
 /* Inserts @link into the wait list in order of arrival. A new waiter belongs at the end. A
  * returning waiter was near the front, so the search starts there. */
-static void line_enter(struct waiter_queue *queue, struct waiter_link *link)
+static void wait_list_insert(struct waiter_queue *queue, struct waiter_link *link)
 {
     uint64_t number = link->waiter->deadline.number;
-    const struct waiter_link *last = TAILQ_LAST(&queue->line, waiter_line);
+    const struct waiter_link *last = TAILQ_LAST(&queue->wait_list, wait_list);
     link->queue = queue;
     if (last == NULL || last->waiter->deadline.number < number) {
-        TAILQ_INSERT_TAIL(&queue->line, link, place);
+        TAILQ_INSERT_TAIL(&queue->wait_list, link, place);
         return;
     }
-    struct waiter_link *behind = TAILQ_FIRST(&queue->line);
-    while (behind->waiter->deadline.number < number) {
-        behind = TAILQ_NEXT(behind, place);
+    struct waiter_link *successor = TAILQ_FIRST(&queue->wait_list);
+    while (successor->waiter->deadline.number < number) {
+        successor = TAILQ_NEXT(successor, place);
     }
-    TAILQ_INSERT_BEFORE(behind, link, place);
+    TAILQ_INSERT_BEFORE(successor, link, place);
 }
 
-static void line_leave(struct waiters *waiters, struct waiter_link *link)
+static void wait_list_remove(struct waiters *waiters, struct waiter_link *link)
 {
     struct waiter_queue *queue = link->queue;
-    TAILQ_REMOVE(&queue->line, link, place);
+    TAILQ_REMOVE(&queue->wait_list, link, place);
     link->queue = NULL;
     queue_settle(waiters, queue);
 }
@@ -195,20 +195,20 @@ static void recheck_clear(struct waiters *waiters, struct waiter *waiter)
     TAILQ_REMOVE(&waiters->rechecks, waiter, rechecks);
 }
 
-void waiters_recheck_after(struct waiters *waiters, struct waiter *waiter, uint64_t batch)
+void waiters_recheck_after(struct waiters *waiters, struct waiter *waiter, uint64_t entry_number)
 {
     const struct waiter *last = TAILQ_LAST(&waiters->rechecks, waiter_rechecks);
-    KTH_ASSERT(batch > 0);
+    KTH_ASSERT(entry_number > 0);
     KTH_ASSERT(waiter->recheck == 0);
-    KTH_ASSERT(last == NULL || last->recheck <= batch);
-    waiter->recheck = batch;
+    KTH_ASSERT(last == NULL || last->recheck <= entry_number);
+    waiter->recheck = entry_number;
     TAILQ_INSERT_TAIL(&waiters->rechecks, waiter, rechecks);
 }
 
-struct waiter *waiters_take_recheck(struct waiters *waiters, uint64_t batch)
+struct waiter *waiters_take_recheck(struct waiters *waiters, uint64_t entry_number)
 {
     struct waiter *waiter = TAILQ_FIRST(&waiters->rechecks);
-    if (waiter == NULL || waiter->recheck > batch) return NULL;
+    if (waiter == NULL || waiter->recheck > entry_number) return NULL;
     recheck_clear(waiters, waiter);
     return waiter;
 }
@@ -255,7 +255,7 @@ void waiters_idle(struct waiters *waiters, struct waiter *waiter)
     KTH_ASSERT(waiter->proposed);
     waiter->proposed = false;
     for (uint16_t i = 0; i < waiter->claim.queue_count; i++) {
-        line_enter(queue_get(waiters, waiter->claim.queues[i]), &waiter->links[i]);
+        wait_list_insert(queue_get(waiters, waiter->claim.queues[i]), &waiter->links[i]);
     }
     woken_by_clear(waiters, waiter);
     TAILQ_INSERT_TAIL(&waiters->idle, waiter, idle);
@@ -267,7 +267,7 @@ static void leave(struct waiters *waiters, struct waiter *waiter)
     due_heap_remove(&waiters->deadlines, &waiter->deadline);
     recheck_clear(waiters, waiter);
     for (uint16_t i = 0; i < waiter->claim.queue_count; i++) {
-        line_leave(waiters, &waiter->links[i]);
+        wait_list_remove(waiters, &waiter->links[i]);
     }
     TAILQ_REMOVE(&waiters->idle, waiter, idle);
     waiter->proposed = true;

@@ -42,13 +42,13 @@ struct waiter {
 /* Exists while the queue has idle waiters or outstanding claims, or is hot. */
 struct waiter_queue {
     struct waiter_queue *bucket_next;
-    TAILQ_HEAD(waiter_line, waiter_link) line; /* Idle waiters, in order of arrival. */
-    uint32_t outstanding;                      /* Claims proposed because this queue woke. */
-    uint32_t burst;                            /* Number of claims for the next round. */
-    bool hot;                                  /* The queue is in the list of woken queues. */
+    TAILQ_HEAD(wait_list, waiter_link) wait_list; /* Idle waiters, in order of arrival. */
+    uint32_t outstanding;                         /* Claims proposed because this queue woke. */
+    uint32_t burst;                               /* Number of claims for the next round. */
+    bool hot;                                     /* The queue is in the list of woken queues. */
     STAILQ_ENTRY(waiter_queue) hots;
-    uint64_t enqueue; /* Sequence number of the last enqueue that added jobs here. */
-    uint64_t room;    /* How many more jobs of that enqueue the proposed claims can take. */
+    uint64_t enqueue;      /* Sequence number of the last enqueue that added jobs here. */
+    uint64_t spare_claims; /* How many more jobs of that enqueue the proposed claims can take. */
     uint64_t hash;
     uint8_t name_size;
     uint8_t name[KTH_QUEUE_NAME_MAX];
@@ -104,11 +104,11 @@ uint64_t waiters_deadline_ms(const struct waiters *waiters);
 
 /* Schedules @waiter to be checked again once the entry with sequence number @entry_number is
  * applied. The number must not decrease from one call to the next. */
-void waiters_recheck_after(struct waiters *waiters, struct waiter *waiter, uint64_t batch);
+void waiters_recheck_after(struct waiters *waiters, struct waiter *waiter, uint64_t entry_number);
 
 /* Returns a waiter whose recheck is due at or before @entry_number and clears that recheck. Returns
  * NULL if there is none. */
-struct waiter *waiters_take_recheck(struct waiters *waiters, uint64_t batch);
+struct waiter *waiters_take_recheck(struct waiters *waiters, uint64_t entry_number);
 
 /* ---- Wait lists ---- */
 
@@ -123,9 +123,9 @@ struct waiter *waiters_queue_first(const struct waiter_queue *queue);
 void waiters_wake(struct waiters *waiters, struct slice name);
 
 /* Removes and returns the first woken queue, or NULL if there is none. The caller must pass the
- * queue to waiters_put_hot() or waiters_let_go(). */
+ * queue to waiters_put_hot() or waiters_clear_hot(). */
 struct waiter_queue *waiters_take_hot(struct waiters *waiters);
 void waiters_put_hot(struct waiters *waiters, struct waiter_queue *queue);
-void waiters_let_go(struct waiters *waiters, struct waiter_queue *queue);
+void waiters_clear_hot(struct waiters *waiters, struct waiter_queue *queue);
 
 #endif

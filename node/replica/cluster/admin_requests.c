@@ -11,29 +11,29 @@
 #include "node/replica/replica_internal.h"
 #include "raft_fsm/command/result.h"
 
-#define CHANGE_MS  15000u /* Time limit for a whole request. Clients wait longer. */
-#define STALLED_MS 500u   /* Interval between checks of a stalled snapshot. */
-#define WORDS_SIZE 256u
+#define CHANGE_MS    15000u /* Time limit for a whole request. Clients wait longer. */
+#define STALLED_MS   500u   /* Interval between checks of a stalled snapshot. */
+#define MESSAGE_SIZE 256u
 
 /* ---- Responses ---- */
 
 /* Completes @proposal with the result in r->results. */
-static void answer_result(struct replica *r, struct proposal *proposal)
+static void respond_with_result(struct replica *r, struct proposal *proposal)
 {
     proposal_forget_query(proposal);
     proposal->done(proposal, KTH_OK, buffer_slice(&r->results));
 }
 
-static void answer(struct replica *r, struct proposal *proposal, enum kth_status status,
-                   const char *text)
+static void respond(struct replica *r, struct proposal *proposal, enum kth_status status,
+                    const char *text)
 {
     buffer_clear(&r->results);
     if (status == KTH_OK) {
-        change_result_encode(&r->results, r->changes.now.changed ? CHANGE_MADE : CHANGE_NONE);
+        change_result_encode(&r->results, r->admin.current.changed ? CHANGE_MADE : CHANGE_NONE);
     } else {
         result_encode_status(&r->results, QUERY_CHANGE, status, text);
     }
-    answer_result(r, proposal);
+    respond_with_result(r, proposal);
 }
 
 /* Ends the current request and responds to its client, if the client is still waiting. */
@@ -41,21 +41,22 @@ static void finish(struct replica *r, enum kth_status status, const char *format
     __attribute__((format(printf, 3, 4)));
 static void finish(struct replica *r, enum kth_status status, const char *format, ...)
 {
-    char text[WORDS_SIZE];
+    char text[MESSAGE_SIZE];
     va_list list;
     va_start(list, format);
     (void)vsnprintf(text, sizeof(text), format, list);
     va_end(list);
-    struct proposal *asker = proposal_list_take(&r->changes.now.asker);
-    bool met = r->changes.now.address[0] != '\0';
-    r->changes.now.action = 0;
-    r->changes.now.address[0] = '\0';
-    r->taking.wanted = false;
-    if (met) peer_table_update(r); /* Disconnect from the node if it did not become a member. */
-    if (asker != NULL) answer(r, asker, status, text);
+    struct proposal *client = proposal_list_take(&r->admin.current.client);
+    bool had_candidate = r->admin.current.address[0] != '\0';
+    r->admin.current.action = 0;
+    r->admin.current.address[0] = '\0';
+    r->snapshot_task.wanted = false;
+    if (had_candidate)
+        peer_table_update(r); /* Disconnect from the node if it did not become a member. */
+    if (client != NULL) respond(r, client, status, text);
 }
 
-static void answer_list(struct proposal_list *list, enum kth_status status)
+static void fail_list(struct proposal_list *list, enum kth_status status)
 {
     struct proposal *proposal;
     while ((proposal = proposal_list_take(list)) != NULL) {
@@ -64,15 +65,15 @@ static void answer_list(struct proposal_list *list, enum kth_status status)
     }
 }
 
-void admin_requests_answer_all(struct replica *r, enum kth_status status)
+void admin_requests_fail_all(struct replica *r, enum kth_status status)
 {
-    r->changes.now.action = 0;
-    if (r->changes.now.address[0] != '\0') {
-        r->changes.now.address[0] = '\0';
+    r->admin.current.action = 0;
+    if (r->admin.current.address[0] != '\0') {
+        r->admin.current.address[0] = '\0';
         peer_table_update(r);
     }
-    answer_list(&r->changes.now.asker, status);
-    answer_list(&r->changes.asked, status);
+    fail_list(&r->admin.current.client, status);
+    fail_list(&r->admin.queued, status);
 }
 
 static void forget(struct proposal_list *list)
@@ -85,8 +86,8 @@ static void forget(struct proposal_list *list)
 
 void admin_requests_forget_all(struct replica *r)
 {
-    forget(&r->changes.now.asker);
-    forget(&r->changes.asked);
+    forget(&r->admin.current.client);
+    forget(&r->admin.queued);
 }
 
 /* ---- Leadership transfer ---- */
@@ -95,10 +96,10 @@ static void on_transferred(void *context, enum kth_status status)
 {
     struct replica *r = context;
     uint64_t leader = replica_leader_id(r);
-    unsigned long long id = r->changes.now.id;
-    if (r->changes.now.action != CLUSTER_TRANSFER) return;
+    unsigned long long id = r->admin.current.id;
+    if (r->admin.current.action != CLUSTER_TRANSFER) return;
     if (status == KTH_OK && (id == 0 || leader == id)) {
-        r->changes.now.changed = true;
+        r->admin.current.changed = true;
         finish(r, KTH_OK, "done");
     } else if (status == KTH_OK) {
         finish(r, KTH_ERR_STATE, "node %llu leads now, not node %llu: ask again",
@@ -111,10 +112,11 @@ static void on_transferred(void *context, enum kth_status status)
 
 static void transfer(struct replica *r)
 {
-    uint64_t id = r->changes.now.id;
+    uint64_t id = r->admin.current.id;
     const struct member *member = members_find_const(&r->members, id);
-    if (r->hand_over.done == on_transferred) return; /* The transfer is already in progress. */
-    if (r->hand_over.done != NULL) {
+    if (r->leader_transfer.done == on_transferred)
+        return; /* The transfer is already in progress. */
+    if (r->leader_transfer.done != NULL) {
         finish(r, KTH_ERR_SHUTDOWN, "the node that leads is stopping: ask again");
     } else if (id == r->options.id) {
         finish(r, KTH_OK, "it leads already");
@@ -128,7 +130,7 @@ static void transfer(struct replica *r)
     } else if (r->peer_count == 0) {
         finish(r, KTH_ERR_STATE, "there is no other node to lead");
     } else {
-        hand_over_start(r, id, on_transferred, r);
+        leader_transfer_start(r, id, on_transferred, r);
     }
 }
 
@@ -138,37 +140,37 @@ static void submit(struct replica *r, struct members *next)
 {
     enum kth_status status = membership_submit(r, next);
     if (status == KTH_OK) {
-        r->changes.now.changed = true;
+        r->admin.current.changed = true;
     } else if (status == KTH_ERR_EXISTS) {
-        finish(r, status, "another member has the address %s", r->changes.now.address);
+        finish(r, status, "another member has the address %s", r->admin.current.address);
     } else if (status == KTH_ERR_TOO_LARGE) {
         finish(r, status, "the addresses of all members are too long together");
     } /* After any other error, the next iteration retries. */
 }
 
-static void on_stepped_aside(void *context, enum kth_status status)
+static void on_stepped_down(void *context, enum kth_status status)
 {
     struct replica *r = context;
     /* On success, the client is redirected to the new leader, which removes or demotes this
      * node. */
-    if (r->changes.now.action == 0 || status == KTH_OK) return;
+    if (r->admin.current.action == 0 || status == KTH_OK) return;
     finish(r, KTH_ERR_TIMEOUT,
            "node %llu leads, and no other node could take the lead within %u ms",
            (unsigned long long)r->options.id, r->options.election_timeout_ms);
 }
 
 /* Takes the next step toward removing the member. Returns true once the removal is committed. */
-static bool take_out(struct replica *r)
+static bool remove_member(struct replica *r)
 {
-    struct admin_request *change = &r->changes.now;
+    struct admin_request *change = &r->admin.current;
     const struct member *member = members_find_const(&r->members, change->id);
     if (member == NULL) return r->raft.configuration_uncommitted_index == 0;
     if (member->voter && members_voters(&r->members) == 1) {
         finish(r, KTH_ERR_STATE, "node %llu is the only voter: add another one first",
                (unsigned long long)change->id);
     } else if (change->id == r->options.id) {
-        if (r->hand_over.done == NULL) hand_over_start(r, 0, on_stepped_aside, r);
-    } else if (membership_is_free(r, change->id, &change->why)) {
+        if (r->leader_transfer.done == NULL) leader_transfer_start(r, 0, on_stepped_down, r);
+    } else if (membership_can_change(r, change->id, &change->why)) {
         struct members next = r->members;
         members_remove(&next, change->id);
         submit(r, &next);
@@ -177,9 +179,9 @@ static bool take_out(struct replica *r)
 }
 
 /* Returns the peer that is being added, or NULL if it has not connected and sent a valid hello. */
-static const struct peer *meet(struct replica *r)
+static const struct peer *connected_candidate(struct replica *r)
 {
-    struct admin_request *change = &r->changes.now;
+    struct admin_request *change = &r->admin.current;
     const struct peer *peer = replica_peer(r, change->id);
     if (!r->has_port) {
         finish(r, KTH_ERR_REFUSED,
@@ -203,31 +205,31 @@ static const struct peer *meet(struct replica *r)
 static uint64_t *standby_find(struct replica *r, uint64_t id)
 {
     for (uint32_t i = 0; i < MEMBERS_MAX; i++) {
-        if (r->changes.standbys[i] == id) return &r->changes.standbys[i];
+        if (r->admin.standbys[i] == id) return &r->admin.standbys[i];
     }
     return NULL;
 }
 
-static void standby_note(struct replica *r, uint64_t id, bool stays)
+static void standby_record(struct replica *r, uint64_t id, bool permanent)
 {
     uint64_t *place = standby_find(r, id);
-    if (place == NULL && stays) place = standby_find(r, 0);
-    if (place != NULL) *place = stays ? id : 0;
+    if (place == NULL && permanent) place = standby_find(r, 0);
+    if (place != NULL) *place = permanent ? id : 0;
 }
 
-static void bring_in(struct replica *r)
+static void add_member(struct replica *r)
 {
-    struct admin_request *change = &r->changes.now;
-    const struct peer *peer = meet(r);
+    struct admin_request *change = &r->admin.current;
+    const struct peer *peer = connected_candidate(r);
     if (peer == NULL) return;
     if (r->members.count == REPLICA_MEMBERS_MAX) {
         finish(r, KTH_ERR_LIMIT, "there are %u members, which is the most", REPLICA_MEMBERS_MAX);
-    } else if (membership_is_free(r, 0, &change->why)) {
+    } else if (membership_can_change(r, 0, &change->why)) {
         struct members next = r->members;
         struct member member = {.id = change->id,
                                 .instance = peer->heard_instance,
-                                .stays = change->action == CLUSTER_REPLACE &&
-                                         standby_find(r, change->id) != NULL};
+                                .permanent = change->action == CLUSTER_REPLACE &&
+                                             standby_find(r, change->id) != NULL};
         memcpy(member.address, change->address, sizeof(member.address));
         members_add(&next, &member);
         submit(r, &next);
@@ -236,10 +238,10 @@ static void bring_in(struct replica *r)
 
 static void add(struct replica *r)
 {
-    struct admin_request *change = &r->changes.now;
+    struct admin_request *change = &r->admin.current;
     const struct member *member = members_find_const(&r->members, change->id);
     if (member == NULL) {
-        bring_in(r);
+        add_member(r);
     } else if (strcmp(member->address, change->address) != 0) {
         finish(r, KTH_ERR_EXISTS, "node %llu is a member already, at %s",
                (unsigned long long)change->id, member->address);
@@ -253,7 +255,7 @@ static void add(struct replica *r)
  * changes between the two steps, a former standby returns as a voter. */
 static void replace(struct replica *r)
 {
-    struct admin_request *change = &r->changes.now;
+    struct admin_request *change = &r->admin.current;
     const struct member *member = members_find_const(&r->members, change->id);
     if (change->address[0] == '\0') {
         finish(r, KTH_ERR_NOT_FOUND, "node %llu is no member: to add it, its address is needed",
@@ -261,7 +263,7 @@ static void replace(struct replica *r)
         return;
     }
     if (member == NULL) {
-        bring_in(r);
+        add_member(r);
         return;
     }
     if (r->raft.configuration_uncommitted_index != 0) return;
@@ -269,17 +271,17 @@ static void replace(struct replica *r)
         finish(r, KTH_OK, "it leads, and has all there is");
         return;
     }
-    const struct peer *peer = meet(r);
+    const struct peer *peer = connected_candidate(r);
     if (peer == NULL) return;
     if (peer->heard_instance == member->instance && strcmp(member->address, change->address) == 0) {
         finish(r, KTH_OK, "done");
     } else {
-        standby_note(r, change->id, member->stays);
-        (void)take_out(r);
+        standby_record(r, change->id, member->permanent);
+        (void)remove_member(r);
     }
 }
 
-static bool wants_rebuilding(const struct replica *r, const struct peer *peer)
+static bool wants_rejoin(const struct replica *r, const struct peer *peer)
 {
     const struct member *member = members_find_const(&r->members, peer->id);
     if (!peer->heard || (peer->heard_flags & PEER_HELLO_REJOIN) == 0) return false;
@@ -289,58 +291,58 @@ static bool wants_rebuilding(const struct replica *r, const struct peer *peer)
 /* Starts replacing a node that was started with --rejoin. The node may already be removed, if the
  * previous leader had no time to add it again. Such nodes are served round-robin, because one
  * replacement may have to wait for another. */
-static void replace_who_asks(struct replica *r)
+static void replace_rejoining_node(struct replica *r)
 {
     const struct peer *next = NULL;
-    bool is_behind = false; /* True once the loop has passed the node that was served last. */
+    bool past_last = false; /* True once the loop has passed the node that was served last. */
     for (uint32_t i = 0; i < r->peer_count; i++) {
         const struct peer *peer = &r->peers[i];
-        if (wants_rebuilding(r, peer)) {
+        if (wants_rejoin(r, peer)) {
             if (next == NULL) next = peer;
-            if (is_behind) {
+            if (past_last) {
                 next = peer;
                 break;
             }
         }
-        if (peer->id == r->changes.rebuilt_last) is_behind = true;
+        if (peer->id == r->admin.rebuilt_last) past_last = true;
     }
     if (next == NULL) return;
-    r->changes.rebuilt_last = next->id;
-    r->changes.now = (struct admin_request){
+    r->admin.rebuilt_last = next->id;
+    r->admin.current = (struct admin_request){
         .action = CLUSTER_REPLACE,
         .id = next->id,
         .deadline_ms = r->now.mono_ms + CHANGE_MS,
     };
-    memcpy(r->changes.now.address, next->address, sizeof(next->address));
+    memcpy(r->admin.current.address, next->address, sizeof(next->address));
 }
 
-void admin_requests_refused(struct replica *r, uint64_t from, const struct error *why)
+void admin_requests_on_hello_rejected(struct replica *r, uint64_t from, const struct error *why)
 {
-    if (r->changes.now.address[0] == '\0' || r->changes.now.id != from) return;
-    r->changes.now.why = *why;
+    if (r->admin.current.address[0] == '\0' || r->admin.current.id != from) return;
+    r->admin.current.why = *why;
 }
 
 /* ---- Roles ---- */
 
 /* Makes the member a permanent standby, or lets it become a voter. membership_promote() grants the
  * vote once the member has caught up. */
-static void give_role(struct replica *r, bool voter)
+static void set_role(struct replica *r, bool voter)
 {
-    struct admin_request *change = &r->changes.now;
+    struct admin_request *change = &r->admin.current;
     const struct member *member = members_find_const(&r->members, change->id);
     if (member == NULL) {
         finish(r, KTH_ERR_NOT_FOUND, "node %llu is no member of the cluster",
                (unsigned long long)change->id);
-    } else if (member->stays == !voter && (voter || !member->voter)) {
+    } else if (member->permanent == !voter && (voter || !member->voter)) {
         if (r->raft.configuration_uncommitted_index == 0) finish(r, KTH_OK, "done");
     } else if (!voter && member->voter && members_voters(&r->members) == 1) {
         finish(r, KTH_ERR_STATE, "node %llu is the only voter", (unsigned long long)change->id);
     } else if (!voter && change->id == r->options.id) {
-        if (r->hand_over.done == NULL) hand_over_start(r, 0, on_stepped_aside, r);
-    } else if (membership_is_free(r, voter ? 0 : change->id, &change->why)) {
+        if (r->leader_transfer.done == NULL) leader_transfer_start(r, 0, on_stepped_down, r);
+    } else if (membership_can_change(r, voter ? 0 : change->id, &change->why)) {
         struct members next = r->members;
         struct member *changed = members_find(&next, change->id);
-        changed->stays = !voter;
+        changed->permanent = !voter;
         if (!voter) changed->voter = false;
         submit(r, &next);
     }
@@ -350,16 +352,16 @@ static void give_role(struct replica *r, bool voter)
 
 static void snapshot(struct replica *r)
 {
-    struct admin_request *change = &r->changes.now;
+    struct admin_request *change = &r->admin.current;
     if (r->snapshot.index >= change->index) {
-        r->taking.wanted = false;
+        r->snapshot_task.wanted = false;
         /* A client that received CHANGE_UNDER_WAY will retry, so keep the request open for it. */
-        bool is_awaited = change->asker.first == NULL && r->now.mono_ms < change->deadline_ms;
+        bool is_awaited = change->client.first == NULL && r->now.mono_ms < change->deadline_ms;
         if (!is_awaited) finish(r, KTH_OK, "done");
         return;
     }
-    if (r->taking.busy) {
-        r->taking.wanted = r->taking.meta.index < change->index;
+    if (r->snapshot_task.busy) {
+        r->snapshot_task.wanted = r->snapshot_task.meta.index < change->index;
         if (r->now.mono_ms < change->deadline_ms) return;
         uint64_t progress = replica_snapshot_progress(r, change->index);
         /* Do not respond, so that the client's timeout ends the wait. */
@@ -368,12 +370,12 @@ static void snapshot(struct replica *r)
             return;
         }
         change->progress = progress;
-        struct proposal *asker = proposal_list_take(&change->asker);
+        struct proposal *client = proposal_list_take(&change->client);
         change->deadline_ms = r->now.mono_ms + CHANGE_MS;
-        if (asker == NULL) return;
+        if (client == NULL) return;
         buffer_clear(&r->results);
         change_result_encode(&r->results, CHANGE_UNDER_WAY);
-        answer_result(r, asker);
+        respond_with_result(r, client);
         return;
     }
     struct error why;
@@ -382,7 +384,7 @@ static void snapshot(struct replica *r)
         return;
     }
     change->changed = true;
-    r->taking.wanted = true;
+    r->snapshot_task.wanted = true;
     (void)error_set(&change->why, KTH_ERR_TIMEOUT, "the leader could not begin with it");
 }
 
@@ -404,22 +406,22 @@ static const char *action_text(uint8_t action)
 
 static void begin(struct replica *r, struct proposal *proposal)
 {
-    struct admin_request *change = &r->changes.now;
+    struct admin_request *change = &r->admin.current;
     struct command command;
     const char *why = "";
     struct slice query = slice_of(proposal->own.copy, proposal->own.copy_size);
     enum kth_status status = command_decode(query, &command, &why);
     if (status != KTH_OK) {
-        answer(r, proposal, status, why);
+        respond(r, proposal, status, why);
         return;
     }
     /* A new request replaces one that has no waiting client. The old request will be retried, if
      * only by the rejoining node. */
-    if (change->action != 0 && change->asker.first != NULL) {
-        char text[WORDS_SIZE];
+    if (change->action != 0 && change->client.first != NULL) {
+        char text[MESSAGE_SIZE];
         (void)snprintf(text, sizeof(text), "%s node %llu is under way: ask again when it is done",
                        action_text(change->action), (unsigned long long)change->id);
-        answer(r, proposal, KTH_ERR_BUSY, text);
+        respond(r, proposal, KTH_ERR_BUSY, text);
         return;
     }
     bool is_same =
@@ -441,28 +443,29 @@ static void begin(struct replica *r, struct proposal *proposal)
     }
     /* Retry at once, because space may have been freed. */
     if (change->action == CLUSTER_SNAPSHOT) {
-        r->taking.again_ms = r->taking.failed_ms = 0;
+        r->snapshot_task.retry_ms = r->snapshot_task.failed_ms = 0;
     }
-    proposal_list_add(&change->asker, proposal);
+    proposal_list_add(&change->client, proposal);
     peer_table_update(r);
 }
 
-static void go_on(struct replica *r)
+static void advance(struct replica *r)
 {
-    switch ((enum cluster_action)r->changes.now.action) {
+    switch ((enum cluster_action)r->admin.current.action) {
     case CLUSTER_TRANSFER: transfer(r); break;
     case CLUSTER_SNAPSHOT: snapshot(r); break;
     case CLUSTER_ADD: add(r); break;
     case CLUSTER_REMOVE:
-        standby_note(r, r->changes.now.id, false);
-        if (take_out(r)) finish(r, KTH_OK, "done");
+        standby_record(r, r->admin.current.id, false);
+        if (remove_member(r)) finish(r, KTH_OK, "done");
         break;
     case CLUSTER_REPLACE: replace(r); break;
-    case CLUSTER_STANDBY: give_role(r, false); break;
-    case CLUSTER_VOTER: give_role(r, true); break;
+    case CLUSTER_STANDBY: set_role(r, false); break;
+    case CLUSTER_VOTER: set_role(r, true); break;
     }
-    if (r->changes.now.action != 0 && r->now.mono_ms >= r->changes.now.deadline_ms) {
-        finish(r, KTH_ERR_TIMEOUT, "not done within %u ms: %s", CHANGE_MS, r->changes.now.why.text);
+    if (r->admin.current.action != 0 && r->now.mono_ms >= r->admin.current.deadline_ms) {
+        finish(r, KTH_ERR_TIMEOUT, "not done within %u ms: %s", CHANGE_MS,
+               r->admin.current.why.text);
     }
 }
 
@@ -470,18 +473,18 @@ void admin_requests_run(struct replica *r)
 {
     struct proposal *proposal;
     if (!replica_is_leader(r)) {
-        memset(r->changes.standbys, 0, sizeof(r->changes.standbys));
-        if (r->changes.now.action == CLUSTER_TRANSFER) {
-            answer_list(&r->changes.asked, KTH_ERR_NOT_LEADER);
+        memset(r->admin.standbys, 0, sizeof(r->admin.standbys));
+        if (r->admin.current.action == CLUSTER_TRANSFER) {
+            fail_list(&r->admin.queued, KTH_ERR_NOT_LEADER);
         } else {
-            admin_requests_answer_all(r, KTH_ERR_NOT_LEADER);
+            admin_requests_fail_all(r, KTH_ERR_NOT_LEADER);
         }
     }
-    while ((proposal = proposal_list_take(&r->changes.asked)) != NULL) {
+    while ((proposal = proposal_list_take(&r->admin.queued)) != NULL) {
         begin(r, proposal);
     }
-    if (!replica_is_leader(r) && r->changes.now.action == 0) return;
-    if (r->changes.now.action == 0) replace_who_asks(r);
-    if (r->changes.now.action != 0) go_on(r);
+    if (!replica_is_leader(r) && r->admin.current.action == 0) return;
+    if (r->admin.current.action == 0) replace_rejoining_node(r);
+    if (r->admin.current.action != 0) advance(r);
     if (replica_is_leader(r)) membership_promote(r);
 }

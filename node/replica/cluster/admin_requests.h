@@ -18,21 +18,21 @@ struct admin_request {
     struct error why;                         /* Why the request is not done yet. */
     uint64_t deadline_ms;
     uint64_t progress; /* Snapshot progress when the client last received CHANGE_UNDER_WAY. */
-    struct proposal_list asker; /* The waiting client. Empty if the client has left. */
+    struct proposal_list client; /* The waiting client. Empty if the client has left. */
 };
 
 struct admin_requests {
-    struct admin_request now;
-    struct proposal_list asked; /* Requests that have not been started. */
+    struct admin_request current;
+    struct proposal_list queued; /* Requests that have not been started. */
     /* Ids of permanent standbys that are being replaced. A free slot holds 0. */
     uint64_t standbys[MEMBERS_MAX];
     uint64_t rebuilt_last; /* Id of the rejoining node that was served last. */
 };
 
 void admin_requests_run(struct replica *r);
-void admin_requests_answer_all(struct replica *r, enum kth_status status);
+void admin_requests_fail_all(struct replica *r, enum kth_status status);
 void admin_requests_forget_all(struct replica *r); /* Drops all requests without responding. */
 /* Records why the hello of node @from was rejected, if that node is being added. */
-void admin_requests_refused(struct replica *r, uint64_t from, const struct error *why);
+void admin_requests_on_hello_rejected(struct replica *r, uint64_t from, const struct error *why);
 
 #endif

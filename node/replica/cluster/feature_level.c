@@ -11,7 +11,7 @@
 #define LEVEL_SHIFT 8u
 #define LEVEL_FIRST 1u
 
-uint16_t feature_level_send(const struct replica *r, uint16_t features)
+uint16_t feature_level_encode(const struct replica *r, uint16_t features)
 {
     uint64_t level = fsm_level_known(r->fsm);
     KTH_ASSERT(level < 1u << LEVEL_SHIFT);
@@ -24,9 +24,9 @@ void feature_level_receive(struct peer *peer, uint16_t features)
     peer->level_known = (uint8_t)(level == 0 ? LEVEL_FIRST : level);
 }
 
-void feature_level_lead(struct replica *r)
+void feature_level_on_leader(struct replica *r)
 {
-    r->levels.noted = r->levels.begun = 0;
+    r->feature_level.logged = r->feature_level.proposed = 0;
     for (uint32_t i = 0; i < r->peer_count; i++) {
         r->peers[i].level_known = 0;
     }
@@ -35,22 +35,24 @@ void feature_level_lead(struct replica *r)
 void feature_level_bootstrap(struct replica *r)
 {
     uint32_t level = (uint32_t)fsm_level_known(r->fsm);
-    if (!r->levels.founds || fsm_applied_index(r->fsm) > 0 || level <= fsm_level(r->fsm)) return;
+    if (!r->feature_level.is_new_cluster || fsm_applied_index(r->fsm) > 0 ||
+        level <= fsm_level(r->fsm))
+        return;
     struct buffer command;
     buffer_init(&command, 64);
     command_encode_level(&command, &(struct command_level){.level = level});
     if (!command.failed) {
         proposer_append(&r->proposer, buffer_slice(&command), NULL);
-        r->levels.begun = level;
+        r->feature_level.proposed = level;
     }
-    r->levels.noted = level; /* No operator action is needed, so do not log a hint. */
+    r->feature_level.logged = level; /* No operator action is needed, so do not log a hint. */
     buffer_release(&command);
 }
 
-uint64_t feature_level_ahead(const struct replica *r)
+uint64_t feature_level_effective(const struct replica *r)
 {
     uint64_t level = fsm_level(r->fsm);
-    return level > r->levels.begun ? level : r->levels.begun;
+    return level > r->feature_level.proposed ? level : r->feature_level.proposed;
 }
 
 uint32_t feature_level_possible(const struct replica *r)
@@ -67,12 +69,12 @@ uint32_t feature_level_possible(const struct replica *r)
     return (uint32_t)lowest;
 }
 
-void feature_level_look(struct replica *r)
+void feature_level_check(struct replica *r)
 {
-    if (fsm_level(r->fsm) >= r->levels.begun) r->levels.begun = 0;
+    if (fsm_level(r->fsm) >= r->feature_level.proposed) r->feature_level.proposed = 0;
     uint32_t level = feature_level_possible(r);
-    if (level <= r->levels.noted || level <= fsm_level(r->fsm)) return;
-    r->levels.noted = level;
+    if (level <= r->feature_level.logged || level <= fsm_level(r->fsm)) return;
+    r->feature_level.logged = level;
     replica_log_event(
         r, 2,
         "event=upgrade_possible level=%u text=\"all nodes know feature level %u, and the "

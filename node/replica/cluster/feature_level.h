@@ -10,26 +10,26 @@ struct peer;
 struct replica;
 
 struct feature_level {
-    bool founds;    /* This process bootstrapped the cluster with an empty state. */
-    uint32_t noted; /* Highest level that this leader has logged as available. */
-    uint32_t begun; /* Level proposed for a new cluster and not yet applied, or 0. */
+    bool is_new_cluster; /* This process bootstrapped the cluster with an empty state. */
+    uint32_t logged;     /* Highest level that this leader has logged as available. */
+    uint32_t proposed;   /* Level proposed for a new cluster and not yet applied, or 0. */
 };
 
 /* Returns @features plus the level that this node supports, for an AppendEntries response. */
-uint16_t feature_level_send(const struct replica *r, uint16_t features);
+uint16_t feature_level_encode(const struct replica *r, uint16_t features);
 /* Records the level that @peer reported in an AppendEntries response. */
 void feature_level_receive(struct peer *peer, uint16_t features);
 /* Forgets the reported levels. Call when this node becomes leader. */
-void feature_level_lead(struct replica *r);
+void feature_level_on_leader(struct replica *r);
 /* Proposes the newest level if the cluster is new. Call when the leader becomes ready, before it
  * proposes anything else. */
 void feature_level_bootstrap(struct replica *r);
 /* Returns the level at which the next proposed command will be applied. */
-uint64_t feature_level_ahead(const struct replica *r);
+uint64_t feature_level_effective(const struct replica *r);
 /* Returns the highest level that all members support. Returns 0 if this node is not the leader or
  * if a member has not reported its level. */
 uint32_t feature_level_possible(const struct replica *r);
 /* Logs once that the cluster can be upgraded. Call periodically on the leader. */
-void feature_level_look(struct replica *r);
+void feature_level_check(struct replica *r);
 
 #endif

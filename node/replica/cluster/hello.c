@@ -8,11 +8,11 @@
 
 void replica_hello_fill(struct replica *r, struct peer_hello *hello)
 {
-    uint8_t membership = bootstrap_membership(&r->founding);
+    uint8_t membership = bootstrap_membership(&r->bootstrap);
     const struct member *to = members_find_const(&r->committed, hello->to);
     hello->from = r->options.id;
     hello->membership = membership;
-    hello->cluster_id = membership == PEER_MEMBER_NEW ? 0 : r->founding.cluster_id;
+    hello->cluster_id = membership == PEER_MEMBER_NEW ? 0 : r->bootstrap.cluster_id;
     hello->wall_ms = r->now.wall_ms;
     hello->instance = r->instance;
     hello->committed = r->configuration_index;
@@ -33,10 +33,10 @@ static void clock_compare(struct replica *r, struct peer *peer, uint64_t wall_ms
     uint64_t own = r->now.wall_ms;
     uint64_t apart = own > wall_ms ? own - wall_ms : wall_ms - own;
     bool far = apart > CLOCK_SKEW_MS_MAX;
-    peer->wall_ahead_ms = (int64_t)(wall_ms - r->now.mono_ms);
-    peer->wall_heard_ms = r->now.mono_ms;
-    if (far == peer->clock_far) return;
-    peer->clock_far = far;
+    peer->clock_offset_ms = (int64_t)(wall_ms - r->now.mono_ms);
+    peer->clock_sample_ms = r->now.mono_ms;
+    if (far == peer->clock_skewed) return;
+    peer->clock_skewed = far;
     replica_log_event(r, far ? 1 : 2, "%s peer=%llu apart_ms=%llu",
                       far ? "event=clocks_far_apart" : "event=clocks_agree",
                       (unsigned long long)peer->id, (unsigned long long)apart);
@@ -48,11 +48,11 @@ uint64_t replica_wall_ms(const struct replica *r)
     uint32_t count = 0;
     for (uint32_t i = 0; i < r->peer_count && count < CLOCK_SAMPLES_MAX - 1; i++) {
         const struct peer *peer = &r->peers[i];
-        bool told =
-            peer->wall_heard_ms != 0 && r->now.mono_ms - peer->wall_heard_ms <= CLOCK_SAMPLE_TTL_MS;
-        if (peer->voter && told) ahead_ms[count++] = peer->wall_ahead_ms;
+        bool is_fresh = peer->clock_sample_ms != 0 &&
+                        r->now.mono_ms - peer->clock_sample_ms <= CLOCK_SAMPLE_TTL_MS;
+        if (peer->voter && is_fresh) ahead_ms[count++] = peer->clock_offset_ms;
     }
-    return majority_clock_now_ms(&r->wall, ahead_ms, count, members_voters(&r->members),
+    return majority_clock_now_ms(&r->majority_clock, ahead_ms, count, members_voters(&r->members),
                                  r->now.mono_ms);
 }
 
@@ -60,7 +60,7 @@ uint64_t replica_wall_ms(const struct replica *r)
 
 /* Marks this node as removed if the sender has committed a newer configuration that excludes this
  * node or lists a different instance of it. */
-static void hear_of_removal(struct replica *r, const struct peer_hello *hello)
+static void check_removal(struct replica *r, const struct peer_hello *hello)
 {
     bool known = (hello->flags & PEER_HELLO_KNOWN) != 0 && hello->to_instance == r->instance;
     if (known || r->removed || hello->committed <= r->members_index) return;
@@ -76,13 +76,13 @@ static void hear_of_removal(struct replica *r, const struct peer_hello *hello)
 }
 
 /* Checks whether a running cluster has added this new node or lists a different instance of it. */
-static void hear_of_invitation(struct replica *r, const struct peer_hello *hello)
+static void check_invitation(struct replica *r, const struct peer_hello *hello)
 {
     if (hello->membership != PEER_MEMBER_FULL || (hello->flags & PEER_HELLO_KNOWN) == 0) return;
     if (r->instance != 0 && hello->to_instance == r->instance) {
-        bootstrap_invited(&r->founding, hello->cluster_id);
+        bootstrap_invited(&r->bootstrap, hello->cluster_id);
     } else {
-        bootstrap_emptied(&r->founding);
+        bootstrap_wiped(&r->bootstrap);
     }
 }
 
@@ -95,12 +95,12 @@ static enum kth_status check_cluster(const struct replica *r, const struct peer_
         return error_set(why, KTH_ERR_REFUSED, "it wants node %llu, and this is node %llu",
                          (unsigned long long)hello->to, (unsigned long long)r->options.id);
     }
-    if (hello->cluster_id == 0 || r->founding.state == BOOTSTRAP_NEW) return KTH_OK;
-    if (hello->cluster_id == r->founding.cluster_id) return KTH_OK;
+    if (hello->cluster_id == 0 || r->bootstrap.state == BOOTSTRAP_NEW) return KTH_OK;
+    if (hello->cluster_id == r->bootstrap.cluster_id) return KTH_OK;
     return error_set(why, KTH_ERR_REFUSED,
                      "node %llu belongs to cluster %016llx, and this is cluster %016llx",
                      (unsigned long long)hello->from, (unsigned long long)hello->cluster_id,
-                     (unsigned long long)r->founding.cluster_id);
+                     (unsigned long long)r->bootstrap.cluster_id);
 }
 
 /* Checks a hello when both nodes already belong to the cluster. @peer is the sender's record in the
@@ -120,7 +120,7 @@ static enum kth_status check_member(const struct replica *r, const struct peer *
                      (unsigned long long)hello->from);
 }
 
-static void remember(struct replica *r, struct peer *peer, const struct peer_hello *hello)
+static void record_hello(struct replica *r, struct peer *peer, const struct peer_hello *hello)
 {
     size_t size = hello->client_address.size;
     if (size > PEER_ADDRESS_MAX) size = PEER_ADDRESS_MAX;
@@ -137,16 +137,16 @@ static void remember(struct replica *r, struct peer *peer, const struct peer_hel
 bool replica_hello_check(struct replica *r, const struct peer_hello *hello, struct error *why)
 {
     struct peer *peer = replica_peer(r, hello->from);
-    bool is_new = r->founding.state == BOOTSTRAP_NEW;
+    bool is_new = r->bootstrap.state == BOOTSTRAP_NEW;
     if (node_fence_on_hello(r, hello, why)) return false;
     if (check_cluster(r, hello, why) != KTH_OK) {
-        admin_requests_refused(r, hello->from, why);
+        admin_requests_on_hello_rejected(r, hello->from, why);
         return false;
     }
     if (is_new) {
-        hear_of_invitation(r, hello);
+        check_invitation(r, hello);
     } else if (hello->membership == PEER_MEMBER_FULL) {
-        hear_of_removal(r, hello);
+        check_removal(r, hello);
         if (check_member(r, peer, hello, why) != KTH_OK) return false;
     } else if (peer == NULL && (hello->flags & PEER_HELLO_REJOIN) == 0) {
         (void)error_set(why, KTH_ERR_REFUSED,
@@ -157,7 +157,7 @@ bool replica_hello_check(struct replica *r, const struct peer_hello *hello, stru
     }
     if (peer == NULL) peer = peer_table_add_guest(r, hello);
     if (peer == NULL) return true; /* Keep the connection, but ignore the sender's frames. */
-    remember(r, peer, hello);
-    bootstrap_hello(&r->founding, peer->id, hello->membership, hello->cluster_id);
+    record_hello(r, peer, hello);
+    bootstrap_hello(&r->bootstrap, peer->id, hello->membership, hello->cluster_id);
     return true;
 }

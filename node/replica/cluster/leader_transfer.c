@@ -6,8 +6,8 @@
 
 static void finish(struct replica *r, enum kth_status status)
 {
-    r->hand_over.finished = true;
-    r->hand_over.status = status;
+    r->leader_transfer.finished = true;
+    r->leader_transfer.status = status;
 }
 
 /* Returns the requested target, or the most up-to-date voter if no target was requested. Returns
@@ -19,7 +19,7 @@ static const struct peer *target_find(struct replica *r, raft_index *match_out)
         const struct peer *peer = &r->peers[i];
         raft_index match = 0;
         if (!peer->voter) continue;
-        if (r->hand_over.target != 0 && peer->id != r->hand_over.target) continue;
+        if (r->leader_transfer.target != 0 && peer->id != r->leader_transfer.target) continue;
         if (!peer_is_connected(r, peer->id)) continue;
         if (raft_match_index(&r->raft, peer->id, &match) != 0) continue;
         if (best != NULL && match <= *match_out) continue;
@@ -39,27 +39,27 @@ static void transfer_start(struct replica *r)
     if (target == NULL || match != raft_last_index(&r->raft)) return;
     struct raft_event event = {.type = RAFT_TRANSFER};
     event.transfer.server_id = target->id;
-    r->hand_over.transferring = true;
+    r->leader_transfer.transferring = true;
     (void)driver_step(r, &event);
 }
 
-static void go_on(struct replica *r)
+static void advance(struct replica *r)
 {
-    struct hand_over *hand_over = &r->hand_over;
+    struct leader_transfer *leader_transfer = &r->leader_transfer;
     if (!replica_is_leader(r)) {
         if (replica_leader_id(r) != 0) finish(r, KTH_OK);
-    } else if (!hand_over->transferring) {
+    } else if (!leader_transfer->transferring) {
         transfer_start(r);
     }
-    if (!hand_over->finished && r->now.mono_ms >= hand_over->deadline_ms) {
+    if (!leader_transfer->finished && r->now.mono_ms >= leader_transfer->deadline_ms) {
         finish(r, KTH_ERR_TIMEOUT);
     }
 }
 
-void hand_over_start(struct replica *r, uint64_t target,
-                     void (*done)(void *context, enum kth_status status), void *context)
+void leader_transfer_start(struct replica *r, uint64_t target,
+                           void (*done)(void *context, enum kth_status status), void *context)
 {
-    r->hand_over = (struct hand_over){
+    r->leader_transfer = (struct leader_transfer){
         .done = done,
         .context = context,
         .target = target,
@@ -67,16 +67,16 @@ void hand_over_start(struct replica *r, uint64_t target,
     };
 }
 
-bool hand_over_is_on(const struct replica *r)
+bool leader_transfer_is_active(const struct replica *r)
 {
-    return r->hand_over.done != NULL && !r->hand_over.finished;
+    return r->leader_transfer.done != NULL && !r->leader_transfer.finished;
 }
 
-void hand_over_run(struct replica *r)
+void leader_transfer_run(struct replica *r)
 {
-    if (hand_over_is_on(r)) go_on(r);
-    if (!r->hand_over.finished) return;
-    struct hand_over over = r->hand_over;
-    r->hand_over = (struct hand_over){.done = NULL};
-    over.done(over.context, over.status);
+    if (leader_transfer_is_active(r)) advance(r);
+    if (!r->leader_transfer.finished) return;
+    struct leader_transfer completed = r->leader_transfer;
+    r->leader_transfer = (struct leader_transfer){.done = NULL};
+    completed.done(completed.context, completed.status);
 }

@@ -9,7 +9,7 @@
 
 struct replica;
 
-struct hand_over {
+struct leader_transfer {
     void (*done)(void *context, enum kth_status status); /* NULL if there is no transfer. */
     void *context;
     uint64_t target; /* Node id, or 0 for the most up-to-date voter. */
@@ -19,9 +19,9 @@ struct hand_over {
     uint64_t deadline_ms;
 };
 
-void hand_over_start(struct replica *r, uint64_t target,
-                     void (*done)(void *context, enum kth_status status), void *context);
-void hand_over_run(struct replica *r);
-bool hand_over_is_on(const struct replica *r);
+void leader_transfer_start(struct replica *r, uint64_t target,
+                           void (*done)(void *context, enum kth_status status), void *context);
+void leader_transfer_run(struct replica *r);
+bool leader_transfer_is_active(const struct replica *r);
 
 #endif

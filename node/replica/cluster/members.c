@@ -9,7 +9,7 @@
 
 #define INSTANCE_MARK   '#'
 #define INSTANCE_DIGITS 16u
-#define STAYS_MARK      '!'
+#define PERMANENT_MARK  '!'
 
 _Static_assert(MEMBERS_MAX <= PEER_SERVERS_MAX, "nodes tell each other of all members");
 _Static_assert(KTH_MEMBER_ADDRESS_MAX + 1 + INSTANCE_DIGITS <= PEER_ADDRESS_MAX, "both fit");
@@ -84,7 +84,7 @@ void members_from_raft(struct members *members, const struct raft_configuration 
         *member = (struct member){
             .id = server->id,
             .voter = server->role == RAFT_VOTER,
-            .stays = server->address[size] == STAYS_MARK,
+            .permanent = server->address[size] == PERMANENT_MARK,
             .instance = instance_of(server->address + size),
         };
         if (size > KTH_MEMBER_ADDRESS_MAX) size = KTH_MEMBER_ADDRESS_MAX;
@@ -113,12 +113,13 @@ static bool address_is_shared(const struct members *members, uint32_t at)
 static int server_add(struct raft_configuration *configuration, const struct member *member)
 {
     char address[PEER_ADDRESS_MAX + 1];
-    char mark = member->stays ? STAYS_MARK : INSTANCE_MARK;
+    char mark = member->permanent ? PERMANENT_MARK : INSTANCE_MARK;
     if (member->instance != 0) {
         (void)snprintf(address, sizeof(address), "%s%c%016llx", member->address, mark,
                        (unsigned long long)member->instance);
     } else {
-        (void)snprintf(address, sizeof(address), "%s%s", member->address, member->stays ? "!" : "");
+        (void)snprintf(address, sizeof(address), "%s%s", member->address,
+                       member->permanent ? "!" : "");
     }
     return raft_configuration_add(configuration, member->id, address,
                                   member->voter ? RAFT_VOTER : RAFT_STANDBY);

@@ -21,7 +21,7 @@
 struct member {
     uint64_t id;
     bool voter; /* If false, the member is a standby, which replicates the log but has no vote. */
-    bool stays; /* A permanent standby. Other standbys are promoted once they catch up. */
+    bool permanent; /* A permanent standby. Other standbys are promoted once they catch up. */
     /* Instance id of the data directory (see storage/identity.h), or 0 for an initial member. */
     uint64_t instance;
     char address[KTH_MEMBER_ADDRESS_MAX + 1];

@@ -49,20 +49,20 @@ static void barrier_submit(struct replica *r)
 
 /* Returns true if the node runs with a different data directory than @member, and so cannot
  * vote. */
-static bool is_emptied(struct replica *r, const struct member *member)
+static bool is_wiped(struct replica *r, const struct member *member)
 {
     const struct peer *peer = replica_peer(r, member->id);
     return peer != NULL && peer->heard && peer->heard_instance != member->instance;
 }
 
 /* Returns true if @member has the newest configuration in its log. */
-static bool knows(struct replica *r, const struct member *member)
+static bool has_configuration(struct replica *r, const struct member *member)
 {
     const struct peer *peer = replica_peer(r, member->id);
     raft_index match = 0;
     if (member->id == r->options.id) return true;
     if (peer == NULL || raft_match_index(&r->raft, member->id, &match) != 0) return false;
-    return !is_emptied(r, member) && match >= r->members_index;
+    return !is_wiped(r, member) && match >= r->members_index;
 }
 
 static bool is_up(struct replica *r, const struct member *member)
@@ -70,17 +70,17 @@ static bool is_up(struct replica *r, const struct member *member)
     return member->id == r->options.id || peer_is_connected(r, member->id);
 }
 
-static bool voters_know(struct replica *r, uint64_t leaving, struct error *why)
+static bool voters_have_configuration(struct replica *r, uint64_t leaving, struct error *why)
 {
     uint32_t voters = 0;
-    uint32_t sure = 0;
+    uint32_t ready = 0;
     for (uint32_t i = 0; i < r->members.count; i++) {
         const struct member *member = &r->members.at[i];
         if (!member->voter || member->id == leaving) continue;
         voters++;
-        if (knows(r, member)) {
-            if (is_up(r, member)) sure++;
-        } else if (leaving == 0 || (is_up(r, member) && !is_emptied(r, member))) {
+        if (has_configuration(r, member)) {
+            if (is_up(r, member)) ready++;
+        } else if (leaving == 0 || (is_up(r, member) && !is_wiped(r, member))) {
             (void)error_set(
                 why, KTH_ERR_TIMEOUT,
                 "node %llu does not have the log up to the last change: bring it up, or "
@@ -91,13 +91,13 @@ static bool voters_know(struct replica *r, uint64_t leaving, struct error *why)
     }
     (void)error_set(why, KTH_ERR_TIMEOUT,
                     "too few of the other voters are up: the cluster would stand still");
-    return sure > voters / 2;
+    return ready > voters / 2;
 }
 
-bool membership_is_free(struct replica *r, uint64_t leaving, struct error *why)
+bool membership_can_change(struct replica *r, uint64_t leaving, struct error *why)
 {
     const char *text = NULL;
-    if (!r->ready || hand_over_is_on(r) || raft_transferee(&r->raft) != 0) {
+    if (!r->ready || leader_transfer_is_active(r) || raft_transferee(&r->raft) != 0) {
         text = "the leader is not ready";
     } else if (r->raft.configuration_uncommitted_index != 0) {
         text = "the last change of the members is not committed yet: too few voters are up";
@@ -105,7 +105,7 @@ bool membership_is_free(struct replica *r, uint64_t leaving, struct error *why)
         text = "the leader is new, and too few voters are up";
         barrier_submit(r);
     }
-    if (text == NULL) return voters_know(r, leaving, why);
+    if (text == NULL) return voters_have_configuration(r, leaving, why);
     (void)error_set(why, KTH_ERR_TIMEOUT, "%s", text);
     return false;
 }
@@ -147,8 +147,8 @@ void membership_promote(struct replica *r)
     for (uint32_t i = 0; i < r->members.count; i++) {
         const struct member *member = &r->members.at[i];
         struct peer *peer = replica_peer(r, member->id);
-        if (member->voter || member->stays || peer == NULL || !has_caught_up(r, peer)) continue;
-        if (!membership_is_free(r, 0, &why)) return;
+        if (member->voter || member->permanent || peer == NULL || !has_caught_up(r, peer)) continue;
+        if (!membership_can_change(r, 0, &why)) return;
         struct members next = r->members;
         next.at[i].voter = true;
         if (membership_submit(r, &next) == KTH_OK) {

@@ -2,16 +2,16 @@
 
 #include "node/replica/replica_internal.h"
 
-#define AGAIN_MS 1000u /* Retry interval when the disk is full. */
+#define RETRY_MS 1000u /* Retry interval when the disk is full. */
 
-bool replica_is_left_behind(const struct replica *r)
+bool replica_is_fenced(const struct replica *r)
 {
-    return r->behind.by != 0;
+    return r->fence.by != 0;
 }
 
 void node_fence_load(struct replica *r, uint64_t by)
 {
-    r->behind = (struct node_fence){.by = by, .kept = true};
+    r->fence = (struct node_fence){.by = by, .persisted = true};
 }
 
 /* ---- Detecting a forced recovery ---- */
@@ -27,66 +27,67 @@ static bool is_member(struct replica *r, const struct peer_hello *hello)
     return member->instance == hello->instance && strcmp(member->address, peer->address) == 0;
 }
 
-static bool is_over(struct replica *r, const struct peer_hello *hello)
+static bool is_superseded(struct replica *r, const struct peer_hello *hello)
 {
-    if (r->founding.state != BOOTSTRAP_DONE || hello->membership != PEER_MEMBER_FULL) return false;
-    if (!cluster_id_is_after(hello->cluster_id, r->founding.cluster_id)) return false;
+    if (r->bootstrap.state != BOOTSTRAP_DONE || hello->membership != PEER_MEMBER_FULL) return false;
+    if (!cluster_id_is_after(hello->cluster_id, r->bootstrap.cluster_id)) return false;
     if (!is_member(r, hello)) return false;
     /* The new cluster does not know this data directory. A sender that knows it is an old peer
      * passing on the news, and is trusted only if its configuration is up to date. */
-    bool hearsay = (hello->flags & PEER_HELLO_KNOWN) != 0 && hello->to_instance == r->instance;
-    return !hearsay || hello->configuration >= r->members_index;
+    bool second_hand = (hello->flags & PEER_HELLO_KNOWN) != 0 && hello->to_instance == r->instance;
+    return !second_hand || hello->configuration >= r->members_index;
 }
 
 bool node_fence_on_hello(struct replica *r, const struct peer_hello *hello, struct error *why)
 {
-    struct node_fence *behind = &r->behind;
-    if (behind->by == 0 && is_over(r, hello))
-        *behind = (struct node_fence){.by = hello->cluster_id};
-    if (behind->by == 0) return false;
-    bool is_old_peer = hello->cluster_id == r->founding.cluster_id &&
+    struct node_fence *fence = &r->fence;
+    if (fence->by == 0 && is_superseded(r, hello)) {
+        *fence = (struct node_fence){.by = hello->cluster_id};
+    }
+    if (fence->by == 0) return false;
+    bool is_old_peer = hello->cluster_id == r->bootstrap.cluster_id &&
                        members_find_const(&r->committed, hello->from) != NULL;
-    behind->asker = is_old_peer ? hello->from : 0;
+    fence->old_peer = is_old_peer ? hello->from : 0;
     (void)error_set(why, KTH_ERR_REFUSED,
                     "this node was left behind: cluster %016llx was forced out of its own",
-                    (unsigned long long)behind->by);
+                    (unsigned long long)fence->by);
     return true;
 }
 
 void node_fence_fill_hello(const struct replica *r, struct peer_hello *hello)
 {
-    if (r->behind.by != 0 && hello->to == r->behind.asker) hello->cluster_id = r->behind.by;
+    if (r->fence.by != 0 && hello->to == r->fence.old_peer) hello->cluster_id = r->fence.by;
 }
 
 /* ---- Fencing ---- */
 
-static void keep(struct replica *r)
+static void persist(struct replica *r)
 {
     struct error err;
-    if (r->now.mono_ms < r->behind.again_ms) return;
+    if (r->now.mono_ms < r->fence.retry_ms) return;
     enum kth_status status = bootstrap_driver_store(r, false, &err);
     if (status == KTH_ERR_NOSPACE) {
         /* The node stays fenced off in memory. After a restart, its peers would inform it again. */
-        r->behind.again_ms = r->now.mono_ms + AGAIN_MS;
+        r->fence.retry_ms = r->now.mono_ms + RETRY_MS;
     } else if (status != KTH_OK) {
         replica_fail(r, &err);
     } else {
-        r->behind.kept = true;
+        r->fence.persisted = true;
     }
 }
 
-static void enter(struct replica *r)
+static void activate(struct replica *r)
 {
-    r->behind.entered = true;
+    r->fence.active = true;
     replica_log_event(
         r, 1,
         "event=left_behind cluster=%016llx by=%016llx text=\"another node was made a new "
         "cluster, and this one is over: this node neither votes nor serves. Bring its "
         "jobs over with kathikon cluster dump --stale, with only this node in --nodes, then "
         "start it with --rejoin\"",
-        (unsigned long long)r->founding.cluster_id, (unsigned long long)r->behind.by);
+        (unsigned long long)r->bootstrap.cluster_id, (unsigned long long)r->fence.by);
     /* The other nodes may still commit the entries in flight, but clients cannot rely on that. */
-    apply_answer_unknown(r, UINT64_MAX);
+    apply_fail_unknown(r, UINT64_MAX);
     uint64_t last = wal_last_index(r->wal);
     if (r->commit_max < last) r->commit_max = last;
     peer_table_update(r);
@@ -95,7 +96,7 @@ static void enter(struct replica *r)
 
 void node_fence_run(struct replica *r)
 {
-    if (r->behind.by == 0 || r->failed) return;
-    if (!r->behind.kept) keep(r);
-    if (!r->behind.entered && r->raft_started && replica_is_up(r)) enter(r);
+    if (r->fence.by == 0 || r->failed) return;
+    if (!r->fence.persisted) persist(r);
+    if (!r->fence.active && r->raft_started && replica_is_up(r)) activate(r);
 }

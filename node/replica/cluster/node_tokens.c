@@ -8,28 +8,28 @@
 #include "node/replica/replica_internal.h"
 
 /* Resend interval. A frame may be lost, or may arrive before the receiver knows this node. */
-#define PASS_AGAIN_MS 30000u
+#define TOKEN_RESEND_MS 30000u
 
 /* A follower responds to its leader within this time after connecting. */
-#define PASS_ANSWER_MS 1000u
+#define FIRST_RESPONSE_MS 1000u
 /* By this time, a node has learned the level and has exited if it is too old. */
-#define PASS_WAIT_MS 10000u
+#define LEVEL_KNOWN_MS 10000u
 
 static bool knows_frame(const struct replica *r, const struct peer *peer)
 {
     uint64_t since_ms = r->now.mono_ms - peer->pass.up_ms;
-    if (peer->pass.heard_since || peer->id == replica_leader_id(r)) return true;
+    if (peer->pass.heard_since_connect || peer->id == replica_leader_id(r)) return true;
     /* Wait for the peer's first response, which replaces the level that it reported earlier. */
     if (replica_is_leader(r)) {
-        return since_ms >= PASS_ANSWER_MS && feature_at(peer->level_known, FEATURE_USERS);
+        return since_ms >= FIRST_RESPONSE_MS && feature_at(peer->level_known, FEATURE_USERS);
     }
-    return since_ms >= PASS_WAIT_MS;
+    return since_ms >= LEVEL_KNOWN_MS;
 }
 
 static bool is_due(const struct replica *r, const struct peer *peer)
 {
-    uint64_t told_ms = peer->pass.told_ms;
-    if (told_ms != 0 && r->now.mono_ms - told_ms < PASS_AGAIN_MS) return false;
+    uint64_t sent_ms = peer->pass.sent_ms;
+    if (sent_ms != 0 && r->now.mono_ms - sent_ms < TOKEN_RESEND_MS) return false;
     return peer_is_connected(r, peer->id) && knows_frame(r, peer);
 }
 
@@ -44,11 +44,11 @@ void node_tokens_send(struct replica *r)
         uint8_t *frame = peer_encode_pass(&r->options.pass, &size);
         if (frame == NULL) return;
         bool sent = peer_send(r, peer->id, NET_CHANNEL_RAFT, frame, size);
-        if (sent) peer->pass.told_ms = r->now.mono_ms;
+        if (sent) peer->pass.sent_ms = r->now.mono_ms;
     }
 }
 
-uint64_t replica_pass_owner(const struct replica *r, const struct peer_pass *pass, bool *sure_out)
+uint64_t replica_token_owner(const struct replica *r, const struct peer_pass *pass, bool *sure_out)
 {
     *sure_out = true;
     for (uint32_t i = 0; i < r->peer_count; i++) {

@@ -51,7 +51,7 @@ static void drop(struct replica *r, uint32_t at)
 
 /* Marks node @id as a peer and dials @address if it has changed. Returns the peer, or NULL if @id
  * is this node or the table is full. */
-static struct peer *want(struct replica *r, uint64_t id, const char *address)
+static struct peer *keep_peer(struct replica *r, uint64_t id, const char *address)
 {
     struct net *net = r->options.net;
     if (id == r->options.id) return NULL;
@@ -69,15 +69,15 @@ static struct peer *want(struct replica *r, uint64_t id, const char *address)
 /* Returns the address to dial. A member that is being replaced may have a new address. */
 static const char *address_of(const struct replica *r, const struct member *member)
 {
-    bool moves = r->changes.now.address[0] != '\0' && r->changes.now.id == member->id;
-    return moves ? r->changes.now.address : member->address;
+    bool moves = r->admin.current.address[0] != '\0' && r->admin.current.id == member->id;
+    return moves ? r->admin.current.address : member->address;
 }
 
-static void want_members(struct replica *r)
+static void keep_members(struct replica *r)
 {
     for (uint32_t i = 0; i < r->members.count; i++) {
         const struct member *member = &r->members.at[i];
-        struct peer *peer = want(r, member->id, address_of(r, member));
+        struct peer *peer = keep_peer(r, member->id, address_of(r, member));
         if (peer == NULL) continue;
         peer->voter = member->voter;
         peer->guest = false;
@@ -85,12 +85,12 @@ static void want_members(struct replica *r)
     }
     /* After a restart, this node does not know yet which configurations in its log are
      * committed. */
-    bool recalls = r->configuration_index < r->before_index;
-    const struct members *former = recalls ? &r->before : &r->committed;
+    bool use_previous = r->configuration_index < r->previous_index;
+    const struct members *former = use_previous ? &r->previous : &r->committed;
     for (uint32_t i = 0; i < former->count; i++) {
         const struct member *member = &former->at[i];
         if (members_find_const(&r->members, member->id) != NULL) continue;
-        struct peer *peer = want(r, member->id, address_of(r, member));
+        struct peer *peer = keep_peer(r, member->id, address_of(r, member));
         if (peer == NULL) continue;
         peer->voter = false;
         peer->instance = member->instance;
@@ -98,11 +98,11 @@ static void want_members(struct replica *r)
 }
 
 /* Connects to a node that is being added, or is being replaced at a new address. */
-static void want_candidate(struct replica *r)
+static void keep_candidate(struct replica *r)
 {
-    const struct admin_request *change = &r->changes.now;
+    const struct admin_request *change = &r->admin.current;
     if (change->address[0] == '\0') return;
-    struct peer *peer = want(r, change->id, change->address);
+    struct peer *peer = keep_peer(r, change->id, change->address);
     if (peer != NULL && members_find_const(&r->members, change->id) == NULL) {
         peer->voter = false;
         peer->guest = true;
@@ -119,8 +119,8 @@ void peer_table_update(struct replica *r)
     if (self != NULL && r->own_address[0] == '\0' && r->has_port) {
         memcpy(r->own_address, self->address, sizeof(r->own_address));
     }
-    if (!r->removed && r->behind.by == 0) want_members(r);
-    if (r->behind.by == 0) want_candidate(r);
+    if (!r->removed && r->fence.by == 0) keep_members(r);
+    if (r->fence.by == 0) keep_candidate(r);
     for (uint32_t i = r->peer_count; i-- > 0;) {
         if (!r->peers[i].wanted) drop(r, i);
     }
@@ -145,12 +145,12 @@ struct peer *peer_table_add_guest(struct replica *r, const struct peer_hello *he
 {
     char address[KTH_MEMBER_ADDRESS_MAX + 1];
     size_t size = hello->peer_address.size;
-    bool is_new = r->founding.state == BOOTSTRAP_NEW;
-    if (is_new && r->founding.invited == 0 && !r->rejoin) return NULL;
+    bool is_new = r->bootstrap.state == BOOTSTRAP_NEW;
+    if (is_new && r->bootstrap.invited == 0 && !r->rejoin) return NULL;
     if (size == 0 || size > KTH_MEMBER_ADDRESS_MAX) return NULL;
     memcpy(address, hello->peer_address.data, size);
     address[size] = '\0';
-    struct peer *peer = want(r, hello->from, address);
+    struct peer *peer = keep_peer(r, hello->from, address);
     if (peer == NULL) return NULL;
     peer->guest = true;
     /* A rejoining node has no configuration, so keep it until the local configuration changes. */

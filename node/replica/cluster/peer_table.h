@@ -11,32 +11,32 @@
 
 struct peer {
     uint64_t id;
-    uint64_t snapshot_again_ms; /* Earliest time to send it another snapshot. */
-    uint32_t snapshot_refusals; /* Number of consecutive snapshots that it rejected. */
-    uint64_t instance;       /* Instance id in the newest configuration (see storage/identity.h). */
-    uint64_t guest_until;    /* Keep a guest until this node has the configuration at this index. */
-    uint64_t reached_index;  /* Its match index, or the index of the snapshot being sent to it. */
-    uint64_t moved_ms;       /* When it last made progress (see log_retention.c). */
-    uint64_t late_since_ms;  /* When it fell behind (see lag.h), or 0 if it is up to date. */
-    uint64_t round_index;    /* Last index of a standby's catch-up round (see membership.c). */
-    uint64_t round_since_ms; /* When that round started. */
-    uint64_t heard_instance; /* The heard_* fields come from its last hello, if heard is set. */
-    int64_t wall_ahead_ms;   /* Its wall clock minus the local monotonic clock. */
-    uint64_t wall_heard_ms;  /* When that sample arrived, or 0 if there is none. */
-    uint64_t capacity_bytes; /* Its last reported free log space, if capacity_known is set. */
-    struct sending sending;
+    uint64_t snapshot_retry_ms;   /* Earliest time to send it another snapshot. */
+    uint32_t snapshot_rejections; /* Number of consecutive snapshots that it rejected. */
+    uint64_t instance;      /* Instance id in the newest configuration (see storage/identity.h). */
+    uint64_t guest_until;   /* Keep a guest until this node has the configuration at this index. */
+    uint64_t reached_index; /* Its match index, or the index of the snapshot being sent to it. */
+    uint64_t progress_ms;   /* When it last made progress (see log_retention.c). */
+    uint64_t lagging_since_ms; /* When it fell behind (see lag.h), or 0 if it is up to date. */
+    uint64_t round_index;      /* Last index of a standby's catch-up round (see membership.c). */
+    uint64_t round_since_ms;   /* When that round started. */
+    uint64_t heard_instance;   /* The heard_* fields come from its last hello, if heard is set. */
+    int64_t clock_offset_ms;   /* Its wall clock minus the local monotonic clock. */
+    uint64_t clock_sample_ms;  /* When that sample arrived, or 0 if there is none. */
+    uint64_t capacity_bytes;   /* Its last reported free log space, if capacity_known is set. */
+    struct snapshot_outgoing outgoing;
     bool wanted;
     bool voter;
     bool guest; /* It is not in any configuration that this node knows. */
     bool heard;
-    bool clock_far;
+    bool clock_skewed;
     bool capacity_known;
     uint64_t state_bytes_max; /* The limit that it reported to this leader, or 0. */
     struct {
-        uint64_t told_ms; /* When this node last sent its hash to the peer, or 0. */
+        uint64_t sent_ms; /* When this node last sent its hash to the peer, or 0. */
         uint64_t up_ms;   /* When the connection last opened or closed. */
         bool heard;
-        bool heard_since;              /* Its hash arrived on the current connection. */
+        bool heard_since_connect;      /* Its hash arrived on the current connection. */
         uint8_t hash[PEER_PASS_BYTES]; /* The hash of its token, if heard is set. */
     } pass;                            /* Local admin tokens (see node_tokens.c). */
     uint8_t level_known; /* Highest feature level that it supports, or 0 if not reported yet. */

@@ -2,7 +2,7 @@
  * is harmless. Nothing is sent until the cluster's feature level supports the message. */
 #include "node/replica/replica_internal.h"
 
-void replica_tell_vitals(struct replica *r, struct slice vitals)
+void replica_broadcast_vitals(struct replica *r, struct slice vitals)
 {
     if (r->phase != PHASE_RUNNING || !feature_at(fsm_level(r->fsm), FEATURE_VITALS)) return;
     for (uint32_t i = 0; i < r->peer_count; i++) {

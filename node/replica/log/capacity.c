@@ -6,8 +6,8 @@
  * limit. */
 #include "node/replica/replica_internal.h"
 
-#define ROOM_FLOOR_BYTES 1024u /* Reserved for the first entry of a new leader. */
-#define BARRIER_BYTES    64u   /* Upper bound for a new leader's 8-byte barrier entry. */
+#define LEADER_RESERVE_BYTES 1024u /* Reserved for the first entry of a new leader. */
+#define BARRIER_BYTES        64u   /* Upper bound for a new leader's 8-byte barrier entry. */
 
 static uint64_t reserve_bytes(const struct replica *r)
 {
@@ -27,7 +27,7 @@ static bool disk_is_full(const struct replica *r)
 }
 
 /* Returns the space already allocated to the log, minus the commands waiting to be written. */
-static uint64_t room_left(const struct replica *r)
+static uint64_t log_space_left(const struct replica *r)
 {
     uint64_t room = wal_room_bytes(r->wal);
     uint64_t waiting = r->proposer.waiting_bytes;
@@ -37,7 +37,7 @@ static uint64_t room_left(const struct replica *r)
 /* Returns true if a majority of the voters, counting this node, have @bytes of log space. */
 static bool majority_has(const struct replica *r, uint64_t bytes)
 {
-    bool has_room = room_left(r) >= bytes || !disk_is_full(r);
+    bool has_room = log_space_left(r) >= bytes || !disk_is_full(r);
     uint32_t with_room = has_room && !wal_is_stalled(r->wal) ? 1 : 0;
     uint32_t voters = 1;
     for (uint32_t i = 0; i < r->peer_count; i++) {
@@ -51,38 +51,41 @@ static bool majority_has(const struct replica *r, uint64_t bytes)
 
 void capacity_update(struct replica *r)
 {
-    r->space.log_can_grow = !disk_is_full(r);
+    r->capacity.log_can_grow = !disk_is_full(r);
     /* Only the leader admits jobs and receives capacity reports. */
     if (!replica_is_leader(r)) return;
     uint64_t reserve = reserve_bytes(r);
-    if (r->space.is_short) reserve += reserve / 2; /* Hysteresis prevents flapping. */
-    bool is_short = (room_left(r) < reserve && !r->space.log_can_grow) || !majority_has(r, reserve);
-    if (is_short == r->space.is_short) return;
-    r->space.is_short = is_short;
+    if (r->capacity.is_short) reserve += reserve / 2; /* Hysteresis prevents flapping. */
+    bool is_short =
+        (log_space_left(r) < reserve && !r->capacity.log_can_grow) || !majority_has(r, reserve);
+    if (is_short == r->capacity.is_short) return;
+    r->capacity.is_short = is_short;
     if (is_short) {
         replica_log_event(r, 1, "event=space_short room=%llu text=\"new jobs are refused for now\"",
-                          (unsigned long long)room_left(r));
+                          (unsigned long long)log_space_left(r));
     } else {
-        replica_log_event(r, 2, "event=space_back room=%llu", (unsigned long long)room_left(r));
+        replica_log_event(r, 2, "event=space_back room=%llu",
+                          (unsigned long long)log_space_left(r));
     }
 }
 
 enum kth_status capacity_for_command(const struct replica *r, bool jobs, size_t size)
 {
-    uint64_t need = size + WAL_RECORD_OVERHEAD + ROOM_FLOOR_BYTES;
+    uint64_t need = size + WAL_RECORD_OVERHEAD + LEADER_RESERVE_BYTES;
     if (jobs) {
         if (!state_max_fits(r, 0)) return KTH_ERR_MEMORY;
-        if (r->space.is_short) return KTH_ERR_NOSPACE;
+        if (r->capacity.is_short) return KTH_ERR_NOSPACE;
         need += reserve_bytes(r);
     }
-    if (room_left(r) >= need) return KTH_OK;
+    if (log_space_left(r) >= need) return KTH_OK;
     /* Commands can wait while the next segment is created, so reject only if the disk is full. */
     return disk_is_full(r) ? KTH_ERR_NOSPACE : KTH_OK;
 }
 
 bool capacity_for_entries(const struct replica *r, uint64_t payload_bytes, uint64_t count)
 {
-    return wal_room_bytes(r->wal) >= payload_bytes + count * WAL_RECORD_OVERHEAD + ROOM_FLOOR_BYTES;
+    return wal_room_bytes(r->wal) >=
+           payload_bytes + count * WAL_RECORD_OVERHEAD + LEADER_RESERVE_BYTES;
 }
 
 bool capacity_to_lead(const struct replica *r)
@@ -108,7 +111,7 @@ uint16_t capacity_units(const struct replica *r)
 {
     if (wal_is_stalled(r->wal)) return 0;
     /* Count the next segment if there is space for it, even if it does not exist yet. */
-    uint64_t grows = r->space.log_can_grow ? r->options.segment_bytes : 0;
+    uint64_t grows = r->capacity.log_can_grow ? r->options.segment_bytes : 0;
     uint64_t units = (wal_room_bytes(r->wal) + grows) / CAPACITY_UNIT;
     return units < UINT16_MAX ? (uint16_t)units : UINT16_MAX;
 }

@@ -9,22 +9,22 @@
 
 #include <stdint.h>
 
-#define LAG_NOTES   64u
+#define LAG_SAMPLES 64u
 #define LAG_STEP_MS 1000u
 
-struct lag_note {
+struct lag_sample {
     uint64_t at_ms;
     uint64_t last_index;
 };
 
 /* Zero this struct when the node becomes leader. */
 struct lag {
-    uint64_t count; /* Total number of samples taken. The last LAG_NOTES are kept. */
-    struct lag_note notes[LAG_NOTES];
+    uint64_t count; /* Total number of samples taken. The last LAG_SAMPLES are kept. */
+    struct lag_sample samples[LAG_SAMPLES];
 };
 
 /* Records that the log now ends at @last_index, if the log has grown and a sample is due. */
-void lag_look(struct lag *lag, uint64_t now_ms, uint64_t last_index);
+void lag_record(struct lag *lag, uint64_t now_ms, uint64_t last_index);
 
 /* Returns the time since which the log has had an entry after @match_index, or 0 if it had none at
  * the last sample. @before_ms is the previous result for the same member. That result is reused if

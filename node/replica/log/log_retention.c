@@ -10,26 +10,26 @@
 
 void log_retention_note_progress(struct replica *r, struct peer *peer)
 {
-    peer->moved_ms = r->now.mono_ms;
+    peer->progress_ms = r->now.mono_ms;
 }
 
 void log_retention_update(struct replica *r)
 {
-    lag_look(&r->lag, r->now.mono_ms, raft_last_index(&r->raft));
+    lag_record(&r->lag, r->now.mono_ms, raft_last_index(&r->raft));
     for (uint32_t i = 0; i < r->peer_count; i++) {
         struct peer *peer = &r->peers[i];
         raft_index match = 0;
         bool known = raft_match_index(&r->raft, peer->id, &match) == 0;
-        peer->late_since_ms = lag_since_ms(&r->lag, match, peer->late_since_ms);
-        if (!known || peer->sending.transfer != 0 || match <= peer->reached_index) continue;
+        peer->lagging_since_ms = lag_since_ms(&r->lag, match, peer->lagging_since_ms);
+        if (!known || peer->outgoing.transfer != 0 || match <= peer->reached_index) continue;
         peer->reached_index = match;
         log_retention_note_progress(r, peer);
     }
 }
 
-static bool hangs(const struct replica *r, const struct peer *peer)
+static bool is_stalled(const struct replica *r, const struct peer *peer)
 {
-    return r->now.mono_ms - peer->moved_ms >= STALL_MS;
+    return r->now.mono_ms - peer->progress_ms >= STALL_MS;
 }
 
 /* Returns true if the entries that @peer lacks are much larger than a snapshot, or if the disk
@@ -48,15 +48,15 @@ static bool costs_too_much(const struct replica *r, const struct peer *peer)
 
 bool log_retention_is_abandoned(const struct replica *r, const struct peer *peer)
 {
-    bool is_there_another = r->snapshot.index > peer->reached_index;
-    return hangs(r, peer) || (is_there_another && costs_too_much(r, peer));
+    bool has_newer_snapshot = r->snapshot.index > peer->reached_index;
+    return is_stalled(r, peer) || (has_newer_snapshot && costs_too_much(r, peer));
 }
 
 /* Returns true if @peer is connected or is being sent a snapshot. A disconnected follower may stay
  * down for a long time, so only log_keep_bytes of log is kept for it. */
-static bool is_here(const struct replica *r, const struct peer *peer)
+static bool is_reachable(const struct replica *r, const struct peer *peer)
 {
-    return peer->sending.transfer != 0 || peer_is_connected(r, peer->id);
+    return peer->outgoing.transfer != 0 || peer_is_connected(r, peer->id);
 }
 
 uint64_t log_retention_min_index(const struct replica *r)
@@ -66,7 +66,7 @@ uint64_t log_retention_min_index(const struct replica *r)
     for (uint32_t i = 0; i < r->peer_count; i++) {
         const struct peer *peer = &r->peers[i];
         if (peer->reached_index == 0 || peer->reached_index >= need) continue;
-        if (is_here(r, peer) && !hangs(r, peer) && !costs_too_much(r, peer)) {
+        if (is_reachable(r, peer) && !is_stalled(r, peer) && !costs_too_much(r, peer)) {
             need = peer->reached_index;
         }
     }

@@ -43,8 +43,8 @@ void lost_tail_detect(struct replica *r, struct peer *peer,
 {
     struct raft *raft = &r->raft;
     raft_index match = 0;
-    bool refused = result->term == raft->current_term && result->rejected > 0;
-    if (!replica_is_leader(r) || !refused) return;
+    bool rejected = result->term == raft->current_term && result->rejected > 0;
+    if (!replica_is_leader(r) || !rejected) return;
     /* Messages arrive in order (see net.h), so this rejection is newer than any acknowledgment. */
     if (raft_match_index(raft, peer->id, &match) != 0 || result->last_log_index >= match) return;
     for (unsigned i = 0; i < raft->configuration.n; i++) {
@@ -67,38 +67,41 @@ void lost_tail_detect(struct replica *r, struct peer *peer,
 void lost_tail_start(struct replica *r)
 {
     if (!wal_was_cut(r->wal)) return;
-    r->told.wait_ms = r->now.mono_ms + (uint64_t)WAIT_TIMEOUTS * r->options.election_timeout_ms;
+    r->known_commit.wait_ms =
+        r->now.mono_ms + (uint64_t)WAIT_TIMEOUTS * r->options.election_timeout_ms;
 }
 
 void lost_tail_on_append(struct replica *r, const struct raft_append_entries *append)
 {
-    struct known_commit *told = &r->told;
+    struct known_commit *known = &r->known_commit;
     if (append->term < r->raft.current_term) return;
-    told->wait_ms = 0;
-    if (append->leader_commit > told->index) told->index = append->leader_commit;
+    known->wait_ms = 0;
+    if (append->leader_commit > known->index) known->index = append->leader_commit;
     /* Terms never decrease along a log. */
     bool committed = append->prev_log_index <= append->leader_commit;
-    if (committed && append->prev_log_term > told->term) told->term = append->prev_log_term;
+    if (committed && append->prev_log_term > known->term) known->term = append->prev_log_term;
 }
 
 bool lost_tail_may_vote(struct replica *r, const struct raft_request_vote *request)
 {
-    struct known_commit *told = &r->told;
-    if (r->now.mono_ms < told->wait_ms) return false;
-    if (request->last_log_index >= told->index && request->last_log_term >= told->term) return true;
-    bool noted = told->note_ms != 0 && r->now.mono_ms - told->note_ms < NOTE_AGAIN_MS;
-    if (raft_last_index(&r->raft) < told->index && replica_leader_id(r) == 0 && !noted) {
-        told->note_ms = r->now.mono_ms;
+    struct known_commit *known = &r->known_commit;
+    if (r->now.mono_ms < known->wait_ms) return false;
+    if (request->last_log_index >= known->index && request->last_log_term >= known->term)
+        return true;
+    bool logged = known->log_ms != 0 && r->now.mono_ms - known->log_ms < LOG_REPEAT_MS;
+    if (raft_last_index(&r->raft) < known->index && replica_leader_id(r) == 0 && !logged) {
+        known->log_ms = r->now.mono_ms;
         replica_log_event(
             r, 1,
             "event=vote_withheld peer=%llu committed=%llu text=\"neither that node nor this "
             "one has all that was acknowledged: start the one that has it\"",
-            (unsigned long long)request->candidate_id, (unsigned long long)told->index);
+            (unsigned long long)request->candidate_id, (unsigned long long)known->index);
     }
     return false;
 }
 
 bool lost_tail_may_lead(const struct replica *r)
 {
-    return r->now.mono_ms >= r->told.wait_ms && r->raft.last_stored >= r->told.index;
+    return r->now.mono_ms >= r->known_commit.wait_ms &&
+           r->raft.last_stored >= r->known_commit.index;
 }

@@ -13,7 +13,7 @@ struct known_commit {
     uint64_t index;   /* Index of that entry. */
     uint64_t term;    /* A lower bound on its term. */
     uint64_t wait_ms; /* Do not vote or lead before this time. Set to 0 when a leader reports. */
-    uint64_t note_ms; /* When a withheld vote was last logged, or 0. */
+    uint64_t log_ms;  /* When a withheld vote was last logged, or 0. */
 };
 
 /* Starts the wait for a leader if the WAL was truncated. Call after opening the WAL. */

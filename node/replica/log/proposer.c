@@ -5,26 +5,26 @@
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/command.h"
 
-#define BATCH_ROOM_MIN 512u
-#define BATCH_ROOM_MAX (64u * 1024)
+#define ENTRY_BUFFER_MIN 512u
+#define ENTRY_BUFFER_MAX (64u * 1024)
 
 /* About 20 ms of work. Applying an entry delays other requests and the leader's heartbeats. */
-#define BATCH_STEPS_MAX 262144u
+#define ENTRY_STEPS_MAX 262144u
 
-static struct entry *batch_take(struct entry_list *list)
+static struct entry *entry_take(struct entry_list *list)
 {
-    struct entry *batch = TAILQ_FIRST(list);
-    if (batch != NULL) TAILQ_REMOVE(list, batch, place);
-    return batch;
+    struct entry *entry = TAILQ_FIRST(list);
+    if (entry != NULL) TAILQ_REMOVE(list, entry, place);
+    return entry;
 }
 
-void proposer_init(struct proposer *proposer, uint32_t inflight_max, uint64_t batch_bytes,
+void proposer_init(struct proposer *proposer, uint32_t inflight_max, uint64_t entry_bytes,
                    uint64_t waiting_bytes_max)
 {
     KTH_ASSERT(inflight_max > 0);
-    KTH_ASSERT(batch_bytes <= KTH_ENTRY_BYTES);
+    KTH_ASSERT(entry_bytes <= KTH_ENTRY_BYTES);
     *proposer = (struct proposer){.inflight_max = inflight_max,
-                                  .batch_bytes = batch_bytes,
+                                  .entry_bytes = entry_bytes,
                                   .waiting_bytes_max = waiting_bytes_max};
     TAILQ_INIT(&proposer->waiting);
     TAILQ_INIT(&proposer->inflight);
@@ -32,100 +32,100 @@ void proposer_init(struct proposer *proposer, uint32_t inflight_max, uint64_t ba
     TAILQ_INIT(&proposer->spare);
 }
 
-static void batch_list_release(struct entry_list *list)
+static void entry_list_release(struct entry_list *list)
 {
-    struct entry *batch;
-    while ((batch = batch_take(list)) != NULL) {
-        KTH_ASSERT(batch->proposals.first == NULL);
-        KTH_ASSERT(batch->reads.first == NULL);
-        buffer_release(&batch->bytes);
-        free(batch);
+    struct entry *entry;
+    while ((entry = entry_take(list)) != NULL) {
+        KTH_ASSERT(entry->proposals.first == NULL);
+        KTH_ASSERT(entry->reads.first == NULL);
+        buffer_release(&entry->bytes);
+        free(entry);
     }
 }
 
 void proposer_release(struct proposer *proposer)
 {
-    batch_list_release(&proposer->waiting);
-    batch_list_release(&proposer->inflight);
-    batch_list_release(&proposer->orphans);
-    batch_list_release(&proposer->spare);
+    entry_list_release(&proposer->waiting);
+    entry_list_release(&proposer->inflight);
+    entry_list_release(&proposer->orphans);
+    entry_list_release(&proposer->spare);
 }
 
-bool proposer_has_room(const struct proposer *proposer, size_t size)
+bool proposer_has_capacity(const struct proposer *proposer, size_t size)
 {
     return size <= proposer->waiting_bytes_max &&
            proposer->waiting_bytes <= proposer->waiting_bytes_max - size;
 }
 
-static struct entry *batch_open(struct proposer *proposer)
+static struct entry *entry_open(struct proposer *proposer)
 {
-    struct entry *batch = batch_take(&proposer->spare);
-    if (batch == NULL) {
-        batch = malloc(sizeof(*batch));
-        KTH_ASSERT(batch != NULL); /* The replica cannot continue without memory. */
-        *batch = (struct entry){.count = 0};
-        buffer_init(&batch->bytes, KTH_ENTRY_BYTES_MAX);
+    struct entry *entry = entry_take(&proposer->spare);
+    if (entry == NULL) {
+        entry = malloc(sizeof(*entry));
+        KTH_ASSERT(entry != NULL); /* The replica cannot continue without memory. */
+        *entry = (struct entry){.count = 0};
+        buffer_init(&entry->bytes, KTH_ENTRY_BYTES_MAX);
     }
-    batch->number = ++proposer->number_last;
-    batch->count = 0;
-    batch->steps = 0;
+    entry->number = ++proposer->number_last;
+    entry->count = 0;
+    entry->steps = 0;
     /* Consecutive entries tend to have similar sizes, so the buffer rarely has to grow. */
-    size_t room = proposer->bytes_last > BATCH_ROOM_MIN ? proposer->bytes_last : BATCH_ROOM_MIN;
-    if (room > BATCH_ROOM_MAX) room = BATCH_ROOM_MAX;
-    bool has_room = buffer_reserve(&batch->bytes, room);
+    size_t room = proposer->bytes_last > ENTRY_BUFFER_MIN ? proposer->bytes_last : ENTRY_BUFFER_MIN;
+    if (room > ENTRY_BUFFER_MAX) room = ENTRY_BUFFER_MAX;
+    bool has_room = buffer_reserve(&entry->bytes, room);
     KTH_ASSERT(has_room);
-    uint8_t *header = buffer_grow(&batch->bytes, ENTRY_HEADER_BYTES);
+    uint8_t *header = buffer_grow(&entry->bytes, ENTRY_HEADER_BYTES);
     KTH_ASSERT(header != NULL);
     memset(header, 0, ENTRY_HEADER_BYTES); /* Filled in when the entry is submitted. */
-    TAILQ_INSERT_TAIL(&proposer->waiting, batch, place);
-    return batch;
+    TAILQ_INSERT_TAIL(&proposer->waiting, entry, place);
+    return entry;
 }
 
 /* Returns the open entry if a command of @size bytes fits in it, or else a new entry. */
-static struct entry *batch_for(struct proposer *proposer, size_t size)
+static struct entry *entry_for(struct proposer *proposer, size_t size)
 {
-    struct entry *batch = TAILQ_LAST(&proposer->waiting, entry_list);
-    if (batch == NULL) return batch_open(proposer);
-    if (batch->count == 0) return batch; /* An empty entry accepts even an oversized command. */
-    if (batch->steps >= BATCH_STEPS_MAX) return batch_open(proposer);
-    if (batch->count == KTH_ENTRY_COUNT_MAX || batch->bytes.size >= proposer->batch_bytes ||
-        size > proposer->batch_bytes - batch->bytes.size) {
-        return batch_open(proposer);
+    struct entry *entry = TAILQ_LAST(&proposer->waiting, entry_list);
+    if (entry == NULL) return entry_open(proposer);
+    if (entry->count == 0) return entry; /* An empty entry accepts even an oversized command. */
+    if (entry->steps >= ENTRY_STEPS_MAX) return entry_open(proposer);
+    if (entry->count == KTH_ENTRY_COUNT_MAX || entry->bytes.size >= proposer->entry_bytes ||
+        size > proposer->entry_bytes - entry->bytes.size) {
+        return entry_open(proposer);
     }
-    return batch;
+    return entry;
 }
 
 void proposer_append(struct proposer *proposer, struct slice command, struct proposal *proposal)
 {
     KTH_ASSERT(command.size >= COMMAND_HEADER_BYTES);
     KTH_ASSERT(command.size <= KTH_COMMAND_BYTES_MAX);
-    struct entry *batch = batch_for(proposer, command.size);
-    buffer_put(&batch->bytes, command.data, command.size);
-    /* batch_for() ensures that the command fits, so only an allocation can fail. */
-    KTH_ASSERT(!batch->bytes.failed);
+    struct entry *entry = entry_for(proposer, command.size);
+    buffer_put(&entry->bytes, command.data, command.size);
+    /* entry_for() ensures that the command fits, so only an allocation can fail. */
+    KTH_ASSERT(!entry->bytes.failed);
     if (proposal != NULL) {
-        proposal->own.number = batch->count;
-        proposal_list_add(&batch->proposals, proposal);
+        proposal->own.number = entry->count;
+        proposal_list_add(&entry->proposals, proposal);
     }
-    batch->count++;
-    batch->steps += command_steps(command);
+    entry->count++;
+    entry->steps += command_steps(command);
     proposer->waiting_bytes += command.size;
 }
 
 void proposer_mark_tick(struct proposer *proposer)
 {
-    struct entry *batch = TAILQ_LAST(&proposer->waiting, entry_list);
-    KTH_ASSERT(batch != NULL);
-    if (!batch->tick) proposer->ticks++;
-    batch->tick = true;
+    struct entry *entry = TAILQ_LAST(&proposer->waiting, entry_list);
+    KTH_ASSERT(entry != NULL);
+    if (!entry->tick) proposer->ticks++;
+    entry->tick = true;
 }
 
 void proposer_mark_fires(struct proposer *proposer)
 {
-    struct entry *batch = TAILQ_LAST(&proposer->waiting, entry_list);
-    KTH_ASSERT(batch != NULL);
-    if (!batch->fires) proposer->fires++;
-    batch->fires = true;
+    struct entry *entry = TAILQ_LAST(&proposer->waiting, entry_list);
+    KTH_ASSERT(entry != NULL);
+    if (!entry->fires) proposer->fires++;
+    entry->fires = true;
 }
 
 void proposer_mark_growth(struct proposer *proposer, uint64_t bytes)
@@ -137,20 +137,20 @@ void proposer_mark_growth(struct proposer *proposer, uint64_t bytes)
 
 /* Removes @entry from the counts of ticks, schedule firings and growth. Called when the entry is
  * finished or orphaned. */
-static void marks_take(struct proposer *proposer, struct entry *batch)
+static void clear_marks(struct proposer *proposer, struct entry *entry)
 {
-    if (batch->tick) proposer->ticks--;
-    if (batch->fires) proposer->fires--;
-    proposer->growth -= batch->growth;
-    batch->tick = batch->fires = false;
-    batch->growth = 0;
+    if (entry->tick) proposer->ticks--;
+    if (entry->fires) proposer->fires--;
+    proposer->growth -= entry->growth;
+    entry->tick = entry->fires = false;
+    entry->growth = 0;
 }
 
 void proposer_read(struct proposer *proposer, struct proposal *proposal)
 {
-    struct entry *batch = TAILQ_LAST(&proposer->waiting, entry_list);
-    if (batch == NULL) batch = batch_open(proposer);
-    proposal_list_add(&batch->reads, proposal);
+    struct entry *entry = TAILQ_LAST(&proposer->waiting, entry_list);
+    if (entry == NULL) entry = entry_open(proposer);
+    proposal_list_add(&entry->reads, proposal);
 }
 
 bool proposer_is_ready(const struct proposer *proposer)
@@ -162,9 +162,9 @@ uint64_t proposer_commands(const struct proposer *proposer)
 {
     const struct entry *next = TAILQ_FIRST(&proposer->waiting);
     uint64_t count = next == NULL ? 0 : next->count;
-    for (const struct entry *batch = TAILQ_FIRST(&proposer->inflight); batch != NULL;
-         batch = TAILQ_NEXT(batch, place)) {
-        count += batch->count;
+    for (const struct entry *entry = TAILQ_FIRST(&proposer->inflight); entry != NULL;
+         entry = TAILQ_NEXT(entry, place)) {
+        count += entry->count;
     }
     return count;
 }
@@ -179,11 +179,11 @@ struct entry *proposer_take_ready(struct proposer *proposer, uint64_t wall_ms, u
                                   uint8_t **bytes_out, size_t *size_out)
 {
     KTH_ASSERT(proposer_is_ready(proposer));
-    struct entry *batch = proposer_take_waiting(proposer);
-    struct entry_header header = {.count = batch->count, .wall_ms = wall_ms, .lease_ms = lease_ms};
-    entry_encode_header(batch->bytes.data, &header);
-    size_t capacity = batch->bytes.capacity;
-    uint8_t *bytes = buffer_take(&batch->bytes, size_out);
+    struct entry *entry = proposer_take_waiting(proposer);
+    struct entry_header header = {.count = entry->count, .wall_ms = wall_ms, .lease_ms = lease_ms};
+    entry_encode_header(entry->bytes.data, &header);
+    size_t capacity = entry->bytes.capacity;
+    uint8_t *bytes = buffer_take(&entry->bytes, size_out);
     /* The log cache keeps this buffer for a long time, so trim any significant excess. */
     if (capacity - *size_out > *size_out / 4) {
         uint8_t *smaller = realloc(bytes, *size_out);
@@ -191,15 +191,15 @@ struct entry *proposer_take_ready(struct proposer *proposer, uint64_t wall_ms, u
     }
     proposer->bytes_last = *size_out;
     *bytes_out = bytes;
-    return batch;
+    return entry;
 }
 
-void proposer_submitted(struct proposer *proposer, struct entry *batch, uint64_t index,
+void proposer_submitted(struct proposer *proposer, struct entry *entry, uint64_t index,
                         uint64_t term)
 {
-    batch->index = index;
-    batch->term = term;
-    TAILQ_INSERT_TAIL(&proposer->inflight, batch, place);
+    entry->index = index;
+    entry->term = term;
+    TAILQ_INSERT_TAIL(&proposer->inflight, entry, place);
     proposer->inflight_count++;
 }
 
@@ -211,11 +211,11 @@ bool proposer_is_idle(const struct proposer *proposer)
 bool proposer_has_commands(const struct proposer *proposer)
 {
     if (proposer->waiting_bytes > 0) return true;
-    const struct entry *batch = TAILQ_FIRST(&proposer->inflight);
-    while (batch != NULL && batch->count == 0) {
-        batch = TAILQ_NEXT(batch, place);
+    const struct entry *entry = TAILQ_FIRST(&proposer->inflight);
+    while (entry != NULL && entry->count == 0) {
+        entry = TAILQ_NEXT(entry, place);
     }
-    return batch != NULL;
+    return entry != NULL;
 }
 
 uint64_t proposer_pending(const struct proposer *proposer)
@@ -225,7 +225,7 @@ uint64_t proposer_pending(const struct proposer *proposer)
     return newest == NULL ? 0 : newest->number;
 }
 
-uint64_t proposer_over(const struct proposer *proposer)
+uint64_t proposer_finished(const struct proposer *proposer)
 {
     const struct entry *next = TAILQ_FIRST(&proposer->inflight);
     if (next == NULL) next = TAILQ_FIRST(&proposer->waiting);
@@ -236,16 +236,16 @@ static struct entry *inflight_take(struct proposer *proposer)
 {
     KTH_ASSERT(proposer->inflight_count > 0);
     proposer->inflight_count--;
-    struct entry *batch = batch_take(&proposer->inflight);
-    KTH_ASSERT(batch != NULL);
-    marks_take(proposer, batch);
-    return batch;
+    struct entry *entry = entry_take(&proposer->inflight);
+    KTH_ASSERT(entry != NULL);
+    clear_marks(proposer, entry);
+    return entry;
 }
 
-static struct entry *orphan_take(struct proposer *proposer, struct entry *batch)
+static struct entry *orphan_take(struct proposer *proposer, struct entry *entry)
 {
-    TAILQ_REMOVE(&proposer->orphans, batch, place);
-    return batch;
+    TAILQ_REMOVE(&proposer->orphans, entry, place);
+    return entry;
 }
 
 struct entry *proposer_take(struct proposer *proposer, uint64_t index, uint64_t term)
@@ -254,10 +254,10 @@ struct entry *proposer_take(struct proposer *proposer, uint64_t index, uint64_t 
     if (front != NULL && front->index == index && front->term == term) {
         return inflight_take(proposer);
     }
-    for (struct entry *batch = TAILQ_FIRST(&proposer->orphans); batch != NULL;
-         batch = TAILQ_NEXT(batch, place)) {
-        if (batch->index == index && batch->term == term) {
-            return orphan_take(proposer, batch);
+    for (struct entry *entry = TAILQ_FIRST(&proposer->orphans); entry != NULL;
+         entry = TAILQ_NEXT(entry, place)) {
+        if (entry->index == index && entry->term == term) {
+            return orphan_take(proposer, entry);
         }
     }
     return NULL;
@@ -267,9 +267,9 @@ struct entry *proposer_take_lost(struct proposer *proposer, uint64_t term)
 {
     /* Terms never decrease along a log. Everything up to an entry of @term is applied, so an
      * unapplied entry of an earlier term can never be committed. */
-    for (struct entry *batch = TAILQ_FIRST(&proposer->orphans); batch != NULL;
-         batch = TAILQ_NEXT(batch, place)) {
-        if (batch->term < term) return orphan_take(proposer, batch);
+    for (struct entry *entry = TAILQ_FIRST(&proposer->orphans); entry != NULL;
+         entry = TAILQ_NEXT(entry, place)) {
+        if (entry->term < term) return orphan_take(proposer, entry);
     }
     return NULL;
 }
@@ -278,25 +278,25 @@ struct entry *proposer_take_below(struct proposer *proposer, uint64_t index)
 {
     struct entry *front = TAILQ_FIRST(&proposer->inflight);
     if (front != NULL && front->index <= index) return inflight_take(proposer);
-    for (struct entry *batch = TAILQ_FIRST(&proposer->orphans); batch != NULL;
-         batch = TAILQ_NEXT(batch, place)) {
-        if (batch->index <= index) return orphan_take(proposer, batch);
+    for (struct entry *entry = TAILQ_FIRST(&proposer->orphans); entry != NULL;
+         entry = TAILQ_NEXT(entry, place)) {
+        if (entry->index <= index) return orphan_take(proposer, entry);
     }
     return NULL;
 }
 
 struct entry *proposer_take_waiting(struct proposer *proposer)
 {
-    struct entry *batch = batch_take(&proposer->waiting);
-    if (batch != NULL) proposer->waiting_bytes -= batch->bytes.size - ENTRY_HEADER_BYTES;
-    return batch;
+    struct entry *entry = entry_take(&proposer->waiting);
+    if (entry != NULL) proposer->waiting_bytes -= entry->bytes.size - ENTRY_HEADER_BYTES;
+    return entry;
 }
 
 void proposer_orphan(struct proposer *proposer)
 {
     while (!TAILQ_EMPTY(&proposer->inflight)) {
-        struct entry *batch = inflight_take(proposer);
-        TAILQ_INSERT_TAIL(&proposer->orphans, batch, place);
+        struct entry *entry = inflight_take(proposer);
+        TAILQ_INSERT_TAIL(&proposer->orphans, entry, place);
     }
 }
 
@@ -305,11 +305,11 @@ bool proposer_has_orphans(const struct proposer *proposer)
     return !TAILQ_EMPTY(&proposer->orphans);
 }
 
-void proposer_recycle(struct proposer *proposer, struct entry *batch)
+void proposer_recycle(struct proposer *proposer, struct entry *entry)
 {
-    KTH_ASSERT(batch->proposals.first == NULL);
-    KTH_ASSERT(batch->reads.first == NULL);
-    marks_take(proposer, batch); /* Needed if the entry was never submitted. */
-    buffer_clear(&batch->bytes);
-    TAILQ_INSERT_TAIL(&proposer->spare, batch, place);
+    KTH_ASSERT(entry->proposals.first == NULL);
+    KTH_ASSERT(entry->reads.first == NULL);
+    clear_marks(proposer, entry); /* Needed if the entry was never submitted. */
+    buffer_clear(&entry->bytes);
+    TAILQ_INSERT_TAIL(&proposer->spare, entry, place);
 }

@@ -48,7 +48,7 @@ struct proposer {
     struct entry_list spare;
     uint32_t inflight_count;
     uint32_t inflight_max;
-    uint64_t batch_bytes;
+    uint64_t entry_bytes;
     uint64_t waiting_bytes;
     uint64_t waiting_bytes_max;
     uint64_t number_last; /* Sequence number of the newest entry. */
@@ -58,15 +58,15 @@ struct proposer {
     size_t bytes_last;    /* Size of the last entry, used to size the next buffer. */
 };
 
-/* Initializes @proposer. An entry holds at most @batch_bytes, unless a single command is larger. */
-void proposer_init(struct proposer *proposer, uint32_t inflight_max, uint64_t batch_bytes,
+/* Initializes @proposer. An entry holds at most @entry_bytes, unless a single command is larger. */
+void proposer_init(struct proposer *proposer, uint32_t inflight_max, uint64_t entry_bytes,
                    uint64_t waiting_bytes_max);
 
 /* Frees all entries. They must not contain any proposals. */
 void proposer_release(struct proposer *proposer);
 
 /* Returns true if a command of @size bytes may be appended. */
-bool proposer_has_room(const struct proposer *proposer, size_t size);
+bool proposer_has_capacity(const struct proposer *proposer, size_t size);
 
 /* Appends one command. @proposal may be NULL. */
 void proposer_append(struct proposer *proposer, struct slice command, struct proposal *proposal);
@@ -98,7 +98,7 @@ struct entry *proposer_take_ready(struct proposer *proposer, uint64_t wall_ms, u
                                   uint8_t **bytes_out, size_t *size_out);
 
 /* Records that @entry was submitted at @index in @term. */
-void proposer_submitted(struct proposer *proposer, struct entry *batch, uint64_t index,
+void proposer_submitted(struct proposer *proposer, struct entry *entry, uint64_t index,
                         uint64_t term);
 
 /* Returns true if no entry is waiting or in flight. */
@@ -111,7 +111,7 @@ bool proposer_has_commands(const struct proposer *proposer);
 uint64_t proposer_pending(const struct proposer *proposer);
 
 /* Returns the sequence number up to which all entries were applied, dropped or orphaned. */
-uint64_t proposer_over(const struct proposer *proposer);
+uint64_t proposer_finished(const struct proposer *proposer);
 
 /* Removes and returns the in-flight or orphaned entry with @index and @term, or NULL if there is
  * none. The caller must pass the entry to proposer_recycle(). */
@@ -133,6 +133,6 @@ void proposer_orphan(struct proposer *proposer);
 bool proposer_has_orphans(const struct proposer *proposer);
 
 /* Keeps @entry for reuse. It must not contain any proposals. */
-void proposer_recycle(struct proposer *proposer, struct entry *batch);
+void proposer_recycle(struct proposer *proposer, struct entry *entry);
 
 #endif

@@ -7,8 +7,8 @@
  * until the cluster's feature level supports them. */
 #include "node/replica/replica_internal.h"
 
-#define TOLD_MS  30000u /* Interval between reports, in case one is lost. */
-#define AGAIN_MS 1000u  /* Minimum interval between proposals, in case one is lost. */
+#define RESEND_MS 30000u /* Interval between reports, in case one is lost. */
+#define RETRY_MS  1000u  /* Minimum interval between proposals, in case one is lost. */
 
 uint64_t state_max_bytes(const struct replica *r)
 {
@@ -18,12 +18,12 @@ uint64_t state_max_bytes(const struct replica *r)
 
 bool state_max_fits(const struct replica *r, uint64_t growth)
 {
-    uint64_t most = state_max_bytes(r);
+    uint64_t limit = state_max_bytes(r);
     uint64_t used = fsm_state_bytes(r->fsm) + r->proposer.growth;
-    return used < most && growth <= most - used;
+    return used < limit && growth <= limit - used;
 }
 
-void state_max_lead(struct replica *r)
+void state_max_on_leader(struct replica *r)
 {
     r->state_max.is_short = false;
     for (uint32_t i = 0; i < r->peer_count; i++) {
@@ -32,19 +32,19 @@ void state_max_lead(struct replica *r)
 }
 
 /* Reports this node's limit to the leader, once per term and periodically after that. */
-static void tell(struct replica *r)
+static void report_limit(struct replica *r)
 {
     struct state_max *state_max = &r->state_max;
     uint64_t leader = replica_leader_id(r);
-    bool told =
-        state_max->told_term == r->role_term && r->now.mono_ms - state_max->told_ms < TOLD_MS;
-    if (leader == 0 || told) return;
+    bool reported =
+        state_max->sent_term == r->role_term && r->now.mono_ms - state_max->sent_ms < RESEND_MS;
+    if (leader == 0 || reported) return;
     size_t size = 0;
     uint8_t *frame =
         peer_encode_room(&(struct peer_room){.bytes = r->options.state_bytes_max}, &size);
     if (!peer_send(r, leader, NET_CHANNEL_RAFT, frame, size)) return;
-    state_max->told_term = r->role_term;
-    state_max->told_ms = r->now.mono_ms;
+    state_max->sent_term = r->role_term;
+    state_max->sent_ms = r->now.mono_ms;
 }
 
 /* Returns the smallest limit among the voters that have reported, and stores that voter's id. */
@@ -73,14 +73,14 @@ static void propose(struct replica *r)
     if (least == agreed || (least > agreed && !all_heard)) return;
     /* Not a valid cluster-wide limit. */
     if (least < KTH_STATE_MAX_MIN || least == UINT64_MAX) return;
-    if (!r->ready || hand_over_is_on(r) || r->now.mono_ms < r->state_max.again_ms) return;
+    if (!r->ready || leader_transfer_is_active(r) || r->now.mono_ms < r->state_max.retry_ms) return;
     struct buffer command;
     buffer_init(&command, 64);
     command_encode_state_max(&command, &(struct command_state_max){.bytes = least});
     if (!command.failed && capacity_for_command(r, false, command.size) == KTH_OK &&
-        proposer_has_room(&r->proposer, command.size)) {
+        proposer_has_capacity(&r->proposer, command.size)) {
         proposer_append(&r->proposer, buffer_slice(&command), NULL);
-        r->state_max.again_ms = r->now.mono_ms + AGAIN_MS;
+        r->state_max.retry_ms = r->now.mono_ms + RETRY_MS;
         replica_log_event(r, 2, "event=state_max bytes=%llu node=%llu", (unsigned long long)least,
                           (unsigned long long)id);
     }
@@ -89,10 +89,10 @@ static void propose(struct replica *r)
 
 /* Logs a warning when less than 1/16 of the limit is free. The warning clears only when 1/8 is
  * free, to prevent flapping. */
-static void note_short(struct replica *r)
+static void warn_if_low(struct replica *r)
 {
-    uint64_t most = state_max_bytes(r);
-    bool is_short = !state_max_fits(r, r->state_max.is_short ? most / 8 : most / 16);
+    uint64_t limit = state_max_bytes(r);
+    bool is_short = !state_max_fits(r, r->state_max.is_short ? limit / 8 : limit / 16);
     if (is_short == r->state_max.is_short) return;
     r->state_max.is_short = is_short;
     if (is_short) {
@@ -100,21 +100,21 @@ static void note_short(struct replica *r)
             r, 1,
             "event=room_short bytes=%llu most=%llu text=\"jobs have nearly filled the memory "
             "that they may take (state_max): new ones are refused once they have\"",
-            (unsigned long long)fsm_state_bytes(r->fsm), (unsigned long long)most);
+            (unsigned long long)fsm_state_bytes(r->fsm), (unsigned long long)limit);
     } else {
         replica_log_event(r, 2, "event=room_back bytes=%llu most=%llu",
-                          (unsigned long long)fsm_state_bytes(r->fsm), (unsigned long long)most);
+                          (unsigned long long)fsm_state_bytes(r->fsm), (unsigned long long)limit);
     }
 }
 
-void state_max_look(struct replica *r)
+void state_max_update(struct replica *r)
 {
     bool is_leader = replica_is_leader(r);
-    if (is_leader) note_short(r);
+    if (is_leader) warn_if_low(r);
     if (!feature_at(fsm_level(r->fsm), FEATURE_STATE_MAX)) return;
     if (is_leader) {
         propose(r);
     } else {
-        tell(r);
+        report_limit(r);
     }
 }

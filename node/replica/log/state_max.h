@@ -8,9 +8,9 @@
 struct replica;
 
 struct state_max {
-    uint64_t told_term; /* Term in which this node last reported its limit. */
-    uint64_t told_ms;   /* Time of that report. */
-    uint64_t again_ms;  /* Leader only: earliest time for the next proposal. */
+    uint64_t sent_term; /* Term in which this node last reported its limit. */
+    uint64_t sent_ms;   /* Time of that report. */
+    uint64_t retry_ms;  /* Leader only: earliest time for the next proposal. */
     bool is_short;      /* Leader only: the state is close to the limit. */
 };
 
@@ -19,8 +19,8 @@ uint64_t state_max_bytes(const struct replica *r);
 /* Returns true if the state can grow by @growth bytes in addition to all pending commands. */
 bool state_max_fits(const struct replica *r, uint64_t growth);
 /* Resets the reported limits. Call when this node becomes leader. */
-void state_max_lead(struct replica *r);
+void state_max_on_leader(struct replica *r);
 /* Reports or proposes the limit. Call periodically on every node. */
-void state_max_look(struct replica *r);
+void state_max_update(struct replica *r);
 
 #endif

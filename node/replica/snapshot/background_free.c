@@ -6,52 +6,52 @@
 #include "node/replica/replica_internal.h"
 
 /* Retry interval if snapshots could not be deleted. Even a deletion can fail on a full disk. */
-#define AGAIN_MS 10000u
+#define RETRY_MS 10000u
 
-static void waste_free(struct free_batch *waste)
+static void free_items(struct free_list *list)
 {
-    for (uint32_t i = 0; i < waste->count; i++) {
-        fsm_free(waste->items[i].fsm);
-        snapshot_reader_close(waste->items[i].reader);
+    for (uint32_t i = 0; i < list->count; i++) {
+        fsm_free(list->items[i].fsm);
+        snapshot_reader_close(list->items[i].reader);
     }
-    waste->count = 0;
+    list->count = 0;
 }
 
-static void dispose_run(struct disk_work *work)
+static void free_run(struct disk_work *work)
 {
     struct replica *r = work->context;
-    struct free_batch *waste = &r->disposal.now;
-    waste_free(waste);
-    r->disposal.status = KTH_OK;
-    if (waste->keep_index == 0) return;
-    r->disposal.status =
-        snapshot_remove_older(r->options.disk, waste->keep_index, &r->disposal.err);
+    struct free_list *list = &r->background_free.now;
+    free_items(list);
+    r->background_free.status = KTH_OK;
+    if (list->keep_index == 0) return;
+    r->background_free.status =
+        snapshot_remove_older(r->options.disk, list->keep_index, &r->background_free.err);
 }
 
-static void dispose_done(struct disk_work *work);
+static void free_done(struct disk_work *work);
 
 static void start(struct replica *r)
 {
-    struct background_free *disposal = &r->disposal;
-    bool removes = disposal->next.keep_index > 0 && r->now.mono_ms >= disposal->again_ms;
-    bool wanted = disposal->next.count > 0 || removes;
-    if (disposal->busy || !wanted || !replica_is_up(r)) return;
-    disposal->busy = true;
-    disposal->now = disposal->next;
-    disposal->next = (struct free_batch){.count = 0};
-    disposal->work = (struct disk_work){.run = dispose_run, .done = dispose_done, .context = r};
-    r->options.disk->ops->run(r->options.disk, DISK_LANE_POOL, &disposal->work);
+    struct background_free *state = &r->background_free;
+    bool removes = state->next.keep_index > 0 && r->now.mono_ms >= state->retry_ms;
+    bool wanted = state->next.count > 0 || removes;
+    if (state->busy || !wanted || !replica_is_up(r)) return;
+    state->busy = true;
+    state->now = state->next;
+    state->next = (struct free_list){.count = 0};
+    state->work = (struct disk_work){.run = free_run, .done = free_done, .context = r};
+    r->options.disk->ops->run(r->options.disk, DISK_LANE_POOL, &state->work);
 }
 
-static void dispose_done(struct disk_work *work)
+static void free_done(struct disk_work *work)
 {
     struct replica *r = work->context;
-    struct background_free *disposal = &r->disposal;
-    disposal->busy = false;
-    if (disposal->status != KTH_OK) {
-        replica_log_event(r, 1, "event=snapshot_remove error=\"%s\"", disposal->err.text);
-        disposal->next.keep_index = r->snapshot.index;
-        disposal->again_ms = r->now.mono_ms + AGAIN_MS;
+    struct background_free *state = &r->background_free;
+    state->busy = false;
+    if (state->status != KTH_OK) {
+        replica_log_event(r, 1, "event=snapshot_remove error=\"%s\"", state->err.text);
+        state->next.keep_index = r->snapshot.index;
+        state->retry_ms = r->now.mono_ms + RETRY_MS;
     }
     start(r);
 }
@@ -63,29 +63,29 @@ void background_free_check(struct replica *r)
 
 void background_free_add(struct replica *r, struct fsm *fsm, struct snapshot_reader *reader)
 {
-    struct free_batch *waste = &r->disposal.next;
+    struct free_list *list = &r->background_free.next;
     if (fsm == NULL && reader == NULL) return;
     /* The pool is not keeping up, so free the objects here. */
-    if (waste->count == FREE_BATCH_MAX) {
+    if (list->count == FREE_LIST_MAX) {
         fsm_free(fsm);
         snapshot_reader_close(reader);
         return;
     }
-    waste->items[waste->count].fsm = fsm;
-    waste->items[waste->count++].reader = reader;
+    list->items[list->count].fsm = fsm;
+    list->items[list->count++].reader = reader;
     start(r);
 }
 
 void background_free_old_snapshots(struct replica *r)
 {
-    r->disposal.next.keep_index = r->snapshot.index;
+    r->background_free.next.keep_index = r->snapshot.index;
     /* Retry at once, because the disk has just accepted a new snapshot. */
-    r->disposal.again_ms = 0;
+    r->background_free.retry_ms = 0;
     start(r);
 }
 
 void background_free_release(struct replica *r)
 {
-    waste_free(&r->disposal.now);
-    waste_free(&r->disposal.next);
+    free_items(&r->background_free.now);
+    free_items(&r->background_free.next);
 }

@@ -6,25 +6,25 @@
 #include "node/interfaces/disk.h"
 #include "node/storage/snapshot_file.h"
 
-#define FREE_BATCH_MAX 8u
+#define FREE_LIST_MAX 8u
 
 struct fsm;
 struct replica;
 
-struct free_batch {
+struct free_list {
     struct { /* Either pointer may be NULL. */
         struct fsm *fsm;
         struct snapshot_reader *reader;
-    } items[FREE_BATCH_MAX];
+    } items[FREE_LIST_MAX];
     uint32_t count;
     uint64_t keep_index; /* Delete snapshots older than this index. If 0, delete none. */
 };
 
 struct background_free {
     bool busy; /* A pool thread owns the list `now`. */
-    struct free_batch now;
-    struct free_batch next;
-    uint64_t again_ms; /* Earliest time to retry deleting snapshots. */
+    struct free_list now;
+    struct free_list next;
+    uint64_t retry_ms; /* Earliest time to retry deleting snapshots. */
     struct disk_work work;
     enum kth_status status; /* Result of deleting snapshots. */
     struct error err;

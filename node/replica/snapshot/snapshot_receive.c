@@ -17,80 +17,80 @@
 
 static void send_ack(struct replica *r, enum kth_status status)
 {
-    const struct receiving *receiving = &r->receiving;
+    const struct snapshot_incoming *incoming = &r->incoming;
     struct peer_snapshot_ack ack = {
-        .transfer = receiving->transfer, .offset = receiving->offset, .status = (uint16_t)status};
+        .transfer = incoming->transfer, .offset = incoming->offset, .status = (uint16_t)status};
     size_t size = 0;
     uint8_t *frame = peer_encode_snapshot_ack(&ack, &size);
-    (void)peer_send(r, receiving->from, NET_CHANNEL_BULK, frame, size);
+    (void)peer_send(r, incoming->from, NET_CHANNEL_BULK, frame, size);
 }
 
 /* ---- Scheduling work on the thread pool ---- */
 
 static void store_done(struct disk_work *work);
 
-static bool has_work(const struct receiving *receiving)
+static bool has_work(const struct snapshot_incoming *incoming)
 {
-    const struct storing *storing = &receiving->storing;
-    if (receiving->transfer == 0) return storing->receiver != NULL; /* Delete the abandoned file. */
-    if (storing->fsm != NULL) return false; /* The state is already restored. */
-    bool is_open = storing->receiver != NULL && storing->file_transfer == receiving->transfer;
-    return !is_open || receiving->waiting.count > 0 || receiving->offset == receiving->file_bytes;
+    const struct snapshot_store *store = &incoming->store;
+    if (incoming->transfer == 0) return store->receiver != NULL; /* Delete the abandoned file. */
+    if (store->fsm != NULL) return false; /* The state is already restored. */
+    bool is_open = store->receiver != NULL && store->file_transfer == incoming->transfer;
+    return !is_open || incoming->waiting.count > 0 || incoming->offset == incoming->file_bytes;
 }
 
 static void store_next(struct replica *r)
 {
-    struct receiving *receiving = &r->receiving;
-    struct storing *storing = &receiving->storing;
-    if (storing->busy || r->failed || r->phase != PHASE_RUNNING || !has_work(receiving)) return;
-    bool is_open = storing->receiver != NULL && storing->file_transfer == receiving->transfer;
-    storing->busy = true;
-    storing->disk = r->options.disk;
-    storing->fsm_options = &r->options.fsm;
-    storing->transfer = receiving->transfer;
-    storing->last_index = receiving->last_index;
-    storing->last_term = receiving->last_term;
-    storing->checks = is_open && receiving->offset == receiving->file_bytes;
+    struct snapshot_incoming *incoming = &r->incoming;
+    struct snapshot_store *store = &incoming->store;
+    if (store->busy || r->failed || r->phase != PHASE_RUNNING || !has_work(incoming)) return;
+    bool is_open = store->receiver != NULL && store->file_transfer == incoming->transfer;
+    store->busy = true;
+    store->disk = r->options.disk;
+    store->fsm_options = &r->options.fsm;
+    store->transfer = incoming->transfer;
+    store->last_index = incoming->last_index;
+    store->last_term = incoming->last_term;
+    store->verify = is_open && incoming->offset == incoming->file_bytes;
     if (is_open) {
-        storing->chunks = receiving->waiting;
-        receiving->waiting.count = 0;
+        store->chunks = incoming->waiting;
+        incoming->waiting.count = 0;
     }
-    storing->end = is_open ? receiving->offset_here : 0;
-    storing->work = (struct disk_work){.run = snapshot_store_run, .done = store_done, .context = r};
-    r->options.disk->ops->run(r->options.disk, DISK_LANE_POOL, &storing->work);
+    store->end = is_open ? incoming->offset_received : 0;
+    store->work = (struct disk_work){.run = snapshot_store_run, .done = store_done, .context = r};
+    r->options.disk->ops->run(r->options.disk, DISK_LANE_POOL, &store->work);
 }
 
 /* Abandons the transfer. Anything that the pool thread is using is released when its work ends. */
-static void forget(struct replica *r)
+static void abandon(struct replica *r)
 {
-    struct receiving *receiving = &r->receiving;
-    struct storing *storing = &receiving->storing;
-    receiving->transfer = 0;
-    chunk_list_free(&receiving->waiting);
-    if (storing->busy) return;
-    background_free_add(r, storing->fsm, NULL);
-    storing->fsm = NULL;
+    struct snapshot_incoming *incoming = &r->incoming;
+    struct snapshot_store *store = &incoming->store;
+    incoming->transfer = 0;
+    chunk_list_free(&incoming->waiting);
+    if (store->busy) return;
+    background_free_add(r, store->fsm, NULL);
+    store->fsm = NULL;
 }
 
-static void drop(struct replica *r)
+static void abandon_and_clean_up(struct replica *r)
 {
-    forget(r);
+    abandon(r);
     store_next(r);
 }
 
 void snapshot_receive_release(struct replica *r)
 {
-    struct storing *storing = &r->receiving.storing;
-    chunk_list_free(&r->receiving.waiting);
-    chunk_list_free(&storing->chunks);
-    snapshot_receiver_abort(storing->receiver);
-    fsm_free(storing->fsm);
+    struct snapshot_store *store = &r->incoming.store;
+    chunk_list_free(&r->incoming.waiting);
+    chunk_list_free(&store->chunks);
+    snapshot_receiver_abort(store->receiver);
+    fsm_free(store->fsm);
 }
 
-static void refuse(struct replica *r, enum kth_status status)
+static void reject(struct replica *r, enum kth_status status)
 {
     send_ack(r, status);
-    drop(r);
+    abandon_and_clean_up(r);
 }
 
 /* Ends the transfer after an error. An I/O error also stops the node, but a full disk does not. */
@@ -98,41 +98,41 @@ static void receive_failed(struct replica *r, enum kth_status status, const stru
 {
     replica_log_event(r, 1, "event=snapshot_receive_failed error=\"%s\"", err->text);
     if (status == KTH_ERR_IO) replica_fail(r, err);
-    refuse(r, status);
+    reject(r, status);
 }
 
 /* ---- Chunks ---- */
 
 /* Reports the current offset to the leader. If chunks are being written, their acknowledgment
  * serves as the report. */
-static void tell(struct replica *r)
+static void report_offset(struct replica *r)
 {
-    const struct storing *storing = &r->receiving.storing;
-    if (!storing->busy || storing->checks) send_ack(r, KTH_OK);
+    const struct snapshot_store *store = &r->incoming.store;
+    if (!store->busy || store->verify) send_ack(r, KTH_OK);
 }
 
 void snapshot_receive_begin(struct replica *r, const struct peer *from,
                             const struct peer_snapshot_begin *begin)
 {
-    struct receiving *receiving = &r->receiving;
-    if (receiving->transfer != 0) {
-        if (begin->transfer == receiving->transfer) {
-            tell(r);
+    struct snapshot_incoming *incoming = &r->incoming;
+    if (incoming->transfer != 0) {
+        if (begin->transfer == incoming->transfer) {
+            report_offset(r);
             return;
         }
-        if (begin->term < receiving->term) return;
-        if (receiving->offset == receiving->file_bytes) return; /* The leader will retry. */
-        forget(r);
+        if (begin->term < incoming->term) return;
+        if (incoming->offset == incoming->file_bytes) return; /* The leader will retry. */
+        abandon(r);
     }
-    receiving->transfer = begin->transfer;
-    receiving->from = from->id;
-    receiving->term = begin->term;
-    receiving->last_index = begin->last_index;
-    receiving->last_term = begin->last_term;
-    receiving->file_bytes = begin->file_bytes;
-    receiving->offset = receiving->offset_here = 0;
+    incoming->transfer = begin->transfer;
+    incoming->from = from->id;
+    incoming->term = begin->term;
+    incoming->last_index = begin->last_index;
+    incoming->last_term = begin->last_term;
+    incoming->file_bytes = begin->file_bytes;
+    incoming->offset = incoming->offset_received = 0;
     if (begin->term < raft_current_term(&r->raft) || begin->last_index <= r->applied_index) {
-        refuse(r, KTH_ERR_STATE);
+        reject(r, KTH_ERR_STATE);
     } else {
         store_next(r);
     }
@@ -141,13 +141,13 @@ void snapshot_receive_begin(struct replica *r, const struct peer *from,
 void snapshot_receive_chunk(struct replica *r, const struct peer *from,
                             const struct peer_snapshot_chunk *chunk)
 {
-    struct receiving *receiving = &r->receiving;
-    struct chunk_list *waiting = &receiving->waiting;
-    if (receiving->transfer == 0 || waiting->count == SNAPSHOT_WINDOW) return;
-    if (chunk->transfer != receiving->transfer || from->id != receiving->from) return;
-    if (chunk->offset != receiving->offset_here) return; /* A duplicate or out-of-order chunk. */
-    if (chunk->bytes.size > receiving->file_bytes - receiving->offset_here) {
-        refuse(r, KTH_ERR_TOO_LARGE);
+    struct snapshot_incoming *incoming = &r->incoming;
+    struct chunk_list *waiting = &incoming->waiting;
+    if (incoming->transfer == 0 || waiting->count == SNAPSHOT_WINDOW) return;
+    if (chunk->transfer != incoming->transfer || from->id != incoming->from) return;
+    if (chunk->offset != incoming->offset_received) return; /* A duplicate or out-of-order chunk. */
+    if (chunk->bytes.size > incoming->file_bytes - incoming->offset_received) {
+        reject(r, KTH_ERR_TOO_LARGE);
         return;
     }
     uint8_t *bytes = malloc(chunk->bytes.size);
@@ -155,7 +155,7 @@ void snapshot_receive_chunk(struct replica *r, const struct peer *from,
     memcpy(bytes, chunk->bytes.data, chunk->bytes.size);
     waiting->at[waiting->count].bytes = bytes;
     waiting->at[waiting->count++].size = chunk->bytes.size;
-    receiving->offset_here += chunk->bytes.size;
+    incoming->offset_received += chunk->bytes.size;
     store_next(r);
 }
 
@@ -167,7 +167,7 @@ void snapshot_receive_chunk(struct replica *r, const struct peer *from,
  * state. */
 static void step_install(struct replica *r, const struct peer *leader)
 {
-    const struct snapshot_meta *meta = &r->receiving.storing.meta;
+    const struct snapshot_meta *meta = &r->incoming.store.meta;
     struct raft_message message = {.type = RAFT_INSTALL_SNAPSHOT};
     struct raft_install_snapshot *install = &message.install_snapshot;
     message.server_id = leader->id;
@@ -195,47 +195,47 @@ static void step_install(struct replica *r, const struct peer *leader)
 
 void snapshot_receive_continue(struct replica *r)
 {
-    struct receiving *receiving = &r->receiving;
-    const struct storing *storing = &receiving->storing;
-    if (storing->busy || storing->fsm == NULL || r->taking.busy) return;
-    if (!replica_is_leader(r) && storing->meta.index > r->applied_index) {
+    struct snapshot_incoming *incoming = &r->incoming;
+    const struct snapshot_store *store = &incoming->store;
+    if (store->busy || store->fsm == NULL || r->snapshot_task.busy) return;
+    if (!replica_is_leader(r) && store->meta.index > r->applied_index) {
         const struct peer *leader = replica_peer(r, replica_leader_id(r));
         if (leader == NULL) return; /* snapshot_receive_check() will retry. */
         step_install(r, leader);
     }
-    if (receiving->transfer != 0) drop(r); /* The snapshot was no longer needed. */
+    if (incoming->transfer != 0) abandon_and_clean_up(r); /* The snapshot was no longer needed. */
 }
 
 void snapshot_receive_check(struct replica *r)
 {
-    const struct receiving *receiving = &r->receiving;
-    if (receiving->transfer == 0) return;
-    bool goes_on = receiving->term == raft_current_term(&r->raft) && !replica_is_leader(r) &&
-                   receiving->last_index > r->applied_index;
-    if (receiving->offset == receiving->file_bytes) {
+    const struct snapshot_incoming *incoming = &r->incoming;
+    if (incoming->transfer == 0) return;
+    bool continues = incoming->term == raft_current_term(&r->raft) && !replica_is_leader(r) &&
+                     incoming->last_index > r->applied_index;
+    if (incoming->offset == incoming->file_bytes) {
         snapshot_receive_continue(r);
-    } else if (!goes_on) {
-        drop(r); /* The sender is no longer the leader, or the log has caught up. */
+    } else if (!continues) {
+        abandon_and_clean_up(r); /* The sender is no longer the leader, or the log has caught up. */
     }
 }
 
 static void store_done(struct disk_work *work)
 {
     struct replica *r = work->context;
-    struct receiving *receiving = &r->receiving;
-    struct storing *storing = &receiving->storing;
-    storing->busy = false;
+    struct snapshot_incoming *incoming = &r->incoming;
+    struct snapshot_store *store = &incoming->store;
+    store->busy = false;
     /* If the replica is stopping, replica_free() cleans up. */
-    if (!replica_is_up(r) || storing->status == KTH_ERR_CLOSED) return;
-    if (storing->transfer != receiving->transfer) {
-        background_free_add(r, storing->fsm, NULL);
-        storing->fsm = NULL;
-    } else if (storing->status != KTH_OK) {
-        receive_failed(r, storing->status, &storing->err);
-    } else if (storing->checks) {
+    if (!replica_is_up(r) || store->status == KTH_ERR_CLOSED) return;
+    if (store->transfer != incoming->transfer) {
+        background_free_add(r, store->fsm, NULL);
+        store->fsm = NULL;
+    } else if (store->status != KTH_OK) {
+        receive_failed(r, store->status, &store->err);
+    } else if (store->verify) {
         snapshot_receive_continue(r);
-    } else if (storing->transfer != 0) {
-        receiving->offset = storing->end;
+    } else if (store->transfer != 0) {
+        incoming->offset = store->end;
         send_ack(r, KTH_OK);
     }
     store_next(r);
@@ -243,18 +243,18 @@ static void store_done(struct disk_work *work)
 }
 
 /* Replaces the log and the state machine with the received snapshot. */
-static void adopt(struct replica *r)
+static void switch_to_snapshot(struct replica *r)
 {
-    struct receiving *receiving = &r->receiving;
-    struct storing *storing = &receiving->storing;
-    const struct snapshot_meta *meta = &storing->meta;
+    struct snapshot_incoming *incoming = &r->incoming;
+    struct snapshot_store *store = &incoming->store;
+    const struct snapshot_meta *meta = &store->meta;
     pending_writes_cancel(&r->writes);
     log_cache_reset(&r->log, meta->index + 1);
     (void)wal_reset(r->wal, meta->index + 1);
     background_free_add(r, r->fsm, NULL);
-    r->fsm = storing->fsm;
-    storing->fsm = NULL;
-    receiving->transfer = 0;
+    r->fsm = store->fsm;
+    store->fsm = NULL;
+    incoming->transfer = 0;
     r->snapshot = *meta;
     r->applied_index = meta->index;
     r->applied_term = meta->term;
@@ -264,18 +264,18 @@ static void adopt(struct replica *r)
     memcpy(r->configuration, meta->configuration, meta->configuration_size);
     (void)members_decode(slice_of(r->configuration, r->configuration_size), &r->committed);
     configuration_applied(r);
-    apply_answer_unknown(r, meta->index);
+    apply_fail_unknown(r, meta->index);
 }
 
 void snapshot_receive_installed(struct replica *r, struct raft_update *update)
 {
-    const struct receiving *receiving = &r->receiving;
-    KTH_ASSERT(receiving->storing.fsm != NULL);
-    KTH_ASSERT(update->snapshot.metadata.index == receiving->storing.meta.index);
+    const struct snapshot_incoming *incoming = &r->incoming;
+    KTH_ASSERT(incoming->store.fsm != NULL);
+    KTH_ASSERT(update->snapshot.metadata.index == incoming->store.meta.index);
     raft_free(update->snapshot.chunk.base);
-    adopt(r);
+    switch_to_snapshot(r);
     replica_log_event(r, 2, "event=snapshot_installed index=%llu from=%llu",
-                      (unsigned long long)r->snapshot.index, (unsigned long long)receiving->from);
+                      (unsigned long long)r->snapshot.index, (unsigned long long)incoming->from);
     struct raft_event event = {.type = RAFT_PERSISTED_SNAPSHOT};
     event.persisted_snapshot.metadata = update->snapshot.metadata;
     event.persisted_snapshot.offset = 0;

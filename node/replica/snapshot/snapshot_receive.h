@@ -19,9 +19,9 @@ struct chunk_list {
 
 /* The work that a pool thread does on the incoming file: it opens, writes, syncs and verifies the
  * file, one step at a time. While busy is set, the pool thread owns this struct. */
-struct storing {
+struct snapshot_store {
     bool busy;
-    bool checks; /* The file is complete, so verify, restore and rename it. */
+    bool verify; /* The file is complete, so verify, restore and rename it. */
     struct disk_work work;
     struct disk *disk;
     const struct fsm_options *fsm_options;
@@ -40,7 +40,7 @@ struct storing {
 };
 
 /* An incoming snapshot transfer. */
-struct receiving {
+struct snapshot_incoming {
     uint64_t transfer; /* Transfer id, or 0 if there is no transfer. */
     uint64_t from;
     uint64_t term;
@@ -48,9 +48,9 @@ struct receiving {
     uint64_t last_term;
     uint64_t file_bytes;
     uint64_t offset;           /* Bytes written to the file. */
-    uint64_t offset_here;      /* Bytes received, including those not yet written. */
+    uint64_t offset_received;  /* Bytes received, including those not yet written. */
     struct chunk_list waiting; /* Chunks that are waiting for the pool thread. */
-    struct storing storing;
+    struct snapshot_store store;
 };
 
 void snapshot_receive_begin(struct replica *r, const struct peer *from,
@@ -65,7 +65,7 @@ void snapshot_receive_installed(struct replica *r, struct raft_update *update);
 void snapshot_receive_release(struct replica *r); /* Frees all resources at shutdown. */
 
 /* snapshot_store.c */
-/* Does the work described by r->receiving.storing. Runs on a pool thread. */
+/* Does the work described by r->incoming.storing. Runs on a pool thread. */
 void snapshot_store_run(struct disk_work *work);
 void chunk_list_free(struct chunk_list *list);
 

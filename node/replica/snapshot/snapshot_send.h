@@ -13,7 +13,7 @@ struct peer;
 struct replica;
 
 /* An outgoing snapshot transfer to one follower. */
-struct sending {
+struct snapshot_outgoing {
     uint64_t transfer; /* Transfer id, or 0 if there is no transfer. */
     uint64_t term;     /* The leader's term. */
     uint64_t index;    /* The snapshot's last index. */
@@ -21,17 +21,17 @@ struct sending {
     uint64_t file_bytes;
     uint64_t offset_sent;
     uint64_t offset_acked;
-    uint64_t ask_ms;      /* When to probe the follower if it stays quiet. */
-    uint64_t asked_ms;    /* Time of the first unanswered probe, if there is one. */
-    uint64_t patience_ms; /* Interval between probes. */
-    bool asked;
-    bool flows; /* The follower has responded and its connection accepts chunks. */
+    uint64_t probe_ms;          /* When to probe the follower if it stays quiet. */
+    uint64_t probed_ms;         /* Time of the first unanswered probe, if there is one. */
+    uint64_t probe_interval_ms; /* Interval between probes. */
+    bool probed;
+    bool streaming; /* The follower has responded and its connection accepts chunks. */
     struct snapshot_reader *reader; /* NULL until the file is open. */
 };
 
 /* A read that a pool thread performs for one follower. While busy is set, the pool thread owns this
  * struct. */
-struct fetching {
+struct snapshot_fetch {
     bool busy;
     struct disk_work work;
     struct disk *disk;
@@ -53,14 +53,14 @@ void snapshot_send_start(struct replica *r, struct peer *peer);
 void snapshot_send_ack(struct replica *r, struct peer *peer, const struct peer_snapshot_ack *ack);
 /* Ends the transfer if the follower's log now ends at the snapshot's index (@last_index). libraft
  * may not know that the snapshot was installed, because that response can be lost. */
-void snapshot_send_heard(struct replica *r, struct peer *peer, uint64_t last_index);
+void snapshot_send_on_append_result(struct replica *r, struct peer *peer, uint64_t last_index);
 /* Schedules an immediate probe after a reconnection, because any chunks in flight were lost. */
 void snapshot_send_connected(struct peer *peer);
 void snapshot_send_stop(struct replica *r, struct peer *peer);
 void snapshot_send_stop_all(struct replica *r);
 /* Probes quiet followers and ends stalled or obsolete transfers. Call periodically. */
 void snapshot_send_check(struct replica *r);
-/* Handles the completed read in r->fetching, which may have failed. */
+/* Handles the completed read in r->fetch, which may have failed. */
 void snapshot_send_fetched(struct replica *r, struct peer *peer);
 
 /* snapshot_fetch.c */

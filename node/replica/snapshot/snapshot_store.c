@@ -13,20 +13,20 @@ void chunk_list_free(struct chunk_list *list)
     list->count = 0;
 }
 
-static enum kth_status file_open(struct storing *storing)
+static enum kth_status file_open(struct snapshot_store *store)
 {
-    storing->file_transfer = storing->transfer;
-    return snapshot_receiver_open(storing->disk, &storing->receiver, &storing->err);
+    store->file_transfer = store->transfer;
+    return snapshot_receiver_open(store->disk, &store->receiver, &store->err);
 }
 
-static enum kth_status chunks_write(struct storing *storing)
+static enum kth_status chunks_write(struct snapshot_store *store)
 {
-    const struct chunk_list *list = &storing->chunks;
+    const struct chunk_list *list = &store->chunks;
     for (uint32_t i = 0; i < list->count; i++) {
         struct slice bytes = slice_of(list->at[i].bytes, list->at[i].size);
-        enum kth_status status = snapshot_receiver_put(storing->receiver, bytes, &storing->err);
+        enum kth_status status = snapshot_receiver_put(store->receiver, bytes, &store->err);
         if (status != KTH_OK) return status;
-        storing->pieces++;
+        store->pieces++;
     }
     return KTH_OK;
 }
@@ -42,23 +42,23 @@ static bool has_members(const struct snapshot_meta *meta)
     return true;
 }
 
-static enum kth_status state_restore(struct storing *storing, struct fsm **fsm_out)
+static enum kth_status state_restore(struct snapshot_store *store, struct fsm **fsm_out)
 {
-    struct error *err = &storing->err;
-    struct snapshot_meta *meta = &storing->meta;
+    struct error *err = &store->err;
+    struct snapshot_meta *meta = &store->meta;
     struct snapshot_reader *reader;
-    enum kth_status status = snapshot_receiver_verify(storing->receiver, meta, err);
+    enum kth_status status = snapshot_receiver_verify(store->receiver, meta, err);
     if (status != KTH_OK) return status;
-    if (meta->index != storing->last_index || meta->term != storing->last_term) {
+    if (meta->index != store->last_index || meta->term != store->last_term) {
         return error_set(err, KTH_ERR_CORRUPT, "the snapshot is not the one that was announced");
     }
     if (!has_members(meta)) {
         return error_set(err, KTH_ERR_CORRUPT, "the snapshot has no sound configuration");
     }
-    status = snapshot_receiver_read(storing->receiver, &reader, err);
+    status = snapshot_receiver_read(store->receiver, &reader, err);
     if (status != KTH_OK) return status;
-    const struct restore_source from = {reader, meta->digest, &storing->pieces};
-    status = recovery_restore(storing->fsm_options, from, fsm_out, err);
+    const struct restore_source from = {reader, meta->digest, &store->pieces};
+    status = recovery_restore(store->fsm_options, from, fsm_out, err);
     snapshot_reader_close(reader);
     return status;
 }
@@ -66,15 +66,15 @@ static enum kth_status state_restore(struct storing *storing, struct fsm **fsm_o
 /* Restores the state from the complete file, then renames the file. A snapshot holds only committed
  * state, so the rename may precede the installation. If the node stops in between, it restarts from
  * this snapshot. */
-static enum kth_status whole_check(struct storing *storing)
+static enum kth_status verify_and_commit(struct snapshot_store *store)
 {
     struct fsm *fsm = NULL;
-    enum kth_status status = state_restore(storing, &fsm);
+    enum kth_status status = state_restore(store, &fsm);
     if (status != KTH_OK) return status;
-    status = snapshot_receiver_commit(storing->receiver, &storing->err);
-    storing->receiver = NULL; /* The commit frees the receiver even if it fails. */
+    status = snapshot_receiver_commit(store->receiver, &store->err);
+    store->receiver = NULL; /* The commit frees the receiver even if it fails. */
     if (status == KTH_OK) {
-        storing->fsm = fsm;
+        store->fsm = fsm;
     } else {
         fsm_free(fsm);
     }
@@ -84,19 +84,19 @@ static enum kth_status whole_check(struct storing *storing)
 void snapshot_store_run(struct disk_work *work)
 {
     struct replica *r = work->context;
-    struct storing *storing = &r->receiving.storing;
-    storing->status = KTH_OK;
-    if (storing->receiver != NULL && storing->file_transfer != storing->transfer) {
-        snapshot_receiver_abort(storing->receiver);
-        storing->receiver = NULL;
+    struct snapshot_store *store = &r->incoming.store;
+    store->status = KTH_OK;
+    if (store->receiver != NULL && store->file_transfer != store->transfer) {
+        snapshot_receiver_abort(store->receiver);
+        store->receiver = NULL;
     }
-    if (storing->transfer == 0) return;
-    if (storing->receiver == NULL) {
-        storing->status = file_open(storing);
-    } else if (storing->checks) {
-        storing->status = whole_check(storing);
+    if (store->transfer == 0) return;
+    if (store->receiver == NULL) {
+        store->status = file_open(store);
+    } else if (store->verify) {
+        store->status = verify_and_commit(store);
     } else {
-        storing->status = chunks_write(storing);
-        chunk_list_free(&storing->chunks);
+        store->status = chunks_write(store);
+        chunk_list_free(&store->chunks);
     }
 }

@@ -4,7 +4,7 @@
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/command.h"
 
-#define AGAIN_MS  10000u /* Retry interval after disk space or memory ran out. */
+#define RETRY_MS  10000u /* Retry interval after disk space or memory ran out. */
 #define FAILED_MS 3000u  /* How long such a failure is reported to clients. */
 
 static struct replica *replica_of(struct disk_work *work)
@@ -47,13 +47,12 @@ enum kth_status snapshot_write(struct disk *disk, const struct snapshot_meta *me
 static void take_run(struct disk_work *work)
 {
     struct replica *r = replica_of(work);
-    struct snapshot_task *taking = &r->taking;
-    taking->err.text[0] = '\0';
-    const struct sink sink = {.err = &taking->err, .pieces = &taking->pieces};
-    taking->status =
-        write_to(sink, r->options.disk, &taking->meta, taking->snapshot, &taking->file_bytes);
-    if (taking->status != KTH_OK && taking->err.text[0] == '\0') {
-        (void)error_set(&taking->err, taking->status, "no memory for writing a snapshot");
+    struct snapshot_task *task = &r->snapshot_task;
+    task->err.text[0] = '\0';
+    const struct sink sink = {.err = &task->err, .pieces = &task->pieces};
+    task->status = write_to(sink, r->options.disk, &task->meta, task->snapshot, &task->file_bytes);
+    if (task->status != KTH_OK && task->err.text[0] == '\0') {
+        (void)error_set(&task->err, task->status, "no memory for writing a snapshot");
     }
 }
 
@@ -73,10 +72,10 @@ static uint64_t keep_from(const struct replica *r, uint64_t index)
     uint64_t wanted = log_retention_min_index(r);
     if (wanted < high) high = wanted;
     if (high <= low) return low;
-    uint64_t behind = wal_bytes_since(r->wal, index + 1);
+    uint64_t bytes_after = wal_bytes_since(r->wal, index + 1);
     while (low < high) { /* Find the last start index that keeps enough bytes. */
         uint64_t middle = low + (high - low + 1) / 2;
-        if (wal_bytes_since(r->wal, middle) >= behind + r->options.log_keep_bytes) {
+        if (wal_bytes_since(r->wal, middle) >= bytes_after + r->options.log_keep_bytes) {
             low = middle;
         } else {
             high = middle - 1;
@@ -88,63 +87,62 @@ static uint64_t keep_from(const struct replica *r, uint64_t index)
 /* Reports the finished snapshot to libraft and compacts the log. */
 static void take_finish(struct replica *r)
 {
-    const struct snapshot_task *taking = &r->taking;
-    uint64_t index = taking->meta.index;
+    const struct snapshot_task *task = &r->snapshot_task;
+    uint64_t index = task->meta.index;
     if (index < r->snapshot.index) return; /* A newer snapshot was installed in the meantime. */
     if (index == r->snapshot.index) {      /* The snapshot replaced a corrupt one. */
-        r->snapshot.file_bytes = taking->file_bytes;
+        r->snapshot.file_bytes = task->file_bytes;
         return;
     }
-    if (r->behind.by != 0) { /* A fenced node keeps its whole log for inspection. */
-        r->snapshot = taking->meta;
-        r->snapshot.file_bytes = taking->file_bytes;
+    if (r->fence.by != 0) { /* A fenced node keeps its whole log for inspection. */
+        r->snapshot = task->meta;
+        r->snapshot.file_bytes = task->file_bytes;
         return;
     }
     struct raft_event event = {.type = RAFT_SNAPSHOT};
     event.snapshot.metadata.index = index;
-    event.snapshot.metadata.term = taking->meta.term;
-    event.snapshot.metadata.configuration_index = taking->meta.configuration_index;
-    struct slice configuration =
-        slice_of(taking->meta.configuration, taking->meta.configuration_size);
+    event.snapshot.metadata.term = task->meta.term;
+    event.snapshot.metadata.configuration_index = task->meta.configuration_index;
+    struct slice configuration = slice_of(task->meta.configuration, task->meta.configuration_size);
     enum kth_status status =
         peer_configuration_decode(configuration, &event.snapshot.metadata.configuration);
     KTH_ASSERT(status == KTH_OK); /* It decoded successfully when it was applied. */
     uint64_t keep = keep_from(r, index);
     event.snapshot.trailing = (unsigned)(index + 1 - keep);
-    r->snapshot = taking->meta;
-    r->snapshot.file_bytes = taking->file_bytes;
+    r->snapshot = task->meta;
+    r->snapshot.file_bytes = task->file_bytes;
     if (!driver_step(r, &event)) return;
     wal_compact(r->wal, keep);
     background_free_old_snapshots(r);
     replica_log_event(r, 2, "event=snapshot index=%llu bytes=%llu log_from=%llu",
-                      (unsigned long long)index, (unsigned long long)taking->file_bytes,
+                      (unsigned long long)index, (unsigned long long)task->file_bytes,
                       (unsigned long long)keep);
 }
 
 /* Backs off after disk space or memory ran out. Pending snapshot requests are dropped, because
  * retrying for a client that has left would fill the disk repeatedly. */
-static void no_room(struct replica *r)
+static void back_off(struct replica *r)
 {
-    r->taking.wanted_index = 0;
-    r->taking.wanted = false;
-    r->taking.failed_ms = r->now.mono_ms;
-    r->taking.again_ms = r->now.mono_ms + AGAIN_MS;
+    r->snapshot_task.wanted_index = 0;
+    r->snapshot_task.wanted = false;
+    r->snapshot_task.failed_ms = r->now.mono_ms;
+    r->snapshot_task.retry_ms = r->now.mono_ms + RETRY_MS;
 }
 
 static void take_done(struct disk_work *work)
 {
     struct replica *r = replica_of(work);
-    struct snapshot_task *taking = &r->taking;
-    taking->busy = false;
-    fsm_snapshot_end(taking->fsm, taking->snapshot);
-    taking->snapshot = NULL;
-    taking->fsm = NULL;
-    if (!replica_is_up(r) || taking->status == KTH_ERR_CLOSED) return;
-    if (taking->status == KTH_ERR_NOSPACE || taking->status == KTH_ERR_NOMEM) {
-        no_room(r);
-        replica_log_event(r, 1, "event=snapshot_failed error=\"%s\"", taking->err.text);
-    } else if (taking->status != KTH_OK) {
-        replica_fail(r, &taking->err);
+    struct snapshot_task *task = &r->snapshot_task;
+    task->busy = false;
+    fsm_snapshot_end(task->fsm, task->snapshot);
+    task->snapshot = NULL;
+    task->fsm = NULL;
+    if (!replica_is_up(r) || task->status == KTH_ERR_CLOSED) return;
+    if (task->status == KTH_ERR_NOSPACE || task->status == KTH_ERR_NOMEM) {
+        back_off(r);
+        replica_log_event(r, 1, "event=snapshot_failed error=\"%s\"", task->err.text);
+    } else if (task->status != KTH_OK) {
+        replica_fail(r, &task->err);
         return;
     } else {
         take_finish(r);
@@ -168,28 +166,28 @@ static bool changes_nothing(const struct replica *r, uint64_t index)
 
 /* Finds the last applied entry that changed the state. The scan runs backward, so on a busy cluster
  * it stops at the first entry. */
-static void follow_changes(struct replica *r)
+static void scan_changes(struct replica *r)
 {
-    struct snapshot_task *taking = &r->taking;
+    struct snapshot_task *task = &r->snapshot_task;
     uint64_t index = r->applied_index;
-    while (index > taking->looked_index && changes_nothing(r, index)) {
+    while (index > task->scanned_index && changes_nothing(r, index)) {
         index--;
     }
-    if (index > taking->looked_index) taking->changed_index = index;
-    taking->looked_index = r->applied_index;
+    if (index > task->scanned_index) task->changed_index = index;
+    task->scanned_index = r->applied_index;
 }
 
 /* Returns true if the state has not changed since the newest snapshot. */
-static bool is_same(const struct replica *r)
+static bool is_unchanged(const struct replica *r)
 {
-    return r->snapshot.index > 0 && r->taking.changed_index <= r->snapshot.index;
+    return r->snapshot.index > 0 && r->snapshot_task.changed_index <= r->snapshot.index;
 }
 
-static bool is_worth_it(const struct replica *r)
+static bool is_snapshot_due(const struct replica *r)
 {
-    if (r->taking.wanted || r->taking.damaged) return true;
-    if (r->taking.wanted_index > r->snapshot.index && !is_same(r)) {
-        return r->applied_index >= r->taking.wanted_index;
+    if (r->snapshot_task.wanted || r->snapshot_task.damaged) return true;
+    if (r->snapshot_task.wanted_index > r->snapshot.index && !is_unchanged(r)) {
+        return r->applied_index >= r->snapshot_task.wanted_index;
     }
     uint64_t limit = r->options.snapshot_bytes_min;
     if (r->snapshot.file_bytes > limit) limit = r->snapshot.file_bytes;
@@ -201,59 +199,60 @@ static bool is_worth_it(const struct replica *r)
 
 void snapshot_take_consider(struct replica *r)
 {
-    struct snapshot_task *taking = &r->taking;
-    const struct storing *storing = &r->receiving.storing;
-    follow_changes(r);
-    bool restores = storing->busy && storing->checks;
-    if (taking->busy || restores || r->phase != PHASE_RUNNING) return;
-    bool is_current = r->applied_index <= r->snapshot.index && !taking->damaged;
-    if (is_current || r->now.mono_ms < taking->again_ms) return;
-    if (r->configuration_index == 0 || !is_worth_it(r)) return;
-    taking->snapshot = fsm_snapshot_begin(r->fsm);
-    if (taking->snapshot == NULL) {
-        taking->status = error_set(&taking->err, KTH_ERR_NOMEM, "no memory for a snapshot");
-        no_room(r);
+    struct snapshot_task *task = &r->snapshot_task;
+    const struct snapshot_store *store = &r->incoming.store;
+    scan_changes(r);
+    bool restores = store->busy && store->verify;
+    if (task->busy || restores || r->phase != PHASE_RUNNING) return;
+    bool is_current = r->applied_index <= r->snapshot.index && !task->damaged;
+    if (is_current || r->now.mono_ms < task->retry_ms) return;
+    if (r->configuration_index == 0 || !is_snapshot_due(r)) return;
+    task->snapshot = fsm_snapshot_begin(r->fsm);
+    if (task->snapshot == NULL) {
+        task->status = error_set(&task->err, KTH_ERR_NOMEM, "no memory for a snapshot");
+        back_off(r);
         return;
     }
-    taking->wanted = taking->damaged = false;
-    taking->fsm = r->fsm;
-    taking->meta.index = r->applied_index;
-    taking->meta.term = r->applied_term;
-    taking->meta.configuration_index = r->configuration_index;
-    taking->meta.configuration_size = r->configuration_size;
-    memcpy(taking->meta.configuration, r->configuration, r->configuration_size);
-    taking->meta.digest = fsm_snapshot_digest(taking->snapshot);
-    taking->busy = true;
-    taking->work =
+    task->wanted = task->damaged = false;
+    task->fsm = r->fsm;
+    task->meta.index = r->applied_index;
+    task->meta.term = r->applied_term;
+    task->meta.configuration_index = r->configuration_index;
+    task->meta.configuration_size = r->configuration_size;
+    memcpy(task->meta.configuration, r->configuration, r->configuration_size);
+    task->meta.digest = fsm_snapshot_digest(task->snapshot);
+    task->busy = true;
+    task->work =
         (struct disk_work){.run = take_run, .done = take_done, .context = r, .yields = true};
-    r->options.disk->ops->run(r->options.disk, DISK_LANE_POOL, &taking->work);
+    r->options.disk->ops->run(r->options.disk, DISK_LANE_POOL, &task->work);
 }
 
 bool replica_snapshot_covers(const struct replica *r, uint64_t index)
 {
     if (r->snapshot.index == 0) return false;
-    return r->snapshot.index >= index || (r->taking.looked_index >= index && is_same(r));
+    return r->snapshot.index >= index ||
+           (r->snapshot_task.scanned_index >= index && is_unchanged(r));
 }
 
 void replica_want_snapshot(struct replica *r, uint64_t index)
 {
-    if (index > r->taking.wanted_index) r->taking.wanted_index = index;
-    r->taking.again_ms = 0; /* Retry at once, because space may have been freed. */
+    if (index > r->snapshot_task.wanted_index) r->snapshot_task.wanted_index = index;
+    r->snapshot_task.retry_ms = 0; /* Retry at once, because space may have been freed. */
     if (replica_is_up(r)) snapshot_take_consider(r);
 }
 
 uint64_t replica_snapshot_progress(const struct replica *r, uint64_t index)
 {
     uint64_t applied = r->applied_index < index ? r->applied_index : index;
-    return 1 + applied + r->taking.pieces + r->receiving.storing.pieces;
+    return 1 + applied + r->snapshot_task.pieces + r->incoming.store.pieces;
 }
 
 bool replica_snapshot_failed(const struct replica *r, struct error *why_out)
 {
-    const struct snapshot_task *taking = &r->taking;
+    const struct snapshot_task *task = &r->snapshot_task;
     /* While a snapshot is being written, the pool thread owns the error message. */
-    if (taking->busy || taking->failed_ms == 0) return false;
-    if (r->now.mono_ms - taking->failed_ms >= FAILED_MS) return false;
-    *why_out = taking->err;
+    if (task->busy || task->failed_ms == 0) return false;
+    if (r->now.mono_ms - task->failed_ms >= FAILED_MS) return false;
+    *why_out = task->err;
     return true;
 }

@@ -21,9 +21,9 @@ struct snapshot_task {
     uint64_t file_bytes;
     _Atomic uint64_t pieces; /* Pieces written since startup, counted by the pool thread. */
     uint64_t wanted_index;   /* A snapshot that covers this entry was requested. */
-    uint64_t changed_index;  /* Last entry up to looked_index that changed the state. */
-    uint64_t looked_index;
-    uint64_t again_ms;  /* Earliest time to retry after a failure. */
+    uint64_t changed_index;  /* Last entry up to scanned_index that changed the state. */
+    uint64_t scanned_index;
+    uint64_t retry_ms;  /* Earliest time to retry after a failure. */
     uint64_t failed_ms; /* Time of the last failure, or 0 if there is none to report. */
     bool wanted;        /* A snapshot was requested now, however short the log is. */
     bool damaged;       /* The newest snapshot is corrupt. Replace it, even at the same index. */

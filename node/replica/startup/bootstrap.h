@@ -63,35 +63,36 @@ struct bootstrap {
 
 /* Initializes the protocol. @ids lists all initial members in ascending order, including @self. If
  * @count is 0, the node waits to be added to a running cluster. */
-void bootstrap_init(struct bootstrap *founding, uint64_t self, const uint64_t *ids, uint32_t count);
+void bootstrap_init(struct bootstrap *bootstrap, uint64_t self, const uint64_t *ids,
+                    uint32_t count);
 
 /* Records that the identity with @cluster_id and the first log entry are durable. */
-void bootstrap_stored(struct bootstrap *founding, uint64_t cluster_id);
-void bootstrap_completed(struct bootstrap *founding);
+void bootstrap_stored(struct bootstrap *bootstrap, uint64_t cluster_id);
+void bootstrap_completed(struct bootstrap *bootstrap);
 
 /* Records that a member of cluster @cluster_id lists this node as a member. */
-void bootstrap_invited(struct bootstrap *founding, uint64_t cluster_id);
+void bootstrap_invited(struct bootstrap *bootstrap, uint64_t cluster_id);
 
 /* Records that a member lists this node with a different instance id. */
-void bootstrap_emptied(struct bootstrap *founding);
+void bootstrap_wiped(struct bootstrap *bootstrap);
 
 /* Records that the data directory now belongs to the existing cluster @cluster_id. */
-void bootstrap_entered(struct bootstrap *founding, uint64_t cluster_id);
+void bootstrap_entered(struct bootstrap *bootstrap, uint64_t cluster_id);
 
 /* Records a hello from member @id. */
-void bootstrap_hello(struct bootstrap *founding, uint64_t id, uint8_t membership,
+void bootstrap_hello(struct bootstrap *bootstrap, uint64_t id, uint8_t membership,
                      uint64_t cluster_id);
 
 /* Records that a member sent a Raft message, which proves that bootstrap is over. */
-void bootstrap_raft_seen(struct bootstrap *founding);
+void bootstrap_raft_seen(struct bootstrap *bootstrap);
 
 /* Returns the next action. The result stays the same until another input is recorded. */
-enum bootstrap_action bootstrap_next(const struct bootstrap *founding);
+enum bootstrap_action bootstrap_next(const struct bootstrap *bootstrap);
 
 /* Returns the founder's cluster id, for BOOTSTRAP_JOIN. */
-uint64_t bootstrap_cluster_id(const struct bootstrap *founding);
+uint64_t bootstrap_cluster_id(const struct bootstrap *bootstrap);
 
 /* Returns the enum peer_membership value that this node announces in its hellos. */
-uint8_t bootstrap_membership(const struct bootstrap *founding);
+uint8_t bootstrap_membership(const struct bootstrap *bootstrap);
 
 #endif

@@ -13,10 +13,11 @@
 static uint64_t members_hash(const struct replica *r)
 {
     uint64_t ids[REPLICA_MEMBERS_MAX];
-    for (uint32_t i = 0; i < r->founding.count; i++) {
-        put_u64((uint8_t *)&ids[i], r->founding.members[i].id);
+    for (uint32_t i = 0; i < r->bootstrap.count; i++) {
+        put_u64((uint8_t *)&ids[i], r->bootstrap.members[i].id);
     }
-    return XXH3_64bits_withSeed(ids, r->founding.count * sizeof(ids[0]), r->seed_digest) & 0xffff;
+    return XXH3_64bits_withSeed(ids, r->bootstrap.count * sizeof(ids[0]), r->backup_digest) &
+           0xffff;
 }
 
 static uint64_t cluster_id_new(struct replica *r)
@@ -28,13 +29,13 @@ static uint64_t cluster_id_new(struct replica *r)
 enum kth_status bootstrap_driver_store(struct replica *r, bool founding, struct error *err)
 {
     struct identity identity = {
-        .cluster_id = r->founding.cluster_id,
+        .cluster_id = r->bootstrap.cluster_id,
         .node_id = r->options.id,
         .instance = r->instance,
         .founding = founding,
         .joining = r->joining,
         .rejoin = r->rejoin,
-        .left_by = r->behind.by,
+        .left_by = r->fence.by,
     };
     return identity_write(r->options.disk, &identity, err);
 }
@@ -43,14 +44,14 @@ enum kth_status bootstrap_driver_store(struct replica *r, bool founding, struct 
  * records which cluster and node own the other files. */
 static enum kth_status join(struct replica *r, uint64_t cluster_id, struct error *err)
 {
-    r->founding.cluster_id = cluster_id;
+    r->bootstrap.cluster_id = cluster_id;
     r->instance = 0;
     enum kth_status status = bootstrap_driver_store(r, true, err);
     if (status == KTH_OK) status = recovery_open(r, err);
     if (status == KTH_OK) status = recovery_bootstrap(r, err);
     /* A restored snapshot replaces the first entry. */
     if (status == KTH_OK && r->bootstrap_op == 0) {
-        bootstrap_stored(&r->founding, cluster_id);
+        bootstrap_stored(&r->bootstrap, cluster_id);
         r->hello_changed = true;
     }
     return status; /* Otherwise bootstrap_stored() is called once the first entry is durable. */
@@ -60,25 +61,25 @@ static enum kth_status complete(struct replica *r, struct error *err)
 {
     enum kth_status status = bootstrap_driver_store(r, false, err);
     if (status != KTH_OK) return status;
-    bootstrap_completed(&r->founding);
+    bootstrap_completed(&r->bootstrap);
     r->hello_changed = true;
-    r->levels.founds = r->seed_digest == 0 && r->forced_cluster == 0;
+    r->feature_level.is_new_cluster = r->backup_digest == 0 && r->forced_cluster == 0;
     replica_log_event(r, 2, "event=cluster_joined cluster=%016llx members=%u",
-                      (unsigned long long)r->founding.cluster_id, r->founding.count);
+                      (unsigned long long)r->bootstrap.cluster_id, r->bootstrap.count);
     return KTH_OK;
 }
 
 /* Joins a running cluster, whose leader will send the log or a snapshot. */
 static enum kth_status enter(struct replica *r, struct error *err)
 {
-    uint64_t cluster_id = r->founding.invited;
-    if (r->seed_digest != 0) {
+    uint64_t cluster_id = r->bootstrap.invited;
+    if (r->backup_digest != 0) {
         return error_set(
             err, KTH_ERR_REFUSED,
             "the data folder holds a restored backup, which begins a new cluster: empty "
             "the folder to have this node join the running one");
     }
-    r->founding.cluster_id = cluster_id;
+    r->bootstrap.cluster_id = cluster_id;
     r->joining = true;
     r->rejoin = false;
     r->members.count = 0; /* The members in the settings may be out of date. */
@@ -87,7 +88,7 @@ static enum kth_status enter(struct replica *r, struct error *err)
     /* Create the term file while there is space, so that it can be overwritten on a full disk. */
     if (status == KTH_OK && r->meta.counter == 0) status = meta_write(&r->meta, 0, 0, err);
     if (status != KTH_OK) return status;
-    bootstrap_entered(&r->founding, cluster_id);
+    bootstrap_entered(&r->bootstrap, cluster_id);
     r->hello_changed = true;
     replica_log_event(r, 2, "event=cluster_entered cluster=%016llx",
                       (unsigned long long)cluster_id);
@@ -112,13 +113,13 @@ void bootstrap_driver_joined(struct replica *r)
 }
 
 /* Warns periodically that this node is new although the cluster already exists. */
-static void note_wiped(struct replica *r)
+static void warn_wiped(struct replica *r)
 {
     /* Delay the first warning, because other nodes may be slightly ahead during bootstrap. */
-    if (r->wiped_note_ms == 0) r->wiped_note_ms = r->now.mono_ms + WIPED_SURE_MS;
-    if (r->now.mono_ms < r->wiped_note_ms || r->rejoin) return;
-    r->wiped_note_ms = r->now.mono_ms + NOTE_AGAIN_MS;
-    if (!r->founding.emptied) {
+    if (r->wiped_warn_ms == 0) r->wiped_warn_ms = r->now.mono_ms + WIPED_SURE_MS;
+    if (r->now.mono_ms < r->wiped_warn_ms || r->rejoin) return;
+    r->wiped_warn_ms = r->now.mono_ms + LOG_REPEAT_MS;
+    if (!r->bootstrap.emptied) {
         replica_log_event(
             r, 1,
             "event=cluster_without_us text=\"another of the members has a cluster already, "
@@ -134,10 +135,10 @@ static void note_wiped(struct replica *r)
         (unsigned long long)r->options.id);
 }
 
-static enum kth_status founding_step(struct replica *r, enum bootstrap_action action,
-                                     struct error *err)
+static enum kth_status run_action(struct replica *r, enum bootstrap_action action,
+                                  struct error *err)
 {
-    uint64_t cluster_id = bootstrap_cluster_id(&r->founding);
+    uint64_t cluster_id = bootstrap_cluster_id(&r->bootstrap);
     switch (action) {
     case BOOTSTRAP_CREATE: return join(r, cluster_id_new(r), err);
     case BOOTSTRAP_JOIN:
@@ -145,10 +146,10 @@ static enum kth_status founding_step(struct replica *r, enum bootstrap_action ac
         return error_set(err, KTH_ERR_REFUSED,
                          "node %llu founds the cluster with another list of members than this "
                          "node's configuration has, or did not restore the same backup",
-                         (unsigned long long)r->founding.members[0].id);
+                         (unsigned long long)r->bootstrap.members[0].id);
     case BOOTSTRAP_COMPLETE: return complete(r, err);
     case BOOTSTRAP_ENTER: return enter(r, err);
-    case BOOTSTRAP_WIPED: note_wiped(r); return KTH_OK;
+    case BOOTSTRAP_WIPED: warn_wiped(r); return KTH_OK;
     case BOOTSTRAP_NOTHING: return KTH_OK;
     }
     return KTH_OK;
@@ -156,10 +157,10 @@ static enum kth_status founding_step(struct replica *r, enum bootstrap_action ac
 
 /* Logs once that the node is waiting for disk space. Logs nothing if the node is only waiting for
  * the first log segment to be created. */
-static void wait_for_room(struct replica *r)
+static void warn_no_space(struct replica *r)
 {
-    if (r->space.is_awaited || capacity_to_enter(r)) return;
-    r->space.is_awaited = true;
+    if (r->capacity.is_awaited || capacity_to_enter(r)) return;
+    r->capacity.is_awaited = true;
     replica_log_event(
         r, 1,
         "event=space_awaited needs=%llu text=\"the disk has no room for this node's log; "
@@ -169,22 +170,22 @@ static void wait_for_room(struct replica *r)
 
 void bootstrap_driver_run(struct replica *r)
 {
-    while (r->phase == PHASE_FOUNDING && r->bootstrap_op == 0) {
-        if (r->founding.state == BOOTSTRAP_DONE) {
+    while (r->phase == PHASE_BOOTSTRAP && r->bootstrap_op == 0) {
+        if (r->bootstrap.state == BOOTSTRAP_DONE) {
             if (!capacity_to_lead(r)) { /* A one-node cluster becomes leader immediately. */
-                wait_for_room(r);
+                warn_no_space(r);
                 return;
             }
             (void)driver_start(r); /* driver_start() reports its own failures. */
             return;
         }
-        enum bootstrap_action action = bootstrap_next(&r->founding);
+        enum bootstrap_action action = bootstrap_next(&r->bootstrap);
         struct error err;
         if (action == BOOTSTRAP_ENTER && !capacity_to_enter(r)) {
-            wait_for_room(r);
+            warn_no_space(r);
             return;
         }
-        if (founding_step(r, action, &err) != KTH_OK) {
+        if (run_action(r, action, &err) != KTH_OK) {
             replica_fail(r, &err);
             return;
         }
@@ -194,7 +195,7 @@ void bootstrap_driver_run(struct replica *r)
 
 /* Warns that the members setting is ignored. This typically happens when a user tries a single node
  * and then configures it as one of three. */
-static void note_alone(struct replica *r)
+static void warn_members_ignored(struct replica *r)
 {
     replica_log_event(
         r, 1,
@@ -204,7 +205,7 @@ static void note_alone(struct replica *r)
 }
 
 /* Opens a data directory that was restored from a backup and does not belong to a cluster yet. */
-static enum kth_status seed_open(struct replica *r, struct error *err)
+static enum kth_status open_restored(struct replica *r, struct error *err)
 {
     struct raft_buffer members;
     enum kth_status status = snapshot_newest(r->options.disk, &r->snapshot, err);
@@ -213,7 +214,7 @@ static enum kth_status seed_open(struct replica *r, struct error *err)
     bool same = members.len == r->snapshot.configuration_size &&
                 memcmp(members.base, r->snapshot.configuration, members.len) == 0;
     raft_free(members.base);
-    r->seed_digest = r->snapshot.digest;
+    r->backup_digest = r->snapshot.digest;
     /* Initial members have instance id 0, so avoid matching one in another cluster. */
     while (r->instance == 0) {
         r->instance = replica_random(r);
@@ -232,7 +233,7 @@ static enum kth_status open_new(struct replica *r, const struct identity *identi
     r->rejoin = identity->rejoin;
     if (r->rejoin) { /* Several wiped nodes must not bootstrap a new cluster together. */
         r->members.count = 0;
-        bootstrap_init(&r->founding, r->options.id, NULL, 0);
+        bootstrap_init(&r->bootstrap, r->options.id, NULL, 0);
     }
     if (r->instance != 0 && identity->node_id == r->options.id) return KTH_OK;
     while (r->instance == 0) {
@@ -254,8 +255,8 @@ static enum kth_status open_forced(struct replica *r, struct error *err)
     }
     r->members.count = 0;
     members_add(&r->members, &self);
-    bootstrap_init(&r->founding, self.id, &self.id, 1);
-    r->founding.cluster_id = r->forced_cluster;
+    bootstrap_init(&r->bootstrap, self.id, &self.id, 1);
+    r->bootstrap.cluster_id = r->forced_cluster;
     r->joining = false;
     replica_log_event(r, 1, "event=cluster_forced cluster=%016llx text=\"this node goes on alone\"",
                       (unsigned long long)r->forced_cluster);
@@ -274,30 +275,30 @@ enum kth_status bootstrap_driver_open(struct replica *r, struct error *err)
                          "the data folder belongs to node %llu, and this is node %llu",
                          (unsigned long long)identity.node_id, (unsigned long long)r->options.id);
     }
-    if (restored) return seed_open(r, err);
+    if (restored) return open_restored(r, err);
     r->instance = identity.instance;
     r->joining = identity.joining;
     node_fence_load(r, identity.left_by);
     uint32_t wanted = r->members.count;
     if (!identity.founding) r->members.count = 0; /* The members setting no longer applies. */
-    r->founding.cluster_id = identity.cluster_id;
+    r->bootstrap.cluster_id = identity.cluster_id;
     status = recovery_open(r, err);
     if (status != KTH_OK) return status;
-    if (wanted > 1 && r->members.count == 1) note_alone(r);
+    if (wanted > 1 && r->members.count == 1) warn_members_ignored(r);
     bool has_log = r->recovered.count > 0 || r->snapshot.index > 0;
     if (identity.forced && has_log) {
         r->forced_cluster = identity.cluster_id;
         return open_forced(r, err);
     }
     if (identity.joining) {
-        bootstrap_entered(&r->founding, identity.cluster_id);
+        bootstrap_entered(&r->bootstrap, identity.cluster_id);
         return KTH_OK;
     }
     if (!has_log && !identity.founding) {
         return error_set(err, KTH_ERR_CORRUPT, "the log is missing: " STORAGE_ADVICE);
     }
     if (!has_log) return recovery_bootstrap(r, err);
-    bootstrap_stored(&r->founding, identity.cluster_id);
-    if (!identity.founding) bootstrap_completed(&r->founding);
+    bootstrap_stored(&r->bootstrap, identity.cluster_id);
+    if (!identity.founding) bootstrap_completed(&r->bootstrap);
     return KTH_OK;
 }

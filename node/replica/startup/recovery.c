@@ -60,7 +60,7 @@ static void wal_is_durable(void *context, uint64_t op)
     struct replica *r = context;
     if (r->bootstrap_op != 0 && op >= r->bootstrap_op) {
         r->bootstrap_op = 0;
-        bootstrap_stored(&r->founding, r->founding.cluster_id);
+        bootstrap_stored(&r->bootstrap, r->bootstrap.cluster_id);
         r->hello_changed = true;
     }
     if (!r->raft_started || !replica_is_up(r)) return;
@@ -148,7 +148,7 @@ static enum kth_status snapshot_load(struct replica *r, struct error *err)
     r->configuration_size = r->snapshot.configuration_size;
     memcpy(r->configuration, r->snapshot.configuration, r->snapshot.configuration_size);
     /* A crash may have left older snapshots on disk. */
-    r->disposal.next.keep_index = r->snapshot.index;
+    r->background_free.next.keep_index = r->snapshot.index;
     return KTH_OK;
 }
 
@@ -221,8 +221,8 @@ static void members_recover(struct replica *r)
         size_t before = change_last(r, last);
         bytes = &r->recovered.entries[before].buf;
         if (before < last &&
-            members_decode(slice_of(bytes->base, bytes->len), &r->before) == KTH_OK) {
-            r->before_index = wal_first_index(r->wal) + before;
+            members_decode(slice_of(bytes->base, bytes->len), &r->previous) == KTH_OK) {
+            r->previous_index = wal_first_index(r->wal) + before;
         }
     }
     /* Leave a malformed configuration for libraft to reject. */

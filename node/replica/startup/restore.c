@@ -7,7 +7,7 @@
 /* The term of the restored snapshot, which the new cluster's log continues from. */
 #define FIRST_TERM 1u
 
-static enum kth_status folder_check(struct disk *disk, struct error *err)
+static enum kth_status directory_check(struct disk *disk, struct error *err)
 {
     struct identity identity;
     enum kth_status status = identity_read(disk, &identity, err);
@@ -32,7 +32,7 @@ static enum kth_status backup_read(const struct replica_options *options, struct
     return status;
 }
 
-static enum kth_status log_make(const struct replica_options *options, struct error *err)
+static enum kth_status log_create(const struct replica_options *options, struct error *err)
 {
     struct wal_options wal = {.segment_bytes = options->segment_bytes, .seed = options->seed};
     struct wal_header header = wal_header_next(&wal, 1, false);
@@ -42,15 +42,15 @@ static enum kth_status log_make(const struct replica_options *options, struct er
     return status;
 }
 
-static enum kth_status term_make(const struct replica_options *options, struct error *err)
+static enum kth_status term_create(const struct replica_options *options, struct error *err)
 {
     struct meta meta;
     enum kth_status status = meta_open(&meta, options->disk, err);
     return status == KTH_OK ? meta_write(&meta, FIRST_TERM, 0, err) : status;
 }
 
-static enum kth_status snapshot_make(const struct replica_options *options, struct fsm *fsm,
-                                     const struct snapshot_meta *meta, struct error *err)
+static enum kth_status snapshot_create(const struct replica_options *options, struct fsm *fsm,
+                                       const struct snapshot_meta *meta, struct error *err)
 {
     uint64_t bytes;
     struct fsm_snapshot *snapshot = fsm_snapshot_begin(fsm);
@@ -63,8 +63,8 @@ static enum kth_status snapshot_make(const struct replica_options *options, stru
 
 /* Writes the log, the term file, the snapshot and the identity file. The identity comes last, so
  * that a node never starts from a partial restore. */
-static enum kth_status folder_write(struct replica *r, struct snapshot_meta *meta, struct fsm *fsm,
-                                    struct error *err)
+static enum kth_status directory_write(struct replica *r, struct snapshot_meta *meta,
+                                       struct fsm *fsm, struct error *err)
 {
     meta->term = FIRST_TERM;
     meta->configuration_index = meta->index;
@@ -76,25 +76,26 @@ static enum kth_status folder_write(struct replica *r, struct snapshot_meta *met
     meta->configuration_size = (uint32_t)bytes.len;
     memcpy(meta->configuration, bytes.base, bytes.len);
     raft_free(bytes.base);
-    status = log_make(&r->options, err);
-    if (status == KTH_OK) status = term_make(&r->options, err);
-    if (status == KTH_OK) status = snapshot_make(&r->options, fsm, meta, err);
+    status = log_create(&r->options, err);
+    if (status == KTH_OK) status = term_create(&r->options, err);
+    if (status == KTH_OK) status = snapshot_create(&r->options, fsm, meta, err);
     struct identity identity = {.node_id = r->options.id, .founding = true};
     return status == KTH_OK ? identity_write(r->options.disk, &identity, err) : status;
 }
 
-enum kth_status restore_folder(const struct replica_options *options, struct disk *from,
-                               const char *name, struct restored *restored_out, struct error *err)
+enum kth_status restore_directory(const struct replica_options *options, struct disk *from,
+                                  const char *name, struct restored *restored_out,
+                                  struct error *err)
 {
     struct snapshot_meta meta;
     struct fsm *fsm = NULL;
     struct replica *r = NULL;
-    enum kth_status status = folder_check(options->disk, err);
+    enum kth_status status = directory_check(options->disk, err);
     if (status == KTH_OK) status = replica_new(options, &r, err);
     if (status == KTH_OK) status = backup_read(options, from, name, &meta, &fsm, err);
     if (status == KTH_OK) {
         fsm_reset_after_restore(fsm);
-        status = folder_write(r, &meta, fsm, err);
+        status = directory_write(r, &meta, fsm, err);
     }
     if (status == KTH_OK) {
         *restored_out = (struct restored){

@@ -23,7 +23,8 @@ struct restored {
  * Returns KTH_ERR_REFUSED if the directory is not new. Returns KTH_ERR_CORRUPT, KTH_ERR_FORMAT or
  * KTH_ERR_VERSION, without writing anything, if the backup is invalid. After any other error, the
  * directory is incomplete and must be emptied before a node can use it. */
-enum kth_status restore_folder(const struct replica_options *options, struct disk *from,
-                               const char *name, struct restored *restored_out, struct error *err);
+enum kth_status restore_directory(const struct replica_options *options, struct disk *from,
+                                  const char *name, struct restored *restored_out,
+                                  struct error *err);
 
 #endif

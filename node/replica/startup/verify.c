@@ -5,7 +5,7 @@
 #include "node/replica/replica_internal.h"
 #include "node/storage/disk/disk_view.h"
 
-static enum kth_status recount(const struct fsm *fsm, struct error *err)
+static enum kth_status check_invariants(const struct fsm *fsm, struct error *err)
 {
     const char *why = NULL;
     if (fsm_check(fsm, &why)) return KTH_OK;
@@ -41,8 +41,8 @@ static void fill(const struct replica *r, struct verified *verified)
     verified->state_bytes = fsm_state_bytes(r->fsm);
 }
 
-enum kth_status verify_folder(const struct replica_options *options, struct disk *disk,
-                              struct verified *verified_out, struct error *err)
+enum kth_status verify_directory(const struct replica_options *options, struct disk *disk,
+                                 struct verified *verified_out, struct error *err)
 {
     struct identity identity;
     struct replica *r = NULL;
@@ -66,7 +66,7 @@ enum kth_status verify_folder(const struct replica_options *options, struct disk
         status = error_set(err, KTH_ERR_CORRUPT, "the log is missing");
     }
     if (status == KTH_OK) status = entries_apply(r, err);
-    if (status == KTH_OK) status = recount(r->fsm, err);
+    if (status == KTH_OK) status = check_invariants(r->fsm, err);
     if (status == KTH_OK) {
         fill(r, &verified);
         *verified_out = verified;
@@ -88,7 +88,7 @@ enum kth_status verify_backup(const struct fsm_options *options, struct disk *di
     const struct restore_source from = {reader, meta.digest, NULL};
     status = recovery_restore(options, from, &fsm, err);
     snapshot_reader_close(reader);
-    if (status == KTH_OK) status = recount(fsm, err);
+    if (status == KTH_OK) status = check_invariants(fsm, err);
     if (status == KTH_OK) {
         *verified_out = (struct verified){
             .snapshot_index = meta.index,

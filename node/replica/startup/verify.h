@@ -27,8 +27,8 @@ struct verified {
 /* Verifies the data directory on @disk without changing it. Pass the same @options as for startup;
  * id, members, disk and net need not be set. Returns KTH_ERR_NOT_FOUND if the directory is new. For
  * any other error, @err describes the problem. */
-enum kth_status verify_folder(const struct replica_options *options, struct disk *disk,
-                              struct verified *verified_out, struct error *err);
+enum kth_status verify_directory(const struct replica_options *options, struct disk *disk,
+                                 struct verified *verified_out, struct error *err);
 
 /* Verifies the backup file @name on @disk. Fills in only the fields that a snapshot provides. */
 enum kth_status verify_backup(const struct fsm_options *options, struct disk *disk,

@@ -22,11 +22,10 @@ static uint64_t floor_ms(const struct clocks *clocks, uint64_t mono_ms)
     return clocks->wall_floor_ms + passed_ms - (passed_ms + SLOWER - 1) / SLOWER;
 }
 
-uint64_t clocks_wall_ms(const struct clocks *clocks, uint64_t majority_clock_now_ms,
-                        uint64_t mono_ms)
+uint64_t clocks_wall_ms(const struct clocks *clocks, uint64_t now_ms, uint64_t mono_ms)
 {
     uint64_t least_ms = floor_ms(clocks, mono_ms);
-    return majority_clock_now_ms > least_ms ? majority_clock_now_ms : least_ms;
+    return now_ms > least_ms ? now_ms : least_ms;
 }
 
 uint64_t clocks_lease_ms(const struct clocks *clocks, uint64_t mono_ms)

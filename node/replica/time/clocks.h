@@ -24,8 +24,7 @@ struct clocks {
 void clocks_start(struct clocks *clocks, uint64_t wall_ms, uint64_t lease_ms, uint64_t mono_ms);
 
 /* These return the clock values for a new entry. @now_ms is this node's wall time. */
-uint64_t clocks_wall_ms(const struct clocks *clocks, uint64_t majority_clock_now_ms,
-                        uint64_t mono_ms);
+uint64_t clocks_wall_ms(const struct clocks *clocks, uint64_t now_ms, uint64_t mono_ms);
 uint64_t clocks_lease_ms(const struct clocks *clocks, uint64_t mono_ms);
 
 /* Records that an entry was stamped with @wall_ms, so that no later entry gets an earlier time. */

@@ -2,36 +2,36 @@
 
 #include "raft_fsm/base/assert.h"
 
-struct look { /* The occurrences of a schedule that are due. */
-    uint64_t due[PLAN_LOOK_MAX];
+struct occurrences { /* The occurrences of a schedule that are due. */
+    uint64_t due[PLAN_OCCURRENCES_MAX];
     uint32_t count;
     uint64_t next_ms; /* The occurrence after those, or 0 if there is none. */
 };
 
 /* Stores the first occurrence after @after_ms in *@next_ms_out, or 0 if there is none. Returns
  * false if the planner cannot compute it. */
-static bool find_next(struct planner *calendar, const struct fsm_schedule *schedule,
+static bool find_next(struct planner *planner, const struct fsm_schedule *schedule,
                       uint64_t after_ms, uint64_t *next_ms_out)
 {
     struct error err;
     uint64_t next_ms = 0;
     enum kth_status status =
-        calendar->next(calendar->context, schedule->cron, schedule->zone, after_ms, &next_ms, &err);
+        planner->next(planner->context, schedule->cron, schedule->zone, after_ms, &next_ms, &err);
     if (status != KTH_OK && status != KTH_ERR_NOT_FOUND) return false;
     *next_ms_out = status == KTH_OK ? next_ms : 0;
     return true;
 }
 
-static bool look(struct planner *calendar, const struct fsm_schedule *schedule, uint64_t wall_ms,
-                 struct look *look_out)
+static bool find_due(struct planner *planner, const struct fsm_schedule *schedule, uint64_t wall_ms,
+                     struct occurrences *found_out)
 {
-    look_out->count = 0;
-    look_out->next_ms = schedule->due_ms;
-    while (look_out->count < PLAN_LOOK_MAX) {
-        uint64_t at = look_out->next_ms;
-        look_out->due[look_out->count++] = at;
-        if (!find_next(calendar, schedule, at, &look_out->next_ms)) return false;
-        if (look_out->next_ms == 0 || look_out->next_ms > wall_ms) break;
+    found_out->count = 0;
+    found_out->next_ms = schedule->due_ms;
+    while (found_out->count < PLAN_OCCURRENCES_MAX) {
+        uint64_t at = found_out->next_ms;
+        found_out->due[found_out->count++] = at;
+        if (!find_next(planner, schedule, at, &found_out->next_ms)) return false;
+        if (found_out->next_ms == 0 || found_out->next_ms > wall_ms) break;
     }
     return true;
 }
@@ -39,49 +39,52 @@ static bool look(struct planner *calendar, const struct fsm_schedule *schedule, 
 /* Returns true if the time zone's rules have changed since the occurrence was planned, so that it
  * is now due later. The caller then reschedules the occurrence without counting it as missed. An
  * occurrence that moved to an earlier time simply runs now. */
-static bool has_moved(struct planner *calendar, const struct fsm_schedule *schedule,
+static bool has_moved(struct planner *planner, const struct fsm_schedule *schedule,
                       uint64_t *next_ms_out)
 {
-    return find_next(calendar, schedule, schedule->due_ms - 1, next_ms_out) &&
+    return find_next(planner, schedule, schedule->due_ms - 1, next_ms_out) &&
            *next_ms_out > schedule->due_ms && *next_ms_out - schedule->due_ms <= PLAN_MOVED_MS;
 }
 
 /* Skips the first @count occurrences. */
-static void skip(const struct look *look, uint32_t count, struct command_schedule_fire *fire)
+static void skip(const struct occurrences *occurrences, uint32_t count,
+                 struct command_schedule_fire *fire)
 {
     fire->what = SCHEDULE_FIRE_SKIP;
     fire->missed = count;
-    fire->next_ms = count < look->count ? look->due[count] : look->next_ms;
+    fire->next_ms = count < occurrences->count ? occurrences->due[count] : occurrences->next_ms;
 }
 
 /* Runs the occurrence at index @place and skips those before it. */
-static void run(const struct look *look, uint32_t place, struct command_schedule_fire *fire)
+static void run(const struct occurrences *occurrences, uint32_t place,
+                struct command_schedule_fire *fire)
 {
     fire->what = SCHEDULE_FIRE_RUN;
-    fire->run_ms = look->due[place];
+    fire->run_ms = occurrences->due[place];
     fire->missed = place;
-    fire->next_ms = place + 1 < look->count ? look->due[place + 1] : look->next_ms;
+    fire->next_ms =
+        place + 1 < occurrences->count ? occurrences->due[place + 1] : occurrences->next_ms;
 }
 
-uint32_t schedule_plan(struct planner *calendar, const struct fsm_schedule *schedule,
+uint32_t schedule_plan(struct planner *planner, const struct fsm_schedule *schedule,
                        uint64_t wall_ms, struct command_schedule_fire *fire_out)
 {
     KTH_ASSERT(schedule->due_ms <= wall_ms);
-    struct look found = {.count = 0};
+    struct occurrences found = {.count = 0};
     struct command_schedule_fire fire = {
         .name = schedule->name,
         .revision = schedule->revision,
         .due_ms = schedule->due_ms,
     };
-    bool can_tell = schedule->due_ms == 0
-                        ? find_next(calendar, schedule, schedule->changed_ms, &fire.next_ms)
-                        : look(calendar, schedule, wall_ms, &found);
-    if (!can_tell) {
+    bool computed = schedule->due_ms == 0
+                        ? find_next(planner, schedule, schedule->changed_ms, &fire.next_ms)
+                        : find_due(planner, schedule, wall_ms, &found);
+    if (!computed) {
         fire.what = SCHEDULE_FIRE_DEFER;
         fire.next_ms = wall_ms + PLAN_DEFER_MS;
     } else if (schedule->due_ms == 0) {
         fire.what = SCHEDULE_FIRE_PLAN;
-    } else if (has_moved(calendar, schedule, &fire.next_ms)) {
+    } else if (has_moved(planner, schedule, &fire.next_ms)) {
         fire.what = SCHEDULE_FIRE_SKIP;
         /* More occurrences are due than one scan can hold. */
     } else if (found.next_ms != 0 && found.next_ms <= wall_ms) {

@@ -2,7 +2,7 @@
  *
  * Occurrences can be missed while there is no leader or the cluster is stopped. The schedule's
  * policy then decides whether to skip them, run only the latest, or run the latest
- * KTH_SCHEDULE_CATCH_UP_MAX one by one. One proposal covers at most PLAN_LOOK_MAX occurrences, and
+ * KTH_SCHEDULE_CATCH_UP_MAX one by one. One proposal covers at most PLAN_OCCURRENCES_MAX occurrences, and
  * any others are due again immediately. This module does no I/O except through the planner. */
 #ifndef KTH_NODE_REPLICA_TIME_SCHEDULE_PLAN_H
 #define KTH_NODE_REPLICA_TIME_SCHEDULE_PLAN_H
@@ -11,7 +11,7 @@
 #include "raft_fsm/command/types/schedule_commands.h"
 #include "raft_fsm/fsm.h"
 
-#define PLAN_LOOK_MAX 1000u
+#define PLAN_OCCURRENCES_MAX 1000u
 /* The furthest that a change of time zone rules can move an occurrence. */
 #define PLAN_MOVED_MS (3u * 3600 * 1000)
 #define PLAN_DEFER_MS 60000u /* Retry interval if the next occurrence cannot be computed. */
@@ -19,7 +19,7 @@
 /* Fills @fire_out with the command for @schedule. Its name points into @schedule. @wall_ms must not
  * be later than the time that the next entry will get. Returns the number of occurrences examined,
  * as a measure of cost. */
-uint32_t schedule_plan(struct planner *calendar, const struct fsm_schedule *schedule,
+uint32_t schedule_plan(struct planner *planner, const struct fsm_schedule *schedule,
                        uint64_t wall_ms, struct command_schedule_fire *fire_out);
 
 #endif

@@ -8,11 +8,11 @@ struct replica;
 
 /* Backoff timers for the commands that the leader proposes itself: ticks and schedule firings. */
 struct leader_timers {
-    uint64_t again_ms; /* Propose nothing before this time, because libraft rejected an entry. */
-    uint64_t note_ms;  /* Earliest time to log again that schedules are waiting for capacity. */
+    uint64_t retry_ms; /* Propose nothing before this time, because libraft rejected an entry. */
+    uint64_t log_ms;   /* Earliest time to log again that schedules are waiting for capacity. */
     uint64_t fires_ms; /* Fire no schedule before this time, because capacity ran out. */
     uint64_t deferred; /* Number of times that a schedule could not be planned. */
-    uint64_t deferred_note_ms;
+    uint64_t deferred_log_ms;
 };
 
 /* Returns the milliseconds until a schedule is due, or UINT64_MAX if no timer is needed. */

@@ -238,7 +238,7 @@ static bool is_of_others(struct history *history, struct slice request)
 static const struct call *culprit(struct sim *sim, const struct memory *memory,
                                   const struct fact *fact)
 {
-    uint64_t on_way = sim->plan.replica.inflight_batches_max + ENTRIES_MORE;
+    uint64_t on_way = sim->plan.replica.unapplied_entries_max + ENTRIES_MORE;
     const struct call *found = NULL;
     for (uint32_t i = memory->asked_count; i > 0; i--) {
         const struct call *call = history_call(&sim->history, memory->asked[i - 1]);

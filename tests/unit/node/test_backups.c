@@ -358,7 +358,7 @@ TEST(the_progress_counter_rises_only_with_applied_entries_and_written_pieces)
     uint64_t before = replica_snapshot_progress(replica, 1);
     enqueue(1001); /* beyond the index */
     assert_int_equal(replica_snapshot_progress(replica, 1), before);
-    replica->taking.wanted = true;
+    replica->snapshot_task.wanted = true;
     cluster_touch(cluster, 1);
     cluster_run(cluster, 1000);
     assert_true(replica_snapshot_progress(replica, 1) > before);

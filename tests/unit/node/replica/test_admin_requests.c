@@ -104,8 +104,9 @@ TEST(a_snapshot_may_take_longer_than_a_request)
         change(&ask, CLUSTER_SNAPSHOT, 0);
         assert_int_equal(ask.result, KTH_OK);
         asked++;
-        cluster_replica(cluster, leader)->taking.pieces++; /* the mock disk writes all at the end */
-        cluster_run(cluster, 300); /* it may be done before it is asked for again */
+        cluster_replica(cluster, leader)
+            ->snapshot_task.pieces++; /* the mock disk writes all at the end */
+        cluster_run(cluster, 300);    /* it may be done before it is asked for again */
     } while (ask.outcome == CHANGE_UNDER_WAY && asked < 20);
     assert_true(asked > 1);
     assert_int_equal(ask.outcome, CHANGE_MADE);

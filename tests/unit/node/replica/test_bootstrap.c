@@ -103,7 +103,7 @@ static struct cluster *cluster_make(uint32_t nodes, uint64_t seed)
 
 static uint64_t cluster_id(struct cluster *cluster, uint64_t node)
 {
-    return cluster_replica(cluster, node)->founding.cluster_id;
+    return cluster_replica(cluster, node)->bootstrap.cluster_id;
 }
 
 TEST(a_cluster_of_one_founds_at_once)

@@ -83,7 +83,7 @@ TEST(listings_that_find_nothing_are_spread_over_turns)
     list(asks);
     cluster_run(cluster, 200);
     assert_int_equal(count_answered(asks), LISTINGS);
-    assert_in_range(most[leader], JOBS, READ_STEPS_PER_TURN + 2 * JOBS);
+    assert_in_range(most[leader], JOBS, READ_STEPS_PER_ITERATION + 2 * JOBS);
 }
 
 TEST(listings_leave_the_loop_to_commands_and_to_small_queries)
@@ -103,7 +103,7 @@ TEST(listings_leave_the_loop_to_commands_and_to_small_queries)
     assert_int_equal(job.answers, 1);
     assert_int_equal(enqueues[MS / 2].answers, 1);
     /* An eighth of the loop's time is about a thousand steps a ms. */
-    assert_in_range(listed * JOBS, JOBS, MS * 1100 + READ_STEPS_PER_TURN + JOBS);
+    assert_in_range(listed * JOBS, JOBS, MS * 1100 + READ_STEPS_PER_ITERATION + JOBS);
     cluster_run(cluster, 1000);
     assert_int_equal(count_answered(asks), LISTINGS);
 }
@@ -134,7 +134,7 @@ TEST(entries_with_much_work_are_spread_over_turns)
     cluster_start(cluster, follower);
     assert_true(ask_all_equal(cluster, 10000));
     /* It has all of them at once, the enqueues as well. */
-    assert_in_range(most[follower], LIST * 8, APPLY_STEPS_PER_TURN + LIST * 32);
+    assert_in_range(most[follower], LIST * 8, APPLY_STEPS_PER_ITERATION + LIST * 32);
 }
 
 EACH_TEST_WITH(setup, cluster_end)

@@ -81,7 +81,7 @@ static void chaos(struct cluster *cluster)
     } else if (dice < 82) {
         cluster_start_all(cluster);
     } else if (dice < 86 && leader != 0) {
-        replica_hand_over(cluster_replica(cluster, leader), handed_over, NULL);
+        replica_transfer_leadership(cluster_replica(cluster, leader), handed_over, NULL);
         cluster_touch(cluster, leader);
     } else if (dice < 90) {
         cluster_jump_wall(cluster, id, (int64_t)prng_below(prng, 20000) - 10000);

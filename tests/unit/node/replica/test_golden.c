@@ -143,7 +143,7 @@ static void go_on(struct disk *backup)
     replica.member_count = 1;
     replica.segment_bytes = 64u * 1024;
     replica.disk = disk_mem_disk(cluster_disk(cluster, 1));
-    enum kth_status status = restore_folder(&replica, backup, DISK_SINGLE_NAME, &restored, &err);
+    enum kth_status status = restore_directory(&replica, backup, DISK_SINGLE_NAME, &restored, &err);
     if (status != KTH_OK) fail_msg("it is not restored any more: %s", err.text);
     cluster_jump_wall(cluster, 1,
                       (int64_t)(restored.wall_ms - cluster_wall_ms(cluster)) + YEARS_MS);

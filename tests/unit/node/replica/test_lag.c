@@ -7,7 +7,7 @@
 static void run(struct lag *lag, uint64_t from_ms, uint64_t to_ms)
 {
     for (uint64_t now_ms = from_ms; now_ms <= to_ms; now_ms += 100) {
-        lag_look(lag, now_ms, now_ms / 100);
+        lag_record(lag, now_ms, now_ms / 100);
     }
 }
 
@@ -26,11 +26,11 @@ TEST(the_first_entry_that_a_member_lacks_tells_its_lag)
 TEST(a_quiet_log_makes_nobody_late)
 {
     struct lag lag = {.count = 0};
-    lag_look(&lag, 1000, 7);
-    lag_look(&lag, 900000, 7);
+    lag_record(&lag, 1000, 7);
+    lag_record(&lag, 900000, 7);
     assert_int_equal(lag_since_ms(&lag, 7, 0), 0);
     assert_int_equal(lag_since_ms(&lag, 6, 0), 1000);
-    lag_look(&lag, 950000, 8);
+    lag_record(&lag, 950000, 8);
     assert_int_equal(lag_since_ms(&lag, 7, 0), 950000);
 }
 
@@ -39,7 +39,7 @@ TEST(a_member_that_is_away_for_long_is_late_for_as_long)
     struct lag lag = {.count = 0};
     uint64_t since_ms = 0;
     for (uint64_t now_ms = 1000; now_ms < 5000000; now_ms += 100) {
-        lag_look(&lag, now_ms, now_ms / 100);
+        lag_record(&lag, now_ms, now_ms / 100);
         since_ms = lag_since_ms(&lag, 2000, since_ms); /* it went away at 200,000 ms */
     }
     assert_in_range(since_ms, 200100, 201100);

@@ -53,12 +53,12 @@ TEST(what_was_in_flight_when_the_lead_was_lost_is_answered_by_what_became_of_it)
     assert_int_equal(next.result, KTH_ERR_NOT_FOUND);
 }
 
-TEST(what_waited_for_a_batch_is_refused_when_the_lead_is_lost)
+TEST(what_waited_for_an_entry_is_refused_when_the_lead_is_lost)
 {
     struct ask asks[40];
     assert_true(ask_all_equal(cluster, 1000)); /* nothing is in flight */
     cluster_isolate(cluster, leader);
-    /* Four batches are in flight, what comes then gathers. */
+    /* Four entries are in flight, what comes then gathers. */
     for (uint32_t i = 0; i < 40; i++) {
         ask_enqueue(&asks[i], cluster, leader, i + 1, "jobs");
         assert_int_equal(asks[i].refused, KTH_OK);
@@ -97,7 +97,7 @@ static void handed(void *context, enum kth_status status)
 static void hand_over(uint64_t id)
 {
     handed_count = 0;
-    replica_hand_over(cluster_replica(cluster, id), handed, NULL);
+    replica_transfer_leadership(cluster_replica(cluster, id), handed, NULL);
     assert_int_equal(handed_count, 0); /* not from inside the call */
     cluster_touch(cluster, id);
 }
@@ -331,10 +331,10 @@ TEST(who_is_woken_for_nothing_counts_it)
     replica_wake(replica);
     replica_wake(replica);
     replica_wake(replica);
-    assert_int_equal(replica->idling.turns, 2);
-    replica->idling.turns = 0;
+    assert_int_equal(replica->idle.turns, 2);
+    replica->idle.turns = 0;
     cluster_run(cluster, 10000);
-    assert_int_equal(replica->idling.turns, 0);
+    assert_int_equal(replica->idle.turns, 0);
 }
 
 /* Nothing is committed, so that commands gather until no more fit. */

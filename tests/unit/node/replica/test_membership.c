@@ -171,7 +171,7 @@ TEST(c65_an_emptied_node_votes_again_only_after_it_was_replaced)
     assert_within(20000, has_vote_with_new_folder(victim));
     /* Its old folder, should somebody put it back, is not taken for the new one. */
     struct replica *replica = cluster_replica(cluster, ask_leader(cluster));
-    struct peer_hello old = {.cluster_id = replica->founding.cluster_id,
+    struct peer_hello old = {.cluster_id = replica->bootstrap.cluster_id,
                              .from = victim,
                              .to = replica->options.id,
                              .membership = PEER_MEMBER_FULL,
@@ -203,7 +203,7 @@ static bool has_no_vote(uint64_t id)
 {
     if (cluster_leader(cluster) == 0) return false;
     const struct member *member = members_find_const(members(), id);
-    return member != NULL && !member->voter && member->stays;
+    return member != NULL && !member->voter && member->permanent;
 }
 
 TEST(a_standby_stays_one_until_it_is_wanted_otherwise)
@@ -395,7 +395,7 @@ static void damage_a_snapshot_at(uint64_t offset)
     assert_within(30000, has_vote_with_new_folder(victim));
     assert_int_equal(ask_leader(cluster), leader);
     assert_true(ask_snapshot_index(cluster, leader) > index);
-    assert_in_range(cluster_replica(cluster, leader)->fetching.transfer_last, 1, 3);
+    assert_in_range(cluster_replica(cluster, leader)->fetch.transfer_last, 1, 3);
     assert_non_null(cluster_note(cluster, leader, "event=snapshot_refused"));
     ask_all_there(cluster, 1, 80);
 }
@@ -489,7 +489,7 @@ TEST(a_node_that_is_left_alone_goes_on_when_it_is_forced_to)
     cluster_crash(cluster, left, DISK_MEM_KEEP_NONE); /* and it stays so */
     cluster_start(cluster, left);
     assert_int_equal(ask_leader(cluster), left);
-    assert_int_equal(cluster_replica(cluster, left)->founding.cluster_id, 77);
+    assert_int_equal(cluster_replica(cluster, left)->bootstrap.cluster_id, 77);
     cluster_start(cluster, 4);
     assert_int_equal(done_change(CLUSTER_ADD, 4).result, KTH_OK);
     assert_voters(2);

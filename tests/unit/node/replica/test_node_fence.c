@@ -22,7 +22,7 @@ static int begin(void **state)
     assert_int_equal(done_change(CLUSTER_STANDBY, FORCED).result, KTH_OK);
     ask_enqueue_many(cluster, 4, 6);
     cluster_run(cluster, 1000);
-    old_id = cluster_replica(cluster, 1)->founding.cluster_id;
+    old_id = cluster_replica(cluster, 1)->bootstrap.cluster_id;
     new_id = cluster_id_after(old_id, 4711);
     return 0;
 }
@@ -39,7 +39,7 @@ static void force(void)
 static bool are_left_behind(void)
 {
     for (uint64_t id = 1; id <= 3; id++) {
-        if (!replica_is_left_behind(cluster_replica(cluster, id))) return false;
+        if (!replica_is_fenced(cluster_replica(cluster, id))) return false;
     }
     return true;
 }
@@ -65,7 +65,7 @@ static void assert_out_of_service(uint64_t node, uint32_t last_job)
     struct replica_status status;
     struct ask ask;
     replica_status(cluster_replica(cluster, node), &status);
-    assert_int_equal(status.left_by, new_id);
+    assert_int_equal(status.fenced_by, new_id);
     assert_int_equal(status.cluster_id, old_id);
     assert_int_equal(status.leader_id, 0);
     assert_int_equal(status.role, REPLICA_FOLLOWER);
@@ -220,10 +220,10 @@ TEST(only_the_member_itself_is_believed_that_its_cluster_was_forced)
         struct peer_hello hello = sound;
         claims[i].change(&hello);
         (void)replica_hello_check(replica, &hello, &why);
-        if (replica_is_left_behind(replica)) fail_msg("believed: %s", claims[i].who);
+        if (replica_is_fenced(replica)) fail_msg("believed: %s", claims[i].who);
     }
     assert_false(replica_hello_check(replica, &sound, &why));
-    assert_true(replica_is_left_behind(replica));
+    assert_true(replica_is_fenced(replica));
     cluster_touch(cluster, 1);
 }
 
@@ -240,7 +240,7 @@ TEST(a_copy_that_is_called_at_another_address_is_not_believed)
                                .answers = true};
     ask_change(&ask, cluster, leader, CLUSTER_REPLACE, FORCED, cluster_address(5));
     assert_false(replica_hello_check(cluster_replica(cluster, leader), &hello, &why));
-    assert_false(replica_is_left_behind(replica));
+    assert_false(replica_is_fenced(replica));
     assert_true(ask_wait(&ask, 20000));
 }
 
@@ -259,10 +259,10 @@ TEST(who_was_away_does_not_stop_those_who_know_better)
     }
     cluster_start(cluster, away);
     cluster_run(cluster, 3000);
-    assert_true(replica_is_left_behind(cluster_replica(cluster, away)));
+    assert_true(replica_is_fenced(cluster_replica(cluster, away)));
     cluster_heal(cluster);
     cluster_run(cluster, 10000);
     for (uint64_t id = 1; id <= 3; id++) {
-        if (id != away) assert_false(replica_is_left_behind(cluster_replica(cluster, id)));
+        if (id != away) assert_false(replica_is_fenced(cluster_replica(cluster, id)));
     }
 }

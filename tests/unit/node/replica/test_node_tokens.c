@@ -24,14 +24,14 @@ static uint64_t owner(uint64_t at, uint8_t number)
 {
     struct peer_pass asked = pass(number);
     bool sure;
-    return replica_pass_owner(cluster_replica(cluster, at), &asked, &sure);
+    return replica_token_owner(cluster_replica(cluster, at), &asked, &sure);
 }
 
 static bool is_sure(uint64_t at)
 {
     struct peer_pass asked = pass(99);
     bool sure;
-    assert_int_equal(replica_pass_owner(cluster_replica(cluster, at), &asked, &sure), 0);
+    assert_int_equal(replica_token_owner(cluster_replica(cluster, at), &asked, &sure), 0);
     return sure;
 }
 

@@ -1,4 +1,4 @@
-/* Batches: what gathers in which, in what order they go, and what becomes of those that are lost. */
+/* Log entries: what gathers in which, in what order they go, and what becomes of those that are lost. */
 
 #include <stdlib.h>
 
@@ -21,16 +21,16 @@ static int setup(void **state)
 static int teardown(void **state)
 {
     (void)state;
-    struct entry *batch;
+    struct entry *entry;
     for (;;) {
-        batch = proposer_take_waiting(&proposer);
-        if (batch == NULL) batch = proposer_take_below(&proposer, UINT64_MAX);
-        if (batch == NULL) break;
-        while (proposal_list_take(&batch->proposals) != NULL) {
+        entry = proposer_take_waiting(&proposer);
+        if (entry == NULL) entry = proposer_take_below(&proposer, UINT64_MAX);
+        if (entry == NULL) break;
+        while (proposal_list_take(&entry->proposals) != NULL) {
         }
-        while (proposal_list_take(&batch->reads) != NULL) {
+        while (proposal_list_take(&entry->reads) != NULL) {
         }
-        proposer_recycle(&proposer, batch);
+        proposer_recycle(&proposer, entry);
     }
     proposer_release(&proposer);
     return 0;
@@ -40,8 +40,8 @@ static struct entry_header submit_front(uint64_t index, uint64_t term)
 {
     uint8_t *bytes;
     size_t size;
-    struct entry *batch = proposer_take_ready(&proposer, 11, 22, &bytes, &size);
-    proposer_submitted(&proposer, batch, index, term);
+    struct entry *entry = proposer_take_ready(&proposer, 11, 22, &bytes, &size);
+    proposer_submitted(&proposer, entry, index, term);
     struct entry_header header;
     struct reader stream;
     assert_int_equal(entry_decode(slice_of(bytes, size), &header, &stream), KTH_OK);
@@ -49,7 +49,7 @@ static struct entry_header submit_front(uint64_t index, uint64_t term)
     return header;
 }
 
-TEST(commands_gather_in_one_batch_with_both_clocks)
+TEST(commands_gather_in_one_entry_with_both_clocks)
 {
     assert_true(proposer_is_idle(&proposer));
     assert_false(proposer_has_commands(&proposer));
@@ -68,7 +68,7 @@ TEST(commands_gather_in_one_batch_with_both_clocks)
     assert_int_equal(proposals[2].own.number, 2);
 }
 
-TEST(no_more_batches_are_in_flight_than_allowed)
+TEST(no_more_entries_are_in_flight_than_allowed)
 {
     for (uint64_t i = 1; i <= 2; i++) {
         proposer_append(&proposer, slice_of(command, 100), NULL);
@@ -82,7 +82,7 @@ TEST(no_more_batches_are_in_flight_than_allowed)
     assert_int_equal(submit_front(3, 1).count, 2);
 }
 
-TEST(a_batch_closes_at_its_bounds)
+TEST(an_entry_closes_at_its_bounds)
 {
     for (uint32_t i = 0; i <= KTH_ENTRY_COUNT_MAX; i++) {
         proposer_append(&proposer, slice_of(command, COMMAND_HEADER_BYTES), NULL);
@@ -95,7 +95,7 @@ TEST(a_batch_closes_at_its_bounds)
 }
 
 /* Each purge removes a thousand jobs, and has a few dozen bytes. */
-TEST(a_batch_closes_when_there_is_much_to_do_in_it)
+TEST(an_entry_closes_when_there_is_much_to_do_in_it)
 {
     struct buffer purge;
     struct command_queue_purge all = {
@@ -109,7 +109,7 @@ TEST(a_batch_closes_when_there_is_much_to_do_in_it)
     assert_in_range(submit_front(1, 1).count, 2, 32);
 }
 
-TEST(the_largest_command_fits_a_batch_alone)
+TEST(the_largest_command_fits_an_entry_alone)
 {
     proposer_append(&proposer, slice_of(command, KTH_COMMAND_BYTES_MAX), NULL);
     proposer_append(&proposer, slice_of(command, 100), NULL);
@@ -119,24 +119,24 @@ TEST(the_largest_command_fits_a_batch_alone)
 
 TEST(what_waits_is_bounded)
 {
-    assert_true(proposer_has_room(&proposer, KTH_COMMAND_BYTES_MAX));
+    assert_true(proposer_has_capacity(&proposer, KTH_COMMAND_BYTES_MAX));
     proposer_append(&proposer, slice_of(command, KTH_COMMAND_BYTES_MAX), NULL);
     proposer_append(&proposer, slice_of(command, KTH_COMMAND_BYTES_MAX - 100), NULL);
-    assert_true(proposer_has_room(&proposer, 100));
-    assert_false(proposer_has_room(&proposer, 101));
+    assert_true(proposer_has_capacity(&proposer, 100));
+    assert_false(proposer_has_capacity(&proposer, 101));
 }
 
-TEST(a_read_alone_makes_an_empty_batch)
+TEST(a_read_alone_makes_an_empty_entry)
 {
     struct proposal read = {.done = NULL};
     proposer_read(&proposer, &read);
     assert_int_equal(submit_front(1, 1).count, 0);
-    struct entry *batch = proposer_take(&proposer, 1, 1);
-    assert_ptr_equal(proposal_list_take(&batch->reads), &read);
-    proposer_recycle(&proposer, batch);
+    struct entry *entry = proposer_take(&proposer, 1, 1);
+    assert_ptr_equal(proposal_list_take(&entry->reads), &read);
+    proposer_recycle(&proposer, entry);
 }
 
-TEST(a_mark_lasts_until_its_batch_is_over)
+TEST(a_mark_lasts_until_its_entry_is_over)
 {
     for (uint64_t i = 1; i <= 2; i++) {
         proposer_append(&proposer, slice_of(command, 100), NULL);
@@ -146,9 +146,9 @@ TEST(a_mark_lasts_until_its_batch_is_over)
         proposer_mark_growth(&proposer, 1000);
         (void)submit_front(i, 1);
     }
-    assert_int_equal(proposer_over(&proposer), 0);
+    assert_int_equal(proposer_finished(&proposer), 0);
     proposer_recycle(&proposer, proposer_take(&proposer, 1, 1));
-    assert_int_equal(proposer_over(&proposer), 1);
+    assert_int_equal(proposer_finished(&proposer), 1);
     assert_int_equal(proposer.ticks, 1);
     assert_int_equal(proposer.fires, 1);
     assert_int_equal(proposer.growth, 1000);
@@ -159,7 +159,7 @@ TEST(a_mark_lasts_until_its_batch_is_over)
     assert_int_equal(proposer.ticks, 1);
     proposer_recycle(&proposer, proposer_take_waiting(&proposer));
     assert_int_equal(proposer.ticks, 0);
-    assert_int_equal(proposer_over(&proposer), 3);
+    assert_int_equal(proposer_finished(&proposer), 3);
 }
 
 TEST(a_withdrawn_proposal_leaves_its_command)
@@ -169,10 +169,10 @@ TEST(a_withdrawn_proposal_leaves_its_command)
     }
     proposal_list_remove(&proposals[1]);
     assert_int_equal(submit_front(1, 1).count, 3);
-    struct entry *batch = proposer_take(&proposer, 1, 1);
-    assert_ptr_equal(proposal_list_take(&batch->proposals), &proposals[0]);
-    assert_ptr_equal(proposal_list_take(&batch->proposals), &proposals[2]);
-    proposer_recycle(&proposer, batch);
+    struct entry *entry = proposer_take(&proposer, 1, 1);
+    assert_ptr_equal(proposal_list_take(&entry->proposals), &proposals[0]);
+    assert_ptr_equal(proposal_list_take(&entry->proposals), &proposals[2]);
+    proposer_recycle(&proposer, entry);
 }
 
 TEST(an_orphan_is_found_by_index_and_term_or_lost_with_a_later_term)

@@ -23,7 +23,7 @@ static void core_refuses(bool on)
     raft_set_capacity_threshold(&replica->raft, on ? UINT16_MAX : 0);
 }
 
-/* As many batches as there may be are on their way: what comes now gathers in the next one. */
+/* As many entries as there may be are on their way: what comes now gathers in the next one. */
 static void fill_the_flight(void)
 {
     static struct ask asks[4];
@@ -50,7 +50,7 @@ TEST(a_tick_that_the_core_refuses_is_proposed_again)
     assert_int_equal(ask.count, 1);
 }
 
-TEST(a_claim_behind_a_batch_that_the_core_refuses_waits_no_longer_than_it_may)
+TEST(a_claim_behind_an_entry_that_the_core_refuses_waits_no_longer_than_it_may)
 {
     struct ask refused;
     struct ask ask;

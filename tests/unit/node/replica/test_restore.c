@@ -64,7 +64,7 @@ static enum kth_status restore(struct cluster *to, uint64_t id, struct cluster *
     options.member_count = NODES;
     options.segment_bytes = 64u * 1024;
     options.disk = disk_mem_disk(cluster_disk(to, id));
-    return restore_folder(&options, disk_mem_disk(cluster_disk(from, 1)), name, &restored, &err);
+    return restore_directory(&options, disk_mem_disk(cluster_disk(from, 1)), name, &restored, &err);
 }
 
 static uint64_t cluster_id(struct cluster *cluster)
@@ -174,7 +174,7 @@ static enum kth_status verify(struct disk_mem *mem, struct verified *verified)
     replica_options_init(&options);
     options.segment_bytes = 64u * 1024;
     uint64_t calls = disk_mem_calls(mem);
-    enum kth_status status = verify_folder(&options, disk_mem_disk(mem), verified, &err);
+    enum kth_status status = verify_directory(&options, disk_mem_disk(mem), verified, &err);
     assert_int_equal(disk_mem_calls(mem), calls); /* nothing was changed */
     return status;
 }

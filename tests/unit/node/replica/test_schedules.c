@@ -33,7 +33,7 @@ static int setup(void **state)
     (void)state;
     struct cluster_options options;
     cluster_options_init(&options, 3, 26);
-    options.replica.calendar = &calendar;
+    options.replica.planner = &calendar;
     deaf = false;
     moved_ms = 0;
     cluster = cluster_new(&options);
@@ -163,7 +163,7 @@ TEST(c26_leaders_that_die_around_each_tick_make_no_second_job)
     assert_true(enqueued(leader) == row.jobs);
 }
 
-/* The plan is made while another batch is on its way, and the clock is set back before it gets its own. */
+/* The plan is made while another entry is on its way, and the clock is set back before it gets its own. */
 TEST(c24_a_clock_that_jumps_there_and_back_passes_over_nothing)
 {
     set("s", "100s", SCHEDULE_MISSED_SKIP);

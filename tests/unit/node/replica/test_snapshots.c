@@ -230,7 +230,7 @@ static bool slow_down(void *context, uint64_t from, uint64_t to, const uint8_t *
     struct peer_message message;
     struct error err;
     if (from == slow->follower && peer_decode(frame, size, from, &message, &err) == KTH_OK) {
-        const struct receiving *receiving = &cluster_replica(cluster, from)->receiving;
+        const struct snapshot_incoming *receiving = &cluster_replica(cluster, from)->incoming;
         bool is_whole = message.type == PEER_FRAME_SNAPSHOT_ACK && message.ack.offset > 0 &&
                         message.ack.offset == receiving->file_bytes;
         peer_message_release(&message, true);
@@ -249,7 +249,7 @@ static void install_slowly(uint64_t follower, uint32_t ms, struct loss *chunks)
     cluster_run(cluster, iterations(100000, 10000));
     cluster_filter(cluster, lose, chunks);
     assert_true(chunks->seen > 0);
-    assert_true(cluster_replica(cluster, follower)->receiving.storing.checks);
+    assert_true(cluster_replica(cluster, follower)->incoming.store.verify);
     assert_null(cluster_note(cluster, follower, "snapshot_installed"));
 }
 
@@ -328,13 +328,13 @@ TEST(what_came_of_a_snapshot_goes_when_the_log_will_do)
     cluster_filter(cluster, lose, &chunks);
     cluster_start(cluster, follower);
     assert_within(2000, chunks.seen > 0);
-    assert_true(cluster_replica(cluster, follower)->receiving.transfer != 0);
+    assert_true(cluster_replica(cluster, follower)->incoming.transfer != 0);
     cluster_crash(cluster, leader, DISK_MEM_KEEP_ALL);
     assert_int_equal(ask_leader(cluster), other);
     cluster_run(cluster, 1000);
     cluster_filter(cluster, NULL, NULL);
     assert_null(cluster_note(cluster, follower, "snapshot_installed"));
-    assert_true(cluster_replica(cluster, follower)->receiving.transfer == 0);
+    assert_true(cluster_replica(cluster, follower)->incoming.transfer == 0);
 }
 
 /* ---- Disks are slow ---- */
@@ -442,7 +442,7 @@ TEST(a_node_stops_without_the_snapshot_that_it_was_writing)
     uint64_t before = replica->snapshot.index;
     assert_true(ask_applied(cluster, node) > before);
     replica_want_snapshot(replica, ask_applied(cluster, node));
-    assert_true(replica->taking.busy);
+    assert_true(replica->snapshot_task.busy);
     cluster_stop(cluster, node);
     cluster_run(cluster, 10000);
     assert_false(cluster_is_up(cluster, node));

@@ -11,7 +11,7 @@ static void limit(uint64_t id, uint64_t bytes)
 {
     struct replica *replica = cluster_replica(cluster, id);
     replica->options.state_bytes_max = bytes;
-    replica->state_max.told_term = 0;
+    replica->state_max.sent_term = 0;
 }
 
 /* What all nodes that are up go by, a while later. */

@@ -33,7 +33,7 @@ static void tell(uint32_t told[CLUSTER_THREE + 1])
         cluster_replica(cluster, id)->options.on_vitals = hear;
     }
     cluster_filter(cluster, count, told);
-    replica_tell_vitals(cluster_replica(cluster, leader), slice_text("well"));
+    replica_broadcast_vitals(cluster_replica(cluster, leader), slice_text("well"));
     cluster_run(cluster, 1000);
 }
 

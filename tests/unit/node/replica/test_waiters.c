@@ -22,7 +22,7 @@ static int teardown(void **state)
     struct waiter *waiter;
     struct waiter_queue *queue;
     while ((queue = waiters_take_hot(&waiters)) != NULL) {
-        waiters_let_go(&waiters, queue);
+        waiters_clear_hot(&waiters, queue);
     }
     while ((waiter = waiters_first_idle(&waiters)) != NULL) {
         waiters_remove(&waiters, waiter);
@@ -94,13 +94,13 @@ TEST(a_queue_is_forgotten_when_nobody_waits_and_nothing_is_out)
     assert_null(waiters_take_hot(&waiters));
     waiters_propose(&waiters, one, queue);
     assert_int_equal(queue->outstanding, 1);
-    waiters_let_go(&waiters, queue);
+    waiters_clear_hot(&waiters, queue);
     assert_int_equal(waiters.queue_count, 1);
     waiters_remove(&waiters, one);
     assert_int_equal(waiters.queue_count, 0);
 }
 
-TEST(rechecks_come_in_the_order_of_batches)
+TEST(rechecks_come_in_the_order_of_entries)
 {
     struct waiter *one = add(0, 10, "a", NULL);
     struct waiter *two = add(1, 10, "a", NULL);
