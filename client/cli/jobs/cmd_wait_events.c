@@ -112,10 +112,8 @@ static int page_show(struct tool *tool, struct follow *follow, uint64_t end, boo
     *over_out = false;
     if (status != KTH_OK) {
         int code = tool_failed(tool, "events", status);
-        /* With --follow, continue after the
-        return status == KTH_ERR_BEHIND && follow->forever ? TOOL_OK
-                                                            * gap. */
-                                                           : code;
+        /* With --follow, continue after the gap. */
+        return status == KTH_ERR_BEHIND && follow->forever ? TOOL_OK : code;
     }
     bool more = list->cursor < end && list->cursor != options->cursor;
     int code = list_write(tool, list) ? TOOL_OK : TOOL_REFUSED;
