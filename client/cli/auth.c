@@ -16,7 +16,7 @@ static const char *user_token(void)
 
 /* The path is passed through the environment, where every client handle and every command started
  * by `kathikon work` finds it. */
-bool tool_sign_in(const char *path, bool wins)
+bool tool_use_token_file(const char *path, bool wins)
 {
     if (wins && user_token() != NULL) (void)unsetenv("KATHIKON_TOKEN");
     if (setenv("KATHIKON_TOKEN_FILE", path, wins ? 1 : 0) == 0) return true;
@@ -24,7 +24,7 @@ bool tool_sign_in(const char *path, bool wins)
     return false;
 }
 
-bool tool_hand_on(void)
+bool tool_export_user_token(void)
 {
     const char *token = user_token();
     if (token == NULL || setenv("KATHIKON_USER_TOKEN", token, 1) == 0) return true;

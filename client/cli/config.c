@@ -49,20 +49,20 @@ static char *unquoted(char *value)
 
 static const char *key_unknown(const char *key)
 {
-    static char words[128]; /* The CLI is single-threaded. */
+    static char message[128]; /* The CLI is single-threaded. */
     struct suggest nearest;
     suggest_init(&nearest, slice_text(key));
     for (size_t i = 0; i < KEYS; i++) {
         suggest_consider(&nearest, keys[i].name);
     }
-    (void)snprintf(words, sizeof(words),
+    (void)snprintf(message, sizeof(message),
                    "there is no key '%.40s'%s%s%s; known are nodes, timeout, color and token_file",
                    key, nearest.name == NULL ? "" : ", did you mean ",
                    nearest.name == NULL ? "" : nearest.name, nearest.name == NULL ? "" : "?");
-    return words;
+    return message;
 }
 
-const char *config_line_take(struct tool *tool, char *line)
+const char *config_apply_line(struct tool *tool, char *line)
 {
     char *key = trimmed(line);
     if (key[0] == '\0' || key[0] == '#') return NULL;
@@ -74,20 +74,20 @@ const char *config_line_take(struct tool *tool, char *line)
     for (size_t i = 0; i < KEYS; i++) {
         if (strcmp(key, keys[i].name) != 0) continue;
         if (keys[i].key == TOOL_GLOBAL_NODES) {
-            (void)snprintf(tool->config_words, sizeof(tool->config_words), "%s", value);
-            value = tool->config_words;
+            (void)snprintf(tool->config_nodes, sizeof(tool->config_nodes), "%s", value);
+            value = tool->config_nodes;
         }
         if (keys[i].key == TOOL_GLOBAL_TOKEN_FILE) {
-            return tool_sign_in(value, false) ? NULL : "its value cannot be used";
+            return tool_use_token_file(value, false) ? NULL : "its value cannot be used";
         }
-        return tool_global_take(tool, keys[i].key, value) ? NULL : "its value cannot be used";
+        return tool_global_set(tool, keys[i].key, value) ? NULL : "its value cannot be used";
     }
     return key_unknown(key);
 }
 
 /* Returns true if @line sets a key that only a node's configuration has. kathikond also reads
  * KATHIKON_CONFIG, so the variable may point to a node's file. */
-static bool is_of_node(const char *line)
+static bool is_node_setting(const char *line)
 {
     static const char *const marks[] = {"data", "node_id", "members", "join", "listen_client"};
     line += strspn(line, " \t");
@@ -100,35 +100,36 @@ static bool is_of_node(const char *line)
 
 /* Applies every line of the file. Prints the first error and returns false if a line is invalid. If
  * @shared is set and the file turns out to be a node's configuration, errors are ignored. */
-static bool lines_take(struct tool *tool, int fd, const char *path, bool shared)
+static bool apply_lines(struct tool *tool, int fd, const char *path, bool shared)
 {
-    struct lines_in in;
+    struct line_reader in;
     struct slice text;
-    char wrong[192] = "";
+    char first_error[192] = "";
     bool of_node = false;
-    lines_in_init(&in, fd, LINE_BYTES);
-    for (unsigned number = 1; lines_in_next(&in, &text); number++) {
+    line_reader_init(&in, fd, LINE_BYTES);
+    for (unsigned number = 1; line_reader_next(&in, &text); number++) {
         char line[LINE_BYTES];
         bool fits = text.size < LINE_BYTES;
         (void)snprintf(line, sizeof(line), "%.*s", fits ? (int)text.size : 0,
                        (const char *)text.data);
-        of_node = of_node || (shared && is_of_node(line));
-        const char *why = fits ? config_line_take(tool, line) : "the line is longer than 511 bytes";
-        if (why == NULL || wrong[0] != '\0') continue;
-        (void)snprintf(wrong, sizeof(wrong), "line %u: %s", number, why);
+        of_node = of_node || (shared && is_node_setting(line));
+        const char *why =
+            fits ? config_apply_line(tool, line) : "the line is longer than 511 bytes";
+        if (why == NULL || first_error[0] != '\0') continue;
+        (void)snprintf(first_error, sizeof(first_error), "line %u: %s", number, why);
     }
     if (in.error != 0) {
-        (void)snprintf(wrong, sizeof(wrong), "%s",
+        (void)snprintf(first_error, sizeof(first_error), "%s",
                        strerror(in.error)); /* NOLINT(concurrency-mt-unsafe) */
     }
-    lines_in_release(&in);
-    if (wrong[0] == '\0' || of_node) return true;
-    tool_message("%s, %s", path, wrong);
+    line_reader_release(&in);
+    if (first_error[0] == '\0' || of_node) return true;
+    tool_message("%s, %s", path, first_error);
     return false;
 }
 
 /* NOLINTBEGIN(concurrency-mt-unsafe): the CLI is single-threaded */
-static bool file_start(struct tool *tool)
+static bool apply_file(struct tool *tool)
 {
     char path[PATH_MAX];
     const char *given = getenv("KATHIKON_CONFIG");
@@ -148,14 +149,14 @@ static bool file_start(struct tool *tool)
         tool_message("the path of the configuration file is too long");
         return false;
     }
-    bool asked = given != NULL && given[0] != '\0';
+    bool is_explicit = given != NULL && given[0] != '\0';
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
-        if (!asked && (errno == ENOENT || errno == ENOTDIR || errno == EACCES)) return true;
+        if (!is_explicit && (errno == ENOENT || errno == ENOTDIR || errno == EACCES)) return true;
         tool_message("cannot read the configuration file '%s': %s", path, strerror(errno));
         return false;
     }
-    bool good = lines_take(tool, fd, path, asked);
+    bool good = apply_lines(tool, fd, path, is_explicit);
     (void)close(fd);
     return good;
 }
@@ -169,11 +170,11 @@ bool config_start(struct tool *tool)
                      {"KATHIKON_TIMEOUT", TOOL_GLOBAL_TIMEOUT},
                      {"KATHIKON_COLOR", TOOL_GLOBAL_COLOR}};
     tool->timeout_ms = 30000;
-    if (!file_start(tool)) return false;
+    if (!apply_file(tool)) return false;
     for (size_t i = 0; i < sizeof(variables) / sizeof(variables[0]); i++) {
         const char *value = getenv(variables[i].name);
         if (value == NULL || value[0] == '\0') continue;
-        if (tool_global_take(tool, variables[i].key, value)) continue;
+        if (tool_global_set(tool, variables[i].key, value)) continue;
         tool_message("this value comes from the environment variable %s", variables[i].name);
         return false;
     }

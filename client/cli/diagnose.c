@@ -10,68 +10,68 @@
 #include "client/lib/core/client.h"
 #include "rpc/client/os.h"
 
-#define LOOK_MS 1000u /* Delay before the first probe, and before a message on a terminal. */
+#define PROBE_DELAY_MS 1000u /* Delay before the first probe, and before a message on a terminal. */
 /* Delay before a message elsewhere, so that failovers stay out of logs. */
-#define SAY_MS       5000u
-#define PORT_MS      300u  /* Probe timeout for one node. */
-#define PORTS_MS_MAX 1000u /* Probe timeout for all nodes together. */
-#define LOOKS_MAX    10u   /* The last probe runs after about 15 minutes. */
+#define MESSAGE_DELAY_MS 5000u
+#define PORT_MS          300u  /* Probe timeout for one node. */
+#define PORTS_MS_MAX     1000u /* Probe timeout for all nodes together. */
+#define PROBES_MAX       10u   /* The last probe runs after about 15 minutes. */
 
 static struct {
     struct kth_client *client;
     uint64_t call;     /* Number of the most recently submitted call. */
     uint64_t since_ms; /* When the CLI started waiting for a node to accept that call. */
-    uint64_t look_ms;  /* When to probe the ports next. */
-    uint32_t looks;    /* Probes so far. Each one doubles the delay before the next. */
-    bool over;         /* None of the listed ports can ever serve this client. */
-    bool said;
+    uint64_t probe_ms; /* When to probe the ports next. */
+    uint32_t probes;   /* Probes so far. Each one doubles the delay before the next. */
+    bool hopeless;     /* None of the listed ports can ever serve this client. */
+    bool printed;
     char found[ENDPOINT_TEXT_SIZE + 128];
-} patience; /* The CLI is single-threaded and waits for one call at a time. */
+} diagnosis; /* The CLI is single-threaded and waits for one call at a time. */
 
 /* Returns why a port with this protocol can never serve this client, or NULL if it might. */
-static const char *misfit(enum port_speaks speaks)
+static const char *protocol_mismatch(enum port_protocol protocol)
 {
-    bool tls = patience.client->tls != NULL;
-    if (speaks == PORT_HTTP) {
+    bool tls = diagnosis.client->tls != NULL;
+    if (protocol == PORT_HTTP) {
         return "is an HTTP port; a node's client port is wanted, 7600 unless it was set";
     }
-    if (speaks == PORT_TLS && !tls) {
+    if (protocol == PORT_TLS && !tls) {
         return "speaks TLS alone; KATHIKON_TLS_CA must name the certificate of its authority";
     }
-    if (speaks == PORT_CLIENTS && tls) return "speaks no TLS, for which KATHIKON_TLS_CA asks";
+    if (protocol == PORT_CLIENTS && tls) return "speaks no TLS, for which KATHIKON_TLS_CA asks";
     return NULL;
 }
 
 /* Probes the listed ports and records the first problem found. Returns true if none of them can
  * ever serve this client. */
-static bool look(const struct endpoints *endpoints)
+static bool probe_ports(const struct endpoints *endpoints)
 {
-    uint32_t misfits = 0;
+    uint32_t mismatches = 0;
     uint64_t until_ms = os_now_ms() + PORTS_MS_MAX;
     for (uint32_t i = 0; i < endpoints->count && os_now_ms() < until_ms; i++) {
         const struct endpoint *node = &endpoints->nodes[i];
         char address[ENDPOINT_TEXT_SIZE];
-        enum port_speaks speaks = port_ask(node->host, node->port, PORT_MS);
-        const char *why = misfit(speaks);
-        if (why != NULL) misfits++;
-        if (speaks == PORT_CLOSES) {
+        enum port_protocol protocol = port_probe(node->host, node->port, PORT_MS);
+        const char *why = protocol_mismatch(protocol);
+        if (why != NULL) mismatches++;
+        if (protocol == PORT_CLOSES) {
             why =
                 "closes connections without a word; is it the port for clients (7600 by default)?";
         }
-        if (why == NULL || patience.found[0] != '\0') continue;
+        if (why == NULL || diagnosis.found[0] != '\0') continue;
         endpoint_show(node, address);
-        (void)snprintf(patience.found, sizeof(patience.found), "%s %s", address, why);
+        (void)snprintf(diagnosis.found, sizeof(diagnosis.found), "%s %s", address, why);
     }
-    return misfits == endpoints->count;
+    return mismatches == endpoints->count;
 }
 
-static void say(const struct calls *calls)
+static void print_waiting(const struct calls *calls)
 {
     char address[ENDPOINT_TEXT_SIZE];
     endpoint_show(&calls->endpoints.nodes[calls->node], address);
-    patience.said = true;
-    if (patience.found[0] != '\0') {
-        tool_message("waits for a node: %s", patience.found);
+    diagnosis.printed = true;
+    if (diagnosis.found[0] != '\0') {
+        tool_message("waits for a node: %s", diagnosis.found);
     } else if (calls->trouble[0] != '\0') {
         tool_message("waits for a node: %s", calls->trouble);
     } else {
@@ -81,53 +81,54 @@ static void say(const struct calls *calls)
 
 /* Reports that a node has received the request but has not responded. The node may be busy, or it
  * may have no leader. */
-static void say_slow(const struct calls *calls)
+static void print_slow_response(const struct calls *calls)
 {
     char address[ENDPOINT_TEXT_SIZE];
     endpoint_show(&calls->endpoints.nodes[calls->node], address);
-    patience.said = true;
+    diagnosis.printed = true;
     tool_message("waits for an answer of %s; kathikon cluster status tells if there is a leader",
                  address);
 }
 
 /* Probes the ports and prints a message when either is due. Called while no node has accepted the
  * request. Returns the time at which to call again. */
-static uint64_t wait_on(struct calls *calls, uint64_t now_ms, bool person)
+static uint64_t probe_and_report(struct calls *calls, uint64_t now_ms, bool on_terminal)
 {
-    if (now_ms >= patience.look_ms) {
-        patience.over = look(&calls->endpoints);
+    if (now_ms >= diagnosis.probe_ms) {
+        diagnosis.hopeless = probe_ports(&calls->endpoints);
         /* A port that was too slow for this probe may answer a later one. */
-        bool again = patience.found[0] == '\0' && ++patience.looks < LOOKS_MAX;
-        patience.look_ms = again ? os_now_ms() + (LOOK_MS << patience.looks) : UINT64_MAX;
-        if (patience.over) {
+        bool again = diagnosis.found[0] == '\0' && ++diagnosis.probes < PROBES_MAX;
+        diagnosis.probe_ms =
+            again ? os_now_ms() + (PROBE_DELAY_MS << diagnosis.probes) : UINT64_MAX;
+        if (diagnosis.hopeless) {
             calls_give_up(calls);
             return now_ms;
         }
     }
-    uint64_t say_ms = patience.since_ms + (person ? LOOK_MS : SAY_MS);
-    if (!patience.said && now_ms >= say_ms) say(calls);
-    return patience.said || patience.look_ms < say_ms ? patience.look_ms : say_ms;
+    uint64_t message_ms = diagnosis.since_ms + (on_terminal ? PROBE_DELAY_MS : MESSAGE_DELAY_MS);
+    if (!diagnosis.printed && now_ms >= message_ms) print_waiting(calls);
+    return diagnosis.printed || diagnosis.probe_ms < message_ms ? diagnosis.probe_ms : message_ms;
 }
 
 static uint64_t watch(void *context, uint64_t now_ms, uint64_t due_ms)
 {
     struct calls *calls = context;
     const struct open_calls *open = &calls->open;
-    bool person = isatty(STDERR_FILENO) == 1;
+    bool on_terminal = isatty(STDERR_FILENO) == 1;
     bool taken = calls->dial.state == DIAL_OPEN && open->sent.count > 0;
     bool long_call = taken && open->sent.count == open->sent_slow_count; /* Expected to block. */
-    if (taken && calls->trouble[0] == '\0') patience.found[0] = '\0';
-    if (long_call || patience.call != open->number) {
-        patience.call = open->number;
-        patience.since_ms = now_ms;
+    if (taken && calls->trouble[0] == '\0') diagnosis.found[0] = '\0';
+    if (long_call || diagnosis.call != open->number) {
+        diagnosis.call = open->number;
+        diagnosis.since_ms = now_ms;
     }
-    if (long_call || (taken && (patience.said || !person))) return due_ms;
-    uint64_t next_ms = patience.since_ms + LOOK_MS;
+    if (long_call || (taken && (diagnosis.printed || !on_terminal))) return due_ms;
+    uint64_t next_ms = diagnosis.since_ms + PROBE_DELAY_MS;
     if (now_ms >= next_ms && taken) {
-        say_slow(calls);
+        print_slow_response(calls);
         return due_ms;
     }
-    if (now_ms >= next_ms) next_ms = wait_on(calls, now_ms, person);
+    if (now_ms >= next_ms) next_ms = probe_and_report(calls, now_ms, on_terminal);
     return next_ms < due_ms ? next_ms : due_ms;
 }
 
@@ -138,19 +139,19 @@ void diagnose_begin(const struct tool *tool)
         tool->command == &command_top) {
         return;
     }
-    patience.client = tool->client;
+    diagnosis.client = tool->client;
     tool->client->share.watch_context = &tool->client->share.calls;
     tool->client->share.watch = watch;
 }
 
 const char *diagnose_reason(void)
 {
-    return patience.found;
+    return diagnosis.found;
 }
 
 bool diagnose_is_hopeless(const struct tool *tool)
 {
-    return patience.over || endpoints_are_http(&tool->client->share.calls.endpoints);
+    return diagnosis.hopeless || endpoints_are_http(&tool->client->share.calls.endpoints);
 }
 
 bool diagnose_no_local_node(const struct tool *tool)
@@ -163,7 +164,7 @@ bool diagnose_no_local_node(const struct tool *tool)
 bool leader_check(const struct kth_member_list *list)
 {
     size_t voters = 0;
-    size_t there = 0;
+    size_t reachable = 0;
     for (size_t i = 0; i < list->count; i++) {
         const struct kth_member *member = &list->members[i];
         if (member->leader) return false;
@@ -176,15 +177,15 @@ bool leader_check(const struct kth_member_list *list)
         }
         if (!member->voter) continue;
         voters++;
-        there += member->self || member->connected;
+        reachable += member->self || member->connected;
     }
-    if (there > voters / 2) {
+    if (reachable > voters / 2) {
         tool_message("no node leads now: one is being elected");
     } else {
         tool_message(
             "no node leads: of %zu voters %zu %s there, and %zu are needed; no job is taken or "
             "given out until then",
-            voters, there, there == 1 ? "is" : "are", voters / 2 + 1);
+            voters, reachable, reachable == 1 ? "is" : "are", voters / 2 + 1);
     }
     return true;
 }
@@ -194,7 +195,7 @@ void diagnose_leader(const struct tool *tool)
     struct kth_member_list *list = NULL;
     const struct calls *calls = &tool->client->share.calls;
     if (calls->trouble[0] != '\0' && calls->trouble_tells == TROUBLE_AWAY) return;
-    kth_client_set_timeout(tool->client, LOOK_MS);
+    kth_client_set_timeout(tool->client, PROBE_DELAY_MS);
     if (kth_cluster(tool->client, &list) != KTH_OK) return;
     (void)leader_check(list);
     kth_member_list_free(list);

@@ -70,7 +70,7 @@ static void number_put(const struct tool_number *number, uint64_t value)
 
 /* Parses @text and stores it in the flag's variable. If the value is invalid, prints an error and
  * returns false. */
-static bool value_take(const struct tool_flag *flag, const char *text)
+static bool value_parse(const struct tool_flag *flag, const char *text)
 {
     char option[64];
     uint64_t value = 0;
@@ -93,12 +93,12 @@ static bool value_take(const struct tool_flag *flag, const char *text)
     return true;
 }
 
-bool tool_global_take(struct tool *tool, enum tool_global flag, const char *text)
+bool tool_global_set(struct tool *tool, enum tool_global flag, const char *text)
 {
     uint64_t timeout_ms = 0;
     switch (flag) {
     case TOOL_GLOBAL_NODES: tool->nodes = text; return true;
-    case TOOL_GLOBAL_TOKEN_FILE: return tool_sign_in(text, true);
+    case TOOL_GLOBAL_TOKEN_FILE: return tool_use_token_file(text, true);
     case TOOL_GLOBAL_TIMEOUT:
         if (!value_duration("--timeout", text, 10, 3600000, &timeout_ms)) return false;
         tool->timeout_ms = (uint32_t)timeout_ms;
@@ -123,23 +123,23 @@ static bool is_missing(const struct tool_flag *flag, const char *text)
 }
 
 /* Handles the flag for which getopt_long() returned @key. Returns false if parsing should stop. */
-static bool flag_take(struct tool *tool, int key, const char *text)
+static bool flag_apply(struct tool *tool, int key, const char *text)
 {
     if (key >= GLOBAL) {
         int flag = key - GLOBAL;
         if (is_missing(&global_flags[flag], text)) return false;
-        if (!tool_global_take(tool, (enum tool_global)flag, text)) return false;
+        if (!tool_global_set(tool, (enum tool_global)flag, text)) return false;
         return !tool->help || tool->command == NULL; /* --help skips the remaining flags. */
     }
-    unsigned place = (unsigned)(key - OWN) % FLAGS_MAX; /* A table has at most FLAGS_MAX flags. */
-    const struct tool_flag *flag = &flags_of(tool)[place];
-    tool->given |= (uint64_t)1 << place;
-    return !is_missing(flag, text) && value_take(flag, text);
+    unsigned index = (unsigned)(key - OWN) % FLAGS_MAX; /* A table has at most FLAGS_MAX flags. */
+    const struct tool_flag *flag = &flags_of(tool)[index];
+    tool->given |= (uint64_t)1 << index;
+    return !is_missing(flag, text) && value_parse(flag, text);
 }
 
 /* ---- All flags ---- */
 
-static void look_at(struct suggest *nearest, const struct tool_flag *flags)
+static void suggest_flags(struct suggest *nearest, const struct tool_flag *flags)
 {
     for (; flags->name != NULL; flags++) {
         suggest_consider(nearest, flags->name);
@@ -147,13 +147,13 @@ static void look_at(struct suggest *nearest, const struct tool_flag *flags)
 }
 
 /* Prints a "did you mean" hint after getopt has reported the unknown flag @text. */
-static void say_nearest(const struct tool *tool, const char *text)
+static void print_suggestion(const struct tool *tool, const char *text)
 {
     struct suggest nearest;
     if (strncmp(text, "--", 2) != 0) return;
     suggest_init(&nearest, slice_of(text + 2, strcspn(text + 2, "=")));
-    look_at(&nearest, flags_of(tool));
-    look_at(&nearest, global_flags);
+    suggest_flags(&nearest, flags_of(tool));
+    suggest_flags(&nearest, global_flags);
     if (nearest.name != NULL && nearest.distance > 0)
         tool_message("did you mean --%s?", nearest.name);
 }
@@ -168,9 +168,9 @@ bool tool_flags(struct tool *tool)
         /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
         int key = getopt_long(tool->argc + 1, parser->argv, letters, parser->options, NULL);
         if (key == -1) break;
-        if (key == '?' && optopt == 0) say_nearest(tool, parser->argv[optind - 1]);
+        if (key == '?' && optopt == 0) print_suggestion(tool, parser->argv[optind - 1]);
         if (key == 'h') key = GLOBAL + TOOL_GLOBAL_HELP;
-        good = key != '?' && flag_take(tool, key, optarg);
+        good = key != '?' && flag_apply(tool, key, optarg);
     }
     if (good) {
         memcpy(tool->argv, parser->argv + 1, (size_t)tool->argc * sizeof(char *));

@@ -13,7 +13,7 @@ static bool is_help(const char *text)
     return strcmp(text, "--help") == 0 || strcmp(text, "-h") == 0;
 }
 
-static bool help_asked(int argc, char **argv)
+static bool help_requested(int argc, char **argv)
 {
     for (int i = 0; i < argc && strcmp(argv[i], "--") != 0; i++) {
         if (is_help(argv[i])) return true;
@@ -40,7 +40,7 @@ static int command_missing(const struct tool *tool)
 {
     char words[128];
     const char *word = tool->argv[0];
-    bool help = help_asked(tool->argc, tool->argv);
+    bool help = help_requested(tool->argc, tool->argv);
     if (help && help_group(word)) return TOOL_OK;
     bool two = tool->argc > 1 && !help && tool->argv[1][0] != '-';
     (void)snprintf(words, sizeof(words), "%s%s%s", word, two ? " " : "", two ? tool->argv[1] : "");

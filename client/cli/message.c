@@ -8,23 +8,23 @@
 #include "rpc/net/secret.h"
 
 /* Masks access tokens, so that a token passed as the wrong argument does not end up in a log. */
-static void hide_tokens(char *words)
+static void hide_tokens(char *message)
 {
-    while ((words = strstr(words, SECRET_TOKEN_START)) != NULL) {
-        words += strlen(SECRET_TOKEN_START);
-        size_t size = strspn(words, "0123456789abcdef");
-        if (size >= 16) memset(words, '*', size);
+    while ((message = strstr(message, SECRET_TOKEN_START)) != NULL) {
+        message += strlen(SECRET_TOKEN_START);
+        size_t size = strspn(message, "0123456789abcdef");
+        if (size >= 16) memset(message, '*', size);
     }
 }
 
 void tool_message(const char *format, ...)
 {
     va_list args;
-    char *words = NULL;
+    char *message = NULL;
     va_start(args, format);
-    int size = vasprintf(&words, format, args);
+    int size = vasprintf(&message, format, args);
     va_end(args);
-    if (size >= 0) hide_tokens(words);
-    (void)fprintf(stderr, "kathikon: %s\n", size >= 0 ? words : "no memory for an error's words");
-    if (size >= 0) free(words);
+    if (size >= 0) hide_tokens(message);
+    (void)fprintf(stderr, "kathikon: %s\n", size >= 0 ? message : "no memory for an error's words");
+    if (size >= 0) free(message);
 }

@@ -10,7 +10,7 @@
 #define EXACT_MAX ((uint64_t)1 << 53)
 
 /* Exiting is safe, because the CLI holds no state that could be lost. */
-void *output_need(void *memory)
+void *output_check_alloc(void *memory)
 {
     if (memory == NULL) {
         (void)fputs("kathikon: out of memory\n", stderr);

@@ -51,6 +51,6 @@ int output_done(const struct tool *tool, const char *key, enum kth_status status
 const char *time_text(uint64_t ms, char text[TIME_TEXT_SIZE]);
 
 /* Returns @memory. If it is NULL, prints "out of memory" and exits. */
-void *output_need(void *memory);
+void *output_check_alloc(void *memory);
 
 #endif

@@ -17,25 +17,25 @@ static bool wait_for(int fd, short events, uint64_t until_ms)
     return now_ms < until_ms && poll(&polled, 1, (int)(until_ms - now_ms)) == 1;
 }
 
-static enum port_speaks tell(struct slice answer)
+static enum port_protocol classify(struct slice response)
 {
     struct frame frame;
-    if (answer.size >= 4 && memcmp(answer.data, "HTTP", 4) == 0) return PORT_HTTP;
-    if (answer.size >= 2 && answer.data[0] == 0x15 &&
-        answer.data[1] == 3) { /* A TLS alert record (RFC 8446). */
+    if (response.size >= 4 && memcmp(response.data, "HTTP", 4) == 0) return PORT_HTTP;
+    if (response.size >= 2 && response.data[0] == 0x15 &&
+        response.data[1] == 3) { /* A TLS alert record (RFC 8446). */
         return PORT_TLS;
     }
-    bool ours = frame_decode(answer, &frame) == KTH_OK && frame.type == FRAME_ERROR;
+    bool ours = frame_decode(response, &frame) == KTH_OK && frame.type == FRAME_ERROR;
     return ours ? PORT_CLIENTS : PORT_SILENT;
 }
 
-static enum port_speaks ask_address(const struct addrinfo *address, uint64_t until_ms)
+static enum port_protocol probe_address(const struct addrinfo *address, uint64_t until_ms)
 {
     /* The request must be at least as long as a frame header, or a client port would wait for
      * more. */
     static const char request[] =
         "GET / HTTP/1.0\r\nUser-Agent: kathikon, which asks what speaks here\r\n\r\n";
-    enum port_speaks speaks = PORT_SILENT;
+    enum port_protocol protocol = PORT_SILENT;
     int fd = socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0) return PORT_SILENT;
     if ((connect(fd, address->ai_addr, address->ai_addrlen) == 0 || errno == EINPROGRESS) &&
@@ -44,18 +44,18 @@ static enum port_speaks ask_address(const struct addrinfo *address, uint64_t unt
         wait_for(fd, POLLIN, until_ms)) {
         uint8_t bytes[1024];
         ssize_t got = recv(fd, bytes, sizeof(bytes), 0);
-        speaks = got > 0 ? tell(slice_of(bytes, (size_t)got)) : PORT_CLOSES;
+        protocol = got > 0 ? classify(slice_of(bytes, (size_t)got)) : PORT_CLOSES;
     }
     (void)close(fd);
-    return speaks;
+    return protocol;
 }
 
-enum port_speaks port_ask(const char *host, uint16_t port, uint32_t timeout_ms)
+enum port_protocol port_probe(const char *host, uint16_t port, uint32_t timeout_ms)
 {
     const char *why;
     int code = 0;
     struct addrinfo *addresses = NULL;
-    enum port_speaks speaks = PORT_SILENT;
+    enum port_protocol protocol = PORT_SILENT;
     uint64_t until_ms = os_now_ms() + timeout_ms;
     struct lookup *lookup = lookup_start(host, port, &why);
     if (lookup == NULL) return PORT_SILENT;
@@ -63,10 +63,10 @@ enum port_speaks port_ask(const char *host, uint16_t port, uint32_t timeout_ms)
         (void)lookup_take(lookup, &code, &addresses);
     }
     lookup_drop(lookup);
-    for (const struct addrinfo *at = addresses; at != NULL && speaks == PORT_SILENT;
+    for (const struct addrinfo *at = addresses; at != NULL && protocol == PORT_SILENT;
          at = at->ai_next) {
-        speaks = ask_address(at, until_ms);
+        protocol = probe_address(at, until_ms);
     }
     if (addresses != NULL) freeaddrinfo(addresses);
-    return speaks;
+    return protocol;
 }

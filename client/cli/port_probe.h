@@ -4,7 +4,7 @@
 
 #include <stdint.h>
 
-enum port_speaks {
+enum port_protocol {
     PORT_SILENT,  /* Nothing is listening, or the probe timed out. */
     PORT_CLOSES,  /* Closes the connection without a response, as a peer port does. */
     PORT_CLIENTS, /* A client port without TLS. */
@@ -13,6 +13,6 @@ enum port_speaks {
 };
 
 /* Sends an HTTP request, to which each kind of port responds differently, and returns the kind. */
-enum port_speaks port_ask(const char *host, uint16_t port, uint32_t timeout_ms);
+enum port_protocol port_probe(const char *host, uint16_t port, uint32_t timeout_ms);
 
 #endif

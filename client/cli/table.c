@@ -109,13 +109,13 @@ static size_t point_columns(uint32_t point)
 }
 
 /* Returns true for C0 and C1 control characters and for bidirectional text controls. */
-static bool drives_terminal(uint32_t point)
+static bool is_control(uint32_t point)
 {
     return point < ' ' || (point >= 0x7f && point < 0xa0) || (point >= 0x202a && point <= 0x202e) ||
            (point >= 0x2066 && point <= 0x2069);
 }
 
-const char *plain_text(const struct kth_bytes *bytes, size_t width, char *text)
+const char *sanitize_text(const struct kth_bytes *bytes, size_t width, char *text)
 {
     const uint8_t *in = bytes->data;
     size_t at = 0;
@@ -123,7 +123,7 @@ const char *plain_text(const struct kth_bytes *bytes, size_t width, char *text)
     while (at < bytes->size) {
         uint32_t point = 0;
         size_t length = character_read(in + at, bytes->size - at, &point);
-        bool dot = length == 0 || drives_terminal(point);
+        bool dot = length == 0 || is_control(point);
         size_t size = dot ? 1 : length;
         if (used + size > width) break;
         if (dot) {
@@ -157,14 +157,14 @@ void columns_cut(const char *text, size_t columns, char *cut)
     size_t used = 0; /* In terminal columns. */
     size_t at = 0;
     bool fits = columns_of(text) <= columns;
-    size_t room = fits || columns == 0 ? columns : columns - 1;
+    size_t capacity = fits || columns == 0 ? columns : columns - 1;
     size_t out = 0;
     while (at < size) {
         uint32_t point = 0;
         size_t length = character_read((const uint8_t *)text + at, size - at, &point);
         size_t wide = length == 0 ? 1 : point_columns(point);
         if (length == 0) length = 1;
-        if (used + wide > room || out + length > 4 * columns) break;
+        if (used + wide > capacity || out + length > 4 * columns) break;
         memcpy(cut + out, text + at, length);
         out += length;
         at += length;
@@ -192,22 +192,23 @@ void table_cell(struct table *table, const char *format, ...)
 {
     char *text = NULL;
     va_list args;
-    if (table->count == table->room) {
-        table->room = 2 * table->room + TABLE_COLUMNS_MAX;
-        table->cells = output_need(realloc(table->cells, table->room * sizeof(*table->cells)));
-        table->colors = output_need(realloc(table->colors, table->room));
+    if (table->count == table->capacity) {
+        table->capacity = 2 * table->capacity + TABLE_COLUMNS_MAX;
+        table->cells =
+            output_check_alloc(realloc(table->cells, table->capacity * sizeof(*table->cells)));
+        table->colors = output_check_alloc(realloc(table->colors, table->capacity));
     }
     va_start(args, format);
     if (vasprintf(&text, format, args) < 0) text = NULL;
     va_end(args);
     table->colors[table->count] = COLOR_NONE;
-    table->cells[table->count++] = output_need(text);
+    table->cells[table->count++] = output_check_alloc(text);
 }
 
 void table_bytes(struct table *table, const struct kth_bytes *bytes, size_t width)
 {
-    char *text = output_need(malloc(width + 4));
-    table_cell(table, "%s", plain_text(bytes, width, text));
+    char *text = output_check_alloc(malloc(width + 4));
+    table_cell(table, "%s", sanitize_text(bytes, width, text));
     free(text);
 }
 
@@ -253,7 +254,7 @@ static void cell_print(const struct table *table, size_t index, size_t width)
 {
     size_t column = index % table->columns;
     bool last = column == table->columns - 1;
-    char *cut = output_need(malloc(4 * width + 4));
+    char *cut = output_check_alloc(malloc(4 * width + 4));
     columns_cut(table->cells[index], width, cut);
     int pad = (int)(width - columns_of(cut));
     enum output_color color = (enum output_color)table->colors[index];

@@ -11,7 +11,7 @@
 /* Copies at most @width bytes of untrusted text to @text, appends "..." if it was truncated, and
  * returns @text. Control characters and invalid UTF-8 become dots, so that job data cannot control
  * the terminal. @text must hold @width + 4 bytes. */
-const char *plain_text(const struct kth_bytes *bytes, size_t width, char *text);
+const char *sanitize_text(const struct kth_bytes *bytes, size_t width, char *text);
 
 /* Returns the display width of @text. Combining marks count as 0 columns, wide characters as 2. */
 size_t columns_of(const char *text);
@@ -48,7 +48,7 @@ enum output_color output_state_color(int job_state);
 struct table {
     size_t columns;
     size_t count; /* Number of cells. */
-    size_t room;
+    size_t capacity;
     char **cells;
     uint8_t *colors; /* The enum output_color of each cell. */
     bool right[TABLE_COLUMNS_MAX];

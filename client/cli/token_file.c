@@ -6,7 +6,7 @@
 
 #include "client/cli/tool.h"
 
-void token_file_close_stdout(void)
+void token_file_restrict_stdout(void)
 {
     struct stat info;
     if (fstat(STDOUT_FILENO, &info) != 0 || !S_ISREG(info.st_mode) || info.st_size > 0) return;
@@ -15,7 +15,7 @@ void token_file_close_stdout(void)
     tool_message("others may read the file that this token goes into");
 }
 
-void token_file_look(void)
+void token_file_check_mode(void)
 {
     const char *path =
         getenv("KATHIKON_TOKEN_FILE"); /* NOLINT(concurrency-mt-unsafe): one thread */

@@ -13,29 +13,30 @@
 
 int tool_usage(const struct tool *tool, const char *format, ...)
 {
-    char words[512];
+    char message[512];
     va_list args;
     va_start(args, format);
-    (void)vsnprintf(words, sizeof(words), format, args);
+    (void)vsnprintf(message, sizeof(message), format, args);
     va_end(args);
-    tool_message("%s: %s; see kathikon %s --help", tool->command->name, words, tool->command->name);
+    tool_message("%s: %s; see kathikon %s --help", tool->command->name, message,
+                 tool->command->name);
     return TOOL_USAGE;
 }
 
 int tool_confirm(const struct tool *tool, const char *format, ...)
 {
-    char words[512];
+    char message[512];
     char answer[16];
     va_list args;
     if (tool->yes) return TOOL_OK;
     va_start(args, format);
-    (void)vsnprintf(words, sizeof(words), format, args);
+    (void)vsnprintf(message, sizeof(message), format, args);
     va_end(args);
     if (isatty(STDIN_FILENO) == 0 || isatty(STDERR_FILENO) == 0) {
-        tool_message("%s: %s; say --yes to do it", tool->command->name, words);
+        tool_message("%s: %s; say --yes to do it", tool->command->name, message);
         return TOOL_REFUSED;
     }
-    (void)fprintf(stderr, "%s. Go on? [y/N] ", words);
+    (void)fprintf(stderr, "%s. Go on? [y/N] ", message);
     (void)fflush(stderr);
     if (fgets(answer, sizeof(answer), stdin) != NULL &&
         (strcmp(answer, "y\n") == 0 || strcmp(answer, "Y\n") == 0 ||
@@ -103,7 +104,7 @@ static bool cluster_pin(struct tool *tool)
 bool tool_connect(struct tool *tool)
 {
     const char *why = "";
-    token_file_look();
+    token_file_check_mode();
     if (tool_open(tool->nodes, tool->timeout_ms, "kathikon", &tool->client, &why) == KTH_OK) {
         diagnose_begin(tool);
         return cluster_pin(tool);
@@ -124,7 +125,7 @@ int tool_exit_of(enum kth_status status)
 }
 
 /* Prints a hint for the case that no nodes were listed and none runs on this machine. */
-static void say_alone(void)
+static void print_no_local_node(void)
 {
     const char *url = getenv("KATHIKON_URL"); /* NOLINT(concurrency-mt-unsafe): one thread */
     if (url != NULL && url[0] != '\0') {
@@ -139,12 +140,12 @@ static void say_alone(void)
 
 int tool_failed(const struct tool *tool, const char *what, enum kth_status status)
 {
-    const char *words = kth_client_error(tool->client);
+    const char *message = kth_client_error(tool->client);
     int code = tool_exit_of(status);
-    if (code == TOOL_UNREACHABLE && diagnose_reason()[0] != '\0') words = diagnose_reason();
-    tool_message("%s: %s", what, words[0] == '\0' ? kth_status_text(status) : words);
+    if (code == TOOL_UNREACHABLE && diagnose_reason()[0] != '\0') message = diagnose_reason();
+    tool_message("%s: %s", what, message[0] == '\0' ? kth_status_text(status) : message);
     if (code == TOOL_UNREACHABLE && diagnose_no_local_node(tool)) {
-        say_alone();
+        print_no_local_node();
     } else if (code == TOOL_UNREACHABLE) {
         diagnose_leader(tool);
     }

@@ -37,7 +37,7 @@ struct tool {
     int argc;                  /* Number of entries in argv. */
     char **argv;            /* Everything after the command name. tool_flags() removes the flags. */
     uint64_t given;         /* Bit i is set if flag i of the command's table was given. */
-    char config_words[512]; /* Storage for `nodes` from the configuration file. */
+    char config_nodes[512]; /* Storage for `nodes` from the configuration file. */
     bool lists_old_cluster; /* --nodes lists both sides of a forced recovery. */
 };
 

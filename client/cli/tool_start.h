@@ -12,19 +12,19 @@
 bool config_start(struct tool *tool);
 
 /* Applies one "key = value" line. Returns NULL on success, or a static error message. */
-const char *config_line_take(struct tool *tool, char *line);
+const char *config_apply_line(struct tool *tool, char *line);
 
 /* Makes this process and its children authenticate with the access token in the file @path. If
  * @wins is set, the file overrides a token from the environment. Prints an error and returns false
  * on failure. */
-bool tool_sign_in(const char *path, bool wins);
+bool tool_use_token_file(const char *path, bool wins);
 
 /* Copies the access token to KATHIKON_USER_TOKEN for job commands, whose KATHIKON_TOKEN holds the
  * lease token instead. Call this before starting threads. Prints an error and returns false if
  * memory runs out. */
-bool tool_hand_on(void);
+bool tool_export_user_token(void);
 
 /* Applies a global flag. Prints an error and returns false if its value is invalid. */
-bool tool_global_take(struct tool *tool, enum tool_global flag, const char *text);
+bool tool_global_set(struct tool *tool, enum tool_global flag, const char *text);
 
 #endif

@@ -123,13 +123,13 @@ static int bytes_write(void *context, const void *bytes, size_t size)
  * errno on failure. */
 static bool file_publish(struct backup_file *file)
 {
-    char folder[PATH_MAX];
+    char directory[PATH_MAX];
     if (!file_sync(file)) return false;
     if (file->streams) return true;
     part_owned = NULL;
     if (rename(file->part, file->name) != 0) return false;
-    (void)snprintf(folder, sizeof(folder), "%s", file->name);
-    const char *parent = dirname(folder); /* NOLINT(concurrency-mt-unsafe): one thread */
+    (void)snprintf(directory, sizeof(directory), "%s", file->name);
+    const char *parent = dirname(directory); /* NOLINT(concurrency-mt-unsafe): one thread */
     int fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) return false;
     int result = fsync(fd);
@@ -276,7 +276,7 @@ static bool is_stream(const char *path)
 }
 
 /* Returns true if stderr goes to the same stream as @path, as it does under nohup or after 2>&1. */
-static bool takes_messages(const char *path)
+static bool shares_stderr(const char *path)
 {
     struct stat out;
     struct stat messages;
@@ -348,7 +348,7 @@ static int backup_run(struct tool *tool)
     file.path = tool->argv[0];
     file.timeout_ms = tool->timeout_ms;
     bool streams = is_stream(file.path);
-    if (streams && takes_messages(file.path)) {
+    if (streams && shares_stderr(file.path)) {
         tool_message("cluster backup: stderr leads into the backup and would damage it; redirect "
                      "stderr elsewhere");
         return TOOL_USAGE;

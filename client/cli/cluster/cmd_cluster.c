@@ -52,7 +52,7 @@ static int queues_run(struct tool *tool)
     struct kth_queue_list *list = NULL;
     enum kth_status status = kth_queues(tool->client, page.limit, page.cursor, &list);
     if (status != KTH_OK) return tool_failed(tool, "queues", status);
-    bool *paused = output_need(calloc(list->count + 1, sizeof(*paused)));
+    bool *paused = output_check_alloc(calloc(list->count + 1, sizeof(*paused)));
     status = paused_find(tool->client, list->queues, list->count, paused);
     int code =
         status == KTH_OK ? queues_print(tool, list, paused) : tool_failed(tool, "queues", status);
@@ -161,7 +161,7 @@ static void members_print(const struct kth_member_list *list, const uint64_t *la
     (void)puts("* the node that answered");
 }
 
-#define LEVEL_ASK_MS 2000u /* Keeps an unresponsive node from delaying the output. */
+#define LEVEL_TIMEOUT_MS 2000u /* Keeps an unresponsive node from delaying the output. */
 
 /* Finds the cluster's current feature level and the highest level that all nodes support. They
  * differ only after all nodes have been upgraded. Both are 0 if the responding node cannot tell. */
@@ -173,9 +173,9 @@ static void levels_find(const struct tool *tool, const struct kth_member_list *l
     kth_client_set_stale(tool->client, true); /* Must work without a leader. */
     if (kth_stats(tool->client, &stats) != KTH_OK) stats = (struct kth_stats){.level = 0};
     *level_out = *possible_out = stats.level;
-    uint32_t timeout_ms = tool->timeout_ms < LEVEL_ASK_MS ? tool->timeout_ms : LEVEL_ASK_MS;
+    uint32_t timeout_ms = tool->timeout_ms < LEVEL_TIMEOUT_MS ? tool->timeout_ms : LEVEL_TIMEOUT_MS;
     uint32_t possible = 0;
-    if (stats.level_known > stats.level && level_of_all(list, timeout_ms, &possible, why) &&
+    if (stats.level_known > stats.level && members_common_level(list, timeout_ms, &possible, why) &&
         possible > stats.level) {
         *possible_out = possible;
     }
@@ -190,7 +190,7 @@ static int status_run(struct tool *tool)
     if (!tool_begin(tool)) return TOOL_USAGE;
     enum kth_status status = kth_cluster(tool->client, &list);
     if (status != KTH_OK) return tool_failed(tool, "cluster status", status);
-    uint64_t *lag_ms = output_need(calloc(list->count + 1, sizeof(*lag_ms)));
+    uint64_t *lag_ms = output_check_alloc(calloc(list->count + 1, sizeof(*lag_ms)));
     lags_find(tool->client, list, lag_ms);
     levels_find(tool, list, &level, &possible);
     if (leader_check(list)) possible = level; /* A new cluster's first leader raises it. */

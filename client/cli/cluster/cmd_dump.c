@@ -16,7 +16,7 @@ static enum kth_status line_end(void)
 }
 
 /* Maps KTH_ERR_NOT_FOUND to KTH_OK, to skip an object that was deleted after it was listed. */
-static enum kth_status or_gone(enum kth_status status)
+static enum kth_status ignore_not_found(enum kth_status status)
 {
     return status == KTH_ERR_NOT_FOUND ? KTH_OK : status;
 }
@@ -26,7 +26,7 @@ static enum kth_status queue_put(void *context, const struct kth_queue *queue)
     const struct tool *tool = context;
     struct kth_queue_info *info = NULL;
     enum kth_status status = kth_queue(tool->client, queue->name, &info);
-    if (status != KTH_OK) return or_gone(status);
+    if (status != KTH_OK) return ignore_not_found(status);
     output_open();
     output_text("kind", "queue");
     output_text("name", queue->name);
@@ -41,7 +41,7 @@ static enum kth_status schedule_put(const struct tool *tool, const char *name)
 {
     struct kth_schedule_list *list = NULL;
     enum kth_status status = kth_schedule(tool->client, name, &list);
-    if (status != KTH_OK) return or_gone(status);
+    if (status != KTH_OK) return ignore_not_found(status);
     const struct kth_schedule *schedule = &list->schedules[0];
     output_open();
     output_text("kind", "schedule");
@@ -83,7 +83,7 @@ static enum kth_status schedules_put(const struct tool *tool)
 }
 
 /* Prints the summary and any warnings about the dump's consistency. Returns the exit code. */
-static int result_tell(const struct dump_jobs *jobs)
+static int print_summary(const struct dump_jobs *jobs)
 {
     tool_message("%llu jobs", (unsigned long long)(jobs->jobs - jobs->late));
     if (jobs->late > 0) {
@@ -123,7 +123,7 @@ static int dump_run(struct tool *tool)
             "missing: dump again when less does, or without producers and workers");
         return TOOL_REFUSED;
     }
-    return status == KTH_OK ? result_tell(&jobs) : tool_failed(tool, "cluster dump", status);
+    return status == KTH_OK ? print_summary(&jobs) : tool_failed(tool, "cluster dump", status);
 }
 
 const struct tool_command command_cluster_dump = {

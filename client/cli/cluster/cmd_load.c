@@ -28,8 +28,8 @@ struct load {
     struct dump_line lines[GROUP_MAX]; /* Each job's line. The next slot is being parsed. */
     size_t count;
     size_t bytes;
-    FILE *later; /* Deferred jobs, mostly those whose dependencies are not stored yet. */
-    uint64_t later_count;
+    FILE *deferred; /* Deferred jobs, mostly those whose dependencies are not stored yet. */
+    uint64_t deferred_count;
     bool changed;          /* A deferred job was modified, so another round may store it. */
     struct buffer awaited; /* Ids of all dependencies. Sorted after the first round. */
     FILE *failed;          /* Jobs that were cancelled, discarded or on their last attempt. */
@@ -45,7 +45,7 @@ struct load {
 
 /* ---- Queues and schedules ---- */
 
-static enum kth_status wrong(const struct load *load, const char *why)
+static enum kth_status invalid_line(const struct load *load, const char *why)
 {
     tool_message("line %llu: %s", (unsigned long long)load->number, why);
     return KTH_ERR_INVALID;
@@ -58,12 +58,12 @@ static enum kth_status failed(const struct load *load, enum kth_status status)
     return status;
 }
 
-static enum kth_status queue_take(struct load *load, struct dump_line *line)
+static enum kth_status load_queue(struct load *load, struct dump_line *line)
 {
     struct kth_queue_settings settings;
     const char *name = dump_line_text(line, DUMP_NAME);
     const char *why = name == NULL ? "a queue without a name" : dump_line_queue(line, &settings);
-    if (why != NULL) return wrong(load, why);
+    if (why != NULL) return invalid_line(load, why);
     enum kth_status status =
         kth_queue_set(load->tool->client, name, KTH_QUEUE_ALL, &settings, NULL);
     if (status != KTH_OK) return failed(load, status);
@@ -71,7 +71,7 @@ static enum kth_status queue_take(struct load *load, struct dump_line *line)
     return KTH_OK;
 }
 
-static enum kth_status schedule_take(struct load *load, struct dump_line *line)
+static enum kth_status load_schedule(struct load *load, struct dump_line *line)
 {
     struct kth_new_schedule schedule;
     uint64_t missed = 0;
@@ -85,7 +85,7 @@ static enum kth_status schedule_take(struct load *load, struct dump_line *line)
                         !line_number(line->values[DUMP_MISSED], KTH_MISSED_ALL, &missed))) {
         why = "name, cron or missed is missing";
     }
-    if (why != NULL) return wrong(load, why);
+    if (why != NULL) return invalid_line(load, why);
     schedule.missed = (uint8_t)missed;
     struct kth_client *client = load->tool->client;
     enum kth_status status = kth_schedule_set(client, &schedule, NULL);
@@ -118,7 +118,7 @@ static bool is_last_run(const struct dump_line *line, const char *state)
            old_job_attempts((uint16_t)most, attempts, true) == 0;
 }
 
-static void say_last_run(const struct kth_id *id)
+static void print_last_attempt(const struct kth_id *id)
 {
     char text[KTH_ID_TEXT_SIZE];
     kth_id_format(id, text);
@@ -129,7 +129,7 @@ static void say_last_run(const struct kth_id *id)
 
 /* Cancels a failed job that has just been restored. The job was scheduled for OLD_JOB_NEVER_MS, so
  * no worker can have claimed it. Returns the status. */
-static enum kth_status fail_again(struct load *load, size_t index)
+static enum kth_status cancel_restored(struct load *load, size_t index)
 {
     struct dump_line *line = &load->lines[index];
     const struct kth_id *id = &load->jobs[index].id;
@@ -142,7 +142,7 @@ static enum kth_status fail_again(struct load *load, size_t index)
         job->available_at_ms == OLD_JOB_NEVER_MS) {
         status = kth_cancel(client, id, false, NULL);
         if (status == KTH_OK && is_last_run(line, dump_line_text(line, DUMP_STATE))) {
-            say_last_run(id);
+            print_last_attempt(id);
         }
     }
     if (status != KTH_OK) (void)failed(load, status);
@@ -152,7 +152,7 @@ static enum kth_status fail_again(struct load *load, size_t index)
 
 /* Reports a rejected job. Returns KTH_OK if the error concerns only this job, so that loading
  * continues, and the job's status otherwise. */
-static enum kth_status refuse(struct load *load, const struct kth_new_job *job)
+static enum kth_status job_rejected(struct load *load, const struct kth_new_job *job)
 {
     char id[KTH_ID_TEXT_SIZE];
     kth_id_format(&job->id, id);
@@ -165,13 +165,13 @@ static enum kth_status refuse(struct load *load, const struct kth_new_job *job)
 
 /* Defers the job to the next round without its unique key, and returns the status. Several jobs can
  * have the same expiring key, and the dump does not always show which one still held it. */
-static enum kth_status without_key(struct load *load, size_t index)
+static enum kth_status defer_without_key(struct load *load, size_t index)
 {
     char id[KTH_ID_TEXT_SIZE];
     kth_id_format(&load->jobs[index].id, id);
     tool_message("job %s is stored without its unique key: %s", id, load->jobs[index].error);
     load->changed = true;
-    load->later_count++;
+    load->deferred_count++;
     struct line *line = &load->lines[index].line;
     struct buffer without;
     struct json_cursor cursor;
@@ -188,7 +188,7 @@ static enum kth_status without_key(struct load *load, size_t index)
     }
     buffer_put_u8(&without, '}');
     enum kth_status status =
-        without.failed ? KTH_ERR_NOMEM : keep(load->later, buffer_slice(&without));
+        without.failed ? KTH_ERR_NOMEM : keep(load->deferred, buffer_slice(&without));
     buffer_release(&without);
     return status;
 }
@@ -201,17 +201,17 @@ static enum kth_status outcome(struct load *load, size_t index)
     /* A conflict means that the job exists and was modified after an earlier load. */
     bool existed = job->status == KTH_ERR_EXISTS || job->status == KTH_ERR_CONFLICT;
     if (job->status == KTH_ERR_DUPLICATE && job->unique_until != KTH_UNIQUE_DONE) {
-        return without_key(load, index);
+        return defer_without_key(load, index);
     }
     if (!existed && job->status != KTH_OK) {
         bool waits = job->status == KTH_ERR_NOT_FOUND && job->after_count > 0;
-        if (!waits || load->round == LAST) return refuse(load, job);
-        load->later_count++;
-        return keep(load->later, load->lines[index].line.object);
+        if (!waits || load->round == LAST) return job_rejected(load, job);
+        load->deferred_count++;
+        return keep(load->deferred, load->lines[index].line.object);
     }
     load->existing += existed;
     load->stored += !existed;
-    return load->round == REVIVING ? fail_again(load, index) : KTH_OK;
+    return load->round == REVIVING ? cancel_restored(load, index) : KTH_OK;
 }
 
 static enum kth_status group_send(struct load *load)
@@ -264,7 +264,7 @@ static bool is_left_out(struct load *load, const struct dump_line *line, const s
 
 /* Parses a job line and returns the status. Sets *@kept_out if the job was added to the pending
  * group, in which case @line must stay open. */
-static enum kth_status job_take(struct load *load, struct dump_line *line, bool *kept_out)
+static enum kth_status load_job(struct load *load, struct dump_line *line, bool *kept_out)
 {
     struct kth_new_job *job = &load->jobs[load->count];
     const char *state = dump_line_text(line, DUMP_STATE);
@@ -273,8 +273,8 @@ static enum kth_status job_take(struct load *load, struct dump_line *line, bool 
     uint64_t attempts = 0;
     uint64_t at_ms = 0;
     enum kth_status status;
-    if (state == NULL) return wrong(load, "state is missing");
-    if (id_text == NULL || !kth_id_parse(id_text, &id)) return wrong(load, "id is none");
+    if (state == NULL) return invalid_line(load, "state is missing");
+    if (id_text == NULL || !kth_id_parse(id_text, &id)) return invalid_line(load, "id is none");
     if (is_left_out(load, line, &id, state, &status)) return status;
     const char *why = dump_line_job(line, job);
     if (why == NULL) why = dump_line_after(line, job);
@@ -283,7 +283,7 @@ static enum kth_status job_take(struct load *load, struct dump_line *line, bool 
                         !line_number(line->values[DUMP_AVAILABLE_AT_MS], UINT64_MAX, &at_ms))) {
         why = "attempts or available_at_ms is missing or no number";
     }
-    if (why != NULL) return wrong(load, why);
+    if (why != NULL) return invalid_line(load, why);
     job->id = id;
     load->members += line->values[DUMP_BATCH].size > 0;
     if (load->round == FIRST) {
@@ -307,22 +307,22 @@ static enum kth_status job_take(struct load *load, struct dump_line *line, bool 
     return KTH_OK;
 }
 
-static enum kth_status line_take(struct load *load, struct slice text)
+static enum kth_status load_line(struct load *load, struct slice text)
 {
     struct dump_line *line = &load->lines[load->count];
     struct error err;
     enum kth_status status;
     bool kept = false;
-    if (dump_line_open(line, text, &err) != KTH_OK) return wrong(load, err.text);
+    if (dump_line_open(line, text, &err) != KTH_OK) return invalid_line(load, err.text);
     const char *kind = dump_line_text(line, DUMP_KIND);
     if (kind != NULL && strcmp(kind, "queue") == 0) {
-        status = load->jobs_only ? KTH_OK : queue_take(load, line);
+        status = load->jobs_only ? KTH_OK : load_queue(load, line);
     } else if (kind != NULL && strcmp(kind, "schedule") == 0) {
-        status = load->jobs_only ? KTH_OK : schedule_take(load, line);
+        status = load->jobs_only ? KTH_OK : load_schedule(load, line);
     } else if (kind != NULL && strcmp(kind, "job") == 0) {
-        status = job_take(load, line, &kept);
+        status = load_job(load, line, &kept);
     } else {
-        status = wrong(load, "kind is none of queue, schedule and job");
+        status = invalid_line(load, "kind is none of queue, schedule and job");
     }
     if (!kept) line_close(&line->line);
     if (load->count < GROUP_MAX && load->bytes < GROUP_BYTES_MAX) return status;
@@ -330,29 +330,29 @@ static enum kth_status line_take(struct load *load, struct slice text)
 }
 
 /* Loads every line from the current position of @file. Returns the status. */
-static enum kth_status file_take(struct load *load, FILE *file)
+static enum kth_status load_file(struct load *load, FILE *file)
 {
-    struct lines_in in;
+    struct line_reader in;
     struct slice text;
     enum kth_status status = KTH_OK;
     load->number = 0;
-    lines_in_init(&in, fileno(file), SIZE_MAX / 2);
-    while (status == KTH_OK && lines_in_next(&in, &text)) {
+    line_reader_init(&in, fileno(file), SIZE_MAX / 2);
+    while (status == KTH_OK && line_reader_next(&in, &text)) {
         load->number++;
-        status = line_take(load, text);
+        status = load_line(load, text);
     }
     if (status == KTH_OK) status = group_send(load);
     if (in.error != 0) load->error = in.error;
-    lines_in_release(&in);
+    line_reader_release(&in);
     return status;
 }
 
 /* Loads a temporary file from its start, closes it and returns the status. */
-static enum kth_status kept_take(struct load *load, FILE *file)
+static enum kth_status load_temporary(struct load *load, FILE *file)
 {
     enum kth_status status = KTH_ERR_IO;
     if (fflush(file) == 0 && fseek(file, 0, SEEK_SET) == 0) {
-        status = file_take(load, file);
+        status = load_file(load, file);
     } else {
         tool_message("no room for a temporary file");
     }
@@ -362,7 +362,7 @@ static enum kth_status kept_take(struct load *load, FILE *file)
 
 /* Restores the failed jobs that are still needed, then retries the deferred jobs for as long as
  * that makes progress. Returns the status. */
-static enum kth_status later_take(struct load *load)
+static enum kth_status load_deferred(struct load *load)
 {
     if (load->awaited.failed) return KTH_ERR_NOMEM;
     if (load->awaited.size > 0) {
@@ -370,22 +370,22 @@ static enum kth_status later_take(struct load *load)
               by_bytes);
     }
     load->round = REVIVING;
-    enum kth_status status = kept_take(load, load->failed);
+    enum kth_status status = load_temporary(load, load->failed);
     load->failed = NULL;
     load->round = AGAIN;
-    while (status == KTH_OK && load->later_count > 0) {
-        FILE *file = load->later;
-        uint64_t before = load->later_count;
-        load->later = tmpfile();
-        load->later_count = 0;
+    while (status == KTH_OK && load->deferred_count > 0) {
+        FILE *file = load->deferred;
+        uint64_t before = load->deferred_count;
+        load->deferred = tmpfile();
+        load->deferred_count = 0;
         load->changed = false;
-        if (load->later == NULL) {
+        if (load->deferred == NULL) {
             tool_message("no room for a temporary file");
             (void)fclose(file);
             return KTH_ERR_IO;
         }
-        status = kept_take(load, file);
-        if (load->later_count >= before && !load->changed) {
+        status = load_temporary(load, file);
+        if (load->deferred_count >= before && !load->changed) {
             load->round = LAST; /* The last round reports the remaining jobs. */
         }
     }
@@ -407,16 +407,16 @@ static int load_run(struct tool *tool)
         return TOOL_USAGE;
     }
     load.tool = tool;
-    load.later = tmpfile();
+    load.deferred = tmpfile();
     load.failed = tmpfile();
     buffer_init(&load.awaited, SIZE_MAX);
-    if (load.later == NULL || load.failed == NULL) {
+    if (load.deferred == NULL || load.failed == NULL) {
         tool_message("no room for a temporary file: %s",
                      strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
         return TOOL_REFUSED;
     }
     if (!tool_connect(tool)) status = KTH_ERR_INVALID;
-    if (status == KTH_OK) status = file_take(&load, file);
+    if (status == KTH_OK) status = load_file(&load, file);
     uint64_t members = load.members;
     bool bad = load.error != 0;
     if (bad) {
@@ -424,8 +424,8 @@ static int load_run(struct tool *tool)
         tool_message("%s cannot be read to its end: %s", tool->argv[0], strerror(load.error));
     }
     if (file != stdin) (void)fclose(file);
-    if (status == KTH_OK) status = later_take(&load);
-    if (load.later != NULL) (void)fclose(load.later);
+    if (status == KTH_OK) status = load_deferred(&load);
+    if (load.deferred != NULL) (void)fclose(load.deferred);
     if (load.failed != NULL) (void)fclose(load.failed);
     buffer_release(&load.awaited);
     tool_message(

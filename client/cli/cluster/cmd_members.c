@@ -9,17 +9,17 @@
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
 
-#define LOOK_MS    200u /* Poll interval while a node catches up. */
+#define POLL_MS    200u /* Poll interval while a node catches up. */
 #define GONE_AFTER 10u  /* Polls without the node before it counts as removed. */
 
-/* Prints the outcome and returns the exit code. Text output is @words. JSON output has @changed,
+/* Prints the outcome and returns the exit code. Text output is @message. JSON output has @changed,
  * and @id unless it is 0. */
 static int report(const struct tool *tool, enum kth_status status, uint64_t id, bool changed,
-                  const char *words)
+                  const char *message)
 {
     if (status != KTH_OK) return tool_failed(tool, tool->command->name, status);
     if (!tool->json) {
-        (void)puts(words);
+        (void)puts(message);
         return TOOL_OK;
     }
     output_open();
@@ -43,8 +43,8 @@ static const struct tool_flag wait_flags[] = {
  * standby, unless @given says that its promotion was just requested and may not be visible yet. */
 static int wait_for_vote(const struct tool *tool, uint64_t id, bool given)
 {
-    const struct timespec pause = {.tv_nsec = LOOK_MS * 1000000L};
-    bool said = false;
+    const struct timespec pause = {.tv_nsec = POLL_MS * 1000000L};
+    bool printed = false;
     if (tool_given(tool, "no-wait")) return TOOL_OK;
     for (unsigned missed = 0; missed < GONE_AFTER;) {
         struct kth_member_list *list = NULL;
@@ -61,11 +61,11 @@ static int wait_for_vote(const struct tool *tool, uint64_t id, bool given)
                          id, id);
         }
         if (done) return TOOL_OK;
-        if (!said && !tool->json) {
+        if (!printed && !tool->json) {
             tool_message(
                 "node %" PRIu64 " is a member, and gets all data; after that it gets its vote", id);
         }
-        said = true;
+        printed = true;
         (void)nanosleep(&pause, NULL);
     }
     tool_message("node %" PRIu64 " was removed meanwhile, and is no member any more", id);

@@ -12,29 +12,29 @@
 #include "client/lib/core/cluster_pin.h"
 #include "rpc/client/os.h"
 
-#define LOOK_MS  200u   /* Poll interval. */
+#define POLL_MS  200u   /* Poll interval. */
 #define BEGIN_MS 5000u  /* Retry the first check this long. A new leader knows little at first. */
 #define STUCK_MS 60000u /* Give up after this long without progress. */
 
 struct moving {
     const struct tool *tool;
     struct move move;
-    bool agreed;  /* The user has confirmed the move. */
-    bool changed; /* At least one step was performed. */
+    bool confirmed; /* The user has confirmed the move. */
+    bool changed;   /* At least one step was performed. */
     uint64_t until_ms;
     enum kth_status status; /* Status of the last attempt. */
     char why[WHY_SIZE];
 };
 
-static bool is_leaders(const struct kth_member_list *list)
+static bool is_from_leader(const struct kth_member_list *list)
 {
-    const struct kth_member *self = member_answering(list);
+    const struct kth_member *self = member_self(list);
     return self != NULL && self->leader;
 }
 
 /* Fetches the member list from the leader itself, because the client may be connected to a follower
  * that forwards its requests. Returns the status, and sets moving->why on failure. */
-static enum kth_status look(struct moving *moving, struct kth_member_list **list_out)
+static enum kth_status fetch_leader_list(struct moving *moving, struct kth_member_list **list_out)
 {
     struct kth_client *client = moving->tool->client;
     struct kth_member_list *list = NULL;
@@ -45,16 +45,16 @@ static enum kth_status look(struct moving *moving, struct kth_member_list **list
         (void)snprintf(moving->why, sizeof(moving->why), "%s", kth_client_error(client));
         return status;
     }
-    const struct kth_member *leader = member_leading(list);
-    if (leader != NULL && leader->client_address[0] != '\0' && !is_leaders(list)) {
+    const struct kth_member *leader = member_leader(list);
+    if (leader != NULL && leader->client_address[0] != '\0' && !is_from_leader(list)) {
         struct kth_member_list *here = list;
         const struct node_probe probe = {leader->client_address, pin_get(client),
                                          moving->tool->timeout_ms, "kathikon cluster move"};
-        status = members_ask(&probe, &list, moving->why);
+        status = members_fetch(&probe, &list, moving->why);
         kth_member_list_free(here);
         if (status != KTH_OK) return status;
     }
-    if (is_leaders(list)) {
+    if (is_from_leader(list)) {
         *list_out = list;
         return KTH_OK;
     }
@@ -65,7 +65,7 @@ static enum kth_status look(struct moving *moving, struct kth_member_list **list
 
 /* Performs the next step. Returns false if the move is complete or the user declines, and in the
  * latter case sets *@code_out. */
-static bool go_on(struct moving *moving, const struct kth_member_list *list, int *code_out)
+static bool run_next_step(struct moving *moving, const struct kth_member_list *list, int *code_out)
 {
     static const char *const done[] = {"", "votes", "leads", "is a standby"};
     struct kth_client *client = moving->tool->client;
@@ -73,12 +73,12 @@ static bool go_on(struct moving *moving, const struct kth_member_list *list, int
     bool changed = false;
     enum move_step step = move_next(&moving->move, list, &id);
     if (step == MOVE_DONE) return false;
-    if (!moving->agreed) {
+    if (!moving->confirmed) {
         char text[MOVE_TEXT_SIZE];
         move_describe(&moving->move, list, text);
         *code_out = tool_confirm(moving->tool, "%s", text);
         if (*code_out != TOOL_OK) return false;
-        moving->agreed = true;
+        moving->confirmed = true;
         moving->until_ms = os_now_ms() + STUCK_MS;
     }
     moving->status = step == MOVE_LEAD ? kth_cluster_transfer(client, id, &changed)
@@ -96,12 +96,12 @@ static bool go_on(struct moving *moving, const struct kth_member_list *list, int
 }
 
 /* Returns true if retrying is pointless, after printing the error and setting *@code_out. */
-static bool is_over(const struct moving *moving, int *code_out)
+static bool should_give_up(const struct moving *moving, int *code_out)
 {
     enum kth_status status = moving->status;
-    bool passes = status != KTH_ERR_REFUSED && status != KTH_ERR_VERSION &&
-                  status != KTH_ERR_NOT_FOUND && status != KTH_ERR_NOMEM;
-    if (passes && os_now_ms() < moving->until_ms && !diagnose_is_hopeless(moving->tool))
+    bool is_transient = status != KTH_ERR_REFUSED && status != KTH_ERR_VERSION &&
+                        status != KTH_ERR_NOT_FOUND && status != KTH_ERR_NOMEM;
+    if (is_transient && os_now_ms() < moving->until_ms && !diagnose_is_hopeless(moving->tool))
         return false;
     tool_message("cluster move: %s", moving->why);
     if (moving->changed) tool_message("some steps are done: the same command does the rest");
@@ -111,16 +111,16 @@ static bool is_over(const struct moving *moving, int *code_out)
 
 static int move(struct moving *moving)
 {
-    const struct timespec pause = {.tv_nsec = LOOK_MS * 1000000L};
+    const struct timespec pause = {.tv_nsec = POLL_MS * 1000000L};
     int code = TOOL_OK;
     for (;;) {
         struct kth_member_list *list = NULL;
         uint64_t until_ms = moving->until_ms;
-        moving->status = look(moving, &list);
+        moving->status = fetch_leader_list(moving, &list);
         if (moving->status == KTH_OK) moving->status = move_check(&moving->move, list, moving->why);
-        bool more = moving->status != KTH_OK || go_on(moving, list, &code);
+        bool more = moving->status != KTH_OK || run_next_step(moving, list, &code);
         kth_member_list_free(list);
-        if (!more || is_over(moving, &code)) return code;
+        if (!more || should_give_up(moving, &code)) return code;
         if (moving->until_ms == until_ms) (void)nanosleep(&pause, NULL); /* No progress. */
     }
 }

@@ -11,13 +11,13 @@
 #include "client/lib/core/cluster_pin.h"
 #include "rpc/client/os.h"
 
-#define WAIT_MS     600000u
-#define WAIT_MS_MAX (24u * 3600 * 1000)
-#define LOOK_MS     200u   /* Poll interval. */
-#define ANSWER_MS   2000u  /* Request timeout. A hung node must not use up the whole wait. */
-#define LAST_MS     500u   /* Minimum request timeout, so that the last poll yields a reason. */
-#define SAY_MS      3000u  /* Delay before the first progress message. */
-#define GONE_MS     10000u /* A node that is being replaced briefly drops out of the member list. */
+#define WAIT_MS        600000u
+#define WAIT_MS_MAX    (24u * 3600 * 1000)
+#define POLL_MS        200u  /* Poll interval. */
+#define REQUEST_MS_MAX 2000u /* Request timeout. A hung node must not use up the whole wait. */
+#define REQUEST_MS_MIN 500u  /* Minimum request timeout, so that the last poll yields a reason. */
+#define MESSAGE_MS     3000u /* Delay before the first progress message. */
+#define GONE_MS        10000u /* A node that is being replaced briefly drops out of the member list. */
 
 static uint64_t wait_ms = WAIT_MS;
 
@@ -39,22 +39,23 @@ struct wait {
     char why[WHY_SIZE + 320];
 };
 
-static uint32_t answer_ms(const struct wait *wait)
+static uint32_t request_timeout_ms(const struct wait *wait)
 {
     uint64_t now_ms = os_now_ms();
-    if (now_ms + LAST_MS >= wait->until_ms) return LAST_MS;
-    return now_ms + ANSWER_MS < wait->until_ms ? ANSWER_MS : (uint32_t)(wait->until_ms - now_ms);
+    if (now_ms + REQUEST_MS_MIN >= wait->until_ms) return REQUEST_MS_MIN;
+    return now_ms + REQUEST_MS_MAX < wait->until_ms ? REQUEST_MS_MAX
+                                                    : (uint32_t)(wait->until_ms - now_ms);
 }
 
-static enum ready look_at_node(struct wait *wait, uint64_t id, const char *address)
+static enum ready poll_node(struct wait *wait, uint64_t id, const char *address)
 {
     char why[WHY_SIZE] = "the others do not know its address yet";
     char name[32] = "the node";
     enum ready ready = READY_NO;
     if (address[0] != '\0') {
-        const struct node_probe probe = {address, pin_get(wait->client), answer_ms(wait),
+        const struct node_probe probe = {address, pin_get(wait->client), request_timeout_ms(wait),
                                          "kathikon wait"};
-        ready = ready_ask(&probe, id, wait->entry, why);
+        ready = ready_probe(&probe, id, wait->entry, why);
     }
     if (id != 0) (void)snprintf(name, sizeof(name), "node %" PRIu64, id);
     if (ready == READY_YES) {
@@ -65,14 +66,14 @@ static enum ready look_at_node(struct wait *wait, uint64_t id, const char *addre
     return ready;
 }
 
-static enum ready look_at_members(struct wait *wait, const struct kth_member_list *list)
+static enum ready poll_members(struct wait *wait, const struct kth_member_list *list)
 {
     enum ready all = READY_YES;
     bool found = false;
     for (size_t i = 0; i < list->count && all != READY_NO; i++) {
         const struct kth_member *member = &list->members[i];
         if (wait->id != 0 && member->id != wait->id) continue;
-        enum ready ready = look_at_node(wait, member->id, member->client_address);
+        enum ready ready = poll_node(wait, member->id, member->client_address);
         if (ready > all) all = ready;
         found = true;
     }
@@ -85,12 +86,12 @@ static enum ready look_at_members(struct wait *wait, const struct kth_member_lis
     return READY_NO;
 }
 
-static enum ready look(struct wait *wait)
+static enum ready poll_cluster(struct wait *wait)
 {
     struct kth_member_list *list = NULL;
     struct kth_stats stats;
     wait->count = 0;
-    kth_client_set_timeout(wait->client, answer_ms(wait));
+    kth_client_set_timeout(wait->client, request_timeout_ms(wait));
     wait->status = kth_stats(wait->client, &stats); /* Succeeds only if there is a leader. */
     if (wait->status == KTH_OK) wait->status = kth_cluster(wait->client, &list);
     if (wait->status != KTH_OK) {
@@ -101,7 +102,7 @@ static enum ready look(struct wait *wait)
     }
     if (wait->entry == 0) wait->entry = stats.applied_index;
     enum ready ready =
-        wait->address != NULL ? look_at_node(wait, 0, wait->address) : look_at_members(wait, list);
+        wait->address != NULL ? poll_node(wait, 0, wait->address) : poll_members(wait, list);
     kth_member_list_free(list);
     /* Keep the target index while nodes are merely behind, or they would chase a growing log. If a
      * node is down, fetch a new target on the next poll. */
@@ -136,20 +137,20 @@ static bool is_hopeless(const struct tool *tool, const struct wait *wait, int *c
 
 static int wait_for(const struct tool *tool, struct wait *wait)
 {
-    const struct timespec pause = {.tv_nsec = LOOK_MS * 1000000L};
-    char said[sizeof(wait->why)] = "";
-    uint64_t say_ms = os_now_ms() + SAY_MS;
+    const struct timespec pause = {.tv_nsec = POLL_MS * 1000000L};
+    char printed[sizeof(wait->why)] = "";
+    uint64_t message_ms = os_now_ms() + MESSAGE_MS;
     int code = TOOL_OK;
-    while (look(wait) != READY_YES) {
+    while (poll_cluster(wait) != READY_YES) {
         uint64_t now_ms = os_now_ms();
         if (is_hopeless(tool, wait, &code)) return code;
         if (now_ms >= wait->until_ms) {
             tool_message("cluster wait: the time is over, and %s", wait->why);
             return TOOL_UNREACHABLE;
         }
-        if (now_ms >= say_ms && strcmp(said, wait->why) != 0) {
+        if (now_ms >= message_ms && strcmp(printed, wait->why) != 0) {
             tool_message("waits: %s", wait->why);
-            (void)snprintf(said, sizeof(said), "%s", wait->why);
+            (void)snprintf(printed, sizeof(printed), "%s", wait->why);
         }
         (void)nanosleep(&pause, NULL);
     }
@@ -179,7 +180,7 @@ static int ready_run(struct tool *tool)
     wait.until_ms = os_now_ms() + wait_ms;
     /* The cluster survey in tool_connect() uses part of the timeout, and must finish within
      * --for. */
-    uint64_t limit_ms = wait_ms > LAST_MS ? wait_ms : LAST_MS;
+    uint64_t limit_ms = wait_ms > REQUEST_MS_MIN ? wait_ms : REQUEST_MS_MIN;
     if (tool->timeout_ms > limit_ms) tool->timeout_ms = (uint32_t)limit_ms;
     if (!tool_connect(tool)) return TOOL_USAGE;
     wait.client = tool->client;

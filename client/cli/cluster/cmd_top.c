@@ -40,14 +40,14 @@ struct top {
     bool paused[QUEUES_MAX]; /* One for each entry of `queues`. */
     struct kth_member_list *members;
     enum kth_status status;
-    char words[256];
+    char error[256];
     FILE *out; /* The frame being built. */
     size_t rows;
     size_t columns;
     size_t row;
 };
 
-static volatile sig_atomic_t stop_asked;
+static volatile sig_atomic_t stop_requested;
 static volatile sig_atomic_t size_changed;
 static struct termios terminal_before;
 
@@ -56,12 +56,12 @@ static void on_signal(int number)
     if (number == SIGWINCH) {
         size_changed = 1;
     } else {
-        stop_asked = 1;
+        stop_requested = 1;
     }
 }
 
-/* Fetches the data for one frame. Stores the outcome in top->status and top->words. */
-static void top_ask(struct top *top)
+/* Fetches the data for one frame. Stores the outcome in top->status and top->error. */
+static void top_fetch(struct top *top)
 {
     struct kth_client *client = top->tool->client;
     kth_queue_list_free(top->queues);
@@ -81,9 +81,9 @@ static void top_ask(struct top *top)
         top->status = paused_find(client, top->queues->queues, top->queues->count, top->paused);
     }
     if (top->status == KTH_OK) top->status = kth_cluster(client, &top->members);
-    const char *words = kth_client_error(client);
-    (void)snprintf(top->words, sizeof(top->words), "%s",
-                   words[0] == '\0' ? kth_status_text(top->status) : words);
+    const char *error = kth_client_error(client);
+    (void)snprintf(top->error, sizeof(top->error), "%s",
+                   error[0] == '\0' ? kth_status_text(top->status) : error);
 }
 
 /* Returns the rate since the previous frame in tenths per second, or 0 for the first frame. */
@@ -180,7 +180,7 @@ static void top_draw(struct top *top)
         queues_draw(top);
     } else {
         char line[320];
-        (void)snprintf(line, sizeof(line), "no answer: %s", top->words);
+        (void)snprintf(line, sizeof(line), "no answer: %s", top->error);
         line_end(top, line, COLOR_RED);
     }
     if (top->rows != SIZE_MAX) (void)fputs("\033[J", top->out);
@@ -216,7 +216,7 @@ static bool frame_write(struct top *top, bool screen)
     size_t frame_size = 0;
     if (top->tool->json) {
         if (top->status == KTH_OK) return frame_json(top) && fflush(stdout) == 0;
-        tool_message("no answer: %s", top->words);
+        tool_message("no answer: %s", top->error);
         return true;
     }
     top->rows = SIZE_MAX;
@@ -225,7 +225,7 @@ static bool frame_write(struct top *top, bool screen)
         top->rows = size.ws_row - 1u; /* Leave the last row empty, or its newline would scroll. */
         top->columns = size.ws_col;
     }
-    top->out = output_need(open_memstream(&frame, &frame_size));
+    top->out = output_check_alloc(open_memstream(&frame, &frame_size));
     if (screen && size_changed != 0) (void)fputs("\033[2J", top->out);
     size_changed = 0;
     top_draw(top);
@@ -239,7 +239,7 @@ static bool frame_write(struct top *top, bool screen)
 static bool pause_or_quit(bool keys)
 {
     uint64_t end = os_now_ms() + interval_ms;
-    while (stop_asked == 0 && size_changed == 0) {
+    while (stop_requested == 0 && size_changed == 0) {
         uint64_t now = os_now_ms();
         char key = '\0';
         struct pollfd fd = {.fd = keys ? STDIN_FILENO : -1, .events = POLLIN};
@@ -247,7 +247,7 @@ static bool pause_or_quit(bool keys)
         if (poll(&fd, 1, (int)(end - now)) <= 0) continue;
         if (read(STDIN_FILENO, &key, 1) != 1 || key == 'q' || key == 'Q') return true;
     }
-    return stop_asked != 0;
+    return stop_requested != 0;
 }
 
 static void terminal_begin(void)
@@ -276,15 +276,15 @@ static int top_show(struct top *top, bool screen)
     (void)sigaction(SIGHUP, &action, NULL);
     (void)sigaction(SIGWINCH, &action, NULL);
     if (screen) terminal_begin();
-    for (uint64_t i = 0; written && stop_asked == 0; i++) {
-        top_ask(top);
+    for (uint64_t i = 0; written && stop_requested == 0; i++) {
+        top_fetch(top);
         written = frame_write(top, screen);
         if (frames != 0 && i + 1 >= frames) break;
         if (pause_or_quit(screen)) break;
     }
     if (screen) terminal_end();
     int code = tool_exit_of(top->status);
-    if (top->status != KTH_OK && stop_asked == 0) tool_message("top: %s", top->words);
+    if (top->status != KTH_OK && stop_requested == 0) tool_message("top: %s", top->error);
     kth_queue_list_free(top->queues);
     kth_member_list_free(top->members);
     return written ? code : TOOL_REFUSED;

@@ -33,7 +33,7 @@ static int upgrade_run(struct tool *tool)
     enum kth_status status = kth_stats(tool->client, &stats);
     if (status == KTH_OK) status = kth_cluster(tool->client, &list);
     if (status != KTH_OK) return tool_failed(tool, "cluster upgrade", status);
-    bool known = level_of_all(list, tool->timeout_ms, &level, why);
+    bool known = members_common_level(list, tool->timeout_ms, &level, why);
     kth_member_list_free(list);
     if (!known) {
         tool_message("%s", why);

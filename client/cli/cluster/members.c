@@ -14,7 +14,7 @@ const struct kth_member *member_find(const struct kth_member_list *list, uint64_
     return NULL;
 }
 
-const struct kth_member *member_leading(const struct kth_member_list *list)
+const struct kth_member *member_leader(const struct kth_member_list *list)
 {
     for (size_t i = 0; i < list->count; i++) {
         if (list->members[i].leader) return &list->members[i];
@@ -22,7 +22,7 @@ const struct kth_member *member_leading(const struct kth_member_list *list)
     return NULL;
 }
 
-const struct kth_member *member_answering(const struct kth_member_list *list)
+const struct kth_member *member_self(const struct kth_member_list *list)
 {
     for (size_t i = 0; i < list->count; i++) {
         if (list->members[i].self) return &list->members[i];
@@ -38,8 +38,8 @@ const char *member_role_text(const struct kth_member *member)
     return member->voter ? "voter" : member->standby ? "standby" : "joining";
 }
 
-enum kth_status members_ask(const struct node_probe *probe, struct kth_member_list **list_out,
-                            char why_out[WHY_SIZE])
+enum kth_status members_fetch(const struct node_probe *probe, struct kth_member_list **list_out,
+                              char why_out[WHY_SIZE])
 {
     struct kth_client *client = NULL;
     struct kth_member_list *list = NULL;
@@ -67,8 +67,8 @@ enum kth_status members_ask(const struct node_probe *probe, struct kth_member_li
     return status;
 }
 
-static bool level_ask(const struct kth_member *member, uint32_t timeout_ms, uint32_t *level_out,
-                      char why_out[WHY_SIZE])
+static bool level_fetch(const struct kth_member *member, uint32_t timeout_ms, uint32_t *level_out,
+                        char why_out[WHY_SIZE])
 {
     struct kth_client *client = NULL;
     struct kth_stats stats;
@@ -92,13 +92,13 @@ static bool level_ask(const struct kth_member *member, uint32_t timeout_ms, uint
     return status == KTH_OK;
 }
 
-bool level_of_all(const struct kth_member_list *members, uint32_t timeout_ms, uint32_t *level_out,
-                  char why_out[WHY_SIZE])
+bool members_common_level(const struct kth_member_list *members, uint32_t timeout_ms,
+                          uint32_t *level_out, char why_out[WHY_SIZE])
 {
     uint32_t lowest = UINT32_MAX;
     for (size_t i = 0; i < members->count; i++) {
         uint32_t level = 0;
-        if (!level_ask(&members->members[i], timeout_ms, &level, why_out)) return false;
+        if (!level_fetch(&members->members[i], timeout_ms, &level, why_out)) return false;
         if (level < lowest) lowest = level;
     }
     *level_out = lowest;

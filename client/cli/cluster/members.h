@@ -8,8 +8,8 @@
 
 /* Return the member with @id, the leader, and the node that sent the list, or NULL if absent. */
 const struct kth_member *member_find(const struct kth_member_list *list, uint64_t id);
-const struct kth_member *member_leading(const struct kth_member_list *list);
-const struct kth_member *member_answering(const struct kth_member_list *list);
+const struct kth_member *member_leader(const struct kth_member_list *list);
+const struct kth_member *member_self(const struct kth_member_list *list);
 
 /* Returns "leader", "voter", "standby", "joining", "emptied" or "left behind". */
 const char *member_role_text(const struct kth_member *member);
@@ -24,12 +24,12 @@ struct node_probe {
 
 /* Fetches the node's member list. Returns KTH_ERR_CONFLICT if the node belongs to another cluster.
  * On any error, writes the reason to @why_out. */
-enum kth_status members_ask(const struct node_probe *probe, struct kth_member_list **list_out,
-                            char why_out[WHY_SIZE]);
+enum kth_status members_fetch(const struct node_probe *probe, struct kth_member_list **list_out,
+                              char why_out[WHY_SIZE]);
 
 /* Finds the highest feature level that all members support, by querying each with a timeout of
  * @timeout_ms. If a member does not respond, writes the reason to @why_out and returns false. */
-bool level_of_all(const struct kth_member_list *members, uint32_t timeout_ms, uint32_t *level_out,
-                  char why_out[WHY_SIZE]);
+bool members_common_level(const struct kth_member_list *members, uint32_t timeout_ms,
+                          uint32_t *level_out, char why_out[WHY_SIZE]);
 
 #endif

@@ -41,7 +41,7 @@ bool move_read(const char *text, struct move *move_out)
 enum kth_status move_check(const struct move *move, const struct kth_member_list *list,
                            char why_out[WHY_SIZE])
 {
-    const struct kth_member *leader = member_leading(list);
+    const struct kth_member *leader = member_leader(list);
     uint64_t last = leader == NULL ? 0 : leader->last_index;
     for (size_t i = 0; i < move->count; i++) {
         uint64_t id = move->nodes[i];
@@ -105,7 +105,7 @@ void move_describe(const struct move *move, const struct kth_member_list *list,
 enum move_step move_next(const struct move *move, const struct kth_member_list *list,
                          uint64_t *id_out)
 {
-    const struct kth_member *leader = member_leading(list);
+    const struct kth_member *leader = member_leader(list);
     uint64_t votes = 0;    /* The first listed node that is a voter. */
     uint64_t lacks = 0;    /* The first listed node that is not a voter. */
     uint64_t too_many = 0; /* The first unlisted node that is a voter or is joining. */

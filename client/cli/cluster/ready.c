@@ -5,11 +5,11 @@
 
 #include "client/cli/cluster/members.h"
 
-enum ready ready_look(const struct kth_member_list *list, uint64_t id, uint64_t entry,
-                      char why_out[WHY_SIZE])
+enum ready ready_evaluate(const struct kth_member_list *list, uint64_t id, uint64_t entry,
+                          char why_out[WHY_SIZE])
 {
-    const struct kth_member *self = member_answering(list);
-    const struct kth_member *leader = member_leading(list);
+    const struct kth_member *self = member_self(list);
+    const struct kth_member *leader = member_leader(list);
     const char *why = "";
     enum ready ready = READY_NO;
     if (self == NULL) {
@@ -31,12 +31,12 @@ enum ready ready_look(const struct kth_member_list *list, uint64_t id, uint64_t 
     return ready;
 }
 
-enum ready ready_ask(const struct node_probe *probe, uint64_t id, uint64_t entry,
-                     char why_out[WHY_SIZE])
+enum ready ready_probe(const struct node_probe *probe, uint64_t id, uint64_t entry,
+                       char why_out[WHY_SIZE])
 {
     struct kth_member_list *list = NULL;
-    if (members_ask(probe, &list, why_out) != KTH_OK) return READY_NO;
-    enum ready ready = ready_look(list, id, entry, why_out);
+    if (members_fetch(probe, &list, why_out) != KTH_OK) return READY_NO;
+    enum ready ready = ready_evaluate(list, id, entry, why_out);
     kth_member_list_free(list);
     return ready;
 }

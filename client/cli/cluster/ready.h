@@ -13,12 +13,12 @@ enum ready {
 
 /* Returns the readiness of the node that sent @list. The node must have id @id (0 accepts any id)
  * and must have applied the log up to @entry. Unless it is ready, @why_out gets the reason. */
-enum ready ready_look(const struct kth_member_list *list, uint64_t id, uint64_t entry,
-                      char why_out[WHY_SIZE]);
+enum ready ready_evaluate(const struct kth_member_list *list, uint64_t id, uint64_t entry,
+                          char why_out[WHY_SIZE]);
 
-/* Fetches the node's member list and returns the result of ready_look(), or READY_NO on an
+/* Fetches the node's member list and returns the result of ready_evaluate(), or READY_NO on an
  * error. */
-enum ready ready_ask(const struct node_probe *probe, uint64_t id, uint64_t entry,
-                     char why_out[WHY_SIZE]);
+enum ready ready_probe(const struct node_probe *probe, uint64_t id, uint64_t entry,
+                       char why_out[WHY_SIZE]);
 
 #endif

@@ -14,8 +14,8 @@ void stale_warn(const struct tool *tool)
     }
     /* The command reports this error itself. */
     if (kth_cluster(tool->client, &list) != KTH_OK) return;
-    const struct kth_member *node = member_answering(list);
-    if (node != NULL && member_leading(list) == NULL && node->applied_index < node->last_index) {
+    const struct kth_member *node = member_self(list);
+    if (node != NULL && member_leader(list) == NULL && node->applied_index < node->last_index) {
         tool_message("warning: node %" PRIu64
                      " has no leader, and has applied its log only up to entry %" PRIu64
                      " of %" PRIu64

@@ -9,20 +9,20 @@
 
 #define READ_BYTES (8u * 1024)
 
-void lines_in_init(struct lines_in *in, int fd, size_t line_max)
+void line_reader_init(struct line_reader *in, int fd, size_t line_max)
 {
-    *in = (struct lines_in){.fd = fd, .line_max = line_max};
+    *in = (struct line_reader){.fd = fd, .line_max = line_max};
     buffer_init(&in->text, SIZE_MAX);
 }
 
-void lines_in_release(struct lines_in *in)
+void line_reader_release(struct line_reader *in)
 {
     buffer_release(&in->text);
 }
 
 /* Returns the encoding indicated by the first bytes of a file. Without a byte-order mark, UTF-16 is
  * recognized by the zero byte in its first character, which is ASCII in JSON. */
-static enum lines_coding coding_of(const uint8_t *bytes, size_t size)
+static enum line_encoding detect_encoding(const uint8_t *bytes, size_t size)
 {
     if (size < 2) return LINES_UTF8;
     if (memcmp(bytes, "\xff\xfe", 2) == 0) return LINES_UTF16_LE;
@@ -31,15 +31,15 @@ static enum lines_coding coding_of(const uint8_t *bytes, size_t size)
     return bytes[1] == 0 ? LINES_UTF16_LE : LINES_UTF16_BE;
 }
 
-static uint32_t unit_at(const struct lines_in *in, const uint8_t *at)
+static uint32_t unit_at(const struct line_reader *in, const uint8_t *at)
 {
-    return in->coding == LINES_UTF16_LE ? (uint32_t)(at[0] | at[1] << 8)
-                                        : (uint32_t)(at[0] << 8 | at[1]);
+    return in->encoding == LINES_UTF16_LE ? (uint32_t)(at[0] | at[1] << 8)
+                                          : (uint32_t)(at[0] << 8 | at[1]);
 }
 
 /* Converts complete UTF-16 characters to UTF-8 and returns the number of input bytes consumed. An
  * unpaired surrogate becomes invalid UTF-8, so that the line's parser rejects it. */
-static size_t take_utf16(struct lines_in *in, const uint8_t *bytes, size_t size)
+static size_t decode_utf16(struct line_reader *in, const uint8_t *bytes, size_t size)
 {
     size_t at = 0;
     while (size - at >= 2) {
@@ -60,37 +60,37 @@ static size_t take_utf16(struct lines_in *in, const uint8_t *bytes, size_t size)
 }
 
 /* Decodes @bytes into in->text. An incomplete character at the end is kept for the next call. */
-static void take_bytes(struct lines_in *in, const uint8_t *bytes, size_t size)
+static void decode_bytes(struct line_reader *in, const uint8_t *bytes, size_t size)
 {
-    if (in->coding == LINES_UNKNOWN) {
-        if (size < sizeof(in->left) && !in->over) {
+    if (in->encoding == LINES_UNKNOWN) {
+        if (size < sizeof(in->left) && !in->at_eof) {
             memcpy(in->left, bytes, size);
             in->left_size = size;
             return;
         }
-        in->coding = coding_of(bytes, size);
+        in->encoding = detect_encoding(bytes, size);
     }
-    if (in->coding == LINES_UTF8) {
+    if (in->encoding == LINES_UTF8) {
         buffer_put(&in->text, bytes, size);
         in->left_size = 0;
         return;
     }
-    size_t at = take_utf16(in, bytes, size);
+    size_t at = decode_utf16(in, bytes, size);
     in->left_size = size - at;
     memcpy(in->left, bytes + at, in->left_size);
-    if (in->over) buffer_put(&in->text, in->left, in->left_size);
+    if (in->at_eof) buffer_put(&in->text, in->left, in->left_size);
 }
 
-void lines_in_decode(struct slice file, struct buffer *text_out)
+void line_reader_decode(struct slice file, struct buffer *text_out)
 {
-    struct lines_in in;
-    lines_in_init(&in, -1, file.size);
-    in.over = true;
-    take_bytes(&in, file.data, file.size);
+    struct line_reader in;
+    line_reader_init(&in, -1, file.size);
+    in.at_eof = true;
+    decode_bytes(&in, file.data, file.size);
     *text_out = in.text;
 }
 
-static void fill(struct lines_in *in)
+static void fill(struct line_reader *in)
 {
     uint8_t bytes[sizeof(in->left) + READ_BYTES];
     size_t left = in->left_size;
@@ -100,18 +100,18 @@ static void fill(struct lines_in *in)
         got = read(in->fd, bytes + left, READ_BYTES);
     } while (got < 0 && errno == EINTR);
     if (got < 0) in->error = errno;
-    if (got <= 0) in->over = true;
+    if (got <= 0) in->at_eof = true;
     if (got > 0) in->bytes += (uint64_t)got;
-    take_bytes(in, bytes, left + (got > 0 ? (size_t)got : 0));
+    decode_bytes(in, bytes, left + (got > 0 ? (size_t)got : 0));
     if (in->text.failed) {
         in->error = ENOMEM;
-        in->over = true;
+        in->at_eof = true;
     }
 }
 
 /* Moves the unread text to the start of the buffer. An overlong line is truncated to line_max + 1
  * bytes, which is enough for the caller to detect it. */
-static void make_room(struct lines_in *in)
+static void compact(struct line_reader *in)
 {
     struct buffer *text = &in->text;
     size_t left = text->size - in->used;
@@ -131,7 +131,7 @@ static struct slice bare(struct slice line)
     return slice_of(line.data + 3, line.size - 3);
 }
 
-bool lines_in_next(struct lines_in *in, struct slice *line_out)
+bool line_reader_next(struct line_reader *in, struct slice *line_out)
 {
     for (;;) {
         struct buffer *text = &in->text;
@@ -139,8 +139,8 @@ bool lines_in_next(struct lines_in *in, struct slice *line_out)
         if (in->searched < text->size) {
             end = memchr(text->data + in->searched, '\n', text->size - in->searched);
         }
-        if (end == NULL && !in->over) {
-            make_room(in);
+        if (end == NULL && !in->at_eof) {
+            compact(in);
             fill(in);
             continue;
         }
@@ -152,10 +152,10 @@ bool lines_in_next(struct lines_in *in, struct slice *line_out)
     }
 }
 
-bool lines_in_pauses(const struct lines_in *in)
+bool line_reader_would_block(const struct line_reader *in)
 {
     struct pollfd fd = {.fd = in->fd, .events = POLLIN};
-    if (in->over) return false;
+    if (in->at_eof) return false;
     if (in->searched < in->text.size &&
         memchr(in->text.data + in->searched, '\n', in->text.size - in->searched) != NULL) {
         return false;

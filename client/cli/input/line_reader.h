@@ -11,15 +11,15 @@
 
 #include "raft_fsm/base/buffer.h"
 
-enum lines_coding { LINES_UNKNOWN, LINES_UTF8, LINES_UTF16_LE, LINES_UTF16_BE };
+enum line_encoding { LINES_UNKNOWN, LINES_UTF8, LINES_UTF16_LE, LINES_UTF16_BE };
 
-struct lines_in {
+struct line_reader {
     int fd;
     int error;       /* errno of a failed read, or 0. */
     uint64_t bytes;  /* Bytes read so far. */
     size_t line_max; /* A longer line may be truncated, but still exceeds this size. */
-    enum lines_coding coding;
-    bool over;
+    enum line_encoding encoding;
+    bool at_eof;
     uint8_t left[4]; /* An incomplete character, or the first bytes of the file. */
     size_t left_size;
     struct buffer text; /* Decoded text in UTF-8. */
@@ -28,19 +28,19 @@ struct lines_in {
 };
 
 /* Initializes the reader. The caller keeps ownership of @fd. */
-void lines_in_init(struct lines_in *in, int fd, size_t line_max);
-void lines_in_release(struct lines_in *in);
+void line_reader_init(struct line_reader *in, int fd, size_t line_max);
+void line_reader_release(struct line_reader *in);
 
 /* Blocks until the next line is available and stores it in @line_out, as UTF-8 without the line
  * ending. The line is valid until the next call. Returns false at the end of the file or on an
  * error, which is then in in->error. */
-bool lines_in_next(struct lines_in *in, struct slice *line_out);
+bool line_reader_next(struct line_reader *in, struct slice *line_out);
 
-/* Returns true if lines_in_next() would block. */
-bool lines_in_pauses(const struct lines_in *in);
+/* Returns true if line_reader_next() would block. */
+bool line_reader_would_block(const struct line_reader *in);
 
 /* Converts a whole in-memory file to UTF-8, keeping any byte-order mark. The caller must release
  * @text_out, which is marked as failed if memory ran out. */
-void lines_in_decode(struct slice file, struct buffer *text_out);
+void line_reader_decode(struct slice file, struct buffer *text_out);
 
 #endif

@@ -2,16 +2,16 @@
 
 #include <string.h>
 
-void objects_in_init(struct objects_in *in, int fd, size_t size_max)
+void object_reader_init(struct object_reader *in, int fd, size_t size_max)
 {
-    *in = (struct objects_in){.number = 0};
-    lines_in_init(&in->lines, fd, size_max);
+    *in = (struct object_reader){.number = 0};
+    line_reader_init(&in->lines, fd, size_max);
     buffer_init(&in->object, SIZE_MAX);
 }
 
-void objects_in_release(struct objects_in *in)
+void object_reader_release(struct object_reader *in)
 {
-    lines_in_release(&in->lines);
+    line_reader_release(&in->lines);
     buffer_release(&in->object);
 }
 
@@ -36,7 +36,7 @@ static bool begins_spread(struct slice line)
 }
 
 /* Appends a byte to the current object. Returns true if the byte completes the object. */
-static bool take_byte(struct objects_in *in, uint8_t byte)
+static bool take_byte(struct object_reader *in, uint8_t byte)
 {
     buffer_put_u8(&in->object, byte);
     if (in->in_text) {
@@ -50,7 +50,7 @@ static bool take_byte(struct objects_in *in, uint8_t byte)
     return in->depth == 0;
 }
 
-static bool give(struct objects_in *in, struct slice *object_out, uint64_t *number_out)
+static bool emit_object(struct object_reader *in, struct slice *object_out, uint64_t *number_out)
 {
     *object_out = buffer_slice(&in->object);
     *number_out = in->began;
@@ -60,7 +60,7 @@ static bool give(struct objects_in *in, struct slice *object_out, uint64_t *numb
 
 /* Scans the rest of the current line. Returns true and sets the outputs when an object ends, grows
  * too large, or the line continues with something other than an object. */
-static bool gather(struct objects_in *in, struct slice *object_out, uint64_t *number_out)
+static bool scan_line(struct object_reader *in, struct slice *object_out, uint64_t *number_out)
 {
     while (in->rest.size > 0) {
         uint8_t byte = in->rest.data[0];
@@ -80,22 +80,23 @@ static bool gather(struct objects_in *in, struct slice *object_out, uint64_t *nu
             in->depth = 0;
         }
         in->rest = slice_of(in->rest.data + 1, in->rest.size - 1);
-        if (take_byte(in, byte)) return give(in, object_out, number_out);
+        if (take_byte(in, byte)) return emit_object(in, object_out, number_out);
     }
     if (in->began == 0) return false;
     buffer_put_u8(&in->object, '\n');
-    return in->object.size > in->lines.line_max && give(in, object_out, number_out);
+    return in->object.size > in->lines.line_max && emit_object(in, object_out, number_out);
 }
 
-bool objects_in_next(struct objects_in *in, struct slice *object_out, uint64_t *number_out)
+bool object_reader_next(struct object_reader *in, struct slice *object_out, uint64_t *number_out)
 {
     bool first = in->number == 0;
-    while (!in->spread || !gather(in, object_out, number_out)) {
+    while (!in->spread || !scan_line(in, object_out, number_out)) {
         struct slice line;
-        if (!lines_in_next(&in->lines, &line)) {
+        if (!line_reader_next(&in->lines, &line)) {
             /* Return an unterminated object as it is, so that the caller reports the syntax
              * error. */
-            return in->began != 0 && in->lines.error == 0 && give(in, object_out, number_out);
+            return in->began != 0 && in->lines.error == 0 &&
+                   emit_object(in, object_out, number_out);
         }
         in->number++;
         in->rest = trimmed(line);
@@ -111,7 +112,7 @@ bool objects_in_next(struct objects_in *in, struct slice *object_out, uint64_t *
     return true;
 }
 
-bool objects_in_pauses(const struct objects_in *in)
+bool object_reader_would_block(const struct object_reader *in)
 {
-    return in->rest.size == 0 && lines_in_pauses(&in->lines);
+    return in->rest.size == 0 && line_reader_would_block(&in->lines);
 }

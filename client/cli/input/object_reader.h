@@ -7,8 +7,8 @@
 
 #include "client/cli/input/line_reader.h"
 
-struct objects_in {
-    struct lines_in lines;
+struct object_reader {
+    struct line_reader lines;
     uint64_t number;      /* Number of the last line read. */
     bool spread;          /* Objects can span lines. Otherwise each line is one object. */
     struct slice rest;    /* Unscanned part of the last line, if objects can span lines. */
@@ -21,15 +21,15 @@ struct objects_in {
 
 /* Initializes the reader. The caller keeps ownership of @fd. An object larger than @size_max may be
  * truncated, but is still returned with more than @size_max bytes. */
-void objects_in_init(struct objects_in *in, int fd, size_t size_max);
-void objects_in_release(struct objects_in *in);
+void object_reader_init(struct object_reader *in, int fd, size_t size_max);
+void object_reader_release(struct object_reader *in);
 
 /* Blocks until the next object is available, and stores it and its first line number. The object is
  * valid until the next call. A line that is not an object is returned too, for the caller to
  * reject. Returns false at the end of the file or on an error, which is then in in->lines.error. */
-bool objects_in_next(struct objects_in *in, struct slice *object_out, uint64_t *number_out);
+bool object_reader_next(struct object_reader *in, struct slice *object_out, uint64_t *number_out);
 
-/* Returns true if objects_in_next() would block. */
-bool objects_in_pauses(const struct objects_in *in);
+/* Returns true if object_reader_next() would block. */
+bool object_reader_would_block(const struct object_reader *in);
 
 #endif

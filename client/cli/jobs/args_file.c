@@ -48,7 +48,7 @@ bool args_file_read(const char *path, struct buffer *args_out)
         buffer_release(args_out);
         return false;
     }
-    lines_in_decode(buffer_slice(args_out), &text);
+    line_reader_decode(buffer_slice(args_out), &text);
     if (is_marked_json(buffer_slice(args_out), buffer_slice(&text), &json)) {
         memmove(text.data, json.data, json.size);
         text.size = json.size;

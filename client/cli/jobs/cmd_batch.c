@@ -66,7 +66,7 @@ static void batch_print(const struct kth_batch *batch)
                  batch->state == KTH_BATCH_CLOSED && left_of(batch) == 0
                      ? ", waits for the retry of those that failed"
                      : "");
-    (void)printf("%-14s%s\n", "note", plain_text(&note, 255, plain));
+    (void)printf("%-14s%s\n", "note", sanitize_text(&note, 255, plain));
     (void)printf("%-14s%s\n", "outer", id_text(&batch->outer, id));
     (void)printf("%-14s%" PRIu64 "\n", "members", batch->members);
     (void)printf("%-14s%" PRIu64 "\n", "left", left_of(batch));
@@ -222,33 +222,33 @@ const struct tool_command command_batch_wait = {
 /* The type of kth_batch_open() and kth_batch_open_patient(). */
 typedef enum kth_status open_call(struct kth_client *client, struct kth_new_batch *batch);
 
-static struct kth_new_batch asked;
+static struct kth_new_batch given;
 static const char *job_args;
 static open_call *open_batch = kth_batch_open;
 
-static bool when_take(const char *text)
+static bool when_parse(const char *text)
 {
     for (int when = KTH_BATCH_WHEN_ENDED; when <= KTH_BATCH_WHEN_FAILED; when++) {
         if (strcmp(text, kth_batch_when_text(when)) != 0) continue;
-        asked.when = (uint8_t)when;
+        given.when = (uint8_t)when;
         return true;
     }
     tool_message("--when is '%s'; it must be ended, succeeded or failed", text);
     return false;
 }
 
-static bool need_take(const char *text)
+static bool need_parse(const char *text)
 {
     uint64_t number = strcmp(text, "any") == 0 ? 1 : 0;
     if (strcmp(text, "any") != 0 && strcmp(text, "all") != 0 &&
         !value_number("--need", text, 1, UINT32_MAX, &number)) {
         return false;
     }
-    asked.need = (uint32_t)number;
+    given.need = (uint32_t)number;
     return true;
 }
 
-static bool if_failed_take(const char *text)
+static bool if_failed_parse(const char *text)
 {
     bool waits = strcmp(text, "wait") == 0;
     open_batch = waits ? kth_batch_open_patient : kth_batch_open;
@@ -257,47 +257,47 @@ static bool if_failed_take(const char *text)
     return false;
 }
 
-static bool in_take(const char *text)
+static bool in_parse(const char *text)
 {
-    return value_id("--in", text, &asked.outer) &&
-           value_member_lease(&asked.member, &asked.member_token);
+    return value_id("--in", text, &given.outer) &&
+           value_member_lease(&given.member, &given.member_token);
 }
 
 static const struct tool_flag open_flags[] = {
     {"then", "WORKER",
      "when all members have ended, also if some failed, make a job for this worker",
-     .text = &asked.job.worker},
+     .text = &given.job.worker},
     {"when", "END", "make that job only if the batch succeeded, or failed (ended)",
-     "ended|succeeded|failed", .take = when_take},
+     "ended|succeeded|failed", .take = when_parse},
     {"args", "TEXT", "the arguments of that job", .text = &job_args},
-    {"queue", "NAME", "the queue of that job (default)", .text = &asked.job.queue},
+    {"queue", "NAME", "the queue of that job (default)", .text = &given.job.queue},
     {"priority", "N", "the priority of that job, 0 to 65535, higher runs first (0)",
-     .number = {INTO(asked.job.priority), 0, UINT16_MAX}},
+     .number = {INTO(given.job.priority), 0, UINT16_MAX}},
     {"max-attempts", "N", "how often that job may be tried (20)",
-     .number = {INTO(asked.job.max_attempts), 1, UINT16_MAX}},
-    {"note", "TEXT", "a note for people: what the batch is", .text = &asked.note},
+     .number = {INTO(given.job.max_attempts), 1, UINT16_MAX}},
+    {"note", "TEXT", "a note for people: what the batch is", .text = &given.note},
     {"need", "N", "the batch succeeds if N members were completed; any is 1 (all)", "all|any",
-     .take = need_take},
+     .take = need_parse},
     {"if-failed", "WHAT", "wait: do not fail while members that failed can be retried (end)",
-     "end|wait", .take = if_failed_take},
-    {"in", "ID", "make the new batch, and its job, members of this batch", .take = in_take},
-    {"id", "ID", "the id of the batch: sent again, it opens no second one", .id = &asked.id},
+     "end|wait", .take = if_failed_parse},
+    {"in", "ID", "make the new batch, and its job, members of this batch", .take = in_parse},
+    {"id", "ID", "the id of the batch: sent again, it opens no second one", .id = &given.id},
     TOOL_FLAGS_END};
 
 static int open_run(struct tool *tool)
 {
     static const char *const of_job[] = {"when", "args", "queue", "priority", "max-attempts"};
     char id[KTH_ID_TEXT_SIZE];
-    kth_new_batch_init(&asked);
+    kth_new_batch_init(&given);
     if (!tool_read(tool)) return TOOL_USAGE;
     for (size_t i = 0; i < sizeof(of_job) / sizeof(*of_job); i++) {
         if (!tool_needs(tool, of_job[i], "then")) return TOOL_USAGE;
     }
-    asked.job.args = job_args;
-    if (job_args != NULL) asked.job.args_size = strlen(job_args);
+    given.job.args = job_args;
+    if (job_args != NULL) given.job.args_size = strlen(job_args);
     if (!tool_connect(tool)) return TOOL_USAGE;
-    enum kth_status status = open_batch(tool->client, &asked);
-    kth_id_format(&asked.id, id);
+    enum kth_status status = open_batch(tool->client, &given);
+    kth_id_format(&given.id, id);
     if (status == KTH_ERR_UNKNOWN) {
         tool_message("to be sure, run it again with --id %s: that opens no second batch", id);
     }

@@ -23,7 +23,8 @@ static void print_rows(const struct kth_job_list *jobs)
         const struct kth_bytes bytes = outcome_of(job);
         kth_id_format(&job->id, id);
         (void)printf("%s  %-9s  %s  %s\n", id, kth_job_state_text(job->state),
-                     plain_text(&job->worker, 256, worker), plain_text(&bytes, 1024, outcome));
+                     sanitize_text(&job->worker, 256, worker),
+                     sanitize_text(&bytes, 1024, outcome));
     }
 }
 

@@ -64,7 +64,7 @@ static void schedule_print(const struct kth_schedule *schedule)
     (void)printf("%-14s%s\n%-14s%s\n%-14s%s\n%-14s%s\n%-14s%s\n%-14s%s\n%-14s%s\n%-14s%s\n", "name",
                  schedule->name, "cron", schedule->cron, "zone", schedule->zone, "next",
                  due_text(schedule, due), "queue", schedule->queue, "worker", schedule->worker,
-                 "args", plain_text(&schedule->args, 80, args), "missed",
+                 "args", sanitize_text(&schedule->args, 80, args), "missed",
                  missed_names[schedule->missed % 3]);
     (void)printf("%-14s%s\n%-14s%" PRIu64 "\n", "overlap",
                  schedule->skip_overlap ? "skip" : "allow", "jobs made", schedule->jobs);
@@ -209,23 +209,23 @@ const struct tool_command command_cron_run = {
 
 /* ---- set ---- */
 
-static struct kth_new_schedule asked;
+static struct kth_new_schedule given;
 
-static bool missed_take(const char *text)
+static bool missed_parse(const char *text)
 {
     for (uint8_t i = 0; i < 3; i++) {
         if (strcmp(text, missed_names[i]) != 0) continue;
-        asked.missed = i;
+        given.missed = i;
         return true;
     }
     tool_message("--missed: '%s' is not one of skip, once, all", text);
     return false;
 }
 
-static bool overlap_take(const char *text)
+static bool overlap_parse(const char *text)
 {
-    asked.skip_overlap = strcmp(text, "skip") == 0;
-    if (asked.skip_overlap || strcmp(text, "allow") == 0) return true;
+    given.skip_overlap = strcmp(text, "skip") == 0;
+    if (given.skip_overlap || strcmp(text, "allow") == 0) return true;
     tool_message("--overlap: '%s' is not one of allow, skip", text);
     return false;
 }
@@ -233,32 +233,32 @@ static bool overlap_take(const char *text)
 static const struct tool_flag set_flags[] = {
     {"worker", "NAME", "the worker of the jobs; required", .text = &job_given.job.worker},
     JOB_FLAGS,
-    {"zone", "ZONE", "the time zone, such as Europe/Berlin (UTC)", .text = &asked.zone},
+    {"zone", "ZONE", "the time zone, such as Europe/Berlin (UTC)", .text = &given.zone},
     {"missed", "RULE", "jobs of missed times: skip, once (one job, the default) or all",
-     "skip|once|all", .take = missed_take},
+     "skip|once|all", .take = missed_parse},
     {"overlap", "RULE", "while the job before still runs: allow (the default) or skip the next",
-     "allow|skip", .take = overlap_take},
+     "allow|skip", .take = overlap_parse},
     TOOL_FLAGS_END};
 
 static int set_run(struct tool *tool)
 {
     bool changed = false;
-    kth_new_schedule_init(&asked);
+    kth_new_schedule_init(&given);
     job_flags_begin();
     if (!tool_read(tool)) return TOOL_USAGE;
-    asked.job = *job_flags_end(tool);
-    if (asked.job.worker == NULL) return tool_usage(tool, "--worker is missing");
-    if (!job_flags_agree(tool)) return TOOL_USAGE;
-    asked.name = tool->argv[0];
+    given.job = *job_flags_end(tool);
+    if (given.job.worker == NULL) return tool_usage(tool, "--worker is missing");
+    if (!job_flags_check(tool)) return TOOL_USAGE;
+    given.name = tool->argv[0];
     struct slice plain = user_input_plain(slice_text(tool->argv[1]));
     char *cron = tool->argv[1] + (plain.data - (const uint8_t *)tool->argv[1]);
     cron[plain.size] = '\0';
-    asked.cron = cron;
+    given.cron = cron;
     for (char *at = cron; *at != '\0'; at++) { /* Crontab files may separate fields with tabs. */
         if (*at == '\t') *at = ' ';
     }
     if (!tool_connect(tool)) return TOOL_USAGE;
-    enum kth_status status = kth_schedule_set(tool->client, &asked, &changed);
+    enum kth_status status = kth_schedule_set(tool->client, &given, &changed);
     return output_done(tool, "schedule", status, changed ? "set" : "as it was");
 }
 

@@ -82,7 +82,7 @@ static int list_all(struct tool *tool, const struct dead *dead)
 
 /* Counts the discarded jobs in the filter's queue, or in all queues, as an upper bound for the
  * number of matches. Returns an exit code. */
-static int most(struct tool *tool, const struct dead *dead, uint64_t *count_out)
+static int count_discarded(struct tool *tool, const struct dead *dead, uint64_t *count_out)
 {
     struct kth_queue_info *info = NULL;
     struct kth_stats stats;
@@ -105,7 +105,7 @@ static int run_all(struct tool *tool, const struct dead *dead)
     const char *verb = retry ? "retried" : "deleted";
     uint64_t count = 0;
     uint64_t done = 0;
-    int code = most(tool, dead, &count);
+    int code = count_discarded(tool, dead, &count);
     if (code != TOOL_OK) return code;
     code = tool_confirm(tool, "at most %" PRIu64 " discarded jobs, those that match, are %s", count,
                         verb);
@@ -131,26 +131,26 @@ static int run_all(struct tool *tool, const struct dead *dead)
     return TOOL_OK;
 }
 
-static struct dead asked = {.limit = LIMIT_DEFAULT};
+static struct dead given = {.limit = LIMIT_DEFAULT};
 
 #define FILTER_FLAGS                                                                  \
-    {"queue", "NAME", "only jobs of this queue", .text = &asked.filter.queue},        \
-        {"worker", "NAME", "only jobs of this worker", .text = &asked.filter.worker}, \
+    {"queue", "NAME", "only jobs of this queue", .text = &given.filter.queue},        \
+        {"worker", "NAME", "only jobs of this worker", .text = &given.filter.worker}, \
         {"error", "WORDS", "only jobs whose last error contains these words",         \
-         .text = &asked.filter.error},                                                \
+         .text = &given.filter.error},                                                \
         {"since", "TIME", "only jobs that were discarded at this time or later",      \
-         .time_ms = &asked.filter.from_ms},                                           \
+         .time_ms = &given.filter.from_ms},                                           \
     {                                                                                 \
         "until", "TIME", "only jobs that were discarded before this time",            \
-            .time_ms = &asked.filter.to_ms                                            \
+            .time_ms = &given.filter.to_ms                                            \
     }
 
 static const struct tool_flag list_flags[] = {
     FILTER_FLAGS,
     {"limit", "N", "how many to print (100; up to 1000)",
-     .number = {INTO(asked.limit), 1, LIMIT_MAX}},
+     .number = {INTO(given.limit), 1, LIMIT_MAX}},
     {"cursor", "CURSOR", "print the next page: the last one ended with this cursor",
-     .text = &asked.cursor},
+     .text = &given.cursor},
     TOOL_FLAGS_END};
 static const struct tool_flag retry_flags[] = {
     FILTER_FLAGS,
@@ -160,15 +160,15 @@ static const struct tool_flag delete_flags[] = {FILTER_FLAGS, TOOL_FLAGS_END};
 
 static int list_run(struct tool *tool)
 {
-    return tool_begin(tool) ? list_all(tool, &asked) : TOOL_USAGE;
+    return tool_begin(tool) ? list_all(tool, &given) : TOOL_USAGE;
 }
 
 static int change_run(struct tool *tool)
 {
     if (!tool_begin(tool)) return TOOL_USAGE;
-    asked.retry = tool->command == &command_dead_retry;
-    asked.keep_attempts = asked.retry && tool_given(tool, "keep-attempts");
-    return run_all(tool, &asked);
+    given.retry = tool->command == &command_dead_retry;
+    given.keep_attempts = given.retry && tool_given(tool, "keep-attempts");
+    return run_all(tool, &given);
 }
 
 const struct tool_command command_dead_list = {

@@ -14,11 +14,11 @@ static struct {
     const char *jsonl;
     const char *spool;
     struct kth_id after[KTH_AFTER];
-} asked;
+} given;
 
 /* Parses the comma-separated ids of --after. Prints an error and returns false if they are
  * invalid. */
-static bool after_take(const char *text)
+static bool after_parse(const char *text)
 {
     char id[64];
     size_t count = 0;
@@ -30,22 +30,22 @@ static bool after_take(const char *text)
         }
         (void)snprintf(id, sizeof(id), "%.*s", (int)(size < sizeof(id) ? size : sizeof(id) - 1),
                        text);
-        if (!value_id("--after", id, &asked.after[count++])) return false;
+        if (!value_id("--after", id, &given.after[count++])) return false;
         text += size;
     } while (*text++ == ',');
-    job_given.job.after = asked.after;
+    job_given.job.after = given.after;
     job_given.job.after_count = count;
     return true;
 }
 
-static bool if_failed_take(const char *text)
+static bool if_failed_parse(const char *text)
 {
     if (job_if_failed_read(text, &job_given.job.if_failed)) return true;
     tool_message("--if-failed: '%s' is not one of cancel, run, wait", text);
     return false;
 }
 
-static bool batch_take(const char *text)
+static bool batch_parse(const char *text)
 {
     struct kth_new_job *job = &job_given.job;
     return value_id("--batch", text, &job->batch) &&
@@ -54,22 +54,22 @@ static bool batch_take(const char *text)
 
 static const struct tool_flag flags[] = {
     JOB_FLAGS,
-    {"args-file", "FILE", "read the arguments from a file (- is stdin)", .text = &asked.args_file},
+    {"args-file", "FILE", "read the arguments from a file (- is stdin)", .text = &given.args_file},
     {"in", "DURATION", "run the job after this time",
      .ms = {INTO(job_given.job.schedule_in_ms), 0, DELAY_MAX}},
     {"at", "TIME", "run the job at this time: 2026-11-25T12:00:00Z",
      .time_ms = &job_given.job.schedule_at_ms},
     {"id", "ID", "the id of the job: sent again, it makes no second job", .id = &job_given.job.id},
-    {"batch", "ID", "make the job a member of this batch", .take = batch_take},
+    {"batch", "ID", "make the job a member of this batch", .take = batch_parse},
     {"after", "ID,...", "run the job when these jobs are completed, at most 64",
-     .take = after_take},
+     .take = after_parse},
     {"if-failed", "RULE", "if one is discarded or cancelled: cancel (default), run or wait",
-     "cancel|run|wait", .take = if_failed_take},
+     "cancel|run|wait", .take = if_failed_parse},
     {"spool", "DIR",
      "if no node can be reached, write the job to this folder, for kathikon relay --spool",
-     .text = &asked.spool},
+     .text = &given.spool},
     {"jsonl", "FILE", "store a job for each line of the file (- is stdin); see above",
-     .text = &asked.jsonl},
+     .text = &given.jsonl},
     TOOL_FLAGS_END};
 
 static int job_print(const struct tool *tool, const struct kth_new_job *job)
@@ -88,17 +88,17 @@ static int enqueue_one(struct tool *tool, struct kth_new_job *job)
 {
     struct buffer args;
     buffer_init(&args, 1);
-    if (asked.args_file != NULL) {
-        if (!args_file_read(asked.args_file, &args)) return TOOL_USAGE;
+    if (given.args_file != NULL) {
+        if (!args_file_read(given.args_file, &args)) return TOOL_USAGE;
         job->args = args.data;
         job->args_size = args.size;
     }
     int code = TOOL_USAGE;
-    if (enqueue_connect(tool, asked.spool)) {
+    if (enqueue_connect(tool, given.spool)) {
         enum kth_status status = kth_enqueue(tool->client, job);
         if (status == KTH_ERR_SPOOLED) {
             tool_message("the cluster did not take the job; it waits in %s for a relay",
-                         asked.spool);
+                         given.spool);
             status = KTH_OK;
         }
         code = status == KTH_OK ? job_print(tool, job) : tool_failed(tool, "enqueue", status);
@@ -113,7 +113,7 @@ static int enqueue_one(struct tool *tool, struct kth_new_job *job)
 }
 
 /* Checks the combination of flags. Prints a usage error and returns false if it is invalid. */
-static bool flags_agree(const struct tool *tool)
+static bool flags_check(const struct tool *tool)
 {
     return tool_excludes(tool, "in", "at") && tool_excludes(tool, "args", "args-file") &&
            tool_excludes(tool, "jsonl", "args-file") && tool_excludes(tool, "jsonl", "id") &&
@@ -123,18 +123,18 @@ static bool flags_agree(const struct tool *tool)
 static int enqueue_run(struct tool *tool)
 {
     job_flags_begin();
-    if (!tool_flags(tool) || !flags_agree(tool)) return TOOL_USAGE;
+    if (!tool_flags(tool) || !flags_check(tool)) return TOOL_USAGE;
     struct kth_new_job *job = job_flags_end(tool);
-    if (asked.jsonl != NULL) {
+    if (given.jsonl != NULL) {
         if (tool->argc > 0) return tool_usage(tool, "--jsonl takes its jobs from the file alone");
-        return enqueue_lines(tool, asked.jsonl, asked.spool, job);
+        return enqueue_lines(tool, given.jsonl, given.spool, job);
     }
     if (tool->argc > 1 && job->args == NULL) {
         return tool_usage(tool,
                           "a job's arguments stand behind --args: kathikon enqueue %s --args '%s'",
                           tool->argv[0], tool->argv[1]);
     }
-    if (!tool_arguments(tool, 1, 1) || !job_flags_agree(tool)) return TOOL_USAGE;
+    if (!tool_arguments(tool, 1, 1) || !job_flags_check(tool)) return TOOL_USAGE;
     job->worker = tool->argv[0];
     return enqueue_one(tool, job);
 }

@@ -44,7 +44,7 @@ bool enqueue_connect(struct tool *tool, const char *spool)
 struct lines {
     struct tool *tool;
     const struct kth_new_job *common; /* Defaults for every job. */
-    struct objects_in in;
+    struct object_reader in;
     struct progress progress;
     struct kth_new_job jobs[GROUP_MAX];
     struct job_line lines[GROUP_MAX];
@@ -54,17 +54,17 @@ struct lines {
     uint64_t created;
     uint64_t existing;
     uint64_t spooled;
-    uint64_t refused;
+    uint64_t rejected;
     uint64_t open; /* Jobs whose outcome is unknown. */
-    uint64_t first_open;
+    uint64_t first_unknown;
     uint64_t last_sent; /* Number of the last line sent. */
 };
 
-static void line_refuse(struct lines *reader, uint64_t number, const char *why)
+static void line_reject(struct lines *reader, uint64_t number, const char *why)
 {
     progress_clear(&reader->progress);
     tool_message("line %llu: %s", (unsigned long long)number, why);
-    reader->refused++;
+    reader->rejected++;
 }
 
 static void job_print(const struct lines *reader, const char *id, uint64_t number,
@@ -84,11 +84,11 @@ static void job_print(const struct lines *reader, const char *id, uint64_t numbe
 
 /* Reports a job whose outcome is unknown. The job may have been stored, so the user needs its id to
  * retry without creating a duplicate. */
-static void job_leave(struct lines *reader, const struct kth_new_job *job, uint64_t number)
+static void job_report_unknown(struct lines *reader, const struct kth_new_job *job, uint64_t number)
 {
     char text[KTH_ID_TEXT_SIZE];
     kth_id_format(&job->id, text);
-    if (reader->open++ == 0) reader->first_open = number;
+    if (reader->open++ == 0) reader->first_unknown = number;
     if (reader->tool->json) {
         job_print(reader, text, number, "open", "unknown");
         return;
@@ -103,11 +103,11 @@ static void job_report(struct lines *reader, const struct kth_new_job *job, uint
 {
     char text[KTH_ID_TEXT_SIZE];
     if (job->status == KTH_ERR_UNKNOWN) {
-        job_leave(reader, job, number);
+        job_report_unknown(reader, job, number);
         return;
     }
     if (job->status != KTH_OK && job->status != KTH_ERR_EXISTS && job->status != KTH_ERR_SPOOLED) {
-        line_refuse(reader, number,
+        line_reject(reader, number,
                     job->error[0] != '\0' ? job->error : kth_status_text(job->status));
         return;
     }
@@ -150,7 +150,7 @@ static enum kth_status group_send(struct lines *reader)
 }
 
 /* Returns true if @text looks like a row of a CSV or TSV file. */
-static bool is_table(struct slice text)
+static bool looks_like_csv(struct slice text)
 {
     return text.data[0] != '{' && (memchr(text.data, ',', text.size) != NULL ||
                                    memchr(text.data, ';', text.size) != NULL ||
@@ -158,25 +158,26 @@ static bool is_table(struct slice text)
 }
 
 /* Parses one object and adds it to the pending jobs. Returns false if reading should stop. */
-static bool object_take(struct lines *reader, struct slice text, uint64_t number)
+static bool object_add(struct lines *reader, struct slice text, uint64_t number)
 {
     struct error err;
     struct kth_new_job *job = &reader->jobs[reader->count];
     bool first =
-        reader->count + reader->created + reader->existing + reader->refused + reader->spooled == 0;
+        reader->count + reader->created + reader->existing + reader->rejected + reader->spooled ==
+        0;
     if (text.size > LINE_MAX_BYTES) {
-        line_refuse(reader, number, "longer than 4 MiB");
+        line_reject(reader, number, "longer than 4 MiB");
         return !reader->in.spread;
     }
-    if (first && !reader->in.spread && is_table(text)) {
-        line_refuse(reader, number,
+    if (first && !reader->in.spread && looks_like_csv(text)) {
+        line_reject(reader, number,
                     "this looks like a table (CSV); a JSON object for each job is wanted: "
                     "{\"worker\":\"mail.send\",\"args\":{\"to\":\"ada@example.org\"}}");
         return false;
     }
     *job = *reader->common;
     if (job_line_open(&reader->lines[reader->count], text, job, &err) != KTH_OK) {
-        line_refuse(reader, number, err.text);
+        line_reject(reader, number, err.text);
         return true;
     }
     if (kth_id_is_zero(&job->id)) kth_id_new(&job->id);
@@ -187,15 +188,15 @@ static bool object_take(struct lines *reader, struct slice text, uint64_t number
 
 /* Reads and sends all jobs. Returns KTH_ERR_IO if the ids cannot be written to stdout, or the
  * status of a failed request. */
-static enum kth_status objects_take(struct lines *reader)
+static enum kth_status objects_enqueue(struct lines *reader)
 {
     enum kth_status status = KTH_OK;
     struct slice text;
     uint64_t number = 0;
     bool good = true;
-    while (good && status == KTH_OK && objects_in_next(&reader->in, &text, &number)) {
-        good = object_take(reader, text, number);
-        bool pauses = objects_in_pauses(&reader->in);
+    while (good && status == KTH_OK && object_reader_next(&reader->in, &text, &number)) {
+        good = object_add(reader, text, number);
+        bool pauses = object_reader_would_block(&reader->in);
         if (pauses || reader->count == GROUP_MAX || reader->bytes >= GROUP_BYTES_MAX) {
             status = group_send(reader);
         }
@@ -210,7 +211,7 @@ static enum kth_status objects_take(struct lines *reader)
 
 static int lines_run(struct lines *reader)
 {
-    enum kth_status status = objects_take(reader);
+    enum kth_status status = objects_enqueue(reader);
     int error = reader->in.lines.error;
     progress_clear(&reader->progress);
     if (error != 0) {
@@ -219,7 +220,7 @@ static int lines_run(struct lines *reader)
     }
     tool_message("%llu new, %llu existed already, %llu refused",
                  (unsigned long long)reader->created, (unsigned long long)reader->existing,
-                 (unsigned long long)reader->refused);
+                 (unsigned long long)reader->rejected);
     if (reader->spooled > 0) {
         tool_message(
             "the cluster did not take %llu further ones; they wait in the spool for a relay",
@@ -232,21 +233,21 @@ static int lines_run(struct lines *reader)
     }
     if (reader->open > 0) {
         tool_message("it is not known if %llu lines from line %llu on were stored",
-                     (unsigned long long)reader->open, (unsigned long long)reader->first_open);
+                     (unsigned long long)reader->open, (unsigned long long)reader->first_unknown);
     }
     if (status != KTH_OK) {
         tool_message("the lines behind line %llu were not sent",
                      (unsigned long long)reader->last_sent);
         return tool_failed(reader->tool, "enqueue", status);
     }
-    return reader->refused == 0 && error == 0 ? TOOL_OK : TOOL_REFUSED;
+    return reader->rejected == 0 && error == 0 ? TOOL_OK : TOOL_REFUSED;
 }
 
 int enqueue_lines(struct tool *tool, const char *path, const char *spool,
                   const struct kth_new_job *common)
 {
     static struct lines reader; /* Too large for the stack. */
-    struct stat about;
+    struct stat info;
     int fd = strcmp(path, "-") == 0 ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
         /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
@@ -255,11 +256,11 @@ int enqueue_lines(struct tool *tool, const char *path, const char *spool,
     }
     reader.tool = tool;
     reader.common = common;
-    objects_in_init(&reader.in, fd, LINE_MAX_BYTES);
-    bool sized = fstat(fd, &about) == 0 && S_ISREG(about.st_mode);
-    progress_begin(&reader.progress, sized ? (uint64_t)about.st_size : 0);
+    object_reader_init(&reader.in, fd, LINE_MAX_BYTES);
+    bool sized = fstat(fd, &info) == 0 && S_ISREG(info.st_mode);
+    progress_begin(&reader.progress, sized ? (uint64_t)info.st_size : 0);
     int code = enqueue_connect(tool, spool) ? lines_run(&reader) : TOOL_USAGE;
-    objects_in_release(&reader.in);
+    object_reader_release(&reader.in);
     if (fd != STDIN_FILENO) (void)close(fd);
     return code;
 }

@@ -42,7 +42,7 @@ static void options_put(const struct kth_job *job)
 }
 
 /* Adds the job's batch and dependencies to the JSON output. */
-static void ties_put(const struct kth_job *job)
+static void relations_put(const struct kth_job *job)
 {
     struct kth_id ids[KTH_AFTER];
     if (kth_job_batch(job, ids)) output_id("batch", ids);
@@ -101,7 +101,7 @@ static void job_put(const struct kth_job *job, bool whole)
     time_put("discarded_at_ms", job->discarded_at_ms);
     options_put(job);
     if (!whole) return;
-    ties_put(job);
+    relations_put(job);
     output_bytes("args", &job->args);
     output_bytes("result", &job->result);
     errors_put(job);
@@ -112,7 +112,7 @@ static void line_bytes(const char *name, const struct kth_bytes *bytes)
 {
     if (bytes->size > 0) {
         char text[TEXT_WIDTH + 4];
-        (void)printf("%-14s%s\n", name, plain_text(bytes, TEXT_WIDTH, text));
+        (void)printf("%-14s%s\n", name, sanitize_text(bytes, TEXT_WIDTH, text));
     }
 }
 
@@ -158,14 +158,14 @@ static void options_print(const struct kth_job *job)
     line_bytes("meta", &meta);
     if (kth_job_unique(job, &unique)) {
         char text[32];
-        (void)printf("%-14s%s (until %s)\n", "unique key", plain_text(&unique.key, TEXT_WIDTH, key),
-                     until_text(&unique, text));
+        (void)printf("%-14s%s (until %s)\n", "unique key",
+                     sanitize_text(&unique.key, TEXT_WIDTH, key), until_text(&unique, text));
     }
     if (kth_job_rerun_of(job, &of)) line_id("rerun of", &of);
     if (kth_job_batch(job, &of)) line_id("batch", &of);
     if (job->percent > 0 || job->note.size > 0) {
         (void)printf("%-14s%u %% %s\n", "progress", job->percent,
-                     plain_text(&job->note, TEXT_WIDTH, key));
+                     sanitize_text(&job->note, TEXT_WIDTH, key));
     }
 }
 
@@ -196,7 +196,7 @@ static void job_print(const struct kth_job *job)
     for (uint32_t i = 0; i < job->error_count; i++) {
         (void)printf("%-14s%s attempt %u: %s\n", i == 0 ? "errors" : "",
                      time_text(job->errors[i].at_ms, at), job->errors[i].attempt,
-                     plain_text(&job->errors[i].reason, TEXT_WIDTH, text));
+                     sanitize_text(&job->errors[i].reason, TEXT_WIDTH, text));
     }
     for (uint32_t i = 0; i < job->history_count; i++) {
         const struct kth_job_history *event = &job->history[i];
@@ -276,18 +276,18 @@ static struct {
     struct kth_id batch;
     uint32_t limit;
     const char *cursor;
-} asked = {.filter.state = KTH_JOB_AVAILABLE, .limit = PAGE_DEFAULT};
+} given = {.filter.state = KTH_JOB_AVAILABLE, .limit = PAGE_DEFAULT};
 
 static const struct tool_flag jobs_flags[] = {
-    {"queue", "NAME", "the queue (default)", .text = &asked.filter.queue},
-    {"state", "STATE", "the state (available)", TOOL_STATES, .state = &asked.filter.state},
-    {"worker", "NAME", "only jobs of this worker", .text = &asked.filter.worker},
-    {"tag", "TAG", "only jobs with this tag", .text = &asked.filter.tag},
-    {"batch", "ID", "the jobs of this batch, in all queues and states", .id = &asked.batch},
+    {"queue", "NAME", "the queue (default)", .text = &given.filter.queue},
+    {"state", "STATE", "the state (available)", TOOL_STATES, .state = &given.filter.state},
+    {"worker", "NAME", "only jobs of this worker", .text = &given.filter.worker},
+    {"tag", "TAG", "only jobs with this tag", .text = &given.filter.tag},
+    {"batch", "ID", "the jobs of this batch, in all queues and states", .id = &given.batch},
     {"limit", "N", "how many to print (50; up to 1000)",
-     .number = {INTO(asked.limit), 1, PAGE_MAX}},
+     .number = {INTO(given.limit), 1, PAGE_MAX}},
     {"cursor", "CURSOR", "print the next page: the last one ended with this cursor",
-     .text = &asked.cursor},
+     .text = &given.cursor},
     TOOL_FLAGS_END};
 
 static int jobs_run(struct tool *tool)
@@ -297,11 +297,11 @@ static int jobs_run(struct tool *tool)
         !tool_excludes(tool, "batch", "tag") || !tool_connect(tool)) {
         return TOOL_USAGE;
     }
-    struct job_pages found = {.cursor = asked.cursor};
+    struct job_pages found = {.cursor = given.cursor};
     bool of_batch = tool_given(tool, "batch");
     enum kth_status status =
-        of_batch ? job_pages_fetch(tool, batch_page, &asked.batch, asked.limit, &found)
-                 : job_pages_fetch(tool, jobs_page, &asked.filter, asked.limit, &found);
+        of_batch ? job_pages_fetch(tool, batch_page, &given.batch, given.limit, &found)
+                 : job_pages_fetch(tool, jobs_page, &given.filter, given.limit, &found);
     if (status != KTH_OK) return tool_failed(tool, "jobs", status);
     int code = jobs_print(tool, &found, of_batch);
     job_pages_free(&found);

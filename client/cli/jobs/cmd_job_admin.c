@@ -109,26 +109,26 @@ const struct tool_command command_delete = {"delete", "ID...", "remove finished 
 /* Reads the cluster's clock, which decides when jobs are due and may differ from the local clock.
  * The statistics only hold the time of the last command, so this first deletes a random id to
  * refresh that time. Returns the status. */
-static enum kth_status clock_ask(struct tool *tool, uint64_t *now_ms_out)
+static enum kth_status cluster_time_fetch(struct tool *tool, uint64_t *now_ms_out)
 {
-    struct kth_id nobody;
+    struct kth_id unused_id;
     struct kth_stats stats = {.wall_ms = 0};
-    kth_id_new(&nobody);
-    enum kth_status status = kth_delete(tool->client, &nobody);
+    kth_id_new(&unused_id);
+    enum kth_status status = kth_delete(tool->client, &unused_id);
     if (status == KTH_OK || status == KTH_ERR_NOT_FOUND) status = kth_stats(tool->client, &stats);
     if (status == KTH_OK) *now_ms_out = stats.wall_ms;
     return status;
 }
 
-static struct kth_change asked;
+static struct kth_change given;
 static uint64_t in_ms;
 
 static const struct tool_flag change_flags[] = {
     {"priority", "N", "the new priority, 0 to 65535, higher runs first",
-     .number = {INTO(asked.priority), 0, UINT16_MAX}},
-    {"queue", "NAME", "move the job to the end of this queue", .text = &asked.queue},
+     .number = {INTO(given.priority), 0, UINT16_MAX}},
+    {"queue", "NAME", "move the job to the end of this queue", .text = &given.queue},
     {"at", "TIME", "run the job at this time: 2026-11-25T12:00:00Z",
-     .time_ms = &asked.schedule_at_ms},
+     .time_ms = &given.schedule_at_ms},
     {"in", "DURATION", "run the job after this time", .ms = {INTO(in_ms), 1, DELAY_MAX_MS}},
     {"now", .help = "run the job at once"},
     TOOL_FLAGS_END};
@@ -137,21 +137,21 @@ static int change_run(struct tool *tool)
 {
     struct kth_id id;
     uint8_t state = 0;
-    kth_change_init(&asked);
+    kth_change_init(&given);
     if (!tool_read(tool) || !tool_excludes(tool, "at", "in") || !tool_excludes(tool, "at", "now") ||
         !tool_excludes(tool, "in", "now") || !value_id("ID", tool->argv[0], &id) ||
         !tool_connect(tool)) {
         return TOOL_USAGE;
     }
-    asked.priority_set = tool_given(tool, "priority");
-    asked.schedule_set =
+    given.priority_set = tool_given(tool, "priority");
+    given.schedule_set =
         tool_given(tool, "at") || tool_given(tool, "in") || tool_given(tool, "now");
     enum kth_status status = KTH_OK;
     if (in_ms > 0) {
-        status = clock_ask(tool, &asked.schedule_at_ms);
-        asked.schedule_at_ms += in_ms;
+        status = cluster_time_fetch(tool, &given.schedule_at_ms);
+        given.schedule_at_ms += in_ms;
     }
-    if (status == KTH_OK) status = kth_change_job(tool->client, &id, &asked, &state);
+    if (status == KTH_OK) status = kth_change_job(tool->client, &id, &given, &state);
     if (status != KTH_OK) return tool_failed(tool, tool->argv[0], status);
     return state_print(tool, &id, state);
 }

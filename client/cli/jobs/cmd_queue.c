@@ -255,16 +255,16 @@ static bool keep_read(const char *option, const char *text, uint64_t *ms, uint32
     return true;
 }
 
-static struct kth_queue_settings asked;
+static struct kth_queue_settings given;
 
 /* Parses a rate limit such as "100/1m", or "none". */
-static bool rate_take(const char *text)
+static bool rate_parse(const char *text)
 {
     char count[32];
     const char *slash = strchr(text, '/');
     uint64_t number = 0;
-    asked.rate_count = 0;
-    asked.rate_period_ms = 0;
+    given.rate_count = 0;
+    given.rate_period_ms = 0;
     if (strcmp(text, "none") == 0) return true;
     if (slash == NULL || (size_t)(slash - text) >= sizeof(count)) {
         tool_message("--rate: '%s' is not like 100/1m, or none", text);
@@ -272,15 +272,15 @@ static bool rate_take(const char *text)
     }
     (void)snprintf(count, sizeof(count), "%.*s", (int)(slash - text), text);
     if (!value_number("--rate", count, 1, 1000000, &number)) return false;
-    asked.rate_count = (uint32_t)number;
-    return value_duration("--rate", slash + 1, 1, DAY_MS, &asked.rate_period_ms);
+    given.rate_count = (uint32_t)number;
+    return value_duration("--rate", slash + 1, 1, DAY_MS, &given.rate_period_ms);
 }
 
-static bool backoff_take(const char *text)
+static bool backoff_parse(const char *text)
 {
     for (uint8_t i = 0; i < 3; i++) {
         if (strcmp(text, backoff_text(i)) != 0) continue;
-        asked.backoff = i;
+        given.backoff = i;
         return true;
     }
     tool_message("--backoff: known are quadratic, exponential, fixed");
@@ -291,20 +291,20 @@ static const char *keep[3]; /* Retention of completed, cancelled and discarded j
 
 static const struct tool_flag set_flags[] = {
     {"executing-max", "N", "run at most N at once in the whole cluster (0: no limit)",
-     .number = {INTO(asked.executing_max), 0, COUNT_MAX}},
-    {"rate", "N/DURATION", "start at most N jobs in this time; none: no limit", .take = rate_take},
+     .number = {INTO(given.executing_max), 0, COUNT_MAX}},
+    {"rate", "N/DURATION", "start at most N jobs in this time; none: no limit", .take = rate_parse},
     {"lease", "DURATION", "for jobs without their own value (0: the default)",
-     .ms = {INTO(asked.lease_ms), 0, DAY_MS}},
+     .ms = {INTO(given.lease_ms), 0, DAY_MS}},
     {"max-attempts", "N", "for jobs without their own value (0: the default)",
-     .number = {INTO(asked.max_attempts), 0, UINT16_MAX}},
+     .number = {INTO(given.max_attempts), 0, UINT16_MAX}},
     {"backoff", "KIND", "delays: quadratic, exponential or fixed; needs base and cap",
-     "quadratic|exponential|fixed", .take = backoff_take},
+     "quadratic|exponential|fixed", .take = backoff_parse},
     {"backoff-base", "DURATION", "the delay after the first attempt (0: the default)",
-     .ms = {INTO(asked.backoff_base_ms), 0, DELAY_MAX}},
+     .ms = {INTO(given.backoff_base_ms), 0, DELAY_MAX}},
     {"backoff-cap", "DURATION", "the longest delay (0: the default)",
-     .ms = {INTO(asked.backoff_cap_ms), 0, DELAY_MAX}},
+     .ms = {INTO(given.backoff_cap_ms), 0, DELAY_MAX}},
     {"jitter", "PERCENT", "make each delay shorter, at random, by up to this",
-     .number = {INTO(asked.jitter_percent), 0, 100}},
+     .number = {INTO(given.jitter_percent), 0, 100}},
     {"keep-completed", "24h,1000", "how long to keep completed jobs, and how many; or default",
      .text = &keep[0]},
     {"keep-cancelled", "24h,1000", "the same for cancelled jobs", .text = &keep[1]},
@@ -321,9 +321,9 @@ static int set_run(struct tool *tool)
     };
     uint32_t mask = 0;
     if (!tool_read(tool) ||
-        !keep_read("--keep-completed", keep[0], &asked.completed_ms, &asked.completed_count) ||
-        !keep_read("--keep-cancelled", keep[1], &asked.cancelled_ms, &asked.cancelled_count) ||
-        !keep_read("--keep-discarded", keep[2], &asked.discarded_ms, &asked.discarded_count)) {
+        !keep_read("--keep-completed", keep[0], &given.completed_ms, &given.completed_count) ||
+        !keep_read("--keep-cancelled", keep[1], &given.cancelled_ms, &given.cancelled_count) ||
+        !keep_read("--keep-discarded", keep[2], &given.discarded_ms, &given.discarded_count)) {
         return TOOL_USAGE;
     }
     for (size_t i = 0; i < sizeof(bits) / sizeof(*bits); i++) {
@@ -331,7 +331,7 @@ static int set_run(struct tool *tool)
     }
     if (mask == 0) return tool_usage(tool, "something to set is wanted");
     if (!tool_connect(tool)) return TOOL_USAGE;
-    return set_one(tool, tool->argv[0], mask, &asked);
+    return set_one(tool, tool->argv[0], mask, &given);
 }
 
 const struct tool_command command_queues_set = {"queues set", "QUEUE", "change settings of a queue",
@@ -386,14 +386,15 @@ static int purge_all(struct tool *tool, const char *queue)
 
 #define PURGE_STATES "scheduled|available|retryable|completed|cancelled|discarded"
 
-static bool state_take(const char *text)
+static bool state_parse(const char *text)
 {
     purge.state = kth_job_state_parse(text);
     return true; /* purge_run() reports an invalid state. */
 }
 
 static const struct tool_flag purge_flags[] = {
-    {"state", "STATE", "remove the jobs in this state; required", PURGE_STATES, .take = state_take},
+    {"state", "STATE", "remove the jobs in this state; required", PURGE_STATES,
+     .take = state_parse},
     {"before", "TIME", "only jobs that ended before this time", .time_ms = &purge.before_ms},
     TOOL_FLAGS_END};
 

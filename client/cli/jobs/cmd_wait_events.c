@@ -139,11 +139,11 @@ static int events_show(struct tool *tool, struct follow *follow)
     return code;
 }
 
-static struct follow asked = {.left = UINT64_MAX};
+static struct follow given = {.left = UINT64_MAX};
 
-static bool from_take(const char *text)
+static bool from_parse(const char *text)
 {
-    uint64_t *cursor = &asked.options.cursor;
+    uint64_t *cursor = &given.options.cursor;
     if (strcmp(text, "now") != 0) return value_number("--from", text, 0, UINT64_MAX - 1, cursor);
     *cursor = KTH_EVENTS_NOW;
     return true;
@@ -151,20 +151,20 @@ static bool from_take(const char *text)
 
 static const struct tool_flag events_flags[] = {
     {"follow", .help = "wait for further events and print them"},
-    {"from", "CURSOR", "begin behind the event with this number, or now", .take = from_take},
-    {"queue", "NAME", "only events of jobs in this queue", .text = &asked.options.queue},
+    {"from", "CURSOR", "begin behind the event with this number, or now", .take = from_parse},
+    {"queue", "NAME", "only events of jobs in this queue", .text = &given.options.queue},
     {"state", "STATE", "only events that brought a job into this state", TOOL_STATES,
-     .state = &asked.options.state},
-    {"job", "ID", "only events of this job", .id = &asked.options.job},
-    {"limit", "N", "end after N events", .number = {INTO(asked.left), 1, UINT64_MAX - 1}},
+     .state = &given.options.state},
+    {"job", "ID", "only events of this job", .id = &given.options.job},
+    {"limit", "N", "end after N events", .number = {INTO(given.left), 1, UINT64_MAX - 1}},
     TOOL_FLAGS_END};
 
 static int events_run(struct tool *tool)
 {
-    kth_events_options_init(&asked.options);
+    kth_events_options_init(&given.options);
     if (!tool_begin(tool)) return TOOL_USAGE;
-    asked.forever = tool_given(tool, "follow");
-    return events_show(tool, &asked);
+    given.forever = tool_given(tool, "follow");
+    return events_show(tool, &given);
 }
 
 const struct tool_command command_events = {

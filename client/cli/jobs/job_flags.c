@@ -37,7 +37,7 @@ void job_flags_begin(void)
     kth_new_job_init(&job_given.job);
 }
 
-bool job_tag_take(const char *text)
+bool job_tag_parse(const char *text)
 {
     struct kth_new_job *job = &job_given.job;
     if (job->tag_count == KTH_JOB_TAGS_MAX) {
@@ -49,7 +49,7 @@ bool job_tag_take(const char *text)
     return true;
 }
 
-bool job_until_take(const char *text)
+bool job_until_parse(const char *text)
 {
     return job_until_read("--unique-until", text, &job_given.job);
 }
@@ -78,7 +78,7 @@ struct kth_new_job *job_flags_end(const struct tool *tool)
     return job;
 }
 
-bool job_flags_agree(const struct tool *tool)
+bool job_flags_check(const struct tool *tool)
 {
     return tool_needs(tool, "unique-until", "unique") && tool_needs(tool, "replace", "unique");
 }

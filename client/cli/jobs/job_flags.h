@@ -14,13 +14,13 @@
          .number = {INTO(job_given.job.max_attempts), 1, UINT16_MAX}},                         \
         {"lease", "DURATION", "how long its worker may be silent (30s)",                       \
          .ms = {INTO(job_given.job.lease_ms), 1000, 86400000}},                                \
-        {"tag", "TAG", "a word to find it by; up to 16 times", .take = job_tag_take},          \
+        {"tag", "TAG", "a word to find it by; up to 16 times", .take = job_tag_parse},         \
         {"meta", "TEXT", "a note that its worker gets, up to 4 KiB", .text = &job_given.meta}, \
         {"unique", "KEY", "refuse it while another job holds this key",                        \
          .text = &job_given.job.unique_key},                                                   \
         {"unique-until", "WHEN",                                                               \
          "it holds the key until: start, done (the default), or for a time: 10m",              \
-         .take = job_until_take},                                                              \
+         .take = job_until_parse},                                                             \
     {                                                                                          \
         "replace", .help = "cancel the job that holds the key if it never ran"                 \
     }
@@ -33,8 +33,8 @@ extern struct job_given {
     const char *queue;
     const char *meta;
 } job_given;
-bool job_tag_take(const char *text);
-bool job_until_take(const char *text);
+bool job_tag_parse(const char *text);
+bool job_until_parse(const char *text);
 
 /* Call job_flags_begin() before parsing the flags and job_flags_end() afterwards. The latter
  * returns the job that the flags describe. */
@@ -42,7 +42,7 @@ void job_flags_begin(void);
 struct kth_new_job *job_flags_end(const struct tool *tool);
 
 /* Prints a usage error and returns false if a flag lacks another flag that it requires. */
-bool job_flags_agree(const struct tool *tool);
+bool job_flags_check(const struct tool *tool);
 
 /* Parses "start", "done" or a duration into @job. Returns false if @text is invalid, and prints an
  * error unless @option is NULL. */

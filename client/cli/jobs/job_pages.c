@@ -9,7 +9,7 @@
 #define PAGE_JOBS 20000u /* Jobs that the cluster scans per page. See kth_find(). */
 
 /* Shows the progress on a terminal after @pages pages with @count matches. */
-static void say_progress(uint64_t pages, size_t count)
+static void print_progress(uint64_t pages, size_t count)
 {
     if (isatty(STDERR_FILENO) != 1) return;
     (void)fprintf(stderr, "\r\033[Klooked at %llu jobs, found %zu",
@@ -23,7 +23,7 @@ static void clear_progress(uint64_t pages)
 }
 
 /* Appends a page to @found. An empty page is kept only while it is the last, for its cursor. */
-static void take_list(struct job_pages *found, struct kth_job_list *list)
+static void append_page(struct job_pages *found, struct kth_job_list *list)
 {
     if (found->list_count > 0 && found->lists[found->list_count - 1]->count == 0) {
         kth_job_list_free(found->lists[--found->list_count]);
@@ -41,14 +41,14 @@ enum kth_status job_pages_fetch(const struct tool *tool, job_pages_fn *page, con
     struct job_pages found = {.cursor = found_inout->cursor};
     enum kth_status status = KTH_OK;
     uint64_t pages = 0;
-    found.jobs = output_need(calloc(limit, sizeof(*found.jobs)));
-    found.lists = output_need(calloc((size_t)limit + 1, sizeof(struct kth_job_list *)));
+    found.jobs = output_check_alloc(calloc(limit, sizeof(*found.jobs)));
+    found.lists = output_check_alloc(calloc((size_t)limit + 1, sizeof(struct kth_job_list *)));
     do {
         struct kth_job_list *list = NULL;
         uint32_t left = limit - (uint32_t)found.count;
-        if (pages > 0) say_progress(pages, found.count);
+        if (pages > 0) print_progress(pages, found.count);
         status = page(tool->client, filter, left, found.cursor, &list);
-        if (status == KTH_OK) take_list(&found, list);
+        if (status == KTH_OK) append_page(&found, list);
         pages++;
     } while (status == KTH_OK && found.cursor != NULL && found.count < limit);
     clear_progress(pages);

@@ -52,7 +52,7 @@ static struct kth_client *client_open(const struct chaos_load *load)
 
 /* Returns true if the request should be retried, because its outcome is unknown or the cluster was
  * unavailable or full. */
-static bool is_open(enum kth_status status)
+static bool is_retryable(enum kth_status status)
 {
     return status == KTH_ERR_UNKNOWN || status == KTH_ERR_TIMEOUT ||
            status == KTH_ERR_UNAVAILABLE || status == KTH_ERR_CLOSED ||
@@ -120,7 +120,7 @@ static void jobs_enqueue(struct chaos_load *load, struct kth_client *client,
         enum kth_status status = kth_enqueue_many(client, jobs, count);
         unsigned open = 0;
         for (unsigned i = 0; i < count; i++) {
-            if (!is_open(jobs[i].status)) continue;
+            if (!is_retryable(jobs[i].status)) continue;
             open++;
             if (status == KTH_OK) status = jobs[i].status;
         }
@@ -148,7 +148,7 @@ static void jobs_note(struct chaos_load *load, const struct kth_new_job *jobs, u
     uint64_t now = chaos_now_ms();
     for (unsigned i = 0; i < count; i++) {
         if (jobs[i].status != KTH_OK && jobs[i].status != KTH_ERR_EXISTS) {
-            if (!is_open(jobs[i].status)) atomic_fetch_add(&load->refused, 1);
+            if (!is_retryable(jobs[i].status)) atomic_fetch_add(&load->refused, 1);
             continue;
         }
         (void)bit_set(load->acked, first + i);
@@ -285,7 +285,7 @@ static void *worker_run(void *argument)
 
 /* Creates the queue with a long retention, so that completed jobs can be counted at the end.
  * Returns false on failure. */
-static bool queue_make(const struct chaos_load *load)
+static bool queue_create(const struct chaos_load *load)
 {
     const struct kth_queue_settings settings = {.completed_ms = 7ull * 86400000};
     struct kth_client *client = client_open(load);
@@ -335,7 +335,7 @@ struct chaos_load *chaos_load_start(const struct chaos_load_options *options)
         (void)fprintf(stderr, "kathikon: no memory for %llu jobs\n",
                       (unsigned long long)options->jobs_max);
     }
-    if (has_memory && (options->forgets || queue_make(load)) && threads_start(load)) return load;
+    if (has_memory && (options->forgets || queue_create(load)) && threads_start(load)) return load;
     chaos_load_free(load);
     return NULL;
 }

@@ -40,30 +40,30 @@ struct bench {
     atomic_uint_fast64_t done;
     atomic_bool failed;
     enum kth_status status; /* Status of the first failure. */
-    char words[256];
-    pthread_mutex_t lock;          /* Protects the two fields above. */
-    uint64_t took_us[PHASES];      /* CLAIM and COMPLETE are timed together. */
-    struct latencies look[PHASES]; /* Request latencies by phase. */
+    char error[256];
+    pthread_mutex_t lock;             /* Protects the two fields above. */
+    uint64_t took_us[PHASES];         /* CLAIM and COMPLETE are timed together. */
+    struct latencies latency[PHASES]; /* Request latencies by phase. */
 };
 
-static struct bench asked = {.jobs = 10000, .threads = 16, .batch = 1, .args_size = 100};
+static struct bench given = {.jobs = 10000, .threads = 16, .batch = 1, .args_size = 100};
 
 static const struct tool_flag flags[] = {
-    {"jobs", "N", "how many jobs (10000)", .number = {INTO(asked.jobs), 1, 1000000000}},
+    {"jobs", "N", "how many jobs (10000)", .number = {INTO(given.jobs), 1, 1000000000}},
     {"concurrency", "N", "requests at once, 1 to 256 (16)",
-     .number = {INTO(asked.threads), 1, THREADS_MAX}},
+     .number = {INTO(given.threads), 1, THREADS_MAX}},
     {"batch", "N", "jobs in each request, 1 to 1000 (1)",
-     .number = {INTO(asked.batch), 1, BATCH_MAX}},
+     .number = {INTO(given.batch), 1, BATCH_MAX}},
     {"args-size", "BYTES", "the arguments of each job, 0 to 65536 (100)",
-     .number = {INTO(asked.args_size), 0, 65536}},
+     .number = {INTO(given.args_size), 0, 65536}},
     TOOL_FLAGS_END};
 
-static volatile sig_atomic_t stop_asked;
+static volatile sig_atomic_t stop_requested;
 
 static void on_signal(int number)
 {
     (void)number;
-    stop_asked = 1;
+    stop_requested = 1;
 }
 
 static uint64_t clock_us(void)
@@ -123,16 +123,17 @@ static double latencies_ms(const struct latencies *latencies, unsigned percent)
 
 /* Records a request's latency or its error. Returns false if it failed, which ends the
  * benchmark. */
-static bool note(struct bench *bench, enum phase phase, uint64_t begun_us, enum kth_status status)
+static bool record_request(struct bench *bench, enum phase phase, uint64_t begun_us,
+                           enum kth_status status)
 {
     if (status == KTH_OK) {
-        latencies_add(&bench->look[phase], clock_us() - begun_us);
+        latencies_add(&bench->latency[phase], clock_us() - begun_us);
         return true;
     }
     (void)pthread_mutex_lock(&bench->lock);
     if (!atomic_exchange(&bench->failed, true)) {
         bench->status = status;
-        (void)snprintf(bench->words, sizeof(bench->words), "%s",
+        (void)snprintf(bench->error, sizeof(bench->error), "%s",
                        kth_client_error(bench->tool->client));
     }
     (void)pthread_mutex_unlock(&bench->lock);
@@ -140,9 +141,9 @@ static bool note(struct bench *bench, enum phase phase, uint64_t begun_us, enum 
 }
 
 /* Reserves the jobs for this thread's next request. Returns their number, or 0 when done. */
-static uint64_t take_on(struct bench *bench)
+static uint64_t reserve_jobs(struct bench *bench)
 {
-    if (stop_asked || atomic_load(&bench->failed)) return 0;
+    if (stop_requested || atomic_load(&bench->failed)) return 0;
     uint64_t first = atomic_fetch_add(&bench->begun, bench->batch);
     if (first >= bench->jobs) return 0;
     return bench->jobs - first < bench->batch ? bench->jobs - first : bench->batch;
@@ -150,7 +151,7 @@ static uint64_t take_on(struct bench *bench)
 
 static void enqueue(struct bench *bench, struct kth_new_job *jobs)
 {
-    for (uint64_t count = take_on(bench); count > 0; count = take_on(bench)) {
+    for (uint64_t count = reserve_jobs(bench); count > 0; count = reserve_jobs(bench)) {
         for (uint64_t i = 0; i < count; i++) {
             kth_new_job_init(&jobs[i]);
             jobs[i].queue = bench->queue;
@@ -161,7 +162,7 @@ static void enqueue(struct bench *bench, struct kth_new_job *jobs)
         uint64_t begun_us = clock_us();
         enum kth_status status = kth_enqueue_many(bench->tool->client, jobs, count);
         if (status == KTH_OK && jobs[0].status != KTH_OK) status = jobs[0].status;
-        if (!note(bench, ENQUEUE, begun_us, status)) return;
+        if (!record_request(bench, ENQUEUE, begun_us, status)) return;
         (void)atomic_fetch_add(&bench->done, count);
     }
 }
@@ -174,7 +175,7 @@ static bool complete(struct bench *bench, const struct kth_claimed_list *list,
     }
     uint64_t begun_us = clock_us();
     enum kth_status status = kth_complete_many(bench->tool->client, done, list->count);
-    return note(bench, COMPLETE, begun_us, status);
+    return record_request(bench, COMPLETE, begun_us, status);
 }
 
 static void work(struct bench *bench, struct kth_done *done)
@@ -184,19 +185,19 @@ static void work(struct bench *bench, struct kth_done *done)
     kth_claim_options_init(&options);
     options.queues = &queue;
     options.queue_count = 1;
-    for (uint64_t count = take_on(bench); count > 0;) {
+    for (uint64_t count = reserve_jobs(bench); count > 0;) {
         struct kth_claimed_list *list = NULL;
         options.count_max = (uint32_t)count;
         uint64_t begun_us = clock_us();
         enum kth_status status = kth_claim(bench->tool->client, &options, &list);
-        if (!note(bench, CLAIM, begun_us, status)) return;
+        if (!record_request(bench, CLAIM, begun_us, status)) return;
         uint64_t got = list->count;
         bool good = got == 0 || complete(bench, list, done);
         kth_claimed_list_free(list);
         if (!good || got == 0) return; /* Other threads have claimed the rest. */
         (void)atomic_fetch_add(&bench->done, got);
         count -= got;
-        if (count == 0) count = take_on(bench);
+        if (count == 0) count = reserve_jobs(bench);
     }
 }
 
@@ -236,10 +237,10 @@ static bool run_phase(struct bench *bench, enum phase phase)
     uint64_t done = atomic_load(&bench->done);
     if (done == bench->jobs) return true;
     if (atomic_load(&bench->failed)) {
-        tool_message("%s", bench->words);
+        tool_message("%s", bench->error);
     } else {
-        tool_message("%s after %" PRIu64 " of %" PRIu64 " jobs", stop_asked ? "stopped" : "ended",
-                     done, bench->jobs);
+        tool_message("%s after %" PRIu64 " of %" PRIu64 " jobs",
+                     stop_requested ? "stopped" : "ended", done, bench->jobs);
     }
     return false;
 }
@@ -280,13 +281,13 @@ static int print_json(const struct bench *bench)
     output_number("jobs", bench->jobs);
     output_array("phases");
     for (int i = 0; i < PHASES; i++) {
-        const struct latencies *look = &bench->look[i];
+        const struct latencies *latency = &bench->latency[i];
         output_object(NULL);
         output_text("phase", phase_names[i]);
         output_number("jobs_per_second", rate_of(bench, (enum phase)i));
-        output_real("p50_ms", latencies_ms(look, 50));
-        output_real("p99_ms", latencies_ms(look, 99));
-        output_real("max_ms", latencies_ms(look, 100));
+        output_real("p50_ms", latencies_ms(latency, 50));
+        output_real("p99_ms", latencies_ms(latency, 99));
+        output_real("max_ms", latencies_ms(latency, 100));
         output_object_end();
     }
     output_array_end();
@@ -300,9 +301,9 @@ static void print_table(const struct bench *bench)
     for (int i = 0; i < PHASES; i++) {
         table_cell(&table, "%s", phase_names[i]);
         table_cell(&table, "%" PRIu64, rate_of(bench, (enum phase)i));
-        table_cell(&table, "%.2f", latencies_ms(&bench->look[i], 50));
-        table_cell(&table, "%.2f", latencies_ms(&bench->look[i], 99));
-        table_cell(&table, "%.2f", latencies_ms(&bench->look[i], 100));
+        table_cell(&table, "%.2f", latencies_ms(&bench->latency[i], 50));
+        table_cell(&table, "%.2f", latencies_ms(&bench->latency[i], 99));
+        table_cell(&table, "%.2f", latencies_ms(&bench->latency[i], 100));
     }
     table_print(&table);
 }
@@ -333,9 +334,9 @@ static int run(struct bench *bench)
 
 static int bench_run(struct tool *tool)
 {
-    asked.tool = tool;
+    given.tool = tool;
     if (!tool_begin(tool)) return TOOL_USAGE;
-    return run(&asked);
+    return run(&given);
 }
 
 const struct tool_command command_bench = {

@@ -16,18 +16,18 @@
 #include "client/cli/loadtest/chaos_load.h"
 #include "client/cli/output.h"
 
-#define STRIKES_MAX 100000u
-#define COMMAND_MS  60000u  /* A fault command is killed after this long. */
-#define BACK_MS     60000u  /* The cluster must serve again this soon after a fault. */
-#define WHOLE_MS    300000u /* All voters must be back this soon after a fault. */
-#define DRAIN_MS    120000u
-#define NODES_MAX   16u
+#define FAULTS_MAX 100000u
+#define COMMAND_MS 60000u  /* A fault command is killed after this long. */
+#define BACK_MS    60000u  /* The cluster must serve again this soon after a fault. */
+#define HEALTHY_MS 300000u /* All voters must be back this soon after a fault. */
+#define DRAIN_MS   120000u
+#define NODES_MAX  16u
 
 enum target { TARGET_LEADER, TARGET_FOLLOWER, TARGET_ANY };
 static const char *const target_names[] = {"leader", "follower", "any"};
 
-enum hurt { HURT_KILL, HURT_PAUSE, HURT_TRANSFER, HURT_COUNT };
-static const char *const hurt_words[HURT_COUNT] = {"was killed", "was paused", "handed over"};
+enum fault { FAULT_KILL, FAULT_PAUSE, FAULT_TRANSFER, FAULT_KINDS };
+static const char *const fault_texts[FAULT_KINDS] = {"was killed", "was paused", "handed over"};
 
 struct node {
     uint64_t id;
@@ -47,18 +47,18 @@ struct chaos {
     uint64_t rate;
     char queue[64];
     struct chaos_load *load;
-    unsigned counts[HURT_COUNT];
-    unsigned strikes;
-    uint64_t *outages; /* Outage per fault in ms. Has STRIKES_MAX entries. */
+    unsigned counts[FAULT_KINDS];
+    unsigned faults;
+    uint64_t *outages; /* Outage per fault in ms. Has FAULTS_MAX entries. */
     char trouble[256]; /* Why the test ended early, or "". */
 };
 
-static volatile sig_atomic_t stop_asked;
+static volatile sig_atomic_t stop_requested;
 
 static void on_stop_signal(int number)
 {
     (void)number;
-    stop_asked = 1;
+    stop_requested = 1;
 }
 
 /* ---- Running the user's commands ---- */
@@ -109,7 +109,7 @@ static bool command_run(struct chaos *chaos, const char *flag, const char *comma
 /* ---- Nodes ---- */
 
 /* Returns true if every voter is connected and there is a leader, so a fault is safe to inject. */
-static bool is_whole(const struct kth_member_list *list)
+static bool is_healthy(const struct kth_member_list *list)
 {
     size_t leaders = 0;
     for (size_t i = 0; i < list->count; i++) {
@@ -135,11 +135,11 @@ static bool node_pick(const struct chaos *chaos, struct node *node_out)
     const struct kth_member *found[NODES_MAX];
     size_t count = 0;
     if (kth_cluster(chaos->tool->client, &list) != KTH_OK) return false;
-    for (size_t i = 0; is_whole(list) && i < list->count && count < NODES_MAX; i++) {
+    for (size_t i = 0; is_healthy(list) && i < list->count && count < NODES_MAX; i++) {
         if (is_target(chaos, &list->members[i])) found[count++] = &list->members[i];
     }
     if (count > 0) {
-        const struct kth_member *member = found[chaos->strikes % count];
+        const struct kth_member *member = found[chaos->faults % count];
         node_out->id = member->id;
         (void)snprintf(node_out->address, sizeof(node_out->address), "%s", member->client_address);
     }
@@ -149,13 +149,13 @@ static bool node_pick(const struct chaos *chaos, struct node *node_out)
 
 static bool node_wait(struct chaos *chaos, struct node *node_out)
 {
-    uint64_t end_ms = chaos_now_ms() + WHOLE_MS;
+    uint64_t end_ms = chaos_now_ms() + HEALTHY_MS;
     while (!node_pick(chaos, node_out)) {
-        if (stop_asked != 0) return false;
+        if (stop_requested != 0) return false;
         if (chaos_now_ms() >= end_ms) {
             (void)snprintf(chaos->trouble, sizeof(chaos->trouble),
                            "a node has been missing for %u s: nothing further was hurt",
-                           WHOLE_MS / 1000);
+                           HEALTHY_MS / 1000);
             return false;
         }
         chaos_pause_ms(50);
@@ -175,72 +175,72 @@ static bool transfer(struct chaos *chaos)
 }
 
 /* Injects a fault. On failure, sets chaos->trouble and returns false. */
-static bool hurt(struct chaos *chaos, const struct node *node, enum hurt how)
+static bool fault_inject(struct chaos *chaos, const struct node *node, enum fault how)
 {
-    if (how == HURT_TRANSFER) return transfer(chaos);
-    if (how == HURT_KILL) return command_run(chaos, "kill", chaos->kill, node);
+    if (how == FAULT_TRANSFER) return transfer(chaos);
+    if (how == FAULT_KILL) return command_run(chaos, "kill", chaos->kill, node);
     if (command_run(chaos, "pause", chaos->pause, node)) return true;
     (void)command_run(chaos, "resume", chaos->resume, node);
     return false;
 }
 
-static bool mend(struct chaos *chaos, const struct node *node, enum hurt how)
+static bool fault_undo(struct chaos *chaos, const struct node *node, enum fault how)
 {
-    if (how == HURT_PAUSE) return command_run(chaos, "resume", chaos->resume, node);
-    if (how == HURT_TRANSFER || chaos->start == NULL) return true;
+    if (how == FAULT_PAUSE) return command_run(chaos, "resume", chaos->resume, node);
+    if (how == FAULT_TRANSFER || chaos->start == NULL) return true;
     return command_run(chaos, "start", chaos->start, node);
 }
 
 /* Injects a fault, measures the outage, and always restores the node. Returns false if the test
  * must end. */
-static bool strike(struct chaos *chaos, const struct node *node, enum hurt how)
+static bool fault_run(struct chaos *chaos, const struct node *node, enum fault how)
 {
     uint64_t begin_ms = chaos_now_ms();
-    if (!hurt(chaos, node, how)) {
+    if (!fault_inject(chaos, node, how)) {
         /* A failed command may still have taken effect, so restore the node anyway. */
         char trouble[sizeof(chaos->trouble)];
         memcpy(trouble, chaos->trouble, sizeof(trouble));
-        (void)mend(chaos, node, how);
+        (void)fault_undo(chaos, node, how);
         memcpy(chaos->trouble, trouble, sizeof(trouble));
         return false;
     }
     uint64_t served_ms = chaos_load_wait(chaos->load, chaos_now_ms(), BACK_MS);
-    uint64_t hurt_ms = chaos_now_ms() - begin_ms;
-    if (how != HURT_TRANSFER && hurt_ms < chaos->hold_ms) {
-        chaos_pause_ms((uint32_t)(chaos->hold_ms - hurt_ms));
+    uint64_t fault_ms = chaos_now_ms() - begin_ms;
+    if (how != FAULT_TRANSFER && fault_ms < chaos->hold_ms) {
+        chaos_pause_ms((uint32_t)(chaos->hold_ms - fault_ms));
     }
-    bool mended = mend(chaos, node, how);
+    bool restored = fault_undo(chaos, node, how);
     if (served_ms == 0) {
         (void)snprintf(chaos->trouble, sizeof(chaos->trouble),
                        "nobody was served for %u s after node %" PRIu64 " %s", BACK_MS / 1000,
-                       node->id, hurt_words[how]);
+                       node->id, fault_texts[how]);
         return false;
     }
     chaos->counts[how]++;
-    chaos->outages[chaos->strikes++] = served_ms - begin_ms;
+    chaos->outages[chaos->faults++] = served_ms - begin_ms;
     if (!chaos->tool->json) {
         tool_message("node %" PRIu64 " %s: served again after %" PRIu64 " ms", node->id,
-                     hurt_words[how], served_ms - begin_ms);
+                     fault_texts[how], served_ms - begin_ms);
     }
-    return mended;
+    return restored;
 }
 
 /* Returns the next of the requested fault kinds, round-robin. */
-static enum hurt hurt_pick(const struct chaos *chaos)
+static enum fault fault_pick(const struct chaos *chaos)
 {
-    enum hurt kinds[HURT_COUNT];
+    enum fault kinds[FAULT_KINDS];
     unsigned count = 0;
-    if (chaos->kill != NULL) kinds[count++] = HURT_KILL;
-    if (chaos->pause != NULL) kinds[count++] = HURT_PAUSE;
-    if (count == 0 || tool_given(chaos->tool, "transfer")) kinds[count++] = HURT_TRANSFER;
-    return kinds[chaos->strikes % count];
+    if (chaos->kill != NULL) kinds[count++] = FAULT_KILL;
+    if (chaos->pause != NULL) kinds[count++] = FAULT_PAUSE;
+    if (count == 0 || tool_given(chaos->tool, "transfer")) kinds[count++] = FAULT_TRANSFER;
+    return kinds[chaos->faults % count];
 }
 
-static void strikes_run(struct chaos *chaos)
+static void faults_run(struct chaos *chaos)
 {
     uint64_t end_ms = chaos_now_ms() + chaos->for_ms;
     uint64_t next_ms = chaos_now_ms() + 1000; /* Give the load time to start. */
-    while (stop_asked == 0 && chaos_now_ms() < end_ms && chaos->strikes < STRIKES_MAX) {
+    while (stop_requested == 0 && chaos_now_ms() < end_ms && chaos->faults < FAULTS_MAX) {
         struct node node = {.id = 0};
         if (chaos_now_ms() < next_ms) {
             chaos_pause_ms(20);
@@ -248,7 +248,7 @@ static void strikes_run(struct chaos *chaos)
         }
         next_ms += chaos->every_ms;
         if (!node_wait(chaos, &node)) break;
-        if (!strike(chaos, &node, hurt_pick(chaos))) break;
+        if (!fault_run(chaos, &node, fault_pick(chaos))) break;
     }
 }
 
@@ -270,16 +270,16 @@ static uint64_t percentile(const uint64_t *values, size_t count, size_t percent)
 static void verdict_print(const struct chaos *chaos, const struct chaos_verdict *verdict,
                           const char *word)
 {
-    uint64_t p50 = percentile(chaos->outages, chaos->strikes, 50);
-    uint64_t p99 = percentile(chaos->outages, chaos->strikes, 99);
-    uint64_t max = percentile(chaos->outages, chaos->strikes, 100);
+    uint64_t p50 = percentile(chaos->outages, chaos->faults, 50);
+    uint64_t p99 = percentile(chaos->outages, chaos->faults, 99);
+    uint64_t max = percentile(chaos->outages, chaos->faults, 100);
     if (chaos->tool->json) {
         output_open();
         output_text("verdict", word);
         output_text("trouble", chaos->trouble);
-        output_number("kills", chaos->counts[HURT_KILL]);
-        output_number("pauses", chaos->counts[HURT_PAUSE]);
-        output_number("transfers", chaos->counts[HURT_TRANSFER]);
+        output_number("kills", chaos->counts[FAULT_KILL]);
+        output_number("pauses", chaos->counts[FAULT_PAUSE]);
+        output_number("transfers", chaos->counts[FAULT_TRANSFER]);
         output_number("enqueued", verdict->enqueued);
         output_number("completed", verdict->completed);
         output_number("lost", verdict->lost);
@@ -299,9 +299,10 @@ static void verdict_print(const struct chaos *chaos, const struct chaos_verdict 
                  "lost         %" PRIu64 "\ndoubled      %" PRIu64 "\nrepeated     %" PRIu64
                  "\nrefused      %" PRIu64 "\nunavailable  p50 %" PRIu64 " ms, p99 %" PRIu64
                  " ms, max %" PRIu64 " ms\n",
-                 word, chaos->counts[HURT_KILL], chaos->counts[HURT_PAUSE],
-                 chaos->counts[HURT_TRANSFER], verdict->enqueued, verdict->completed, verdict->lost,
-                 verdict->doubled, verdict->repeated, verdict->refused, p50, p99, max);
+                 word, chaos->counts[FAULT_KILL], chaos->counts[FAULT_PAUSE],
+                 chaos->counts[FAULT_TRANSFER], verdict->enqueued, verdict->completed,
+                 verdict->lost, verdict->doubled, verdict->repeated, verdict->refused, p50, p99,
+                 max);
 }
 
 /* Deletes the temporary queue and its jobs. */
@@ -325,10 +326,10 @@ static int finish(struct chaos *chaos)
     struct chaos_verdict verdict;
     bool known = chaos_load_end(chaos->load, DRAIN_MS, &verdict);
     bool broken = verdict.lost > 0 || verdict.doubled > 0;
-    bool whole = known && chaos->trouble[0] == '\0' && chaos->strikes > 0;
+    bool whole = known && chaos->trouble[0] == '\0' && chaos->faults > 0;
     if (chaos->trouble[0] != '\0') tool_message("%s", chaos->trouble);
     if (!known) tool_message("the cluster does not say what became of the jobs");
-    if (chaos->strikes > 0) qsort(chaos->outages, chaos->strikes, sizeof(uint64_t), order);
+    if (chaos->faults > 0) qsort(chaos->outages, chaos->faults, sizeof(uint64_t), order);
     verdict_print(chaos, &verdict, broken ? "broken" : whole ? "kept" : "unfinished");
     if (broken) return TOOL_BROKEN; /* Keep the queue for investigation. */
     if (!known) return TOOL_UNREACHABLE;
@@ -338,13 +339,13 @@ static int finish(struct chaos *chaos)
 
 /* ---- Arguments ---- */
 
-static struct chaos asked = {.for_ms = 60000, .every_ms = 10000, .hold_ms = 2000, .rate = 200};
+static struct chaos given = {.for_ms = 60000, .every_ms = 10000, .hold_ms = 2000, .rate = 200};
 
-static bool target_take(const char *text)
+static bool target_parse(const char *text)
 {
     for (unsigned i = 0; i < sizeof(target_names) / sizeof(target_names[0]); i++) {
         if (strcmp(text, target_names[i]) != 0) continue;
-        asked.target = (enum target)i;
+        given.target = (enum target)i;
         return true;
     }
     tool_message("--target is leader, follower or any, not '%s'", text);
@@ -352,22 +353,22 @@ static bool target_take(const char *text)
 }
 
 static const struct tool_flag flags[] = {
-    {"kill", "COMMAND", "this command kills a node", .text = &asked.kill},
-    {"start", "COMMAND", "this command starts it again, unless systemd does", .text = &asked.start},
+    {"kill", "COMMAND", "this command kills a node", .text = &given.kill},
+    {"start", "COMMAND", "this command starts it again, unless systemd does", .text = &given.start},
     {"pause", "COMMAND", "this command stops a node's process without ending it",
-     .text = &asked.pause},
-    {"resume", "COMMAND", "this command lets the process go on", .text = &asked.resume},
+     .text = &given.pause},
+    {"resume", "COMMAND", "this command lets the process go on", .text = &given.resume},
     {"transfer", .help = "tell the leader to hand over to another node"},
     {"target", "WHO", "which node is hurt: leader (the default), follower or any",
-     "leader|follower|any", .take = target_take},
+     "leader|follower|any", .take = target_parse},
     {"for", "DURATION", "how long the test goes on (1m)",
-     .ms = {INTO(asked.for_ms), 1000, 86400000}},
+     .ms = {INTO(given.for_ms), 1000, 86400000}},
     {"every", "DURATION", "the time from one fault to the next, at least (10s)",
-     .ms = {INTO(asked.every_ms), 100, 86400000}},
+     .ms = {INTO(given.every_ms), 100, 86400000}},
     {"hold", "DURATION", "how long a node stays hurt, at least (2s)",
-     .ms = {INTO(asked.hold_ms), 0, 600000}},
+     .ms = {INTO(given.hold_ms), 0, 600000}},
     {"rate", "N", "how many jobs to store and do in a second (200)",
-     .number = {INTO(asked.rate), 1, 10000}},
+     .number = {INTO(given.rate), 1, 10000}},
     TOOL_FLAGS_END};
 
 /* Prints a usage error and returns false if the combination of flags is invalid. */
@@ -395,7 +396,7 @@ static bool arguments_check(const struct chaos *chaos)
 
 /* Checks that the cluster can tolerate the loss of a node, and asks for confirmation. Returns an
  * exit code. */
-static int permission(const struct chaos *chaos)
+static int confirm_test(const struct chaos *chaos)
 {
     struct kth_member_list *list = NULL;
     size_t voters = 0;
@@ -424,7 +425,7 @@ static int permission(const struct chaos *chaos)
 static int chaos_run(struct chaos *chaos)
 {
     const struct sigaction action = {.sa_handler = on_stop_signal};
-    uint64_t jobs = (chaos->for_ms + WHOLE_MS + BACK_MS) / 1000 * chaos->rate;
+    uint64_t jobs = (chaos->for_ms + HEALTHY_MS + BACK_MS) / 1000 * chaos->rate;
     struct kth_id id;
     char text[KTH_ID_TEXT_SIZE];
     kth_id_new(&id);
@@ -438,11 +439,11 @@ static int chaos_run(struct chaos *chaos)
     };
     (void)sigaction(SIGINT, &action, NULL);
     (void)sigaction(SIGTERM, &action, NULL);
-    chaos->outages = output_need(calloc(STRIKES_MAX, sizeof(uint64_t)));
+    chaos->outages = output_check_alloc(calloc(FAULTS_MAX, sizeof(uint64_t)));
     chaos->load = chaos_load_start(&options);
     int code = TOOL_REFUSED;
     if (chaos->load != NULL) {
-        strikes_run(chaos);
+        faults_run(chaos);
         code = finish(chaos);
     }
     chaos_load_free(chaos->load);
@@ -452,14 +453,14 @@ static int chaos_run(struct chaos *chaos)
 
 static int chaos_main(struct tool *tool)
 {
-    asked.tool = tool;
-    if (!tool_read(tool) || !arguments_check(&asked)) return TOOL_USAGE;
-    if (asked.for_ms / 1000 * asked.rate > CHAOS_JOBS_MAX) {
+    given.tool = tool;
+    if (!tool_read(tool) || !arguments_check(&given)) return TOOL_USAGE;
+    if (given.for_ms / 1000 * given.rate > CHAOS_JOBS_MAX) {
         return tool_usage(tool, "--for and --rate make more than %u jobs", CHAOS_JOBS_MAX);
     }
     if (!tool_connect(tool)) return TOOL_USAGE;
-    int code = permission(&asked);
-    return code == TOOL_OK ? chaos_run(&asked) : code;
+    int code = confirm_test(&given);
+    return code == TOOL_OK ? chaos_run(&given) : code;
 }
 
 const struct tool_command command_chaos = {

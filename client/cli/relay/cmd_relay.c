@@ -19,20 +19,20 @@ static struct {
     const char *group;
     const char *table;
     struct relay_times times;
-} asked = {.table = TABLE, .times.poll_ms = POLL_MS};
+} given = {.table = TABLE, .times.poll_ms = POLL_MS};
 
 static const struct tool_flag flags[] = {
     {"from", "TEXT", "postgresql://USER@HOST/NAME; '' takes PGHOST and the like",
-     .text = &asked.from},
+     .text = &given.from},
     {"spool", "DIR", "the folder of producers that could reach no node; it is made",
-     .text = &asked.spool},
-    {"group", "NAME", "let the members of this group write to the folder", .text = &asked.group},
+     .text = &given.spool},
+    {"group", "NAME", "let the members of this group write to the folder", .text = &given.group},
     {"schema", .help = "print the SQL that makes the relay's tables, for psql"},
-    {"table", "NAME", "the table with the rows (" TABLE "), or SCHEMA.NAME", .text = &asked.table},
+    {"table", "NAME", "the table with the rows (" TABLE "), or SCHEMA.NAME", .text = &given.table},
     {"poll", "DURATION", "how often to look for jobs (20ms)",
-     .ms = {INTO(asked.times.poll_ms), 1, POLL_MS_MAX}},
+     .ms = {INTO(given.times.poll_ms), 1, POLL_MS_MAX}},
     {"exit-when-idle", "DURATION", "end after this time without a job",
-     .ms = {INTO(asked.times.idle_ms), 1, POLL_MS_MAX}},
+     .ms = {INTO(given.times.idle_ms), 1, POLL_MS_MAX}},
     {"status",
      .help = "print how many rows or files wait, for how long, and how many were refused"},
     TOOL_FLAGS_END};
@@ -43,7 +43,7 @@ static int schema_print(void)
     return fwrite(text.data, 1, text.size, stdout) == text.size ? TOOL_OK : TOOL_REFUSED;
 }
 
-static bool flags_agree(const struct tool *tool)
+static bool flags_check(const struct tool *tool)
 {
     static const char *const with_source[] = {"from", "spool", "poll", "exit-when-idle", "status"};
     for (size_t i = 0; i < sizeof(with_source) / sizeof(*with_source); i++) {
@@ -58,10 +58,10 @@ static bool flags_agree(const struct tool *tool)
 static int source_run(struct tool *tool, const struct relay_source *source)
 {
     if (tool_given(tool, "status")) return relay_status_show(tool, source);
-    return tool_connect(tool) ? relay_serve(tool, source, &asked.times) : TOOL_USAGE;
+    return tool_connect(tool) ? relay_serve(tool, source, &given.times) : TOOL_USAGE;
 }
 
-static int wrong(const struct error *err)
+static int report_error(const struct error *err)
 {
     tool_message("relay: %s", err->text);
     return err->status == KTH_ERR_INVALID ? TOOL_USAGE : TOOL_REFUSED;
@@ -71,8 +71,8 @@ static int outbox_run(struct tool *tool)
 {
     static struct relay_outbox outbox; /* Too large for the stack. */
     struct error err;
-    if (relay_db_init(&outbox.db, asked.from, asked.table, &err) != KTH_OK) {
-        return wrong(&err);
+    if (relay_db_init(&outbox.db, given.from, given.table, &err) != KTH_OK) {
+        return report_error(&err);
     }
     outbox.db.stop = relay_stop();
     if (relay_db_shows_password(&outbox.db)) {
@@ -90,10 +90,10 @@ static int spool_run(struct tool *tool)
 {
     static struct relay_spool spool; /* Too large for the stack. */
     struct error err;
-    if (relay_spool_init(&spool, asked.spool, asked.group, &err) != KTH_OK) {
-        return wrong(&err);
+    if (relay_spool_init(&spool, given.spool, given.group, &err) != KTH_OK) {
+        return report_error(&err);
     }
-    spool.makes = !tool_given(tool, "status");
+    spool.may_create = !tool_given(tool, "status");
     const struct relay_source source = relay_spool_source(&spool);
     int code = source_run(tool, &source);
     relay_spool_release(&spool);
@@ -102,10 +102,10 @@ static int spool_run(struct tool *tool)
 
 static int relay_run(struct tool *tool)
 {
-    if (!tool_read(tool) || !flags_agree(tool)) return TOOL_USAGE;
+    if (!tool_read(tool) || !flags_check(tool)) return TOOL_USAGE;
     if (tool_given(tool, "schema")) return schema_print();
-    if (asked.spool != NULL) return spool_run(tool);
-    if (asked.from != NULL) return outbox_run(tool);
+    if (given.spool != NULL) return spool_run(tool);
+    if (given.from != NULL) return outbox_run(tool);
     return tool_usage(tool, "--from or --spool is missing, or --schema");
 }
 

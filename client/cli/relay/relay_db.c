@@ -51,7 +51,7 @@ static bool name_put(char to[RELAY_TABLE_MAX], const char *name, size_t length)
 
 /* Builds the quoted names of the outbox and of the table for rejected rows, which is in the same
  * schema. Returns false if @table is invalid. */
-static bool names_make(struct relay_db *db, const char *table)
+static bool names_build(struct relay_db *db, const char *table)
 {
     const char *dot = strchr(table, '.');
     if (dot != NULL) {
@@ -65,10 +65,10 @@ static bool names_make(struct relay_db *db, const char *table)
 }
 
 /* Flattens a libpq error message, which can contain newlines and tabs, into one line. */
-static void line_take(const char *words, char line[ERROR_TEXT_SIZE])
+static void message_flatten(const char *message, char line[ERROR_TEXT_SIZE])
 {
     char copy[ERROR_TEXT_SIZE];
-    (void)snprintf(copy, sizeof(copy), "%s", words);
+    (void)snprintf(copy, sizeof(copy), "%s", message);
     size_t size = strlen(copy);
     for (size_t i = 0; i < size; i++) {
         if (copy[i] == '\n' || copy[i] == '\t') copy[i] = ' ';
@@ -83,8 +83,8 @@ enum kth_status relay_db_init(struct relay_db *db, const char *from, const char 
                               struct error *err)
 {
     memset(db, 0, sizeof(*db));
-    if (relay_from_read(from, db->from, err) != KTH_OK) return err->status;
-    if (!names_make(db, table)) {
+    if (relay_dsn_parse(from, db->from, err) != KTH_OK) return err->status;
+    if (!names_build(db, table)) {
         return error_set(err, KTH_ERR_INVALID, "'%s' is no name of a table", table);
     }
     db->pq = relay_pq_load(err);
@@ -98,9 +98,9 @@ enum kth_status relay_db_init(struct relay_db *db, const char *from, const char 
     options = db->pq->PQconninfoParse(db->from, &why);
     if (options == NULL) {
         /* libpq's message quotes the input, which could contain a password. */
-        bool may_tell = !is_address && strstr(db->from, "password") == NULL && why != NULL;
-        (void)error_set(err, KTH_ERR_INVALID, "--from cannot be read: " RELAY_FROM_WORDS);
-        if (may_tell) line_take(why, err->text);
+        bool may_quote = !is_address && strstr(db->from, "password") == NULL && why != NULL;
+        (void)error_set(err, KTH_ERR_INVALID, "--from cannot be read: " RELAY_DSN_HINT);
+        if (may_quote) message_flatten(why, err->text);
         db->pq->PQfreemem(why);
         return KTH_ERR_INVALID;
     }
@@ -119,7 +119,7 @@ bool relay_db_shows_password(const struct relay_db *db)
     return shown;
 }
 
-static void let_go(struct relay_db *db)
+static void disconnect(struct relay_db *db)
 {
     if (db->taken != NULL) db->pq->PQclear(db->taken);
     if (db->connection != NULL) db->pq->PQfinish(db->connection);
@@ -130,7 +130,7 @@ static void let_go(struct relay_db *db)
 
 void relay_db_release(struct relay_db *db)
 {
-    if (db->pq != NULL) let_go(db);
+    if (db->pq != NULL) disconnect(db);
     buffer_release(&db->statement);
     buffer_release(&db->again);
 }
@@ -138,23 +138,23 @@ void relay_db_release(struct relay_db *db)
 /* ---- Statements. To support connection poolers, none is prepared and all settings are local.
  * ---- */
 
-static enum kth_status fail(struct relay_db *db, const char *words, const char *hint,
+static enum kth_status fail(struct relay_db *db, const char *message, const char *hint,
                             struct error *err)
 {
     char line[ERROR_TEXT_SIZE];
-    line_take(words, line);
-    let_go(db);
+    message_flatten(message, line);
+    disconnect(db);
     return error_set(err, KTH_ERR_IO, "%s%s", line, hint);
 }
 
 static enum kth_status fail_result(struct relay_db *db, const PGresult *result, struct error *err)
 {
-    const char *words = db->pq->PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
+    const char *message = db->pq->PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
     const char *code = db->pq->PQresultErrorField(result, PG_DIAG_SQLSTATE);
     bool no_table = code != NULL && strcmp(code, "42P01") == 0;  /* undefined_table */
     bool bad_data = code != NULL && strncmp(code, "22", 2) == 0; /* Class 22: data exception. */
-    if (words == NULL) words = db->pq->PQerrorMessage(db->connection);
-    (void)fail(db, words, no_table ? "; kathikon relay --schema makes it" : "", err);
+    if (message == NULL) message = db->pq->PQerrorMessage(db->connection);
+    (void)fail(db, message, no_table ? "; kathikon relay --schema makes it" : "", err);
     if (bad_data) err->status = KTH_ERR_FORMAT;
     return err->status;
 }
@@ -232,10 +232,10 @@ static uint64_t number_at(const struct relay_db *db, const PGresult *result, int
 
 /* ---- Connection ---- */
 
-static void notice_drop(void *context, const char *words)
+static void notice_drop(void *context, const char *message)
 {
     (void)context;
-    (void)words;
+    (void)message;
 }
 
 static PGconn *connect_to(const struct relay_db *db)
@@ -291,7 +291,7 @@ enum kth_status relay_db_open(struct relay_db *db, bool *new_out, struct error *
 
 /* ---- One relay round ---- */
 
-enum kth_status relay_db_look(struct relay_db *db, uint64_t from, uint64_t *first_out,
+enum kth_status relay_db_peek(struct relay_db *db, uint64_t from, uint64_t *first_out,
                               struct error *err)
 {
     PGresult *result = NULL;
@@ -305,7 +305,7 @@ enum kth_status relay_db_look(struct relay_db *db, uint64_t from, uint64_t *firs
     return KTH_OK;
 }
 
-/* The result columns of the query in take_put(). */
+/* The result columns of the query in select_put(). */
 enum { SEQ, ID, WORKER, ARGS, QUEUE, PRIORITY, RUN_AT, OPTIONS, AGE };
 
 /* Builds the statements that begin a round.
@@ -316,7 +316,7 @@ enum { SEQ, ID, WORKER, ARGS, QUEUE, PRIORITY, RUN_AT, OPTIONS, AGE };
  * - Times are truncated to milliseconds before conversion, which gives the same result in all
  *   PostgreSQL versions.
  * - The commit is asynchronous, because a lost delete only causes a harmless resend. */
-static void take_put(const struct relay_db *db, uint64_t from, struct buffer *to)
+static void select_put(const struct relay_db *db, uint64_t from, struct buffer *to)
 {
     put(to,
         "BEGIN; SET LOCAL idle_in_transaction_session_timeout = 15000; "
@@ -355,7 +355,7 @@ static void row_read(const struct relay_db *db, int at, struct relay_row *row_ou
 enum kth_status relay_db_take(struct relay_db *db, uint64_t from, struct error *err)
 {
     buffer_clear(&db->statement);
-    take_put(db, from, &db->statement);
+    select_put(db, from, &db->statement);
     db->count = 0;
     enum kth_status status = run(db, &db->taken, err);
     if (status != KTH_OK) return status;
@@ -367,9 +367,9 @@ enum kth_status relay_db_take(struct relay_db *db, uint64_t from, struct error *
     return KTH_OK;
 }
 
-static bool is_gone(const struct relay_outcome *outcome)
+static bool is_delivered(const struct relay_outcome *outcome)
 {
-    return outcome->fate != RELAY_STAYS && outcome->fate != RELAY_REFUSED;
+    return outcome->fate != RELAY_RETRY && outcome->fate != RELAY_REJECTED;
 }
 
 /* Builds the DELETE for the delivered rows. It matches ids as well as sequence numbers, because it
@@ -380,14 +380,14 @@ static void delete_put(const struct relay_db *db, const struct relay_outcome *ou
     const char *comma = "";
     put(to, "DELETE FROM %s WHERE seq = ANY('{", db->outbox);
     for (size_t i = 0; i < db->count; i++) {
-        if (!is_gone(&outcomes[i])) continue;
+        if (!is_delivered(&outcomes[i])) continue;
         put(to, "%s%llu", comma, (unsigned long long)db->rows[i].seq);
         comma = ",";
     }
     put(to, "}') AND id = ANY('{");
     comma = "";
     for (size_t i = 0; i < db->count; i++) {
-        if (!is_gone(&outcomes[i])) continue;
+        if (!is_delivered(&outcomes[i])) continue;
         put(to, "%s%s", comma, db->rows[i].id);
         comma = ",";
     }
@@ -395,8 +395,8 @@ static void delete_put(const struct relay_db *db, const struct relay_outcome *ou
 }
 
 /* Moves a row to the table of rejected rows, with the reason. Returns the status. */
-static enum kth_status refuse(struct relay_db *db, const struct relay_row *row, const char *why,
-                              struct error *err)
+static enum kth_status row_reject(struct relay_db *db, const struct relay_row *row, const char *why,
+                                  struct error *err)
 {
     char *literal = db->pq->PQescapeLiteral(db->connection, why, strlen(why));
     if (literal == NULL) return fail(db, db->pq->PQerrorMessage(db->connection), "", err);
@@ -409,11 +409,11 @@ static enum kth_status refuse(struct relay_db *db, const struct relay_row *row, 
     return run(db, NULL, err);
 }
 
-enum kth_status relay_db_sift(struct relay_db *db, uint64_t from, struct relay_sifted *sifted_out,
-                              struct error *err)
+enum kth_status relay_db_reject_unreadable(struct relay_db *db, uint64_t from,
+                                           struct relay_unreadable *sifted_out, struct error *err)
 {
     PGresult *result = NULL;
-    *sifted_out = (struct relay_sifted){0};
+    *sifted_out = (struct relay_unreadable){0};
     buffer_clear(&db->statement);
     /* Statements sent together form one transaction, so now() identifies the rows moved here. */
     put(&db->statement,
@@ -450,12 +450,12 @@ enum kth_status relay_db_settle(struct relay_db *db, const struct relay_outcome 
     size_t gone = 0;
     buffer_clear(&db->again);
     for (size_t i = 0; i < db->count; i++) {
-        if (is_gone(&outcomes[i])) gone++;
+        if (is_delivered(&outcomes[i])) gone++;
     }
     if (gone > 0) delete_put(db, outcomes, &db->again);
     for (size_t i = 0; i < db->count; i++) {
-        if (outcomes[i].fate != RELAY_REFUSED) continue;
-        enum kth_status status = refuse(db, &db->rows[i], outcomes[i].why, err);
+        if (outcomes[i].fate != RELAY_REJECTED) continue;
+        enum kth_status status = row_reject(db, &db->rows[i], outcomes[i].why, err);
         if (status != KTH_OK) return status;
     }
     buffer_clear(&db->statement);

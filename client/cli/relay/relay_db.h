@@ -18,7 +18,7 @@
 
 struct relay_db {
     const struct relay_pq *pq;
-    char from[RELAY_FROM_MAX];
+    char from[RELAY_DSN_MAX];
     const volatile sig_atomic_t *stop; /* Nonzero shortens database waits. May be NULL. */
     char outbox[RELAY_TABLE_MAX];      /* Quoted table names. */
     char refused[RELAY_TABLE_MAX];
@@ -46,12 +46,12 @@ enum kth_status relay_db_open(struct relay_db *db, bool *new_out, struct error *
 
 /* Stores the sequence number of the first row after @from in *@first_out, or 0 if there is none.
  * Returns the status. */
-enum kth_status relay_db_look(struct relay_db *db, uint64_t from, uint64_t *first_out,
+enum kth_status relay_db_peek(struct relay_db *db, uint64_t from, uint64_t *first_out,
                               struct error *err);
 
 /* Begins a round and fills db->rows with as many rows as fit into one request. There are no rows if
  * another relay holds the lock. Returns KTH_ERR_FORMAT if the database cannot return one of the
- * rows. Call relay_db_sift() in that case. */
+ * rows. Call relay_db_reject_unreadable() in that case. */
 enum kth_status relay_db_take(struct relay_db *db, uint64_t from, struct error *err);
 
 /* Ends the round and returns the status. Deletes the delivered rows, and moves rejected rows to
@@ -59,8 +59,8 @@ enum kth_status relay_db_take(struct relay_db *db, uint64_t from, struct error *
 enum kth_status relay_db_settle(struct relay_db *db, const struct relay_outcome *outcomes,
                                 struct error *err);
 
-/* The number of rows that relay_db_sift() rejected, and details of the first. */
-struct relay_sifted {
+/* The number of rows that relay_db_reject_unreadable() rejected, and details of the first. */
+struct relay_unreadable {
     uint64_t rows;
     uint64_t seq;
     char id[37];
@@ -69,8 +69,8 @@ struct relay_sifted {
 
 /* Rejects those of the next rows that cannot be converted to UTF-8. A database with a legacy
  * encoding can hold arbitrary bytes. Returns the status. */
-enum kth_status relay_db_sift(struct relay_db *db, uint64_t from, struct relay_sifted *sifted_out,
-                              struct error *err);
+enum kth_status relay_db_reject_unreadable(struct relay_db *db, uint64_t from,
+                                           struct relay_unreadable *sifted_out, struct error *err);
 
 enum kth_status relay_db_status(struct relay_db *db, struct relay_status *status_out,
                                 struct error *err);

@@ -23,7 +23,7 @@ static bool ports_are_numbers(const char *hosts, size_t size)
 /* Returns true if libpq will not mistake part of the password for a host or port. libpq treats the
  * text before the first '@' as user and password, unless a '/' comes first (see
  * conninfo_uri_parse_options() in fe-connect.c). */
-static bool is_clear(const char *address)
+static bool is_unambiguous(const char *address)
 {
     size_t end = strcspn(address, "?");
     size_t user = strcspn(address, "@/");
@@ -36,7 +36,7 @@ static bool is_clear(const char *address)
 
 /* Removes a driver suffix such as "+psycopg2" from the scheme, which ends at @colon. Returns false
  * if the scheme is not PostgreSQL's. */
-static bool scheme_take(char *text, char *colon)
+static bool scheme_normalize(char *text, char *colon)
 {
     size_t name = strcspn(text, "+:");
     if (strncmp(text, "postgresql", name) != 0 || name < strlen("postgres")) return false;
@@ -44,29 +44,28 @@ static bool scheme_take(char *text, char *colon)
     return true;
 }
 
-enum kth_status relay_from_read(const char *from, char text_out[RELAY_FROM_MAX], struct error *err)
+enum kth_status relay_dsn_parse(const char *from, char text_out[RELAY_DSN_MAX], struct error *err)
 {
     struct slice plain = user_input_plain(slice_text(from));
-    if (plain.size >= RELAY_FROM_MAX) {
-        return error_set(err, KTH_ERR_INVALID, "--from is longer than %u bytes",
-                         RELAY_FROM_MAX - 1);
+    if (plain.size >= RELAY_DSN_MAX) {
+        return error_set(err, KTH_ERR_INVALID, "--from is longer than %u bytes", RELAY_DSN_MAX - 1);
     }
     memcpy(text_out, plain.data, plain.size);
     text_out[plain.size] = '\0';
     char *colon = strstr(text_out, SCHEME_END);
     bool is_address = colon != NULL && strcspn(text_out, "= ") > (size_t)(colon - text_out);
-    if (is_address && !scheme_take(text_out, colon)) {
+    if (is_address && !scheme_normalize(text_out, colon)) {
         return error_set(err, KTH_ERR_INVALID,
-                         "--from is the address of something else: " RELAY_FROM_WORDS);
+                         "--from is the address of something else: " RELAY_DSN_HINT);
     }
-    if (is_address && !is_clear(strstr(text_out, SCHEME_END) + strlen(SCHEME_END))) {
+    if (is_address && !is_unambiguous(strstr(text_out, SCHEME_END) + strlen(SCHEME_END))) {
         return error_set(err, KTH_ERR_INVALID,
                          "--from has a character in its password that ends it there: write %%40 "
                          "for @, %%2F for / and %%3A for :, or put the password into PGPASSFILE");
     }
     bool is_name = !is_address && strchr(text_out, '=') == NULL;
     if (is_name && strchr(text_out, ':') != NULL && strchr(text_out, '@') != NULL) {
-        return error_set(err, KTH_ERR_INVALID, "--from has no scheme: " RELAY_FROM_WORDS);
+        return error_set(err, KTH_ERR_INVALID, "--from has no scheme: " RELAY_DSN_HINT);
     }
     return KTH_OK;
 }

@@ -5,13 +5,13 @@
 
 #include "rpc/net/error.h"
 
-#define RELAY_FROM_MAX   4096u /* Includes the NUL terminator. */
-#define RELAY_FROM_WORDS "postgresql://USER@HOST/NAME or host=HOST dbname=NAME is wanted"
+#define RELAY_DSN_MAX  4096u /* Includes the NUL terminator. */
+#define RELAY_DSN_HINT "postgresql://USER@HOST/NAME or host=HOST dbname=NAME is wanted"
 
 /* Converts @from to the form that libpq expects, by removing surrounding quotes and whitespace and
  * any driver suffix ("postgresql+psycopg2://"). Returns KTH_ERR_INVALID if @from is malformed. That
  * includes a URL in which libpq would take part of the password for the host, port or database
  * name, and then print it in an error. */
-enum kth_status relay_from_read(const char *from, char text_out[RELAY_FROM_MAX], struct error *err);
+enum kth_status relay_dsn_parse(const char *from, char text_out[RELAY_DSN_MAX], struct error *err);
 
 #endif

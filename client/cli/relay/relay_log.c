@@ -19,15 +19,15 @@ static const struct {
     const char *priority; /* The prefix defined by sd-daemon(3). */
 } events[RELAY_EVENTS] = {
     [RELAY_CONNECTED] = {"connected", "info", "<6>"},
-    [RELAY_DB_AWAY] = {"db_away", "warning", "<4>"},
-    [RELAY_SPOOL_AWAY] = {"spool_away", "warning", "<4>"},
-    [RELAY_CLUSTER_AWAY] = {"cluster_away", "warning", "<4>"},
-    [RELAY_PUT_ASIDE] = {"refused", "warning", "<4>"},
+    [RELAY_DB_DOWN] = {"db_away", "warning", "<4>"},
+    [RELAY_SPOOL_DOWN] = {"spool_away", "warning", "<4>"},
+    [RELAY_CLUSTER_DOWN] = {"cluster_away", "warning", "<4>"},
+    [RELAY_ROWS_REJECTED] = {"refused", "warning", "<4>"},
     [RELAY_BEHIND] = {"behind", "warning", "<4>"},
-    [RELAY_DID] = {"did", "info", "<6>"},
+    [RELAY_COUNTS] = {"did", "info", "<6>"},
 };
 
-static uint64_t said_ms[RELAY_EVENTS]; /* When each event was last logged, or 0. */
+static uint64_t logged_ms[RELAY_EVENTS]; /* When each event was last logged, or 0. */
 
 /* Returns true if stderr goes to the systemd journal. systemd sets JOURNAL_STREAM to the stream's
  * "device:inode" (see systemd.exec(5)). */
@@ -64,18 +64,18 @@ void relay_log(enum relay_event event, const char *format, ...)
     va_end(args);
 }
 
-void relay_log_seldom(enum relay_event event, const char *format, ...)
+void relay_log_throttled(enum relay_event event, const char *format, ...)
 {
     va_list args;
     uint64_t now_ms = os_now_ms();
-    if (said_ms[event] != 0 && now_ms - said_ms[event] < RELAY_LOG_MS) return;
-    said_ms[event] = now_ms;
+    if (logged_ms[event] != 0 && now_ms - logged_ms[event] < RELAY_LOG_MS) return;
+    logged_ms[event] = now_ms;
     va_start(args, format);
     line_write(event, format, args);
     va_end(args);
 }
 
-void relay_log_over(enum relay_event event)
+void relay_log_resolved(enum relay_event event)
 {
-    said_ms[event] = 0;
+    logged_ms[event] = 0;
 }

@@ -7,12 +7,12 @@
 
 enum relay_event {
     RELAY_CONNECTED,
-    RELAY_DB_AWAY,
-    RELAY_SPOOL_AWAY,
-    RELAY_CLUSTER_AWAY,
-    RELAY_PUT_ASIDE,
+    RELAY_DB_DOWN,
+    RELAY_SPOOL_DOWN,
+    RELAY_CLUSTER_DOWN,
+    RELAY_ROWS_REJECTED,
     RELAY_BEHIND,
-    RELAY_DID,
+    RELAY_COUNTS,
     RELAY_EVENTS
 };
 
@@ -22,10 +22,10 @@ void relay_log(enum relay_event event, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 /* Like relay_log(), but logs each event at most once per RELAY_LOG_MS. */
-void relay_log_seldom(enum relay_event event, const char *format, ...)
+void relay_log_throttled(enum relay_event event, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 /* Marks the problem as resolved, so that its next occurrence is logged immediately. */
-void relay_log_over(enum relay_event event);
+void relay_log_resolved(enum relay_event event);
 
 #endif

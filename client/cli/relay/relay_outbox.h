@@ -8,7 +8,7 @@
 
 struct relay_outbox {
     struct relay_db db; /* The caller initializes and releases this. */
-    struct relay_mark mark;
+    struct relay_watermark mark;
 };
 
 struct relay_source relay_outbox_source(struct relay_outbox *outbox);

@@ -11,7 +11,7 @@ struct sending {
     struct relay_outcome *outcomes;
     struct kth_new_job jobs[RELAY_ROWS_MAX]; /* The jobs of the valid rows. */
     struct job_line lines[RELAY_ROWS_MAX];
-    size_t places[RELAY_ROWS_MAX]; /* The row index of each job. */
+    size_t row_indexes[RELAY_ROWS_MAX]; /* The row index of each job. */
     size_t count;
     enum kth_status status; /* Why the first undelivered row must be retried. */
 };
@@ -19,17 +19,17 @@ struct sending {
 static enum relay_fate fate_of(enum kth_status status)
 {
     /* Errors that a retry cannot fix. Any other error is blamed on the cluster, not on the row. */
-    static const enum kth_status refusals[] = {
+    static const enum kth_status permanent[] = {
         KTH_ERR_INVALID,   KTH_ERR_FORMAT, KTH_ERR_TOO_LARGE, KTH_ERR_CONFLICT,
         KTH_ERR_NOT_FOUND, KTH_ERR_STATE,  KTH_ERR_MISUSE,
     };
     if (status == KTH_OK) return RELAY_NEW;
     if (status == KTH_ERR_EXISTS) return RELAY_KNOWN;
     if (status == KTH_ERR_DUPLICATE) return RELAY_DUPLICATE;
-    for (size_t i = 0; i < sizeof(refusals) / sizeof(*refusals); i++) {
-        if (status == refusals[i]) return RELAY_REFUSED;
+    for (size_t i = 0; i < sizeof(permanent) / sizeof(*permanent); i++) {
+        if (status == permanent[i]) return RELAY_REJECTED;
     }
-    return RELAY_STAYS;
+    return RELAY_RETRY;
 }
 
 static void outcome_set(struct relay_outcome *outcome, enum relay_fate fate, const char *why)
@@ -40,18 +40,19 @@ static void outcome_set(struct relay_outcome *outcome, enum relay_fate fate, con
 }
 
 /* Records the cluster's responses for the jobs from @begin up to @end. */
-static void answers_take(struct sending *sending, size_t begin, size_t end, enum kth_status status)
+static void outcomes_record(struct sending *sending, size_t begin, size_t end,
+                            enum kth_status status)
 {
     for (size_t i = begin; i < end; i++) {
         const struct kth_new_job *job = &sending->jobs[i];
         enum relay_fate fate = fate_of(job->status);
         /* The missing dependency may be an earlier row that is still to be retried. */
-        if (job->status == KTH_ERR_NOT_FOUND && sending->status != KTH_OK) fate = RELAY_STAYS;
-        if (fate == RELAY_STAYS && sending->status == KTH_OK) {
+        if (job->status == KTH_ERR_NOT_FOUND && sending->status != KTH_OK) fate = RELAY_RETRY;
+        if (fate == RELAY_RETRY && sending->status == KTH_OK) {
             sending->status = status != KTH_OK ? status : job->status;
         }
         const char *why = job->error[0] != '\0' ? job->error : kth_status_text(job->status);
-        outcome_set(&sending->outcomes[sending->places[i]], fate, why);
+        outcome_set(&sending->outcomes[sending->row_indexes[i]], fate, why);
     }
 }
 
@@ -97,12 +98,12 @@ static void queue_send(struct sending *sending, size_t begin, size_t end)
     bool refused =
         status == KTH_ERR_REFUSED && (forbidden < begin || cluster->answers(cluster->context));
     if (!refused) {
-        answers_take(sending, begin, end, status);
+        outcomes_record(sending, begin, end, status);
         return;
     }
     const char *why = sending->jobs[forbidden].error;
     for (size_t i = begin; i < end; i++) {
-        outcome_set(&sending->outcomes[sending->places[i]], RELAY_REFUSED, why);
+        outcome_set(&sending->outcomes[sending->row_indexes[i]], RELAY_REJECTED, why);
         sending->jobs[i].status = KTH_ERR_REFUSED;
     }
 }
@@ -131,11 +132,11 @@ static void row_read(struct sending *sending, const struct relay_row *row, size_
     struct error err = {.status = KTH_OK, .text = ""};
     size_t at = sending->count;
     enum kth_status status = relay_row_job(row, &sending->lines[at], &sending->jobs[at], &err);
-    enum relay_fate fate = status == KTH_OK ? RELAY_STAYS : fate_of(status);
+    enum relay_fate fate = status == KTH_OK ? RELAY_RETRY : fate_of(status);
     outcome_set(&sending->outcomes[place], fate, err.text);
-    if (status == KTH_OK) sending->places[sending->count++] = place;
+    if (status == KTH_OK) sending->row_indexes[sending->count++] = place;
     /* Out of memory. */
-    if (fate == RELAY_STAYS && sending->status == KTH_OK) sending->status = status;
+    if (fate == RELAY_RETRY && sending->status == KTH_OK) sending->status = status;
 }
 
 enum kth_status relay_send(const struct relay_cluster *cluster, const struct relay_row *rows,
@@ -155,7 +156,7 @@ enum kth_status relay_send(const struct relay_cluster *cluster, const struct rel
         if (status == KTH_ERR_REFUSED) {
             queues_send(&sending);
         } else {
-            answers_take(&sending, 0, sending.count, status);
+            outcomes_record(&sending, 0, sending.count, status);
         }
     }
     for (size_t i = 0; i < sending.count; i++) {

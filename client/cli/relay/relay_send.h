@@ -8,11 +8,11 @@
 #define RELAY_SEND_MS  5000u
 
 enum relay_fate {
-    RELAY_STAYS,     /* No response, or the cluster is full. Retry the row. */
+    RELAY_RETRY,     /* No response, or the cluster is full. Retry the row. */
     RELAY_NEW,       /* The job was created. */
     RELAY_KNOWN,     /* The job already existed. */
     RELAY_DUPLICATE, /* Another job holds the unique key. */
-    RELAY_REFUSED,   /* The row was rejected permanently. */
+    RELAY_REJECTED,  /* The row was rejected permanently. */
     RELAY_FATES
 };
 

@@ -8,38 +8,38 @@
 #include "client/cli/relay/relay_watermark.h"
 #include "rpc/client/os.h"
 
-#define PAUSE_MS_MIN 50u /* Initial backoff after a failure. It doubles each time. */
-#define PAUSE_MS_MAX 2000u
-#define ANSWER_MS    2000u
-#define STEP_MS      250u /* Sleep in steps of this length, to notice signals. */
-#define BEHIND_S     60u
+#define BACKOFF_MS_MIN   50u /* Initial backoff after a failure. It doubles each time. */
+#define BACKOFF_MS_MAX   2000u
+#define PROBE_TIMEOUT_MS 2000u
+#define STEP_MS          250u /* Sleep in steps of this length, to notice signals. */
+#define BEHIND_S         60u
 /* A healthy relay finds a late row within this time. */
-#define LATE_MS (RELAY_MARK_MS + 1000u)
+#define LATE_MS (RELAY_FULL_SCAN_MS + 1000u)
 
 struct relay {
     const struct relay_source *source;
-    uint64_t busy_ms;  /* When the relay last saw a row. */
-    uint64_t said_ms;  /* When the relay last logged its counts. */
-    uint64_t pause_ms; /* Backoff after the next failure. */
-    uint64_t clear_ms; /* When the backlog was last known to be empty, or 0. */
-    bool ends;         /* Exit if the next full scan finds no rows. */
+    uint64_t busy_ms;    /* When the relay last saw a row. */
+    uint64_t logged_ms;  /* When the relay last logged its counts. */
+    uint64_t backoff_ms; /* Backoff after the next failure. */
+    uint64_t clear_ms;   /* When the backlog was last known to be empty, or 0. */
+    bool ends;           /* Exit if the next full scan finds no rows. */
     uint64_t counts[RELAY_FATES];
     struct relay_cluster cluster;
-    struct relay_turn turn;
+    struct relay_round round;
     struct relay_outcome outcomes[RELAY_ROWS_MAX];
 };
 
-static volatile sig_atomic_t stop_asked;
+static volatile sig_atomic_t stop_requested;
 
 static void on_signal(int number)
 {
     (void)number;
-    stop_asked = 1;
+    stop_requested = 1;
 }
 
 const volatile sig_atomic_t *relay_stop(void)
 {
-    return &stop_asked;
+    return &stop_requested;
 }
 
 /* ---- Cluster operations ---- */
@@ -63,7 +63,7 @@ static bool cluster_answers(void *context)
 {
     const struct tool *tool = context;
     struct kth_member_list *list = NULL;
-    timeout_set(tool, ANSWER_MS);
+    timeout_set(tool, PROBE_TIMEOUT_MS);
     if (kth_cluster(tool->client, &list) != KTH_OK) return false;
     kth_member_list_free(list);
     return true;
@@ -74,67 +74,67 @@ static bool cluster_answers(void *context)
 /* Returns the index of the first row with @fate, or -1 if there is none. */
 static ssize_t row_find(const struct relay *relay, enum relay_fate fate)
 {
-    for (size_t i = 0; i < relay->turn.count; i++) {
+    for (size_t i = 0; i < relay->round.count; i++) {
         if (relay->outcomes[i].fate == fate) return (ssize_t)i;
     }
     return -1;
 }
 
-static void aside_tell(uint64_t rows, const char *words)
+static void log_rejected(uint64_t rows, const char *message)
 {
-    relay_log(RELAY_PUT_ASIDE, "rows=%llu %s", (unsigned long long)rows, words);
+    relay_log(RELAY_ROWS_REJECTED, "rows=%llu %s", (unsigned long long)rows, message);
 }
 
 /* Logs a warning if the backlog is old. A row's timestamp is the start of its transaction, which
  * may have run for a long time, so the age is capped at the time since the source was last
  * empty. */
-static void node_fence_fill_hello(const struct relay *relay)
+static void log_backlog_age(const struct relay *relay)
 {
     uint64_t oldest_s = (os_now_ms() - relay->clear_ms) / 1000;
-    if (relay->turn.oldest_s < oldest_s) oldest_s = relay->turn.oldest_s;
+    if (relay->round.oldest_s < oldest_s) oldest_s = relay->round.oldest_s;
     if (oldest_s > BEHIND_S) {
-        relay_log_seldom(RELAY_BEHIND, "oldest_s=%llu", (unsigned long long)oldest_s);
+        relay_log_throttled(RELAY_BEHIND, "oldest_s=%llu", (unsigned long long)oldest_s);
     }
 }
 
 /* Logs rejected rows, cluster errors and an old backlog. */
-static void turn_tell(struct relay *relay, enum kth_status status, const uint64_t *counts)
+static void log_round(struct relay *relay, enum kth_status status, const uint64_t *counts)
 {
-    ssize_t refused = row_find(relay, RELAY_REFUSED);
-    ssize_t stays = row_find(relay, RELAY_STAYS);
+    ssize_t refused = row_find(relay, RELAY_REJECTED);
+    ssize_t stays = row_find(relay, RELAY_RETRY);
     if (refused >= 0) {
-        char name[RELAY_WORDS_MAX];
-        char words[RELAY_WORDS_MAX + ERROR_TEXT_SIZE];
+        char name[RELAY_FIELDS_MAX];
+        char message[RELAY_FIELDS_MAX + ERROR_TEXT_SIZE];
         relay->source->name(relay->source->context, (size_t)refused, name);
-        (void)snprintf(words, sizeof(words), "%s why=%s", name, relay->outcomes[refused].why);
-        aside_tell(counts[RELAY_REFUSED], words);
+        (void)snprintf(message, sizeof(message), "%s why=%s", name, relay->outcomes[refused].why);
+        log_rejected(counts[RELAY_REJECTED], message);
     }
     if (status == KTH_OK) {
-        relay_log_over(RELAY_CLUSTER_AWAY);
+        relay_log_resolved(RELAY_CLUSTER_DOWN);
     } else if (stays >= 0) {
-        relay_log_seldom(RELAY_CLUSTER_AWAY, "rows=%llu why=%s",
-                         (unsigned long long)counts[RELAY_STAYS], relay->outcomes[stays].why);
+        relay_log_throttled(RELAY_CLUSTER_DOWN, "rows=%llu why=%s",
+                            (unsigned long long)counts[RELAY_RETRY], relay->outcomes[stays].why);
     }
-    bool more = status != KTH_OK || relay->turn.count == RELAY_ROWS_MAX;
+    bool more = status != KTH_OK || relay->round.count == RELAY_ROWS_MAX;
     if (more) {
-        node_fence_fill_hello(relay);
-    } else if (relay->turn.count > 0) { /* With no rows, another relay holds the lock. */
+        log_backlog_age(relay);
+    } else if (relay->round.count > 0) { /* With no rows, another relay holds the lock. */
         relay->clear_ms = os_now_ms();
     }
 }
 
 /* Sends and settles the current rows, and returns the status of settling them. Sets *@sent_out if
  * no row needs a retry. */
-static enum kth_status turn_run(struct relay *relay, bool *sent_out, struct error *err)
+static enum kth_status round_run(struct relay *relay, bool *sent_out, struct error *err)
 {
     const struct relay_source *source = relay->source;
     uint64_t counts[RELAY_FATES] = {0};
     enum kth_status status =
-        relay_send(&relay->cluster, relay->turn.rows, relay->turn.count, relay->outcomes);
-    for (size_t i = 0; i < relay->turn.count; i++) {
+        relay_send(&relay->cluster, relay->round.rows, relay->round.count, relay->outcomes);
+    for (size_t i = 0; i < relay->round.count; i++) {
         counts[relay->outcomes[i].fate]++;
     }
-    turn_tell(relay, status, counts);
+    log_round(relay, status, counts);
     *sent_out = status == KTH_OK;
     status = source->settle(source->context, relay->outcomes, err);
     for (size_t fate = 0; status == KTH_OK && fate < RELAY_FATES; fate++) {
@@ -148,26 +148,26 @@ static enum kth_status turn_run(struct relay *relay, bool *sent_out, struct erro
 static enum kth_status step(struct relay *relay, uint64_t *next_ms_out, struct error *err)
 {
     const struct relay_source *source = relay->source;
-    char opened[RELAY_WORDS_MAX];
+    char opened[RELAY_FIELDS_MAX];
     bool sent = true;
     enum kth_status status = source->open(source->context, opened, err);
     if (status != KTH_OK) return status;
     if (opened[0] != '\0') {
-        relay_log_over(source->away);
+        relay_log_resolved(source->down_event);
         relay_log(RELAY_CONNECTED, "%s", opened);
     }
-    status = source->take(source->context, relay->ends, &relay->turn, err);
+    status = source->take(source->context, relay->ends, &relay->round, err);
     if (status != KTH_OK) return status;
-    if (relay->turn.count > 0 || relay->turn.aside > 0) *next_ms_out = 0;
-    if (!relay->turn.waits) {
+    if (relay->round.count > 0 || relay->round.rejected_count > 0) *next_ms_out = 0;
+    if (!relay->round.has_rows) {
         relay->clear_ms = os_now_ms();
         return KTH_OK;
     }
-    if (relay->turn.aside > 0) {
-        aside_tell(relay->turn.aside, relay->turn.aside_words);
-        relay->counts[RELAY_REFUSED] += relay->turn.aside;
+    if (relay->round.rejected_count > 0) {
+        log_rejected(relay->round.rejected_count, relay->round.rejected_fields);
+        relay->counts[RELAY_REJECTED] += relay->round.rejected_count;
     } else {
-        status = turn_run(relay, &sent, err);
+        status = round_run(relay, &sent, err);
     }
     relay->busy_ms = os_now_ms();
     return status == KTH_OK && !sent ? KTH_ERR_UNAVAILABLE : status;
@@ -175,29 +175,30 @@ static enum kth_status step(struct relay *relay, uint64_t *next_ms_out, struct e
 
 /* ---- Main loop ---- */
 
-static void rest(uint64_t ms)
+static void sleep_ms(uint64_t ms)
 {
     uint64_t until_ms = os_now_ms() + ms;
-    for (uint64_t now_ms = os_now_ms(); now_ms < until_ms && !stop_asked; now_ms = os_now_ms()) {
+    for (uint64_t now_ms = os_now_ms(); now_ms < until_ms && !stop_requested;
+         now_ms = os_now_ms()) {
         uint64_t step_ms = until_ms - now_ms < STEP_MS ? until_ms - now_ms : STEP_MS;
         struct timespec span = {.tv_nsec = (long)(step_ms * 1000000)};
         (void)nanosleep(&span, NULL);
     }
 }
 
-static void did_tell(struct relay *relay, bool now)
+static void log_counts(struct relay *relay, bool now)
 {
     const uint64_t *counts = relay->counts;
     uint64_t now_ms = os_now_ms();
     uint64_t sum =
-        counts[RELAY_NEW] + counts[RELAY_KNOWN] + counts[RELAY_DUPLICATE] + counts[RELAY_REFUSED];
-    if (!now && now_ms - relay->said_ms < RELAY_LOG_MS) return;
-    relay->said_ms = now_ms;
+        counts[RELAY_NEW] + counts[RELAY_KNOWN] + counts[RELAY_DUPLICATE] + counts[RELAY_REJECTED];
+    if (!now && now_ms - relay->logged_ms < RELAY_LOG_MS) return;
+    relay->logged_ms = now_ms;
     if (sum == 0) return;
-    relay_log(RELAY_DID, "new=%llu known=%llu duplicate=%llu refused=%llu",
+    relay_log(RELAY_COUNTS, "new=%llu known=%llu duplicate=%llu refused=%llu",
               (unsigned long long)counts[RELAY_NEW], (unsigned long long)counts[RELAY_KNOWN],
               (unsigned long long)counts[RELAY_DUPLICATE],
-              (unsigned long long)counts[RELAY_REFUSED]);
+              (unsigned long long)counts[RELAY_REJECTED]);
     memset(relay->counts, 0, sizeof(relay->counts));
 }
 
@@ -211,32 +212,32 @@ int relay_serve(struct tool *tool, const struct relay_source *source,
     (void)sigaction(SIGTERM, &action, NULL);
     relay.source = source;
     relay.cluster = (struct relay_cluster){tool, cluster_enqueue, cluster_answers, os_now_ms};
-    relay.busy_ms = relay.said_ms = os_now_ms();
-    relay.pause_ms = PAUSE_MS_MIN;
-    while (!stop_asked) {
+    relay.busy_ms = relay.logged_ms = os_now_ms();
+    relay.backoff_ms = BACKOFF_MS_MIN;
+    while (!stop_requested) {
         uint64_t next_ms = times->poll_ms;
         enum kth_status status = step(&relay, &next_ms, &err);
         /* Log an unreadable row only if the error persists. Another relay may have just set it
          * aside. */
-        bool lasts = relay.pause_ms == PAUSE_MS_MAX;
+        bool lasts = relay.backoff_ms == BACKOFF_MS_MAX;
         if (status == KTH_ERR_IO || (status == KTH_ERR_FORMAT && lasts)) {
-            relay_log_seldom(source->away, "why=%s", err.text);
+            relay_log_throttled(source->down_event, "why=%s", err.text);
         }
         if (status == KTH_OK) {
-            relay.pause_ms = PAUSE_MS_MIN;
+            relay.backoff_ms = BACKOFF_MS_MIN;
         } else {
-            next_ms = relay.pause_ms;
-            relay.pause_ms *= 2;
-            if (relay.pause_ms > PAUSE_MS_MAX) relay.pause_ms = PAUSE_MS_MAX;
+            next_ms = relay.backoff_ms;
+            relay.backoff_ms *= 2;
+            if (relay.backoff_ms > BACKOFF_MS_MAX) relay.backoff_ms = BACKOFF_MS_MAX;
         }
-        did_tell(&relay, false);
+        log_counts(&relay, false);
         bool idle =
             times->idle_ms > 0 && status == KTH_OK && os_now_ms() - relay.busy_ms >= times->idle_ms;
         if (idle && relay.ends) break;
         relay.ends = idle;
-        rest(idle ? 0 : next_ms);
+        sleep_ms(idle ? 0 : next_ms);
     }
-    did_tell(&relay, true);
+    log_counts(&relay, true);
     return TOOL_OK;
 }
 
@@ -244,13 +245,13 @@ int relay_serve(struct tool *tool, const struct relay_source *source,
 
 /* Reads the source's status. A long transaction commits rows that already look old, so an old
  * backlog is reported only if it is still there after LATE_MS. Returns the status code. */
-static enum kth_status status_take(const struct relay_source *source,
+static enum kth_status status_read(const struct relay_source *source,
                                    struct relay_status *found_out, struct error *err)
 {
     uint64_t until_ms = os_now_ms() + LATE_MS;
     enum kth_status status = source->status(source->context, found_out, err);
     while (status == KTH_OK && found_out->oldest_s >= BEHIND_S && os_now_ms() < until_ms) {
-        rest(STEP_MS);
+        sleep_ms(STEP_MS);
         status = source->status(source->context, found_out, err);
     }
     return status;
@@ -258,11 +259,11 @@ static enum kth_status status_take(const struct relay_source *source,
 
 int relay_status_show(const struct tool *tool, const struct relay_source *source)
 {
-    char opened[RELAY_WORDS_MAX];
+    char opened[RELAY_FIELDS_MAX];
     struct error err;
     struct relay_status found;
     enum kth_status status = source->open(source->context, opened, &err);
-    if (status == KTH_OK) status = status_take(source, &found, &err);
+    if (status == KTH_OK) status = status_read(source, &found, &err);
     if (status != KTH_OK) {
         tool_message("relay: %s", err.text);
         return TOOL_UNREACHABLE;

@@ -8,15 +8,15 @@
 #include "client/cli/relay/relay_log.h"
 #include "client/cli/relay/relay_send.h"
 
-#define RELAY_WORDS_MAX 1024u
+#define RELAY_FIELDS_MAX 1024u
 
-struct relay_turn {
+struct relay_round {
     const struct relay_row *rows; /* Valid until settle(). */
     size_t count;                 /* 0 if the source is empty or another relay holds the lock. */
-    bool waits;                   /* The source is not empty. */
+    bool has_rows;                /* The source is not empty. */
     uint64_t oldest_s;            /* Age of the first row. */
-    uint64_t aside;               /* Unreadable rows that were set aside. If nonzero, count is 0. */
-    char aside_words[RELAY_WORDS_MAX]; /* Log fields for the first such row. */
+    uint64_t rejected_count;      /* Unreadable rows that were set aside. If nonzero, count is 0. */
+    char rejected_fields[RELAY_FIELDS_MAX]; /* Log fields for the first such row. */
 };
 
 struct relay_status {
@@ -27,17 +27,17 @@ struct relay_status {
 
 struct relay_source {
     void *context;
-    enum relay_event away; /* The event to log when the source fails. */
-    /* Opens the source if necessary. @words_out receives log fields that describe a newly opened
+    enum relay_event down_event; /* The event to log when the source fails. */
+    /* Opens the source if necessary. @fields_out receives log fields that describe a newly opened
      * source, or "" if it was already open. */
-    enum kth_status (*open)(void *context, char words_out[RELAY_WORDS_MAX], struct error *err);
+    enum kth_status (*open)(void *context, char fields_out[RELAY_FIELDS_MAX], struct error *err);
     /* Begins a round. If @all is set, scans the whole source. Otherwise a row that committed late
      * can be missed for a few seconds. Returns KTH_ERR_FORMAT if a row is unreadable, although
      * another relay may have set it aside already. */
-    enum kth_status (*take)(void *context, bool all, struct relay_turn *turn_out,
+    enum kth_status (*take)(void *context, bool all, struct relay_round *round_out,
                             struct error *err);
     /* Writes log fields that identify a row of the current round. */
-    void (*name)(void *context, size_t row, char words_out[RELAY_WORDS_MAX]);
+    void (*name)(void *context, size_t row, char fields_out[RELAY_FIELDS_MAX]);
     /* Ends the round. Deletes delivered rows, and sets rejected rows aside with their reason. */
     enum kth_status (*settle)(void *context, const struct relay_outcome *outcomes,
                               struct error *err);

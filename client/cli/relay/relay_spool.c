@@ -15,7 +15,7 @@
 #include "rpc/client/os.h"
 
 #define REFUSED      "refused"
-#define LEFT_S       3600 /* Age at which a producer's temporary file counts as abandoned. */
+#define ABANDONED_S  3600 /* Age at which a producer's temporary file counts as abandoned. */
 #define NAMED_MS_MIN 1000000000000ull /* The smallest 13-digit timestamp. */
 #define NO_GROUP     ((gid_t)-1)
 #define TEXT_BYTES   (SPOOL_BYTES_MAX + 1)
@@ -32,36 +32,36 @@ enum kth_status relay_spool_init(struct relay_spool *spool, const char *path, co
     }
     spool->path = path;
     spool->group = found != NULL ? found->gr_gid : NO_GROUP;
-    spool->folder = -1;
+    spool->dir_fd = -1;
     buffer_init(&spool->text, TEXT_BYTES);
     if (buffer_reserve(&spool->text, TEXT_BYTES - 1)) return KTH_OK;
     return error_set(err, KTH_ERR_NOMEM, "out of memory");
 }
 
 /* Ends the round and releases the lock. */
-static void folder_close(struct relay_spool *spool)
+static void directory_close(struct relay_spool *spool)
 {
-    if (spool->folder >= 0) (void)close(spool->folder);
-    spool->folder = -1;
+    if (spool->dir_fd >= 0) (void)close(spool->dir_fd);
+    spool->dir_fd = -1;
     spool->file_count = spool->row_count = 0;
 }
 
 void relay_spool_release(struct relay_spool *spool)
 {
-    folder_close(spool);
+    directory_close(spool);
     buffer_release(&spool->text);
 }
 
 /* Opens the directory @name relative to @at, creating it if allowed. Returns the descriptor, or -1
  * with errno set. */
-static int folder_open(const struct relay_spool *spool, int at, const char *name)
+static int directory_open(const struct relay_spool *spool, int at, const char *name)
 {
-    bool is_new = spool->makes && mkdirat(at, name, 0700) == 0;
+    bool is_new = spool->may_create && mkdirat(at, name, 0700) == 0;
     int fd = openat(at, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0 || spool->group == NO_GROUP) return fd;
-    struct stat about;
-    bool is_right = !is_new && fstat(fd, &about) == 0 && about.st_gid == spool->group &&
-                    (about.st_mode & 07777) == 02770;
+    struct stat info;
+    bool is_right = !is_new && fstat(fd, &info) == 0 && info.st_gid == spool->group &&
+                    (info.st_mode & 07777) == 02770;
     /* fchown() can clear the set-group-ID bit, so set the mode afterwards. */
     if (is_right || (fchown(fd, (uid_t)-1, spool->group) == 0 && fchmod(fd, 02770) == 0)) return fd;
     int error = errno;
@@ -70,25 +70,25 @@ static int folder_open(const struct relay_spool *spool, int at, const char *name
     return -1;
 }
 
-static enum kth_status spool_source_open(void *context, char words_out[RELAY_WORDS_MAX],
+static enum kth_status spool_source_open(void *context, char fields_out[RELAY_FIELDS_MAX],
                                          struct error *err)
 {
     struct relay_spool *spool = context;
-    words_out[0] = '\0';
-    folder_close(spool);
-    spool->folder = folder_open(spool, AT_FDCWD, spool->path);
-    if (spool->folder < 0) {
+    fields_out[0] = '\0';
+    directory_close(spool);
+    spool->dir_fd = directory_open(spool, AT_FDCWD, spool->path);
+    if (spool->dir_fd < 0) {
         spool->known = false;
         return error_sys(err, errno, "cannot use the folder %s", spool->path);
     }
-    if (!spool->known) (void)snprintf(words_out, RELAY_WORDS_MAX, "spool=%s", spool->path);
+    if (!spool->known) (void)snprintf(fields_out, RELAY_FIELDS_MAX, "spool=%s", spool->path);
     spool->known = true;
     return KTH_OK;
 }
 
 /* ---- File names ---- */
 
-static bool is_of_jobs(const char *name)
+static bool is_job_file(const char *name)
 {
     size_t size = strlen(name);
     size_t end = strlen(SPOOL_END);
@@ -114,12 +114,12 @@ static void name_keep(struct relay_spool *spool, const char *name)
 }
 
 /* Removes a temporary file if it is old enough to have been left by a killed producer. */
-static void left_remove(int folder, const char *name)
+static void remove_abandoned(int dir_fd, const char *name)
 {
-    struct stat about;
-    if (fstatat(folder, name, &about, AT_SYMLINK_NOFOLLOW) == 0 &&
-        about.st_mtime + LEFT_S < (time_t)(os_wall_ms() / 1000)) {
-        (void)unlinkat(folder, name, 0);
+    struct stat info;
+    if (fstatat(dir_fd, name, &info, AT_SYMLINK_NOFOLLOW) == 0 &&
+        info.st_mtime + ABANDONED_S < (time_t)(os_wall_ms() / 1000)) {
+        (void)unlinkat(dir_fd, name, 0);
     }
 }
 
@@ -132,14 +132,14 @@ static uint64_t age_s(const char *name)
 }
 
 /* Counts the job files in the spool's subdirectory @name and finds the age of the oldest. Unless
- * @keeper is NULL, also collects their names there and removes abandoned temporary files. Returns
+ * @collector is NULL, also collects their names there and removes abandoned temporary files. Returns
  * the status. */
-static enum kth_status look(const struct relay_spool *spool, const char *name,
-                            struct relay_spool *keeper, struct relay_status *found,
-                            struct error *err)
+static enum kth_status directory_scan(const struct relay_spool *spool, const char *name,
+                                      struct relay_spool *collector, struct relay_status *found,
+                                      struct error *err)
 {
     const struct dirent *entry = NULL;
-    int fd = openat(spool->folder, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = openat(spool->dir_fd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *stream = fd >= 0 ? fdopendir(fd) : NULL;
     *found = (struct relay_status){.waiting = 0};
     if (stream == NULL) {
@@ -149,15 +149,15 @@ static enum kth_status look(const struct relay_spool *spool, const char *name,
     }
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
     while ((entry = readdir(stream)) != NULL) {
-        if (!is_of_jobs(entry->d_name)) continue;
+        if (!is_job_file(entry->d_name)) continue;
         if (entry->d_name[0] == '.') {
-            if (keeper != NULL) left_remove(spool->folder, entry->d_name);
+            if (collector != NULL) remove_abandoned(spool->dir_fd, entry->d_name);
             continue;
         }
         uint64_t old_s = age_s(entry->d_name);
         found->waiting++;
         if (old_s > found->oldest_s) found->oldest_s = old_s;
-        if (keeper != NULL) name_keep(keeper, entry->d_name);
+        if (collector != NULL) name_keep(collector, entry->d_name);
     }
     (void)closedir(stream);
     return KTH_OK;
@@ -170,23 +170,23 @@ static enum kth_status look(const struct relay_spool *spool, const char *name,
  * unreadable. */
 static enum kth_status file_load(struct relay_spool *spool, const char *name, struct error *err)
 {
-    struct stat about;
+    struct stat info;
     struct buffer *text = &spool->text;
     /* Do not follow links, which could expose files that only the relay can read. Do not block on a
      * named pipe. */
-    int fd = openat(spool->folder, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    int fd = openat(spool->dir_fd, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0 && errno == ENOENT) return KTH_ERR_NOT_FOUND;
     if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM)) {
         return error_sys(err, errno, "cannot read a file of the spool");
     }
     if (fd < 0) return error_set(err, KTH_ERR_FORMAT, "the relay may not read it");
     enum kth_status status = KTH_OK;
-    if (fstat(fd, &about) != 0 || !S_ISREG(about.st_mode)) {
+    if (fstat(fd, &info) != 0 || !S_ISREG(info.st_mode)) {
         status = error_set(err, KTH_ERR_FORMAT, "it is no file");
-    } else if (about.st_size > (off_t)SPOOL_BYTES_MAX) {
+    } else if (info.st_size > (off_t)SPOOL_BYTES_MAX) {
         status = error_set(err, KTH_ERR_FORMAT,
                            "it is larger than 8 MiB; kathikon enqueue --jsonl takes it");
-    } else if ((size_t)about.st_size > SPOOL_BYTES_MAX - text->size) {
+    } else if ((size_t)info.st_size > SPOOL_BYTES_MAX - text->size) {
         status = KTH_ERR_LIMIT;
     }
     for (ssize_t got = 1; status == KTH_OK && got != 0;) {
@@ -199,7 +199,7 @@ static enum kth_status file_load(struct relay_spool *spool, const char *name, st
 }
 
 /* Adds a row for each line after offset @begin. Returns false if there are too many lines. */
-static bool rows_make(struct relay_spool *spool, size_t begin)
+static bool rows_add(struct relay_spool *spool, size_t begin)
 {
     const uint8_t *at = spool->text.data + begin;
     const uint8_t *end = spool->text.data + spool->text.size;
@@ -222,7 +222,7 @@ static enum kth_status file_take(struct relay_spool *spool, const char *name, st
     size_t begin = spool->text.size;
     size_t first = spool->row_count;
     enum kth_status status = file_load(spool, name, err);
-    if (status == KTH_OK && !rows_make(spool, begin)) {
+    if (status == KTH_OK && !rows_add(spool, begin)) {
         status = first > 0 ? KTH_ERR_LIMIT
                            : error_set(err, KTH_ERR_FORMAT,
                                        "it has more than 1,000 lines; kathikon enqueue --jsonl "
@@ -240,37 +240,38 @@ static enum kth_status file_take(struct relay_spool *spool, const char *name, st
 /* Saves rejected jobs in the "refused" directory: @lines, or the whole file @name if @lines is
  * NULL. The file with the reasons is written first, so that no rejected job lacks one. Returns the
  * status. */
-static enum kth_status refuse(const struct relay_spool *spool, const char *name,
-                              const struct buffer *lines, struct slice why, struct error *err)
+static enum kth_status save_rejected(const struct relay_spool *spool, const char *name,
+                                     const struct buffer *lines, struct slice why,
+                                     struct error *err)
 {
     char to[NAME_MAX + 1];
     char why_to[NAME_MAX + 1];
-    int folder = folder_open(spool, spool->folder, REFUSED);
-    if (folder < 0) return error_sys(err, errno, "cannot use the folder %s/" REFUSED, spool->path);
+    int dir_fd = directory_open(spool, spool->dir_fd, REFUSED);
+    if (dir_fd < 0) return error_sys(err, errno, "cannot use the folder %s/" REFUSED, spool->path);
     (void)snprintf(to, sizeof(to), "%s", name);
     /* The name is taken. */
-    if (faccessat(folder, to, F_OK, AT_SYMLINK_NOFOLLOW) == 0) spool_name(to);
+    if (faccessat(dir_fd, to, F_OK, AT_SYMLINK_NOFOLLOW) == 0) spool_name(to);
     (void)snprintf(why_to, sizeof(why_to), "%.*s.why", (int)(strlen(to) - strlen(SPOOL_END)), to);
-    enum kth_status status = spool_write(folder, why_to, why, err);
+    enum kth_status status = spool_write(dir_fd, why_to, why, err);
     if (status == KTH_OK && lines != NULL) {
-        status = spool_write(folder, to, buffer_slice(lines), err);
-    } else if (status == KTH_OK && renameat(spool->folder, name, folder, to) != 0) {
+        status = spool_write(dir_fd, to, buffer_slice(lines), err);
+    } else if (status == KTH_OK && renameat(spool->dir_fd, name, dir_fd, to) != 0) {
         status = error_sys(err, errno, "cannot move %s to " REFUSED, name);
     }
-    (void)close(folder);
+    (void)close(dir_fd);
     return status;
 }
 
 /* Sets aside an unreadable file, with the reason in @err. Returns the status. */
-static enum kth_status file_refuse(const struct relay_spool *spool, const char *name,
-                                   struct relay_turn *turn_out, struct error *err)
+static enum kth_status file_reject(const struct relay_spool *spool, const char *name,
+                                   struct relay_round *round_out, struct error *err)
 {
     char why[ERROR_TEXT_SIZE + 1];
     (void)snprintf(why, sizeof(why), "%s\n", err->text);
-    turn_out->aside = 1;
-    (void)snprintf(turn_out->aside_words, sizeof(turn_out->aside_words), "file=%s why=%s", name,
-                   err->text);
-    return refuse(spool, name, NULL, slice_text(why), err);
+    round_out->rejected_count = 1;
+    (void)snprintf(round_out->rejected_fields, sizeof(round_out->rejected_fields), "file=%s why=%s",
+                   name, err->text);
+    return save_rejected(spool, name, NULL, slice_text(why), err);
 }
 
 /* ---- One round ---- */
@@ -279,30 +280,30 @@ static enum kth_status file_refuse(const struct relay_spool *spool, const char *
  * because concurrent relays are harmless. */
 static bool lock(const struct relay_spool *spool)
 {
-    return flock(spool->folder, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK;
+    return flock(spool->dir_fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK;
 }
 
-static enum kth_status spool_source_take(void *context, bool all, struct relay_turn *turn_out,
+static enum kth_status spool_source_take(void *context, bool all, struct relay_round *round_out,
                                          struct error *err)
 {
     (void)all; /* Every scan of a spool is a full scan. */
     struct relay_spool *spool = context;
     struct relay_status found;
     enum kth_status status = KTH_OK;
-    *turn_out = (struct relay_turn){.count = 0};
+    *round_out = (struct relay_round){.count = 0};
     if (spool->name_next == spool->name_count) {
         spool->name_next = spool->name_count = 0;
-        status = look(spool, ".", spool, &found, err);
+        status = directory_scan(spool, ".", spool, &found, err);
         names_sort(spool);
     }
     if (status != KTH_OK || spool->name_count == 0) return status;
-    turn_out->waits = true;
+    round_out->has_rows = true;
     if (!lock(spool)) {
         spool->name_next = spool->name_count; /* Rescan next time. */
         return KTH_OK;
     }
     buffer_clear(&spool->text);
-    turn_out->oldest_s = age_s(spool->names[spool->name_next]);
+    round_out->oldest_s = age_s(spool->names[spool->name_next]);
     while (spool->name_next < spool->name_count && spool->row_count < RELAY_ROWS_MAX &&
            spool->file_count < RELAY_ROWS_MAX) {
         const char *name = spool->names[spool->name_next];
@@ -310,22 +311,22 @@ static enum kth_status spool_source_take(void *context, bool all, struct relay_t
         if (status == KTH_ERR_FORMAT && spool->file_count > 0) break; /* Gets its own round. */
         if (status == KTH_ERR_LIMIT) break;
         spool->name_next++;
-        if (status == KTH_ERR_FORMAT) return file_refuse(spool, name, turn_out, err);
+        if (status == KTH_ERR_FORMAT) return file_reject(spool, name, round_out, err);
         if (status != KTH_OK && status != KTH_ERR_NOT_FOUND) return status;
     }
-    turn_out->rows = spool->rows;
-    turn_out->count = spool->row_count;
+    round_out->rows = spool->rows;
+    round_out->count = spool->row_count;
     return KTH_OK;
 }
 
-static void spool_source_name(void *context, size_t row, char words_out[RELAY_WORDS_MAX])
+static void spool_source_name(void *context, size_t row, char fields_out[RELAY_FIELDS_MAX])
 {
     const struct relay_spool *spool = context;
     const struct relay_spool_file *file = spool->files;
     while (row >= file->end) {
         file++;
     }
-    (void)snprintf(words_out, RELAY_WORDS_MAX, "file=%s", file->name);
+    (void)snprintf(fields_out, RELAY_FIELDS_MAX, "file=%s", file->name);
 }
 
 static void line_put(struct buffer *to, struct slice line)
@@ -350,23 +351,23 @@ static enum kth_status file_settle(const struct relay_spool *spool,
     buffer_init(&refused, 2 * SPOOL_BYTES_MAX);
     buffer_init(&why, 2 * SPOOL_BYTES_MAX);
     for (size_t i = file->begin; i < file->end; i++) {
-        if (outcomes[i].fate == RELAY_STAYS) {
+        if (outcomes[i].fate == RELAY_RETRY) {
             line_put(&stay, spool->rows[i].line);
             continue;
         }
         changes = true;
-        if (outcomes[i].fate != RELAY_REFUSED) continue;
+        if (outcomes[i].fate != RELAY_REJECTED) continue;
         line_put(&refused, spool->rows[i].line);
         line_put(&why, slice_text(outcomes[i].why));
     }
     if (stay.failed || refused.failed || why.failed) {
         status = error_set(err, KTH_ERR_IO, "out of memory");
     } else if (refused.size > 0) {
-        status = refuse(spool, file->name, &refused, buffer_slice(&why), err);
+        status = save_rejected(spool, file->name, &refused, buffer_slice(&why), err);
     }
     if (status == KTH_OK && stay.size > 0 && changes) {
-        status = spool_write(spool->folder, file->name, buffer_slice(&stay), err);
-    } else if (status == KTH_OK && stay.size == 0 && unlinkat(spool->folder, file->name, 0) != 0 &&
+        status = spool_write(spool->dir_fd, file->name, buffer_slice(&stay), err);
+    } else if (status == KTH_OK && stay.size == 0 && unlinkat(spool->dir_fd, file->name, 0) != 0 &&
                errno != ENOENT) {
         status = error_sys(err, errno, "cannot delete %s", file->name);
     }
@@ -389,9 +390,9 @@ static enum kth_status spool_source_settle(void *context, const struct relay_out
         *err = other;
     }
     for (size_t i = 0; i < spool->row_count; i++) {
-        if (outcomes[i].fate == RELAY_STAYS) spool->name_next = spool->name_count; /* Rescan. */
+        if (outcomes[i].fate == RELAY_RETRY) spool->name_next = spool->name_count; /* Rescan. */
     }
-    folder_close(spool);
+    directory_close(spool);
     return status;
 }
 
@@ -400,8 +401,8 @@ static enum kth_status spool_source_status(void *context, struct relay_status *s
 {
     const struct relay_spool *spool = context;
     struct relay_status refused;
-    enum kth_status status = look(spool, ".", NULL, status_out, err);
-    if (status == KTH_OK) status = look(spool, REFUSED, NULL, &refused, err);
+    enum kth_status status = directory_scan(spool, ".", NULL, status_out, err);
+    if (status == KTH_OK) status = directory_scan(spool, REFUSED, NULL, &refused, err);
     if (status == KTH_OK) status_out->refused = refused.waiting;
     return status;
 }
@@ -409,7 +410,7 @@ static enum kth_status spool_source_status(void *context, struct relay_status *s
 struct relay_source relay_spool_source(struct relay_spool *spool)
 {
     return (struct relay_source){spool,
-                                 RELAY_SPOOL_AWAY,
+                                 RELAY_SPOOL_DOWN,
                                  spool_source_open,
                                  spool_source_take,
                                  spool_source_name,

@@ -21,9 +21,9 @@ struct relay_spool_file {
 struct relay_spool {
     const char *path;
     gid_t group;                               /* -1 if only the owner has access. */
-    bool makes;                                /* Create the directory if it is missing. */
+    bool may_create;                           /* Create the directory if it is missing. */
     bool known;                                /* The last open succeeded. */
-    int folder;                                /* Open and locked during a round, else -1. */
+    int dir_fd;                                /* Open and locked during a round, else -1. */
     char names[2 * SPOOL_NAMES][NAME_MAX + 1]; /* From one scan, for several rounds. */
     size_t name_count;
     size_t name_next;

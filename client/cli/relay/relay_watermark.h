@@ -10,25 +10,25 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define RELAY_MARK_MS 5000u /* Interval between full scans. */
+#define RELAY_FULL_SCAN_MS 5000u /* Interval between full scans. */
 
-struct relay_mark {
+struct relay_watermark {
     uint64_t mark;   /* A normal scan starts after this sequence number. */
     uint64_t before; /* Highest number seen in the previous period. It is the next mark. */
     uint64_t seen;   /* Highest number seen in the current period, or 0. */
     uint64_t due_ms; /* Start of the next period. */
-    bool sweeps;     /* Scan from the start until no rows remain below the mark. */
+    bool full_scan;  /* Scan from the start until no rows remain below the mark. */
 };
 
-void relay_mark_init(struct relay_mark *mark, uint64_t now_ms);
+void relay_watermark_init(struct relay_watermark *mark, uint64_t now_ms);
 
 /* Returns the sequence number after which the next scan should start. */
-uint64_t relay_mark_from(struct relay_mark *mark, uint64_t now_ms);
+uint64_t relay_watermark_scan_start(struct relay_watermark *mark, uint64_t now_ms);
 
 /* Makes the next scan a full scan. */
-void relay_mark_sweep(struct relay_mark *mark);
+void relay_watermark_force_full_scan(struct relay_watermark *mark);
 
 /* Records that a scan found the rows @first to @last. Pass 0 for both if it found none. */
-void relay_mark_saw(struct relay_mark *mark, uint64_t first, uint64_t last);
+void relay_watermark_observe(struct relay_watermark *mark, uint64_t first, uint64_t last);
 
 #endif

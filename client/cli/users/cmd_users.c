@@ -63,7 +63,7 @@ static void add_line(struct table *table, const char *name, const char *rights,
 
 static void add_user(struct table *table, const struct kth_user *user)
 {
-    bool open = strcmp(user->name, USERS_ANONYMOUS) == 0 && user_may_all(user);
+    bool open = strcmp(user->name, USERS_ANONYMOUS) == 0 && user_has_full_access(user);
     add_line(table, user->name, user->rights, open ? COLOR_RED : COLOR_NONE,
              user->token_count == 0 ? NULL : &user->tokens[0]);
     for (uint32_t i = 1; i < user->token_count; i++) {
@@ -146,7 +146,7 @@ static void find_token(const struct user_pages *found, uint32_t id, struct self 
     }
 }
 
-static bool is_pass(struct slice token)
+static bool is_local_admin_token(struct slice token)
 {
     size_t size = strlen(SECRET_PASS_START) + SECRET_DIGITS;
     return token.size == size && secret_is(SECRET_PASS_START, token);
@@ -156,7 +156,8 @@ static struct self find_self(const struct user_pages *found, struct slice token)
 {
     struct self self = {.name = NULL};
     uint8_t hash[SECRET_HASH_BYTES];
-    if (is_pass(token)) return (struct self){.instead = "(a node)", .rights = "cluster"};
+    if (is_local_admin_token(token))
+        return (struct self){.instead = "(a node)", .rights = "cluster"};
     if (secret_hash(token, hash)) find_token(found, user_token_id(hash), &self);
     if (self.name != NULL) return self;
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */

@@ -51,7 +51,7 @@ const struct kth_user *users_find(const struct user_pages *found, const char *na
 }
 
 /* The `cluster` permission can appear anywhere in the list. */
-bool user_may_all(const struct kth_user *user)
+bool user_has_full_access(const struct kth_user *user)
 {
     static const char all[] = "cluster";
     const char *at = strstr(user->rights, all);

@@ -27,7 +27,7 @@ void users_free(struct user_pages *found);
 /* Returns the user called @name, or NULL if there is none. */
 const struct kth_user *users_find(const struct user_pages *found, const char *name);
 
-bool user_may_all(const struct kth_user *user);
+bool user_has_full_access(const struct kth_user *user);
 
 /* Like tool_failed(), but adds an upgrade hint if the cluster's feature level is too low. */
 int users_failed(const struct tool *tool, const char *what, enum kth_status status);

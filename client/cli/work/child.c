@@ -13,7 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "client/cli/work/keeper.h"
+#include "client/cli/work/watchdog.h"
 #include "client/lib/core/spawn.h"
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/base/text.h"
@@ -46,14 +46,14 @@ static void write_settings(const struct kth_claimed *job, char settings[SETTINGS
 
 /* Forks the watchdog and returns true on success. All signals are blocked during the fork, so that
  * the watchdog never runs the worker's signal handlers. */
-static bool start_keeper(const struct keeper_order *order)
+static bool start_watchdog(const struct watchdog_options *options)
 {
     sigset_t all;
     sigset_t before;
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     pid_t pid = fork();
-    if (pid == 0) keeper_run(order);
+    if (pid == 0) watchdog_run(options);
     int error = errno;
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     errno = error;
@@ -64,13 +64,13 @@ static bool start_keeper(const struct keeper_order *order)
  * errno. */
 static bool is_started(struct child *child)
 {
-    struct keeper_word word = {.says = KEEPER_FAILED, .value = ECHILD};
-    while (recv(child->keeper, &word, sizeof word, 0) < 0 && errno == EINTR) {
+    struct watchdog_message message = {.event = WATCHDOG_FAILED, .value = ECHILD};
+    while (recv(child->watchdog, &message, sizeof message, 0) < 0 && errno == EINTR) {
         /* Retry. */
     }
-    child->pid = word.value;
-    if (word.says == KEEPER_STARTED) return true;
-    errno = word.value;
+    child->pid = message.value;
+    if (message.event == WATCHDOG_STARTED) return true;
+    errno = message.value;
     return false;
 }
 
@@ -101,7 +101,7 @@ static bool start(struct child *child, const char *command, char *const *crash_r
     char **environment = program_environment(list, SETTINGS);
     bool good = environment != NULL && open_ends(ends);
     if (good) {
-        good = start_keeper(&(struct keeper_order){
+        good = start_watchdog(&(struct watchdog_options){
             .command = command,
             .crash_report = crash_report,
             .environment = environment,
@@ -118,7 +118,7 @@ static bool start(struct child *child, const char *command, char *const *crash_r
     child->in = ends[0];
     child->out = ends[2];
     child->err = ends[4];
-    child->keeper = ends[6];
+    child->watchdog = ends[6];
     errno = error;
     return good && is_started(child);
 }
@@ -184,7 +184,7 @@ static void keep_result(struct child *child, const char *bytes, size_t size)
 }
 
 /* Reads up to @most bytes from the command's stdout or stderr. Returns the number of bytes read. */
-static size_t listen_to(struct child *child, int *fd, size_t most)
+static size_t read_output(struct child *child, int *fd, size_t most)
 {
     ssize_t n = read(*fd, child->piece, most < CHILD_PIECE ? most : CHILD_PIECE);
     if (n < 0 && (errno == EAGAIN || errno == EINTR)) return 0;
@@ -202,45 +202,45 @@ static size_t listen_to(struct child *child, int *fd, size_t most)
 
 /* Reads what is in the pipe now, without waiting for EOF. A process that left the command's session
  * could keep the pipe open indefinitely. */
-static void listen_last(struct child *child, int *fd)
+static void drain_output(struct child *child, int *fd)
 {
     int left = 0;
     if (*fd < 0 || ioctl(*fd, FIONREAD, &left) != 0) return;
     for (size_t size = 1; left > 0 && size > 0; left -= (int)size) {
-        size = listen_to(child, fd, (size_t)left);
+        size = read_output(child, fd, (size_t)left);
     }
 }
 
 /* Reads the watchdog's final message and the remaining output. If there is no message, the watchdog
  * was killed and the command died with it, so the worker kills the rest of the process group. */
-static void take_end(struct child *child)
+static void read_exit_status(struct child *child)
 {
-    struct keeper_word word = {.says = 0};
+    struct watchdog_message message = {.event = 0};
     /* If the watchdog closed its socket with unread data, recv() fails once with ECONNRESET before
      * it returns the pending message. */
-    while (recv(child->keeper, &word, sizeof word, 0) < 0 &&
+    while (recv(child->watchdog, &message, sizeof message, 0) < 0 &&
            (errno == EINTR || errno == ECONNRESET)) {
         /* Retry. */
     }
-    if (word.says != KEEPER_ENDED) {
+    if (message.event != WATCHDOG_ENDED) {
         (void)kill(-child->pid, SIGKILL);
-        word.value = W_EXITCODE(0, SIGKILL);
+        message.value = W_EXITCODE(0, SIGKILL);
     }
-    child->how = word.value;
-    listen_last(child, &child->out);
-    listen_last(child, &child->err);
+    child->wait_status = message.value;
+    drain_output(child, &child->out);
+    drain_output(child, &child->err);
 }
 
 void child_signal(const struct child *child, int number)
 {
-    (void)send(child->keeper, &number, sizeof number, MSG_NOSIGNAL);
+    (void)send(child->watchdog, &number, sizeof number, MSG_NOSIGNAL);
 }
 
-static void hold(struct child *child)
+static void send_heartbeat(struct child *child)
 {
     uint64_t now_ms = os_now_ms();
-    if (now_ms < child->held_at_ms + child->job->lease_ms / 4) return;
-    child->held_at_ms = now_ms;
+    if (now_ms < child->heartbeat_at_ms + child->job->lease_ms / 4) return;
+    child->heartbeat_at_ms = now_ms;
     child_signal(child, 0);
 }
 
@@ -250,22 +250,22 @@ bool child_serve(struct child *child, int ms)
         {.fd = child->in, .events = POLLOUT},
         {.fd = child->out, .events = POLLIN},
         {.fd = child->err, .events = POLLIN},
-        {.fd = child->keeper, .events = POLLIN},
+        {.fd = child->watchdog, .events = POLLIN},
     };
-    hold(child);
+    send_heartbeat(child);
     if (poll(polled, 4, ms) <= 0) return false;
     if (polled[0].revents != 0) feed(child);
-    if (polled[1].revents != 0) (void)listen_to(child, &child->out, CHILD_PIECE);
-    if (polled[2].revents != 0) (void)listen_to(child, &child->err, CHILD_PIECE);
+    if (polled[1].revents != 0) (void)read_output(child, &child->out, CHILD_PIECE);
+    if (polled[2].revents != 0) (void)read_output(child, &child->err, CHILD_PIECE);
     if (polled[3].revents == 0) return false;
-    take_end(child);
+    read_exit_status(child);
     return true;
 }
 
 void child_free(struct child *child)
 {
     if (child == NULL) return;
-    close_fd(&child->keeper);
+    close_fd(&child->watchdog);
     close_fd(&child->in);
     close_fd(&child->out);
     close_fd(&child->err);
@@ -277,49 +277,49 @@ void child_free(struct child *child)
 /* Returns the saved stderr output without trailing whitespace or a truncated first character. */
 static struct slice errors_of(const struct child *child)
 {
-    struct slice words = slice_of(child->errors, child->errors_size);
-    for (int i = 0; i < 3 && child->errors_cut && words.size > 0 && (words.data[0] & 0xC0) == 0x80;
+    struct slice text = slice_of(child->errors, child->errors_size);
+    for (int i = 0; i < 3 && child->errors_cut && text.size > 0 && (text.data[0] & 0xC0) == 0x80;
          i++) {
-        words = slice_of(words.data + 1, words.size - 1);
+        text = slice_of(text.data + 1, text.size - 1);
     }
-    while (words.size > 0 && strchr(" \r\n", words.data[words.size - 1]) != NULL) {
-        words.size--;
+    while (text.size > 0 && strchr(" \r\n", text.data[text.size - 1]) != NULL) {
+        text.size--;
     }
-    return words;
+    return text;
 }
 
 const char *child_reason(const struct child *child, char reason[CHILD_REASON_MAX])
 {
-    struct slice words = errors_of(child);
+    struct slice text = errors_of(child);
     int used = 0;
-    if (WIFSIGNALED(child->how)) {
-        int number = WTERMSIG(child->how);
+    if (WIFSIGNALED(child->wait_status)) {
+        int number = WTERMSIG(child->wait_status);
         const char *name = sigdescr_np(number);
         used = snprintf(reason, CHILD_REASON_MAX, "killed by signal %d (%s)", number,
                         name == NULL ? "unknown" : name);
     } else {
-        used = snprintf(reason, CHILD_REASON_MAX, "exit code %d", WEXITSTATUS(child->how));
+        used = snprintf(reason, CHILD_REASON_MAX, "exit code %d", WEXITSTATUS(child->wait_status));
     }
     char *at = reason + used;
     const char *last = at;
-    if (words.size > 0) {
+    if (text.size > 0) {
         memcpy(at, ": ", 2);
         at += 2;
         last = at;
     }
-    while (words.size > 0) {
-        uint8_t first = words.data[0];
-        size_t size = text_utf8_char_size(words);
+    while (text.size > 0) {
+        uint8_t first = text.data[0];
+        size_t size = text_utf8_char_size(text);
         bool control = (first < ' ' && first != '\n' && first != '\t') || first == 0x7f;
         if (size == 0 || control) {
             *at++ = '?';
             size = 1;
         } else {
-            memcpy(at, words.data, size);
+            memcpy(at, text.data, size);
             at += size;
         }
         if (first == '\n') last = at;
-        words = slice_of(words.data + size, words.size - size);
+        text = slice_of(text.data + size, text.size - size);
     }
     *at = '\0';
     return last;

@@ -1,7 +1,7 @@
 /* child.h - The worker's side of a command that runs for one job.
  *
  * The worker writes the job's arguments to the command's stdin, and captures the start of stdout
- * and the end of stderr. The command's parent is a watchdog process (keeper.h). Only the thread
+ * and the end of stderr. The command's parent is a watchdog process (watchdog.h). Only the thread
  * that started a child may use it. */
 #ifndef KTH_CLIENT_CLI_WORK_CHILD_H
 #define KTH_CLIENT_CLI_WORK_CHILD_H
@@ -16,13 +16,13 @@
 
 struct child {
     const struct kth_claimed *job;
-    pid_t pid;  /* Also the command's session id and process group id. */
-    int keeper; /* Socket to the watchdog. This and the next three are -1 once closed. */
+    pid_t pid;    /* Also the command's session id and process group id. */
+    int watchdog; /* Socket to the watchdog. This and the next three are -1 once closed. */
     int in;
     int out;
     int err;
-    int how;             /* The waitpid() status, once the command has exited. */
-    uint64_t held_at_ms; /* When the last heartbeat was sent to the watchdog. */
+    int wait_status;          /* The waitpid() status, once the command has exited. */
+    uint64_t heartbeat_at_ms; /* When the last heartbeat was sent to the watchdog. */
     size_t args_sent;
     size_t result_size;
     size_t errors_size;
@@ -34,7 +34,7 @@ struct child {
 };
 
 /* Runs @command with /bin/sh -c. The caller owns @job and must keep it alive. For @crash_report,
- * see struct keeper_order. Returns NULL and sets errno on failure. */
+ * see struct watchdog_options. Returns NULL and sets errno on failure. */
 struct child *child_start(const char *command, char *const *crash_report,
                           const struct kth_claimed *job);
 

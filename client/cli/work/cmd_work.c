@@ -23,11 +23,11 @@
 
 #define SLOTS_MAX         256u
 #define QUEUES_MAX        64u
-#define LOOK_MS           100 /* How often to check a running job's lease. */
+#define POLL_MS           100 /* How often to check a running job's lease. */
 #define EXIT_PERMANENT    100
 #define EXIT_NOT_RUNNABLE 126 /* The shell could not execute the program. */
 #define EXIT_NOT_FOUND    127 /* The shell could not find the program. */
-#define WORDS_MAX         300u
+#define ERROR_LINE_MAX    300u
 
 /* Graceful shutdown: commands get SIGTERM when the grace period ends and SIGKILL 2 s later. One
  * more second is reserved for reporting to the cluster. By default the total stays below the 10 s
@@ -39,7 +39,7 @@
 struct work {
     struct tool *tool;
     const char *command;
-    char *crash_report[6]; /* See struct keeper_order. */
+    char *crash_report[6]; /* See struct watchdog_options. */
     const char *queues[QUEUES_MAX];
     uint16_t weights[QUEUES_MAX];
     size_t queue_count;
@@ -50,7 +50,7 @@ struct work {
     uint64_t idle_ms;  /* 0 disables the idle timeout. */
     uint64_t grace_ms;
     atomic_uint running;
-    atomic_bool told_stop;
+    atomic_bool shutdown_announced;
 };
 
 /* ---- Signals ---- */
@@ -79,7 +79,7 @@ static void on_stop(int number)
     }
 }
 
-static void take_signals(const struct work *work)
+static void install_signal_handlers(const struct work *work)
 {
     struct sigaction stop = {.sa_handler = on_stop};
     struct sigaction last = {.sa_handler = on_alarm};
@@ -101,18 +101,18 @@ static void take_signals(const struct work *work)
 /* ---- Running a job ---- */
 
 /* Prints a message about @job without interleaving with other threads. */
-static void say_job(const struct kth_claimed *job, const char *words)
+static void print_job_message(const struct kth_claimed *job, const char *message)
 {
     char id[KTH_ID_TEXT_SIZE];
     kth_id_format(&job->id, id);
     flockfile(stderr);
-    tool_message("job %s: %s", id, words);
+    tool_message("job %s: %s", id, message);
     funlockfile(stderr);
 }
 
-static void say_stop(struct work *work)
+static void print_shutdown_notice(struct work *work)
 {
-    if (atomic_exchange(&work->told_stop, true)) return;
+    if (atomic_exchange(&work->shutdown_announced, true)) return;
     flockfile(stderr);
     tool_message("%u jobs still run; the worker waits for them", atomic_load(&work->running));
     funlockfile(stderr);
@@ -132,54 +132,54 @@ enum ending { BY_ITSELF, LEASE_GONE, GRACE_OVER };
 
 static enum ending serve(struct work *work, const struct kth_task *task, struct child *child)
 {
-    int told = 0;
+    int sent_signal = 0;
     enum ending ending = BY_ITSELF;
-    while (!child_serve(child, LOOK_MS)) {
+    while (!child_serve(child, POLL_MS)) {
         int due = signal_due(task);
-        if (kth_task_grace_ms(task) != UINT32_MAX) say_stop(work);
-        if (due == 0 || due == told || told == SIGKILL) continue;
+        if (kth_task_grace_ms(task) != UINT32_MAX) print_shutdown_notice(work);
+        if (due == 0 || due == sent_signal || sent_signal == SIGKILL) continue;
         if (kth_task_lost(task)) {
             ending = LEASE_GONE;
         } else if (kth_task_grace_ms(task) <= ENDING_MS) {
             ending = GRACE_OVER;
         }
         child_signal(child, due);
-        told = due;
+        sent_signal = due;
     }
     return ending;
 }
 
 static void complete(struct kth_task *task, const struct child *child)
 {
-    char words[96];
+    char message[96];
     if (kth_task_result(task, child->result, child->result_size) != KTH_OK) {
         kth_task_fail(task, "the worker has no memory for the result", NULL);
     }
     if (!child->result_cut) return;
-    (void)snprintf(words, sizeof words, "only the first %u bytes of its output are its result",
+    (void)snprintf(message, sizeof message, "only the first %u bytes of its output are its result",
                    CHILD_RESULT_MAX);
-    say_job(child->job, words);
+    print_job_message(child->job, message);
 }
 
 static void fail(struct kth_task *task, const struct child *child)
 {
     struct kth_fail_options options;
     char reason[CHILD_REASON_MAX];
-    char line[WORDS_MAX + 4];
-    char words[WORDS_MAX + 128];
+    char line[ERROR_LINE_MAX + 4];
+    char message[ERROR_LINE_MAX + 128];
     const struct kth_claimed *job = child->job;
-    int code = WIFEXITED(child->how) ? WEXITSTATUS(child->how) : -1;
+    int code = WIFEXITED(child->wait_status) ? WEXITSTATUS(child->wait_status) : -1;
     const char *last = child_reason(child, reason);
     kth_fail_options_init(&options);
     options.confirm_cancel = kth_task_cancelled(task);
     options.permanent = code == EXIT_PERMANENT;
     kth_task_fail(task, reason, &options);
     if (code == EXIT_NOT_FOUND || code == EXIT_NOT_RUNNABLE) kth_task_back_off(task);
-    (void)snprintf(words, sizeof words, "attempt %u of %u failed: %.*s%s%s", (unsigned)job->attempt,
-                   (unsigned)job->max_attempts, (int)strcspn(reason, ":"), reason,
-                   *last == '\0' ? "" : ": ",
-                   plain_text(&(struct kth_bytes){last, strlen(last)}, WORDS_MAX, line));
-    say_job(job, words);
+    (void)snprintf(message, sizeof message, "attempt %u of %u failed: %.*s%s%s",
+                   (unsigned)job->attempt, (unsigned)job->max_attempts, (int)strcspn(reason, ":"),
+                   reason, *last == '\0' ? "" : ": ",
+                   sanitize_text(&(struct kth_bytes){last, strlen(last)}, ERROR_LINE_MAX, line));
+    print_job_message(job, message);
 }
 
 static void run_job(struct kth_task *task, void *data)
@@ -187,11 +187,11 @@ static void run_job(struct kth_task *task, void *data)
     struct work *work = data;
     struct child *child = child_start(work->command, work->crash_report, kth_task_job(task));
     if (child == NULL) {
-        char words[128];
+        char message[128];
         char why[64];
-        (void)snprintf(words, sizeof words, "cannot run the command: %s",
+        (void)snprintf(message, sizeof message, "cannot run the command: %s",
                        strerror_r(errno, why, sizeof why));
-        say_job(kth_task_job(task), words);
+        print_job_message(kth_task_job(task), message);
         kth_task_release(task); /* The problem is this machine, not the job. */
         return;
     }
@@ -199,10 +199,10 @@ static void run_job(struct kth_task *task, void *data)
     enum ending ending = serve(work, task, child);
     (void)atomic_fetch_sub(&work->running, 1);
     if (ending == LEASE_GONE) {
-        say_job(child->job, "its lease is gone; its command is ended");
+        print_job_message(child->job, "its lease is gone; its command is ended");
     } else if (ending == GRACE_OVER) {
         kth_task_release(task);
-    } else if (WIFEXITED(child->how) && WEXITSTATUS(child->how) == 0) {
+    } else if (WIFEXITED(child->wait_status) && WEXITSTATUS(child->wait_status) == 0) {
         complete(task, child);
     } else {
         fail(task, child);
@@ -212,7 +212,7 @@ static void run_job(struct kth_task *task, void *data)
 
 /* ---- Crash reporting ---- */
 
-static void prepare_last_words(struct work *work)
+static void prepare_crash_report(struct work *work)
 {
     static char name[] = "kathikon";
     static char option[] = "--nodes";
@@ -231,11 +231,11 @@ static void prepare_last_words(struct work *work)
 
 /* ---- The worker ---- */
 
-static void on_words(void *data, const char *words)
+static void on_message(void *data, const char *message)
 {
     (void)data;
     flockfile(stderr);
-    tool_message("%s", words);
+    tool_message("%s", message);
     funlockfile(stderr);
 }
 
@@ -244,11 +244,11 @@ static int work_run(struct work *work)
     struct kth_worker_options options;
     struct kth_worker *mine = NULL;
     const char *why = "";
-    if (!tool_hand_on()) return TOOL_REFUSED;
+    if (!tool_export_user_token()) return TOOL_REFUSED;
     if (!tool_connect(work->tool)) return TOOL_USAGE; /* Validates the connection settings. */
     kth_client_close(work->tool->client, 0);
     work->tool->client = NULL;
-    prepare_last_words(work);
+    prepare_crash_report(work);
     kth_worker_options_init(&options);
     options.nodes = work->tool->nodes;
     options.name = "kathikon";
@@ -261,11 +261,11 @@ static int work_run(struct work *work)
     enum kth_status status = kth_worker_open(&options, &mine, &why);
     if (status == KTH_OK) {
         mine->keeper.needless = true; /* Each command has its own watchdog. */
-        kth_worker_listen(mine, on_words, work);
+        kth_worker_listen(mine, on_message, work);
         kth_worker_end_after(mine, work->jobs_max, work->idle_ms);
         status = kth_worker_handle_others(mine, run_job, work, 0);
         worker = mine;
-        take_signals(work);
+        install_signal_handlers(work);
         if (status == KTH_OK) status = kth_worker_run(mine);
         why = kth_worker_error(mine);
     }
@@ -278,11 +278,11 @@ static int work_run(struct work *work)
 
 /* ---- Flags ---- */
 
-static struct work asked = {.slots_max = 1, .grace_ms = GRACE_MS_DEFAULT};
+static struct work given = {.slots_max = 1, .grace_ms = GRACE_MS_DEFAULT};
 
 /* Parses --queue. "a,b" lists queues in strict priority order, and "a=5,b=2" gives them weights. A
  * queue without a weight gets 0. Prints an error and returns false if the list is invalid. */
-static bool queues_take(const char *text)
+static bool queues_parse(const char *text)
 {
     static char names[8192]; /* Holds the names from every --queue until exit. */
     static size_t used;
@@ -295,14 +295,14 @@ static bool queues_take(const char *text)
         char *weight = name;
         uint64_t number = 0;
         name = strsep(&weight, "=");
-        fits = fits && name[0] != '\0' && asked.queue_count < QUEUES_MAX;
+        fits = fits && name[0] != '\0' && given.queue_count < QUEUES_MAX;
         if (!fits) break;
         if (weight != NULL && !value_number("--queue: weight", weight, 1, 1000, &number)) {
             return false;
         }
-        if (weight != NULL) asked.weighted = true;
-        asked.weights[asked.queue_count] = (uint16_t)number;
-        asked.queues[asked.queue_count++] = name;
+        if (weight != NULL) given.weighted = true;
+        given.weights[given.queue_count] = (uint16_t)number;
+        given.queues[given.queue_count++] = name;
     }
     if (!fits) {
         tool_message("--queue: one to %u names, with commas between them, are wanted", QUEUES_MAX);
@@ -311,18 +311,18 @@ static bool queues_take(const char *text)
 }
 
 static const struct tool_flag flags[] = {
-    {"exec", "COMMAND", "run this command with /bin/sh for each job", .text = &asked.command},
+    {"exec", "COMMAND", "run this command with /bin/sh for each job", .text = &given.command},
     {"queue", "NAME[=N][,...]", "claim from these queues, in this order or by weight (default)",
-     .take = queues_take},
+     .take = queues_parse},
     {"concurrency", "N", "how many jobs to run at a time, 1 to 256 (1)",
-     .number = {INTO(asked.slots_max), 1, SLOTS_MAX}},
+     .number = {INTO(given.slots_max), 1, SLOTS_MAX}},
     {"lease", "DURATION", "the lease of each job, in the place of its own",
-     .ms = {INTO(asked.lease_ms), 1000, 86400000}},
-    {"max-jobs", "N", "end after N jobs", .number = {INTO(asked.jobs_max), 1, UINT64_MAX}},
+     .ms = {INTO(given.lease_ms), 1000, 86400000}},
+    {"max-jobs", "N", "end after N jobs", .number = {INTO(given.jobs_max), 1, UINT64_MAX}},
     {"exit-when-idle", "DURATION", "end after this time without a job",
-     .ms = {INTO(asked.idle_ms), 1, 86400000}},
+     .ms = {INTO(given.idle_ms), 1, 86400000}},
     {"grace", "DURATION", "when told to end, let jobs run on for this time (6s)",
-     .ms = {INTO(asked.grace_ms), 0, 86400000}},
+     .ms = {INTO(given.grace_ms), 0, 86400000}},
     TOOL_FLAGS_END};
 
 static int work_command(struct tool *tool)
@@ -330,13 +330,13 @@ static int work_command(struct tool *tool)
     int code;
     if (crash_report(tool, &code)) return code;
     if (!tool_flags(tool) || !tool_arguments(tool, 0, 0)) return TOOL_USAGE;
-    if (asked.command == NULL) return tool_usage(tool, "--exec COMMAND is wanted");
-    if (asked.queue_count == 0) asked.queues[asked.queue_count++] = "default";
+    if (given.command == NULL) return tool_usage(tool, "--exec COMMAND is wanted");
+    if (given.queue_count == 0) given.queues[given.queue_count++] = "default";
     /* Let job commands reach the same cluster, unless the environment already names one.
      * NOLINTNEXTLINE(concurrency-mt-unsafe): one thread */
     if (tool->nodes != NULL) (void)setenv("KATHIKON_NODES", tool->nodes, 0);
-    asked.tool = tool;
-    return work_run(&asked);
+    given.tool = tool;
+    return work_run(&given);
 }
 
 const struct tool_command command_work = {

@@ -116,7 +116,7 @@ static int find_session(struct tool *tool, const char *text, struct kth_id *id_o
     return find_numbered(tool, number, id_out);
 }
 
-static int steer(struct tool *tool, const char *text, int wish)
+static int send_control_request(struct tool *tool, const char *text, int wish)
 {
     struct kth_id id;
     int held = KTH_WISH_NONE;
@@ -138,13 +138,13 @@ static int steer(struct tool *tool, const char *text, int wish)
     return TOOL_OK;
 }
 
-static int steer_all(struct tool *tool)
+static int control_run(struct tool *tool)
 {
     int wish = tool->command == &command_workers_stop ? KTH_WISH_STOP : KTH_WISH_QUIET;
     int code = TOOL_OK;
     if (!tool_begin(tool)) return TOOL_USAGE;
     for (int i = 0; i < tool->argc; i++) {
-        int one = steer(tool, tool->argv[i], wish);
+        int one = send_control_request(tool, tool->argv[i], wish);
         if (one != TOOL_OK) code = one;
     }
     return code;
@@ -155,11 +155,11 @@ const struct tool_command command_workers_quiet = {
     "tell workers to claim no more jobs, and to finish those they have\n"
     "SESSION is a number or an id that `kathikon workers` shows. The worker obeys within 20 s.\n"
     "You cannot undo it.\n",
-    NULL, steer_all};
+    NULL, control_run};
 
 const struct tool_command command_workers_stop = {
     "workers stop", "SESSION...",
     "tell workers to end, as SIGTERM does\n"
     "SESSION is a number or an id that `kathikon workers` shows. The worker obeys within 20 s.\n"
     "You cannot undo it.\n",
-    NULL, steer_all};
+    NULL, control_run};

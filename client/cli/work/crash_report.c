@@ -7,18 +7,18 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "client/cli/work/keeper.h"
+#include "client/cli/work/watchdog.h"
 #include "client/lib/worker/worker_internal.h"
 
-#define SOCKET      STDIN_FILENO
-#define PATIENCE_MS 60000u /* By then the cluster has expired the sessions anyway. */
+#define SOCKET            STDIN_FILENO
+#define REPORT_TIMEOUT_MS 60000u /* By then the cluster has expired the sessions anyway. */
 
 static const char reason[] = "the worker's process ended";
 
 /* ---- Reporting for one command of `kathikon work` ---- */
 
 /* Fails the job whose id and lease token are in the environment. Returns the exit code. */
-static int speak_for_command(struct tool *tool)
+static int report_for_command(struct tool *tool)
 {
     struct kth_fail_options options;
     struct kth_id id = {{0}};
@@ -41,11 +41,11 @@ struct sessions {
 
 /* Takes over the dead program's sessions and fails their jobs. A heartbeat lists the jobs, and
  * closing the client later ends the sessions. Returns the exit code. */
-static int speak_for_program(struct tool *tool, const struct sessions *sessions)
+static int report_for_program(struct tool *tool, const struct sessions *sessions)
 {
     struct kth_held_list *held = NULL;
     const char *why = "";
-    if (tool_open(tool->nodes, PATIENCE_MS, "kathikon", &tool->client, &why) != KTH_OK) {
+    if (tool_open(tool->nodes, REPORT_TIMEOUT_MS, "kathikon", &tool->client, &why) != KTH_OK) {
         return TOOL_USAGE;
     }
     for (size_t i = 0; i < sessions->count; i++) {
@@ -71,16 +71,16 @@ static bool wait_end(pid_t host, struct sessions *sessions)
     struct pollfd polled[] = {{.fd = SOCKET, .events = POLLIN},
                               {.fd = pidfd_open(host, 0), .events = POLLIN}};
     for (;;) {
-        struct sessions told;
-        int ready = poll(polled, 2, polled[0].fd < 0 ? (int)PATIENCE_MS : -1);
+        struct sessions received;
+        int ready = poll(polled, 2, polled[0].fd < 0 ? (int)REPORT_TIMEOUT_MS : -1);
         if (ready == 0) return false; /* The process has probably called exec. */
         if (ready < 0) continue;
         if (polled[0].revents == 0) return true;
-        ssize_t size = recv(SOCKET, told.ids, sizeof told.ids, 0);
-        if (size >= (ssize_t)sizeof *told.ids) {
-            told.count = (size_t)size / sizeof *told.ids;
-            if (kth_id_is_zero(&told.ids[0])) return false;
-            *sessions = told;
+        ssize_t size = recv(SOCKET, received.ids, sizeof received.ids, 0);
+        if (size >= (ssize_t)sizeof *received.ids) {
+            received.count = (size_t)size / sizeof *received.ids;
+            if (kth_id_is_zero(&received.ids[0])) return false;
+            *sessions = received;
             continue;
         }
         polled[0].fd = -1;
@@ -90,10 +90,10 @@ static bool wait_end(pid_t host, struct sessions *sessions)
 
 /* Runs the watchdog for process @host and returns the exit code. It forks first and lets the parent
  * exit, so that the watchdog is not a child of the program. */
-static int keep(struct tool *tool, pid_t host)
+static int watch_program(struct tool *tool, pid_t host)
 {
     struct sessions sessions = {.count = 0};
-    keeper_take_name();
+    watchdog_set_name();
     pid_t pid = fork();
     if (pid != 0) return pid > 0 ? TOOL_OK : TOOL_REFUSED;
     /* A service manager sends these signals to every process. Leave them to the worker. */
@@ -101,7 +101,7 @@ static int keep(struct tool *tool, pid_t host)
     (void)signal(SIGTERM, SIG_IGN);
     (void)signal(SIGHUP, SIG_IGN);
     if (!wait_end(host, &sessions) || sessions.count == 0) return TOOL_OK;
-    return speak_for_program(tool, &sessions);
+    return report_for_program(tool, &sessions);
 }
 
 bool crash_report(struct tool *tool, int *code_out)
@@ -110,13 +110,13 @@ bool crash_report(struct tool *tool, int *code_out)
     socklen_t size = sizeof host;
     if (tool->argc != 1) return false;
     if (strcmp(tool->argv[0], CRASH_REPORT_FLAG) == 0) {
-        *code_out = speak_for_command(tool);
+        *code_out = report_for_command(tool);
         return true;
     }
     if (strcmp(tool->argv[0], WORKER_KEEPER_FLAG) != 0 ||
         getsockopt(SOCKET, SOL_SOCKET, SO_PEERCRED, &host, &size) != 0) {
         return false;
     }
-    *code_out = keep(tool, host.pid);
+    *code_out = watch_program(tool, host.pid);
     return true;
 }

@@ -5,7 +5,7 @@
 
 #include "client/cli/tool.h"
 
-/* Fails the one job whose id and lease token are in the environment. See keeper.h. */
+/* Fails the one job whose id and lease token are in the environment. See watchdog.h. */
 #define CRASH_REPORT_FLAG "--worker-died"
 
 /* Handles the hidden flags. If the command line has one, runs it, stores the exit code in

@@ -26,7 +26,7 @@ static void answer_init(struct answer *answer)
 static void expect(const struct answer *answer, enum ready ready, const char *words)
 {
     char why[WHY_SIZE] = "untouched";
-    assert_int_equal(ready_look(&answer->list, 2, 70, why), ready);
+    assert_int_equal(ready_evaluate(&answer->list, 2, 70, why), ready);
     if (strstr(why, words) == NULL) fail_msg("it says '%s' instead of '%s'", why, words);
 }
 
@@ -61,9 +61,9 @@ TEST(another_node_is_not_taken_for_it)
     struct answer answer;
     char why[WHY_SIZE];
     answer_init(&answer);
-    assert_int_equal(ready_look(&answer.list, 3, 70, why), READY_NO);
+    assert_int_equal(ready_evaluate(&answer.list, 3, 70, why), READY_NO);
     assert_string_equal(why, "at its address node 2 answers");
-    assert_int_equal(ready_look(&answer.list, 0, 70, why), READY_YES); /* any was asked for */
+    assert_int_equal(ready_evaluate(&answer.list, 0, 70, why), READY_YES); /* any was asked for */
 }
 
 static void never_answer(struct fake_server *server, const struct fake_request *request,

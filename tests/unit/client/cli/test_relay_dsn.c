@@ -20,9 +20,9 @@ TEST(an_address_is_taken_as_people_and_frameworks_write_it)
         {"", ""},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        char text[RELAY_FROM_MAX];
+        char text[RELAY_DSN_MAX];
         struct error err = {.text = ""};
-        if (relay_from_read(cases[i][0], text, &err) != KTH_OK) {
+        if (relay_dsn_parse(cases[i][0], text, &err) != KTH_OK) {
             fail_msg("%s: %s", cases[i][0], err.text);
         }
         assert_string_equal(text, cases[i][1]);
@@ -42,9 +42,9 @@ TEST(what_is_refused_is_not_repeated)
         {"postgresql://a:SECRET?x/y@h/n", "write %40 for @"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        char text[RELAY_FROM_MAX];
+        char text[RELAY_DSN_MAX];
         struct error err = {.text = ""};
-        if (relay_from_read(cases[i][0], text, &err) != KTH_ERR_INVALID) {
+        if (relay_dsn_parse(cases[i][0], text, &err) != KTH_ERR_INVALID) {
             fail_msg("%s is taken", cases[i][0]);
         }
         if (strstr(err.text, cases[i][1]) == NULL) fail_msg("%s: %s", cases[i][0], err.text);

@@ -149,10 +149,10 @@ TEST(past_times_run_at_once_and_others_then)
     assert_int_equal(job.schedule_at_ms, KTH_TIME_MS_MAX);
 }
 
-static void assert_refused(struct relay_row row, const char *words)
+static void assert_refused(struct relay_row row, const char *message)
 {
     assert_int_equal(relay_row_job(&row, &line, &job, &err), KTH_ERR_INVALID);
-    assert_string_equal(err.text, words);
+    assert_string_equal(err.text, message);
 }
 
 TEST(what_can_be_no_job_is_said)

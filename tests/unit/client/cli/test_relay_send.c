@@ -81,7 +81,7 @@ static enum relay_fate fate_of(enum kth_status status)
 {
     item_status[0] = status;
     enum kth_status sent = relay_send(&cluster, rows, 1, outcomes);
-    assert_int_equal(sent != KTH_OK, outcomes[0].fate == RELAY_STAYS);
+    assert_int_equal(sent != KTH_OK, outcomes[0].fate == RELAY_RETRY);
     return outcomes[0].fate;
 }
 
@@ -95,11 +95,11 @@ TEST(each_answer_has_its_end)
     assert_int_equal(fate_of(KTH_ERR_EXISTS), RELAY_KNOWN);
     assert_int_equal(fate_of(KTH_ERR_DUPLICATE), RELAY_DUPLICATE);
     for (size_t i = 0; i < sizeof(refusals) / sizeof(*refusals); i++) {
-        assert_int_equal(fate_of(refusals[i]), RELAY_REFUSED);
+        assert_int_equal(fate_of(refusals[i]), RELAY_REJECTED);
         assert_string_equal(outcomes[0].why, kth_status_text(refusals[i]));
     }
     for (size_t i = 0; i < sizeof(troubles) / sizeof(*troubles); i++) {
-        assert_int_equal(fate_of(troubles[i]), RELAY_STAYS);
+        assert_int_equal(fate_of(troubles[i]), RELAY_RETRY);
     }
 }
 
@@ -110,7 +110,7 @@ TEST(without_an_answer_all_stay)
         whole = troubles[i];
         assert_int_equal(relay_send(&cluster, rows, ROWS, outcomes), whole);
         for (size_t row = 0; row < ROWS; row++) {
-            assert_int_equal(outcomes[row].fate, RELAY_STAYS);
+            assert_int_equal(outcomes[row].fate, RELAY_RETRY);
         }
     }
 }
@@ -121,8 +121,8 @@ TEST(a_bad_row_holds_up_no_other)
     item_status[2] = KTH_ERR_INVALID;
     assert_int_equal(relay_send(&cluster, rows, 4, outcomes), KTH_OK);
     assert_int_equal(outcomes[0].fate, RELAY_NEW);
-    assert_int_equal(outcomes[1].fate, RELAY_REFUSED);
-    assert_int_equal(outcomes[2].fate, RELAY_REFUSED);
+    assert_int_equal(outcomes[1].fate, RELAY_REJECTED);
+    assert_int_equal(outcomes[2].fate, RELAY_REJECTED);
     assert_int_equal(outcomes[3].fate, RELAY_NEW);
 }
 
@@ -132,7 +132,7 @@ TEST(a_reason_that_is_cut_ends_with_a_whole_character)
     static const char options[] = "{\"xéééééééééééééééééééééééééééééééééééééééé\": 3}";
     rows[0].options = slice_text(options);
     assert_int_equal(relay_send(&cluster, rows, 1, outcomes), KTH_OK);
-    assert_int_equal(outcomes[0].fate, RELAY_REFUSED);
+    assert_int_equal(outcomes[0].fate, RELAY_REJECTED);
     assert_non_null(strstr(outcomes[0].why, "no such key"));
     assert_true(text_is_printable_utf8(slice_text(outcomes[0].why)));
 }
@@ -143,7 +143,7 @@ TEST(who_waits_for_a_row_that_stays_stays_too)
     item_status[0] = KTH_ERR_MEMORY;
     item_status[1] = KTH_ERR_NOT_FOUND;
     assert_int_equal(relay_send(&cluster, rows, 2, outcomes), KTH_ERR_MEMORY);
-    assert_int_equal(outcomes[1].fate, RELAY_STAYS);
+    assert_int_equal(outcomes[1].fate, RELAY_RETRY);
 }
 
 TEST(a_queue_that_is_forbidden_is_refused_alone)
@@ -151,7 +151,7 @@ TEST(a_queue_that_is_forbidden_is_refused_alone)
     forbidden = "odd";
     assert_int_equal(relay_send(&cluster, rows, ROWS, outcomes), KTH_OK);
     for (size_t i = 0; i < ROWS; i++) {
-        assert_int_equal(outcomes[i].fate, i % 2 == 0 ? RELAY_NEW : RELAY_REFUSED);
+        assert_int_equal(outcomes[i].fate, i % 2 == 0 ? RELAY_NEW : RELAY_REJECTED);
     }
     assert_string_equal(outcomes[5].why, "words");
     assert_int_equal(calls, 1 + 3 + 1); /* all; then each run, and the forbidden queue once */
@@ -163,7 +163,7 @@ TEST(with_a_bad_token_all_stay)
     answers = false;
     assert_int_equal(relay_send(&cluster, rows, ROWS, outcomes), KTH_ERR_REFUSED);
     for (size_t i = 0; i < ROWS; i++) {
-        assert_int_equal(outcomes[i].fate, RELAY_STAYS);
+        assert_int_equal(outcomes[i].fate, RELAY_RETRY);
     }
 }
 
@@ -175,7 +175,7 @@ TEST(asking_queue_by_queue_takes_bounded_time)
     call_ms = RELAY_SEND_MS / 2;
     assert_int_equal(relay_send(&cluster, rows, ROWS, outcomes), KTH_ERR_TIMEOUT);
     assert_int_equal(outcomes[1].fate, RELAY_NEW);
-    assert_int_equal(outcomes[5].fate, RELAY_STAYS);
+    assert_int_equal(outcomes[5].fate, RELAY_RETRY);
 }
 
 EACH_TEST_WITH(begin, NULL)

@@ -7,25 +7,25 @@
 /* A source with one row, which nobody sees who does not look everywhere. */
 static unsigned rows;
 
-static enum kth_status source_open(void *context, char words_out[RELAY_WORDS_MAX],
+static enum kth_status source_open(void *context, char fields_out[RELAY_FIELDS_MAX],
                                    struct error *err)
 {
     (void)context;
     (void)err;
-    words_out[0] = '\0';
+    fields_out[0] = '\0';
     return KTH_OK;
 }
 
-static enum kth_status source_take(void *context, bool all, struct relay_turn *turn_out,
+static enum kth_status source_take(void *context, bool all, struct relay_round *round_out,
                                    struct error *err)
 {
     (void)context;
     (void)err;
-    *turn_out = (struct relay_turn){.count = 0};
+    *round_out = (struct relay_round){.count = 0};
     if (!all || rows == 0) return KTH_OK;
     rows--;
-    turn_out->waits = true;
-    turn_out->aside = 1; /* so that no cluster is needed */
+    round_out->has_rows = true;
+    round_out->rejected_count = 1; /* so that no cluster is needed */
     return KTH_OK;
 }
 

@@ -3,14 +3,14 @@
 #include "client/cli/relay/relay_watermark.h"
 #include "tests/support/test.h"
 
-static struct relay_mark mark;
+static struct relay_watermark mark;
 static uint64_t now_ms;
 
 /* Looks, and finds the rows from @first to @last. Returns from where it looked. */
 static uint64_t look(uint64_t first, uint64_t last)
 {
-    uint64_t from = relay_mark_from(&mark, now_ms);
-    relay_mark_saw(&mark, first, last);
+    uint64_t from = relay_watermark_scan_start(&mark, now_ms);
+    relay_watermark_observe(&mark, first, last);
     return from;
 }
 
@@ -18,7 +18,7 @@ static int begin(void **state)
 {
     (void)state;
     now_ms = 1000;
-    relay_mark_init(&mark, now_ms);
+    relay_watermark_init(&mark, now_ms);
     return 0;
 }
 
@@ -28,7 +28,7 @@ static void settle_at(uint64_t seq)
     for (int i = 0; i < 3; i++) {
         (void)look(seq, seq);
         (void)look(0, 0);
-        now_ms += RELAY_MARK_MS;
+        now_ms += RELAY_FULL_SCAN_MS;
     }
     (void)look(0, 0);
 }
@@ -46,7 +46,7 @@ TEST(who_committed_late_is_found_within_a_period)
 {
     settle_at(500);
     assert_int_equal(look(0, 0), 500);
-    now_ms += RELAY_MARK_MS;
+    now_ms += RELAY_FULL_SCAN_MS;
     assert_int_equal(look(17, 17), 0);
     assert_int_equal(look(18, 18), 0); /* until there is nothing before the mark */
     assert_int_equal(look(0, 0), 0);
@@ -57,7 +57,7 @@ TEST(who_committed_late_is_found_at_once_if_that_is_wanted)
 {
     settle_at(500);
     assert_int_equal(look(0, 0), 500);
-    relay_mark_sweep(&mark);
+    relay_watermark_force_full_scan(&mark);
     assert_int_equal(look(17, 17), 0);
     assert_int_equal(look(0, 0), 0);
     assert_int_equal(look(0, 0), 500);
@@ -69,7 +69,7 @@ TEST(rows_that_stay_are_found_again)
     settle_at(500);
     for (int i = 0; i < 10; i++) {
         assert_true(look(501, 1500) < 501);
-        now_ms += RELAY_MARK_MS / 2;
+        now_ms += RELAY_FULL_SCAN_MS / 2;
     }
     assert_true(look(501, 1500) < 501);
 }

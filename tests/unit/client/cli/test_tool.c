@@ -181,14 +181,14 @@ TEST(a_file_with_a_token_wins_over_the_environment_only_as_a_flag)
 {
     (void)setenv("KATHIKON_TOKEN_FILE", "/environment", 1);
     (void)setenv("KATHIKON_TOKEN", "kth_1", 1);
-    assert_true(tool_sign_in("/config", false));
+    assert_true(tool_use_token_file("/config", false));
     assert_string_equal(getenv("KATHIKON_TOKEN_FILE"), "/environment");
     assert_string_equal(getenv("KATHIKON_TOKEN"), "kth_1");
-    assert_true(tool_sign_in("/flag", true));
+    assert_true(tool_use_token_file("/flag", true));
     assert_string_equal(getenv("KATHIKON_TOKEN_FILE"), "/flag");
     assert_null(getenv("KATHIKON_TOKEN"));
     (void)setenv("KATHIKON_TOKEN", "4711", 1); /* of a job */
-    assert_true(tool_sign_in("/flag", true));
+    assert_true(tool_use_token_file("/flag", true));
     assert_string_equal(getenv("KATHIKON_TOKEN"), "4711");
     (void)unsetenv("KATHIKON_TOKEN");
 }
@@ -196,10 +196,10 @@ TEST(a_file_with_a_token_wins_over_the_environment_only_as_a_flag)
 TEST(commands_are_given_the_user_and_not_the_lease_of_this_process)
 {
     (void)setenv("KATHIKON_TOKEN", "4711", 1);
-    assert_true(tool_hand_on());
+    assert_true(tool_export_user_token());
     assert_null(getenv("KATHIKON_USER_TOKEN"));
     (void)setenv("KATHIKON_TOKEN", "kth_1", 1);
-    assert_true(tool_hand_on());
+    assert_true(tool_export_user_token());
     assert_string_equal(getenv("KATHIKON_USER_TOKEN"), "kth_1");
     (void)unsetenv("KATHIKON_TOKEN");
     (void)unsetenv("KATHIKON_USER_TOKEN");
@@ -220,20 +220,20 @@ TEST(c22_a_time_without_zone_is_refused)
 TEST(the_configuration_takes_its_keys_and_names_what_is_wrong)
 {
     struct tool tool = {.argc = 0};
-    assert_null(config_line_take(&tool, (char[]){"  nodes =  a:1,b:2 \n"}));
+    assert_null(config_apply_line(&tool, (char[]){"  nodes =  a:1,b:2 \n"}));
     assert_string_equal(tool.nodes, "a:1,b:2");
-    assert_null(config_line_take(&tool, (char[]){"timeout=5s\n"}));
+    assert_null(config_apply_line(&tool, (char[]){"timeout=5s\n"}));
     assert_int_equal(tool.timeout_ms, 5000);
-    assert_null(config_line_take(&tool, (char[]){"nodes = \"c:3\""}));
+    assert_null(config_apply_line(&tool, (char[]){"nodes = \"c:3\""}));
     assert_string_equal(tool.nodes, "c:3");
     (void)unsetenv("KATHIKON_TOKEN_FILE");
-    assert_null(config_line_take(&tool, (char[]){"token_file = /a"}));
+    assert_null(config_apply_line(&tool, (char[]){"token_file = /a"}));
     assert_string_equal(getenv("KATHIKON_TOKEN_FILE"), "/a");
-    assert_null(config_line_take(&tool, (char[]){"# color = red\n"}));
-    assert_null(config_line_take(&tool, (char[]){"\n"}));
-    assert_non_null(config_line_take(&tool, (char[]){"color = red\n"}));
-    assert_non_null(strstr(config_line_take(&tool, (char[]){"node = a:1\n"}), "mean nodes?"));
-    assert_non_null(config_line_take(&tool, (char[]){"nodes\n"}));
+    assert_null(config_apply_line(&tool, (char[]){"# color = red\n"}));
+    assert_null(config_apply_line(&tool, (char[]){"\n"}));
+    assert_non_null(config_apply_line(&tool, (char[]){"color = red\n"}));
+    assert_non_null(strstr(config_apply_line(&tool, (char[]){"node = a:1\n"}), "mean nodes?"));
+    assert_non_null(config_apply_line(&tool, (char[]){"nodes\n"}));
     (void)unsetenv("KATHIKON_TOKEN_FILE");
 }
 
@@ -292,7 +292,7 @@ TEST(text_of_the_outside_cannot_drive_the_terminal)
                               "c\xff\xe2\x80\xae"
                               "d";
     const struct kth_bytes bytes = {.data = bad, .size = sizeof(bad) - 1};
-    assert_string_equal(plain_text(&bytes, 60, text), "a.[2Jb.c..d");
+    assert_string_equal(sanitize_text(&bytes, 60, text), "a.[2Jb.c..d");
 }
 
 /* A table printed to a pipe: what of it fits is told by output_set(). */

@@ -1,4 +1,4 @@
-/* keeper.h - The watchdog process between a worker and one job command.
+/* watchdog.h - The watchdog process between a worker and one job command.
  *
  * The watchdog kills the command's descendants when the command exits. It also kills the command
  * and its descendants when the worker dies, even by SIGKILL.
@@ -7,24 +7,24 @@
  * the worker. Every process in that session counts as part of the command, whatever its process
  * group. A process that calls setsid(2) leaves the session and survives. The watchdog adopts and
  * reaps all orphans (PR_SET_CHILD_SUBREAPER). */
-#ifndef KTH_CLIENT_CLI_WORK_KEEPER_H
-#define KTH_CLIENT_CLI_WORK_KEEPER_H
+#ifndef KTH_CLIENT_CLI_WORK_WATCHDOG_H
+#define KTH_CLIENT_CLI_WORK_WATCHDOG_H
 
 #include <stdint.h>
 
 /* The messages that the watchdog sends to the worker, one per packet. */
-enum keeper_says {
-    KEEPER_FAILED = 1, /* The command did not start. The value is errno. */
-    KEEPER_STARTED,    /* The value is the command's pid, session id and group id. */
-    KEEPER_ENDED,      /* The whole session is dead. The value is the waitpid() status. */
+enum watchdog_event {
+    WATCHDOG_FAILED = 1, /* The command did not start. The value is errno. */
+    WATCHDOG_STARTED,    /* The value is the command's pid, session id and group id. */
+    WATCHDOG_ENDED,      /* The whole session is dead. The value is the waitpid() status. */
 };
 
-struct keeper_word {
-    int says;
+struct watchdog_message {
+    int event;
     int value;
 };
 
-struct keeper_order {
+struct watchdog_options {
     const char *command; /* Passed to /bin/sh -c. */
     /* The argv for the crash report. If the worker dies, the watchdog kills the session and then
      * re-executes the CLI with these arguments and the command's environment to fail the job. */
@@ -40,9 +40,9 @@ struct keeper_order {
 
 /* Runs the watchdog. Call this in a child that was forked with all signals blocked. It uses only
  * async-signal-safe functions, so the parent may be multithreaded. */
-_Noreturn void keeper_run(const struct keeper_order *order);
+_Noreturn void watchdog_run(const struct watchdog_options *options);
 
 /* Renames this process to "job-keeper", so that killing all processes named kathikon spares it. */
-void keeper_take_name(void);
+void watchdog_set_name(void);
 
 #endif

@@ -1,4 +1,4 @@
-#include "client/cli/work/keeper.h"
+#include "client/cli/work/watchdog.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -18,20 +18,20 @@
 #define SOCKET     3
 #define ROUNDS_MAX 2000 /* How many times to wait 1 ms for killed processes to exit. */
 
-static void say(enum keeper_says says, int value)
+static void send_message(enum watchdog_event event, int value)
 {
-    const struct keeper_word word = {(int)says, value};
-    (void)send(SOCKET, &word, sizeof word, MSG_NOSIGNAL);
+    const struct watchdog_message message = {(int)event, value};
+    (void)send(SOCKET, &message, sizeof message, MSG_NOSIGNAL);
 }
 
 /* Sets up descriptors 0 to 3 and closes all others. They include the pipes of other commands, which
  * would otherwise never reach EOF. */
-static void take_descriptors(const struct keeper_order *order)
+static void set_up_descriptors(const struct watchdog_options *options)
 {
     for (int i = 0; i < 3; i++) {
-        if (dup2(order->standard[i], i) < 0) _exit(1);
+        if (dup2(options->standard[i], i) < 0) _exit(1);
     }
-    if (order->socket != SOCKET && dup3(order->socket, SOCKET, O_CLOEXEC) < 0) _exit(1);
+    if (options->socket != SOCKET && dup3(options->socket, SOCKET, O_CLOEXEC) < 0) _exit(1);
     if (close_range(SOCKET + 1, ~0u, 0) == 0) return;
     struct rlimit files = {.rlim_cur = 0}; /* Fallback for Linux before 5.9, or a seccomp filter. */
     (void)getrlimit(RLIMIT_NOFILE, &files);
@@ -40,7 +40,7 @@ static void take_descriptors(const struct keeper_order *order)
     }
 }
 
-static _Noreturn void run_command(const struct keeper_order *order, int failure)
+static _Noreturn void run_command(const struct watchdog_options *options, int failure)
 {
     sigset_t none;
     (void)setsid();
@@ -48,20 +48,20 @@ static _Noreturn void run_command(const struct keeper_order *order, int failure)
     (void)signal(SIGPIPE, SIG_DFL);
     (void)sigemptyset(&none);
     (void)sigprocmask(SIG_SETMASK, &none, NULL); /* NOLINT(concurrency-mt-unsafe): one thread */
-    (void)execle("/bin/sh", "sh", "-c", order->command, (char *)NULL, order->environment);
+    (void)execle("/bin/sh", "sh", "-c", options->command, (char *)NULL, options->environment);
     int error = errno;
     (void)!write(failure, &error, sizeof error);
     _exit(127);
 }
 
 /* Starts the command and returns its pid. Returns 0 and sets errno on failure. */
-static pid_t start_command(const struct keeper_order *order)
+static pid_t start_command(const struct watchdog_options *options)
 {
     int failure[2]; /* Closed by a successful execle(). */
     int error = 0;
     if (pipe2(failure, O_CLOEXEC) != 0) return 0;
     pid_t pid = fork();
-    if (pid == 0) run_command(order, failure[1]);
+    if (pid == 0) run_command(options, failure[1]);
     if (pid < 0) error = errno;
     (void)close(failure[1]);
     if (pid > 0 && read(failure[0], &error, sizeof error) > 0) (void)waitpid(pid, NULL, 0);
@@ -72,12 +72,12 @@ static pid_t start_command(const struct keeper_order *order)
 
 /* Reaps orphans, and returns true if @pid has exited. @pid is left as a zombie, so that its session
  * id cannot be reused yet. */
-static bool has_ended(pid_t pid, int *how_out)
+static bool has_ended(pid_t pid, int *wait_status_out)
 {
     for (;;) {
         siginfo_t info = {.si_pid = 0};
         if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) != 0) {
-            *how_out = W_EXITCODE(255, 0); /* The status is unknown, so report a failure. */
+            *wait_status_out = W_EXITCODE(255, 0); /* The status is unknown, so report a failure. */
             return true;
         }
         if (info.si_pid == 0) return false;
@@ -85,8 +85,8 @@ static bool has_ended(pid_t pid, int *how_out)
             (void)waitpid(info.si_pid, NULL, 0);
             continue;
         }
-        *how_out = info.si_code == CLD_EXITED ? W_EXITCODE(info.si_status, 0)
-                                              : W_EXITCODE(0, info.si_status);
+        *wait_status_out = info.si_code == CLD_EXITED ? W_EXITCODE(info.si_status, 0)
+                                                      : W_EXITCODE(0, info.si_status);
         return true;
     }
 }
@@ -153,16 +153,16 @@ static int left_ms(uint64_t until_ms)
 
 /* Forwards signals until the command @pid exits or the worker's heartbeats stop for @lease_ms.
  * Returns true in both cases, and false if the worker has died. */
-static bool wait_end(pid_t pid, int children, uint32_t lease_ms, int *how_out)
+static bool wait_end(pid_t pid, int children, uint32_t lease_ms, int *wait_status_out)
 {
     uint64_t until_ms = os_now_ms() + lease_ms;
     struct pollfd polled[] = {{.fd = SOCKET, .events = POLLIN}, {.fd = children, .events = POLLIN}};
-    while (!has_ended(pid, how_out)) {
+    while (!has_ended(pid, wait_status_out)) {
         struct signalfd_siginfo child;
         int number = 0;
         int ready = poll(polled, 2, left_ms(until_ms));
         if (ready == 0) {
-            *how_out = W_EXITCODE(0, SIGKILL);
+            *wait_status_out = W_EXITCODE(0, SIGKILL);
             return true;
         }
         (void)!read(children, &child, sizeof child);
@@ -176,7 +176,7 @@ static bool wait_end(pid_t pid, int children, uint32_t lease_ms, int *how_out)
     return true;
 }
 
-void keeper_take_name(void)
+void watchdog_set_name(void)
 {
     const char *from = "job-keeper";
     (void)prctl(PR_SET_NAME, from);
@@ -186,33 +186,33 @@ void keeper_take_name(void)
     }
 }
 
-_Noreturn void keeper_run(const struct keeper_order *order)
+_Noreturn void watchdog_run(const struct watchdog_options *options)
 {
     sigset_t child;
-    int how = 0;
-    keeper_take_name();
+    int wait_status = 0;
+    watchdog_set_name();
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1);
     (void)setsid();
     (void)signal(SIGCHLD, SIG_DFL);
-    take_descriptors(order);
+    set_up_descriptors(options);
     (void)sigemptyset(&child);
     (void)sigaddset(&child, SIGCHLD);
     int children = signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
-    pid_t pid = children < 0 ? 0 : start_command(order);
+    pid_t pid = children < 0 ? 0 : start_command(options);
     if (pid == 0) {
-        say(KEEPER_FAILED, errno);
+        send_message(WATCHDOG_FAILED, errno);
         _exit(1);
     }
     for (int i = 0; i < 3; i++) {
         (void)close(i);
     }
-    say(KEEPER_STARTED, pid);
-    bool ended = wait_end(pid, children, order->lease_ms, &how);
+    send_message(WATCHDOG_STARTED, pid);
+    bool ended = wait_end(pid, children, options->lease_ms, &wait_status);
     end_session(pid);
     if (ended) {
-        say(KEEPER_ENDED, how);
+        send_message(WATCHDOG_ENDED, wait_status);
     } else {
-        (void)execve("/proc/self/exe", order->crash_report, order->environment);
+        (void)execve("/proc/self/exe", options->crash_report, options->environment);
     }
     _exit(0);
 }
