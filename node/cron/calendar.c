@@ -59,7 +59,7 @@ static enum kth_status missing(const struct cron_calendar *calendar, struct slic
     char meant[ZONE_NAME_MAX];
     size_t size = zone_meant(calendar->folder, name, meant);
     if (size == 0) return err->status;
-    return error_set(err, KTH_ERR_NOT_FOUND, "zone: there is no '%.*s', did you mean %.*s?",
+    return error_set(err, KTH_ERR_NOT_FOUND, "zone: unknown time zone '%.*s'; did you mean %.*s?",
                      (int)name.size, (const char *)name.data, (int)size, meant);
 }
 
@@ -122,7 +122,8 @@ static enum kth_status next(void *context, struct slice text, struct slice zone_
     if (status == KTH_ERR_NOT_FOUND) return KTH_ERR_IO;
     if (status != KTH_OK) return status;
     status = cron_next(&cron, zone, after_ms, next_ms_out);
-    if (status != KTH_OK) return error_set(err, status, "cron: it never comes due any more");
+    if (status != KTH_OK)
+        return error_set(err, status, "cron: the expression has no future run time");
     return KTH_OK;
 }
 

@@ -102,7 +102,7 @@ static bool value_of(struct text *text, uint32_t *value_out)
     uint32_t number = 0;
     if (word(text, value_out)) return true;
     if (!is_digit(text)) {
-        return fault(text, "needs a number, a name that it has, or *: this is neither");
+        return fault(text, "must be a number, a valid name or *");
     }
     number = digits(text);
     if (number < text->field->low || number > text->field->high) {
@@ -124,17 +124,17 @@ static bool range(struct text *text, uint32_t *low_out, uint32_t *high_out, bool
     if (!value_of(text, high_out)) return false;
     if (*high_out >= *low_out) return true;
     text->at = begin;
-    return fault(text, "has a range that goes backwards");
+    return fault(text, "has a range that ends before it starts");
 }
 
 static bool step_of(struct text *text, uint32_t *step_out)
 {
     const uint8_t *begin = text->at;
-    if (!is_digit(text)) return fault(text, "needs a number behind /");
+    if (!is_digit(text)) return fault(text, "needs a number after /");
     uint32_t step = digits(text);
     if (step < 1 || step > (uint32_t)text->field->high - text->field->low + 1) {
         text->at = begin;
-        return fault(text, "has a step of 0 or of more than its range");
+        return fault(text, "has a step that is 0 or larger than the field's range");
     }
     *step_out = step;
     return true;
@@ -168,7 +168,7 @@ static bool field(struct text *text, uint64_t *set_out, bool *star_out)
         if (!item(text, &set)) return false;
     } while (take(text, ','));
     if (text->at < text->end && !is_blank(*text->at)) {
-        return fault(text, "has something that is no number, range, list or step");
+        return fault(text, "contains text that is not a number, range, list or step");
     }
     *set_out = set;
     return true;
@@ -248,8 +248,9 @@ static enum kth_status fields_read(struct slice bytes, struct cron *cron_out, st
         .is_paced = stars[0] || stars[1],
     };
     if (!can_come(&cron)) {
-        return error_set(err, KTH_ERR_INVALID,
-                         "cron: no month that is named has such a day: it would never come due");
+        return error_set(
+            err, KTH_ERR_INVALID,
+            "cron: none of the given months has that day, so the schedule would never run");
     }
     *cron_out = cron;
     return KTH_OK;
@@ -293,22 +294,20 @@ static enum kth_status count_fault(struct slice text, uint32_t count, struct err
 {
     if (has_blank_in_list(text)) {
         return error_set(err, KTH_ERR_INVALID,
-                         "cron: a blank ends a field: a list has none, as in 9,17");
+                         "cron: a list must not contain spaces; write it like 9,17");
     }
     if (count > FIELD_COUNT && has_command(text)) {
         return error_set(err, KTH_ERR_INVALID,
-                         "cron: a command stands behind the five fields: leave it out. The worker "
-                         "of the schedule's jobs says what is done");
+                         "cron: remove the command after the five fields; the schedule's task name "
+                         "(worker) determines what runs");
     }
     if (count == FIELD_COUNT + 1) {
         return error_set(err, KTH_ERR_INVALID,
-                         "cron: there are 6 fields; seconds are not supported: write minute, hour, "
+                         "cron: got 6 fields, but seconds are not supported; use minute, hour, "
                          "day, month, weekday");
     }
     return error_set(err, KTH_ERR_INVALID,
-                     "cron: there are %u fields; there must be 5: minute, hour, day, month, "
-                     "weekday",
-                     count);
+                     "cron: got %u fields, expected 5: minute, hour, day, month, weekday", count);
 }
 
 static bool names_zone(struct slice text)
@@ -320,23 +319,23 @@ static bool names_zone(struct slice text)
 enum kth_status cron_parse(struct slice text, struct cron *cron_out, struct error *err)
 {
     if (text.size > CRON_TEXT_MAX) {
-        return error_set(err, KTH_ERR_INVALID, "cron: the text is longer than 256 bytes");
+        return error_set(err, KTH_ERR_INVALID, "cron: the expression is longer than 256 bytes");
     }
     text = trimmed(text);
-    if (text.size == 0) return error_set(err, KTH_ERR_INVALID, "cron: the text is empty");
+    if (text.size == 0) return error_set(err, KTH_ERR_INVALID, "cron: the expression is empty");
     if (text.data[0] == '@') {
         const char *meant = preset(text);
         if (meant == NULL) {
             return error_set(err, KTH_ERR_INVALID,
-                             "cron: known are @yearly @annually @monthly @weekly @daily @midnight "
-                             "@hourly, and five fields (byte 1)");
+                             "cron: unknown preset; use @yearly, @annually, @monthly, @weekly, "
+                             "@daily, @midnight, @hourly or five fields (byte 1)");
         }
         return fields_read(slice_text(meant), cron_out, err);
     }
     if (names_zone(text)) {
         return error_set(err, KTH_ERR_INVALID,
-                         "cron: the time zone does not stand in the text: a schedule has a field "
-                         "zone, and kathikon a flag --zone");
+                         "cron: the expression must not contain a time zone; use the schedule's "
+                         "zone field or the --zone flag");
     }
     uint32_t count = field_count(text);
     if (count != FIELD_COUNT) return count_fault(text, count, err);

@@ -93,30 +93,32 @@ enum kth_status zone_decode(struct slice file, struct zone *zone_out, struct err
     struct block block;
     uint64_t size = 0;
     if (!block_read(file, 4, &block, &size)) {
-        return error_set(err, KTH_ERR_FORMAT, "this is no zone file");
+        return error_set(err, KTH_ERR_FORMAT, "not a TZif file");
     }
     if (file.data[4] < '2' || file.data[4] > '9') {
-        return error_set(err, KTH_ERR_FORMAT, "the zone file is of version 1, which ends in 2037");
+        return error_set(err, KTH_ERR_FORMAT,
+                         "TZif version 1 is not supported because its data ends in 2037");
     }
     struct slice rest = behind(file, HEADER_BYTES + size);
     if (!block_read(rest, 8, &block, &size)) {
-        return error_set(err, KTH_ERR_FORMAT, "the zone file is cut");
+        return error_set(err, KTH_ERR_FORMAT, "the file is truncated");
     }
     if (block.leaps != 0) {
-        return error_set(err, KTH_ERR_FORMAT, "the zone file has leap seconds");
+        return error_set(err, KTH_ERR_FORMAT, "zones with leap seconds are not supported");
     }
     if (block.times > ZONE_TRANSITIONS_MAX || block.types < 1 || block.types > TYPES_MAX) {
-        return error_set(err, KTH_ERR_FORMAT, "the zone file has too many or too few parts");
+        return error_set(err, KTH_ERR_FORMAT,
+                         "the number of transitions or time types is out of range");
     }
     if (!transitions_read(rest.data + HEADER_BYTES, &block, zone_out)) {
-        return error_set(err, KTH_ERR_FORMAT, "the zone file has impossible transitions");
+        return error_set(err, KTH_ERR_FORMAT, "the file has invalid transitions");
     }
     struct slice footer = behind(rest, HEADER_BYTES + size);
     zone_out->has_rule = footer.size > 2;
     if (!zone_out->has_rule) return KTH_OK;
     if (footer.data[0] != '\n' || footer.data[footer.size - 1] != '\n' ||
         !zone_rule_parse(slice_of(footer.data + 1, footer.size - 2), &zone_out->rule)) {
-        return error_set(err, KTH_ERR_FORMAT, "the zone file's last line cannot be read");
+        return error_set(err, KTH_ERR_FORMAT, "the TZ string in the footer is invalid");
     }
     return KTH_OK;
 }
@@ -200,7 +202,7 @@ static enum kth_status file_read(const char *path, uint8_t *bytes, size_t *size_
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0) {
         if (errno == ENOENT || errno == ENOTDIR) {
-            return error_set(err, KTH_ERR_NOT_FOUND, "there is no zone file '%s'", path);
+            return error_set(err, KTH_ERR_NOT_FOUND, "zone file '%s' does not exist", path);
         }
         return error_sys(err, errno, "cannot open zone file '%s'", path);
     }
@@ -227,8 +229,9 @@ enum kth_status zone_read(const char *folder, struct slice name, struct zone *zo
     char path[PATH_BYTES];
     struct error inner;
     if (!zone_name_is_valid(name)) {
-        return error_set(err, KTH_ERR_INVALID,
-                         "zone must be a name as Europe/Berlin: 1 to 64 bytes of [A-Za-z0-9._+/-]");
+        return error_set(
+            err, KTH_ERR_INVALID,
+            "zone must be a name such as Europe/Berlin: 1 to 64 bytes of [A-Za-z0-9._+/-]");
     }
     if (slice_equal(name, slice_text("UTC"))) {
         zone_init_utc(zone_out);
@@ -240,7 +243,8 @@ enum kth_status zone_read(const char *folder, struct slice name, struct zone *zo
         return error_set(err, KTH_ERR_INVALID, "the path of the zone file is too long");
     }
     uint8_t *bytes = malloc(ZONE_FILE_BYTES_MAX + 1);
-    if (bytes == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory for a zone file");
+    if (bytes == NULL)
+        return error_set(err, KTH_ERR_NOMEM, "out of memory while reading a zone file");
     size_t size = 0;
     enum kth_status status = file_read(path, bytes, &size, err);
     if (status == KTH_OK) {

@@ -11,7 +11,7 @@
 
 _Static_assert(sizeof(struct accepted) + PEER_HEADER_BYTES + PEER_HELLO_BYTES_MAX <
                    STRANGER_BYTES_MAX,
-               "what a stranger costs");
+               "an unidentified connection must stay small");
 
 static void stop_being_stranger(struct accepted *accepted)
 {
@@ -58,7 +58,7 @@ static void on_due(struct deadline *deadline)
     /* A connection that sent nothing is a port probe, and a rejected connection has already been
      * logged. Neither deserves a warning. */
     bool news = accepted->heard && accepted->stream.state == STREAM_OPEN;
-    note_end(accepted, news ? NOTE_WARNING : NOTE_FINE, "no hello in time");
+    note_end(accepted, news ? NOTE_WARNING : NOTE_FINE, "timed out waiting for the hello");
     accepted_close(accepted);
 }
 
@@ -90,13 +90,14 @@ static enum kth_status check_hello(struct accepted *accepted, const struct peer_
     char name[TLS_NODE_NAME_MAX];
     tls_node_name(hello->from, name);
     if (peers->options.tls != NULL && !stream_peer_has_name(&accepted->stream, name)) {
-        return error_set(err, KTH_ERR_REFUSED,
-                         "it says that it is node %llu, but has no such "
-                         "certificate",
-                         (unsigned long long)hello->from);
+        return error_set(
+            err, KTH_ERR_REFUSED,
+            "the peer claims to be node %llu but does not have that node's certificate",
+            (unsigned long long)hello->from);
     }
     if (hello->to != peers->options.self_id) {
-        return error_set(err, KTH_ERR_REFUSED, "hello is for node %llu, this is node %llu",
+        return error_set(err, KTH_ERR_REFUSED,
+                         "the hello is addressed to node %llu, but this is node %llu",
                          (unsigned long long)hello->to, (unsigned long long)peers->options.self_id);
     }
     return KTH_OK;
@@ -112,7 +113,7 @@ static enum kth_status greet(struct accepted *accepted, struct slice frame, stru
     if (status == KTH_OK) status = check_hello(accepted, hello, err);
     if (status != KTH_OK) return status;
     enum net_channel channel = (enum net_channel)hello->channel;
-    (void)error_set(err, KTH_ERR_REFUSED, "its hello was refused");
+    (void)error_set(err, KTH_ERR_REFUSED, "the peer's hello was rejected");
     if (!peers->options.hello_check(peers->options.context, hello, err)) {
         /* Reply with a hello anyway, so that the peer can see why it was rejected. */
         note_end(accepted, NOTE_WARNING, err->text);
@@ -146,9 +147,10 @@ static enum kth_status take_hello_again(struct accepted *accepted, struct slice 
         peer_decode(frame.data, frame.size, accepted->member_id, &message, err);
     if (status != KTH_OK) return status;
     if (message.hello.to != peers->options.self_id || message.hello.channel != accepted->channel) {
-        return error_set(err, KTH_ERR_FORMAT, "its hello is not that of this connection");
+        return error_set(err, KTH_ERR_FORMAT,
+                         "the hello names another node or channel than this connection");
     }
-    (void)error_set(err, KTH_ERR_REFUSED, "its hello was refused");
+    (void)error_set(err, KTH_ERR_REFUSED, "the peer's hello was rejected");
     if (!peers->options.hello_check(peers->options.context, &message.hello, err)) {
         return KTH_ERR_REFUSED;
     }
@@ -164,7 +166,7 @@ static enum kth_status take_frame(struct accepted *accepted, struct slice frame,
     }
     if (!peers->options.on_frame(peers->options.context, accepted->member_id, accepted->channel,
                                  frame.data, frame.size)) {
-        return error_set(err, KTH_ERR_FORMAT, "it sent a malformed frame");
+        return error_set(err, KTH_ERR_FORMAT, "the peer sent a malformed frame");
     }
     return KTH_OK;
 }

@@ -17,7 +17,7 @@
 #define TRIES_MAX            1000000u /* The attempt counter saturates here. */
 
 _Static_assert(2 * DIALLED_PAUSE_MS_MIN << PAUSE_DOUBLINGS_MAX >= DIALLED_PAUSE_MS_MAX,
-               "the longest pause is reached");
+               "the backoff must reach its maximum");
 
 /* Returns the delay before the next attempt. The exponential backoff has 50% jitter, so that nodes
  * do not reconnect in lockstep. */
@@ -113,10 +113,11 @@ static enum kth_status take_hello(struct dialled *dialled, struct slice frame, s
     enum kth_status status = peer_decode(frame.data, frame.size, dialled->member_id, &message, err);
     if (status != KTH_OK) return status;
     if (message.hello.to != peers->options.self_id || message.hello.channel != dialled->channel) {
-        return error_set(err, KTH_ERR_FORMAT, "its hello is not an answer to ours");
+        return error_set(err, KTH_ERR_FORMAT,
+                         "the peer's hello names another node or channel than this connection");
     }
     message.hello.answers = true;
-    (void)error_set(err, KTH_ERR_REFUSED, "its hello was refused");
+    (void)error_set(err, KTH_ERR_REFUSED, "the peer's hello was rejected");
     if (!peers->options.hello_check(peers->options.context, &message.hello, err)) {
         return KTH_ERR_REFUSED;
     }
@@ -185,8 +186,8 @@ static void connect_to(struct dialled *dialled, const struct sockaddr *to)
         struct error err;
         char text[ADDRESS_SHOW_MAX];
         (void)error_set(&err, KTH_ERR_REFUSED,
-                        "%s is another machine and the connection would not be encrypted: only "
-                        "with --insecure",
+                        "%s is on another machine and the connection would not be encrypted: set "
+                        "up TLS or use --insecure",
                         address_show(to, text));
         note_failure(dialled, false, &err);
         wait_again(dialled);
@@ -224,7 +225,7 @@ static void on_lookup(uv_getaddrinfo_t *lookup, int code, struct addrinfo *found
         dialled->state = DIALLED_WAITING;
     } else if (address == NULL) {
         struct error err;
-        (void)error_uv(&err, code == 0 ? UV_EAI_NODATA : code, "cannot look up '%.128s'",
+        (void)error_uv(&err, code == 0 ? UV_EAI_NODATA : code, "cannot resolve '%.128s'",
                        dialled->address.host);
         note_failure(dialled, false, &err);
         wait_again(dialled);
@@ -252,7 +253,7 @@ static void try_now(struct dialled *dialled)
                               dialled->address.host, port, &hints);
     if (code != 0) {
         struct error err;
-        (void)error_uv(&err, code, "cannot look up '%.128s'", dialled->address.host);
+        (void)error_uv(&err, code, "cannot resolve '%.128s'", dialled->address.host);
         note_failure(dialled, false, &err);
         wait_again(dialled);
         return;

@@ -49,7 +49,8 @@ enum kth_status peer_header_decode(const uint8_t *header, uint8_t *type_out, uin
         return error_set(err, KTH_ERR_FORMAT, "this is not the peer protocol of kathikond");
     }
     if (version != PEER_VERSION) {
-        return error_set(err, KTH_ERR_VERSION, "peer protocol version is %u, this node speaks %u",
+        return error_set(err, KTH_ERR_VERSION,
+                         "the peer uses protocol version %u, but this node supports version %u",
                          version, PEER_VERSION);
     }
     if (payload_max(type) == 0) {
@@ -110,10 +111,10 @@ static enum kth_status decode_hello(struct reader *reader, uint64_t from, struct
     hello->configuration = read_u64(reader);
     hello->client_address = read_slice(reader, client_bytes);
     hello->peer_address = read_slice(reader, peer_bytes);
-    if (!reader_done(reader)) return refuse(err, name, "size", "that of its fields");
+    if (!reader_done(reader)) return refuse(err, name, "size", "the total size of its fields");
     if (zero != 0) return refuse(err, name, "reserved field", "0");
     if (hello->from == 0) return refuse(err, name, "from", "a node id, not 0");
-    if (from != 0 && hello->from != from) return refuse(err, name, "from", "the sender");
+    if (from != 0 && hello->from != from) return refuse(err, name, "from", "the sender's id");
     if (hello->to == 0 || hello->to == hello->from) return refuse(err, name, "to", "another node");
     if (hello->channel > 1) return refuse(err, name, "channel", "0 or 1");
     if (hello->membership > PEER_MEMBER_FULL) return refuse(err, name, "membership", "0 to 2");
@@ -124,11 +125,11 @@ static enum kth_status decode_hello(struct reader *reader, uint64_t from, struct
         return refuse(err, name, "cluster id", "set for a member");
     }
     if (hello->flags > (PEER_HELLO_KNOWN | PEER_HELLO_REJOIN)) {
-        return refuse(err, name, "flags", "1 or 2, or both");
+        return refuse(err, name, "flags", "between 0 and 3");
     }
     if (hello->wall_ms >= PEER_NUMBER_MAX) return refuse(err, name, "wall_ms", "below 2^62");
     if (hello->configuration >= PEER_NUMBER_MAX || hello->committed > hello->configuration) {
-        return refuse(err, name, "configuration", "below 2^62, and not before the committed one");
+        return refuse(err, name, "configuration", "below 2^62 and at least the committed index");
     }
     enum kth_status status = check_address(hello->client_address, "client address", err);
     return status == KTH_OK ? check_address(hello->peer_address, "peer address", err) : status;
@@ -143,8 +144,8 @@ static enum kth_status decode_begin(struct reader *reader, struct peer_snapshot_
     begin->last_index = read_u64(reader);
     begin->last_term = read_u64(reader);
     begin->file_bytes = read_u64(reader);
-    if (!reader_done(reader)) return refuse(err, name, "size", "that of its fields");
-    if (begin->transfer == 0) return refuse(err, name, "transfer", "not 0");
+    if (!reader_done(reader)) return refuse(err, name, "size", "the total size of its fields");
+    if (begin->transfer == 0) return refuse(err, name, "transfer", "nonzero");
     if (begin->term == 0 || begin->term >= PEER_NUMBER_MAX) {
         return refuse(err, name, "term", "1 to 2^62-1");
     }
@@ -152,7 +153,7 @@ static enum kth_status decode_begin(struct reader *reader, struct peer_snapshot_
         return refuse(err, name, "last index", "1 to 2^62-1");
     }
     if (begin->last_term == 0 || begin->last_term > begin->term) {
-        return refuse(err, name, "last term", "1 to the term of the leader");
+        return refuse(err, name, "last term", "between 1 and the leader's term");
     }
     if (begin->file_bytes == 0 || begin->file_bytes >= PEER_NUMBER_MAX) {
         return refuse(err, name, "file bytes", "1 to 2^62-1");
@@ -167,8 +168,8 @@ static enum kth_status decode_chunk(struct reader *reader, struct peer_snapshot_
     chunk->transfer = read_u64(reader);
     chunk->offset = read_u64(reader);
     chunk->bytes = read_slice(reader, reader_left(reader));
-    if (reader->failed) return refuse(err, name, "size", "that of its fields");
-    if (chunk->transfer == 0) return refuse(err, name, "transfer", "not 0");
+    if (reader->failed) return refuse(err, name, "size", "the total size of its fields");
+    if (chunk->transfer == 0) return refuse(err, name, "transfer", "nonzero");
     if (chunk->offset >= PEER_NUMBER_MAX) return refuse(err, name, "offset", "below 2^62");
     if (chunk->bytes.size == 0 || chunk->bytes.size > PEER_CHUNK_BYTES_MAX) {
         return refuse(err, name, "bytes", "1 to 262144");
@@ -185,33 +186,33 @@ static enum kth_status decode_ack(struct reader *reader, struct peer_snapshot_ac
     ack->status = read_u16(reader);
     uint16_t zero_16 = read_u16(reader);
     uint32_t zero_32 = read_u32(reader);
-    if (!reader_done(reader)) return refuse(err, name, "size", "that of its fields");
+    if (!reader_done(reader)) return refuse(err, name, "size", "the total size of its fields");
     if (zero_16 != 0 || zero_32 != 0) return refuse(err, name, "reserved field", "0");
-    if (ack->transfer == 0) return refuse(err, name, "transfer", "not 0");
+    if (ack->transfer == 0) return refuse(err, name, "transfer", "nonzero");
     if (ack->offset >= PEER_NUMBER_MAX) return refuse(err, name, "offset", "below 2^62");
-    if (!kth_status_known(ack->status)) return refuse(err, name, "status", "a known one");
+    if (!kth_status_known(ack->status)) return refuse(err, name, "status", "a known status");
     return KTH_OK;
 }
 
 static enum kth_status decode_room(struct reader *reader, struct peer_room *room, struct error *err)
 {
     room->bytes = read_u64(reader);
-    if (!reader_done(reader)) return refuse(err, "room", "size", "that of its fields");
-    return room->bytes != 0 ? KTH_OK : refuse(err, "room", "bytes", "not 0");
+    if (!reader_done(reader)) return refuse(err, "room", "size", "the total size of its fields");
+    return room->bytes != 0 ? KTH_OK : refuse(err, "room", "bytes", "nonzero");
 }
 
 static enum kth_status decode_pass(struct reader *reader, struct peer_pass *pass, struct error *err)
 {
     read_copy(reader, pass->hash, sizeof(pass->hash));
-    return reader_done(reader) ? KTH_OK : refuse(err, "pass", "size", "that of its hash");
+    return reader_done(reader) ? KTH_OK : refuse(err, "pass", "size", "the size of a SHA-256 hash");
 }
 
 static enum kth_status decode_vitals(struct reader *reader, struct peer_vitals *vitals,
                                      struct error *err)
 {
     vitals->bytes = read_slice16(reader);
-    if (!reader_done(reader)) return refuse(err, "vitals", "size", "that of its fields");
-    return vitals->bytes.size > 0 ? KTH_OK : refuse(err, "vitals", "bytes", "not 0");
+    if (!reader_done(reader)) return refuse(err, "vitals", "size", "the total size of its fields");
+    return vitals->bytes.size > 0 ? KTH_OK : refuse(err, "vitals", "bytes", "nonempty");
 }
 
 enum kth_status peer_decode(const uint8_t *frame, size_t size, uint64_t from,
@@ -226,15 +227,16 @@ enum kth_status peer_decode(const uint8_t *frame, size_t size, uint64_t from,
     enum kth_status status = peer_header_decode(frame, &type, &payload_bytes, err);
     if (status != KTH_OK) return status;
     if (size - PEER_HEADER_BYTES != payload_bytes) {
-        return error_set(err, KTH_ERR_FORMAT, "frame has %zu bytes of payload, its header says %u",
+        return error_set(err, KTH_ERR_FORMAT,
+                         "frame has %zu bytes of payload, but its header specifies %u",
                          size - PEER_HEADER_BYTES, payload_bytes);
     }
     struct slice payload = slice_of(frame + PEER_HEADER_BYTES, payload_bytes);
     if (checksum(payload.data, payload.size, type) != get_u64(frame + 16)) {
-        return error_set(err, KTH_ERR_FORMAT, "checksum of the frame does not match");
+        return error_set(err, KTH_ERR_FORMAT, "frame checksum mismatch");
     }
     if (from == 0 && type != PEER_FRAME_HELLO) {
-        return error_set(err, KTH_ERR_FORMAT, "frame type %u came before hello", type);
+        return error_set(err, KTH_ERR_FORMAT, "frame type %u arrived before the hello", type);
     }
 
     struct reader reader;

@@ -27,11 +27,11 @@
 #define VERSION_APPEND_ENTRIES_RESULT 2u
 
 _Static_assert(KTH_ENTRY_BYTES_MAX + APPEND_BYTES + ENTRY_HEADER_BYTES + 8 <= PEER_FRAME_BYTES_MAX,
-               "the largest batch fits a frame");
+               "the largest log entry must fit in a frame");
 _Static_assert(PEER_ENTRIES_BYTES + PEER_ENTRIES_MAX * (ENTRY_HEADER_BYTES + 8u) +
                        KTH_ENTRY_BYTES_MAX <
                    PEER_FRAME_BYTES_MAX,
-               "so does what a sender gathers before it cuts");
+               "the most entries that a sender combines must fit in a frame");
 
 static size_t padded(size_t size)
 {
@@ -193,7 +193,7 @@ static enum kth_status decode_vote(struct reader *reader, uint8_t flags, uint64_
     vote->disrupt_leader = (flags & FLAG_DISRUPT_LEADER) != 0;
     vote->pre_vote = (flags & FLAG_PRE_VOTE) != 0;
     if (vote->candidate_id != from) {
-        return refuse(err, name, "candidate", vote->candidate_id, "the sender");
+        return refuse(err, name, "candidate", vote->candidate_id, "the sender's id");
     }
     return check_position(name, vote->last_log_index, vote->last_log_term, vote->term, err);
 }
@@ -224,10 +224,10 @@ static enum kth_status check_entry(const uint8_t *header, struct slice bytes, ui
     uint64_t term = get_u64(header);
     uint32_t type = get_u32(header + 12);
     if (term == 0 || term > term_last) {
-        return refuse(err, name, "entry term", term, "1 to the term of the message");
+        return refuse(err, name, "entry term", term, "between 1 and the message's term");
     }
     if (term < term_before) {
-        return refuse(err, name, "entry term", term, "at least that of the entry before");
+        return refuse(err, name, "entry term", term, "at least the previous entry's term");
     }
     if (type != RAFT_COMMAND && type != RAFT_BARRIER && type != RAFT_CHANGE) {
         return refuse(err, name, "entry type", type, "1, 2 or 3");
@@ -236,7 +236,7 @@ static enum kth_status check_entry(const uint8_t *header, struct slice bytes, ui
         enum kth_status status = peer_configuration_decode(bytes, NULL);
         if (status == KTH_ERR_NOMEM) return error_set(err, status, "out of memory");
         if (status != KTH_OK) {
-            return error_set(err, status, "%s: an entry holds no valid configuration", name);
+            return error_set(err, status, "%s: an entry contains an invalid configuration", name);
         }
     }
     return KTH_OK;
@@ -252,7 +252,7 @@ static enum kth_status check_entries(const struct entries *entries, struct error
         size_t left = entries->bytes.size - offset;
         uint32_t size = get_u32(header + 8);
         if (size > left || padded(size) > left) {
-            return refuse(err, name, "entry size", size, "at most what the frame holds");
+            return refuse(err, name, "entry size", size, "small enough to fit in the frame");
         }
         struct slice bytes = slice_of(entries->bytes.data + offset, size);
         enum kth_status status = check_entry(header, bytes, term_before, entries->term_last, err);
@@ -266,8 +266,7 @@ static enum kth_status check_entries(const struct entries *entries, struct error
         offset += padded(size);
     }
     if (offset != entries->bytes.size) {
-        return refuse(err, name, "rest behind the entries", entries->bytes.size - offset,
-                      "0 bytes");
+        return refuse(err, name, "data after the entries", entries->bytes.size - offset, "0 bytes");
     }
     return KTH_OK;
 }
@@ -318,7 +317,7 @@ static enum kth_status decode_append(struct reader *reader, struct raft_append_e
     append->leader_commit = read_u64(reader);
     uint32_t count = read_u32(reader);
     uint32_t zero = read_u32(reader);
-    if (reader->failed) return error_set(err, KTH_ERR_FORMAT, "%s: the frame is short", name);
+    if (reader->failed) return error_set(err, KTH_ERR_FORMAT, "%s: the frame is truncated", name);
     if (zero != 0) return refuse(err, name, "reserved field", zero, "0");
     if (append->leader_commit >= PEER_NUMBER_MAX) {
         return refuse(err, name, "commit index", append->leader_commit, "below 2^62");
@@ -328,10 +327,11 @@ static enum kth_status decode_append(struct reader *reader, struct raft_append_e
     if (status != KTH_OK) return status;
     if (count > PEER_ENTRIES_MAX) return refuse(err, name, "entry count", count, "at most 1024");
     if (append->prev_log_index + count >= PEER_NUMBER_MAX) {
-        return refuse(err, name, "entry count", count, "so that the last index is below 2^62");
+        return refuse(err, name, "entry count", count,
+                      "small enough to keep the last index below 2^62");
     }
     if (count > reader_left(reader) / ENTRY_HEADER_BYTES) {
-        return refuse(err, name, "entry count", count, "at most what the frame holds");
+        return refuse(err, name, "entry count", count, "small enough to fit in the frame");
     }
     struct entries entries = {
         .count = count,
@@ -373,18 +373,18 @@ static enum kth_status check_start(const struct start *start, size_t size, struc
     };
     static const char name[] = "raft message";
     if (start->type >= sizeof(rules) / sizeof(*rules) || rules[start->type].size == 0) {
-        return refuse(err, name, "type", start->type, "a known one");
+        return refuse(err, name, "type", start->type, "a known type");
     }
     size_t wanted = rules[start->type].size;
     if (size < wanted || (size > wanted && start->type != RAFT_APPEND_ENTRIES)) {
-        return refuse(err, name, "size", size, "that of its type");
+        return refuse(err, name, "size", size, "the size defined for its type");
     }
     if ((start->flags & (uint8_t)~rules[start->type].flags) != 0) {
-        return refuse(err, name, "flags", start->flags, "known ones");
+        return refuse(err, name, "flags", start->flags, "a combination of known flags");
     }
     if (start->zero != 0) return refuse(err, name, "reserved field", start->zero, "0");
     if (!rules[start->type].result && (start->features != 0 || start->capacity != 0)) {
-        return refuse(err, name, "features", start->features, "0 but in results");
+        return refuse(err, name, "features", start->features, "0 except in results");
     }
     if (start->term == 0 || start->term >= PEER_NUMBER_MAX) {
         return refuse(err, name, "term", start->term, "1 to 2^62-1");

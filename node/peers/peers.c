@@ -127,8 +127,8 @@ static enum kth_status check_address(const struct peers_options *options,
     if (!options->insecure && options->tls == NULL && address_numeric(address_out, &to) &&
         !address_is_loopback((struct sockaddr *)&to)) {
         return error_set(err, KTH_ERR_REFUSED,
-                         "node %llu: %.64s is another machine, and the connection would not be "
-                         "encrypted: set up TLS, or give --insecure if the network is yours alone",
+                         "node %llu: %.64s is on another machine and the connection would not be "
+                         "encrypted: set up TLS, or use --insecure on a trusted network",
                          id, member->address);
     }
     return KTH_OK;
@@ -252,11 +252,11 @@ static enum kth_status open_port(const struct peers_options *options,
     enum kth_status status = address_resolve(options->listen, &addresses, &why);
     if (status == KTH_OK && !options->insecure && options->tls == NULL &&
         !address_list_is_loopback(&addresses)) {
-        return error_set(err, KTH_ERR_REFUSED,
-                         "peer port: %.64s can be reached from other machines, and connections "
-                         "would not be encrypted: set up TLS, listen on 127.0.0.1:%u, or give "
-                         "--insecure if the network is yours alone",
-                         options->listen, address_port((struct sockaddr *)&addresses.at[0]));
+        return error_set(
+            err, KTH_ERR_REFUSED,
+            "peer port: %.64s can be reached from other machines and connections would not be "
+            "encrypted: set up TLS, listen on 127.0.0.1:%u, or use --insecure on a trusted network",
+            options->listen, address_port((struct sockaddr *)&addresses.at[0]));
     }
     if (status == KTH_OK) status = listeners_open(&addresses, listeners_out, &why);
     if (status != KTH_OK) return error_set(err, status, "peer port: %.200s", why.text);

@@ -41,10 +41,12 @@ enum kth_status identity_read(struct disk *disk, struct identity *identity_out, 
         enum kth_status listed = disk->ops->list(disk, other_data_find, &other_data, err);
         if (listed != KTH_OK) return listed;
         if (!other_data) {
-            return error_set(err, KTH_ERR_NOT_FOUND, "the data folder is new: it has no identity");
+            return error_set(err, KTH_ERR_NOT_FOUND,
+                             "the data directory is new: it has no identity file");
         }
         return error_set(err, KTH_ERR_CORRUPT,
-                         "the file '" NAME "' is missing beside other data; " STORAGE_ADVICE);
+                         "the file '" NAME
+                         "' is missing although other data files exist; " STORAGE_ADVICE);
     }
     if (status != KTH_OK) return status;
     *identity_out = (struct identity){

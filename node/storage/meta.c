@@ -61,8 +61,8 @@ static enum kth_status newer_find(const struct meta *a, const struct meta *b, st
     bool follows = newer->counter - older->counter == 1 && newer->term >= older->term;
     if (!same(a, b) && !follows) {
         return error_set(err, KTH_ERR_CORRUPT,
-                         "'meta-a' and 'meta-b' contradict each other (an old copy was put "
-                         "back?); " STORAGE_ADVICE);
+                         "'meta-a' and 'meta-b' contradict each other (was one replaced by an old "
+                         "copy?); " STORAGE_ADVICE);
     }
     *meta_out = *newer;
     return KTH_OK;
@@ -87,7 +87,7 @@ static enum kth_status values_find(const struct side *sides, struct meta *meta_o
      * write. */
     return error_set(
         err, KTH_ERR_CORRUPT,
-        "term and vote are lost: neither 'meta-a' nor 'meta-b' is sound; " STORAGE_ADVICE);
+        "the term and vote are lost: neither 'meta-a' nor 'meta-b' is valid; " STORAGE_ADVICE);
 }
 
 /* Writes the current values to both files, starting with the outdated copy. The up-to-date copy is

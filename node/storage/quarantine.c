@@ -21,7 +21,8 @@ static enum kth_status put_one(struct disk *disk, const char *name, struct error
     char to[DISK_NAME_MAX + sizeof(ASIDE_PREFIX)];
     (void)snprintf(to, sizeof(to), ASIDE_PREFIX "%s", name);
     if (strlen(to) < DISK_NAME_MAX) return disk->ops->rename(disk, name, to, err);
-    return error_set(err, KTH_ERR_INVALID, "the file '%s' has too long a name", name);
+    return error_set(err, KTH_ERR_INVALID, "cannot rename '%s': the new name would be too long",
+                     name);
 }
 
 enum kth_status quarantine_data_dir(struct disk *disk, uint64_t node_id, uint64_t instance,

@@ -4,8 +4,8 @@
 
 /* An older copy of the directory is unsafe, because it lacks later votes and acknowledged
  * entries. */
-#define STORAGE_ADVICE                                                              \
-    "put no older copy in its place; kathikond --rejoin has the node rebuilt from " \
-    "the others, which go on meanwhile; if there are none, restore a backup"
+#define STORAGE_ADVICE                                                                        \
+    "do not use an older copy; run kathikond --rejoin to rebuild this node from the running " \
+    "cluster, or restore a backup if no other node is left"
 
 #endif

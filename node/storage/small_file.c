@@ -50,10 +50,11 @@ enum kth_status small_file_read(struct disk *disk, const char *name,
     if (status != KTH_OK) return status;
     if (memcmp(file.bytes, format->magic, MAGIC_BYTES) != 0 ||
         get_u64(file.bytes + OFFSET_HASH) != XXH3_64bits(file.bytes, OFFSET_HASH)) {
-        return error_set(err, KTH_ERR_CORRUPT, "'%s' is damaged: its checksum is wrong", name);
+        return error_set(err, KTH_ERR_CORRUPT, "'%s' is damaged: checksum mismatch", name);
     }
     if (get_u32(file.bytes + OFFSET_VERSION) != format->version) {
-        return error_set(err, KTH_ERR_VERSION, "'%s' has format %u, this kathikond knows %u", name,
+        return error_set(err, KTH_ERR_VERSION,
+                         "'%s' has format version %u, but this kathikond supports version %u", name,
                          get_u32(file.bytes + OFFSET_VERSION), format->version);
     }
     *file_out = file;

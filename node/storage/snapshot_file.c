@@ -28,7 +28,7 @@ struct snapshot_writer {
     struct snapshot_end end;
 };
 
-#define SENT_ADVICE "it came from the leader, which takes a new one and sends that"
+#define SENT_ADVICE "the leader sent this file and will create and send a new snapshot"
 
 struct snapshot_reader {
     struct disk *disk;
@@ -102,7 +102,7 @@ static void draft_close(const struct draft *draft, bool is_published)
 static enum kth_status go_on(const struct disk *disk, struct error *err)
 {
     if (!atomic_load(&disk->stops)) return KTH_OK;
-    return error_set(err, KTH_ERR_CLOSED, "the node stops");
+    return error_set(err, KTH_ERR_CLOSED, "the node is shutting down");
 }
 
 /* ---- Writing ---- */
@@ -122,7 +122,8 @@ enum kth_status snapshot_writer_open(struct disk *disk, const struct snapshot_me
     KTH_ASSERT(meta->index > 0);
     KTH_ASSERT(meta->configuration_size <= SNAPSHOT_CONFIGURATION_MAX);
     struct snapshot_writer *writer = calloc(1, sizeof(*writer));
-    if (writer == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory to write a snapshot");
+    if (writer == NULL)
+        return error_set(err, KTH_ERR_NOMEM, "out of memory while writing a snapshot");
     writer->index = meta->index;
     writer->seed = snapshot_seed(meta);
     enum kth_status status = draft_open(&writer->draft, disk, SNAPSHOT_NAME_TMP, err);
@@ -193,15 +194,15 @@ static enum kth_status header_read(struct snapshot_reader *reader, struct error 
     uint64_t size = 0;
     enum kth_status status = ops->size(reader->file, &size, err);
     if (status != KTH_OK) return status;
-    if (size < sizeof(header)) return damaged(reader, "it is shorter than its header", err);
+    if (size < sizeof(header)) return damaged(reader, "the file is shorter than its header", err);
     status = ops->read(reader->file, 0, header, sizeof(header), err);
     if (status != KTH_OK) return status;
     status = snapshot_header_decode(header, &reader->meta);
     if (status == KTH_ERR_VERSION) {
-        return error_set(err, status, "'%s' was written by a later version of kathikond",
+        return error_set(err, status, "'%s' was written by a newer version of kathikond",
                          reader->name);
     }
-    if (status != KTH_OK) return damaged(reader, "the header", err);
+    if (status != KTH_OK) return damaged(reader, "invalid header", err);
     reader->meta.file_bytes = size;
     reader->seed = snapshot_seed(&reader->meta);
     reader->offset = sizeof(header);
@@ -214,7 +215,7 @@ static enum kth_status reader_open(struct disk *disk, const char *name, const ch
 {
     struct snapshot_reader *reader = calloc(1, sizeof(*reader));
     if (reader == NULL) {
-        (void)error_set(err, KTH_ERR_NOMEM, "no memory to read a snapshot");
+        (void)error_set(err, KTH_ERR_NOMEM, "out of memory while reading a snapshot");
         return KTH_ERR_NOMEM;
     }
     reader->disk = disk;
@@ -241,7 +242,7 @@ enum kth_status snapshot_reader_open(struct disk *disk, uint64_t index,
     enum kth_status status = reader_open(disk, name, STORAGE_ADVICE, &reader, err);
     if (status != KTH_OK) return status;
     if (reader->meta.index != index) {
-        status = damaged(reader, "it is the snapshot of another index", err);
+        status = damaged(reader, "the index in the header does not match the file name", err);
         snapshot_reader_close(reader);
         return status;
     }
@@ -254,7 +255,7 @@ enum kth_status snapshot_backup_open(struct disk *disk, const char *name,
                                      struct snapshot_reader **reader_out,
                                      struct snapshot_meta *meta_out, struct error *err)
 {
-    enum kth_status status = reader_open(disk, name, "take another backup", reader_out, err);
+    enum kth_status status = reader_open(disk, name, "use another backup", reader_out, err);
     if (status != KTH_OK) return status;
     *meta_out = (*reader_out)->meta;
     return KTH_OK;
@@ -284,13 +285,13 @@ enum kth_status snapshot_reader_next(struct snapshot_reader *reader, struct slic
     uint64_t left = reader->meta.file_bytes - reader->offset;
     enum kth_status status = go_on(reader->disk, err);
     if (status != KTH_OK) return status;
-    if (left < sizeof(head)) return damaged(reader, "it ends without an end chunk", err);
+    if (left < sizeof(head)) return damaged(reader, "the end chunk is missing", err);
     status = ops->read(reader->file, reader->offset, head, sizeof(head), err);
     if (status != KTH_OK) return status;
-    if (!snapshot_chunk_decode(head, &chunk)) return damaged(reader, "a chunk's header", err);
-    if (chunk.size > left - sizeof(head)) return damaged(reader, "a chunk is cut off", err);
+    if (!snapshot_chunk_decode(head, &chunk)) return damaged(reader, "invalid chunk header", err);
+    if (chunk.size > left - sizeof(head)) return damaged(reader, "a chunk is truncated", err);
     if (!data_reserve(reader, chunk.size)) {
-        return error_set(err, KTH_ERR_NOMEM, "no memory to read a snapshot");
+        return error_set(err, KTH_ERR_NOMEM, "out of memory while reading a snapshot");
     }
     if (chunk.size > 0) {
         status =
@@ -300,11 +301,11 @@ enum kth_status snapshot_reader_next(struct snapshot_reader *reader, struct slic
     struct slice data = slice_of(reader->data, chunk.size);
     if (chunk.number != reader->end.piece_count ||
         !snapshot_chunk_is_valid(&chunk, data, reader->seed)) {
-        return damaged(reader, "a chunk's checksum", err);
+        return damaged(reader, "chunk checksum mismatch", err);
     }
     bool end = chunk.kind == SNAPSHOT_CHUNK_END;
     if (end && (!snapshot_end_agrees(&reader->end, data) || left != sizeof(head) + chunk.size)) {
-        return damaged(reader, "its end does not agree with what comes before", err);
+        return damaged(reader, "the end chunk does not match the rest of the file", err);
     }
     if (!end) {
         snapshot_end_add(&reader->end, &chunk);
@@ -344,7 +345,8 @@ enum kth_status snapshot_receiver_open(struct disk *disk, struct snapshot_receiv
                                        struct error *err)
 {
     struct snapshot_receiver *receiver = calloc(1, sizeof(*receiver));
-    if (receiver == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory to take a snapshot");
+    if (receiver == NULL)
+        return error_set(err, KTH_ERR_NOMEM, "out of memory while receiving a snapshot");
     enum kth_status status = draft_open(&receiver->draft, disk, SNAPSHOT_NAME_RECEIVE, err);
     if (status != KTH_OK) {
         free(receiver);
@@ -375,7 +377,8 @@ static enum kth_status receiver_check(struct snapshot_receiver *receiver,
         struct slice piece;
         status = snapshot_reader_next(reader, &piece, &end, err);
     }
-    if (status == KTH_OK && meta->index == 0) status = damaged(reader, "its index is 0", err);
+    if (status == KTH_OK && meta->index == 0)
+        status = damaged(reader, "the snapshot index is 0", err);
     snapshot_reader_close(reader);
     return status;
 }
@@ -384,7 +387,8 @@ enum kth_status snapshot_receiver_verify(struct snapshot_receiver *receiver,
                                          struct snapshot_meta *meta_out, struct error *err)
 {
     struct snapshot_meta *meta = malloc(sizeof(*meta));
-    if (meta == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory to check a snapshot");
+    if (meta == NULL)
+        return error_set(err, KTH_ERR_NOMEM, "out of memory while verifying a snapshot");
     enum kth_status status = receiver->draft.disk->ops->sync(receiver->draft.file, err);
     if (status == KTH_OK) status = receiver_check(receiver, meta, err);
     if (status == KTH_OK) {

@@ -59,7 +59,7 @@ enum kth_status address_parse(const char *text, struct address *address_out, str
     }
     if (!bracketed && strchr(colon + 1, ':') != NULL) {
         return error_set(err, KTH_ERR_INVALID,
-                         "address '%.80s' has more than one colon: an IPv6 address stands in "
+                         "address '%.80s' has more than one colon: put an IPv6 address in "
                          "brackets, as in [::1]:7400",
                          text);
     }
@@ -77,8 +77,8 @@ enum kth_status address_parse(const char *text, struct address *address_out, str
     memcpy(address.host, host, host_size);
     if (bracketed ? inet_pton(AF_INET6, address.host, &v6) != 1 : !host_is_valid(address.host)) {
         return error_set(err, KTH_ERR_INVALID,
-                         "address '%.80s': '%.80s' is neither a name nor an %s", text, address.host,
-                         bracketed ? "IPv6 address" : "IPv4 address");
+                         "address '%.80s': '%.80s' is neither a host name nor an %s", text,
+                         address.host, bracketed ? "IPv6 address" : "IPv4 address");
     }
     if (!parse_port(colon + 1, (size_t)(text + size - colon - 1), &address.port)) {
         return error_set(err, KTH_ERR_INVALID,

@@ -15,7 +15,7 @@ static enum kth_status refuse(struct error *err, const struct sockaddr *to, cons
     if (code == EAFNOSUPPORT && to->sa_family == AF_INET6) {
         return error_set(err, KTH_ERR_NOT_FOUND, "cannot listen on %s: this machine has no IPv6%s",
                          address_show(to, text),
-                         address_is_any(to) ? ", 0.0.0.0 stands for all its addresses" : "");
+                         address_is_any(to) ? "; use 0.0.0.0 to listen on all IPv4 addresses" : "");
     }
     (void)error_sys(err, code, "cannot %s %s", what, address_show(to, text));
     err->status = KTH_ERR_IO;
@@ -44,7 +44,7 @@ static enum kth_status open_one(const struct sockaddr *to, int *fd_out, uint16_t
         goto done;
     }
     if (getsockname(fd, (struct sockaddr *)&bound, &size) != 0) {
-        status = refuse(err, to, "ask for the port of");
+        status = refuse(err, to, "get the port of");
         goto done;
     }
     *port_out = address_port((struct sockaddr *)&bound);

@@ -98,7 +98,7 @@ static bool seal(struct stream *stream)
 static void on_shutdown(uv_shutdown_t *request, int code)
 {
     struct stream *stream = request->data;
-    if (code != 0) close_why(stream, code, "cannot end the connection");
+    if (code != 0) close_why(stream, code, "cannot shut down the connection");
 }
 
 static void on_idle(uv_idle_t *idle)
@@ -123,7 +123,7 @@ static void settle(struct stream *stream)
     if (stream->state == STREAM_ENDING && stream->queue.bytes == 0 && !stream->shutdown_sent) {
         stream->shutdown_sent = true;
         int code = uv_shutdown(&stream->shutdown, (uv_stream_t *)&stream->tcp, on_shutdown);
-        if (code != 0) close_why(stream, code, "cannot end the connection");
+        if (code != 0) close_why(stream, code, "cannot shut down the connection");
         return;
     }
     if (stream->above_drain && stream->queue.bytes <= stream->options.drain_bytes) {
@@ -244,7 +244,7 @@ static void feed_tls(struct stream *stream, struct slice data)
     if (stream->state == STREAM_ENDING) {
         stream_close(stream);
     } else {
-        close_why(stream, UV_EOF, "the other side closed");
+        close_why(stream, UV_EOF, "connection closed by peer");
     }
 }
 
@@ -281,7 +281,7 @@ static void on_read_done(uv_stream_t *tcp, ssize_t size, const uv_buf_t *buf)
     if (size == UV_EOF && stream->state == STREAM_ENDING) {
         stream_close(stream);
     } else if (size < 0) {
-        close_why(stream, (int)size, size == UV_EOF ? "the other side closed" : "cannot read");
+        close_why(stream, (int)size, size == UV_EOF ? "connection closed by peer" : "cannot read");
     } else if (size > 0 && stream->tls != NULL) {
         if (stream->state != STREAM_CLOSING) feed_tls(stream, slice_of(buf->base, (size_t)size));
     } else if (size > 0 && stream->state == STREAM_OPEN) {
@@ -480,7 +480,7 @@ void stream_end(struct stream *stream)
 void stream_close(struct stream *stream)
 {
     if (stream->state == STREAM_CLOSING) return;
-    (void)error_set(&stream->why, KTH_OK, "closed by its owner");
+    (void)error_set(&stream->why, KTH_OK, "connection closed locally");
     close_now(stream);
 }
 

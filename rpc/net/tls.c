@@ -85,9 +85,9 @@ static enum kth_status read_files(gnutls_certificate_credentials_t credentials,
     if (status != KTH_OK) return status;
     int count = gnutls_certificate_set_x509_trust_file(credentials, tls->ca, GNUTLS_X509_FMT_PEM);
     if (count <= 0) {
-        return error_set(err, KTH_ERR_INVALID,
-                         "cannot read the authority's certificate '%.120s': %s", tls->ca,
-                         count == 0 ? "there is none in it" : gnutls_strerror(count));
+        return error_set(err, KTH_ERR_INVALID, "cannot read the CA certificate '%.120s': %s",
+                         tls->ca,
+                         count == 0 ? "the file contains no certificate" : gnutls_strerror(count));
     }
     if (tls->cert == NULL) return KTH_OK;
     int code =
@@ -119,7 +119,7 @@ static enum kth_status judge_own(gnutls_certificate_credentials_t credentials,
     };
     gnutls_certificate_get_trust_list(credentials, &believed);
     int code = gnutls_certificate_get_x509_crt(credentials, 0, &chain, &count);
-    if (code < 0) return fault(err, KTH_ERR_NOMEM, "cannot look at the certificate", code);
+    if (code < 0) return fault(err, KTH_ERR_NOMEM, "cannot inspect the certificate", code);
     code =
         gnutls_x509_trust_list_verify_crt2(believed, chain, count, wanted, 2, flags, &faults, NULL);
     for (unsigned i = 0; i < count; i++) {
@@ -128,8 +128,8 @@ static enum kth_status judge_own(gnutls_certificate_credentials_t credentials,
     gnutls_free(chain);
     if (code == 0 && faults == 0) return KTH_OK;
     (void)gnutls_certificate_verification_status_print(faults, GNUTLS_CRT_X509, &words, 0);
-    (void)error_set(err, KTH_ERR_INVALID, "'%.80s' is no certificate for %s: %s", tls->cert,
-                    tls->name, words.data == NULL ? "" : (const char *)words.data);
+    (void)error_set(err, KTH_ERR_INVALID, "'%.80s' is not a valid certificate for %s: %s",
+                    tls->cert, tls->name, words.data == NULL ? "" : (const char *)words.data);
     gnutls_free(words.data);
     return KTH_ERR_INVALID;
 }
@@ -139,7 +139,7 @@ static enum kth_status keys_read(struct tls *tls, unsigned flags, struct error *
     struct tls_keys *keys = calloc(1, sizeof *keys);
     if (keys == NULL || gnutls_certificate_allocate_credentials(&keys->credentials) != 0) {
         free(keys);
-        return error_set(err, KTH_ERR_NOMEM, "no memory for certificates");
+        return error_set(err, KTH_ERR_NOMEM, "out of memory while loading certificates");
     }
     keys->uses = 1;
     enum kth_status status = read_files(keys->credentials, tls, err);
@@ -165,7 +165,8 @@ enum kth_status tls_new(const struct tls_files *files, struct tls **tls_out, str
     KTH_ASSERT(files->ca != NULL);
     KTH_ASSERT((files->cert == NULL) == (files->key == NULL));
     struct tls *tls = calloc(1, sizeof *tls);
-    if (tls == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory for certificates");
+    if (tls == NULL)
+        return error_set(err, KTH_ERR_NOMEM, "out of memory while loading certificates");
     tls->ca = strdup(files->ca);
     if (files->cert != NULL) {
         tls->cert = strdup(files->cert);
@@ -174,7 +175,7 @@ enum kth_status tls_new(const struct tls_files *files, struct tls **tls_out, str
     enum kth_status status = KTH_OK;
     if (tls->ca == NULL || (files->cert != NULL && (tls->cert == NULL || tls->key == NULL)) ||
         gnutls_priority_init(&tls->priorities, PRIORITIES, NULL) != 0) {
-        (void)error_set(err, KTH_ERR_NOMEM, "no memory for TLS");
+        (void)error_set(err, KTH_ERR_NOMEM, "out of memory while setting up TLS");
         status = KTH_ERR_NOMEM;
     }
     if (files->name != NULL) (void)snprintf(tls->name, sizeof tls->name, "%s", files->name);
@@ -386,7 +387,7 @@ static enum kth_status refuse(struct tls_session *session, int code, struct erro
         }
     }
     if (code == GNUTLS_E_FATAL_ALERT_RECEIVED) {
-        return error_set(err, KTH_ERR_REFUSED, "TLS: the other side refused: %s",
+        return error_set(err, KTH_ERR_REFUSED, "TLS: the peer rejected the connection: %s",
                          gnutls_alert_get_name(gnutls_alert_get(session->gnutls)));
     }
     return fault(err, KTH_ERR_REFUSED, "TLS", code);
@@ -451,13 +452,13 @@ enum kth_status tls_read(struct tls_session *session, struct slice data, uint8_t
         if (count == GNUTLS_E_AGAIN && (session->in.size == 0 || session->in.size == left)) break;
         if (count == 0) {
             *plain_size_out = got;
-            return error_set(err, KTH_ERR_CLOSED, "the other side closed");
+            return error_set(err, KTH_ERR_CLOSED, "connection closed by peer");
         }
         if (count < 0 && is_over((int)count)) return refuse(session, (int)count, err);
         if (count > 0) got += (size_t)count;
     }
     if (session->in.size > 0) {
-        return error_set(err, KTH_ERR_FORMAT, "TLS: more data than is possible");
+        return error_set(err, KTH_ERR_FORMAT, "TLS: the decrypted data does not fit in the buffer");
     }
     *plain_size_out = got;
     return KTH_OK;

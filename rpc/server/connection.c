@@ -154,7 +154,7 @@ void connection_goodbye(struct connection *connection, enum kth_status status, c
 void connection_sacrifice(struct connection *connection)
 {
     note(connection, 1, "event=client_stalled",
-         "memory for connections is short, and it has the most answers that it does not take");
+         "connection memory is exhausted and this client has the most unread responses");
     connection_close(connection);
 }
 
@@ -194,7 +194,7 @@ static void on_clock(struct deadline *deadline)
             break;
         }
         if (wait_on(connection)) break;
-        (void)snprintf(text, sizeof(text), "no hello came within %u ms", connection->waited_ms);
+        (void)snprintf(text, sizeof(text), "no hello received within %u ms", connection->waited_ms);
         connection_refuse(connection, KTH_ERR_TIMEOUT, text);
         break;
     case CONNECTION_OPEN:
@@ -202,7 +202,7 @@ static void on_clock(struct deadline *deadline)
             clock_arm(connection, options->idle_ms);
             break;
         }
-        (void)snprintf(text, sizeof(text), "nothing came for %u ms", options->idle_ms);
+        (void)snprintf(text, sizeof(text), "the connection was idle for %u ms", options->idle_ms);
         connection_goodbye(connection, KTH_ERR_TIMEOUT, text);
         break;
     case CONNECTION_ENDING: connection_close(connection); break;
@@ -216,7 +216,7 @@ static void on_stall(struct deadline *deadline)
     if (stream_queued_bytes(&connection->stream) == 0) return;
     uint64_t sent_bytes = stream_sent_bytes(&connection->stream);
     if (sent_bytes == connection->stall_sent_bytes) {
-        note(connection, 1, "event=client_stalled", "it does not take its answers");
+        note(connection, 1, "event=client_stalled", "the client is not reading its responses");
         connection_close(connection);
         return;
     }
@@ -242,7 +242,7 @@ void connection_send(struct connection *connection, const struct frame *frame)
     frame_encode(out, frame);
     if (out->failed) {
         note(connection, 1, "event=client_stalled",
-             "its answers are over the limit of its write queue");
+             "the client's unread responses exceed the write queue limit");
         connection_close(connection);
         return;
     }
@@ -296,7 +296,7 @@ void connection_flush(struct connection *connection)
         connection->out_hint = size < STREAM_READ_BYTES ? size : STREAM_READ_BYTES;
         if (!stream_write(&connection->stream, bytes, size)) {
             if (connection->stream.state == STREAM_OPEN) {
-                note(connection, 1, "event=client_stalled", "its write queue is full");
+                note(connection, 1, "event=client_stalled", "the client's write queue is full");
             }
             connection_close(connection);
             return;
@@ -328,13 +328,13 @@ static void skip_if_large(struct connection *connection, struct slice rest, size
     connection->skip_bytes = frame_size - rest.size;
     server->stats.refused++;
     connection_send_error(connection, FRAME_ERROR, frame_peek_request_id(rest), KTH_ERR_OVERLOADED,
-                          "the connections of this node use all memory that they may");
+                          "this node has reached its memory limit for connections; retry later");
 }
 
 static void refuse_size(struct connection *connection, size_t payload_max)
 {
     char text[96];
-    (void)snprintf(text, sizeof(text), "the payload of a frame is larger than the limit of %zu",
+    (void)snprintf(text, sizeof(text), "the frame's payload is larger than the limit of %zu bytes",
                    payload_max);
     connection_refuse(connection, KTH_ERR_TOO_LARGE, text);
 }
@@ -367,7 +367,8 @@ static size_t next_frame(struct connection *connection, struct slice rest, struc
     } else if (rest.size < size) {
         skip_if_large(connection, rest, size);
     } else if (frame_decode(slice_of(rest.data, size), frame_out) != KTH_OK) {
-        connection_refuse(connection, KTH_ERR_FORMAT, "a frame has a wrong checksum, type or size");
+        connection_refuse(connection, KTH_ERR_FORMAT,
+                          "a frame has an invalid checksum, type or size");
     } else if (frame_out->type == FRAME_REQUEST && is_full(connection)) {
         connection_pause(connection);
     } else if (must_wait(connection, frame_out)) {

@@ -188,9 +188,9 @@ bool forward_send(struct forward *forward, struct request *request, struct slice
         if (!slice_equal(slice_of(link->user, link->user_size), user)) continue;
         count++;
         if (waits_in_the_way(forward, link, request)) {
-            request_fail(
-                request, KTH_ERR_OVERLOADED,
-                "too many requests of this node's clients wait at the leader: connect to it");
+            request_fail(request, KTH_ERR_OVERLOADED,
+                         "too many blocking requests are being forwarded through this node; "
+                         "connect to the leader directly");
             return true;
         }
         if (forward_link_has_room(link)) return forward_link_send(link, request, bytes);

@@ -60,7 +60,8 @@ static void fail_sent(struct forward_link *link)
         detach(link, request);
         if (request_is_write(request)) {
             request_fail(request, KTH_ERR_UNKNOWN,
-                         "the connection to the leader broke before its answer came; ask again");
+                         "the connection to the leader was lost before the response arrived; retry "
+                         "the request");
         } else {
             request_fail(request, KTH_ERR_UNAVAILABLE, NULL);
         }
@@ -89,7 +90,8 @@ void forward_link_close(struct forward_link *link, const char *why)
 
 static void close_if_done(struct forward_link *link)
 {
-    if (link->retired && link->sent.count == 0) forward_link_close(link, "it is no longer needed");
+    if (link->retired && link->sent.count == 0)
+        forward_link_close(link, "the connection is no longer needed");
 }
 
 void forward_link_retire(struct forward_link *link)
@@ -128,7 +130,8 @@ void forward_link_flush(struct forward_link *link)
     size_t size = 0;
     uint8_t *bytes = buffer_take(&link->out, &size);
     link->out_hint = size < STREAM_READ_BYTES ? size : STREAM_READ_BYTES;
-    if (!stream_write(&link->stream, bytes, size)) forward_link_close(link, "it takes no more");
+    if (!stream_write(&link->stream, bytes, size))
+        forward_link_close(link, "the write queue is full");
 }
 
 /* Sends the client's address in a ping, so that the leader logs that address instead of this
@@ -203,7 +206,8 @@ static void say_hello(struct forward_link *link)
     wire_hello_encode(&payload, &hello);
     secret_wipe(token, sizeof(token));
     struct frame frame = {.type = FRAME_HELLO, .payload = buffer_slice(&payload)};
-    if (payload.failed || !put(link, &frame)) forward_link_close(link, "no memory for the hello");
+    if (payload.failed || !put(link, &frame))
+        forward_link_close(link, "out of memory while sending the hello");
     buffer_release(&payload);
 }
 
@@ -228,7 +232,7 @@ static void handle_welcome(struct forward_link *link, const struct frame *frame)
     }
     struct service *service = server->options.service;
     if (welcome.cluster_id != service->ops->cluster_id(service)) {
-        forward_link_close(link, "another cluster answers at the leader's address");
+        forward_link_close(link, "the node at the leader's address belongs to another cluster");
         return;
     }
     link->state = LINK_READY;
@@ -254,7 +258,7 @@ static void handle_answer(struct forward_link *link, const struct frame *frame)
     struct wire_error error;
     struct id_link *found = id_table_find(&link->sent, frame->request_id);
     if (frame->type == FRAME_ERROR && wire_error_decode(frame->payload, &error) != KTH_OK) {
-        forward_link_close(link, "an error frame cannot be read");
+        forward_link_close(link, "the leader sent a malformed error frame");
         return;
     }
     if (frame->type == FRAME_ERROR && frame->request_id == 0) {
@@ -296,7 +300,7 @@ static void handle_frame_of_leader(struct forward_link *link, const struct frame
         break;
     }
     case FRAME_PONG: break;
-    default: forward_link_close(link, "it sends frames that a server does not send"); break;
+    default: forward_link_close(link, "the leader sent an unexpected frame type"); break;
     }
 }
 
@@ -334,7 +338,7 @@ static void on_read(struct stream *stream, const uint8_t *data, size_t size)
         in->size -= used;
         if (in->size == 0 && in->capacity > IN_KEPT_BYTES) buffer_release(in);
     }
-    if (in->failed) forward_link_close(link, "no memory for its answer");
+    if (in->failed) forward_link_close(link, "out of memory while reading a response");
 }
 
 /* ---- Opening ---- */
@@ -364,7 +368,7 @@ static void on_connected(struct stream *stream)
     if (!link->asks) {
         say_hello(link);
     } else if (!put(link, &ping)) {
-        forward_link_close(link, "no memory for a ping");
+        forward_link_close(link, "out of memory while sending a ping");
     }
 }
 
@@ -421,7 +425,7 @@ static void on_resolved(uv_getaddrinfo_t *lookup, int code, struct addrinfo *fou
     if (code != 0 || found == NULL) {
         struct error err;
         uv_freeaddrinfo(found);
-        (void)error_uv(&err, code, "the leader's address cannot be looked up");
+        (void)error_uv(&err, code, "cannot resolve the leader's address");
         forward_link_close(link, err.text);
         release(link);
         return;
@@ -441,11 +445,11 @@ static void on_clock(struct deadline *deadline)
 {
     struct forward_link *link = RING_OWNER(deadline, struct forward_link, clock);
     if (link->retired) {
-        forward_link_close(link, "it is no longer the leader");
+        forward_link_close(link, "the node is no longer the leader");
     } else if (has_next_address(link)) {
         stream_close(&link->stream); /* on_closed() tries the next address. */
     } else if (link->state != LINK_READY || link->pinged) {
-        forward_link_close(link, "it did not answer in time");
+        forward_link_close(link, "the leader did not respond in time");
     } else if (is_unused(link)) {
         forward_link_retire(link);
     } else {

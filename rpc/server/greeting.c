@@ -142,8 +142,9 @@ void greeting_begin(struct connection *connection, const struct frame *frame)
     enum kth_status status = wire_hello_decode(frame->payload, &hello);
     if (status != KTH_OK) {
         connection_refuse(connection, status,
-                          status == KTH_ERR_VERSION ? "this node speaks version 1 of the protocol"
-                                                    : "the hello cannot be read");
+                          status == KTH_ERR_VERSION
+                              ? "this node supports only version 1 of the protocol"
+                              : "the hello is malformed");
         return;
     }
     status = log_in(connection, &hello, &err);
@@ -195,7 +196,7 @@ void greeting_review(struct server *server)
         if (service->ops->is_welcome(service, connection->caller)) continue;
         buffer_clear(&connection->out); /* Unsent responses may contain jobs. */
         connection_refuse(connection, KTH_ERR_REFUSED,
-                          "the rights of this user have changed, or its token has ended: connect "
-                          "again");
+                          "this user's permissions changed, or the access token expired or was "
+                          "revoked; reconnect");
     }
 }

@@ -15,12 +15,12 @@
  * valid. */
 static const char *fault_of(const struct frame *frame, const struct command *command)
 {
-    if ((frame->flags & ~FLAGS_KNOWN) != 0) return "the frame has flags that are not known";
+    if ((frame->flags & ~FLAGS_KNOWN) != 0) return "the frame has unknown flags";
     if (command_info(command->type)->kind == COMMAND_KIND_LEADERS) {
-        return "type is tick or schedule fire, which only a leader proposes";
+        return "only the leader can propose a tick or schedule fire command";
     }
     if ((frame->flags & FRAME_FLAG_STALE) != 0 && !command_is_query(command->type)) {
-        return "the flag for a stale answer is for queries only";
+        return "the stale flag is valid only for queries";
     }
     return NULL;
 }
@@ -104,8 +104,8 @@ static void handle_request(struct connection *connection, const struct frame *fr
 
     if (id == 0 || id_table_find(&connection->by_id, id) != NULL) {
         connection_refuse(connection, KTH_ERR_INVALID,
-                          id == 0 ? "the id of a request must not be 0"
-                                  : "the id of a request must not be that of an unanswered one");
+                          id == 0 ? "the request id must not be 0"
+                                  : "the request id is already used by an outstanding request");
         return;
     }
     if (server->state != SERVER_OPEN) {
@@ -115,8 +115,9 @@ static void handle_request(struct connection *connection, const struct frame *fr
     enum kth_status status = command_decode(frame->payload, &command, &why);
     if (server_memory_short(server) && !(status == KTH_OK && is_urgent(command.type))) {
         server->stats.refused++;
-        connection_send_error(connection, FRAME_ERROR, id, KTH_ERR_OVERLOADED,
-                              "the connections of this node use all memory that they may");
+        connection_send_error(
+            connection, FRAME_ERROR, id, KTH_ERR_OVERLOADED,
+            "this node has reached its memory limit for connections; retry later");
         return;
     }
     if (status == KTH_OK) {
@@ -141,11 +142,10 @@ static void handle_request(struct connection *connection, const struct frame *fr
 static void refuse_as_new(struct request *request, struct slice command)
 {
     char text[192];
-    (void)snprintf(
-        text, sizeof(text),
-        "%s needs feature level %u of the cluster: once all nodes run a release that has "
-        "it, switch it on with kathikon cluster upgrade",
-        command_info(request->type)->name, command_min_level(command));
+    (void)snprintf(text, sizeof(text),
+                   "%s needs feature level %u: upgrade all nodes to a release that supports it, "
+                   "then run kathikon cluster upgrade",
+                   command_info(request->type)->name, command_min_level(command));
     request_fail(request, KTH_ERR_VERSION, text);
 }
 
@@ -209,8 +209,7 @@ void handle_frame(struct connection *connection, const struct frame *frame)
     }
     case FRAME_PONG: break;
     default:
-        (void)snprintf(text, sizeof(text), "a client does not send frames of type %u here",
-                       frame->type);
+        (void)snprintf(text, sizeof(text), "unexpected frame type %u from a client", frame->type);
         connection_refuse(connection, KTH_ERR_FORMAT, text);
         break;
     }

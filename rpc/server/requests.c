@@ -88,7 +88,7 @@ static void on_deadline(struct deadline *deadline)
     request_recall(request);
     if (may_have_happened) {
         request_fail(request, KTH_ERR_UNKNOWN,
-                     "the deadline passed before the outcome was known; ask again");
+                     "the deadline passed before the outcome was known; retry the request");
     } else {
         request_fail(request, KTH_ERR_TIMEOUT, NULL);
     }

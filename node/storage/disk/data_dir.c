@@ -22,14 +22,15 @@
 static enum kth_status parent_sync(const char *path, struct error *err)
 {
     char *copy = strdup(path);
-    if (copy == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory for '%s'", path);
+    if (copy == NULL)
+        return error_set(err, KTH_ERR_NOMEM, "out of memory while creating '%s'", path);
     const char *parent = dirname(copy); /* NOLINT(concurrency-mt-unsafe) */
     int fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     int failure = fd < 0 || fsync(fd) != 0 ? errno : 0;
     if (fd >= 0) (void)close(fd);
     free(copy);
     if (failure == 0) return KTH_OK;
-    return error_sys(err, failure, "cannot sync the folder that holds '%s'", path);
+    return error_sys(err, failure, "cannot sync the parent directory of '%s'", path);
 }
 
 /* Ensures that other users cannot write to the directory. Group write permission is removed instead
@@ -40,17 +41,17 @@ static enum kth_status rights_keep(int fd, const char *path, struct error *err)
 {
     struct stat about;
     if (fstat(fd, &about) != 0) {
-        return error_sys(err, errno, "cannot look at the data folder '%s'", path);
+        return error_sys(err, errno, "cannot stat the data directory '%s'", path);
     }
     if ((about.st_mode & S_IWOTH) != 0) {
-        return error_set(err, KTH_ERR_REFUSED,
-                         "others may write to the data folder '%s' (mode %03o); "
-                         "run: chmod go-w '%s'",
-                         path, (unsigned)(about.st_mode & 0777), path);
+        return error_set(
+            err, KTH_ERR_REFUSED,
+            "the data directory '%s' is world-writable (mode %03o); run: chmod go-w '%s'", path,
+            (unsigned)(about.st_mode & 0777), path);
     }
     if ((about.st_mode & S_IWGRP) == 0 || about.st_uid != geteuid()) return KTH_OK;
     if (fchmod(fd, about.st_mode & 07777 & ~(mode_t)S_IWGRP) == 0) return KTH_OK;
-    return error_sys(err, errno, "cannot keep the group from writing to '%s'", path);
+    return error_sys(err, errno, "cannot remove group write permission from '%s'", path);
 }
 
 /* Opens the directory, creating it if necessary, and checks its permissions. */
@@ -60,10 +61,10 @@ static enum kth_status folder_open(const char *path, int *fd_out, struct error *
         enum kth_status status = parent_sync(path, err);
         if (status != KTH_OK) return status;
     } else if (errno != EEXIST) {
-        return error_sys(err, errno, "cannot make the data folder '%s'", path);
+        return error_sys(err, errno, "cannot create the data directory '%s'", path);
     }
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0) return error_sys(err, errno, "cannot open the data folder '%s'", path);
+    if (fd < 0) return error_sys(err, errno, "cannot open the data directory '%s'", path);
     enum kth_status status = rights_keep(fd, path, err);
     if (status != KTH_OK) {
         (void)close(fd);
@@ -83,12 +84,13 @@ static enum kth_status lock_take(int lock_fd, int how, const char *path, struct 
     if (flock(lock_fd, how | LOCK_NB) == 0) return KTH_OK;
     int number = errno;
     if (number == EWOULDBLOCK) {
-        return error_set(err, KTH_ERR_BUSY, "the data folder '%s' is in use by another process",
+        return error_set(err, KTH_ERR_BUSY, "the data directory '%s' is in use by another process",
                          path);
     }
     bool has_none = number == ENOLCK || number == EOPNOTSUPP || number == ENOSYS;
     return error_sys(err, number, "cannot lock '%s/" LOCK_NAME "'%s", path,
-                     has_none ? ", for its file system, or the server of that, has no locks" : "");
+                     has_none ? " because the file system or its server does not support locks"
+                              : "");
 }
 
 /* Disables copy-on-write on btrfs. Otherwise every overwrite of the log would need new space,
@@ -115,7 +117,7 @@ static enum kth_status files_each(int dir_fd, void (*each)(int dir_fd, const cha
     if (folder == NULL) {
         int number = errno;
         if (fd >= 0) (void)close(fd);
-        return error_sys(err, number, "cannot list the data folder");
+        return error_sys(err, number, "cannot list the data directory");
     }
     const struct dirent *entry;
     while ((entry = readdir(folder)) != NULL) { /* NOLINT(concurrency-mt-unsafe) */
@@ -148,7 +150,7 @@ enum kth_status data_dir_open(const char *path, struct data_dir *dir_out, struct
     lock_fd = openat(dir_fd, LOCK_NAME, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (lock_fd < 0) {
         bool is_full = errno == ENOSPC || errno == EDQUOT;
-        status = error_sys(err, errno, "cannot make '%s/" LOCK_NAME "'", path);
+        status = error_sys(err, errno, "cannot create '%s/" LOCK_NAME "'", path);
         if (is_full) status = err->status = KTH_ERR_NOSPACE;
         goto done;
     }
@@ -168,14 +170,14 @@ enum kth_status data_dir_look(const char *path, struct data_dir *dir_out, struct
 {
     struct data_dir dir = {.lock_fd = -1};
     dir.dir_fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (dir.dir_fd < 0) return error_sys(err, errno, "cannot open the data folder '%s'", path);
+    if (dir.dir_fd < 0) return error_sys(err, errno, "cannot open the data directory '%s'", path);
     dir.lock_fd = openat(dir.dir_fd, LOCK_NAME, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     enum kth_status status = KTH_OK;
     if (dir.lock_fd >= 0) {
         status = lock_take(dir.lock_fd, LOCK_SH, path, err);
     } else if (errno != ENOENT) {
-        status =
-            error_sys(err, errno, "cannot open '%s/" LOCK_NAME "' to see if a node runs", path);
+        status = error_sys(
+            err, errno, "cannot open '%s/" LOCK_NAME "' to check whether a node is running", path);
     } else { /* No node has run here, or the directory is a copy. */
         dir.lock_fd = dup(dir.dir_fd);
         if (dir.lock_fd < 0) status = error_sys(err, errno, "cannot open '%s'", path);

@@ -19,8 +19,8 @@ enum kth_status disk_failed(struct error *err, int number, const char *what, con
     enum kth_status status = KTH_ERR_IO;
     if (number == EFBIG) {
         (void)error_set(err, status,
-                        "cannot %s '%s': files may not grow that large here; "
-                        "see ulimit -f, or LimitFSIZE of systemd",
+                        "cannot %s '%s': the file size limit was reached; raise ulimit -f or "
+                        "systemd's LimitFSIZE",
                         what, name);
     } else {
         (void)error_sys(err, number, "cannot %s '%s'", what, name);
@@ -55,7 +55,8 @@ enum kth_status file_open(struct descriptors *descriptors, const char *name, int
     how |= (flags & DISK_OPEN_WRITE) != 0 ? O_RDWR : O_RDONLY;
     if ((flags & DISK_OPEN_CREATE) != 0) how |= O_CREAT | O_EXCL;
     struct disk_file *file = malloc(sizeof(*file));
-    if (file == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory to open '%s'", name);
+    if (file == NULL)
+        return error_set(err, KTH_ERR_NOMEM, "out of memory while opening '%s'", name);
     memcpy(file->name, name, strlen(name) + 1);
     file->descriptors = descriptors;
     file->fd = descriptors_open(descriptors, name, how);
@@ -88,8 +89,8 @@ enum kth_status file_read(struct disk_file *file, uint64_t offset, void *to, siz
         if (n < 0 && errno == EINTR) continue;
         if (n < 0) return file_failed(file, err, errno, "read");
         if (n == 0) {
-            return error_set(err, KTH_ERR_FORMAT, "'%s' ends too early: at byte %llu", file->name,
-                             (unsigned long long)offset);
+            return error_set(err, KTH_ERR_FORMAT, "unexpected end of file in '%s' at byte %llu",
+                             file->name, (unsigned long long)offset);
         }
         at += n;
         offset += (uint64_t)n;
@@ -170,15 +171,15 @@ enum kth_status file_reserve(struct disk_file *file, uint64_t size, struct error
 {
     if (TEMP_FAILURE_RETRY(fallocate(file->fd, 0, 0, (off_t)size)) == 0) return KTH_OK;
     bool is_known = errno != EOPNOTSUPP && errno != ENOSYS;
-    return is_known ? file_failed(file, err, errno, "take space for") : KTH_OK;
+    return is_known ? file_failed(file, err, errno, "allocate space for") : KTH_OK;
 }
 
 enum kth_status file_size(struct disk_file *file, uint64_t *size_out, struct error *err)
 {
     struct stat about;
-    if (fstat(file->fd, &about) != 0) return file_failed(file, err, errno, "look at");
+    if (fstat(file->fd, &about) != 0) return file_failed(file, err, errno, "read the size of");
     if (!S_ISREG(about.st_mode)) {
-        return error_set(err, KTH_ERR_IO, "'%s' is no regular file", file->name);
+        return error_set(err, KTH_ERR_IO, "'%s' is not a regular file", file->name);
     }
     *size_out = (uint64_t)about.st_size;
     return KTH_OK;

@@ -67,7 +67,7 @@ static enum kth_status refused(int code, struct error *err)
 enum kth_status disk_ring_open(uv_loop_t *loop, struct disk_ring **ring_out, struct error *err)
 {
     struct disk_ring *ring = calloc(1, sizeof(*ring));
-    if (ring == NULL) return error_set(err, KTH_ERR_NOMEM, "io_uring: no memory");
+    if (ring == NULL) return error_set(err, KTH_ERR_NOMEM, "io_uring: out of memory");
     int code = io_uring_queue_init(RING_WRITES_MAX, &ring->uring, 0);
     if (code < 0) {
         free(ring);

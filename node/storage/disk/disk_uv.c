@@ -77,7 +77,8 @@ static enum kth_status folder_remove(struct disk *disk, const char *name, struct
 
 static enum kth_status folder_sync(struct disk *disk, struct error *err)
 {
-    return fsync(uv_of(disk)->dir_fd) == 0 ? KTH_OK : disk_failed(err, errno, "sync", "the folder");
+    return fsync(uv_of(disk)->dir_fd) == 0 ? KTH_OK
+                                           : disk_failed(err, errno, "sync", "the data directory");
 }
 
 struct names {
@@ -96,12 +97,14 @@ static enum kth_status names_add(struct names *names, const char *name, struct e
     if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0) return KTH_OK;
     if (strlen(name) >= DISK_NAME_MAX) return KTH_OK; /* The node never creates such long names. */
     if (names->count == NAMES_MAX) {
-        return error_set(err, KTH_ERR_LIMIT, "the data folder holds more than %u files", NAMES_MAX);
+        return error_set(err, KTH_ERR_LIMIT, "the data directory holds more than %u files",
+                         NAMES_MAX);
     }
     if (names->count == names->capacity) {
         size_t capacity = names->capacity * 2 + 64;
         void *list = realloc(names->list, capacity * sizeof(names->list[0]));
-        if (list == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory to list the folder");
+        if (list == NULL)
+            return error_set(err, KTH_ERR_NOMEM, "out of memory while listing the data directory");
         names->list = list;
         names->capacity = capacity;
     }
@@ -119,14 +122,14 @@ static enum kth_status names_read(struct descriptors *descriptors, struct names 
     if (folder == NULL) {
         int number = errno;
         if (fd >= 0) (void)close(fd);
-        return disk_failed(err, number, "list", "the folder");
+        return disk_failed(err, number, "list", "the data directory");
     }
     enum kth_status status = KTH_OK;
     while (status == KTH_OK) {
         errno = 0;
         const struct dirent *entry = readdir(folder); /* NOLINT(concurrency-mt-unsafe) */
         if (entry == NULL) {
-            if (errno != 0) status = disk_failed(err, errno, "list", "the folder");
+            if (errno != 0) status = disk_failed(err, errno, "list", "the data directory");
             break;
         }
         status = names_add(names, entry->d_name, err);
@@ -154,7 +157,7 @@ static enum kth_status folder_free_bytes(struct disk *disk, uint64_t *bytes_out,
 {
     struct statvfs about;
     if (fstatvfs(uv_of(disk)->dir_fd, &about) != 0) {
-        return disk_failed(err, errno, "ask for the free space of", "the folder");
+        return disk_failed(err, errno, "get the free space of", "the data directory");
     }
     *bytes_out = (uint64_t)about.f_bavail * (uint64_t)about.f_frsize;
     return KTH_OK;
@@ -323,7 +326,7 @@ enum kth_status disk_uv_use_ring(struct disk_uv *disk, struct error *why)
     KTH_ASSERT(disk->ring == NULL);
     struct file_system about = file_system_of(disk->dir_fd);
     if (!about.syncs_writes) {
-        return error_set(why, KTH_ERR_REFUSED, "it is not known that %s syncs what io_uring writes",
+        return error_set(why, KTH_ERR_REFUSED, "io_uring writes are not known to be durable on %s",
                          about.name);
     }
     return disk_ring_open(disk->loop, &disk->ring, why);
@@ -362,7 +365,8 @@ enum kth_status disk_uv_open(uv_loop_t *loop, const struct data_dir *dir, struct
         .append = append_to_log,
     };
     struct disk_uv *uv = calloc(1, sizeof(*uv));
-    if (uv == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory for the disk");
+    if (uv == NULL)
+        return error_set(err, KTH_ERR_NOMEM, "out of memory while opening the data directory");
     uv->disk.ops = &ops;
     uv->loop = loop;
     uv->dir_fd = dir->dir_fd;

@@ -30,7 +30,7 @@ static enum kth_status file_new(struct disk_file file, struct disk_file **file_o
                                 struct error *err)
 {
     struct disk_file *made = malloc(sizeof(*made));
-    if (made == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory to open a file");
+    if (made == NULL) return error_set(err, KTH_ERR_NOMEM, "out of memory while opening a file");
     *made = file;
     *file_out = made;
     return KTH_OK;
@@ -213,7 +213,7 @@ static enum kth_status single_read(struct disk_file *file, uint64_t offset, void
         ssize_t n = pread(file->fd, at, size, (off_t)offset);
         if (n < 0 && errno == EINTR) continue;
         if (n < 0) return error_sys(err, errno, "cannot read the file");
-        if (n == 0) return error_set(err, KTH_ERR_FORMAT, "the file ends too early");
+        if (n == 0) return error_set(err, KTH_ERR_FORMAT, "unexpected end of file");
         at += n;
         offset += (uint64_t)n;
         size -= (size_t)n;
@@ -224,7 +224,7 @@ static enum kth_status single_read(struct disk_file *file, uint64_t offset, void
 static enum kth_status single_size(struct disk_file *file, uint64_t *size_out, struct error *err)
 {
     struct stat about;
-    if (fstat(file->fd, &about) != 0) return error_sys(err, errno, "cannot look at the file");
+    if (fstat(file->fd, &about) != 0) return error_sys(err, errno, "cannot stat the file");
     *size_out = (uint64_t)about.st_size;
     return KTH_OK;
 }
@@ -243,7 +243,7 @@ enum kth_status disk_single_open(const char *path, struct disk_single *single_ou
     if (fd < 0) return error_sys(err, errno, "cannot open '%.200s'", path);
     if (fstat(fd, &about) != 0 || !S_ISREG(about.st_mode)) {
         (void)close(fd);
-        return error_set(err, KTH_ERR_INVALID, "'%.200s' is no regular file", path);
+        return error_set(err, KTH_ERR_INVALID, "'%.200s' is not a regular file", path);
     }
     *single_out = (struct disk_single){.disk.ops = &ops, .fd = fd};
     return KTH_OK;

@@ -99,7 +99,7 @@ static void write_done(struct disk_work *work)
         wal_fatal_tell(wal);
         return;
     }
-    if (wal->stalled) wal_log_event(wal, "log: there is disk space to write it again");
+    if (wal->stalled) wal_log_event(wal, "log: disk space is available again, writes have resumed");
     wal->stalled = false;
     wal->durable = group->end;
     if (group->anchor != 0) wal->anchor = group->anchor;
@@ -125,7 +125,7 @@ void wal_put(struct wal *wal, struct wal_record *record, struct slice payload)
     record->payload_hash = wal_payload_hash(segment->header.nonce, payload);
     if (!wal_group_put(wal->fill, segment, wal->end, record, payload)) {
         struct error err;
-        (void)error_set(&err, KTH_ERR_NOMEM, "no memory to gather log entries");
+        (void)error_set(&err, KTH_ERR_NOMEM, "out of memory while buffering log entries");
         wal_fail(wal, &err);
         return;
     }
@@ -152,7 +152,8 @@ static void add(struct wal *wal, struct wal_record *record, struct slice payload
     if (!wal_fits(wal, span, entry ? WAL_RESERVE_BYTES : WAL_RECORD_BYTES) && !move_on(wal)) {
         KTH_ASSERT(!entry); /* The caller checked wal_room_bytes(). */
         struct error err;
-        (void)error_set(&err, KTH_ERR_NOSPACE, "the log has no room to install a snapshot");
+        (void)error_set(&err, KTH_ERR_NOSPACE,
+                        "cannot install a snapshot: the log has no space left");
         wal_fail(wal, &err);
         return;
     }
@@ -200,7 +201,7 @@ uint64_t wal_append(struct wal *wal, const struct wal_entry *entries, size_t cou
         };
         if (!wal_index_push(&wal->index, &item)) {
             struct error err;
-            (void)error_set(&err, KTH_ERR_NOMEM, "no memory for the index of the log");
+            (void)error_set(&err, KTH_ERR_NOMEM, "out of memory for the log index");
             wal_fail(wal, &err);
         }
     }
@@ -247,7 +248,7 @@ static enum kth_status first_make(struct wal *wal, struct error *err)
     if (status != KTH_OK) return status;
     if (!wal_segment_push(wal, &header, writer)) {
         wal->disk->ops->close(writer);
-        return error_set(err, KTH_ERR_NOMEM, "no memory for the list of segments");
+        return error_set(err, KTH_ERR_NOMEM, "out of memory for the list of log segments");
     }
     wal->end = wal_place(1, WAL_HEADER_BYTES);
     return KTH_OK;
@@ -289,7 +290,7 @@ enum kth_status wal_open(const struct wal_options *options,
     KTH_ASSERT(options->segment_bytes <= WAL_SEGMENT_BYTES_MAX);
     KTH_ASSERT(options->segment_bytes % WAL_PAGE_BYTES == 0);
     struct wal *wal = malloc(sizeof(*wal));
-    if (wal == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory for the log");
+    if (wal == NULL) return error_set(err, KTH_ERR_NOMEM, "out of memory while opening the log");
     *wal = (struct wal){.options = *options, .disk = options->disk};
     wal->fill = &wal->groups[0];
     wal->flight = &wal->groups[1];

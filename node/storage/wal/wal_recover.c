@@ -39,15 +39,15 @@ static void name_take(void *context, const char *name)
     uint64_t seq;
     if (r->status != KTH_OK || !wal_name_parse(name, &seq)) return;
     if (seq == 0 || seq > WAL_SEQ_MAX || out->segment_count == SEGMENTS_MAX) {
-        r->status =
-            error_set(r->err, KTH_ERR_CORRUPT, "'%s' is no segment that this node made", name);
+        r->status = error_set(r->err, KTH_ERR_CORRUPT,
+                              "'%s' is not a log segment that this node created", name);
         return;
     }
     if (out->segment_count > 0) {
         uint64_t next = out->segments[out->segment_count - 1].header.seq + 1;
         if (seq != next) {
             r->status = error_set(r->err, KTH_ERR_CORRUPT,
-                                  "log segment wal-%016llx is missing (the one after it is %s); %s",
+                                  "log segment wal-%016llx is missing (the next file is %s); %s",
                                   (unsigned long long)next, name, STORAGE_ADVICE);
             return;
         }
@@ -56,7 +56,8 @@ static void name_take(void *context, const char *name)
         size_t capacity = r->capacity == 0 ? 16 : r->capacity * 2;
         struct wal_segment *segments = realloc(out->segments, capacity * sizeof(segments[0]));
         if (segments == NULL) {
-            r->status = error_set(r->err, KTH_ERR_NOMEM, "no memory for the list of segments");
+            r->status =
+                error_set(r->err, KTH_ERR_NOMEM, "out of memory for the list of log segments");
             return;
         }
         out->segments = segments;
@@ -118,7 +119,7 @@ static enum kth_status record_take(struct recovery *r, uint64_t place,
     if (record->mark > out->mark) out->mark = record->mark;
     if (record->kind == WAL_KIND_MARK || record->kind == WAL_KIND_END) return KTH_OK;
     if (record->index == 0 || record->index > WAL_INDEX_MAX) {
-        return damaged(r, place, "an index out of range");
+        return damaged(r, place, "entry index out of range");
     }
 
     /* The first entry or reset can have any index, because earlier entries were compacted. An entry
@@ -128,7 +129,7 @@ static enum kth_status record_take(struct recovery *r, uint64_t place,
     if (record->kind == WAL_KIND_RESET || starts) {
         wal_index_reset(index, record->index);
     } else if (record->index > wal_index_last(index) + 1) {
-        return damaged(r, place, "entries before it are missing");
+        return damaged(r, place, "earlier entries are missing");
     } else {
         wal_index_truncate(index, record->index);
     }
@@ -140,7 +141,7 @@ static enum kth_status record_take(struct recovery *r, uint64_t place,
         .type = record->type,
     };
     if (!wal_index_push(index, &item)) {
-        return error_set(r->err, KTH_ERR_NOMEM, "no memory for the index of the log");
+        return error_set(r->err, KTH_ERR_NOMEM, "out of memory for the log index");
     }
     return KTH_OK;
 }
@@ -158,7 +159,7 @@ static enum kth_status behind_end_check(struct recovery *r, uint32_t offset)
         bool header_sound = header->segment_bytes - offset >= WAL_RECORD_BYTES &&
                             wal_record_decode(r->bytes + offset, header->nonce, offset, &record);
         if (header_sound && record.mark > out->end) {
-            return damaged(r, out->end, "a later record says that it was safely written");
+            return damaged(r, out->end, "a later record proves that this data was durable");
         }
         if (header_sound || (!header->recycled && get_u64(r->bytes + offset) != 0)) {
             dirty_end = offset + (header_sound ? WAL_RECORD_BYTES : 8u);
@@ -167,7 +168,7 @@ static enum kth_status behind_end_check(struct recovery *r, uint32_t offset)
     }
     if (dirty_end == 0) return KTH_OK;
     if (r->leftover_count == sizeof(r->leftovers) / sizeof(r->leftovers[0])) {
-        return damaged(r, out->end, "it is followed by unfinished writes in too many segments");
+        return damaged(r, out->end, "too many later segments contain unfinished writes");
     }
     r->leftovers[r->leftover_count++] = (struct leftover){.seq = header->seq, .end = dirty_end};
     return KTH_OK;
@@ -266,8 +267,8 @@ static enum kth_status settle(struct recovery *r)
     if (out->cut && r->options->on_note != NULL) {
         char text[160];
         (void)snprintf(text, sizeof(text),
-                       "log: an unfinished write after wal-%016llx offset %u was cut off; nothing "
-                       "before it is affected",
+                       "log: discarded an unfinished write after wal-%016llx offset %u; earlier "
+                       "entries are not affected",
                        (unsigned long long)wal_place_seq(out->end), wal_place_offset(out->end));
         r->options->on_note(r->options->context, text);
     }

@@ -82,7 +82,7 @@ static enum kth_status file_create(struct disk *disk, uint32_t bytes, struct dis
     /* Check first, so that a doomed attempt does not fill a nearly full disk completely. */
     if (free_bytes < bytes) {
         return error_set(err, KTH_ERR_NOSPACE,
-                         "a log segment needs %u bytes, the disk has only %llu left", bytes,
+                         "a log segment needs %u bytes, but the disk has only %llu free", bytes,
                          (unsigned long long)free_bytes);
     }
     const int flags = DISK_OPEN_WRITE | DISK_OPEN_CREATE | DISK_OPEN_LOG;
@@ -144,12 +144,14 @@ static enum kth_status read_all(struct disk *disk, struct disk_file *file, uint6
     enum kth_status status = disk->ops->size(file, &size, err);
     if (status != KTH_OK) return status;
     if (size < WAL_SEGMENT_BYTES_MIN || size > WAL_SEGMENT_BYTES_MAX) {
-        return error_set(err, KTH_ERR_CORRUPT, "wal-%016llx is %llu bytes long, no segment is; %s",
+        return error_set(err, KTH_ERR_CORRUPT,
+                         "wal-%016llx has an invalid segment size of %llu bytes; %s",
                          (unsigned long long)seq, (unsigned long long)size, STORAGE_ADVICE);
     }
     buffer_clear(bytes);
     uint8_t *to = buffer_grow(bytes, (size_t)size);
-    if (to == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory to read a log segment");
+    if (to == NULL)
+        return error_set(err, KTH_ERR_NOMEM, "out of memory while reading a log segment");
     return disk->ops->read(file, 0, to, (size_t)size, err);
 }
 
@@ -160,11 +162,11 @@ static enum kth_status header_check(uint64_t seq, const struct buffer *bytes,
     struct wal_header header = {0};
     enum kth_status status = wal_header_decode(bytes->data, &header);
     if (status == KTH_ERR_VERSION) {
-        return error_set(err, status, "wal-%016llx was written by a later version of kathikond",
+        return error_set(err, status, "wal-%016llx was written by a newer version of kathikond",
                          (unsigned long long)seq);
     }
     if (status != KTH_OK) {
-        return error_set(err, status, "wal-%016llx: its header is damaged; %s",
+        return error_set(err, status, "wal-%016llx has a damaged header; %s",
                          (unsigned long long)seq, STORAGE_ADVICE);
     }
     if (header.seq != seq) {
@@ -174,7 +176,7 @@ static enum kth_status header_check(uint64_t seq, const struct buffer *bytes,
     }
     if (header.segment_bytes != bytes->size) {
         return error_set(
-            err, KTH_ERR_CORRUPT, "wal-%016llx is %zu bytes long, its header says %u; %s",
+            err, KTH_ERR_CORRUPT, "wal-%016llx is %zu bytes long, but its header specifies %u; %s",
             (unsigned long long)seq, bytes->size, header.segment_bytes, STORAGE_ADVICE);
     }
     *header_out = header;

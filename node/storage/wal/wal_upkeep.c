@@ -103,11 +103,11 @@ static void chores_done(struct disk_work *work)
     } else {
         if (chores->made != NULL && !wal_segment_push(wal, &chores->make, chores->made)) {
             wal->disk->ops->close(chores->made);
-            (void)error_set(&err, KTH_ERR_NOMEM, "no memory for the list of segments");
+            (void)error_set(&err, KTH_ERR_NOMEM, "out of memory for the list of log segments");
             wal_fail(wal, &err);
         }
         if (wal->space_short)
-            wal_log_event(wal, "log: there is disk space for the next segment again");
+            wal_log_event(wal, "log: disk space for the next segment is available again");
         wal->space_short = false;
     }
     wal_chores_consider(wal);

@@ -46,7 +46,7 @@ printf 'not as it was' | dd of="$scratch/damaged" bs=1 seek=100000 conv=notrunc 
 for broken in damaged cut; do
   head -c 90000 "$scratch/backup" >"$scratch/cut"
   "$kathikond" --verify "$scratch/$broken" >"$scratch/out" 2>&1 && fail "a $broken backup is called sound"
-  expect_text "$scratch/out" 'take another backup'
+  expect_text "$scratch/out" 'use another backup'
 done
 passed 'a damaged backup is known as one'
 

@@ -69,7 +69,7 @@ start_node 3 --tls_cert "$certs/node-2.crt" --tls_key "$certs/node-2.key"
 code=0
 wait "${nodes[3]}" || code=$?
 [ "$code" = 78 ] || fail "node 3 with the certificate of node 2 ends with $code"
-expect_text "$scratch/log3" 'is no certificate for node-3.kathikon'
+expect_text "$scratch/log3" 'is not a valid certificate for node-3.kathikon'
 pick_port && web=$port
 start_node 3 --tls_clients yes --http_tls yes --listen_http "127.0.0.1:$web"
 all=127.0.0.1:${clients[3]}
@@ -140,10 +140,10 @@ within 10 kept 2 || fail 'the certificate of another node is taken'
 cp "$scratch/other/node-1.crt" "$scratch/other/node-1.key" "$certs/"
 kill -HUP "${nodes[1]}"
 within 10 kept 3 || fail 'the certificate of another authority is taken'
-grep -q 'is no certificate for node-1.kathikon' "$scratch/log1" || fail 'nobody says what is wrong'
+grep -q 'is not a valid certificate for node-1.kathikon' "$scratch/log1" || fail 'nobody says what is wrong'
 "$kathikond" --data "$scratch/x" --listen_client 127.0.0.1:1 --listen_peer 127.0.0.1:2 --tls_ca "$certs/ca.crt" --tls_cert "$certs/node-1.crt" \
   --tls_key "$certs/node-1.key" --check-config >/dev/null 2>"$scratch/out" && fail 'a node would refuse to start, and the check does not'
-expect_text "$scratch/out" 'is no certificate for node-1.kathikon'
+expect_text "$scratch/out" 'is not a valid certificate for node-1.kathikon'
 rm "$certs"/node-1.*
 DAYS=0 deploy/tls/make-certs "$certs" node 1 >/dev/null || fail 'no certificate that has ended'
 check_fails() {
@@ -169,7 +169,7 @@ check_home() {
     --check-config >/dev/null 2>"$scratch/out"
 }
 check_home && fail 'the service could not read its key, and the check does not say so'
-expect_text "$scratch/out" "user $user may not read '$certs/node-1.key'"
+expect_text "$scratch/out" "user $user has no permission to read '$certs/node-1.key'"
 chown "$user" "$certs/node-1.key" && chmod 400 "$certs/node-1.key"
 check_home || fail "the owner may not read the key: $(cat "$scratch/out")"
 passed 'a check reads the files as the service does'

@@ -412,7 +412,7 @@ TEST(lengths_of_2_to_the_63_are_refused)
 TEST(entries_that_are_announced_must_be_there)
 {
     static const struct change changes[] = {
-        {"heartbeat", 40, 64, 4, "entry count is 64, must be at most what the frame holds"},
+        {"heartbeat", 40, 64, 4, "entry count is 64, must be small enough to fit in the frame"},
         {"append_entries", 40, 5, 4, "entry"},
         {"append_entries", 40, 3, 4, "must be"}, /* one less than there are */
         {"append_entries", 40, PEER_ENTRIES_MAX + 1, 4, "at most 1024"},

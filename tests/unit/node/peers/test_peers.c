@@ -177,7 +177,7 @@ TEST(a_name_that_is_not_known_is_said_once)
     options.member_count = 1;
     one->stopped = false;
     assert_int_equal(peers_start(&options, &one->peers, &err), KTH_OK);
-    RUN_UNTIL(fixture, strstr(one->notes, "cannot look up 'no-such-host.invalid'") != NULL);
+    RUN_UNTIL(fixture, strstr(one->notes, "cannot resolve 'no-such-host.invalid'") != NULL);
     run_for(fixture, 300);
     assert_int_equal(one->note_count[1], 1);
 }
@@ -255,11 +255,11 @@ TEST(an_open_port_is_refused_with_words_that_say_what_to_do)
     for (size_t i = 0; i < 2; i++) {
         assert_int_equal(try_start(fixture, open[i], NULL, 0, &err), KTH_ERR_REFUSED);
         assert_non_null(strstr(err.text, open[i]));
-        assert_non_null(strstr(err.text, "listen on 127.0.0.1:7400, or give --insecure"));
+        assert_non_null(strstr(err.text, "listen on 127.0.0.1:7400, or use --insecure"));
     }
     struct peers_member far = {.id = 2, .address = "192.0.2.7:7400"};
     assert_int_equal(try_start(fixture, "127.0.0.1:0", &far, 1, &err), KTH_ERR_REFUSED);
-    assert_non_null(strstr(err.text, "node 2: 192.0.2.7:7400 is another machine"));
+    assert_non_null(strstr(err.text, "node 2: 192.0.2.7:7400 is on another machine"));
 
     struct node *node = node_of(fixture, 1); /* with --insecure it is taken */
     node_start(fixture, 1, 0);

@@ -99,7 +99,8 @@ TEST(a_hello_from_or_for_someone_else_is_refused)
         assert_int_equal(stranger_end(fixture, fd), 0);
     }
     assert_int_equal(node_of(fixture, 1)->hello_count, count);
-    assert_non_null(strstr(node_of(fixture, 1)->notes, "hello is for node 3, this is node 1"));
+    assert_non_null(
+        strstr(node_of(fixture, 1)->notes, "hello is addressed to node 3, but this is node 1"));
     check_unharmed(fixture);
 }
 
@@ -138,7 +139,7 @@ TEST(a_stranger_that_trickles_its_hello_is_closed_in_time)
     free(frame);
     assert_true(sent < size - 1);
     assert_int_equal(close(fd), 0);
-    assert_non_null(strstr(node_of(fixture, 1)->notes, "no hello in time"));
+    assert_non_null(strstr(node_of(fixture, 1)->notes, "timed out waiting for the hello"));
     assert_int_equal(node_of(fixture, 1)->hello_count, 0);
 }
 

@@ -383,9 +383,9 @@ static void a_folder_that_cannot_be_locked_is_refused_with_the_cause(void **stat
     struct data_dir look;
     lock_error = ENOLCK;
     assert_int_equal(data_dir_look(rig->path, &look, &rig->err), KTH_ERR_IO);
-    assert_non_null(strstr(rig->err.text, "has no locks"));
+    assert_non_null(strstr(rig->err.text, "does not support locks"));
     assert_int_equal(data_dir_open(rig->path, &look, &rig->err), KTH_ERR_IO);
-    assert_non_null(strstr(rig->err.text, "has no locks"));
+    assert_non_null(strstr(rig->err.text, "does not support locks"));
 }
 
 /* Whose lock cannot be seen may be in use: here its name leads nowhere. */

@@ -147,7 +147,7 @@ TEST(a_machine_without_ipv6_says_so_unless_ipv4_works)
         const char *text;
         const char *words;
     } cases[] = {
-        {"[::]:7600", "cannot listen on [::]:7600: this machine has no IPv6, 0.0.0.0 stands for"},
+        {"[::]:7600", "cannot listen on [::]:7600: this machine has no IPv6; use 0.0.0.0"},
         {"[::1]:7600", "cannot listen on [::1]:7600: this machine has no IPv6"},
     };
     struct listeners listeners;

@@ -156,7 +156,7 @@ TEST(claims_that_wait_at_the_leader_leave_room_for_others)
     }
     RIG_WAIT(leader->pending_count == WAITING);
     client_request(client, WAITING + 1, 0, command_claim_bytes(60000));
-    expect_error(client, FRAME_ERROR, WAITING + 1, KTH_ERR_OVERLOADED, "at the leader");
+    expect_error(client, FRAME_ERROR, WAITING + 1, KTH_ERR_OVERLOADED, "connect to the leader");
     client_heartbeat(client, WAITING + 2, 0);
     RIG_WAIT(leader->pending_count == WAITING + 1);
     fake_service_echo(leader);

@@ -118,7 +118,7 @@ TEST(who_loses_his_rights_gets_nothing_more)
     assert_int_equal(fake->pending_count, 2); /* nobody has looked */
     fake_service_answer(fake, 0, KTH_OK, slice_text("a job"));
     fake->rights_index++; /* in the same turn */
-    expect_error(eve, FRAME_ERROR, 0, KTH_ERR_REFUSED, "rights");
+    expect_error(eve, FRAME_ERROR, 0, KTH_ERR_REFUSED, "permissions");
     assert_int_equal(fake->pending_count, 0);
     assert_true(client_ended(eve));
     client_heartbeat(ada, 1, 0);

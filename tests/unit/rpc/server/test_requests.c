@@ -264,7 +264,7 @@ TEST(a_number_in_use_or_zero_ends_the_connection)
     struct client *client = client_greet(0);
     client_heartbeat(client, 5, 0);
     client_heartbeat(client, 5, 0);
-    expect_error(client, FRAME_ERROR, 0, KTH_ERR_INVALID, "unanswered");
+    expect_error(client, FRAME_ERROR, 0, KTH_ERR_INVALID, "outstanding");
     assert_true(client_ended(client));
     client_close(client);
     RIG_WAIT(fake->pending_count == 0);

@@ -117,7 +117,7 @@ TEST(frames_of_a_server_are_refused_from_a_client)
         struct frame frame = {.type = types[i]};
         struct client *client = client_greet(0);
         client_send(client, &frame);
-        expect_error(client, FRAME_ERROR, 0, KTH_ERR_FORMAT, "does not send");
+        expect_error(client, FRAME_ERROR, 0, KTH_ERR_FORMAT, "unexpected frame type");
         assert_true(client_ended(client));
         client_close(client);
     }
