@@ -20,7 +20,7 @@ bool tool_use_token_file(const char *path, bool wins)
 {
     if (wins && user_token() != NULL) (void)unsetenv("KATHIKON_TOKEN");
     if (setenv("KATHIKON_TOKEN_FILE", path, wins ? 1 : 0) == 0) return true;
-    tool_message("no memory for the name of a file");
+    tool_message("out of memory while setting KATHIKON_TOKEN_FILE");
     return false;
 }
 
@@ -28,7 +28,7 @@ bool tool_export_user_token(void)
 {
     const char *token = user_token();
     if (token == NULL || setenv("KATHIKON_USER_TOKEN", token, 1) == 0) return true;
-    tool_message("no memory for the environment of commands");
+    tool_message("out of memory while setting KATHIKON_USER_TOKEN");
     return false;
 }
 /* NOLINTEND(concurrency-mt-unsafe) */

@@ -143,7 +143,7 @@ static int completion_run(struct tool *tool)
     if (strcmp(tool->argv[0], "zsh") == 0) {
         (void)puts("#compdef kathikon\nautoload -U +X bashcompinit && bashcompinit");
     } else if (strcmp(tool->argv[0], "bash") != 0) {
-        return tool_usage(tool, "known are bash and zsh, not '%s'", tool->argv[0]);
+        return tool_usage(tool, "unsupported shell '%s': expected bash or zsh", tool->argv[0]);
     }
     script_print();
     return TOOL_OK;
@@ -151,7 +151,8 @@ static int completion_run(struct tool *tool)
 
 const struct tool_command command_completion = {
     "completion", "bash|zsh",
-    "print a script that completes commands and flags in the shell\n"
-    "Put `source <(kathikon completion bash)` into ~/.bashrc, or the same with zsh into\n"
-    "~/.zshrc.\n",
+    "print a shell completion script\n"
+    "Add `source <(kathikon completion bash)` to ~/.bashrc, or `source <(kathikon completion "
+    "zsh)`\n"
+    "to ~/.zshrc.\n",
     NULL, completion_run};

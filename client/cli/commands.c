@@ -11,12 +11,12 @@ const struct tool_command *const commands[] = {TOOL_COMMANDS(TOOL_COMMAND_ENTRY)
 /* Indexed by enum tool_global. */
 const struct tool_flag global_flags[] = {
     {"nodes", "HOST:PORT,...",
-     .help = "client ports of any of the cluster's nodes (127.0.0.1:7600)"},
-    {"token-file", "FILE", .help = "a file with your token, if the cluster has users"},
-    {"timeout", "DURATION", .help = "the deadline of each call (30s)"},
+     .help = "client addresses of one or more nodes (default: 127.0.0.1:7600)"},
+    {"token-file", "FILE", .help = "read the access token from this file"},
+    {"timeout", "DURATION", .help = "timeout for each request, including retries (default: 30s)"},
     {"json", .help = "print JSON instead of text"},
-    {"yes", .help = "do not ask before something is deleted"},
-    {"color", "WHEN", "use colours: auto (on a terminal), always or never",
+    {"yes", .help = "do not ask for confirmation"},
+    {"color", "WHEN", "when to use color: auto (default), always or never",
      .choice = "auto|always|never"},
     {"help", .help = "print this help"},
     {"version", .help = "print the version"},

@@ -56,8 +56,8 @@ static const char *key_unknown(const char *key)
         suggest_consider(&nearest, keys[i].name);
     }
     (void)snprintf(message, sizeof(message),
-                   "there is no key '%.40s'%s%s%s; known are nodes, timeout, color and token_file",
-                   key, nearest.name == NULL ? "" : ", did you mean ",
+                   "unknown key '%.40s'%s%s%s (valid: nodes, timeout, color, token_file)", key,
+                   nearest.name == NULL ? "" : ", did you mean ",
                    nearest.name == NULL ? "" : nearest.name, nearest.name == NULL ? "" : "?");
     return message;
 }
@@ -67,7 +67,7 @@ const char *config_apply_line(struct tool *tool, char *line)
     char *key = trimmed(line);
     if (key[0] == '\0' || key[0] == '#') return NULL;
     char *equals = strchr(key, '=');
-    if (equals == NULL) return "'key = value' is wanted";
+    if (equals == NULL) return "expected 'key = value'";
     *equals = '\0';
     const char *value = unquoted(trimmed(equals + 1));
     key = trimmed(key);
@@ -78,9 +78,9 @@ const char *config_apply_line(struct tool *tool, char *line)
             value = tool->config_nodes;
         }
         if (keys[i].key == TOOL_GLOBAL_TOKEN_FILE) {
-            return tool_use_token_file(value, false) ? NULL : "its value cannot be used";
+            return tool_use_token_file(value, false) ? NULL : "invalid value";
         }
-        return tool_global_set(tool, keys[i].key, value) ? NULL : "its value cannot be used";
+        return tool_global_set(tool, keys[i].key, value) ? NULL : "invalid value";
     }
     return key_unknown(key);
 }

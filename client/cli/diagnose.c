@@ -33,12 +33,12 @@ static const char *protocol_mismatch(enum port_protocol protocol)
 {
     bool tls = diagnosis.client->tls != NULL;
     if (protocol == PORT_HTTP) {
-        return "is an HTTP port; a node's client port is wanted, 7600 unless it was set";
+        return "is an HTTP port; use the node's client port (7600 by default)";
     }
     if (protocol == PORT_TLS && !tls) {
-        return "speaks TLS alone; KATHIKON_TLS_CA must name the certificate of its authority";
+        return "requires TLS; set KATHIKON_TLS_CA to the cluster's CA certificate";
     }
-    if (protocol == PORT_CLIENTS && tls) return "speaks no TLS, for which KATHIKON_TLS_CA asks";
+    if (protocol == PORT_CLIENTS && tls) return "does not use TLS, but KATHIKON_TLS_CA is set";
     return NULL;
 }
 
@@ -55,8 +55,7 @@ static bool probe_ports(const struct endpoints *endpoints)
         const char *why = protocol_mismatch(protocol);
         if (why != NULL) mismatches++;
         if (protocol == PORT_CLOSES) {
-            why =
-                "closes connections without a word; is it the port for clients (7600 by default)?";
+            why = "closes connections without responding; is it the client port (7600 by default)?";
         }
         if (why == NULL || diagnosis.found[0] != '\0') continue;
         endpoint_show(node, address);
@@ -71,11 +70,11 @@ static void print_waiting(const struct calls *calls)
     endpoint_show(&calls->endpoints.nodes[calls->node], address);
     diagnosis.printed = true;
     if (diagnosis.found[0] != '\0') {
-        tool_message("waits for a node: %s", diagnosis.found);
+        tool_message("waiting for a node: %s", diagnosis.found);
     } else if (calls->trouble[0] != '\0') {
-        tool_message("waits for a node: %s", calls->trouble);
+        tool_message("waiting for a node: %s", calls->trouble);
     } else {
-        tool_message("waits for a node: %s does not answer yet", address);
+        tool_message("waiting for a node: %s has not responded yet", address);
     }
 }
 
@@ -86,8 +85,9 @@ static void print_slow_response(const struct calls *calls)
     char address[ENDPOINT_TEXT_SIZE];
     endpoint_show(&calls->endpoints.nodes[calls->node], address);
     diagnosis.printed = true;
-    tool_message("waits for an answer of %s; kathikon cluster status tells if there is a leader",
-                 address);
+    tool_message(
+        "waiting for a response from %s; run kathikon cluster status to check for a leader",
+        address);
 }
 
 /* Probes the ports and prints a message when either is due. Called while no node has accepted the
@@ -170,8 +170,7 @@ bool leader_check(const struct kth_member_list *list)
         if (member->leader) return false;
         if (strcmp(member->state, "left behind") == 0) {
             tool_message("node %" PRIu64
-                         " was left behind: another one was made a new cluster, which "
-                         "serves instead",
+                         " is fenced off: a forced recovery created a new cluster without it",
                          member->id);
             return true;
         }
@@ -180,12 +179,12 @@ bool leader_check(const struct kth_member_list *list)
         reachable += member->self || member->connected;
     }
     if (reachable > voters / 2) {
-        tool_message("no node leads now: one is being elected");
+        tool_message("there is no leader: an election is in progress");
     } else {
-        tool_message(
-            "no node leads: of %zu voters %zu %s there, and %zu are needed; no job is taken or "
-            "given out until then",
-            voters, reachable, reachable == 1 ? "is" : "are", voters / 2 + 1);
+        tool_message("there is no leader: of %zu voters, %zu %s reachable and %zu are required; "
+                     "jobs cannot be "
+                     "enqueued or claimed until a majority is back",
+                     voters, reachable, reachable == 1 ? "is" : "are", voters / 2 + 1);
     }
     return true;
 }

@@ -118,7 +118,7 @@ static bool is_missing(const struct tool_flag *flag, const char *text)
 {
     if (text == NULL || text[0] != '\0') return false;
     if (strcmp(flag->value, "TEXT") == 0 || strcmp(flag->value, "CURSOR") == 0) return false;
-    tool_message("--%s needs a value (%s), and an empty one was given", flag->name, flag->value);
+    tool_message("--%s requires a value (%s), but the value is empty", flag->name, flag->value);
     return true;
 }
 
@@ -197,7 +197,7 @@ bool tool_needs(const struct tool *tool, const char *name, const char *other)
 {
     bool met = tool_given(tool, other);
     if (!tool_given(tool, name) || met) return true;
-    (void)tool_usage(tool, "--%s needs --%s", name, other);
+    (void)tool_usage(tool, "--%s requires --%s", name, other);
     return false;
 }
 
@@ -205,7 +205,7 @@ bool tool_excludes(const struct tool *tool, const char *name, const char *other)
 {
     bool both = tool_given(tool, other);
     if (!tool_given(tool, name) || !both) return true;
-    (void)tool_usage(tool, "--%s and --%s exclude each other", name, other);
+    (void)tool_usage(tool, "--%s and --%s cannot be used together", name, other);
     return false;
 }
 
@@ -218,11 +218,11 @@ bool tool_arguments(const struct tool *tool, int low, int high)
         char words[128];
         (void)snprintf(words, sizeof(words), "%s %s", tool->command->name, tool->argv[0]);
         const char *meant = commands_nearest(words);
-        (void)tool_usage(tool, "'%s' is one argument too many%s%s%s", tool->argv[0],
-                         meant == NULL ? "" : ", unless '", meant == NULL ? "" : meant,
-                         meant == NULL ? "" : "' is meant");
+        (void)tool_usage(tool, "unexpected argument '%s'%s%s%s", tool->argv[0],
+                         meant == NULL ? "" : " (did you mean '", meant == NULL ? "" : meant,
+                         meant == NULL ? "" : "'?)");
     } else {
-        (void)tool_usage(tool, "it takes %s, and %d arguments were given", tool->command->arguments,
+        (void)tool_usage(tool, "expected %s, but got %d argument(s)", tool->command->arguments,
                          tool->argc);
     }
     return false;

@@ -24,22 +24,27 @@ static void command_line(const struct tool_command *command)
 void help_print(void)
 {
     (void)puts("usage: kathikon [FLAG...] COMMAND [FLAG...] [ARGUMENT...]\n\n"
-               "The command line of Kathikon, a replicated job queue. "
-               "`kathikon COMMAND --help` says more.\n\ncommands:");
+               "The CLI for Kathikon, a replicated job queue. "
+               "Run `kathikon COMMAND --help` for details.\n\ncommands:");
     for (size_t i = 0; commands[i] != NULL; i++) {
         command_line(commands[i]);
     }
-    (void)puts("\nflags of every command:");
+    (void)puts("\nglobal flags:");
     flags_print(global_flags);
     (void)puts(
-        "\nA flag wins over the environment (KATHIKON_NODES, KATHIKON_TOKEN, KATHIKON_TOKEN_FILE,\n"
-        "KATHIKON_TIMEOUT, KATHIKON_COLOR, NO_COLOR), that over ~/.config/kathikon/config (nodes,\n"
-        "token_file, timeout, color).\n"
-        "exit codes: 0 done, 1 refused or failed, 2 wrong arguments, 3 there is no such job or "
-        "other\n"
-        "thing, 4 no node answered in time, 5 sent, but the outcome is not known: send it again "
-        "with\n"
-        "the same id; wait has 6 and 7, and chaos has 8.");
+        "\nFlags override the environment (KATHIKON_NODES, KATHIKON_TOKEN, KATHIKON_TOKEN_FILE,\n"
+        "KATHIKON_TIMEOUT, KATHIKON_COLOR, NO_COLOR). The environment overrides the configuration\n"
+        "file ~/.config/kathikon/config (nodes, token_file, timeout, color).\n\n"
+        "exit codes:\n"
+        "  0  success\n"
+        "  1  the request was rejected or failed\n"
+        "  2  invalid arguments or configuration\n"
+        "  3  the job, queue or other object was not found\n"
+        "  4  timeout, or no node is reachable\n"
+        "  5  the outcome is unknown; retry with the same id\n"
+        "  6  wait: the job was cancelled\n"
+        "  7  wait, batch wait: the job was discarded, or the batch failed\n"
+        "  8  chaos: a job was lost or completed twice");
 }
 
 bool help_group(const char *word)
@@ -69,7 +74,7 @@ void help_command(const struct tool_command *command)
         (void)puts("\nflags:");
         flags_print(command->flags);
     }
-    (void)puts("\nflags of every command:");
+    (void)puts("\nglobal flags:");
     flags_print(global_flags);
     examples_print(command);
 }

@@ -28,10 +28,9 @@ static int command_unknown(const char *words, const char *word)
     const char *meant = commands_nearest(words);
     if (meant == NULL) meant = commands_nearest(word);
     if (meant == NULL) {
-        tool_message("there is no command '%s'; see kathikon --help", words);
+        tool_message("unknown command '%s'; see kathikon --help", words);
     } else {
-        tool_message("there is no command '%s'; did you mean '%s'? See kathikon --help", words,
-                     meant);
+        tool_message("unknown command '%s'; did you mean '%s'? See kathikon --help", words, meant);
     }
     return TOOL_USAGE;
 }
@@ -96,7 +95,7 @@ static int tool_run(struct tool *tool)
         return TOOL_OK;
     }
     if (tool->argc == 0) {
-        tool_message("a command is missing; see kathikon --help");
+        tool_message("no command given; see kathikon --help");
         return TOOL_USAGE;
     }
     return command_run(tool);
@@ -112,9 +111,9 @@ static int output_end(int code)
     if (fflush(stdout) != 0) lost = true;
     if (!lost) return code;
     /* errno is lost if the write failed earlier, inside the command. */
-    const char *why = "its reader or its disk takes no more";
+    const char *why = "the pipe is closed or the disk is full";
     if (errno != 0) why = strerror(errno); /* NOLINT(concurrency-mt-unsafe): one thread */
-    tool_message("the result could not be written: %s", why);
+    tool_message("cannot write the output: %s", why);
     bool of_result = code == TOOL_OK || code == TOOL_CANCELLED || code == TOOL_DISCARDED;
     return of_result ? TOOL_REFUSED : code;
 }

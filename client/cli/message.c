@@ -25,6 +25,6 @@ void tool_message(const char *format, ...)
     int size = vasprintf(&message, format, args);
     va_end(args);
     if (size >= 0) hide_tokens(message);
-    (void)fprintf(stderr, "kathikon: %s\n", size >= 0 ? message : "no memory for an error's words");
+    (void)fprintf(stderr, "kathikon: %s\n", size >= 0 ? message : "out of memory");
     if (size >= 0) free(message);
 }

@@ -34,7 +34,7 @@ static enum port_protocol probe_address(const struct addrinfo *address, uint64_t
     /* The request must be at least as long as a frame header, or a client port would wait for
      * more. */
     static const char request[] =
-        "GET / HTTP/1.0\r\nUser-Agent: kathikon, which asks what speaks here\r\n\r\n";
+        "GET / HTTP/1.0\r\nUser-Agent: kathikon (probing this port's protocol)\r\n\r\n";
     enum port_protocol protocol = PORT_SILENT;
     int fd = socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0) return PORT_SILENT;

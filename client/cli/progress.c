@@ -23,7 +23,7 @@ void progress_show(struct progress *progress, uint64_t bytes, uint64_t items)
     progress->drawn_ms = now;
     uint64_t ms = now - progress->began_ms + 1;
     if (progress->total == 0) {
-        (void)fprintf(stderr, "\r\033[K%" PRIu64 " jobs, %" PRIu64 " a second", items,
+        (void)fprintf(stderr, "\r\033[K%" PRIu64 " jobs, %" PRIu64 " per second", items,
                       items * 1000 / ms);
     } else {
         char bar[BAR_WIDTH + 1];
@@ -33,8 +33,9 @@ void progress_show(struct progress *progress, uint64_t bytes, uint64_t items)
             bar[i] = i < percent * BAR_WIDTH / 100 ? '#' : '.';
         }
         bar[BAR_WIDTH] = '\0';
-        (void)fprintf(stderr, "\r\033[K[%s] %3" PRIu64 "%%  %" PRIu64 " jobs, %" PRIu64 " a second",
-                      bar, percent, items, items * 1000 / ms);
+        (void)fprintf(stderr,
+                      "\r\033[K[%s] %3" PRIu64 "%%  %" PRIu64 " jobs, %" PRIu64 " per second", bar,
+                      percent, items, items * 1000 / ms);
     }
     (void)fflush(stderr);
 }

@@ -33,17 +33,17 @@ int tool_confirm(const struct tool *tool, const char *format, ...)
     (void)vsnprintf(message, sizeof(message), format, args);
     va_end(args);
     if (isatty(STDIN_FILENO) == 0 || isatty(STDERR_FILENO) == 0) {
-        tool_message("%s: %s; say --yes to do it", tool->command->name, message);
+        tool_message("%s: %s; pass --yes to confirm", tool->command->name, message);
         return TOOL_REFUSED;
     }
-    (void)fprintf(stderr, "%s. Go on? [y/N] ", message);
+    (void)fprintf(stderr, "%s. Continue? [y/N] ", message);
     (void)fflush(stderr);
     if (fgets(answer, sizeof(answer), stdin) != NULL &&
         (strcmp(answer, "y\n") == 0 || strcmp(answer, "Y\n") == 0 ||
          strcmp(answer, "yes\n") == 0)) {
         return TOOL_OK;
     }
-    tool_message("nothing was done");
+    tool_message("aborted; nothing was changed");
     return TOOL_REFUSED;
 }
 
@@ -67,10 +67,10 @@ static void warn_of_silent_nodes(const struct tool *tool, const struct survey *s
     for (uint32_t i = 0; i < survey->count; i++) {
         if (survey->cluster_ids[i] != 0) continue;
         endpoint_show(&tool->client->share.calls.endpoints.nodes[i], address);
-        tool_message(
-            "warning: %s did not name its cluster. If --force-new-cluster was run on that node, "
-            "this backup may be of the old cluster",
-            address);
+        tool_message("warning: %s did not report its cluster id. If --force-new-cluster was run on "
+                     "that node, "
+                     "this backup may come from the old cluster",
+                     address);
     }
 }
 
@@ -93,7 +93,7 @@ static bool cluster_pin(struct tool *tool)
     if (other != 0) {
         tool_message("warning: the listed nodes belong to unrelated clusters, %016" PRIx64
                      " and %016" PRIx64
-                     ", and either may answer: list only the nodes of one cluster",
+                     ", and either may respond; list only the nodes of one cluster",
                      one, other);
     }
     tool->lists_old_cluster = successor != 0;
@@ -130,11 +130,12 @@ static void print_no_local_node(void)
     const char *url = getenv("KATHIKON_URL"); /* NOLINT(concurrency-mt-unsafe): one thread */
     if (url != NULL && url[0] != '\0') {
         tool_message(
-            "KATHIKON_URL names HTTP ports, which this tool does not use: set KATHIKON_NODES to "
-            "the client ports of these nodes, 7600 unless they were set");
+            "the CLI does not use the HTTP ports in KATHIKON_URL; set KATHIKON_NODES to the client "
+            "ports of those nodes (7600 by default)");
     } else {
-        tool_message("no node was named, with --nodes or KATHIKON_NODES, and none runs here: "
-                     "kathikond --data DIR starts one");
+        tool_message(
+            "no node is running on this machine; set --nodes or KATHIKON_NODES, or start a node "
+            "with kathikond --data DIR");
     }
 }
 

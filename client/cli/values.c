@@ -45,25 +45,24 @@ bool value_duration(const char *option, const char *text, uint64_t low_ms, uint6
     }
     if (option == NULL) return false;
     tool_message(
-        "%s: '%s' is not a duration from %llums to %llums (write 250ms, 30s, 5m, 2h or 1d)", option,
-        text, (unsigned long long)low_ms, (unsigned long long)high_ms);
+        "%s: '%s' is not a duration from %llums to %llums (examples: 250ms, 30s, 5m, 2h, 1d)",
+        option, text, (unsigned long long)low_ms, (unsigned long long)high_ms);
     return false;
 }
 
 bool value_time(const char *option, const char *text, uint64_t *ms_out)
 {
     if (user_input_time(text, ms_out)) return true;
-    tool_message(
-        "%s: '%s' is not a time from 1970 to 9999 with its zone (write 2026-11-25T12:00:00Z or "
-        "2026-11-25T13:00:00+01:00)",
-        option, text);
+    tool_message("%s: '%s' is not a time between 1970 and 9999 with a time zone (examples: "
+                 "2026-11-25T12:00:00Z, 2026-11-25T13:00:00+01:00)",
+                 option, text);
     return false;
 }
 
 bool value_id(const char *option, const char *text, struct kth_id *id_out)
 {
     if (kth_id_parse(text, id_out)) return true;
-    tool_message("%s: '%s' is no id (32 hex digits)", option, text);
+    tool_message("%s: '%s' is not a valid id (expected 32 hex digits)", option, text);
     return false;
 }
 

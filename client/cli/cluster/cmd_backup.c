@@ -31,9 +31,8 @@
 static const char *from; /* The value of --from, or NULL for any node. */
 
 static const struct tool_flag backup_flags[] = {
-    {"from", "HOST:PORT", "take the backup from this node (a random node of the cluster)",
-     .text = &from},
-    {"stale", .help = "take what the node has, even if it has no leader or is fenced off"},
+    {"from", "HOST:PORT", "take the backup from this node (default: a random node)", .text = &from},
+    {"stale", .help = "back up the node's state even if it has no leader or is fenced off"},
     TOOL_FLAGS_END};
 
 struct backup_file {
@@ -205,7 +204,8 @@ static int fetch(struct tool *tool, uint64_t spent_ms, struct backup_file *file,
     pin_set(client, pin_get(tool->client));
     status = download(client, index, file, index_out);
     if (status != KTH_OK && file->error == ETIMEDOUT) {
-        tool_message("cluster backup: the output took no bytes for the time of --timeout");
+        tool_message(
+            "cluster backup: timed out because the program reading the output has stalled");
         status = KTH_ERR_TIMEOUT;
     } else if (status != KTH_OK && file->error != 0) {
         tool_message("%s: %s", file->path,
@@ -249,7 +249,7 @@ static bool part_open(struct backup_file *file)
             return false;
         }
         if (flock(file->fd, LOCK_EX | LOCK_NB) != 0) {
-            tool_message("%s: another backup writes to it", file->part);
+            tool_message("%s: another backup is writing to this file", file->part);
             break;
         }
         if (fstat(file->fd, &mine) == 0 && stat(file->part, &there) == 0 &&
@@ -314,10 +314,11 @@ static bool stream_open(struct backup_file *file)
         tool_message("%s: no program opened this pipe for reading within --timeout", file->path);
         return false;
     }
-    tool_message("%s: %s", file->path,
-                 file->fd < 0
-                     ? strerror(errno) /* NOLINT(concurrency-mt-unsafe): one thread */
-                     : "a backup is no text for a terminal: name a file, or a command behind |");
+    tool_message(
+        "%s: %s", file->path,
+        file->fd < 0
+            ? strerror(errno) /* NOLINT(concurrency-mt-unsafe): one thread */
+            : "cannot write a binary backup to a terminal; specify a file, or pipe the output");
     if (file->fd >= 0) (void)close(file->fd);
     return false;
 }
@@ -328,14 +329,14 @@ static int names_find(const struct tool *tool, struct backup_file *file)
 {
     int code = TOOL_OK;
     if (access(file->path, F_OK) == 0) {
-        code = tool_confirm(tool, "%s is there and will be replaced", file->path);
+        code = tool_confirm(tool, "%s already exists and will be replaced", file->path);
     }
     if (realpath(file->path, file->name) == NULL) {
         (void)snprintf(file->name, sizeof(file->name), "%s", file->path);
     }
     int size = snprintf(file->part, sizeof(file->part), "%s.part", file->name);
     if (size < 0 || (size_t)size >= sizeof(file->part) || strlen(file->path) >= PATH_MAX) {
-        return tool_usage(tool, "FILE is too long");
+        return tool_usage(tool, "the file name is too long");
     }
     return code;
 }
@@ -349,8 +350,9 @@ static int backup_run(struct tool *tool)
     file.timeout_ms = tool->timeout_ms;
     bool streams = is_stream(file.path);
     if (streams && shares_stderr(file.path)) {
-        tool_message("cluster backup: stderr leads into the backup and would damage it; redirect "
-                     "stderr elsewhere");
+        tool_message(
+            "cluster backup: stderr goes to the same stream as the backup and would corrupt it; "
+            "redirect stderr elsewhere");
         return TOOL_USAGE;
     }
     int code = streams ? TOOL_OK : names_find(tool, &file);
@@ -376,9 +378,9 @@ static int backup_run(struct tool *tool)
 
 const struct tool_command command_cluster_backup = {
     "cluster backup", "FILE",
-    "write a backup to a file (- is stdout), while the cluster serves\n"
-    "The backup holds everything that was acknowledged before. `kathikond --verify FILE` checks\n"
-    "it; `kathikond --restore FILE` starts a new cluster from it. If --nodes lists a cluster that\n"
-    "--force-new-cluster created and the cluster that it replaced, the new one is backed up.\n"
-    "--timeout limits the time without progress, not the whole backup.\n",
+    "write an online backup to a file (- for stdout)\n"
+    "The backup contains everything that was acknowledged before the command started. Check it\n"
+    "with `kathikond --verify FILE`, and start a new cluster from it with `kathikond --restore\n"
+    "FILE`. If --nodes lists both sides of a forced recovery (--force-new-cluster), the new\n"
+    "cluster is backed up. --timeout limits the time without progress, not the whole backup.\n",
     backup_flags, backup_run};

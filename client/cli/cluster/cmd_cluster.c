@@ -42,7 +42,7 @@ static int queues_print(const struct tool *tool, const struct kth_queue_list *li
         if (paused[i]) table_color(&table, COLOR_YELLOW);
     }
     table_print(&table);
-    if (list->cursor != NULL) tool_message("there are more: --cursor %s", list->cursor);
+    if (list->cursor != NULL) tool_message("more results: use --cursor %s", list->cursor);
     return TOOL_OK;
 }
 
@@ -61,8 +61,8 @@ static int queues_run(struct tool *tool)
     return code;
 }
 
-const struct tool_command command_queues = {"queues", "", "list queues with their jobs by state",
-                                            page_flags, queues_run};
+const struct tool_command command_queues = {
+    "queues", "", "list queues with their job counts by state", page_flags, queues_run};
 
 static int stats_json(const struct kth_stats *stats)
 {
@@ -111,8 +111,8 @@ static int stats_run(struct tool *tool)
     return TOOL_OK;
 }
 
-const struct tool_command command_stats = {"stats", "", "show the counts of the whole cluster",
-                                           stale_flags, stats_run};
+const struct tool_command command_stats = {
+    "stats", "", "show cluster-wide job counts and statistics", stale_flags, stats_run};
 
 static void member_put(const struct kth_member *member, uint64_t lag_ms)
 {
@@ -158,7 +158,7 @@ static void members_print(const struct kth_member_list *list, const uint64_t *la
         number_or_dash(&table, lag_ms[i] != LAG_UNKNOWN, (lag_ms[i] + 999) / 1000, " s");
     }
     table_print(&table);
-    (void)puts("* the node that answered");
+    (void)puts("* the node that responded");
 }
 
 #define LEVEL_TIMEOUT_MS 2000u /* Keeps an unresponsive node from delaying the output. */
@@ -207,9 +207,9 @@ static int status_run(struct tool *tool)
     } else {
         members_print(list, lag_ms);
         if (possible > level) {
-            (void)printf("All nodes know feature level %" PRIu32
-                         ", and the cluster works at %" PRIu32
-                         ": kathikon cluster upgrade switches on what is new\n",
+            (void)printf("All nodes support feature level %" PRIu32
+                         ", but the cluster is at level %" PRIu32
+                         ". Run kathikon cluster upgrade to enable the new features.\n",
                          possible, level);
         }
     }
@@ -220,9 +220,9 @@ static int status_run(struct tool *tool)
 
 const struct tool_command command_cluster_status = {
     "cluster status", "",
-    "show the nodes, and who leads\n"
-    "LAST is the end of each node's log, as far as the answering node knows it. BEHIND is the age\n"
-    "of the first entry that a node lacks, as the leader said within the last 5 s. A joining node\n"
-    "gets all data first, and then its vote. An emptied node has lost its data folder, and takes\n"
-    "no part until `kathikon cluster replace` takes it back.\n",
+    "show the nodes, their roles and their replication lag\n"
+    "LAST is each node's last log index, as known to the responding node. BEHIND is the age of\n"
+    "the oldest entry that the node lacks, as reported by the leader within the last 5 seconds.\n"
+    "A joining node becomes a voter once it has caught up. An emptied node has lost its data\n"
+    "directory and is excluded until you run `kathikon cluster replace`.\n",
     NULL, status_run};

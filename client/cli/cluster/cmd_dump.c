@@ -87,18 +87,20 @@ static int print_summary(const struct dump_jobs *jobs)
 {
     tool_message("%llu jobs", (unsigned long long)(jobs->jobs - jobs->late));
     if (jobs->late > 0) {
-        tool_message("%llu further lines are of jobs that came or went back during the dump: some "
-                     "stand there twice, and are stored once",
+        tool_message("%llu more lines are for jobs that were enqueued or requeued during the dump; "
+                     "a job that "
+                     "appears twice is loaded only once",
                      (unsigned long long)jobs->late);
     }
     if (jobs->members > 0) {
-        tool_message("%llu of them are in batches, which a dump does not hold: cluster backup does",
+        tool_message("%llu of the jobs belong to batches, which a dump omits; use cluster backup "
+                     "to keep them",
                      (unsigned long long)jobs->members);
     }
     if (jobs->moved == 0) return TOOL_OK;
     tool_message(
-        "cluster dump: jobs were started or ended during the dump, which may have them as they "
-        "were before, so that `cluster load` runs them again: stop workers, and dump again");
+        "cluster dump: jobs started or finished during the dump, so `cluster load` could run them "
+        "again; stop the workers and repeat the dump");
     return TOOL_REFUSED;
 }
 
@@ -114,13 +116,13 @@ static int dump_run(struct tool *tool)
     if (status == KTH_OK) status = dump_jobs_put(&jobs);
     dump_jobs_end(&jobs);
     if (ferror(stdout) != 0 || fflush(stdout) != 0) {
-        tool_message("cluster dump: the output cannot be written");
+        tool_message("cluster dump: cannot write the output");
         return TOOL_REFUSED;
     }
     if (status == KTH_ERR_BEHIND) {
         tool_message(
-            "cluster dump: more happened to jobs than the dump could follow, so some may be "
-            "missing: dump again when less does, or without producers and workers");
+            "cluster dump: jobs changed faster than the dump could follow, so some may be missing; "
+            "repeat the dump under less load, or stop producers and workers first");
         return TOOL_REFUSED;
     }
     return status == KTH_OK ? print_summary(&jobs) : tool_failed(tool, "cluster dump", status);
@@ -128,9 +130,9 @@ static int dump_run(struct tool *tool)
 
 const struct tool_command command_cluster_dump = {
     "cluster dump", "",
-    "print queues, schedules and jobs as JSON lines\n"
-    "Use it to move to another version or another system. For backups `cluster backup` is\n"
-    "better: it is faster, holds everything, and workers need not stop. With --stale it reads\n"
-    "a node that was left behind when another one was made a new cluster: `cluster load`\n"
-    "gives the new cluster the jobs that it lacks.\n",
+    "export queues, schedules and jobs as JSON Lines\n"
+    "Use this to migrate to another version or system. For backups, prefer `cluster backup`,\n"
+    "which is faster, includes everything, and does not require stopping the workers.\n\n"
+    "With --stale, you can dump a node that was fenced off by a forced recovery. `cluster load`\n"
+    "then adds the missing jobs to the new cluster.\n",
     stale_flags, dump_run};

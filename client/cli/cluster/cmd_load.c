@@ -62,7 +62,7 @@ static enum kth_status load_queue(struct load *load, struct dump_line *line)
 {
     struct kth_queue_settings settings;
     const char *name = dump_line_text(line, DUMP_NAME);
-    const char *why = name == NULL ? "a queue without a name" : dump_line_queue(line, &settings);
+    const char *why = name == NULL ? "the queue has no name" : dump_line_queue(line, &settings);
     if (why != NULL) return invalid_line(load, why);
     enum kth_status status =
         kth_queue_set(load->tool->client, name, KTH_QUEUE_ALL, &settings, NULL);
@@ -103,7 +103,7 @@ static enum kth_status keep(FILE *file, struct slice object)
 {
     bool kept = fwrite(object.data, 1, object.size, file) == object.size;
     if (kept && fputc('\n', file) != EOF) return KTH_OK;
-    tool_message("no room for a temporary file");
+    tool_message("cannot write a temporary file; check the free space in /tmp");
     return KTH_ERR_IO;
 }
 
@@ -122,9 +122,10 @@ static void print_last_attempt(const struct kth_id *id)
 {
     char text[KTH_ID_TEXT_SIZE];
     kth_id_format(id, text);
-    tool_message("job %s is stored as a cancelled one, since its last attempt was running: "
-                 "`kathikon retry %s` runs it again",
-                 text, text);
+    tool_message(
+        "job %s was running its last attempt and is stored as cancelled; to run it again, use "
+        "`kathikon retry %s`",
+        text, text);
 }
 
 /* Cancels a failed job that has just been restored. The job was scheduled for OLD_JOB_NEVER_MS, so
@@ -274,14 +275,15 @@ static enum kth_status load_job(struct load *load, struct dump_line *line, bool 
     uint64_t at_ms = 0;
     enum kth_status status;
     if (state == NULL) return invalid_line(load, "state is missing");
-    if (id_text == NULL || !kth_id_parse(id_text, &id)) return invalid_line(load, "id is none");
+    if (id_text == NULL || !kth_id_parse(id_text, &id))
+        return invalid_line(load, "id is missing or invalid");
     if (is_left_out(load, line, &id, state, &status)) return status;
     const char *why = dump_line_job(line, job);
     if (why == NULL) why = dump_line_after(line, job);
     if (why == NULL) why = dump_line_trace(line, &load->traces[load->count]);
     if (why == NULL && (!line_number(line->values[DUMP_ATTEMPTS], UINT32_MAX, &attempts) ||
                         !line_number(line->values[DUMP_AVAILABLE_AT_MS], UINT64_MAX, &at_ms))) {
-        why = "attempts or available_at_ms is missing or no number";
+        why = "attempts or available_at_ms is missing or not a number";
     }
     if (why != NULL) return invalid_line(load, why);
     job->id = id;
@@ -322,7 +324,7 @@ static enum kth_status load_line(struct load *load, struct slice text)
     } else if (kind != NULL && strcmp(kind, "job") == 0) {
         status = load_job(load, line, &kept);
     } else {
-        status = invalid_line(load, "kind is none of queue, schedule and job");
+        status = invalid_line(load, "kind must be queue, schedule or job");
     }
     if (!kept) line_close(&line->line);
     if (load->count < GROUP_MAX && load->bytes < GROUP_BYTES_MAX) return status;
@@ -354,7 +356,7 @@ static enum kth_status load_temporary(struct load *load, FILE *file)
     if (fflush(file) == 0 && fseek(file, 0, SEEK_SET) == 0) {
         status = load_file(load, file);
     } else {
-        tool_message("no room for a temporary file");
+        tool_message("cannot write a temporary file; check the free space in /tmp");
     }
     (void)fclose(file);
     return status;
@@ -380,7 +382,7 @@ static enum kth_status load_deferred(struct load *load)
         load->deferred_count = 0;
         load->changed = false;
         if (load->deferred == NULL) {
-            tool_message("no room for a temporary file");
+            tool_message("cannot create a temporary file; check the free space in /tmp");
             (void)fclose(file);
             return KTH_ERR_IO;
         }
@@ -393,7 +395,7 @@ static enum kth_status load_deferred(struct load *load)
 }
 
 static const struct tool_flag flags[] = {
-    {"jobs-only", .help = "leave the cluster's queues and schedules as they are"}, TOOL_FLAGS_END};
+    {"jobs-only", .help = "import only jobs, not queue settings or schedules"}, TOOL_FLAGS_END};
 
 static int load_run(struct tool *tool)
 {
@@ -411,7 +413,7 @@ static int load_run(struct tool *tool)
     load.failed = tmpfile();
     buffer_init(&load.awaited, SIZE_MAX);
     if (load.deferred == NULL || load.failed == NULL) {
-        tool_message("no room for a temporary file: %s",
+        tool_message("cannot create a temporary file: %s",
                      strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
         return TOOL_REFUSED;
     }
@@ -421,7 +423,7 @@ static int load_run(struct tool *tool)
     bool bad = load.error != 0;
     if (bad) {
         /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
-        tool_message("%s cannot be read to its end: %s", tool->argv[0], strerror(load.error));
+        tool_message("cannot read the rest of %s: %s", tool->argv[0], strerror(load.error));
     }
     if (file != stdin) (void)fclose(file);
     if (status == KTH_OK) status = load_deferred(&load);
@@ -429,19 +431,19 @@ static int load_run(struct tool *tool)
     if (load.failed != NULL) (void)fclose(load.failed);
     buffer_release(&load.awaited);
     tool_message(
-        "%llu queues and schedules, %llu jobs; %llu jobs were there already, %llu had ended "
-        "and are left out",
+        "%llu queues and schedules, %llu jobs; %llu jobs already existed, %llu finished jobs "
+        "were skipped",
         (unsigned long long)load.others, (unsigned long long)load.stored,
         (unsigned long long)load.existing, (unsigned long long)load.ended);
     if (members > 0) {
-        tool_message("%llu jobs were in batches and are not any more", (unsigned long long)members);
+        tool_message("%llu jobs were loaded without their batch", (unsigned long long)members);
     }
     return bad ? TOOL_REFUSED : tool_exit_of(status);
 }
 
 const struct tool_command command_cluster_load = {
     "cluster load", "FILE",
-    "store the jobs that `cluster dump` printed\n"
-    "Jobs keep their ids, so after an error run the command again. Jobs that had ended are left\n"
-    "out.\n",
+    "import the output of `cluster dump` (- for stdin)\n"
+    "Jobs keep their ids, so it is safe to run the command again after an error. Finished jobs\n"
+    "are skipped.\n",
     flags, load_run};

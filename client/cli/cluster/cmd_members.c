@@ -36,7 +36,7 @@ static bool node_read(const struct tool *tool, uint64_t *id_out)
 /* ---- Waiting for promotion ---- */
 
 static const struct tool_flag wait_flags[] = {
-    {"no-wait", .help = "do not wait until the node has caught up and has a vote"}, TOOL_FLAGS_END};
+    {"no-wait", .help = "do not wait for the node to catch up and become a voter"}, TOOL_FLAGS_END};
 
 /* Waits until node @id is a voter, and returns the exit code. There is no timeout, because the
  * state can be large, and interrupting the wait is harmless. The wait also ends if the node is a
@@ -57,18 +57,19 @@ static int wait_for_vote(const struct tool *tool, uint64_t id, bool given)
         kth_member_list_free(list);
         if (stays) {
             tool_message("node %" PRIu64
-                         " is a standby, and stays one: kathikon cluster role %" PRIu64 " voter",
+                         " remains a standby; to promote it, run kathikon cluster role %" PRIu64
+                         " voter",
                          id, id);
         }
         if (done) return TOOL_OK;
         if (!printed && !tool->json) {
             tool_message(
-                "node %" PRIu64 " is a member, and gets all data; after that it gets its vote", id);
+                "node %" PRIu64 " has joined and will become a voter once it has caught up", id);
         }
         printed = true;
         (void)nanosleep(&pause, NULL);
     }
-    tool_message("node %" PRIu64 " was removed meanwhile, and is no member any more", id);
+    tool_message("node %" PRIu64 " was removed from the cluster during the wait", id);
     return TOOL_REFUSED;
 }
 
@@ -84,14 +85,14 @@ static int add_run(struct tool *tool)
     return code != TOOL_OK
                ? code
                : report(tool, status, id, changed,
-                        changed ? "the node is a member" : "the node was a member already");
+                        changed ? "the node is a member" : "the node is already a member");
 }
 
 const struct tool_command command_cluster_add = {
     "cluster add", "NODE HOST:PORT",
     "add a node to the cluster\n"
-    "The node must run already, with join = yes and an empty data folder. Other nodes reach it\n"
-    "at HOST:PORT. It gets all data first, and then its vote.\n",
+    "Start the node first, with `join = yes` and an empty data directory. HOST:PORT is its peer\n"
+    "address. The node becomes a voter once it has caught up with the leader.\n",
     wait_flags, add_run};
 
 static int remove_run(struct tool *tool)
@@ -99,19 +100,20 @@ static int remove_run(struct tool *tool)
     uint64_t id = 0;
     bool changed = false;
     if (!tool_read(tool) || !node_read(tool, &id)) return TOOL_USAGE;
-    int code =
-        tool_confirm(tool, "node %" PRIu64 " leaves the cluster, which has one copy less", id);
+    int code = tool_confirm(
+        tool, "this will remove node %" PRIu64 ", leaving one fewer copy of the data", id);
     if (code != TOOL_OK) return code;
     if (!tool_connect(tool)) return TOOL_USAGE;
     enum kth_status status = kth_cluster_remove(tool->client, id, &changed);
     return report(tool, status, id, changed,
-                  changed ? "the node is no member any more: stop it" : "the node is no member");
+                  changed ? "the node was removed; you can stop it now"
+                          : "the node is not a member");
 }
 
 const struct tool_command command_cluster_remove = {
     "cluster remove", "NODE",
-    "remove a node from the cluster; asks first\n"
-    "If the node leads, it hands the lead over first. Stop it afterwards.\n",
+    "remove a node from the cluster\n"
+    "If the node is the leader, it transfers leadership first. Stop the node afterwards.\n",
     NULL, remove_run};
 
 /* Looks up the peer address of node @id. On failure, prints an error, stores the exit code in
@@ -129,7 +131,7 @@ static bool address_find(const struct tool *tool, uint64_t id, char *address, si
     (void)snprintf(address, size, "%s", member == NULL ? "" : member->peer_address);
     kth_member_list_free(list);
     if (address[0] != '\0') return true;
-    tool_message("node %" PRIu64 " is no member: give the address where it runs now", id);
+    tool_message("node %" PRIu64 " is not a member; specify its current peer address", id);
     *code_out = TOOL_NOT_FOUND;
     return false;
 }
@@ -150,15 +152,18 @@ static int replace_run(struct tool *tool)
     if (status == KTH_OK) code = wait_for_vote(tool, id, false);
     return code != TOOL_OK
                ? code
-               : report(tool, status, id, changed,
-                        changed ? "the new data folder has taken the place of the old one"
-                                : "nothing to do: the cluster knows the data folder of this node");
+               : report(
+                     tool, status, id, changed,
+                     changed
+                         ? "the node has rejoined with its new data directory"
+                         : "nothing to do: the cluster already knows this node's data directory");
 }
 
 const struct tool_command command_cluster_replace = {
     "cluster replace", "NODE [HOST:PORT]",
-    "take back a node that has lost its data\n"
-    "The node must run already, with an empty data folder, at its old address or at HOST:PORT.\n",
+    "readmit a node that has lost its data\n"
+    "Start the node first, with an empty data directory, at its old peer address or at "
+    "HOST:PORT.\n",
     wait_flags, replace_run};
 
 static int role_run(struct tool *tool)
@@ -168,22 +173,22 @@ static int role_run(struct tool *tool)
     if (!tool_read(tool) || !node_read(tool, &id)) return TOOL_USAGE;
     bool voter = strcmp(tool->argv[1], "voter") == 0;
     if (!voter && strcmp(tool->argv[1], "standby") != 0) {
-        return tool_usage(tool, "the role is voter or standby");
+        return tool_usage(tool, "the role must be voter or standby");
     }
     if (!tool_connect(tool)) return TOOL_USAGE;
     enum kth_status status = kth_cluster_role(tool->client, id, voter, &changed);
     int code = voter && status == KTH_OK ? wait_for_vote(tool, id, true) : TOOL_OK;
     if (code != TOOL_OK) return code;
     const char *now = voter ? "the node is a voter" : "the node is a standby";
-    const char *before = voter ? "the node was a voter already" : "the node was a standby already";
+    const char *before = voter ? "the node is already a voter" : "the node is already a standby";
     return report(tool, status, id, changed, changed ? now : before);
 }
 
 const struct tool_command command_cluster_role = {
     "cluster role", "NODE voter|standby",
-    "give a node its vote, or take the vote away\n"
-    "A standby has all data and serves clients, but no majority needs it, and it never leads.\n"
-    "Use it for a node at another site, or one that will go soon.\n",
+    "promote a node to voter or demote it to standby\n"
+    "A standby replicates all data and serves clients, but does not count toward a majority and\n"
+    "never becomes the leader. Use it for a node at a remote site, or before removing a node.\n",
     wait_flags, role_run};
 
 static int transfer_run(struct tool *tool)
@@ -195,13 +200,13 @@ static int transfer_run(struct tool *tool)
     if (!tool_connect(tool)) return TOOL_USAGE;
     enum kth_status status = kth_cluster_transfer(tool->client, id, &changed);
     return report(tool, status, id, changed,
-                  changed ? "the lead was handed over" : "the node leads already");
+                  changed ? "leadership was transferred" : "the node is already the leader");
 }
 
 const struct tool_command command_cluster_transfer = {
     "cluster transfer", "[NODE]",
-    "hand the lead to another node\n"
-    "Without NODE the lead goes to the node that has the most of the log.\n",
+    "transfer leadership to another node\n"
+    "Without NODE, the most up-to-date node becomes the leader.\n",
     NULL, transfer_run};
 
 static int snapshot_run(struct tool *tool)
@@ -211,8 +216,8 @@ static int snapshot_run(struct tool *tool)
     enum kth_status status = kth_cluster_snapshot(tool->client, &changed);
     return report(tool, status, 0, changed,
                   changed ? "the leader has taken a snapshot"
-                          : "nothing to do: the last snapshot has everything");
+                          : "nothing to do: the last snapshot is up to date");
 }
 
 const struct tool_command command_cluster_snapshot = {
-    "cluster snapshot", "", "tell the leader to take a snapshot now", NULL, snapshot_run};
+    "cluster snapshot", "", "make the leader take a snapshot now", NULL, snapshot_run};

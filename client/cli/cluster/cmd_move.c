@@ -59,7 +59,7 @@ static enum kth_status fetch_leader_list(struct moving *moving, struct kth_membe
         return KTH_OK;
     }
     kth_member_list_free(list);
-    (void)snprintf(moving->why, sizeof(moving->why), "the lead changes");
+    (void)snprintf(moving->why, sizeof(moving->why), "the leader is changing");
     return KTH_ERR_UNAVAILABLE;
 }
 
@@ -90,7 +90,7 @@ static bool run_next_step(struct moving *moving, const struct kth_member_list *l
         moving->until_ms = os_now_ms() + STUCK_MS;
         if (!moving->tool->json) tool_message("node %" PRIu64 " %s", id, done[step]);
     } else {
-        (void)snprintf(moving->why, sizeof(moving->why), "node %" PRIu64 " has no vote yet", id);
+        (void)snprintf(moving->why, sizeof(moving->why), "node %" PRIu64 " is not a voter yet", id);
     }
     return true;
 }
@@ -104,7 +104,8 @@ static bool should_give_up(const struct moving *moving, int *code_out)
     if (is_transient && os_now_ms() < moving->until_ms && !diagnose_is_hopeless(moving->tool))
         return false;
     tool_message("cluster move: %s", moving->why);
-    if (moving->changed) tool_message("some steps are done: the same command does the rest");
+    if (moving->changed)
+        tool_message("the move is incomplete; run the same command again to finish it");
     *code_out = status == KTH_OK ? TOOL_UNREACHABLE : tool_exit_of(status);
     return true;
 }
@@ -134,7 +135,9 @@ static int move_run(struct tool *tool)
     int code = move(&moving);
     if (code != TOOL_OK) return code;
     if (!tool->json) {
-        (void)puts(moving.changed ? "the nodes vote, and one of them leads" : "they vote already");
+        (void)puts(moving.changed
+                       ? "the listed nodes are now the voters, and one of them is the leader"
+                       : "the listed nodes are already the voters");
         return TOOL_OK;
     }
     output_open();
@@ -144,9 +147,9 @@ static int move_run(struct tool *tool)
 
 const struct tool_command command_cluster_move = {
     "cluster move", "NODE,NODE,...",
-    "let these nodes vote and lead, and no others; asks first\n"
-    "For a planned switch to the standbys in another data centre, and back. Clients go on\n"
-    "meanwhile. The other voters become standbys, which keep all data. A node that lacks more "
-    "than\n"
-    "1,000 entries of the log is refused. After any failure, give the same command again.\n",
+    "make these nodes the only voters, and move leadership to them\n"
+    "Use this for a planned switchover to standbys in another data center, and to switch back.\n"
+    "Clients keep working. The other voters become standbys and keep all data. The move is\n"
+    "rejected if a listed node lags by more than 1,000 log entries. After a failure, run the same\n"
+    "command again.\n",
     NULL, move_run};

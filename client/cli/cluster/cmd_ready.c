@@ -21,9 +21,10 @@
 
 static uint64_t wait_ms = WAIT_MS;
 
-static const struct tool_flag ready_flags[] = {
-    {"for", "DURATION", "wait no longer than that (10m)", .ms = {INTO(wait_ms), 0, WAIT_MS_MAX}},
-    TOOL_FLAGS_END};
+static const struct tool_flag ready_flags[] = {{"for", "DURATION",
+                                                "timeout for the wait (default: 10m)",
+                                                .ms = {INTO(wait_ms), 0, WAIT_MS_MAX}},
+                                               TOOL_FLAGS_END};
 
 /* The state of a wait for node @id, for the node at @address, or for all members if neither is
  * set. */
@@ -49,7 +50,7 @@ static uint32_t request_timeout_ms(const struct wait *wait)
 
 static enum ready poll_node(struct wait *wait, uint64_t id, const char *address)
 {
-    char why[WHY_SIZE] = "the others do not know its address yet";
+    char why[WHY_SIZE] = "the other nodes do not know its client address yet";
     char name[32] = "the node";
     enum ready ready = READY_NO;
     if (address[0] != '\0') {
@@ -82,7 +83,7 @@ static enum ready poll_members(struct wait *wait, const struct kth_member_list *
         return all;
     }
     if (wait->missing_ms == 0) wait->missing_ms = os_now_ms();
-    (void)snprintf(wait->why, sizeof(wait->why), "node %" PRIu64 " is no member", wait->id);
+    (void)snprintf(wait->why, sizeof(wait->why), "node %" PRIu64 " is not a member", wait->id);
     return READY_NO;
 }
 
@@ -96,7 +97,7 @@ static enum ready poll_cluster(struct wait *wait)
     if (wait->status == KTH_OK) wait->status = kth_cluster(wait->client, &list);
     if (wait->status != KTH_OK) {
         wait->missing_ms = 0; /* Without a list, the node does not count as missing. */
-        (void)snprintf(wait->why, sizeof(wait->why), "the cluster does not answer: %s",
+        (void)snprintf(wait->why, sizeof(wait->why), "the cluster is not responding: %s",
                        kth_client_error(wait->client));
         return READY_NO;
     }
@@ -145,11 +146,11 @@ static int wait_for(const struct tool *tool, struct wait *wait)
         uint64_t now_ms = os_now_ms();
         if (is_hopeless(tool, wait, &code)) return code;
         if (now_ms >= wait->until_ms) {
-            tool_message("cluster wait: the time is over, and %s", wait->why);
+            tool_message("cluster wait: timed out: %s", wait->why);
             return TOOL_UNREACHABLE;
         }
         if (now_ms >= message_ms && strcmp(printed, wait->why) != 0) {
-            tool_message("waits: %s", wait->why);
+            tool_message("waiting: %s", wait->why);
             (void)snprintf(printed, sizeof(printed), "%s", wait->why);
         }
         (void)nanosleep(&pause, NULL);
@@ -190,7 +191,8 @@ static int ready_run(struct tool *tool)
 
 const struct tool_command command_cluster_wait = {
     "cluster wait", "[NODE]",
-    "wait until all nodes are ready, or one of them\n"
-    "NODE is a number, or the host:port of a client port. A node is ready if it serves clients,\n"
-    "has its vote, and has caught up with the leader: then the next node may be restarted.\n",
+    "wait until one node or all nodes are ready\n"
+    "NODE is a node id or a client address (HOST:PORT). A node is ready when it serves clients,\n"
+    "is a voter or standby, and has caught up with the leader. In a rolling restart, wait for\n"
+    "this before you restart the next node.\n",
     ready_flags, ready_run};

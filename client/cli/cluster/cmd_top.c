@@ -24,9 +24,9 @@ static uint64_t interval_ms = 1000;
 static uint64_t frames;
 
 static const struct tool_flag flags[] = {
-    {"interval", "DURATION", "how often to draw the screen, 100ms to 1h (1s)",
+    {"interval", "DURATION", "refresh interval, 100ms to 1h (default: 1s)",
      .ms = {INTO(interval_ms), 100, 3600000}},
-    {"frames", "N", "draw it N times, then end (without a terminal: 1)",
+    {"frames", "N", "exit after N frames (default without a terminal: 1)",
      .number = {INTO(frames), 1, UINT32_MAX}},
     TOOL_FLAGS_END};
 
@@ -119,7 +119,7 @@ static void totals_draw(struct top *top)
                    time_text(stats->wall_ms, at), stats->state_bytes / 1024, stats->sessions);
     line_end(top, line, COLOR_BOLD);
     (void)snprintf(line, sizeof(line),
-                   "a second: %" PRIu64 ".%" PRIu64 " enqueued  %" PRIu64 ".%" PRIu64
+                   "per second: %" PRIu64 ".%" PRIu64 " enqueued  %" PRIu64 ".%" PRIu64
                    " completed  %" PRIu64 ".%" PRIu64 " failed",
                    in / 10, in % 10, out / 10, out % 10, failed / 10, failed % 10);
     line_end(top, line, COLOR_NONE);
@@ -180,7 +180,7 @@ static void top_draw(struct top *top)
         queues_draw(top);
     } else {
         char line[320];
-        (void)snprintf(line, sizeof(line), "no answer: %s", top->error);
+        (void)snprintf(line, sizeof(line), "no response: %s", top->error);
         line_end(top, line, COLOR_RED);
     }
     if (top->rows != SIZE_MAX) (void)fputs("\033[J", top->out);
@@ -216,7 +216,7 @@ static bool frame_write(struct top *top, bool screen)
     size_t frame_size = 0;
     if (top->tool->json) {
         if (top->status == KTH_OK) return frame_json(top) && fflush(stdout) == 0;
-        tool_message("no answer: %s", top->error);
+        tool_message("no response: %s", top->error);
         return true;
     }
     top->rows = SIZE_MAX;
@@ -303,7 +303,6 @@ static int top_run(struct tool *tool)
 
 const struct tool_command command_top = {
     "top", "",
-    "show queues, rates, workers and nodes on a live screen\n"
-    "The key q ends it. Without a terminal, and with --json, each drawing is printed below the\n"
-    "last.\n",
+    "monitor queues, throughput, workers and nodes live\n"
+    "Press q to quit. Without a terminal, or with --json, frames are printed one after another.\n",
     flags, top_run};

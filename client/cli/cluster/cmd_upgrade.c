@@ -15,7 +15,8 @@ static int level_print(const struct tool *tool, uint32_t before, uint32_t level)
         return output_close() ? TOOL_OK : TOOL_REFUSED;
     }
     if (level == before) {
-        (void)printf("feature level %" PRIu32 ", as before: no higher one is known to all nodes\n",
+        (void)printf("feature level %" PRIu32
+                     ", unchanged: this is the highest level that all nodes support\n",
                      level);
     } else {
         (void)printf("feature level %" PRIu32 ", was %" PRIu32 "\n", level, before);
@@ -42,8 +43,8 @@ static int upgrade_run(struct tool *tool)
     }
     if (level > stats.level) {
         int code = tool_confirm(tool,
-                                "the feature level rises from %" PRIu32 " to %" PRIu32
-                                "; no node can go back to an earlier release after that",
+                                "this will raise the feature level from %" PRIu32 " to %" PRIu32
+                                ", after which no node can be downgraded to an earlier release",
                                 stats.level, level);
         if (code != TOOL_OK) return code;
         status = kth_upgrade(tool->client, level, &level);
@@ -54,6 +55,7 @@ static int upgrade_run(struct tool *tool)
 
 const struct tool_command command_cluster_upgrade = {
     "cluster upgrade", "",
-    "raise the feature level, once all nodes run the new release\n"
-    "Until then the nodes work together as the earlier release did, and each can go back to it.\n",
+    "enable new features once all nodes run the new release\n"
+    "This raises the cluster's feature level. Until then, the cluster behaves like the earlier\n"
+    "release, and each node can still be rolled back.\n",
     NULL, upgrade_run};

@@ -72,7 +72,7 @@ static bool level_fetch(const struct kth_member *member, uint32_t timeout_ms, ui
 {
     struct kth_client *client = NULL;
     struct kth_stats stats;
-    const char *why = "its client port is not known";
+    const char *why = "its client address is unknown";
     enum kth_status status = KTH_ERR_UNAVAILABLE;
     if (member->client_address[0] != '\0') {
         status = tool_open(member->client_address, timeout_ms, "kathikon upgrade", &client, &why);
@@ -85,7 +85,7 @@ static bool level_fetch(const struct kth_member *member, uint32_t timeout_ms, ui
     if (status == KTH_OK) {
         *level_out = stats.level_known;
     } else {
-        (void)snprintf(why_out, WHY_SIZE, "node %" PRIu64 " does not say what it knows: %s",
+        (void)snprintf(why_out, WHY_SIZE, "cannot read the feature level of node %" PRIu64 ": %s",
                        member->id, why);
     }
     if (client != NULL) kth_client_close(client, 0);

@@ -25,11 +25,11 @@ bool move_read(const char *text, struct move *move_out)
         uint64_t id = 0;
         if (!value_number("NODE,NODE,...", number, 1, INT64_MAX, &id)) return false;
         if (is_wanted(&move, id)) {
-            tool_message("node %" PRIu64 " is named twice", id);
+            tool_message("node %" PRIu64 " is listed twice", id);
             return false;
         }
         if (move.count == MOVE_NODES_MAX) {
-            tool_message("a cluster has %u nodes at most", MOVE_NODES_MAX);
+            tool_message("a cluster can have at most %u nodes", MOVE_NODES_MAX);
             return false;
         }
         move.nodes[move.count++] = id;
@@ -48,22 +48,25 @@ enum kth_status move_check(const struct move *move, const struct kth_member_list
         const struct kth_member *member = member_find(list, id);
         if (member == NULL) {
             (void)snprintf(why_out, WHY_SIZE,
-                           "node %" PRIu64 " is no member: kathikon cluster add makes it one", id);
+                           "node %" PRIu64 " is not a member; add it with kathikon cluster add",
+                           id);
             return KTH_ERR_NOT_FOUND;
         }
         if (strcmp(member->state, "emptied") == 0) {
-            (void)snprintf(why_out, WHY_SIZE,
-                           "node %" PRIu64 " has lost its data: see kathikon cluster replace", id);
+            (void)snprintf(
+                why_out, WHY_SIZE,
+                "node %" PRIu64 " has lost its data; readmit it with kathikon cluster replace", id);
             return KTH_ERR_STATE;
         }
         if (!member->connected) {
-            (void)snprintf(why_out, WHY_SIZE, "node %" PRIu64 " does not answer the leader", id);
+            (void)snprintf(why_out, WHY_SIZE, "node %" PRIu64 " is not responding to the leader",
+                           id);
             return KTH_ERR_UNAVAILABLE;
         }
         if (last > member->last_index + MOVE_ENTRIES_MAX) {
             (void)snprintf(why_out, WHY_SIZE,
-                           "node %" PRIu64 " lacks %" PRIu64 " entries of the log, and may lack %u",
-                           id, last - member->last_index, MOVE_ENTRIES_MAX);
+                           "node %" PRIu64 " lags by %" PRIu64 " log entries; the limit is %u", id,
+                           last - member->last_index, MOVE_ENTRIES_MAX);
             return KTH_ERR_STATE;
         }
     }
@@ -93,13 +96,12 @@ static void add_nodes(char text[MOVE_TEXT_SIZE], const char *lead, const struct 
 void move_describe(const struct move *move, const struct kth_member_list *list,
                    char text_out[MOVE_TEXT_SIZE])
 {
-    (void)snprintf(text_out, MOVE_TEXT_SIZE, "votes and lead go");
+    (void)snprintf(text_out, MOVE_TEXT_SIZE, "votes and leadership will move");
     add_nodes(text_out, " from ", move, list, false);
     add_nodes(text_out, " to ", move, list, true);
     size_t used = strlen(text_out);
-    (void)snprintf(text_out + used, MOVE_TEXT_SIZE - used,
-                   "; the other members are standbys then%s",
-                   move->count < 3 ? ", and the loss of any voter stops the cluster" : "");
+    (void)snprintf(text_out + used, MOVE_TEXT_SIZE - used, "; all other members will be standbys%s",
+                   move->count < 3 ? ", and losing any voter will stop the cluster" : "");
 }
 
 enum move_step move_next(const struct move *move, const struct kth_member_list *list,

@@ -13,14 +13,14 @@ enum ready ready_evaluate(const struct kth_member_list *list, uint64_t id, uint6
     const char *why = "";
     enum ready ready = READY_NO;
     if (self == NULL) {
-        why = "it belongs to no cluster: it is new, or its data folder is";
+        why = "it is not in a cluster yet, because the node or its data directory is new";
     } else if (id != 0 && self->id != id) {
-        (void)snprintf(why_out, WHY_SIZE, "at its address node %" PRIu64 " answers", self->id);
+        (void)snprintf(why_out, WHY_SIZE, "node %" PRIu64 " responds at its address", self->id);
         return READY_NO;
     } else if (leader == NULL || !leader->connected) {
         why = "it has no connection to a leader";
     } else if (!self->voter && !self->standby) {
-        why = "it has no vote yet";
+        why = "it is not a voter yet";
     } else if (self->applied_index < entry) {
         why = "it has not caught up with the leader yet";
         ready = READY_BEHIND;

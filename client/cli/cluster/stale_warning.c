@@ -19,7 +19,7 @@ void stale_warn(const struct tool *tool)
         tool_message("warning: node %" PRIu64
                      " has no leader, and has applied its log only up to entry %" PRIu64
                      " of %" PRIu64
-                     ". Jobs in the later entries are missing here: keep its data directory",
+                     ". Jobs in the later entries are not included, so keep its data directory",
                      node->id, node->applied_index, node->last_index);
     }
     kth_member_list_free(list);

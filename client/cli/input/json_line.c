@@ -8,7 +8,7 @@ enum kth_status line_open(struct line *line, struct slice text, struct error *er
     enum kth_status status = json_check(text, JSON_DEPTH_MAX, &value, err);
     if (status != KTH_OK) return status;
     if (json_type(value) != JSON_OBJECT) {
-        return error_set(err, KTH_ERR_FORMAT, "a JSON object is wanted");
+        return error_set(err, KTH_ERR_FORMAT, "expected a JSON object");
     }
     /* A decoded string plus its NUL terminator is never longer than its quoted form, so twice the
      * size is enough. */

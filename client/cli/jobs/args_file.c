@@ -25,7 +25,8 @@ static bool bytes_read(const char *path, struct buffer *bytes)
     bool bad = to == NULL || ferror(file) != 0;
     if (!is_stdin) (void)fclose(file);
     if (!bad && bytes->size <= ARGS_MAX) return true;
-    tool_message("--args-file: '%s' %s", path, bad ? "cannot be read" : "is over 1 MiB");
+    tool_message("--args-file: '%s' %s", path,
+                 bad ? "cannot be read" : "is larger than the limit of 1 MiB");
     return false;
 }
 

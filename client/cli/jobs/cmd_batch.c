@@ -64,7 +64,7 @@ static void batch_print(const struct kth_batch *batch)
     (void)printf("%-14s%s\n", "id", id_text(&batch->id, id));
     (void)printf("%-14s%s%s\n", "state", kth_batch_state_text(batch->state),
                  batch->state == KTH_BATCH_CLOSED && left_of(batch) == 0
-                     ? ", waits for the retry of those that failed"
+                     ? ", waiting for failed jobs to be retried"
                      : "");
     (void)printf("%-14s%s\n", "note", sanitize_text(&note, 255, plain));
     (void)printf("%-14s%s\n", "outer", id_text(&batch->outer, id));
@@ -74,7 +74,7 @@ static void batch_print(const struct kth_batch *batch)
     (void)printf("%-14s%" PRIu64 "\n", "cancelled", batch->cancelled);
     (void)printf("%-14s%" PRIu64 "\n", "discarded", batch->discarded);
     if (batch->need == UINT32_MAX) {
-        (void)printf("%-14s%s\n", "need", "it was cancelled");
+        (void)printf("%-14s%s\n", "need", "none (the batch was cancelled)");
     } else if (batch->need > 0) {
         (void)printf("%-14s%" PRIu32 "\n", "need", batch->need);
     }
@@ -126,7 +126,7 @@ static int list_print(const struct tool *tool, const struct kth_batch_list *list
         table_cell(&table, "%s", batch->note);
     }
     table_print(&table);
-    if (list->cursor != NULL) tool_message("there are more: --cursor %s", list->cursor);
+    if (list->cursor != NULL) tool_message("more results: use --cursor %s", list->cursor);
     return TOOL_OK;
 }
 
@@ -141,8 +141,8 @@ static int list_run(struct tool *tool)
     return code;
 }
 
-const struct tool_command command_batch_list = {
-    "batch list", "", "list the batches, the youngest first", page_flags, list_run};
+const struct tool_command command_batch_list = {"batch list", "", "list batches, newest first",
+                                                page_flags, list_run};
 
 /* ---- show, close, cancel, delete, wait ---- */
 
@@ -159,7 +159,7 @@ static int show_run(struct tool *tool)
 }
 
 const struct tool_command command_batch_show = {
-    "batch show", "ID", "show a batch with the members that failed last", NULL, show_run};
+    "batch show", "ID", "show a batch and its most recently failed jobs", NULL, show_run};
 
 static int close_run(struct tool *tool)
 {
@@ -170,7 +170,7 @@ static int close_run(struct tool *tool)
 }
 
 const struct tool_command command_batch_close = {
-    "batch close", "ID", "take no more members: the batch ends when its last member has", NULL,
+    "batch close", "ID", "close a batch, so that it finishes when its last job does", NULL,
     close_run};
 
 static int cancel_run(struct tool *tool)
@@ -183,8 +183,9 @@ static int cancel_run(struct tool *tool)
 
 const struct tool_command command_batch_cancel = {
     "batch cancel", "ID",
-    "cancel a batch with its members; its own job is not made\n"
-    "Workers of members that run are asked to stop. Batches within this one go on.\n",
+    "cancel a batch and its jobs\n"
+    "The callback job is not created. Workers are asked to stop the batch's running jobs. Nested\n"
+    "batches are not cancelled.\n",
     NULL, cancel_run};
 
 static int delete_run(struct tool *tool)
@@ -196,7 +197,7 @@ static int delete_run(struct tool *tool)
 }
 
 const struct tool_command command_batch_delete = {
-    "batch delete", "ID", "forget a batch that has ended; its jobs stay", NULL, delete_run};
+    "batch delete", "ID", "delete a finished batch, but keep its jobs", NULL, delete_run};
 
 static int wait_run(struct tool *tool)
 {
@@ -213,8 +214,8 @@ static int wait_run(struct tool *tool)
 
 const struct tool_command command_batch_wait = {
     "batch wait", "ID",
-    "wait until a batch has ended and show it\n"
-    "Exit code: 0 the batch succeeded, 7 it failed, 4 it did not end in that time.\n",
+    "wait for a batch to finish, then show it\n"
+    "The exit code is 0 if the batch succeeded, 7 if it failed, and 4 on timeout.\n",
     waiting_flags, wait_run};
 
 /* ---- open ---- */
@@ -233,7 +234,7 @@ static bool when_parse(const char *text)
         given.when = (uint8_t)when;
         return true;
     }
-    tool_message("--when is '%s'; it must be ended, succeeded or failed", text);
+    tool_message("--when: '%s' is not one of ended, succeeded, failed", text);
     return false;
 }
 
@@ -253,7 +254,7 @@ static bool if_failed_parse(const char *text)
     bool waits = strcmp(text, "wait") == 0;
     open_batch = waits ? kth_batch_open_patient : kth_batch_open;
     if (waits || strcmp(text, "end") == 0) return true;
-    tool_message("--if-failed is '%s'; it must be end or wait", text);
+    tool_message("--if-failed: '%s' is not one of end, wait", text);
     return false;
 }
 
@@ -264,24 +265,23 @@ static bool in_parse(const char *text)
 }
 
 static const struct tool_flag open_flags[] = {
-    {"then", "WORKER",
-     "when all members have ended, also if some failed, make a job for this worker",
+    {"then", "WORKER", "task of a callback job to enqueue when the batch finishes",
      .text = &given.job.worker},
-    {"when", "END", "make that job only if the batch succeeded, or failed (ended)",
+    {"when", "END", "when to enqueue the callback: ended (default), succeeded or failed",
      "ended|succeeded|failed", .take = when_parse},
-    {"args", "TEXT", "the arguments of that job", .text = &job_args},
-    {"queue", "NAME", "the queue of that job (default)", .text = &given.job.queue},
-    {"priority", "N", "the priority of that job, 0 to 65535, higher runs first (0)",
+    {"args", "TEXT", "arguments of the callback job", .text = &job_args},
+    {"queue", "NAME", "queue of the callback job (default: default)", .text = &given.job.queue},
+    {"priority", "N", "priority of the callback job, 0 to 65535 (default: 0)",
      .number = {INTO(given.job.priority), 0, UINT16_MAX}},
-    {"max-attempts", "N", "how often that job may be tried (20)",
+    {"max-attempts", "N", "maximum attempts of the callback job (default: the queue's, or 20)",
      .number = {INTO(given.job.max_attempts), 1, UINT16_MAX}},
-    {"note", "TEXT", "a note for people: what the batch is", .text = &given.note},
-    {"need", "N", "the batch succeeds if N members were completed; any is 1 (all)", "all|any",
+    {"note", "TEXT", "a description of the batch", .text = &given.note},
+    {"need", "N", "jobs that must complete for success: N, any or all (default)", "all|any",
      .take = need_parse},
-    {"if-failed", "WHAT", "wait: do not fail while members that failed can be retried (end)",
-     "end|wait", .take = if_failed_parse},
-    {"in", "ID", "make the new batch, and its job, members of this batch", .take = in_parse},
-    {"id", "ID", "the id of the batch: sent again, it opens no second one", .id = &given.id},
+    {"if-failed", "WHAT", "if jobs fail: end (default), or wait for them to be retried", "end|wait",
+     .take = if_failed_parse},
+    {"in", "ID", "nest the new batch and its callback job in this batch", .take = in_parse},
+    {"id", "ID", "batch id, used as an idempotency key", .id = &given.id},
     TOOL_FLAGS_END};
 
 static int open_run(struct tool *tool)
@@ -299,7 +299,9 @@ static int open_run(struct tool *tool)
     enum kth_status status = open_batch(tool->client, &given);
     kth_id_format(&given.id, id);
     if (status == KTH_ERR_UNKNOWN) {
-        tool_message("to be sure, run it again with --id %s: that opens no second batch", id);
+        tool_message(
+            "to retry safely, run the command again with --id %s; this cannot open a second batch",
+            id);
     }
     if (status != KTH_OK) return tool_failed(tool, "batch open", status);
     if (tool->json) {
@@ -313,5 +315,6 @@ static int open_run(struct tool *tool)
 const struct tool_command command_batch_open = {
     "batch open", "",
     "open a batch and print its id\n"
-    "Jobs join it by `enqueue --batch ID`, until `batch close ID`.\n",
+    "Add jobs with `enqueue --batch ID`, then run `batch close ID`. By default, the callback job\n"
+    "is enqueued even if some of the jobs failed.\n",
     open_flags, open_run};

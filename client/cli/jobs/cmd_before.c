@@ -78,11 +78,12 @@ static int before_run(struct tool *tool)
     while (print_page(tool, &id, &page, &code)) {
     }
     if (code == TOOL_OK && page->kind == KTH_BEFORE_NOTHING) {
-        tool_message("nothing came before it, or its batch was removed");
+        tool_message("the job has no dependencies, or its batch was deleted");
     }
     if (code == TOOL_OK && page->gone > 0) {
-        tool_message("%llu jobs are missing: they were removed, or you may not see them",
-                     (unsigned long long)page->gone);
+        tool_message(
+            "%llu jobs are missing: they were deleted, or you lack permission to inspect them",
+            (unsigned long long)page->gone);
         code = TOOL_NOT_FOUND;
     }
     kth_before_free(page);
@@ -91,8 +92,8 @@ static int before_run(struct tool *tool)
 
 const struct tool_command command_before = {
     "before", "ID",
-    "show what came before a job: the members of its batch, or the jobs it waited for\n"
-    "Each line has id, state, worker, and the result or the last error. With --json each is an "
-    "object. If\n"
-    "jobs are missing, it says how many, and ends with 3.\n",
+    "show the results of a job's dependencies or of its batch\n"
+    "For a callback job, lists the members of its batch. For any other job, lists its\n"
+    "dependencies. Each line has the id, state, task name, and result or last error. With --json,\n"
+    "each line is an object. If some jobs are missing, the exit code is 3.\n",
     NULL, before_run};

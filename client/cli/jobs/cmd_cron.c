@@ -107,7 +107,7 @@ static int list_print(const struct tool *tool, const struct kth_schedule_list *l
         table_cell(&table, "%" PRIu64, schedule->jobs);
     }
     table_print(&table);
-    if (list->cursor != NULL) tool_message("there are more: --cursor %s", list->cursor);
+    if (list->cursor != NULL) tool_message("more results: use --cursor %s", list->cursor);
     return TOOL_OK;
 }
 
@@ -124,7 +124,7 @@ static int list_run(struct tool *tool)
 
 /* ---- list, show, pause, resume, delete, run ---- */
 
-const struct tool_command command_cron_list = {"cron list", "", "list the schedules", page_flags,
+const struct tool_command command_cron_list = {"cron list", "", "list cron schedules", page_flags,
                                                list_run};
 
 static int show_run(struct tool *tool)
@@ -147,7 +147,7 @@ static int show_run(struct tool *tool)
 }
 
 const struct tool_command command_cron_show = {
-    "cron show", "NAME", "show a schedule with its job and its last times", NULL, show_run};
+    "cron show", "NAME", "show a schedule, its job and its recent runs", NULL, show_run};
 
 static int pause_or_resume(struct tool *tool)
 {
@@ -157,30 +157,29 @@ static int pause_or_resume(struct tool *tool)
     return output_done(tool, "schedule", status, paused ? "paused" : "resumed");
 }
 
-const struct tool_command command_cron_pause = {"cron pause", "NAME", "make no jobs for now", NULL,
+const struct tool_command command_cron_pause = {"cron pause", "NAME", "pause a schedule", NULL,
                                                 pause_or_resume};
-const struct tool_command command_cron_resume = {"cron resume", "NAME", "make jobs again", NULL,
-                                                 pause_or_resume};
+const struct tool_command command_cron_resume = {"cron resume", "NAME", "resume a paused schedule",
+                                                 NULL, pause_or_resume};
 
 static int delete_run(struct tool *tool)
 {
     if (!tool_read(tool)) return TOOL_USAGE;
     const char *name = tool->argv[0];
-    int code = tool_confirm(tool, "the schedule '%.128s' is deleted", name);
+    int code = tool_confirm(tool, "this will delete the schedule '%.128s'", name);
     if (code != TOOL_OK) return code;
     if (!tool_connect(tool)) return TOOL_USAGE;
     enum kth_status status = kth_schedule_delete(tool->client, name);
     return output_done(tool, "schedule", status, "deleted");
 }
 
-const struct tool_command command_cron_delete = {"cron delete", "NAME",
-                                                 "delete a schedule; asks first", NULL, delete_run};
+const struct tool_command command_cron_delete = {"cron delete", "NAME", "delete a schedule", NULL,
+                                                 delete_run};
 
 static struct kth_id id_to_run;
 
 static const struct tool_flag run_flags[] = {
-    {"id", "ID", "the id of the job: sent again, it makes no second one", .id = &id_to_run},
-    TOOL_FLAGS_END};
+    {"id", "ID", "job id, used as an idempotency key", .id = &id_to_run}, TOOL_FLAGS_END};
 
 static int run_run(struct tool *tool)
 {
@@ -191,7 +190,9 @@ static int run_run(struct tool *tool)
     enum kth_status status = kth_schedule_run(tool->client, name, &id_to_run, &state);
     kth_id_format(&id_to_run, text);
     if (status == KTH_ERR_UNKNOWN) {
-        tool_message("to be sure, run it again with --id %s: that makes no second job", text);
+        tool_message(
+            "to retry safely, run the command again with --id %s; this cannot create a second job",
+            text);
     }
     if (status != KTH_OK) return tool_failed(tool, name, status);
     if (tool->json) {
@@ -205,7 +206,7 @@ static int run_run(struct tool *tool)
 }
 
 const struct tool_command command_cron_run = {
-    "cron run", "NAME", "make a job of a schedule now, and print its id", run_flags, run_run};
+    "cron run", "NAME", "enqueue a schedule's job now and print its id", run_flags, run_run};
 
 /* ---- set ---- */
 
@@ -231,12 +232,12 @@ static bool overlap_parse(const char *text)
 }
 
 static const struct tool_flag set_flags[] = {
-    {"worker", "NAME", "the worker of the jobs; required", .text = &job_given.job.worker},
+    {"worker", "NAME", "task name of the jobs (required)", .text = &job_given.job.worker},
     JOB_FLAGS,
-    {"zone", "ZONE", "the time zone, such as Europe/Berlin (UTC)", .text = &given.zone},
-    {"missed", "RULE", "jobs of missed times: skip, once (one job, the default) or all",
+    {"zone", "ZONE", "time zone, such as Europe/Berlin (default: UTC)", .text = &given.zone},
+    {"missed", "RULE", "how to catch up on missed runs: skip, once (default) or all",
      "skip|once|all", .take = missed_parse},
-    {"overlap", "RULE", "while the job before still runs: allow (the default) or skip the next",
+    {"overlap", "RULE", "if the previous job is unfinished: allow (default) or skip the run",
      "allow|skip", .take = overlap_parse},
     TOOL_FLAGS_END};
 
@@ -247,7 +248,7 @@ static int set_run(struct tool *tool)
     job_flags_begin();
     if (!tool_read(tool)) return TOOL_USAGE;
     given.job = *job_flags_end(tool);
-    if (given.job.worker == NULL) return tool_usage(tool, "--worker is missing");
+    if (given.job.worker == NULL) return tool_usage(tool, "--worker is required");
     if (!job_flags_check(tool)) return TOOL_USAGE;
     given.name = tool->argv[0];
     struct slice plain = user_input_plain(slice_text(tool->argv[1]));
@@ -264,7 +265,7 @@ static int set_run(struct tool *tool)
 
 const struct tool_command command_cron_set = {
     "cron set", "NAME CRON",
-    "create or change a schedule\n"
-    "CRON is one argument of five fields (minute, hour, day, month, weekday) or @hourly,\n"
-    "@daily, @weekly, @monthly, @yearly.\n",
+    "create or update a cron schedule for a recurring job\n"
+    "CRON is a single argument: either five fields (minute, hour, day, month, weekday) or one of\n"
+    "@hourly, @daily, @weekly, @monthly and @yearly.\n",
     set_flags, set_run};

@@ -59,7 +59,8 @@ static int list_print(const struct job_pages *found)
         table_bytes(&table, &error, 80);
     }
     table_print(&table);
-    if (found->cursor != NULL) tool_message("there may be more: --cursor %s", found->cursor);
+    if (found->cursor != NULL)
+        tool_message("there may be more results: use --cursor %s", found->cursor);
     return TOOL_OK;
 }
 
@@ -107,8 +108,8 @@ static int run_all(struct tool *tool, const struct dead *dead)
     uint64_t done = 0;
     int code = count_discarded(tool, dead, &count);
     if (code != TOOL_OK) return code;
-    code = tool_confirm(tool, "at most %" PRIu64 " discarded jobs, those that match, are %s", count,
-                        verb);
+    code =
+        tool_confirm(tool, "up to %" PRIu64 " discarded jobs that match will be %s", count, verb);
     if (code != TOOL_OK) return code;
     kth_dead_run_init(&run);
     run.action = retry ? KTH_DEAD_RETRY : KTH_DEAD_DELETE;
@@ -117,7 +118,7 @@ static int run_all(struct tool *tool, const struct dead *dead)
     do {
         enum kth_status status = kth_dead_run(tool->client, &run);
         if (status != KTH_OK) {
-            tool_message("%" PRIu64 " jobs were done before that", done);
+            tool_message("%" PRIu64 " jobs were processed before the error", done);
             return tool_failed(tool, "dead", status);
         }
         done += run.done;
@@ -133,28 +134,27 @@ static int run_all(struct tool *tool, const struct dead *dead)
 
 static struct dead given = {.limit = LIMIT_DEFAULT};
 
-#define FILTER_FLAGS                                                                  \
-    {"queue", "NAME", "only jobs of this queue", .text = &given.filter.queue},        \
-        {"worker", "NAME", "only jobs of this worker", .text = &given.filter.worker}, \
-        {"error", "WORDS", "only jobs whose last error contains these words",         \
-         .text = &given.filter.error},                                                \
-        {"since", "TIME", "only jobs that were discarded at this time or later",      \
-         .time_ms = &given.filter.from_ms},                                           \
-    {                                                                                 \
-        "until", "TIME", "only jobs that were discarded before this time",            \
-            .time_ms = &given.filter.to_ms                                            \
+#define FILTER_FLAGS                                                                            \
+    {"queue", "NAME", "only jobs in this queue", .text = &given.filter.queue},                  \
+        {"worker", "NAME", "only jobs with this task name", .text = &given.filter.worker},      \
+        {"error", "WORDS", "only jobs whose last error contains this text",                     \
+         .text = &given.filter.error},                                                          \
+        {"since", "TIME", "only jobs discarded at or after this time",                          \
+         .time_ms = &given.filter.from_ms},                                                     \
+    {                                                                                           \
+        "until", "TIME", "only jobs discarded before this time", .time_ms = &given.filter.to_ms \
     }
 
 static const struct tool_flag list_flags[] = {
     FILTER_FLAGS,
-    {"limit", "N", "how many to print (100; up to 1000)",
+    {"limit", "N", "page size, up to 1000 (default: 100)",
      .number = {INTO(given.limit), 1, LIMIT_MAX}},
-    {"cursor", "CURSOR", "print the next page: the last one ended with this cursor",
+    {"cursor", "CURSOR", "continue from the cursor printed with the previous page",
      .text = &given.cursor},
     TOOL_FLAGS_END};
 static const struct tool_flag retry_flags[] = {
     FILTER_FLAGS,
-    {"keep-attempts", .help = "keep the number of attempts; else it starts at 0"},
+    {"keep-attempts", .help = "keep the attempt count instead of resetting it to 0"},
     TOOL_FLAGS_END};
 static const struct tool_flag delete_flags[] = {FILTER_FLAGS, TOOL_FLAGS_END};
 
@@ -172,8 +172,9 @@ static int change_run(struct tool *tool)
 }
 
 const struct tool_command command_dead_list = {
-    "dead list", "", "list discarded jobs with their last error", list_flags, list_run};
+    "dead list", "", "list dead-letter (discarded) jobs with their last error", list_flags,
+    list_run};
 const struct tool_command command_dead_retry = {
-    "dead retry", "", "make discarded jobs available again; asks first", retry_flags, change_run};
+    "dead retry", "", "retry dead-letter jobs that match a filter", retry_flags, change_run};
 const struct tool_command command_dead_delete = {
-    "dead delete", "", "remove discarded jobs; asks first", delete_flags, change_run};
+    "dead delete", "", "delete dead-letter jobs that match a filter", delete_flags, change_run};

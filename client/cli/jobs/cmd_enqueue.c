@@ -25,7 +25,7 @@ static bool after_parse(const char *text)
     do {
         size_t size = strcspn(text, ",");
         if (count == KTH_AFTER) {
-            tool_message("--after: a job can wait for at most %d others", KTH_AFTER);
+            tool_message("--after: a job can have at most %d dependencies", KTH_AFTER);
             return false;
         }
         (void)snprintf(id, sizeof(id), "%.*s", (int)(size < sizeof(id) ? size : sizeof(id) - 1),
@@ -54,21 +54,21 @@ static bool batch_parse(const char *text)
 
 static const struct tool_flag flags[] = {
     JOB_FLAGS,
-    {"args-file", "FILE", "read the arguments from a file (- is stdin)", .text = &given.args_file},
-    {"in", "DURATION", "run the job after this time",
+    {"args-file", "FILE", "read the arguments from a file (- for stdin)", .text = &given.args_file},
+    {"in", "DURATION", "delay the job by this duration",
      .ms = {INTO(job_given.job.schedule_in_ms), 0, DELAY_MAX}},
-    {"at", "TIME", "run the job at this time: 2026-11-25T12:00:00Z",
+    {"at", "TIME", "schedule the job for this time, such as 2026-11-25T12:00:00Z",
      .time_ms = &job_given.job.schedule_at_ms},
-    {"id", "ID", "the id of the job: sent again, it makes no second job", .id = &job_given.job.id},
-    {"batch", "ID", "make the job a member of this batch", .take = batch_parse},
-    {"after", "ID,...", "run the job when these jobs are completed, at most 64",
+    {"id", "ID", "job id, used as an idempotency key: a retry creates no second job",
+     .id = &job_given.job.id},
+    {"batch", "ID", "add the job to this batch", .take = batch_parse},
+    {"after", "ID,...", "dependencies: run only after these jobs complete (at most 64)",
      .take = after_parse},
-    {"if-failed", "RULE", "if one is discarded or cancelled: cancel (default), run or wait",
+    {"if-failed", "RULE", "if a dependency fails or is cancelled: cancel (default), run or wait",
      "cancel|run|wait", .take = if_failed_parse},
-    {"spool", "DIR",
-     "if no node can be reached, write the job to this folder, for kathikon relay --spool",
+    {"spool", "DIR", "if the cluster is down, save the job here for `relay --spool`",
      .text = &given.spool},
-    {"jsonl", "FILE", "store a job for each line of the file (- is stdin); see above",
+    {"jsonl", "FILE", "bulk enqueue one job per line of this file (- for stdin)",
      .text = &given.jsonl},
     TOOL_FLAGS_END};
 
@@ -97,15 +97,18 @@ static int enqueue_one(struct tool *tool, struct kth_new_job *job)
     if (enqueue_connect(tool, given.spool)) {
         enum kth_status status = kth_enqueue(tool->client, job);
         if (status == KTH_ERR_SPOOLED) {
-            tool_message("the cluster did not take the job; it waits in %s for a relay",
-                         given.spool);
+            tool_message(
+                "the cluster did not accept the job; it was saved in %s for a relay to deliver",
+                given.spool);
             status = KTH_OK;
         }
         code = status == KTH_OK ? job_print(tool, job) : tool_failed(tool, "enqueue", status);
         if (status == KTH_ERR_UNKNOWN) {
             char text[KTH_ID_TEXT_SIZE];
             kth_id_format(&job->id, text);
-            tool_message("to be sure, run it again with --id %s: that makes no second job", text);
+            tool_message("to retry safely, run the command again with --id %s; this cannot create "
+                         "a second job",
+                         text);
         }
     }
     buffer_release(&args);
@@ -126,12 +129,14 @@ static int enqueue_run(struct tool *tool)
     if (!tool_flags(tool) || !flags_check(tool)) return TOOL_USAGE;
     struct kth_new_job *job = job_flags_end(tool);
     if (given.jsonl != NULL) {
-        if (tool->argc > 0) return tool_usage(tool, "--jsonl takes its jobs from the file alone");
+        if (tool->argc > 0)
+            return tool_usage(tool,
+                              "--jsonl reads all jobs from the file and takes no other arguments");
         return enqueue_lines(tool, given.jsonl, given.spool, job);
     }
     if (tool->argc > 1 && job->args == NULL) {
         return tool_usage(tool,
-                          "a job's arguments stand behind --args: kathikon enqueue %s --args '%s'",
+                          "pass the job's arguments with --args: kathikon enqueue %s --args '%s'",
                           tool->argv[0], tool->argv[1]);
     }
     if (!tool_arguments(tool, 1, 1) || !job_flags_check(tool)) return TOOL_USAGE;
@@ -141,9 +146,10 @@ static int enqueue_run(struct tool *tool)
 
 const struct tool_command command_enqueue = {
     "enqueue", "WORKER",
-    "store jobs and print their ids\n"
-    "With --jsonl each line is an object: worker (required), args, queue, priority,\n"
-    "max_attempts, lease_ms, schedule_at_ms, schedule_in_ms, tags, meta, unique_key,\n"
-    "unique_until, unique_replace, after, if_failed, batch, id. A line with an id may be sent\n"
-    "again without making a second job. Flags hold for lines without that key.\n",
+    "enqueue jobs and print their ids\n"
+    "WORKER is the task name, which tells the worker process what to do.\n\n"
+    "With --jsonl, each line is a JSON object with these keys: worker (required), args, queue,\n"
+    "priority, max_attempts, lease_ms, schedule_at_ms, schedule_in_ms, tags, meta, unique_key,\n"
+    "unique_until, unique_replace, after, if_failed, batch, id. Flags provide the defaults for\n"
+    "missing keys. A line with an id is idempotent: sending it again creates no second job.\n",
     flags, enqueue_run};

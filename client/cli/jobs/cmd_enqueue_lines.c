@@ -94,9 +94,8 @@ static void job_report_unknown(struct lines *reader, const struct kth_new_job *j
         return;
     }
     progress_clear(&reader->progress);
-    tool_message(
-        "line %llu: it is not known if this job was stored; send it again with \"id\":\"%s\"",
-        (unsigned long long)number, text);
+    tool_message("line %llu: the outcome is unknown; send this job again with \"id\":\"%s\"",
+                 (unsigned long long)number, text);
 }
 
 static void job_report(struct lines *reader, const struct kth_new_job *job, uint64_t number)
@@ -166,12 +165,12 @@ static bool object_add(struct lines *reader, struct slice text, uint64_t number)
         reader->count + reader->created + reader->existing + reader->rejected + reader->spooled ==
         0;
     if (text.size > LINE_MAX_BYTES) {
-        line_reject(reader, number, "longer than 4 MiB");
+        line_reject(reader, number, "longer than the limit of 4 MiB");
         return !reader->in.spread;
     }
     if (first && !reader->in.spread && looks_like_csv(text)) {
         line_reject(reader, number,
-                    "this looks like a table (CSV); a JSON object for each job is wanted: "
+                    "this looks like CSV; expected one JSON object per job, such as "
                     "{\"worker\":\"mail.send\",\"args\":{\"to\":\"ada@example.org\"}}");
         return false;
     }
@@ -216,27 +215,27 @@ static int lines_run(struct lines *reader)
     progress_clear(&reader->progress);
     if (error != 0) {
         /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
-        tool_message("--jsonl: the file could not be read to its end: %s", strerror(error));
+        tool_message("--jsonl: cannot read the rest of the file: %s", strerror(error));
     }
-    tool_message("%llu new, %llu existed already, %llu refused",
+    tool_message("%llu new, %llu already existed, %llu rejected",
                  (unsigned long long)reader->created, (unsigned long long)reader->existing,
                  (unsigned long long)reader->rejected);
     if (reader->spooled > 0) {
         tool_message(
-            "the cluster did not take %llu further ones; they wait in the spool for a relay",
+            "the cluster did not accept %llu more jobs; they were spooled for a relay to deliver",
             (unsigned long long)reader->spooled);
     }
     if (status == KTH_ERR_IO && ferror(stdout) != 0) {
-        tool_message("the ids cannot be printed; the lines behind line %llu were not sent",
+        tool_message("cannot write the job ids; the lines after line %llu were not sent",
                      (unsigned long long)reader->in.number);
         return TOOL_REFUSED;
     }
     if (reader->open > 0) {
-        tool_message("it is not known if %llu lines from line %llu on were stored",
+        tool_message("the outcome of %llu lines is unknown, starting at line %llu",
                      (unsigned long long)reader->open, (unsigned long long)reader->first_unknown);
     }
     if (status != KTH_OK) {
-        tool_message("the lines behind line %llu were not sent",
+        tool_message("the lines after line %llu were not sent",
                      (unsigned long long)reader->last_sent);
         return tool_failed(reader->tool, "enqueue", status);
     }

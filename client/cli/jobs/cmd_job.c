@@ -134,7 +134,8 @@ static void line_id(const char *name, const struct kth_id *id)
 /* Prints the job's dependencies and what happens if one of them fails. */
 static void after_print(const struct kth_job *job)
 {
-    static const char *const rules[] = {"it is cancelled", "it runs all the same", "it waits"};
+    static const char *const rules[] = {"cancel this job", "run this job anyway",
+                                        "wait for a retry"};
     struct kth_id ids[KTH_AFTER];
     uint8_t if_failed = 0;
     size_t count = kth_job_after(job, ids, &if_failed);
@@ -224,8 +225,8 @@ static int show_run(struct tool *tool)
     return code;
 }
 
-const struct tool_command command_show = {
-    "show", "ID", "show one job with its errors and its history", NULL, show_run};
+const struct tool_command command_show = {"show", "ID", "show a job with its errors and history",
+                                          NULL, show_run};
 
 /* Prints the jobs and returns the exit code. If @mixed is set, the table has a STATE column. */
 static int jobs_print(const struct tool *tool, const struct job_pages *found, bool mixed)
@@ -255,7 +256,7 @@ static int jobs_print(const struct tool *tool, const struct job_pages *found, bo
         if (mixed) table_cell(&table, "%s", kth_job_state_text(job->state));
     }
     table_print(&table);
-    if (found->cursor != NULL) tool_message("there are more: --cursor %s", found->cursor);
+    if (found->cursor != NULL) tool_message("more results: use --cursor %s", found->cursor);
     return TOOL_OK;
 }
 
@@ -279,14 +280,15 @@ static struct {
 } given = {.filter.state = KTH_JOB_AVAILABLE, .limit = PAGE_DEFAULT};
 
 static const struct tool_flag jobs_flags[] = {
-    {"queue", "NAME", "the queue (default)", .text = &given.filter.queue},
-    {"state", "STATE", "the state (available)", TOOL_STATES, .state = &given.filter.state},
-    {"worker", "NAME", "only jobs of this worker", .text = &given.filter.worker},
+    {"queue", "NAME", "queue to list (default: default)", .text = &given.filter.queue},
+    {"state", "STATE", "job state to list (default: available)", TOOL_STATES,
+     .state = &given.filter.state},
+    {"worker", "NAME", "only jobs with this task name", .text = &given.filter.worker},
     {"tag", "TAG", "only jobs with this tag", .text = &given.filter.tag},
-    {"batch", "ID", "the jobs of this batch, in all queues and states", .id = &given.batch},
-    {"limit", "N", "how many to print (50; up to 1000)",
+    {"batch", "ID", "list the jobs of this batch, in all queues and states", .id = &given.batch},
+    {"limit", "N", "page size, up to 1000 (default: 50)",
      .number = {INTO(given.limit), 1, PAGE_MAX}},
-    {"cursor", "CURSOR", "print the next page: the last one ended with this cursor",
+    {"cursor", "CURSOR", "continue from the cursor printed with the previous page",
      .text = &given.cursor},
     TOOL_FLAGS_END};
 
@@ -308,11 +310,11 @@ static int jobs_run(struct tool *tool)
     return code;
 }
 
-const struct tool_command command_jobs = {
-    "jobs", "", "list jobs of one queue and state, a page at a time", jobs_flags, jobs_run};
+const struct tool_command command_jobs = {"jobs", "", "list jobs by queue and state", jobs_flags,
+                                          jobs_run};
 
 static const struct tool_flag cancel_flags[] = {
-    {"request", .help = "if the job runs, ask its worker to stop"}, TOOL_FLAGS_END};
+    {"request", .help = "if the job is running, ask its worker to stop it"}, TOOL_FLAGS_END};
 
 static int cancel_run(struct tool *tool)
 {
@@ -322,7 +324,7 @@ static int cancel_run(struct tool *tool)
     enum kth_status status = kth_cancel(tool->client, &id, tool_given(tool, "request"), &state);
     if (status == KTH_ERR_EXECUTING) {
         int code = tool_failed(tool, tool->argv[0], status);
-        tool_message("with --request its worker is asked to stop");
+        tool_message("pass --request to ask the worker to stop the job");
         return code;
     }
     if (status != KTH_OK) return tool_failed(tool, tool->argv[0], status);
@@ -336,5 +338,5 @@ static int cancel_run(struct tool *tool)
     return TOOL_OK;
 }
 
-const struct tool_command command_cancel = {"cancel", "ID", "cancel a job that does not run",
-                                            cancel_flags, cancel_run};
+const struct tool_command command_cancel = {"cancel", "ID", "cancel a job", cancel_flags,
+                                            cancel_run};

@@ -23,7 +23,8 @@ static int state_print(const struct tool *tool, const struct kth_id *id, uint8_t
 }
 
 static const struct tool_flag retry_flags[] = {
-    {"keep-attempts", .help = "keep the number of attempts; else it starts at 0"}, TOOL_FLAGS_END};
+    {"keep-attempts", .help = "keep the attempt count instead of resetting it to 0"},
+    TOOL_FLAGS_END};
 
 static int retry_run(struct tool *tool)
 {
@@ -43,8 +44,9 @@ static int retry_run(struct tool *tool)
 
 const struct tool_command command_retry = {
     "retry", "ID...",
-    "make retryable, discarded or cancelled jobs available at once\n"
-    "The attempts of a job that has ended start again at 0, unless --keep-attempts is given.\n",
+    "retry failed or cancelled jobs now\n"
+    "A retryable job skips its backoff delay. For a discarded or cancelled job, the attempt count\n"
+    "is reset to 0 unless --keep-attempts is given.\n",
     retry_flags, retry_run};
 
 static int rerun_run(struct tool *tool)
@@ -72,8 +74,8 @@ static int rerun_run(struct tool *tool)
 }
 
 const struct tool_command command_rerun = {"rerun", "ID...",
-                                           "make new jobs like finished ones, and print their ids\n"
-                                           "The old ones stay as they are.\n",
+                                           "enqueue copies of finished jobs and print the new ids\n"
+                                           "The original jobs are not changed.\n",
                                            NULL, rerun_run};
 
 static int delete_one(struct tool *tool, const char *text)
@@ -94,7 +96,7 @@ static int delete_one(struct tool *tool, const char *text)
 static int delete_run(struct tool *tool)
 {
     if (!tool_read(tool)) return TOOL_USAGE;
-    int code = tool_confirm(tool, "%d jobs are deleted for good", tool->argc);
+    int code = tool_confirm(tool, "this will permanently delete %d job(s)", tool->argc);
     if (code != TOOL_OK) return code;
     if (!tool_connect(tool)) return TOOL_USAGE;
     for (int i = 0; i < tool->argc && code == TOOL_OK; i++) {
@@ -103,8 +105,8 @@ static int delete_run(struct tool *tool)
     return code;
 }
 
-const struct tool_command command_delete = {"delete", "ID...", "remove finished jobs; asks first",
-                                            NULL, delete_run};
+const struct tool_command command_delete = {"delete", "ID...", "delete finished jobs", NULL,
+                                            delete_run};
 
 /* Reads the cluster's clock, which decides when jobs are due and may differ from the local clock.
  * The statistics only hold the time of the last command, so this first deletes a random id to
@@ -124,13 +126,14 @@ static struct kth_change given;
 static uint64_t in_ms;
 
 static const struct tool_flag change_flags[] = {
-    {"priority", "N", "the new priority, 0 to 65535, higher runs first",
+    {"priority", "N", "new priority, 0 to 65535; higher runs first",
      .number = {INTO(given.priority), 0, UINT16_MAX}},
     {"queue", "NAME", "move the job to the end of this queue", .text = &given.queue},
-    {"at", "TIME", "run the job at this time: 2026-11-25T12:00:00Z",
+    {"at", "TIME", "reschedule the job for this time, such as 2026-11-25T12:00:00Z",
      .time_ms = &given.schedule_at_ms},
-    {"in", "DURATION", "run the job after this time", .ms = {INTO(in_ms), 1, DELAY_MAX_MS}},
-    {"now", .help = "run the job at once"},
+    {"in", "DURATION", "reschedule the job to run after this delay",
+     .ms = {INTO(in_ms), 1, DELAY_MAX_MS}},
+    {"now", .help = "make the job available immediately"},
     TOOL_FLAGS_END};
 
 static int change_run(struct tool *tool)
@@ -157,4 +160,5 @@ static int change_run(struct tool *tool)
 }
 
 const struct tool_command command_change = {
-    "change", "ID", "change priority, queue or time of a job that waits", change_flags, change_run};
+    "change", "ID", "reschedule a waiting job, or change its priority or queue", change_flags,
+    change_run};

@@ -131,7 +131,7 @@ static int show_run(struct tool *tool)
 }
 
 const struct tool_command command_queues_show = {
-    "queues show", "QUEUE", "show one queue with its settings", NULL, show_run};
+    "queues show", "QUEUE", "show a queue's job counts and settings", NULL, show_run};
 
 /* --- pause, resume --- */
 
@@ -169,7 +169,8 @@ static int set_named(struct tool *tool, const char *queue,
     bool may_be_new = is_new && settings->paused != 0;
     if (status != KTH_OK && !may_be_new) return tool_failed(tool, queue, status);
     int code = set_one(tool, queue, KTH_QUEUE_PAUSED, settings);
-    if (code == TOOL_OK && is_new) tool_message("%s: there was no such queue: it was made", queue);
+    if (code == TOOL_OK && is_new)
+        tool_message("%s: the queue did not exist and was created", queue);
     return code;
 }
 
@@ -192,16 +193,16 @@ static int set_all(struct tool *tool, const struct kth_queue_settings *settings)
         (void)snprintf(cursor, sizeof(cursor), "%s", list->cursor == NULL ? "" : list->cursor);
         kth_queue_list_free(list);
     } while (cursor[0] != '\0');
-    tool_message("a queue that is first used from now on is not %s",
+    tool_message("queues that are created later will not be %s",
                  settings->paused != 0 ? "paused" : "changed");
     return TOOL_OK;
 }
 
-static const struct tool_flag all_flags[] = {{"all", .help = "all queues that exist now"},
+static const struct tool_flag all_flags[] = {{"all", .help = "all existing queues"},
                                              TOOL_FLAGS_END};
 static const struct tool_flag pause_flags[] = {
-    {"all", .help = "all queues that exist now"},
-    {"reason", "TEXT", "why, for whoever looks at the queue", .text = &reason},
+    {"all", .help = "all existing queues"},
+    {"reason", "TEXT", "reason for the pause, shown with the queue", .text = &reason},
     TOOL_FLAGS_END};
 
 static int pause_or_resume(struct tool *tool)
@@ -210,7 +211,7 @@ static int pause_or_resume(struct tool *tool)
     if (!tool_flags(tool)) return TOOL_USAGE;
     bool all = tool_given(tool, "all");
     if (all ? !tool_arguments(tool, 0, 0) : tool->argc == 0) {
-        return tool_usage(tool, "name the queues, or --all");
+        return tool_usage(tool, "specify either queue names or --all");
     }
     if (!tool_connect(tool)) return TOOL_USAGE;
     if (all) return set_all(tool, &settings);
@@ -221,11 +222,11 @@ static int pause_or_resume(struct tool *tool)
     return TOOL_OK;
 }
 
-const struct tool_command command_queues_pause = {"queues pause", "QUEUE...",
-                                                  "pause a queue: workers get no more jobs of it",
-                                                  pause_flags, pause_or_resume};
+const struct tool_command command_queues_pause = {
+    "queues pause", "QUEUE...", "pause queues, so that workers cannot claim their jobs",
+    pause_flags, pause_or_resume};
 const struct tool_command command_queues_resume = {
-    "queues resume", "QUEUE...", "end the pause of a queue", all_flags, pause_or_resume};
+    "queues resume", "QUEUE...", "resume paused queues", all_flags, pause_or_resume};
 
 /* --- set --- */
 
@@ -267,7 +268,8 @@ static bool rate_parse(const char *text)
     given.rate_period_ms = 0;
     if (strcmp(text, "none") == 0) return true;
     if (slash == NULL || (size_t)(slash - text) >= sizeof(count)) {
-        tool_message("--rate: '%s' is not like 100/1m, or none", text);
+        tool_message(
+            "--rate: invalid rate limit '%s'; expected N/DURATION, such as 100/1m, or none", text);
         return false;
     }
     (void)snprintf(count, sizeof(count), "%.*s", (int)(slash - text), text);
@@ -283,32 +285,33 @@ static bool backoff_parse(const char *text)
         given.backoff = i;
         return true;
     }
-    tool_message("--backoff: known are quadratic, exponential, fixed");
+    tool_message("--backoff: expected quadratic, exponential or fixed");
     return false;
 }
 
 static const char *keep[3]; /* Retention of completed, cancelled and discarded jobs. */
 
 static const struct tool_flag set_flags[] = {
-    {"executing-max", "N", "run at most N at once in the whole cluster (0: no limit)",
+    {"executing-max", "N", "concurrency limit: running jobs across all workers (0: no limit)",
      .number = {INTO(given.executing_max), 0, COUNT_MAX}},
-    {"rate", "N/DURATION", "start at most N jobs in this time; none: no limit", .take = rate_parse},
-    {"lease", "DURATION", "for jobs without their own value (0: the default)",
+    {"rate", "N/DURATION", "rate limit: jobs started per period, such as 100/1m (none: no limit)",
+     .take = rate_parse},
+    {"lease", "DURATION", "lease timeout for jobs that do not set one (0: the default)",
      .ms = {INTO(given.lease_ms), 0, DAY_MS}},
-    {"max-attempts", "N", "for jobs without their own value (0: the default)",
+    {"max-attempts", "N", "maximum attempts for jobs that do not set one (0: the default)",
      .number = {INTO(given.max_attempts), 0, UINT16_MAX}},
-    {"backoff", "KIND", "delays: quadratic, exponential or fixed; needs base and cap",
+    {"backoff", "KIND", "retry backoff: quadratic, exponential or fixed; requires base and cap",
      "quadratic|exponential|fixed", .take = backoff_parse},
-    {"backoff-base", "DURATION", "the delay after the first attempt (0: the default)",
+    {"backoff-base", "DURATION", "delay before the first retry (0: the default)",
      .ms = {INTO(given.backoff_base_ms), 0, DELAY_MAX}},
-    {"backoff-cap", "DURATION", "the longest delay (0: the default)",
+    {"backoff-cap", "DURATION", "maximum delay between retries (0: the default)",
      .ms = {INTO(given.backoff_cap_ms), 0, DELAY_MAX}},
-    {"jitter", "PERCENT", "make each delay shorter, at random, by up to this",
+    {"jitter", "PERCENT", "shorten each retry delay by a random amount up to this percentage",
      .number = {INTO(given.jitter_percent), 0, 100}},
-    {"keep-completed", "24h,1000", "how long to keep completed jobs, and how many; or default",
+    {"keep-completed", "24h,1000", "retention of completed jobs: an age, a count, both, or default",
      .text = &keep[0]},
-    {"keep-cancelled", "24h,1000", "the same for cancelled jobs", .text = &keep[1]},
-    {"keep-discarded", "24h,1000", "the same for discarded jobs", .text = &keep[2]},
+    {"keep-cancelled", "24h,1000", "retention of cancelled jobs", .text = &keep[1]},
+    {"keep-discarded", "24h,1000", "retention of discarded (dead-letter) jobs", .text = &keep[2]},
     TOOL_FLAGS_END};
 
 static int set_run(struct tool *tool)
@@ -329,13 +332,14 @@ static int set_run(struct tool *tool)
     for (size_t i = 0; i < sizeof(bits) / sizeof(*bits); i++) {
         if (tool_given(tool, set_flags[i].name)) mask |= bits[i];
     }
-    if (mask == 0) return tool_usage(tool, "something to set is wanted");
+    if (mask == 0) return tool_usage(tool, "specify at least one setting to change");
     if (!tool_connect(tool)) return TOOL_USAGE;
     return set_one(tool, tool->argv[0], mask, &given);
 }
 
-const struct tool_command command_queues_set = {"queues set", "QUEUE", "change settings of a queue",
-                                                set_flags, set_run};
+const struct tool_command command_queues_set = {
+    "queues set", "QUEUE", "set rate limit, concurrency limit, retry backoff or retention",
+    set_flags, set_run};
 
 /* --- delete, purge --- */
 
@@ -343,7 +347,7 @@ static int delete_run(struct tool *tool)
 {
     if (!tool_read(tool)) return TOOL_USAGE;
     const char *queue = tool->argv[0];
-    int code = tool_confirm(tool, "the queue '%s' is deleted with its settings", queue);
+    int code = tool_confirm(tool, "this will delete the queue '%s' and its settings", queue);
     if (code != TOOL_OK) return code;
     if (!tool_connect(tool)) return TOOL_USAGE;
     enum kth_status status = kth_queue_delete(tool->client, queue);
@@ -357,8 +361,8 @@ static int delete_run(struct tool *tool)
     return TOOL_OK;
 }
 
-const struct tool_command command_queues_delete = {
-    "queues delete", "QUEUE", "delete a queue without jobs; asks first", NULL, delete_run};
+const struct tool_command command_queues_delete = {"queues delete", "QUEUE",
+                                                   "delete an empty queue", NULL, delete_run};
 
 static struct kth_purge purge;
 
@@ -368,7 +372,7 @@ static int purge_all(struct tool *tool, const char *queue)
     do {
         enum kth_status status = kth_queue_purge(tool->client, queue, &purge);
         if (status != KTH_OK) {
-            tool_message("%" PRIu64 " jobs were removed before that", removed);
+            tool_message("%" PRIu64 " jobs were removed before the error", removed);
             return tool_failed(tool, queue, status);
         }
         removed += purge.removed;
@@ -393,9 +397,9 @@ static bool state_parse(const char *text)
 }
 
 static const struct tool_flag purge_flags[] = {
-    {"state", "STATE", "remove the jobs in this state; required", PURGE_STATES,
+    {"state", "STATE", "delete the jobs in this state (required)", PURGE_STATES,
      .take = state_parse},
-    {"before", "TIME", "only jobs that ended before this time", .time_ms = &purge.before_ms},
+    {"before", "TIME", "only jobs that finished before this time", .time_ms = &purge.before_ms},
     TOOL_FLAGS_END};
 
 static int purge_run(struct tool *tool)
@@ -404,21 +408,20 @@ static int purge_run(struct tool *tool)
     kth_purge_init(&purge);
     if (!tool_read(tool)) return TOOL_USAGE;
     if (purge.state == 0 || purge.state == KTH_JOB_EXECUTING) {
-        return tool_usage(tool, "--state: one of %s is wanted", PURGE_STATES);
+        return tool_usage(tool, "--state must be one of %s", PURGE_STATES);
     }
     const char *queue = tool->argv[0];
     if (!tool_connect(tool)) return TOOL_USAGE;
     enum kth_status status = kth_queue(tool->client, queue, &info);
     if (status != KTH_OK) return tool_failed(tool, queue, status);
-    int code = tool_confirm(tool, "%s%" PRIu64 " %s jobs of the queue '%s' are removed",
-                            purge.before_ms != 0 ? "some of " : "", info->queue.counts[purge.state],
+    int code = tool_confirm(tool, "this will delete %s%" PRIu64 " %s jobs from the queue '%s'",
+                            purge.before_ms != 0 ? "up to " : "", info->queue.counts[purge.state],
                             kth_job_state_text(purge.state), queue);
     kth_queue_info_free(info);
     return code == TOOL_OK ? purge_all(tool, queue) : code;
 }
 
 const struct tool_command command_queues_purge = {
-    "queues purge", "QUEUE", "remove the jobs of a queue in one state; asks first", purge_flags,
-    purge_run};
-const struct tool_command command_purge = {"purge", "QUEUE", "the same as queues purge",
+    "queues purge", "QUEUE", "delete all of a queue's jobs in one state", purge_flags, purge_run};
+const struct tool_command command_purge = {"purge", "QUEUE", "alias for `queues purge`",
                                            purge_flags, purge_run};

@@ -43,8 +43,9 @@ static int wait_run(struct tool *tool)
 
 const struct tool_command command_wait = {
     "wait", "ID",
-    "wait until a job has ended and print its result\n"
-    "Exit code: 0 completed, 6 cancelled, 7 discarded, 4 the job did not end in that time.\n",
+    "wait for a job to finish and print its result\n"
+    "The exit code is 0 if the job completed, 6 if it was cancelled, 7 if it was discarded, and\n"
+    "4 on timeout.\n",
     waiting_flags, wait_run};
 
 /* ---- events ---- */
@@ -150,13 +151,14 @@ static bool from_parse(const char *text)
 }
 
 static const struct tool_flag events_flags[] = {
-    {"follow", .help = "wait for further events and print them"},
-    {"from", "CURSOR", "begin behind the event with this number, or now", .take = from_parse},
+    {"follow", .help = "keep printing new events as they happen"},
+    {"from", "CURSOR", "start after this event number, or `now` for new events only",
+     .take = from_parse},
     {"queue", "NAME", "only events of jobs in this queue", .text = &given.options.queue},
-    {"state", "STATE", "only events that brought a job into this state", TOOL_STATES,
+    {"state", "STATE", "only events that moved a job into this state", TOOL_STATES,
      .state = &given.options.state},
     {"job", "ID", "only events of this job", .id = &given.options.job},
-    {"limit", "N", "end after N events", .number = {INTO(given.left), 1, UINT64_MAX - 1}},
+    {"limit", "N", "exit after N events", .number = {INTO(given.left), 1, UINT64_MAX - 1}},
     TOOL_FLAGS_END};
 
 static int events_run(struct tool *tool)
@@ -169,7 +171,7 @@ static int events_run(struct tool *tool)
 
 const struct tool_command command_events = {
     "events", "",
-    "show what happened to jobs, the oldest first\n"
-    "Each line is an event; with --json it is an object. It begins with the number that --from\n"
-    "takes.\n",
+    "list or follow job events, oldest first\n"
+    "Each line is one event, or one JSON object with --json. A line starts with the event number,\n"
+    "which you can pass to --from.\n",
     events_flags, events_run};

@@ -41,7 +41,7 @@ bool job_tag_parse(const char *text)
 {
     struct kth_new_job *job = &job_given.job;
     if (job->tag_count == KTH_JOB_TAGS_MAX) {
-        tool_message("--tag: a job has at most %d of them", KTH_JOB_TAGS_MAX);
+        tool_message("--tag: a job can have at most %d tags", KTH_JOB_TAGS_MAX);
         return false;
     }
     job_given.tags[job->tag_count++] = text;

@@ -5,24 +5,25 @@
 #include "client/cli/tool.h"
 
 /* Entries to include in a command's flag table. */
-#define JOB_FLAGS                                                                              \
-    {"args", "TEXT", "the arguments of the job", .text = &job_given.args},                     \
-        {"queue", "NAME", "its queue (default)", .text = &job_given.queue},                    \
-        {"priority", "N", "0 to 65535, higher runs first (0)",                                 \
-         .number = {INTO(job_given.job.priority), 0, UINT16_MAX}},                             \
-        {"max-attempts", "N", "how often it may be tried (20)",                                \
-         .number = {INTO(job_given.job.max_attempts), 1, UINT16_MAX}},                         \
-        {"lease", "DURATION", "how long its worker may be silent (30s)",                       \
-         .ms = {INTO(job_given.job.lease_ms), 1000, 86400000}},                                \
-        {"tag", "TAG", "a word to find it by; up to 16 times", .take = job_tag_parse},         \
-        {"meta", "TEXT", "a note that its worker gets, up to 4 KiB", .text = &job_given.meta}, \
-        {"unique", "KEY", "refuse it while another job holds this key",                        \
-         .text = &job_given.job.unique_key},                                                   \
-        {"unique-until", "WHEN",                                                               \
-         "it holds the key until: start, done (the default), or for a time: 10m",              \
-         .take = job_until_parse},                                                             \
-    {                                                                                          \
-        "replace", .help = "cancel the job that holds the key if it never ran"                 \
+#define JOB_FLAGS                                                                                  \
+    {"args", "TEXT", "job arguments", .text = &job_given.args},                                    \
+        {"queue", "NAME", "queue name (default: default)", .text = &job_given.queue},              \
+        {"priority", "N", "0 to 65535; higher runs first (default: 0)",                            \
+         .number = {INTO(job_given.job.priority), 0, UINT16_MAX}},                                 \
+        {"max-attempts", "N", "maximum attempts, including retries (default: the queue's, or 20)", \
+         .number = {INTO(job_given.job.max_attempts), 1, UINT16_MAX}},                             \
+        {"lease", "DURATION",                                                                      \
+         "lease timeout between worker heartbeats (default: the queue's, or 30s)",                 \
+         .ms = {INTO(job_given.job.lease_ms), 1000, 86400000}},                                    \
+        {"tag", "TAG", "tag to search by; can be given up to 16 times", .take = job_tag_parse},    \
+        {"meta", "TEXT", "metadata passed to the handler, up to 4 KiB", .text = &job_given.meta},  \
+        {"unique", "KEY", "unique key: reject the job while another job holds this key",           \
+         .text = &job_given.job.unique_key},                                                       \
+        {"unique-until", "WHEN",                                                                   \
+         "hold the key until start, until done (default), or for a duration",                      \
+         .take = job_until_parse},                                                                 \
+    {                                                                                              \
+        "replace", .help = "cancel the job that holds the unique key, if it has never run"         \
     }
 
 /* The values of these flags. */

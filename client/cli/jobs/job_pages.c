@@ -12,7 +12,7 @@
 static void print_progress(uint64_t pages, size_t count)
 {
     if (isatty(STDERR_FILENO) != 1) return;
-    (void)fprintf(stderr, "\r\033[Klooked at %llu jobs, found %zu",
+    (void)fprintf(stderr, "\r\033[Kscanned %llu jobs, found %zu",
                   (unsigned long long)pages * PAGE_JOBS, count);
     (void)fflush(stderr);
 }

@@ -293,7 +293,7 @@ static bool queue_create(const struct chaos_load *load)
                                             : kth_queue_set(client, load->options.queue,
                                                             KTH_QUEUE_COMPLETED, &settings, NULL);
     if (status != KTH_OK) {
-        (void)fprintf(stderr, "kathikon: cannot make queue '%s': %s\n", load->options.queue,
+        (void)fprintf(stderr, "kathikon: cannot create queue '%s': %s\n", load->options.queue,
                       kth_status_text(status));
     }
     kth_client_close(client, 1000);
@@ -306,7 +306,7 @@ static bool threads_start(struct chaos_load *load)
     for (unsigned i = 0; i < options->producers + options->workers; i++) {
         void *(*run)(void *argument) = i < options->producers ? producer_run : worker_run;
         if (i == CHAOS_THREADS_MAX || pthread_create(&load->threads[i], NULL, run, load) != 0) {
-            (void)fprintf(stderr, "kathikon: no thread for the load\n");
+            (void)fprintf(stderr, "kathikon: cannot start a thread for the load generator\n");
             return false;
         }
         load->thread_count++;
@@ -332,7 +332,7 @@ struct chaos_load *chaos_load_start(const struct chaos_load_options *options)
     bool has_memory =
         load->acked != NULL && load->done != NULL && (load->records != NULL || !options->records);
     if (!has_memory) {
-        (void)fprintf(stderr, "kathikon: no memory for %llu jobs\n",
+        (void)fprintf(stderr, "kathikon: not enough memory to track %llu jobs\n",
                       (unsigned long long)options->jobs_max);
     }
     if (has_memory && (options->forgets || queue_create(load)) && threads_start(load)) return load;

@@ -49,12 +49,12 @@ struct bench {
 static struct bench given = {.jobs = 10000, .threads = 16, .batch = 1, .args_size = 100};
 
 static const struct tool_flag flags[] = {
-    {"jobs", "N", "how many jobs (10000)", .number = {INTO(given.jobs), 1, 1000000000}},
-    {"concurrency", "N", "requests at once, 1 to 256 (16)",
+    {"jobs", "N", "number of jobs (default: 10000)", .number = {INTO(given.jobs), 1, 1000000000}},
+    {"concurrency", "N", "concurrent requests, 1 to 256 (default: 16)",
      .number = {INTO(given.threads), 1, THREADS_MAX}},
-    {"batch", "N", "jobs in each request, 1 to 1000 (1)",
+    {"batch", "N", "jobs per bulk request, 1 to 1000 (default: 1)",
      .number = {INTO(given.batch), 1, BATCH_MAX}},
-    {"args-size", "BYTES", "the arguments of each job, 0 to 65536 (100)",
+    {"args-size", "BYTES", "size of each job's arguments, 0 to 65536 (default: 100)",
      .number = {INTO(given.args_size), 0, 65536}},
     TOOL_FLAGS_END};
 
@@ -261,7 +261,7 @@ static void clean(const struct bench *bench)
     }
     enum kth_status status = kth_queue_delete(client, bench->queue);
     if (status != KTH_OK && status != KTH_ERR_NOT_FOUND) {
-        tool_message("queue '%s' is left: %s", bench->queue, kth_client_error(client));
+        tool_message("cannot delete queue '%s': %s", bench->queue, kth_client_error(client));
     }
 }
 
@@ -341,6 +341,6 @@ static int bench_run(struct tool *tool)
 
 const struct tool_command command_bench = {
     "bench", "",
-    "measure how many jobs a second this cluster takes and hands out\n"
-    "The jobs go to a queue of their own, which is removed at the end.\n",
+    "benchmark the cluster's throughput and latency\n"
+    "The jobs use a temporary queue, which is deleted at the end.\n",
     flags, bench_run};

@@ -27,7 +27,8 @@ enum target { TARGET_LEADER, TARGET_FOLLOWER, TARGET_ANY };
 static const char *const target_names[] = {"leader", "follower", "any"};
 
 enum fault { FAULT_KILL, FAULT_PAUSE, FAULT_TRANSFER, FAULT_KINDS };
-static const char *const fault_texts[FAULT_KINDS] = {"was killed", "was paused", "handed over"};
+static const char *const fault_texts[FAULT_KINDS] = {"was killed", "was paused",
+                                                     "transferred leadership"};
 
 struct node {
     uint64_t id;
@@ -100,7 +101,7 @@ static bool command_run(struct chaos *chaos, const char *flag, const char *comma
     }
     if (pid > 0 && WIFEXITED(how) && WEXITSTATUS(how) == 0) return true;
     (void)snprintf(chaos->trouble, sizeof(chaos->trouble),
-                   "the command of --%s failed for node %" PRIu64 " (%s %d)", flag, node->id,
+                   "the --%s command failed for node %" PRIu64 " (%s %d)", flag, node->id,
                    WIFSIGNALED(how) ? "signal" : "exit code",
                    WIFSIGNALED(how) ? WTERMSIG(how) : WEXITSTATUS(how));
     return false;
@@ -154,7 +155,7 @@ static bool node_wait(struct chaos *chaos, struct node *node_out)
         if (stop_requested != 0) return false;
         if (chaos_now_ms() >= end_ms) {
             (void)snprintf(chaos->trouble, sizeof(chaos->trouble),
-                           "a node has been missing for %u s: nothing further was hurt",
+                           "a node has been down for %u s, so no more faults were injected",
                            HEALTHY_MS / 1000);
             return false;
         }
@@ -169,7 +170,7 @@ static bool transfer(struct chaos *chaos)
 {
     enum kth_status status = kth_cluster_transfer(chaos->tool->client, 0, NULL);
     if (status == KTH_OK) return true;
-    (void)snprintf(chaos->trouble, sizeof(chaos->trouble), "the lead was not handed over: %s",
+    (void)snprintf(chaos->trouble, sizeof(chaos->trouble), "the leadership transfer failed: %s",
                    kth_client_error(chaos->tool->client));
     return false;
 }
@@ -212,14 +213,14 @@ static bool fault_run(struct chaos *chaos, const struct node *node, enum fault h
     bool restored = fault_undo(chaos, node, how);
     if (served_ms == 0) {
         (void)snprintf(chaos->trouble, sizeof(chaos->trouble),
-                       "nobody was served for %u s after node %" PRIu64 " %s", BACK_MS / 1000,
-                       node->id, fault_texts[how]);
+                       "the cluster was unavailable for %u s after node %" PRIu64 " %s",
+                       BACK_MS / 1000, node->id, fault_texts[how]);
         return false;
     }
     chaos->counts[how]++;
     chaos->outages[chaos->faults++] = served_ms - begin_ms;
     if (!chaos->tool->json) {
-        tool_message("node %" PRIu64 " %s: served again after %" PRIu64 " ms", node->id,
+        tool_message("node %" PRIu64 " %s: available again after %" PRIu64 " ms", node->id,
                      fault_texts[how], served_ms - begin_ms);
     }
     return restored;
@@ -317,7 +318,7 @@ static void queue_remove(const struct chaos *chaos)
     } while (purge.more);
     enum kth_status status = kth_queue_delete(client, chaos->queue);
     if (status != KTH_OK && status != KTH_ERR_NOT_FOUND) {
-        tool_message("queue '%s' stays: %s", chaos->queue, kth_client_error(client));
+        tool_message("cannot delete queue '%s': %s", chaos->queue, kth_client_error(client));
     }
 }
 
@@ -328,7 +329,7 @@ static int finish(struct chaos *chaos)
     bool broken = verdict.lost > 0 || verdict.doubled > 0;
     bool whole = known && chaos->trouble[0] == '\0' && chaos->faults > 0;
     if (chaos->trouble[0] != '\0') tool_message("%s", chaos->trouble);
-    if (!known) tool_message("the cluster does not say what became of the jobs");
+    if (!known) tool_message("cannot verify the jobs because the cluster is not responding");
     if (chaos->faults > 0) qsort(chaos->outages, chaos->faults, sizeof(uint64_t), order);
     verdict_print(chaos, &verdict, broken ? "broken" : whole ? "kept" : "unfinished");
     if (broken) return TOOL_BROKEN; /* Keep the queue for investigation. */
@@ -348,26 +349,25 @@ static bool target_parse(const char *text)
         given.target = (enum target)i;
         return true;
     }
-    tool_message("--target is leader, follower or any, not '%s'", text);
+    tool_message("--target: '%s' is not one of leader, follower, any", text);
     return false;
 }
 
 static const struct tool_flag flags[] = {
-    {"kill", "COMMAND", "this command kills a node", .text = &given.kill},
-    {"start", "COMMAND", "this command starts it again, unless systemd does", .text = &given.start},
-    {"pause", "COMMAND", "this command stops a node's process without ending it",
-     .text = &given.pause},
-    {"resume", "COMMAND", "this command lets the process go on", .text = &given.resume},
-    {"transfer", .help = "tell the leader to hand over to another node"},
-    {"target", "WHO", "which node is hurt: leader (the default), follower or any",
+    {"kill", "COMMAND", "command that kills a node", .text = &given.kill},
+    {"start", "COMMAND", "command that restarts the node; omit if systemd restarts it",
+     .text = &given.start},
+    {"pause", "COMMAND", "command that freezes a node's process", .text = &given.pause},
+    {"resume", "COMMAND", "command that resumes the frozen process", .text = &given.resume},
+    {"transfer", .help = "also inject leadership transfers"},
+    {"target", "WHO", "which node to target: leader (default), follower or any",
      "leader|follower|any", .take = target_parse},
-    {"for", "DURATION", "how long the test goes on (1m)",
-     .ms = {INTO(given.for_ms), 1000, 86400000}},
-    {"every", "DURATION", "the time from one fault to the next, at least (10s)",
+    {"for", "DURATION", "test duration (default: 1m)", .ms = {INTO(given.for_ms), 1000, 86400000}},
+    {"every", "DURATION", "minimum interval between faults (default: 10s)",
      .ms = {INTO(given.every_ms), 100, 86400000}},
-    {"hold", "DURATION", "how long a node stays hurt, at least (2s)",
+    {"hold", "DURATION", "minimum duration of each fault (default: 2s)",
      .ms = {INTO(given.hold_ms), 0, 600000}},
-    {"rate", "N", "how many jobs to store and do in a second (200)",
+    {"rate", "N", "background load in jobs per second (default: 200)",
      .number = {INTO(given.rate), 1, 10000}},
     TOOL_FLAGS_END};
 
@@ -375,20 +375,20 @@ static const struct tool_flag flags[] = {
 static bool arguments_check(const struct chaos *chaos)
 {
     if (chaos->kill == NULL && chaos->pause == NULL && !tool_given(chaos->tool, "transfer")) {
-        (void)tool_usage(chaos->tool, "--kill, --pause or --transfer says what is done to a node");
+        (void)tool_usage(chaos->tool, "specify at least one of --kill, --pause and --transfer");
         return false;
     }
     if ((chaos->pause == NULL) != (chaos->resume == NULL)) {
-        (void)tool_usage(chaos->tool, "--pause and --resume belong together");
+        (void)tool_usage(chaos->tool, "--pause and --resume must be used together");
         return false;
     }
     if (chaos->start != NULL && chaos->kill == NULL) {
-        (void)tool_usage(chaos->tool, "--start is for nodes that --kill has killed");
+        (void)tool_usage(chaos->tool, "--start requires --kill");
         return false;
     }
     if (chaos->kill == NULL && chaos->pause == NULL &&
         (tool_given(chaos->tool, "target") || tool_given(chaos->tool, "hold"))) {
-        (void)tool_usage(chaos->tool, "--target and --hold are for --kill and --pause");
+        (void)tool_usage(chaos->tool, "--target and --hold require --kill or --pause");
         return false;
     }
     return true;
@@ -407,18 +407,18 @@ static int confirm_test(const struct chaos *chaos)
     }
     kth_member_list_free(list);
     if (voters < 3) {
-        tool_message(
-            "chaos: this cluster has %zu voters, and three are needed to go on without one",
-            voters);
+        tool_message("chaos: this cluster has %zu voters, but at least three are required to "
+                     "survive a fault",
+                     voters);
         return TOOL_REFUSED;
     }
     return tool_confirm(chaos->tool,
-                        "nodes of this cluster of %zu are %s, one at a time, every %" PRIu64
-                        " s for %" PRIu64 " s; all its users will notice",
+                        "the %zu voters of this cluster will be %s, one at a time, every %" PRIu64
+                        " s for %" PRIu64 " s; this affects all clients",
                         voters,
                         chaos->kill != NULL    ? "killed"
                         : chaos->pause != NULL ? "paused"
-                                               : "made to hand over",
+                                               : "made to transfer leadership",
                         chaos->every_ms / 1000, chaos->for_ms / 1000);
 }
 
@@ -456,7 +456,8 @@ static int chaos_main(struct tool *tool)
     given.tool = tool;
     if (!tool_read(tool) || !arguments_check(&given)) return TOOL_USAGE;
     if (given.for_ms / 1000 * given.rate > CHAOS_JOBS_MAX) {
-        return tool_usage(tool, "--for and --rate make more than %u jobs", CHAOS_JOBS_MAX);
+        return tool_usage(tool, "--for and --rate would exceed the limit of %u jobs",
+                          CHAOS_JOBS_MAX);
     }
     if (!tool_connect(tool)) return TOOL_USAGE;
     int code = confirm_test(&given);
@@ -465,7 +466,7 @@ static int chaos_main(struct tool *tool)
 
 const struct tool_command command_chaos = {
     "chaos", "",
-    "hurt nodes on purpose, and see whether jobs are lost\n"
-    "Commands run with /bin/sh and find the node in KATHIKON_NODE (its number), KATHIKON_HOST\n"
-    "and KATHIKON_ADDRESS (host:port for clients).\n",
+    "test failover: inject node failures and check that no job is lost\n"
+    "The commands run with /bin/sh. Their environment identifies the target node: KATHIKON_NODE\n"
+    "is its id, KATHIKON_HOST its host, and KATHIKON_ADDRESS its client address (HOST:PORT).\n",
     flags, chaos_main};

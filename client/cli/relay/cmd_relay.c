@@ -22,19 +22,19 @@ static struct {
 } given = {.table = TABLE, .times.poll_ms = POLL_MS};
 
 static const struct tool_flag flags[] = {
-    {"from", "TEXT", "postgresql://USER@HOST/NAME; '' takes PGHOST and the like",
+    {"from", "TEXT", "postgresql://USER@HOST/NAME, or '' to use PGHOST and related variables",
      .text = &given.from},
-    {"spool", "DIR", "the folder of producers that could reach no node; it is made",
+    {"spool", "DIR", "relay jobs from this spool directory, which is created if missing",
      .text = &given.spool},
-    {"group", "NAME", "let the members of this group write to the folder", .text = &given.group},
-    {"schema", .help = "print the SQL that makes the relay's tables, for psql"},
-    {"table", "NAME", "the table with the rows (" TABLE "), or SCHEMA.NAME", .text = &given.table},
-    {"poll", "DURATION", "how often to look for jobs (20ms)",
+    {"group", "NAME", "allow this group to write to the spool directory", .text = &given.group},
+    {"schema", .help = "print the SQL that creates the outbox tables"},
+    {"table", "NAME", "outbox table, as NAME or SCHEMA.NAME (default: " TABLE ")",
+     .text = &given.table},
+    {"poll", "DURATION", "poll interval (default: 20ms)",
      .ms = {INTO(given.times.poll_ms), 1, POLL_MS_MAX}},
-    {"exit-when-idle", "DURATION", "end after this time without a job",
+    {"exit-when-idle", "DURATION", "exit after this long without a job",
      .ms = {INTO(given.times.idle_ms), 1, POLL_MS_MAX}},
-    {"status",
-     .help = "print how many rows or files wait, for how long, and how many were refused"},
+    {"status", .help = "print the backlog, its age and the number of rejected rows or files"},
     TOOL_FLAGS_END};
 
 static int schema_print(void)
@@ -77,8 +77,8 @@ static int outbox_run(struct tool *tool)
     outbox.db.stop = relay_stop();
     if (relay_db_shows_password(&outbox.db)) {
         tool_message(
-            "relay: everybody on this machine can read the password in --from; PGPASSFILE is "
-            "the place for it");
+            "relay: warning: all users of this machine can see the password in --from; use "
+            "PGPASSFILE instead");
     }
     const struct relay_source source = relay_outbox_source(&outbox);
     int code = source_run(tool, &source);
@@ -106,14 +106,15 @@ static int relay_run(struct tool *tool)
     if (tool_given(tool, "schema")) return schema_print();
     if (given.spool != NULL) return spool_run(tool);
     if (given.from != NULL) return outbox_run(tool);
-    return tool_usage(tool, "--from or --spool is missing, or --schema");
+    return tool_usage(tool, "specify one of --from, --spool and --schema");
 }
 
 const struct tool_command command_relay = {
     "relay", "",
-    "make jobs from rows in PostgreSQL, or from a spool on this machine\n"
-    "With --from: the application inserts a row in its transaction. The row becomes a job if\n"
-    "and only if the transaction is committed. `kathikon relay --schema | psql` makes the\n"
-    "tables, once. Relays on two machines take turns.\n"
-    "With --spool: producers that can reach no node write jobs to the folder.\n",
+    "enqueue jobs from a PostgreSQL outbox or a local spool\n"
+    "With --from, the relay reads a transactional outbox. The application inserts a row in its\n"
+    "own transaction, and the row becomes a job if and only if that transaction commits. Create\n"
+    "the tables once with `kathikon relay --schema | psql`. Several relays can share an outbox.\n\n"
+    "With --spool, the relay delivers the jobs that producers saved to a directory while the\n"
+    "cluster was unreachable.\n",
     flags, relay_run};

@@ -85,7 +85,7 @@ enum kth_status relay_db_init(struct relay_db *db, const char *from, const char 
     memset(db, 0, sizeof(*db));
     if (relay_dsn_parse(from, db->from, err) != KTH_OK) return err->status;
     if (!names_build(db, table)) {
-        return error_set(err, KTH_ERR_INVALID, "'%s' is no name of a table", table);
+        return error_set(err, KTH_ERR_INVALID, "'%s' is not a valid table name", table);
     }
     db->pq = relay_pq_load(err);
     if (db->pq == NULL) return err->status;
@@ -99,7 +99,7 @@ enum kth_status relay_db_init(struct relay_db *db, const char *from, const char 
     if (options == NULL) {
         /* libpq's message quotes the input, which could contain a password. */
         bool may_quote = !is_address && strstr(db->from, "password") == NULL && why != NULL;
-        (void)error_set(err, KTH_ERR_INVALID, "--from cannot be read: " RELAY_DSN_HINT);
+        (void)error_set(err, KTH_ERR_INVALID, "cannot parse --from: " RELAY_DSN_HINT);
         if (may_quote) message_flatten(why, err->text);
         db->pq->PQfreemem(why);
         return KTH_ERR_INVALID;
@@ -154,7 +154,7 @@ static enum kth_status fail_result(struct relay_db *db, const PGresult *result, 
     bool no_table = code != NULL && strcmp(code, "42P01") == 0;  /* undefined_table */
     bool bad_data = code != NULL && strncmp(code, "22", 2) == 0; /* Class 22: data exception. */
     if (message == NULL) message = db->pq->PQerrorMessage(db->connection);
-    (void)fail(db, message, no_table ? "; kathikon relay --schema makes it" : "", err);
+    (void)fail(db, message, no_table ? "; create it with kathikon relay --schema" : "", err);
     if (bad_data) err->status = KTH_ERR_FORMAT;
     return err->status;
 }
@@ -263,7 +263,7 @@ static enum kth_status server_check(struct relay_db *db, struct error *err)
     bool replica = number_at(db, result, 0, 0) == 1;
     bool old = number_at(db, result, 0, 1) < VERSION_MIN;
     db->pq->PQclear(result);
-    if (replica) return fail(db, "this server is a replica; the primary is wanted", "", err);
+    if (replica) return fail(db, "this server is a replica; connect to the primary", "", err);
     if (old) return fail(db, "this server is older than PostgreSQL 13", "", err);
     return KTH_OK;
 }

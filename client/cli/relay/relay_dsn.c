@@ -55,13 +55,12 @@ enum kth_status relay_dsn_parse(const char *from, char text_out[RELAY_DSN_MAX], 
     char *colon = strstr(text_out, SCHEME_END);
     bool is_address = colon != NULL && strcspn(text_out, "= ") > (size_t)(colon - text_out);
     if (is_address && !scheme_normalize(text_out, colon)) {
-        return error_set(err, KTH_ERR_INVALID,
-                         "--from is the address of something else: " RELAY_DSN_HINT);
+        return error_set(err, KTH_ERR_INVALID, "--from is not a PostgreSQL URL: " RELAY_DSN_HINT);
     }
     if (is_address && !is_unambiguous(strstr(text_out, SCHEME_END) + strlen(SCHEME_END))) {
         return error_set(err, KTH_ERR_INVALID,
-                         "--from has a character in its password that ends it there: write %%40 "
-                         "for @, %%2F for / and %%3A for :, or put the password into PGPASSFILE");
+                         "the password in --from contains a reserved character; write %%40 "
+                         "for @, %%2F for / and %%3A for :, or put the password in PGPASSFILE");
     }
     bool is_name = !is_address && strchr(text_out, '=') == NULL;
     if (is_name && strchr(text_out, ':') != NULL && strchr(text_out, '@') != NULL) {

@@ -6,7 +6,7 @@
 #include "rpc/net/error.h"
 
 #define RELAY_DSN_MAX  4096u /* Includes the NUL terminator. */
-#define RELAY_DSN_HINT "postgresql://USER@HOST/NAME or host=HOST dbname=NAME is wanted"
+#define RELAY_DSN_HINT "expected postgresql://USER@HOST/NAME or host=HOST dbname=NAME"
 
 /* Converts @from to the form that libpq expects, by removing surrounding quotes and whitespace and
  * any driver suffix ("postgresql+psycopg2://"). Returns KTH_ERR_INVALID if @from is malformed. That

@@ -21,14 +21,15 @@ const struct relay_pq *relay_pq_load(struct error *err)
     void *library = dlopen(LIBRARY, RTLD_NOW | RTLD_LOCAL);
     if (library == NULL) {
         (void)error_set(err, KTH_ERR_NOT_FOUND,
-                        "PostgreSQL's client library is missing: apt install libpq5 (%s)",
+                        "cannot load the PostgreSQL client library; try apt install libpq5 (%s)",
                         dlerror()); /* NOLINT(concurrency-mt-unsafe): the CLI is single-threaded */
         return NULL;
     }
     for (size_t i = 0; i < sizeof(functions) / sizeof(*functions); i++) {
         void *address = dlsym(library, functions[i].name);
         if (address == NULL) {
-            (void)error_set(err, KTH_ERR_VERSION, "%s has no %s", LIBRARY, functions[i].name);
+            (void)error_set(err, KTH_ERR_VERSION, "%s lacks the function %s", LIBRARY,
+                            functions[i].name);
             return NULL;
         }
         /* ISO C cannot cast a data pointer to a function pointer, so copy the bytes (dlsym(3)). */

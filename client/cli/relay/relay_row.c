@@ -33,8 +33,10 @@ static enum kth_status line_job(struct slice text, struct job_line *line,
     job.queue = ""; /* The default queue. */
     enum kth_status status = job_line_open(line, text, &job, err);
     if (status != KTH_OK) return status;
-    if (kth_id_is_zero(&job.id)) why = "id: is missing; a second try would make a second job";
-    if (job.schedule_in_ms != 0) why = "schedule_in_ms would begin anew: say schedule_at_ms";
+    if (kth_id_is_zero(&job.id))
+        why = "id: is required, because a retry would otherwise create a second job";
+    if (job.schedule_in_ms != 0)
+        why = "schedule_in_ms would restart on every retry; use schedule_at_ms";
     if (why == NULL) {
         *job_out = job;
         return KTH_OK;
@@ -54,13 +56,14 @@ enum kth_status relay_row_job(const struct relay_row *row, struct job_line *line
     job.args = row->args.data;
     job.args_size = row->args.size;
     if (!kth_id_parse(row->id, &job.id) || kth_id_is_zero(&job.id)) {
-        return error_set(err, KTH_ERR_INVALID, "id: a UUID that is not zero is wanted");
+        return error_set(err, KTH_ERR_INVALID, "id: expected a nonzero UUID");
     }
     if (!priority_read(row->priority, &job.priority)) {
-        return error_set(err, KTH_ERR_INVALID, "priority: a number from 0 to 65535 is wanted");
+        return error_set(err, KTH_ERR_INVALID, "priority: expected a number from 0 to 65535");
     }
     if (!time_read(row->run_at, &job.schedule_at_ms)) {
-        return error_set(err, KTH_ERR_INVALID, "run_at: a time up to the year 9999 is wanted");
+        return error_set(err, KTH_ERR_INVALID,
+                         "run_at: expected a time no later than the year 9999");
     }
     *line = (struct job_line){.tags = {NULL}};
     if (row->options.size > 0) {

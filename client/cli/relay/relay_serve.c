@@ -104,7 +104,7 @@ static void log_round(struct relay *relay, enum kth_status status, const uint64_
     ssize_t stays = row_find(relay, RELAY_RETRY);
     if (refused >= 0) {
         char name[RELAY_FIELDS_MAX];
-        char message[RELAY_FIELDS_MAX + ERROR_TEXT_SIZE];
+        char message[RELAY_FIELDS_MAX + sizeof(" why=") + ERROR_TEXT_SIZE];
         relay->source->name(relay->source->context, (size_t)refused, name);
         (void)snprintf(message, sizeof(message), "%s why=%s", name, relay->outcomes[refused].why);
         log_rejected(counts[RELAY_REJECTED], message);

@@ -28,7 +28,7 @@ enum kth_status relay_spool_init(struct relay_spool *spool, const char *path, co
     const struct group *found = NULL;
     if (group != NULL) found = getgrnam(group); /* NOLINT(concurrency-mt-unsafe): one thread */
     if (group != NULL && found == NULL) {
-        return error_set(err, KTH_ERR_INVALID, "--group: there is no group '%s'", group);
+        return error_set(err, KTH_ERR_INVALID, "--group: unknown group '%s'", group);
     }
     spool->path = path;
     spool->group = found != NULL ? found->gr_gid : NO_GROUP;
@@ -79,7 +79,7 @@ static enum kth_status spool_source_open(void *context, char fields_out[RELAY_FI
     spool->dir_fd = directory_open(spool, AT_FDCWD, spool->path);
     if (spool->dir_fd < 0) {
         spool->known = false;
-        return error_sys(err, errno, "cannot use the folder %s", spool->path);
+        return error_sys(err, errno, "cannot open the directory %s", spool->path);
     }
     if (!spool->known) (void)snprintf(fields_out, RELAY_FIELDS_MAX, "spool=%s", spool->path);
     spool->known = true;
@@ -145,7 +145,7 @@ static enum kth_status directory_scan(const struct relay_spool *spool, const cha
     if (stream == NULL) {
         if (fd < 0 && errno == ENOENT) return KTH_OK;
         if (fd >= 0) (void)close(fd);
-        return error_sys(err, errno, "cannot read the folder %s/%s", spool->path, name);
+        return error_sys(err, errno, "cannot read the directory %s/%s", spool->path, name);
     }
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
     while ((entry = readdir(stream)) != NULL) {
@@ -177,22 +177,25 @@ static enum kth_status file_load(struct relay_spool *spool, const char *name, st
     int fd = openat(spool->dir_fd, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0 && errno == ENOENT) return KTH_ERR_NOT_FOUND;
     if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM)) {
-        return error_sys(err, errno, "cannot read a file of the spool");
+        return error_sys(err, errno, "cannot open a spool file");
     }
-    if (fd < 0) return error_set(err, KTH_ERR_FORMAT, "the relay may not read it");
+    if (fd < 0)
+        return error_set(
+            err, KTH_ERR_FORMAT,
+            "the relay cannot open the file: permission denied, or it is a symbolic link");
     enum kth_status status = KTH_OK;
     if (fstat(fd, &info) != 0 || !S_ISREG(info.st_mode)) {
-        status = error_set(err, KTH_ERR_FORMAT, "it is no file");
+        status = error_set(err, KTH_ERR_FORMAT, "not a regular file");
     } else if (info.st_size > (off_t)SPOOL_BYTES_MAX) {
         status = error_set(err, KTH_ERR_FORMAT,
-                           "it is larger than 8 MiB; kathikon enqueue --jsonl takes it");
+                           "the file is larger than 8 MiB; load it with kathikon enqueue --jsonl");
     } else if ((size_t)info.st_size > SPOOL_BYTES_MAX - text->size) {
         status = KTH_ERR_LIMIT;
     }
     for (ssize_t got = 1; status == KTH_OK && got != 0;) {
         got = read(fd, text->data + text->size, SPOOL_BYTES_MAX - text->size);
         if (got > 0) text->size += (size_t)got;
-        if (got < 0 && errno != EINTR) status = error_sys(err, errno, "it cannot be read");
+        if (got < 0 && errno != EINTR) status = error_sys(err, errno, "cannot read the file");
     }
     (void)close(fd);
     return status;
@@ -223,10 +226,12 @@ static enum kth_status file_take(struct relay_spool *spool, const char *name, st
     size_t first = spool->row_count;
     enum kth_status status = file_load(spool, name, err);
     if (status == KTH_OK && !rows_add(spool, begin)) {
-        status = first > 0 ? KTH_ERR_LIMIT
-                           : error_set(err, KTH_ERR_FORMAT,
-                                       "it has more than 1,000 lines; kathikon enqueue --jsonl "
-                                       "takes it");
+        status =
+            first > 0
+                ? KTH_ERR_LIMIT
+                : error_set(
+                      err, KTH_ERR_FORMAT,
+                      "the file has more than 1,000 lines; load it with kathikon enqueue --jsonl");
     }
     if (status != KTH_OK) {
         spool->text.size = begin;
@@ -247,7 +252,8 @@ static enum kth_status save_rejected(const struct relay_spool *spool, const char
     char to[NAME_MAX + 1];
     char why_to[NAME_MAX + 1];
     int dir_fd = directory_open(spool, spool->dir_fd, REFUSED);
-    if (dir_fd < 0) return error_sys(err, errno, "cannot use the folder %s/" REFUSED, spool->path);
+    if (dir_fd < 0)
+        return error_sys(err, errno, "cannot open the directory %s/" REFUSED, spool->path);
     (void)snprintf(to, sizeof(to), "%s", name);
     /* The name is taken. */
     if (faccessat(dir_fd, to, F_OK, AT_SYMLINK_NOFOLLOW) == 0) spool_name(to);

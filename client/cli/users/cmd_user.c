@@ -29,11 +29,12 @@
 static uint64_t expires_ms;
 static const char *token_from;
 
-#define TOKEN_FLAGS                                                                            \
-    {"expires", "DURATION", "the token ends after this time, such as 30d",                     \
-     .ms = {INTO(expires_ms), EXPIRES_MS_MIN, EXPIRES_MS_MAX}},                                \
-    {                                                                                          \
-        "token-from", "FILE", "take the token in this file (- for stdin)", .text = &token_from \
+#define TOKEN_FLAGS                                                                     \
+    {"expires", "DURATION", "expire the access token after this duration, such as 30d", \
+     .ms = {INTO(expires_ms), EXPIRES_MS_MIN, EXPIRES_MS_MAX}},                         \
+    {                                                                                   \
+        "token-from", "FILE", "use the access token in this file (- for stdin)",        \
+            .text = &token_from                                                         \
     }
 
 struct given_token {
@@ -52,7 +53,8 @@ static bool token_read_file(const char *path, struct given_token *token)
         fd < 0 ? error_unreadable(&err, errno, path) : token_read_once(fd, path, &read, &err);
     if (fd >= 0 && !is_stdin) (void)close(fd);
     if (status == KTH_OK && !secret_is(SECRET_TOKEN_START, token_slice(&read))) {
-        status = error_set(&err, KTH_ERR_INVALID, "%.160s holds no token of a user", path);
+        status =
+            error_set(&err, KTH_ERR_INVALID, "%.160s does not contain a user's access token", path);
     }
     if (status != KTH_OK) {
         tool_message("--token-from: %s", err.text);
@@ -66,7 +68,9 @@ static bool token_read_file(const char *path, struct given_token *token)
 static bool token_generate(struct given_token *token)
 {
     token->generated = kth_token_new(token->text) == KTH_OK;
-    if (!token->generated) tool_message("the system gives no random bytes for a token");
+    if (!token->generated)
+        tool_message(
+            "cannot generate an access token: the system's random number generator failed");
     return token->generated;
 }
 
@@ -96,9 +100,9 @@ static int report(const struct tool *tool, const char *name, const char *done,
         output_text("token", token->generated ? token->text : NULL);
         return output_close() ? TOOL_OK : TOOL_REFUSED;
     }
-    tool_message("user '%s': %s%s%s", name, done, id[0] == '\0' ? "" : ", with the token ", id);
+    tool_message("user '%s': %s%s%s", name, done, id[0] == '\0' ? "" : ", token id ", id);
     if (!token->generated) return TOOL_OK;
-    tool_message("here is the token; it cannot be shown again");
+    tool_message("store this access token now; it cannot be shown again");
     (void)puts(token->text);
     return TOOL_OK;
 }
@@ -118,8 +122,10 @@ static int change(struct tool *tool, const char *name, const char *rights,
     enum kth_status status = kth_user_set(tool->client, name, &wanted, &outcome);
     if (status == KTH_ERR_UNKNOWN && token->generated) {
         int code = users_failed(tool, tool->command->name, status);
-        tool_message("if it was done, its token is lost: kathikon user token %s makes another",
-                     name);
+        tool_message(
+            "if the change was applied, its access token is lost; run kathikon user token %s to "
+            "create another",
+            name);
         return code;
     }
     if (status != KTH_OK) return users_failed(tool, tool->command->name, status);
@@ -132,7 +138,7 @@ static int change(struct tool *tool, const char *name, const char *rights,
 
 static const struct tool_flag set_flags[] = {
     TOKEN_FLAGS,
-    {"no-token", .help = "make no token for a new user: it has a certificate"},
+    {"no-token", .help = "create no access token, for a user with a client certificate"},
     TOOL_FLAGS_END};
 
 #define RIGHTS_SIZE (KTH_RIGHTS_MAX * (USER_RIGHT_TEXT_SIZE + 1u))
@@ -169,7 +175,7 @@ static bool permissions_parse(const struct tool *tool, char rights[RIGHTS_SIZE])
         return true;
     }
     if (tool->argc - 1 > (int)KTH_RIGHTS_MAX) {
-        (void)tool_usage(tool, "a user has at most %u rights", KTH_RIGHTS_MAX);
+        (void)tool_usage(tool, "a user can have at most %u permissions", KTH_RIGHTS_MAX);
         return false;
     }
     for (int i = 1; i < tool->argc; i++) {
@@ -196,15 +202,18 @@ static int set_user(struct tool *tool, const char *rights, struct given_token *t
     bool open = anonymous_user != NULL && user_has_full_access(anonymous_user);
     users_free(&found);
     if (there && tool_given(tool, "expires") && token->text[0] == '\0') {
-        return tool_usage(tool, "'%s' is there, and --expires is for a new token: user token",
+        return tool_usage(tool,
+                          "'%s' already exists, and --expires applies only to a new token; use "
+                          "kathikon user token",
                           name);
     }
     bool wanted = !there && !anonymous && !tool_given(tool, "no-token");
     if (wanted && token->text[0] == '\0' && !token_generate(token)) return TOOL_REFUSED;
     code = change(tool, name, rights, token);
     if (code == TOOL_OK && open && !anonymous) {
-        tool_message("whoever shows no token may still do everything, until kathikon user set "
-                     "anonymous none");
+        tool_message(
+            "clients without an access token still have full access; to restrict them, run "
+            "kathikon user set anonymous none");
     }
     return code;
 }
@@ -225,12 +234,12 @@ static int set_run(struct tool *tool)
 
 const struct tool_command command_user_set = {
     "user set", "NAME RIGHT...",
-    "make a user, or change a user's rights\n"
-    "A RIGHT has one or more of the verbs inspect, enqueue, claim and manage, and a queue:\n"
-    "`enqueue,claim:mail`. `inspect:mail.*` holds for all queues whose names begin so,\n"
-    "`inspect:*` for all queues. `cluster` allows everything, and `none` nothing. The rights\n"
-    "that you give replace the earlier ones. The token of a new user is printed once. Programs\n"
-    "show it to the cluster with KATHIKON_TOKEN_FILE or KATHIKON_TOKEN.\n",
+    "create a user or replace a user's permissions\n"
+    "Each RIGHT is a permission: one or more of inspect, enqueue, claim and manage, followed by a\n"
+    "queue, as in `enqueue,claim:mail`. `inspect:mail.*` covers all queues with that prefix, and\n"
+    "`inspect:*` covers all queues. `cluster` allows everything, and `none` allows nothing.\n\n"
+    "A new user's access token is printed once. Clients read it from KATHIKON_TOKEN, or from the\n"
+    "file in KATHIKON_TOKEN_FILE.\n",
     set_flags, set_run};
 
 /* --- user token --- */
@@ -249,9 +258,9 @@ static int user_token_run(struct tool *tool)
 
 const struct tool_command command_user_token = {
     "user token", "NAME",
-    "make another token for a user, and print it\n"
-    "A user has at most four tokens. Hand out the new one, then end the old one with `user\n"
-    "revoke`.\n",
+    "create and print another access token for a user\n"
+    "A user can have up to four access tokens. To rotate a token, deploy the new one and then\n"
+    "revoke the old one with `user revoke`.\n",
     token_flags_all, user_token_run};
 
 /* --- user revoke, user delete --- */
@@ -271,29 +280,30 @@ static int user_revoke_run(struct tool *tool)
     text = slice_text(tool->argv[1]);
     if (text.size != 2 * sizeof(id) || !cursor_read_into(text, id)) {
         /* Do not echo the argument, because it could be the access token itself. */
-        return tool_usage(tool, "that is no id of a token, which has 8 hex digits: kathikon users "
-                                "has them");
+        return tool_usage(tool,
+                          "invalid token id: expected 8 hex digits, as listed by kathikon users");
     }
     uint32_t number = (uint32_t)id[0] << 24 | (uint32_t)id[1] << 16 | (uint32_t)id[2] << 8 | id[3];
     if (!tool_connect(tool)) return TOOL_USAGE;
     return removed(tool, tool->argv[0], kth_user_revoke(tool->client, tool->argv[0], number));
 }
 
-const struct tool_command command_user_revoke = {
-    "user revoke", "NAME TOKEN-ID", "end a user's token, and all connections made with it", NULL,
-    user_revoke_run};
+const struct tool_command command_user_revoke = {"user revoke", "NAME TOKEN-ID",
+                                                 "revoke an access token and close its connections",
+                                                 NULL, user_revoke_run};
 
 static int user_delete_run(struct tool *tool)
 {
     if (!tool_read(tool)) return TOOL_USAGE;
-    int code = tool_confirm(tool, "the user '%.64s' is deleted, with all tokens", tool->argv[0]);
+    int code = tool_confirm(tool, "this will delete the user '%.64s' and all of its access tokens",
+                            tool->argv[0]);
     if (code != TOOL_OK) return code;
     if (!tool_connect(tool)) return TOOL_USAGE;
     return removed(tool, tool->argv[0], kth_user_delete(tool->client, tool->argv[0]));
 }
 
 const struct tool_command command_user_delete = {
-    "user delete", "NAME", "remove a user and its tokens", NULL, user_delete_run};
+    "user delete", "NAME", "delete a user and its access tokens", NULL, user_delete_run};
 
 /* --- token --- */
 
@@ -317,6 +327,6 @@ static int token_run(struct tool *tool)
 
 const struct tool_command command_token = {
     "token", "",
-    "print a new token that belongs to no user yet; needs no cluster\n"
-    "`kathikon user set NAME RIGHT... --token-from FILE` gives the token to a user.\n",
+    "generate an access token offline\n"
+    "To assign the token to a user, run `kathikon user set NAME RIGHT... --token-from FILE`.\n",
     NULL, token_run};

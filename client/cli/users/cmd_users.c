@@ -118,9 +118,9 @@ static int users_run(struct tool *tool)
 
 const struct tool_command command_users = {
     "users", "",
-    "list users with their rights and tokens\n"
-    "Whoever shows no token is the user `anonymous`. Without the right `cluster` you see only\n"
-    "yourself.\n",
+    "list users with their permissions and access tokens\n"
+    "Clients without an access token act as the user `anonymous`. Without the `cluster`\n"
+    "permission, you see only your own user.\n",
     NULL, users_run};
 
 /* --- whoami --- */
@@ -207,4 +207,4 @@ static int whoami_run(struct tool *tool)
 }
 
 const struct tool_command command_whoami = {
-    "whoami", "", "show which user you are, and your rights", NULL, whoami_run};
+    "whoami", "", "show the current user and its permissions", NULL, whoami_run};

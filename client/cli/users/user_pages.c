@@ -6,9 +6,7 @@ int users_failed(const struct tool *tool, const char *what, enum kth_status stat
 {
     int code = tool_failed(tool, what, status);
     if (status == KTH_ERR_VERSION) {
-        tool_message(
-            "once all nodes run a release that has them, kathikon cluster upgrade switches "
-            "them on");
+        tool_message("to enable users, upgrade all nodes and then run kathikon cluster upgrade");
     }
     return code;
 }

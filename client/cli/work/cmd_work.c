@@ -114,7 +114,7 @@ static void print_shutdown_notice(struct work *work)
 {
     if (atomic_exchange(&work->shutdown_announced, true)) return;
     flockfile(stderr);
-    tool_message("%u jobs still run; the worker waits for them", atomic_load(&work->running));
+    tool_message("shutting down; waiting for %u running jobs", atomic_load(&work->running));
     funlockfile(stderr);
 }
 
@@ -156,7 +156,8 @@ static void complete(struct kth_task *task, const struct child *child)
         kth_task_fail(task, "the worker has no memory for the result", NULL);
     }
     if (!child->result_cut) return;
-    (void)snprintf(message, sizeof message, "only the first %u bytes of its output are its result",
+    (void)snprintf(message, sizeof message,
+                   "the result was truncated to the first %u bytes of the output",
                    CHILD_RESULT_MAX);
     print_job_message(child->job, message);
 }
@@ -199,7 +200,7 @@ static void run_job(struct kth_task *task, void *data)
     enum ending ending = serve(work, task, child);
     (void)atomic_fetch_sub(&work->running, 1);
     if (ending == LEASE_GONE) {
-        print_job_message(child->job, "its lease is gone; its command is ended");
+        print_job_message(child->job, "the lease was lost, so the command was killed");
     } else if (ending == GRACE_OVER) {
         kth_task_release(task);
     } else if (WIFEXITED(child->wait_status) && WEXITSTATUS(child->wait_status) == 0) {
@@ -305,23 +306,23 @@ static bool queues_parse(const char *text)
         given.queues[given.queue_count++] = name;
     }
     if (!fits) {
-        tool_message("--queue: one to %u names, with commas between them, are wanted", QUEUES_MAX);
+        tool_message("--queue: expected 1 to %u queue names separated by commas", QUEUES_MAX);
     }
     return fits;
 }
 
 static const struct tool_flag flags[] = {
-    {"exec", "COMMAND", "run this command with /bin/sh for each job", .text = &given.command},
-    {"queue", "NAME[=N][,...]", "claim from these queues, in this order or by weight (default)",
+    {"exec", "COMMAND", "command to run with /bin/sh for each job", .text = &given.command},
+    {"queue", "NAME[=N][,...]", "queues to claim from, in order or by weight (default: default)",
      .take = queues_parse},
-    {"concurrency", "N", "how many jobs to run at a time, 1 to 256 (1)",
+    {"concurrency", "N", "concurrency limit of this worker, 1 to 256 (default: 1)",
      .number = {INTO(given.slots_max), 1, SLOTS_MAX}},
-    {"lease", "DURATION", "the lease of each job, in the place of its own",
+    {"lease", "DURATION", "override each job's lease timeout",
      .ms = {INTO(given.lease_ms), 1000, 86400000}},
-    {"max-jobs", "N", "end after N jobs", .number = {INTO(given.jobs_max), 1, UINT64_MAX}},
-    {"exit-when-idle", "DURATION", "end after this time without a job",
+    {"max-jobs", "N", "exit after N jobs", .number = {INTO(given.jobs_max), 1, UINT64_MAX}},
+    {"exit-when-idle", "DURATION", "exit after this long without a job",
      .ms = {INTO(given.idle_ms), 1, 86400000}},
-    {"grace", "DURATION", "when told to end, let jobs run on for this time (6s)",
+    {"grace", "DURATION", "graceful shutdown timeout for running jobs (default: 6s)",
      .ms = {INTO(given.grace_ms), 0, 86400000}},
     TOOL_FLAGS_END};
 
@@ -330,7 +331,7 @@ static int work_command(struct tool *tool)
     int code;
     if (crash_report(tool, &code)) return code;
     if (!tool_flags(tool) || !tool_arguments(tool, 0, 0)) return TOOL_USAGE;
-    if (given.command == NULL) return tool_usage(tool, "--exec COMMAND is wanted");
+    if (given.command == NULL) return tool_usage(tool, "--exec COMMAND is required");
     if (given.queue_count == 0) given.queues[given.queue_count++] = "default";
     /* Let job commands reach the same cluster, unless the environment already names one.
      * NOLINTNEXTLINE(concurrency-mt-unsafe): one thread */
@@ -341,15 +342,17 @@ static int work_command(struct tool *tool)
 
 const struct tool_command command_work = {
     "work", "--exec COMMAND",
-    "claim jobs and run a command for each\n"
-    "With --queue critical=5,default=2 five of seven jobs come from critical while both queues\n"
-    "have some.\n\n"
-    "The command reads the job's arguments from stdin. KATHIKON_JOB_ID, KATHIKON_WORKER,\n"
-    "KATHIKON_QUEUE, KATHIKON_ATTEMPT, KATHIKON_TOKEN and KATHIKON_BATCH are in its\n"
-    "environment, and KATHIKON_NODES with the worker's --nodes if it was not set. If the exit\n"
-    "code is 0 the job is completed, with the first 64 KiB of stdout as result. 100 discards the\n"
-    "job. Any other code fails it, with the end of stderr as reason. All processes that the\n"
-    "command started end with it.\n\n"
-    "After SIGTERM, SIGINT or SIGHUP the worker claims no more jobs. It waits for --grace, and\n"
-    "then gives back the jobs that still run. After a second signal it does not wait.\n",
+    "start a worker that runs a command for each job\n"
+    "The command reads the job's arguments from stdin. Its environment has KATHIKON_JOB_ID,\n"
+    "KATHIKON_WORKER (the task name), KATHIKON_QUEUE, KATHIKON_ATTEMPT, KATHIKON_TOKEN (the lease\n"
+    "token) and KATHIKON_BATCH. KATHIKON_NODES defaults to the worker's --nodes.\n\n"
+    "Exit code 0 completes the job, with the first 64 KiB of stdout as the result. Exit code 100\n"
+    "discards the job without a retry. Any other code fails the attempt, with the end of stderr\n"
+    "as the error, and the job is retried with backoff. When the command exits, all processes\n"
+    "that it started are killed.\n\n"
+    "With --queue critical=5,default=2, five of every seven jobs come from critical while both\n"
+    "queues have jobs.\n\n"
+    "SIGTERM, SIGINT or SIGHUP starts a graceful shutdown. The worker stops claiming jobs, waits\n"
+    "up to --grace, and requeues the jobs that are still running. A second SIGTERM or SIGINT\n"
+    "skips the wait.\n",
     flags, work_command};

@@ -57,7 +57,7 @@ static int print_table(const struct kth_session_list *list)
         table_cell(&table, "%s", wish == NULL ? "-" : wish);
     }
     table_print(&table);
-    if (list->cursor != NULL) tool_message("there are more: --cursor %s", list->cursor);
+    if (list->cursor != NULL) tool_message("more results: use --cursor %s", list->cursor);
     return TOOL_OK;
 }
 
@@ -73,7 +73,8 @@ static int workers_run(struct tool *tool)
 }
 
 const struct tool_command command_workers = {
-    "workers", "", "list the workers, and how many jobs each holds", page_flags, workers_run};
+    "workers", "", "list workers and the number of jobs that each is running", page_flags,
+    workers_run};
 
 /* --- quiet, stop --- */
 
@@ -99,7 +100,7 @@ static int find_numbered(struct tool *tool, uint64_t number, struct kth_id *id_o
         more = list->cursor != NULL;
     }
     kth_session_list_free(list);
-    if (code != TOOL_OK) tool_message("no worker has the session %" PRIu64, number);
+    if (code != TOOL_OK) tool_message("no worker has session %" PRIu64 PRIu64, number);
     return code;
 }
 
@@ -110,7 +111,7 @@ static int find_session(struct tool *tool, const char *text, struct kth_id *id_o
     errno = 0;
     uint64_t number = strtoull(text, &end, 10);
     if (errno != 0 || end == text || *end != '\0' || strspn(text, "0123456789") != strlen(text)) {
-        return tool_usage(tool, "'%s' is no session: give its number, or its id (32 hex digits)",
+        return tool_usage(tool, "'%s' is not a session number or a session id (32 hex digits)",
                           text);
     }
     return find_numbered(tool, number, id_out);
@@ -124,7 +125,7 @@ static int send_control_request(struct tool *tool, const char *text, int wish)
     if (code != TOOL_OK) return code;
     enum kth_status status = kth_session_steer(tool->client, &id, wish, &held);
     if (status == KTH_ERR_SESSION) {
-        tool_message("no worker has the session %s", text);
+        tool_message("no worker has session %s", text);
         return TOOL_NOT_FOUND;
     }
     if (status != KTH_OK) return tool_failed(tool, tool->command->name, status);
@@ -152,14 +153,14 @@ static int control_run(struct tool *tool)
 
 const struct tool_command command_workers_quiet = {
     "workers quiet", "SESSION...",
-    "tell workers to claim no more jobs, and to finish those they have\n"
-    "SESSION is a number or an id that `kathikon workers` shows. The worker obeys within 20 s.\n"
-    "You cannot undo it.\n",
+    "drain workers: finish running jobs and claim no new ones\n"
+    "SESSION is a session number or id from `kathikon workers`. The request takes effect within\n"
+    "20 seconds and cannot be undone.\n",
     NULL, control_run};
 
 const struct tool_command command_workers_stop = {
     "workers stop", "SESSION...",
-    "tell workers to end, as SIGTERM does\n"
-    "SESSION is a number or an id that `kathikon workers` shows. The worker obeys within 20 s.\n"
-    "You cannot undo it.\n",
+    "request a graceful shutdown of workers, as SIGTERM does\n"
+    "SESSION is a session number or id from `kathikon workers`. The request takes effect within\n"
+    "20 seconds and cannot be undone.\n",
     NULL, control_run};
