@@ -76,7 +76,7 @@ batch=$("$kathikon" batch open --then alarm --when failed --queue ends) || fail 
 is "$batch" .job null || fail 'a job for a failure that was none'
 "$kathikon" batch open --when failed >/dev/null 2>&1 && fail '--when without --then'
 "$kathikon" batch open --then x --when never >"$scratch/out" 2>&1 && fail 'an unknown --when'
-expect_text "$scratch/out" 'ended, succeeded or failed'
+expect_text "$scratch/out" 'not one of ended, succeeded, failed'
 passed 'a batch makes its job only for the end that was asked for'
 
 # ---- cancelled, with more members than one command takes ----
@@ -92,7 +92,7 @@ is "$batch" .job null || fail 'a cancelled batch made its job'
 "$kathikon" jobs --batch "$batch" --queue x >/dev/null 2>&1
 [ $? -eq 2 ] || fail '--batch with --queue'
 "$kathikon" batch show "$batch" >"$scratch/out" || fail 'batch show'
-expect_text "$scratch/out" 'it was cancelled'
+expect_text "$scratch/out" 'the batch was cancelled'
 "$kathikon" batch cancel 00000000000000000000000000000001 >/dev/null 2>&1
 [ $? -eq 3 ] || fail 'no such batch is 3'
 passed 'a batch is cancelled with all its members'

@@ -35,12 +35,12 @@ start="$scratch/start \$KATHIKON_NODE"
 
 "$kathikon" chaos 2>"$scratch/err"
 [ $? -eq 2 ] || fail 'it begins without being told how'
-expect_text "$scratch/err" '--kill, --pause or --transfer'
+expect_text "$scratch/err" 'one of --kill, --pause and --transfer'
 "$kathikon" chaos --pause true 2>"$scratch/err"
 [ $? -eq 2 ] || fail 'it would pause, and never resume'
 "$kathikon" chaos --kill "$(signal KILL)" </dev/null 2>"$scratch/err"
 [ $? -eq 1 ] || fail 'it does not ask'
-expect_text "$scratch/err" 'say --yes'
+expect_text "$scratch/err" 'pass --yes'
 for i in 1 2 3; do kill -0 "$(cat "$scratch/pid$i")" || fail "node $i was touched"; done
 passed 'chaos wants to be told how, and asks'
 

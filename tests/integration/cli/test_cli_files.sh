@@ -66,9 +66,9 @@ refused() {
   [ "$(wc -l <said)" -le 2 ] || fail "more than one message, and the sum: $(cat said)"
 }
 printf 'worker;args\nmail.send;{}\nmail.send;{}\n' >table
-refused table 'line 1: this looks like a table (CSV)'
+refused table 'line 1: this looks like CSV'
 printf '"worker","to"\r\n"mail.send","a"\r\n' >table
-refused table 'line 1: this looks like a table (CSV)'
+refused table 'line 1: this looks like CSV'
 echo '{"worker":"w","prioritty":1}' >key
 refused key 'line 1: prioritty: no such key; did you mean priority?'
 printf '{"worker":"M\xfcller"}\n' >latin
@@ -99,7 +99,7 @@ while IFS= read -r words; do
   "$kathikon" $words >/dev/full 2>said </dev/null
   code=$?
   [ "$code" -eq 1 ] || fail "$words to a full disk: exit code $code: $(cat said)"
-  grep -Eq 'could not be written|No space left' said || fail "$words to a full disk says: $(cat said)"
+  grep -Eq 'cannot write|No space left' said || fail "$words to a full disk says: $(cat said)"
 done <<END
 --help
 --version
@@ -158,7 +158,7 @@ for filter in '--worker rare' '--tag order-4711'; do
 done
 [ "$("$kathikon" --json jobs --queue many --limit 700 | jq -c '[(.jobs | length), .cursor != null]')" = '[700,true]' ] || fail 'a page is no page'
 script -qefc "'$kathikon' jobs --queue many --worker rare" screen >/dev/null </dev/null || fail "in a terminal: $(cat screen)"
-grep -q 'looked at 20000 jobs, found 0' screen || fail "it does not say how far it is: $(cat screen)"
+grep -q 'scanned 20000 jobs, found 0' screen || fail "it does not say how far it is: $(cat screen)"
 grep -q ' rare ' screen || fail "nothing was found: $(cat screen)"
 passed 'one job among very many is found'
 

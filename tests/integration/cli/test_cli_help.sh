@@ -23,10 +23,10 @@ says 2 "did you mean 'cluster status'?" cluster statsu
 says 2 'did you mean --queue?' enqueue w --qeue x
 says 2 'did you mean --timeout?' --timeot 3s stats
 says 2 "kathikon enqueue mail.send --args '{\"to\":1}'" enqueue mail.send '{"to":1}'
-says 2 "there is no command 'nothing/like/it'" nothing/like/it
-says 2 "'kth_****************' is one argument too many" stats kth_0123456789abcdef
+says 2 "unknown command 'nothing/like/it'" nothing/like/it
+says 2 "unexpected argument 'kth_****************'" stats kth_0123456789abcdef
 printf 'node = a:1\n' >"$scratch/config"
-KATHIKON_CONFIG=$scratch/config says 2 "line 1: there is no key 'node', did you mean nodes?" stats
+KATHIKON_CONFIG=$scratch/config says 2 "line 1: unknown key 'node', did you mean nodes?" stats
 "$kathikond" --listen_clinet 127.0.0.1:0 2>"$said" && fail 'kathikond takes any setting'
 expect_text "$said" 'did you mean --listen_client?'
 printf 'dta = x\n' >"$scratch/node.conf"
@@ -78,23 +78,23 @@ KATHIKON_TLS_CA=$ca "$kathikon" --nodes "$secured" stats >/dev/null || fail "the
 # Waiting is of no use: with an hour to wait, the answer is there all the same.
 says 4 "an HTTP port; a node's client port is wanted, 7600" --nodes "$page" --timeout 1h stats
 KATHIKON_TLS_CA=$ca says 4 "stats: $page is an HTTP port" --nodes "$page" --timeout 1h stats
-says 4 "stats: $secured speaks TLS alone; KATHIKON_TLS_CA must name" --nodes "$secured" --timeout 1h stats
-KATHIKON_TLS_CA=$ca says 4 "stats: $client speaks no TLS, for which KATHIKON_TLS_CA asks" --nodes "$client" --timeout 1h stats
+says 4 "stats: $secured requires TLS; set KATHIKON_TLS_CA" --nodes "$secured" --timeout 1h stats
+KATHIKON_TLS_CA=$ca says 4 "stats: $client does not use TLS, but KATHIKON_TLS_CA is set" --nodes "$client" --timeout 1h stats
 passed 'a port that never serves this client is named at once'
 
 kill -STOP "$secured_pid"
 unless_hung "$kathikon" --nodes "$secured" --timeout 1h stats 2>"$scratch/slow" &
 waits=$!
-within 20 contains "$scratch/slow" 'waits for a node' || fail "no message about the frozen node: $(cat "$scratch/slow")"
+within 20 contains "$scratch/slow" 'waiting for a node' || fail "no message about the frozen node: $(cat "$scratch/slow")"
 kill -CONT "$secured_pid"
 wait "$waits"
 [ $? -eq 4 ] || fail "the CLI did not give up: $(cat "$scratch/slow")"
-expect_text "$scratch/slow" "stats: $secured speaks TLS alone"
+expect_text "$scratch/slow" "stats: $secured requires TLS"
 passed 'a port that was too slow for the first probe is probed again'
 
 # It may help: what is most telling is said in the end.
 long_enough=$((2 + factor))s # to try each node once
-says 4 "$peers closes connections without a word; is it the port for clients" --nodes "$peers" --timeout "$long_enough" stats
+says 4 "$peers closes connections without responding; is it the client port" --nodes "$peers" --timeout "$long_enough" stats
 says 4 "$nobody: cannot connect: Connection refused" --nodes "$nobody" --timeout $((500 * factor))ms stats
 says 4 'is an HTTP port' --nodes "$nobody,$page" --timeout "$long_enough" stats
 passed 'the trouble that tells most is named'
@@ -102,7 +102,7 @@ passed 'the trouble that tells most is named'
 # A person reads after a second what is waited for; who comes late is still asked.
 env "$mark=1" script -qefc "'$kathikon' --nodes $nobody --timeout 1h stats" "$scratch/screen" >/dev/null </dev/null &
 waits=$!
-within 20 contains "$scratch/screen" "waits for a node: $nobody: cannot connect: Connection refused" || fail "a terminal has: $(cat "$scratch/screen")"
+within 20 contains "$scratch/screen" "waiting for a node: $nobody: cannot connect: Connection refused" || fail "a terminal has: $(cat "$scratch/screen")"
 env "$mark=1" "$kathikond" --data "$scratch/late" --listen_client "$nobody" --listen_http '' 2>"$scratch/log" &
 wait "$waits" || fail "the node came, and the tool ended with $?: $(cat "$scratch/screen")"
 expect_text "$scratch/screen" 'feature level'
@@ -112,9 +112,9 @@ passed 'on a terminal it says what it waits for, and goes on'
 cluster_make most 3 'listen_http ='
 node_start most 1
 # shellcheck disable=SC2154 # set by cluster_make
-alone() { "$kathikon" --nodes "$nodes_most" cluster status >"$scratch/out" 2>"$said" && contains "$said" 'no node leads: of 3 voters 1 is there, and 2 are needed'; }
+alone() { "$kathikon" --nodes "$nodes_most" cluster status >"$scratch/out" 2>"$said" && contains "$said" 'there is no leader: of 3 voters, 1 is reachable and 2 are required'; }
 within 20 alone || fail "cluster status says: $(cat "$said" "$scratch/out")"
-says 4 'no node leads: of 3 voters 1 is there' --nodes "$nodes_most" --timeout 2s stats
+says 4 'there is no leader: of 3 voters, 1 is reachable' --nodes "$nodes_most" --timeout 2s stats
 passed 'a missing majority is named'
 
 # ---- KATHIKON_CONFIG, which both programs read ----

@@ -36,9 +36,9 @@ later=$("$kathikon" enqueue send --queue mail --in 2h --tag a --tag b --meta m -
 "$kathikon" cluster dump >"$scratch/dump" 2>"$scratch/out" || fail "dump: $(cat "$scratch/out")"
 expect_text "$scratch/out" '7 jobs'
 "$kathikon" "${new[@]}" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
-expect_text "$scratch/out" '6 jobs; 0 jobs were there already, 1 had ended'
+expect_text "$scratch/out" '6 jobs; 0 jobs already existed, 1 finished jobs were skipped'
 "$kathikon" "${new[@]}" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load again: $(cat "$scratch/out")"
-expect_text "$scratch/out" '0 jobs; 6 jobs were there already'
+expect_text "$scratch/out" '0 jobs; 6 jobs already existed'
 
 # What the new one says of itself is the same, but for what its state machine counts anew.
 "$kathikon" "${new[@]}" cluster dump >"$scratch/second" 2>/dev/null || fail 'dump of the new cluster'
@@ -67,15 +67,15 @@ third=$("$kathikon" enqueue third --after "$second" --if-failed run --queue a)
 batch=$("$kathikon" --json batch open | jq -r .id)
 "$kathikon" enqueue member --queue b --batch "$batch" >/dev/null || fail 'enqueue into a batch'
 "$kathikon" cluster dump >"$scratch/dump" 2>"$scratch/out" || fail "dump: $(cat "$scratch/out")"
-expect_text "$scratch/out" '1 of them are in batches'
+expect_text "$scratch/out" '1 of the jobs belong to batches'
 sort -r "$scratch/dump" >"$scratch/turned" # in whatever order
 # shellcheck disable=SC2154
 export KATHIKON_NODES=$nodes_two
 for file in turned dump; do
   "$kathikon" cluster load "$scratch/$file" 2>"$scratch/out" || fail "load $file: $(cat "$scratch/out")"
-  expect_text "$scratch/out" '1 jobs were in batches'
+  expect_text "$scratch/out" '1 jobs were loaded without their batch'
 done
-expect_text "$scratch/out" '0 jobs; 4 jobs were there already'
+expect_text "$scratch/out" '0 jobs; 4 jobs already existed'
 for id in "$second" "$third"; do
   [ "$("$kathikon" --json show "$id" | jq -r .state)" = scheduled ] || fail 'a job no longer waits for another'
 done
@@ -106,7 +106,7 @@ done
 # shellcheck disable=SC2154
 export KATHIKON_NODES=$nodes_four
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
-expect_text "$scratch/out" '6 jobs; 0 jobs were there already, 0 had ended'
+expect_text "$scratch/out" '6 jobs; 0 jobs already existed, 0 finished jobs were skipped'
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load again: $(cat "$scratch/out")"
 [ "$("$kathikon" --json show "$dead" | jq -r '[.state, .max_attempts] | @csv')" = '"cancelled",3' ] || fail 'the job that failed is another'
 unless_hung "$kathikon" work --queue a --exec true --exit-when-idle 300ms >/dev/null 2>&1 || fail 'an idle worker does not exit'
@@ -123,7 +123,7 @@ jq -c --arg id "$dead" 'select(.id == $id) | .state = "scheduled" | .available_a
 "$kathikon" cluster load "$scratch/half" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
 "$kathikon" enqueue other --unique solid >/dev/null || fail enqueue
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" && fail 'two jobs have one key'
-expect_text "$scratch/out" '4 jobs; 1 jobs were there already, 0 had ended'
+expect_text "$scratch/out" '4 jobs; 1 jobs already existed, 0 finished jobs were skipped'
 expect_text "$scratch/out" 'unique key'
 [ "$("$kathikon" --json show "$dead" | jq -r .state)" = cancelled ] || fail 'the job that failed was left half-way'
 
@@ -132,11 +132,11 @@ jq -c 'select(.worker == "once") | .unique_key = "both" | .unique_until = 1 | .u
   sed 's/"id": *"\(..\)../"id":"\1ff/' >"$scratch/both"
 [ "$(wc -l <"$scratch/both")" = 2 ] || fail 'no two jobs'
 "$kathikon" cluster load "$scratch/both" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
-expect_text "$scratch/out" '2 jobs; 0 jobs were there already'
+expect_text "$scratch/out" '2 jobs; 0 jobs already existed'
 expect_text "$scratch/out" 'without its unique key'
 "$kathikon" --yes delete "$dead" >/dev/null || fail delete
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out"
-expect_text "$scratch/out" '0 jobs; 5 jobs were there already'
+expect_text "$scratch/out" '0 jobs; 5 jobs already existed'
 passed 'a load goes on where another one ended'
 
 # ---- An attempt that was running counts as made: the job gets as many runs as it may have, and a person decides on more ----
@@ -154,13 +154,13 @@ kill -KILL "$worker"
 # shellcheck disable=SC2154
 export KATHIKON_NODES=$nodes_seven
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
-expect_text "$scratch/out" '2 jobs; 0 jobs were there already, 0 had ended'
+expect_text "$scratch/out" '2 jobs; 0 jobs already existed, 0 finished jobs were skipped'
 expect_text "$scratch/out" "kathikon retry $once"
 [ "$("$kathikon" --json show "$more" | jq -c '[.state, .max_attempts]')" = '["available",2]' ] || fail 'a job has other attempts left'
 [ "$("$kathikon" --json show "$once" | jq -c '[.state, .max_attempts]')" = '["cancelled",1]' ] || fail 'a job that may run once runs again'
 "$kathikon" retry "$once" >/dev/null || fail retry
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load again: $(cat "$scratch/out")"
-expect_text "$scratch/out" '0 jobs; 2 jobs were there already'
+expect_text "$scratch/out" '0 jobs; 2 jobs already existed'
 [ "$("$kathikon" --json show "$once" | jq -r .state)" = available ] || fail 'a retry is undone'
 passed 'jobs that were running get no attempt too many'
 
@@ -247,5 +247,5 @@ read -r _ <&3
 cat <&3 >"$scratch/dump"
 wait "$dumper"
 [ $? -eq 1 ] || fail 'a dump beside a worker says nothing'
-expect_text "$scratch/out" 'stop workers'
+expect_text "$scratch/out" 'stop the workers'
 passed 'a dump beside a worker says so'

@@ -18,7 +18,7 @@ seq "$lines" | sed 's/.*/{"worker":"w","queue":"many","args":{"n":&},"schedule_i
 "$kathikon" enqueue --jsonl - <"$scratch/jobs" >"$scratch/ids" 2>"$scratch/said" || fail "enqueue: $(tail -n 3 "$scratch/said")"
 ulimit -S -v unlimited
 [ "$(sort -u "$scratch/ids" | wc -l)" -eq "$lines" ] || fail 'not every line has its id'
-grep -q "^kathikon: $lines new, 0 existed already, 0 refused$" "$scratch/said" || fail "it says: $(cat "$scratch/said")"
+grep -q "^kathikon: $lines new, 0 already existed, 0 rejected$" "$scratch/said" || fail "it says: $(cat "$scratch/said")"
 grep -q $'\r' "$scratch/said" && fail 'a bar without a terminal'
 [ "$("$kathikon" --json stats | jq .counts.scheduled)" = "$lines" ] || fail 'the cluster has another number'
 passed "$lines lines with bounded memory"
@@ -27,7 +27,7 @@ passed "$lines lines with bounded memory"
 head -n 3000 "$scratch/jobs" >"$scratch/some"
 # shellcheck disable=SC2094 # it is a terminal's log
 script -qefc "'$kathikon' enqueue --jsonl '$scratch/some' >'$scratch/ids'" "$scratch/screen" >/dev/null </dev/null || fail "in a terminal: $(cat "$scratch/screen")"
-grep -q '\[#*\.*\] *[0-9]*%  [0-9]* jobs, [0-9]* a second' "$scratch/screen" || fail "no bar: $(cat "$scratch/screen")"
+grep -q '\[#*\.*\] *[0-9]*%  [0-9]* jobs, [0-9]* per second' "$scratch/screen" || fail "no bar: $(cat "$scratch/screen")"
 grep -q '3000 new' "$scratch/screen" || fail 'the sum is missing behind the bar'
 passed 'the bar on a terminal'
 
@@ -50,9 +50,9 @@ code=$?
 kill -CONT "$node"
 [ "$code" -eq 5 ] || [ "$code" -eq 4 ] || fail "exit code $code without an answer"
 [ ! -s "$scratch/ids" ] || fail 'an id was printed as if the job were stored'
-sed -n 's/.*line [0-9]*: it is not known.*"id":"\([0-9a-f-]*\)".*/\1/p' "$scratch/said" >"$scratch/open"
+sed -n 's/.*line [0-9]*: the outcome is unknown.*"id":"\([0-9a-f-]*\)".*/\1/p' "$scratch/said" >"$scratch/open"
 [ "$(wc -l <"$scratch/open")" -eq 2 ] || fail "it says: $(cat "$scratch/said")"
-expect_text "$scratch/said" 'if 2 lines from line 1 on were stored'
+expect_text "$scratch/said" 'the outcome of 2 lines is unknown, starting at line 1'
 sed 's/.*/{"worker":"w","queue":"again","id":"&"}/' "$scratch/open" >"$scratch/two"
 for _ in 1 2; do
   "$kathikon" enqueue --jsonl "$scratch/two" >"$scratch/ids" 2>"$scratch/said"
@@ -70,15 +70,15 @@ for _ in {1..6000}; do echo "{\"worker\":\"w\",\"args\":\"$words\"}"; done >"$sc
 for _ in 1 2; do # until it is full, and when it is
   "$kathikon" enqueue --jsonl "$scratch/large" >"$scratch/ids" 2>"$scratch/said"
   [ $? -eq 1 ] || fail "no room, and it says $(tail -n 3 "$scratch/said")"
-  grep -q 'it is not known' "$scratch/said" && fail "it does not know: $(grep 'it is not known' "$scratch/said" | tail -n 3)"
+  grep -q 'is unknown' "$scratch/said" && fail "it does not know: $(grep 'is unknown' "$scratch/said" | tail -n 3)"
   # What it read is stored or refused, and it says where it ended.
-  answered=$(sed -n 's/^kathikon: \([0-9]*\) new, 0 existed already, \([0-9]*\) refused$/\1 + \2/p' "$scratch/said")
-  expect_text "$scratch/said" "the lines behind line $((answered)) were not sent"
+  answered=$(sed -n 's/^kathikon: \([0-9]*\) new, 0 already existed, \([0-9]*\) rejected$/\1 + \2/p' "$scratch/said")
+  expect_text "$scratch/said" "the lines after line $((answered)) were not sent"
 done
-expect_text "$scratch/said" ': 0 new, 0 existed already'
+expect_text "$scratch/said" ': 0 new, 0 already existed'
 "$kathikon" relay --spool "$scratch/spool" --exit-when-idle 1ms 2>"$scratch/said" || fail "relay: $(cat "$scratch/said")"
 "$kathikon" enqueue w --args "\"$words\"" --spool "$scratch/spool" >/dev/null 2>"$scratch/said" || fail "no room, and a job is not spooled: $(cat "$scratch/said")"
-expect_text "$scratch/said" 'waits in'
+expect_text "$scratch/said" 'it was saved in'
 passed 'lines for which there is no room are refused'
 
 # ---- A job comes after the one that it waits for, also if they do not fit one request ----

@@ -34,18 +34,18 @@ refused() {
 # ---- What a script with an unset variable says does nothing ----
 
 waits=$(enqueue --queue empty)
-refused 2 'needs a value (COMMAND)' work --queue empty --exec ''
-refused 2 'needs a value (ID,...)' enqueue w --after ''
+refused 2 'requires a value (COMMAND)' work --queue empty --exec ''
+refused 2 'requires a value (ID,...)' enqueue w --after ''
 refused 2 'after' enqueue w --after "$waits,"
-refused 2 'needs a value' dead delete --error ''
-refused 2 'needs --unique' enqueue w --unique-until 10m
-refused 2 'needs --unique' cron set s @daily --worker w --replace
-refused 2 'needs --after' enqueue w --if-failed run
+refused 2 'requires a value' dead delete --error ''
+refused 2 'requires --unique' enqueue w --unique-until 10m
+refused 2 'requires --unique' cron set s @daily --worker w --replace
+refused 2 'requires --after' enqueue w --if-failed run
 "$kathikon" enqueue w --args '' --queue empty >/dev/null || fail 'empty arguments are some'
 expect_state "$waits" available
 refused 3 'TYPO' queues resume TYPO
 "$kathikon" queues pause early 2>"$scratch/said" >&2 || fail 'a queue cannot be paused before its first job'
-expect_text "$scratch/said" 'it was made'
+expect_text "$scratch/said" 'did not exist and was created'
 id=$("$kathikon" enqueue w --after "$waits" --if-failed run --queue empty) || fail enqueue
 "$kathikon" show "$id" >"$scratch/said" || fail show
 expect_text "$scratch/said" "runs after    $waits"
@@ -62,7 +62,7 @@ refused 1 'cancel it first' delete "$bad" --yes
 work 1 --exec true --queue dead
 expect_state "$bad" completed
 refused 1 'rerun' retry "$bad"
-refused 1 '1 jobs are deleted.*--yes' delete "$bad"
+refused 1 'permanently delete 1 job.*--yes' delete "$bad"
 "$kathikon" delete "$bad" --yes >/dev/null || fail 'delete'
 refused 3 '' show "$bad"
 refused 3 '' delete "$bad" --yes

@@ -56,7 +56,7 @@ start_node
 within 10 has c84 .paused true || fail 'the pause did not survive the node'
 has c84 .counts.available 2 || fail 'a job of a paused queue was handed out'
 said=$("$kathikon" queues resume --all 2>&1 >/dev/null) || fail 'resume --all'
-grep -q 'first used from now on' <<<"$said" || fail 'resume --all does not say what it does not bind'
+grep -q 'created later' <<<"$said" || fail 'resume --all does not say what it does not bind'
 within 10 has c84 .counts.completed 2 || fail 'the waiting worker did not wake with the resume'
 within 10 has early .counts.completed 1 || fail 'the waiting worker did not wake with the resume'
 stop_worker

@@ -170,11 +170,11 @@ mkfifo "$scratch/blocked"
 stalled_output 'no program opened this pipe'
 exec {reader}<>"$scratch/blocked"
 dd if=/dev/zero of="$scratch/blocked" bs=4096 oflag=nonblock 2>/dev/null # fills the pipe
-stalled_output 'the output took no bytes'
+stalled_output 'the program reading the output has stalled'
 exec {reader}<&-
 passed 'a backup ends at its timeout if its output stalls'
 
 "$kathikon" cluster backup - >"$scratch/mixed" 2>&1 && fail 'messages were written into a backup'
-expect_text "$scratch/mixed" 'stderr leads into the backup'
+expect_text "$scratch/mixed" 'stderr goes to the same stream as the backup'
 "$kathikon" cluster backup - >/dev/null 2>&1 || fail 'a backup to /dev/null'
 passed 'a backup is rejected if stderr leads into it'

@@ -105,7 +105,7 @@ done
 expect_text "$scratch/out" 'To read a node of the old cluster, list only that node'
 pick_port
 backup "$new,127.0.0.1:$port" || fail "a backup with a node down: $(cat "$scratch/out")"
-expect_text "$scratch/out" "127.0.0.1:$port did not name its cluster"
+expect_text "$scratch/out" "127.0.0.1:$port did not report its cluster id"
 expect_no_backup 1 'belongs to cluster' "$new" --from "${old%%,*}"
 "$kathikon" --nodes "$new" cluster wait "${old%%,*}" --for 0s >"$scratch/out" 2>&1 && fail 'a node of the old cluster counts as ready'
 expect_text "$scratch/out" 'belongs to cluster'
@@ -141,7 +141,7 @@ expect_text "$scratch/refusal" 'fenced off'
 "$kathikon" --nodes "$first" enqueue w >"$scratch/out" 2>&1 && fail 'it takes a job'
 expect_text "$scratch/out" 'fenced off'
 "$kathikon" --nodes "$first" cluster status >/dev/null 2>"$scratch/out"
-expect_text "$scratch/out" 'node 1 was left behind'
+expect_text "$scratch/out" 'node 1 is fenced off'
 # What its page makes of it: nobody is to start the other old nodes again.
 curl -s "http://$http/v1/cluster?stale=true" >"$scratch/cluster"
 cp -r client/dashboard "$scratch/page"

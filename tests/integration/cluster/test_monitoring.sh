@@ -83,7 +83,7 @@ has_role() { # NODE ROLE
 within 10 has_role "$follower" standby || fail 'the standby has a vote'
 within 10 answers "$follower" /readyz 200 || fail "a standby is not ready: $(cat "$scratch/page")"
 unless_hung "$kathikon" cluster replace "$follower" >/dev/null 2>"$scratch/out" || fail 'replace waits for the vote of a standby'
-expect_text "$scratch/out" 'stays one'
+expect_text "$scratch/out" 'remains a standby'
 "$kathikon" cluster role "$follower" voter >/dev/null || fail 'cluster role voter'
 within 10 has_role "$follower" voter || fail 'it has no vote'
 "$kathikon" cluster role "$follower" king 2>"$scratch/out" && fail 'a king was made'

@@ -24,14 +24,14 @@ expect_voters() { within 20 votes "$1" || fail "these vote: $(voters)"; }
 
 # ---- It says what it does, and asks ----
 "$kathikon" cluster move 1,2,3 >"$scratch/out" 2>&1 </dev/null && fail 'it asked nobody'
-expect_text "$scratch/out" 'votes and lead go from nodes 4, 5, 6 to nodes 1, 2, 3'
+expect_text "$scratch/out" 'votes and leadership will move from nodes 4, 5, 6 to nodes 1, 2, 3'
 expect_voters '1 2 3 4 5 6'
 "$kathikon" --yes cluster move 1,2,3 >"$scratch/out" 2>&1 || fail "$(cat "$scratch/out")"
 expect_voters '1 2 3'
 [ "$("$kathikon" --json cluster move 1,2,3)" = '{"changed":false}' ] || fail 'it did something again'
 "$kathikon" --yes cluster move 1,2,7 >"$scratch/out" 2>&1
 [ $? -eq 3 ] || fail 'node 7 is a member'
-expect_text "$scratch/out" 'node 7 is no member'
+expect_text "$scratch/out" 'node 7 is not a member'
 passed 'votes and lead move after a yes'
 
 # ---- Under load ----
@@ -87,7 +87,7 @@ passed 'it bears the loss of the old leader, and of the new one'
 
 node_stop c 2 KILL
 "$kathikon" --yes cluster move 1,2,3 >"$scratch/out" 2>&1 && fail 'a dead node is to vote'
-expect_text "$scratch/out" 'node 2 does not answer'
+expect_text "$scratch/out" 'node 2 is not responding'
 expect_voters '4 5 6'
 passed 'a node that is away is refused before anything changes'
 

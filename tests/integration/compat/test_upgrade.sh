@@ -115,7 +115,7 @@ for tool in "$release/bin/kathikon" "$kathikon"; do
   env "$mark=1" "$tool" work --queue load --exec true --concurrency 2 >/dev/null 2>"$scratch/worker" &
 done
 runs 1 "$ours"
-upgrade_says 'as before' # the others know no more
+upgrade_says ', unchanged' # the others know no more
 if [ "$known" -lt 3 ]; then
   trace_is null || fail 'a trace is stored although the other nodes do not know traces'
 else
@@ -149,10 +149,10 @@ within 10 offers "$level" || fail 'the cluster does not say that it could rise'
 expect_text "$scratch/out" 'kathikon cluster upgrade'
 grep -q "event=upgrade_possible level=$level" "$scratch"/c/?.log || fail 'no leader says that the cluster could rise'
 "$kathikon" cluster upgrade >"$scratch/out" 2>&1 </dev/null && fail 'the level was raised without being asked'
-expect_text "$scratch/out" 'no node can go back'
+expect_text "$scratch/out" 'no node can be downgraded'
 node_stop c 3
 "$kathikon" --yes --timeout 2s cluster upgrade >"$scratch/out" 2>&1 && fail 'the level was raised while a node was away'
-expect_text "$scratch/out" 'node 3 does not say what it knows'
+expect_text "$scratch/out" 'cannot read the feature level of node 3'
 starts 3 "$ours"
 upgrade_says "feature level $level, was $known"
 node_stop c 3

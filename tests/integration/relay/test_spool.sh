@@ -55,7 +55,7 @@ before=$("$kathikon" enqueue w --spool "$spool") || fail 'enqueue'
 "$kathikon" show "$before" >/dev/null || fail 'the cluster is there, and has no job'
 kill "$node" && wait "$node"
 id=$("$kathikon" --timeout 300ms enqueue w --in 1h --unique k --unique-until 10m --spool "$spool" 2>said) || fail "enqueue: $(cat said)"
-expect_text said 'waits in'
+expect_text said 'it was saved in'
 printf '%s\n' "{\"worker\":\"a\",\"tags\":[\"x\",\"y\"],\"after\":[\"$before\"]}" '{"worker":"b"}' |
   "$kathikon" --json --timeout 300ms enqueue --jsonl - --spool "$spool" >out 2>said ||
   fail "enqueue --jsonl: $(cat said)"

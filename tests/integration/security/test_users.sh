@@ -78,10 +78,10 @@ is_token "$scratch/admin"
 [ "$(stat -c %a "$scratch/admin")" = 600 ] || fail "others may read a new token: $(stat -c %a "$scratch/admin")"
 chmod 644 "$scratch/admin"
 "$kathikon" --token-file "$scratch/admin" whoami >/dev/null 2>"$scratch/warned"
-expect_text "$scratch/warned" "others may read the token in $scratch/admin: chmod 600"
+expect_text "$scratch/warned" "other users can read the access token in $scratch/admin; run chmod 600"
 chmod 600 "$scratch/admin"
 "$kathikon" --token-file "$scratch/admin" whoami 2>&1 >/dev/null | grep . && fail 'it warns of a file of its owner alone'
-expect_text "$scratch/out" 'whoever shows no token may still do everything'
+expect_text "$scratch/out" 'clients without an access token still have full access'
 refused 1 'you must authenticate before' user set anonymous none
 "$kathikon" user set mailer 'enqueue,claim,enqueue:mail.*' 'inspect:*' --expires 30d >"$scratch/mailer" 2>/dev/null || fail 'no second user'
 is_token "$scratch/mailer"
@@ -116,16 +116,16 @@ refused 2 "did you mean 'user set'?" user sett x
 refused 2 "none of the verbs" user set x none "claim:$(printf %0200d 0)"
 refused 2 "a * behind it" user set x "$(printf 'claim,%.0s' {1..90})claim:a b"
 refused 2 'write enqueue:mail.* or' user set x enqueue
-refused 2 '--no-token and --token-from exclude each other' user set x none --no-token --token-from "$scratch/store"
-refused 2 '--expires is for a new token' user set mailer none --expires 1d
+refused 2 '--no-token and --token-from cannot be used together' user set x none --no-token --token-from "$scratch/store"
+refused 2 '--expires applies only to a new token' user set mailer none --expires 1d
 refused 2 "did you mean --token-file?" whoami --tokn-file x
 refused 2 "cannot read '$scratch/none'" whoami --token-file "$scratch/none"
-refused 2 'holds no token' user set x none --token-from <(echo hunter2)
+refused 2 'does not contain .*access token' user set x none --token-from <(echo hunter2)
 refused 3 'no user has that name' user token nobody
-refused 1 'say --yes to do it' user delete mailer
+refused 1 'pass --yes to confirm' user delete mailer
 refused 3 'no user has that name' user delete nobody --yes
 refused 3 'the user has no access token with that id' user revoke mailer 00000001
-refused 2 'is no id of a token' user revoke mailer "$(cat "$scratch/mailer")"
+refused 2 'invalid token id' user revoke mailer "$(cat "$scratch/mailer")"
 passed 'what is mistyped is told'
 
 # ---- The page, on a cluster of its own ----

@@ -46,7 +46,7 @@ start_node
 
 long=$(enqueue long)
 "$kathikon" work --queue long --exec 'head -c 70000 /dev/zero' --max-jobs 1 2>"$scratch/out" || fail work
-expect_text "$scratch/out" "job $long: only the first 65536 bytes"
+expect_text "$scratch/out" "job $long: the result was truncated to the first 65536 bytes"
 has_state "$long" completed || fail 'it is not completed'
 passed 'a result that is cut is told'
 
@@ -105,7 +105,7 @@ stop_amid() {
   kill -TERM "$worker"
 }
 stop_amid 1h
-within 10 contains "$scratch/worker" '1 jobs still run' || fail 'the worker does not say that it waits'
+within 10 contains "$scratch/worker" 'waiting for 1 running jobs' || fail 'the worker does not say that it waits'
 touch "$scratch/finish"
 wait "$worker" || fail "the worker ended with $? after SIGTERM"
 expect_job "$job" completed slept

@@ -64,7 +64,7 @@ within 10 is_given_back "$job" || fail "SIGHUP left the job as $(field "$job" .s
 start_worker --exec "$long" --queue hangup --grace 1h
 within 20 sleepers 3 || fail 'the command does not run again'
 kill -TERM "$worker"
-within 10 contains "$scratch/worker" '1 jobs still run' || fail 'the worker does not say that it waits'
+within 10 contains "$scratch/worker" 'waiting for 1 running jobs' || fail 'the worker does not say that it waits'
 kill -TERM "$worker"
 wait "$worker" || fail "the worker ended with $? after two SIGTERM"
 within 10 sleepers 0 || fail 'its command runs on'
@@ -81,7 +81,7 @@ touch "$scratch/away"
 within 10 sleepers 0 || fail 'the command outlives its lease'
 kill -CONT "$node"
 expect_state "$job" completed
-expect_text "$scratch/worker" "job $job: its lease is gone; its command is ended"
+expect_text "$scratch/worker" "job $job: the lease was lost, so the command was killed"
 kill -TERM "$worker"
 wait "$worker" || fail "the worker ended with $? after SIGTERM"
 passed 'a lease that is over ends the command without a word of the cluster, and the job runs again'

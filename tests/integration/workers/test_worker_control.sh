@@ -46,9 +46,9 @@ open "$two" >/dev/null || fail 'no second session'
 "$kathikon" workers | matches 'mailer.* quiet$' || fail "the table: $("$kathikon" workers)"
 passed 'workers are steered by the tool and over HTTP'
 
-refused 3 'no worker has the session 4711' workers stop 4711
-refused 3 'no worker has the session' workers stop 2a6a2c6c3f7b4f0e9b1d2c3e4f5a6b7c
-refused 2 "'mailer' is no session" workers stop mailer
+refused 3 'no worker has session 4711' workers stop 4711
+refused 3 'no worker has session' workers stop 2a6a2c6c3f7b4f0e9b1d2c3e4f5a6b7c
+refused 2 "'mailer' is not a session number" workers stop mailer
 code=$(curl -sS -o "$scratch/out" -w '%{http_code}' -X POST "$web/v1/sessions/2a6a2c6c3f7b4f0e9b1d2c3e4f5a6b7c/stop")
 [ "$code" = 409 ] || fail "HTTP answers $code: $(cat "$scratch/out")"
 passed 'who is not there cannot be steered'

@@ -148,7 +148,7 @@ TEST(what_is_wrong_is_said)
 {
     static const char *const cases[][2] = {
         {"{\"worker\":\"w\",}", "no JSON: a key in quotes is wanted (column 15)"},
-        {"[]", "a JSON object is wanted"},
+        {"[]", "expected a JSON object"},
         {"{}", "worker: is missing"},
         {"{\"worker\":1}", "worker: a string without zeros is wanted"},
         {"{\"worker\":\"a\\u0000\"}", "worker: a string without zeros is wanted"},

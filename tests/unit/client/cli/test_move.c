@@ -115,13 +115,13 @@ TEST(a_node_that_could_not_take_over_gets_no_vote)
     cluster.members[5].last_index = 0; /* it is not wanted */
     expect_found(&cluster, KTH_OK, "");
     cluster.members[4].last_index = 3999;
-    expect_found(&cluster, KTH_ERR_STATE, "node 5 lacks 1001 entries");
+    expect_found(&cluster, KTH_ERR_STATE, "node 5 lags by 1001 log entries");
     cluster.members[4].connected = false;
-    expect_found(&cluster, KTH_ERR_UNAVAILABLE, "node 5 does not answer");
+    expect_found(&cluster, KTH_ERR_UNAVAILABLE, "node 5 is not responding");
     cluster.members[3].state = "emptied";
     expect_found(&cluster, KTH_ERR_STATE, "node 4 has lost its data");
     cluster.members[3].id = 9;
-    expect_found(&cluster, KTH_ERR_NOT_FOUND, "node 4 is no member");
+    expect_found(&cluster, KTH_ERR_NOT_FOUND, "node 4 is not a member");
 }
 
 TEST(the_question_names_all_that_changes)
@@ -131,11 +131,11 @@ TEST(the_question_names_all_that_changes)
     char text[MOVE_TEXT_SIZE];
     cluster_init(&cluster);
     move_describe(&move, &cluster.list, text);
-    assert_string_equal(text, "votes and lead go from nodes 1, 2, 3 to nodes 4, 5, 6; the other "
-                              "members are standbys then");
+    assert_string_equal(text, "votes and leadership will move from nodes 1, 2, 3 to nodes 4, 5, 6; "
+                              "all other members will be standbys");
     move = (struct move){.count = 1, .nodes = {6}};
     move_describe(&move, &cluster.list, text);
-    assert_non_null(strstr(text, "to node 6; the other members are standbys then, and the loss"));
+    assert_non_null(strstr(text, "to node 6; all other members will be standbys, and losing"));
 }
 
 TEST(a_list_of_nodes_is_numbers_between_commas)

@@ -47,13 +47,13 @@ TEST(a_node_that_was_just_started_is_not)
     answer.members[1].applied_index = 69;
     expect(&answer, READY_BEHIND, "has not caught up");
     answer.members[1].voter = false;
-    expect(&answer, READY_NO, "no vote yet");
+    expect(&answer, READY_NO, "not a voter yet");
     answer.members[0].connected = false;
     expect(&answer, READY_NO, "no connection to a leader");
     answer.members[0].leader = false;
     expect(&answer, READY_NO, "no connection to a leader");
     answer.list.count = 0;
-    expect(&answer, READY_NO, "belongs to no cluster");
+    expect(&answer, READY_NO, "not in a cluster");
 }
 
 TEST(another_node_is_not_taken_for_it)
@@ -62,7 +62,7 @@ TEST(another_node_is_not_taken_for_it)
     char why[WHY_SIZE];
     answer_init(&answer);
     assert_int_equal(ready_evaluate(&answer.list, 3, 70, why), READY_NO);
-    assert_string_equal(why, "at its address node 2 answers");
+    assert_string_equal(why, "node 2 responds at its address");
     assert_int_equal(ready_evaluate(&answer.list, 0, 70, why), READY_YES); /* any was asked for */
 }
 

@@ -32,8 +32,8 @@ TEST(an_address_is_taken_as_people_and_frameworks_write_it)
 TEST(what_is_refused_is_not_repeated)
 {
     static const char *const cases[][2] = {
-        {"mysql://a:SECRET@h/n", "something else"},
-        {"post://a:SECRET@h/n", "something else"},
+        {"mysql://a:SECRET@h/n", "not a PostgreSQL URL"},
+        {"post://a:SECRET@h/n", "not a PostgreSQL URL"},
         {"a:SECRET@h/n", "has no scheme"},
         {"postgresql://a:x@SECRET@h/n", "write %40 for @"},
         {"postgresql://a:SECRET/x@h/n", "write %40 for @"},

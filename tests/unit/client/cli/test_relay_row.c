@@ -100,9 +100,10 @@ TEST(a_spooled_job_is_the_same_bytes_as_its_first_try)
 TEST(a_line_that_would_be_another_job_each_time_is_refused)
 {
     static const char *const lines[][2] = {
-        {"{\"worker\":\"w\"}", "id: is missing; a second try would make a second job"},
+        {"{\"worker\":\"w\"}",
+         "id: is required, because a retry would otherwise create a second job"},
         {"{\"worker\":\"w\",\"id\":\"000102030405060708090a0b0c0d0e0f\",\"schedule_in_ms\":5}",
-         "schedule_in_ms would begin anew: say schedule_at_ms"},
+         "schedule_in_ms would restart on every retry; use schedule_at_ms"},
     };
     for (size_t i = 0; i < sizeof(lines) / sizeof(*lines); i++) {
         const struct relay_row row = {.line = slice_text(lines[i][0])};
@@ -159,13 +160,14 @@ TEST(what_can_be_no_job_is_said)
 {
     struct relay_row row = row_of("", "", "");
     row.id = "00000000-0000-0000-0000-000000000000";
-    assert_refused(row, "id: a UUID that is not zero is wanted");
+    assert_refused(row, "id: expected a nonzero UUID");
     row = row_of("", "", "");
     row.priority = "65536";
-    assert_refused(row, "priority: a number from 0 to 65535 is wanted");
-    assert_refused(row_of("", "infinity", ""), "run_at: a time up to the year 9999 is wanted");
+    assert_refused(row, "priority: expected a number from 0 to 65535");
+    assert_refused(row_of("", "infinity", ""),
+                   "run_at: expected a time no later than the year 9999");
     assert_refused(row_of("", "253402300800000", ""),
-                   "run_at: a time up to the year 9999 is wanted");
+                   "run_at: expected a time no later than the year 9999");
     assert_refused(row_of("", "", "{\"max_attempts\":0}"),
                    "max_attempts: a number from 1 to 65535 is wanted");
 }
