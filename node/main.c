@@ -14,7 +14,7 @@
 #include "node/system/process.h"
 #include "node/version.h"
 #include "raft_fsm/base/containers/key_hash.h"
-#include "rpc/net/descriptors.h"
+#include "rpc/net/std_fds.h"
 
 static struct {
     int argc;
@@ -77,7 +77,7 @@ static enum node_exit check(void)
 int main(int argc, char **argv)
 {
     struct error err;
-    descriptors_keep_standard();
+    std_fds_reserve();
     process.argc = argc;
     process.argv = argv;
     (void)umask(077);

@@ -129,7 +129,7 @@ static void init(struct node *node, const struct node_options *options)
     };
     node_service_init(&node->service, options->config->node_id);
     first_admin_init(&node->first_admin, &node->service, options->config->first_admin);
-    node->calendar = cron_calendar_new(ZONE_FOLDER);
+    node->calendar = cron_calendar_new(ZONE_DIRECTORY);
     KTH_ASSERT(node->calendar != NULL); /* The node cannot start without memory. */
     history_sampler_init(&node->sampler);
     (void)signal(SIGPIPE, SIG_IGN);

@@ -31,7 +31,7 @@ struct service_login {
 };
 
 /* A command or query, together with its caller. */
-struct service_ask {
+struct service_call {
     const struct caller *caller;
     const struct command *command; /* Decoded. It and its bytes are valid only during the call. */
     bool stale;                    /* The client accepts this node's local state, however old. */
@@ -67,11 +67,11 @@ struct service_ops {
                              struct caller **caller_out, struct error *err);
     void (*logout)(struct service *service, struct caller *caller); /* Accepts a NULL caller. */
     /* Returns a number that changes whenever callers may have lost permissions. The server then
-     * calls is_welcome() for each caller. */
+     * calls is_authorized() for each caller. */
     uint64_t (*rights_index)(const struct service *service);
     /* Returns false if the caller's access token has expired or was revoked, or its permissions
      * have changed. */
-    bool (*is_welcome)(struct service *service, const struct caller *caller);
+    bool (*is_authorized)(struct service *service, const struct caller *caller);
     /* user() returns the user on whose behalf the caller's requests are forwarded, or an empty name
      * for an anonymous client. vouch() writes the token for the hello of that user's link to the
      * leader. */
@@ -98,15 +98,15 @@ struct service_ops {
      *   the node never will, and @err gives the reason.
      *
      * @err holds no message for any other status. */
-    enum kth_status (*submit)(struct service *service, const struct service_ask *ask,
+    enum kth_status (*submit)(struct service *service, const struct service_call *call,
                               struct service_request *request, struct error *err);
     /* Starts a linearizable query. */
-    enum kth_status (*query)(struct service *service, const struct service_ask *ask,
+    enum kth_status (*query)(struct service *service, const struct service_call *call,
                              struct service_request *request, struct error *err);
     /* Runs a query against this node's local state and writes the response to @result immediately.
      * Also serves QUERY_CLUSTER and QUERY_NODE. Returns KTH_ERR_REFUSED if the caller lacks
      * permission. */
-    enum kth_status (*query_stale)(struct service *service, const struct service_ask *ask,
+    enum kth_status (*query_stale)(struct service *service, const struct service_call *call,
                                    struct buffer *result, struct error *err);
     /* Returns false if stale queries have used up their share of the event loop for now. */
     bool (*may_query_stale)(const struct service *service);

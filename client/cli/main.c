@@ -6,7 +6,7 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/tool_start.h"
-#include "rpc/net/descriptors.h"
+#include "rpc/net/std_fds.h"
 
 static bool is_help(const char *text)
 {
@@ -121,7 +121,7 @@ static int output_end(int code)
 int main(int argc, char **argv)
 {
     struct tool tool = {.argc = argc - 1, .argv = argv + 1};
-    descriptors_keep_standard();
+    std_fds_reserve();
     (void)signal(SIGPIPE, SIG_IGN); /* Report a closed pipe as a write error. */
     return output_end(tool_run(&tool));
 }

@@ -10,8 +10,8 @@
 /* Masks access tokens, so that a token passed as the wrong argument does not end up in a log. */
 static void hide_tokens(char *message)
 {
-    while ((message = strstr(message, SECRET_TOKEN_START)) != NULL) {
-        message += strlen(SECRET_TOKEN_START);
+    while ((message = strstr(message, SECRET_TOKEN_PREFIX)) != NULL) {
+        message += strlen(SECRET_TOKEN_PREFIX);
         size_t size = strspn(message, "0123456789abcdef");
         if (size >= 16) memset(message, '*', size);
     }

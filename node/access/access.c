@@ -40,7 +40,7 @@ static enum kth_status write_pass(const char *pass, int dir_fd, struct error *er
 
 enum kth_status access_generate_pass(struct access *access, int dir_fd, struct error *err)
 {
-    if (!secret_make(SECRET_PASS_START, access->pass) ||
+    if (!secret_generate(SECRET_PASS_PREFIX, access->pass) ||
         !secret_sha256(slice_text(access->pass), access->pass_hash.hash)) {
         access->pass[0] = '\0';
         return error_set(err, KTH_ERR_IO,
@@ -68,7 +68,7 @@ static uint64_t pass_owner(const struct access *access, const struct replica *re
 {
     struct peer_pass hash;
     *sure_out = true;
-    if (!secret_is(SECRET_PASS_START, pass) || !secret_sha256(pass, hash.hash)) return 0;
+    if (!secret_is(SECRET_PASS_PREFIX, pass) || !secret_sha256(pass, hash.hash)) return 0;
     bool own = access->pass[0] != '\0' &&
                secret_equal(hash.hash, access->pass_hash.hash, sizeof(hash.hash));
     if (own) return access->node_id;
@@ -94,8 +94,8 @@ static struct slice name_after_pass(struct slice token)
 
 static bool begins_like_pass(struct slice token)
 {
-    size_t size = strlen(SECRET_PASS_START);
-    return token.size >= size && memcmp(token.data, SECRET_PASS_START, size) == 0;
+    size_t size = strlen(SECRET_PASS_PREFIX);
+    return token.size >= size && memcmp(token.data, SECRET_PASS_PREFIX, size) == 0;
 }
 
 static enum kth_status by_pass(const struct login_context *login, struct slice token,

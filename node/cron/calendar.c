@@ -6,7 +6,7 @@
 
 #include "node/cron/cron.h"
 
-struct kept {          /* A cached zone and the identity of its file. */
+struct cached_zone {   /* A cached zone and the identity of its file. */
     uint8_t name_size; /* 0 if the slot is unused. */
     uint8_t name[ZONE_NAME_MAX];
     size_t target_size; /* 0 unless the name is an alias without a file. */
@@ -18,21 +18,21 @@ struct kept {          /* A cached zone and the identity of its file. */
 };
 
 struct cron_calendar {
-    struct planner face; /* Must be first, so that free() on it frees everything. */
-    const char *folder;
+    struct planner planner; /* Must be first, so that free() on it frees everything. */
+    const char *directory;
     uint32_t replace_next;
-    struct kept kept[ZONES_KEPT];
+    struct cached_zone cached[ZONE_CACHE_SIZE];
 };
 
 /* Stores the inode and modification time of a zone file in @of, to detect changes. Both are zero if
  * there is no file, as for UTC. */
-static void stamp(const struct cron_calendar *calendar, struct slice name, struct kept *of)
+static void stamp(const struct cron_calendar *calendar, struct slice name, struct cached_zone *of)
 {
     char path[512];
     struct stat seen;
     of->inode = 0;
     of->changed_s = of->changed_ns = 0;
-    int length = snprintf(path, sizeof(path), "%s/%.*s", calendar->folder, (int)name.size,
+    int length = snprintf(path, sizeof(path), "%s/%.*s", calendar->directory, (int)name.size,
                           (const char *)name.data);
     if (length < 0 || (size_t)length >= sizeof(path) || stat(path, &seen) != 0) return;
     of->inode = seen.st_ino;
@@ -40,12 +40,13 @@ static void stamp(const struct cron_calendar *calendar, struct slice name, struc
     of->changed_ns = seen.st_mtim.tv_nsec;
 }
 
-static struct kept *kept_find(struct cron_calendar *calendar, struct slice name)
+static struct cached_zone *cache_find(struct cron_calendar *calendar, struct slice name)
 {
-    for (uint32_t i = 0; i < ZONES_KEPT; i++) {
-        struct kept *kept = &calendar->kept[i];
-        if (kept->name_size != 0 && slice_equal(slice_of(kept->name, kept->name_size), name)) {
-            return kept;
+    for (uint32_t i = 0; i < ZONE_CACHE_SIZE; i++) {
+        struct cached_zone *cached = &calendar->cached[i];
+        if (cached->name_size != 0 &&
+            slice_equal(slice_of(cached->name, cached->name_size), name)) {
+            return cached;
         }
     }
     return NULL;
@@ -56,11 +57,11 @@ static struct kept *kept_find(struct cron_calendar *calendar, struct slice name)
 static enum kth_status missing(const struct cron_calendar *calendar, struct slice name,
                                struct error *err)
 {
-    char meant[ZONE_NAME_MAX];
-    size_t size = zone_meant(calendar->folder, name, meant);
+    char match[ZONE_NAME_MAX];
+    size_t size = zone_suggest(calendar->directory, name, match);
     if (size == 0) return err->status;
     return error_set(err, KTH_ERR_NOT_FOUND, "zone: unknown time zone '%.*s'; did you mean %.*s?",
-                     (int)name.size, (const char *)name.data, (int)size, meant);
+                     (int)name.size, (const char *)name.data, (int)size, match);
 }
 
 static enum kth_status zone_of(struct cron_calendar *calendar, struct slice name,
@@ -70,42 +71,42 @@ static enum kth_status zone_of(struct cron_calendar *calendar, struct slice name
     if (name.size == 0) name = slice_text(utc);
     if (!zone_name_is_valid(name)) { /* Never build a path from an invalid name. */
         struct zone unused;
-        return zone_read(calendar->folder, name, &unused, err);
+        return zone_read(calendar->directory, name, &unused, err);
     }
-    struct kept now;
+    struct cached_zone now;
     stamp(calendar, name, &now);
-    struct kept *kept = kept_find(calendar, name);
-    if (kept != NULL && kept->target_size > 0 && now.inode == 0) {
-        stamp(calendar, slice_of(kept->target, kept->target_size), &now);
+    struct cached_zone *cached = cache_find(calendar, name);
+    if (cached != NULL && cached->target_size > 0 && now.inode == 0) {
+        stamp(calendar, slice_of(cached->target, cached->target_size), &now);
     }
-    if (kept != NULL && kept->inode == now.inode && kept->changed_s == now.changed_s &&
-        kept->changed_ns == now.changed_ns) {
-        *zone_out = &kept->zone;
+    if (cached != NULL && cached->inode == now.inode && cached->changed_s == now.changed_s &&
+        cached->changed_ns == now.changed_ns) {
+        *zone_out = &cached->zone;
         return KTH_OK;
     }
-    if (kept == NULL) {
-        kept = &calendar->kept[calendar->replace_next];
-        calendar->replace_next = (calendar->replace_next + 1) % ZONES_KEPT;
+    if (cached == NULL) {
+        cached = &calendar->cached[calendar->replace_next];
+        calendar->replace_next = (calendar->replace_next + 1) % ZONE_CACHE_SIZE;
     }
-    kept->name_size = 0;
-    kept->target_size = 0;
-    enum kth_status status = zone_read(calendar->folder, name, &kept->zone, err);
+    cached->name_size = 0;
+    cached->target_size = 0;
+    enum kth_status status = zone_read(calendar->directory, name, &cached->zone, err);
     if (status == KTH_ERR_NOT_FOUND) {
-        kept->target_size = zone_link_find(calendar->folder, name, kept->target);
-        struct slice target = slice_of(kept->target, kept->target_size);
+        cached->target_size = zone_link_find(calendar->directory, name, cached->target);
+        struct slice target = slice_of(cached->target, cached->target_size);
         if (target.size > 0) {
             stamp(calendar, target, &now);
-            status = zone_read(calendar->folder, target, &kept->zone, err);
+            status = zone_read(calendar->directory, target, &cached->zone, err);
         }
     }
     if (status == KTH_ERR_NOT_FOUND) return missing(calendar, name, err);
     if (status != KTH_OK) return status;
-    memcpy(kept->name, name.data, name.size);
-    kept->inode = now.inode;
-    kept->changed_s = now.changed_s;
-    kept->changed_ns = now.changed_ns;
-    kept->name_size = (uint8_t)name.size;
-    *zone_out = &kept->zone;
+    memcpy(cached->name, name.data, name.size);
+    cached->inode = now.inode;
+    cached->changed_s = now.changed_s;
+    cached->changed_ns = now.changed_ns;
+    cached->name_size = (uint8_t)name.size;
+    *zone_out = &cached->zone;
     return KTH_OK;
 }
 
@@ -127,11 +128,11 @@ static enum kth_status next(void *context, struct slice text, struct slice zone_
     return KTH_OK;
 }
 
-struct planner *cron_calendar_new(const char *folder)
+struct planner *cron_calendar_new(const char *directory)
 {
     struct cron_calendar *calendar = calloc(1, sizeof(*calendar));
     if (calendar == NULL) return NULL;
-    calendar->face = (struct planner){.context = calendar, .next = next};
-    calendar->folder = folder;
-    return &calendar->face;
+    calendar->planner = (struct planner){.context = calendar, .next = next};
+    calendar->directory = directory;
+    return &calendar->planner;
 }

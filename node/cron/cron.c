@@ -9,7 +9,7 @@ struct field {
     const char *name;
     uint8_t low;
     uint8_t high;
-    const char *words; /* Concatenated three-letter names, starting at `low`; or NULL. */
+    const char *names; /* Concatenated three-letter names, starting at `low`; or NULL. */
 };
 
 static const struct field fields[FIELD_COUNT] = {
@@ -29,14 +29,14 @@ struct text {
 };
 
 /* Reports a syntax error and returns false. Byte positions start at 1. */
-static bool fault(struct text *text, const char *what)
+static bool syntax_error(struct text *text, const char *what)
 {
     (void)error_set(text->err, KTH_ERR_INVALID, "cron: %s %s (byte %zu)", text->field->name, what,
                     (size_t)(text->at - text->begin) + 1);
     return false;
 }
 
-static bool range_fault(struct text *text)
+static bool range_error(struct text *text)
 {
     (void)error_set(text->err, KTH_ERR_INVALID, "cron: %s must be %u to %u (byte %zu)",
                     text->field->name, text->field->low, text->field->high,
@@ -79,14 +79,14 @@ static uint32_t digits(struct text *text)
 }
 
 /* Parses a month or weekday name. Returns false if there is none at the cursor. */
-static bool word(struct text *text, uint32_t *value_out)
+static bool parse_name(struct text *text, uint32_t *value_out)
 {
-    const char *words = text->field->words;
-    if (words == NULL || text->end - text->at < 3) return false;
-    for (uint32_t i = 0; words[i * 3] != '\0'; i++) {
+    const char *names = text->field->names;
+    if (names == NULL || text->end - text->at < 3) return false;
+    for (uint32_t i = 0; names[i * 3] != '\0'; i++) {
         bool same = true;
         for (uint32_t j = 0; j < 3; j++) {
-            same = same && upper(text->at[j]) == (uint8_t)words[i * 3 + j];
+            same = same && upper(text->at[j]) == (uint8_t)names[i * 3 + j];
         }
         if (!same) continue;
         *value_out = text->field->low + i;
@@ -100,14 +100,14 @@ static bool value_of(struct text *text, uint32_t *value_out)
 {
     const uint8_t *begin = text->at;
     uint32_t number = 0;
-    if (word(text, value_out)) return true;
+    if (parse_name(text, value_out)) return true;
     if (!is_digit(text)) {
-        return fault(text, "must be a number, a valid name or *");
+        return syntax_error(text, "must be a number, a valid name or *");
     }
     number = digits(text);
     if (number < text->field->low || number > text->field->high) {
         text->at = begin;
-        return range_fault(text);
+        return range_error(text);
     }
     *value_out = number;
     return true;
@@ -124,17 +124,17 @@ static bool range(struct text *text, uint32_t *low_out, uint32_t *high_out, bool
     if (!value_of(text, high_out)) return false;
     if (*high_out >= *low_out) return true;
     text->at = begin;
-    return fault(text, "has a range that ends before it starts");
+    return syntax_error(text, "has a range that ends before it starts");
 }
 
 static bool step_of(struct text *text, uint32_t *step_out)
 {
     const uint8_t *begin = text->at;
-    if (!is_digit(text)) return fault(text, "needs a number after /");
+    if (!is_digit(text)) return syntax_error(text, "needs a number after /");
     uint32_t step = digits(text);
     if (step < 1 || step > (uint32_t)text->field->high - text->field->low + 1) {
         text->at = begin;
-        return fault(text, "has a step that is 0 or larger than the field's range");
+        return syntax_error(text, "has a step that is 0 or larger than the field's range");
     }
     *step_out = step;
     return true;
@@ -168,7 +168,7 @@ static bool field(struct text *text, uint64_t *set_out, bool *star_out)
         if (!item(text, &set)) return false;
     } while (take(text, ','));
     if (text->at < text->end && !is_blank(*text->at)) {
-        return fault(text, "contains text that is not a number, range, list or step");
+        return syntax_error(text, "contains text that is not a number, range, list or step");
     }
     *set_out = set;
     return true;
@@ -212,7 +212,7 @@ static uint32_t field_count(struct slice text)
 }
 
 /* Returns true if the expression matches some real date, unlike February 30. */
-static bool can_come(const struct cron *cron)
+static bool can_match(const struct cron *cron)
 {
     if (!cron->any_weekday) return true; /* A matching weekday is enough. */
     for (uint8_t month = 1; month <= 12; month++) {
@@ -245,9 +245,9 @@ static enum kth_status fields_read(struct slice bytes, struct cron *cron_out, st
         .weekdays = (uint8_t)((sets[4] | sets[4] >> 7) & 0x7f),
         .any_day = stars[2],
         .any_weekday = stars[4],
-        .is_paced = stars[0] || stars[1],
+        .follows_real_time = stars[0] || stars[1],
     };
-    if (!can_come(&cron)) {
+    if (!can_match(&cron)) {
         return error_set(
             err, KTH_ERR_INVALID,
             "cron: none of the given months has that day, so the schedule would never run");
@@ -290,7 +290,7 @@ static bool has_blank_in_list(struct slice text)
 }
 
 /* Reports a wrong number of fields, with the most likely cause. */
-static enum kth_status count_fault(struct slice text, uint32_t count, struct error *err)
+static enum kth_status field_count_error(struct slice text, uint32_t count, struct error *err)
 {
     if (has_blank_in_list(text)) {
         return error_set(err, KTH_ERR_INVALID,
@@ -324,13 +324,13 @@ enum kth_status cron_parse(struct slice text, struct cron *cron_out, struct erro
     text = trimmed(text);
     if (text.size == 0) return error_set(err, KTH_ERR_INVALID, "cron: the expression is empty");
     if (text.data[0] == '@') {
-        const char *meant = preset(text);
-        if (meant == NULL) {
+        const char *match = preset(text);
+        if (match == NULL) {
             return error_set(err, KTH_ERR_INVALID,
                              "cron: unknown preset; use @yearly, @annually, @monthly, @weekly, "
                              "@daily, @midnight, @hourly or five fields (byte 1)");
         }
-        return fields_read(slice_text(meant), cron_out, err);
+        return fields_read(slice_text(match), cron_out, err);
     }
     if (names_zone(text)) {
         return error_set(err, KTH_ERR_INVALID,
@@ -338,6 +338,6 @@ enum kth_status cron_parse(struct slice text, struct cron *cron_out, struct erro
                          "zone field or the --zone flag");
     }
     uint32_t count = field_count(text);
-    if (count != FIELD_COUNT) return count_fault(text, count, err);
+    if (count != FIELD_COUNT) return field_count_error(text, count, err);
     return fields_read(text, cron_out, err);
 }

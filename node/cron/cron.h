@@ -38,7 +38,7 @@ struct cron { /* Each field is a bit set in which bit n stands for the value n. 
     uint8_t weekdays;
     bool any_day; /* The day-of-month field starts with `*`. */
     bool any_weekday;
-    bool is_paced; /* The minute or the hour starts with `*`. */
+    bool follows_real_time; /* The minute or the hour starts with `*`. */
 };
 
 /* Parses @text. Returns KTH_ERR_INVALID, with the problem and its byte position in @err, if the

@@ -16,7 +16,7 @@ static bool has(uint64_t set, uint32_t n)
     return (set >> n & 1) != 0;
 }
 
-static bool day_is_meant(const struct cron *cron, int64_t day, struct civil_date date)
+static bool day_matches(const struct cron *cron, int64_t day, struct civil_date date)
 {
     bool by_day = has(cron->days, date.day);
     bool by_weekday = has(cron->weekdays, civil_weekday(day));
@@ -54,7 +54,7 @@ static bool find_local(const struct cron *cron, int64_t from, int64_t to, int64_
             minute = 0;
             continue;
         }
-        if (day_is_meant(cron, day, date)) {
+        if (day_matches(cron, day, date)) {
             minute = minute_from(cron, minute);
             int64_t found = day * CIVIL_DAY_SECONDS + (int64_t)minute * 60;
             if (minute < DAY_MINUTES) {
@@ -74,7 +74,7 @@ static bool find_in_span(const struct cron *cron, const struct zone_span *span, 
 {
     int64_t local = from + span->offset;
     int64_t found = 0;
-    if (!cron->is_paced && span->begin != INT64_MIN) {
+    if (!cron->follows_real_time && span->begin != INT64_MIN) {
         int64_t before = span->begin + span->offset_before;
         int64_t after = span->begin + span->offset;
         if (from == span->begin && before < after && find_local(cron, before, after, &found)) {

@@ -63,7 +63,7 @@ static bool block_read(struct slice file, uint32_t time_bytes, struct block *blo
     return *size_out <= file.size - HEADER_BYTES;
 }
 
-static struct slice behind(struct slice bytes, uint64_t size)
+static struct slice skip_bytes(struct slice bytes, uint64_t size)
 {
     return slice_of(bytes.data + size, bytes.size - (size_t)size);
 }
@@ -99,7 +99,7 @@ enum kth_status zone_decode(struct slice file, struct zone *zone_out, struct err
         return error_set(err, KTH_ERR_FORMAT,
                          "TZif version 1 is not supported because its data ends in 2037");
     }
-    struct slice rest = behind(file, HEADER_BYTES + size);
+    struct slice rest = skip_bytes(file, HEADER_BYTES + size);
     if (!block_read(rest, 8, &block, &size)) {
         return error_set(err, KTH_ERR_FORMAT, "the file is truncated");
     }
@@ -113,7 +113,7 @@ enum kth_status zone_decode(struct slice file, struct zone *zone_out, struct err
     if (!transitions_read(rest.data + HEADER_BYTES, &block, zone_out)) {
         return error_set(err, KTH_ERR_FORMAT, "the file has invalid transitions");
     }
-    struct slice footer = behind(rest, HEADER_BYTES + size);
+    struct slice footer = skip_bytes(rest, HEADER_BYTES + size);
     zone_out->has_rule = footer.size > 2;
     if (!zone_out->has_rule) return KTH_OK;
     if (footer.data[0] != '\n' || footer.data[footer.size - 1] != '\n' ||
@@ -223,7 +223,7 @@ static enum kth_status file_read(const char *path, uint8_t *bytes, size_t *size_
     return KTH_OK;
 }
 
-enum kth_status zone_read(const char *folder, struct slice name, struct zone *zone_out,
+enum kth_status zone_read(const char *directory, struct slice name, struct zone *zone_out,
                           struct error *err)
 {
     char path[PATH_BYTES];
@@ -238,7 +238,7 @@ enum kth_status zone_read(const char *folder, struct slice name, struct zone *zo
         return KTH_OK;
     }
     int length =
-        snprintf(path, sizeof(path), "%s/%.*s", folder, (int)name.size, (const char *)name.data);
+        snprintf(path, sizeof(path), "%s/%.*s", directory, (int)name.size, (const char *)name.data);
     if (length < 0 || (size_t)length >= sizeof(path)) {
         return error_set(err, KTH_ERR_INVALID, "the path of the zone file is too long");
     }

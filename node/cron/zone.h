@@ -77,7 +77,7 @@ bool zone_name_is_valid(struct slice name);
 /* Loads zone @name from the given directory, with a small blocking read. "UTC" needs no file.
  * Returns KTH_ERR_INVALID for an invalid name, KTH_ERR_NOT_FOUND for an unknown zone, and
  * KTH_ERR_FORMAT for an invalid file. */
-enum kth_status zone_read(const char *folder, struct slice name, struct zone *zone_out,
+enum kth_status zone_read(const char *directory, struct slice name, struct zone *zone_out,
                           struct error *err);
 
 /* Returns the span that contains @at, in seconds since the Unix epoch. */
@@ -95,10 +95,10 @@ void zone_rule_year(const struct zone_rule *rule, int32_t year, int64_t *begin_o
 
 /* Resolves the alias @name through the "L TARGET NAME" lines of tzdata.zi, with a blocking read of
  * about 100 KB. Returns the length of the name stored in @target, or 0 if @name is not an alias. */
-size_t zone_link_find(const char *folder, struct slice name, char target[ZONE_NAME_MAX]);
+size_t zone_link_find(const char *directory, struct slice name, char target[ZONE_NAME_MAX]);
 
 /* Finds a name in tzdata.zi that equals @name when case is ignored. Returns the length of the
  * stored name, or 0 if there is none. */
-size_t zone_meant(const char *folder, struct slice name, char meant[ZONE_NAME_MAX]);
+size_t zone_suggest(const char *directory, struct slice name, char match[ZONE_NAME_MAX]);
 
 #endif

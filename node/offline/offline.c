@@ -52,14 +52,14 @@ static enum kth_status restore(const struct config *config, struct disk *disk,
 
 enum node_exit offline_restore(const struct config *config)
 {
-    struct folder dir;
+    struct offline_disk dir;
     struct error err;
     struct restored restored = {0};
     char when[LOG_TIME_SIZE] = "";
-    enum kth_status status = folder_open(&dir, config->data, false, &err);
+    enum kth_status status = offline_disk_open(&dir, config->data, false, &err);
     if (status != KTH_OK) return fail("cannot restore", &err);
     status = restore(config, disk_uv_disk(dir.disk), &restored, &err);
-    folder_close(&dir);
+    offline_disk_close(&dir);
     if (status != KTH_OK) return fail("cannot restore", &err);
     offline_time_text(restored.wall_ms, when);
     (void)printf("restored  state of %s, entry %llu, digest %016llx\n"
@@ -108,12 +108,12 @@ static void print_data_dir(const struct verified *found)
 static enum kth_status verify_dir_at(const char *path, struct verified *found, struct error *err)
 {
     struct replica_options options;
-    struct folder dir;
-    enum kth_status status = folder_open(&dir, path, true, err);
+    struct offline_disk dir;
+    enum kth_status status = offline_disk_open(&dir, path, true, err);
     if (status != KTH_OK) return status;
     replica_options_init(&options);
     status = verify_directory(&options, disk_uv_disk(dir.disk), found, err);
-    folder_close(&dir);
+    offline_disk_close(&dir);
     return status;
 }
 

@@ -139,14 +139,14 @@ static enum kth_status quarantine(struct disk *disk, const struct config *config
 
 enum node_exit rescue_rejoin(const struct config *config)
 {
-    struct folder dir;
+    struct offline_disk dir;
     struct error err;
     uint32_t files = 0;
-    if (folder_open(&dir, config->data, false, &err) != KTH_OK) return fail(&err);
+    if (offline_disk_open(&dir, config->data, false, &err) != KTH_OK) return fail(&err);
     enum kth_status status = quarantine(disk_uv_disk(dir.disk), config, &files, &err);
-    folder_close(&dir);
+    offline_disk_close(&dir);
     if (status != KTH_OK) return fail(&err);
-    (void)printf("Moved %u files to %s/" ASIDE_PREFIX
+    (void)printf("Moved %u files to %s/" QUARANTINE_PREFIX
                  "*. Delete them once the node is a voter again.\n"
                  "Start node %llu now. The other nodes will rebuild it automatically.\n",
                  files, config->data, (unsigned long long)config->node_id);
@@ -217,10 +217,10 @@ static enum node_exit force(struct disk *disk, const struct config *config)
 
 enum node_exit rescue_force(const struct config *config)
 {
-    struct folder dir;
+    struct offline_disk dir;
     struct error err;
-    if (folder_open(&dir, config->data, false, &err) != KTH_OK) return fail(&err);
+    if (offline_disk_open(&dir, config->data, false, &err) != KTH_OK) return fail(&err);
     enum node_exit exit = force(disk_uv_disk(dir.disk), config);
-    folder_close(&dir);
+    offline_disk_close(&dir);
     return exit;
 }

@@ -50,7 +50,7 @@ static enum kth_status gather(struct frame_reader *reader, struct slice *input, 
     return KTH_OK;
 }
 
-static void forget(struct frame_reader *reader)
+static void reset(struct frame_reader *reader)
 {
     if (reader->capacity > KEPT_BYTES) {
         free(reader->bytes);
@@ -59,7 +59,7 @@ static void forget(struct frame_reader *reader)
     }
     reader->size = 0;
     reader->frame_size = 0;
-    reader->given = false;
+    reader->returned = false;
 }
 
 void frame_reader_init(struct frame_reader *reader, bool hello_only)
@@ -77,7 +77,7 @@ enum kth_status frame_reader_next(struct frame_reader *reader, struct slice *inp
                                   struct slice *frame_out, struct error *err)
 {
     enum kth_status status = KTH_OK;
-    if (reader->given) forget(reader);
+    if (reader->returned) reset(reader);
     *frame_out = slice_of(NULL, 0);
 
     if (reader->size == 0 && input->size >= PEER_HEADER_BYTES) {
@@ -101,7 +101,7 @@ enum kth_status frame_reader_next(struct frame_reader *reader, struct slice *inp
     if (status != KTH_OK) return status;
     if (reader->size == reader->frame_size) {
         *frame_out = slice_of(reader->bytes, reader->size);
-        reader->given = true;
+        reader->returned = true;
     }
     return KTH_OK;
 }

@@ -15,7 +15,7 @@
 
 struct frame_reader {
     bool hello_only; /* Reject any other frame type as soon as its header arrives. */
-    bool given;      /* The frame in @bytes has been returned to the caller. */
+    bool returned;   /* The frame in @bytes has been returned to the caller. */
     uint8_t *bytes;  /* The part of a frame received so far. */
     size_t size;
     size_t capacity;

@@ -6,26 +6,26 @@
 #define WINDOW_MS 10000u
 #define TEXT_MAX  512u
 
-static const uint32_t count_max[NOTE_CLASSES] = {
-    [NOTE_MEMBER] = 100,
-    [NOTE_STRANGER] = 5,
-    [NOTE_DEBUG] = 20,
+static const uint32_t count_max[THROTTLE_CLASSES] = {
+    [THROTTLE_MEMBER] = 100,
+    [THROTTLE_UNIDENTIFIED] = 5,
+    [THROTTLE_DEBUG] = 20,
 };
 
-void log_throttle_init(struct log_throttle *notes,
+void log_throttle_init(struct log_throttle *throttle,
                        void (*on_note)(void *context, int level, const char *text), void *context)
 {
-    *notes = (struct log_throttle){.on_note = on_note, .context = context};
+    *throttle = (struct log_throttle){.on_note = on_note, .context = context};
 }
 
-void log_throttle_write(struct log_throttle *notes, uint64_t now_ms, enum note_class class,
+void log_throttle_write(struct log_throttle *throttle, uint64_t now_ms, enum throttle_class class,
                         int level, const char *format, ...)
 {
     char text[TEXT_MAX];
     va_list args;
-    if (notes->on_note == NULL) return;
-    if (level >= NOTE_FINE) class = NOTE_DEBUG;
-    struct note_window *window = &notes->windows[class];
+    if (throttle->on_note == NULL) return;
+    if (level >= PEER_LOG_DEBUG) class = THROTTLE_DEBUG;
+    struct throttle_window *window = &throttle->windows[class];
     if (now_ms - window->start_ms >= WINDOW_MS) {
         window->start_ms = now_ms;
         window->count = 0;
@@ -42,5 +42,5 @@ void log_throttle_write(struct log_throttle *notes, uint64_t now_ms, enum note_c
         (void)snprintf(text + used, sizeof(text) - (size_t)used, " left_out=%u", window->left_out);
         window->left_out = 0;
     }
-    notes->on_note(notes->context, level, text);
+    throttle->on_note(throttle->context, level, text);
 }

@@ -7,34 +7,34 @@
 
 #include <stdint.h>
 
-enum note_class {
-    NOTE_MEMBER,   /* About cluster members. */
-    NOTE_STRANGER, /* About connections that have not identified themselves. */
-    NOTE_DEBUG,
-    NOTE_CLASSES,
+enum throttle_class {
+    THROTTLE_MEMBER,       /* About cluster members. */
+    THROTTLE_UNIDENTIFIED, /* About connections that have not identified themselves. */
+    THROTTLE_DEBUG,
+    THROTTLE_CLASSES,
 };
 
 /* Log levels for on_note. */
-#define NOTE_WARNING 1
-#define NOTE_INFO    2
-#define NOTE_FINE    3
+#define PEER_LOG_WARNING 1
+#define PEER_LOG_INFO    2
+#define PEER_LOG_DEBUG   3
 
 struct log_throttle {
     void (*on_note)(void *context, int level, const char *text); /* NULL discards all messages. */
     void *context;
-    struct note_window {
+    struct throttle_window {
         uint64_t start_ms;
         uint32_t count;
         uint32_t left_out;
-    } windows[NOTE_CLASSES];
+    } windows[THROTTLE_CLASSES];
 };
 
-void log_throttle_init(struct log_throttle *notes,
+void log_throttle_init(struct log_throttle *throttle,
                        void (*on_note)(void *context, int level, const char *text), void *context);
 
 /* Logs a message unless its class has reached the limit. @now_ms can come from any monotonic clock.
- * Debug-level messages always count against NOTE_DEBUG, regardless of @class. */
-void log_throttle_write(struct log_throttle *notes, uint64_t now_ms, enum note_class class,
+ * Debug-level messages always count against THROTTLE_DEBUG, regardless of @class. */
+void log_throttle_write(struct log_throttle *throttle, uint64_t now_ms, enum throttle_class class,
                         int level, const char *format, ...) __attribute__((format(printf, 5, 6)));
 
 #endif

@@ -12,7 +12,7 @@
 #define SNAPSHOT_BEGIN_BYTES 40u
 #define CHUNK_FIXED_BYTES    16u
 #define SNAPSHOT_ACK_BYTES   24u
-#define ROOM_BYTES           8u
+#define CAPACITY_BYTES       8u
 
 _Static_assert(HELLO_FIXED_BYTES + 2 * PEER_ADDRESS_MAX <= PEER_HELLO_BYTES_MAX, "a hello fits");
 
@@ -25,7 +25,7 @@ static uint32_t payload_max(uint16_t type)
     case PEER_FRAME_SNAPSHOT_BEGIN: return SNAPSHOT_BEGIN_BYTES;
     case PEER_FRAME_SNAPSHOT_CHUNK: return CHUNK_FIXED_BYTES + PEER_CHUNK_BYTES_MAX;
     case PEER_FRAME_SNAPSHOT_ACK: return SNAPSHOT_ACK_BYTES;
-    case PEER_FRAME_ROOM: return ROOM_BYTES;
+    case PEER_FRAME_CAPACITY: return CAPACITY_BYTES;
     case PEER_FRAME_PASS: return PEER_PASS_BYTES;
     case PEER_FRAME_VITALS: return 2 + PEER_VITALS_MAX;
     default: return 0;
@@ -70,7 +70,7 @@ enum kth_status peer_header_decode(const uint8_t *header, uint8_t *type_out, uin
 
 /* ---- Decoding ---- */
 
-static enum kth_status refuse(struct error *err, const char *message, const char *field,
+static enum kth_status reject(struct error *err, const char *message, const char *field,
                               const char *rule)
 {
     return error_set(err, KTH_ERR_FORMAT, "%s: %s must be %s", message, field, rule);
@@ -86,9 +86,9 @@ static bool is_printable(struct slice text)
 
 static enum kth_status check_address(struct slice address, const char *field, struct error *err)
 {
-    if (address.size > PEER_ADDRESS_MAX) return refuse(err, "hello", field, "at most 255 bytes");
+    if (address.size > PEER_ADDRESS_MAX) return reject(err, "hello", field, "at most 255 bytes");
     if (is_printable(address)) return KTH_OK;
-    return refuse(err, "hello", field, "printable ASCII without spaces");
+    return reject(err, "hello", field, "printable ASCII without spaces");
 }
 
 static enum kth_status decode_hello(struct reader *reader, uint64_t from, struct peer_hello *hello,
@@ -111,25 +111,25 @@ static enum kth_status decode_hello(struct reader *reader, uint64_t from, struct
     hello->configuration = read_u64(reader);
     hello->client_address = read_slice(reader, client_bytes);
     hello->peer_address = read_slice(reader, peer_bytes);
-    if (!reader_done(reader)) return refuse(err, name, "size", "the total size of its fields");
-    if (zero != 0) return refuse(err, name, "reserved field", "0");
-    if (hello->from == 0) return refuse(err, name, "from", "a node id, not 0");
-    if (from != 0 && hello->from != from) return refuse(err, name, "from", "the sender's id");
-    if (hello->to == 0 || hello->to == hello->from) return refuse(err, name, "to", "another node");
-    if (hello->channel > 1) return refuse(err, name, "channel", "0 or 1");
-    if (hello->membership > PEER_MEMBER_FULL) return refuse(err, name, "membership", "0 to 2");
+    if (!reader_done(reader)) return reject(err, name, "size", "the total size of its fields");
+    if (zero != 0) return reject(err, name, "reserved field", "0");
+    if (hello->from == 0) return reject(err, name, "from", "a node id, not 0");
+    if (from != 0 && hello->from != from) return reject(err, name, "from", "the sender's id");
+    if (hello->to == 0 || hello->to == hello->from) return reject(err, name, "to", "another node");
+    if (hello->channel > 1) return reject(err, name, "channel", "0 or 1");
+    if (hello->membership > PEER_MEMBER_FULL) return reject(err, name, "membership", "0 to 2");
     if (hello->membership == PEER_MEMBER_NEW && hello->cluster_id != 0) {
-        return refuse(err, name, "cluster id", "0 for a new node");
+        return reject(err, name, "cluster id", "0 for a new node");
     }
     if (hello->membership == PEER_MEMBER_FULL && hello->cluster_id == 0) {
-        return refuse(err, name, "cluster id", "set for a member");
+        return reject(err, name, "cluster id", "set for a member");
     }
     if (hello->flags > (PEER_HELLO_KNOWN | PEER_HELLO_REJOIN)) {
-        return refuse(err, name, "flags", "between 0 and 3");
+        return reject(err, name, "flags", "between 0 and 3");
     }
-    if (hello->wall_ms >= PEER_NUMBER_MAX) return refuse(err, name, "wall_ms", "below 2^62");
+    if (hello->wall_ms >= PEER_NUMBER_MAX) return reject(err, name, "wall_ms", "below 2^62");
     if (hello->configuration >= PEER_NUMBER_MAX || hello->committed > hello->configuration) {
-        return refuse(err, name, "configuration", "below 2^62 and at least the committed index");
+        return reject(err, name, "configuration", "below 2^62 and at least the committed index");
     }
     enum kth_status status = check_address(hello->client_address, "client address", err);
     return status == KTH_OK ? check_address(hello->peer_address, "peer address", err) : status;
@@ -144,19 +144,19 @@ static enum kth_status decode_begin(struct reader *reader, struct peer_snapshot_
     begin->last_index = read_u64(reader);
     begin->last_term = read_u64(reader);
     begin->file_bytes = read_u64(reader);
-    if (!reader_done(reader)) return refuse(err, name, "size", "the total size of its fields");
-    if (begin->transfer == 0) return refuse(err, name, "transfer", "nonzero");
+    if (!reader_done(reader)) return reject(err, name, "size", "the total size of its fields");
+    if (begin->transfer == 0) return reject(err, name, "transfer", "nonzero");
     if (begin->term == 0 || begin->term >= PEER_NUMBER_MAX) {
-        return refuse(err, name, "term", "1 to 2^62-1");
+        return reject(err, name, "term", "1 to 2^62-1");
     }
     if (begin->last_index == 0 || begin->last_index >= PEER_NUMBER_MAX) {
-        return refuse(err, name, "last index", "1 to 2^62-1");
+        return reject(err, name, "last index", "1 to 2^62-1");
     }
     if (begin->last_term == 0 || begin->last_term > begin->term) {
-        return refuse(err, name, "last term", "between 1 and the leader's term");
+        return reject(err, name, "last term", "between 1 and the leader's term");
     }
     if (begin->file_bytes == 0 || begin->file_bytes >= PEER_NUMBER_MAX) {
-        return refuse(err, name, "file bytes", "1 to 2^62-1");
+        return reject(err, name, "file bytes", "1 to 2^62-1");
     }
     return KTH_OK;
 }
@@ -168,11 +168,11 @@ static enum kth_status decode_chunk(struct reader *reader, struct peer_snapshot_
     chunk->transfer = read_u64(reader);
     chunk->offset = read_u64(reader);
     chunk->bytes = read_slice(reader, reader_left(reader));
-    if (reader->failed) return refuse(err, name, "size", "the total size of its fields");
-    if (chunk->transfer == 0) return refuse(err, name, "transfer", "nonzero");
-    if (chunk->offset >= PEER_NUMBER_MAX) return refuse(err, name, "offset", "below 2^62");
+    if (reader->failed) return reject(err, name, "size", "the total size of its fields");
+    if (chunk->transfer == 0) return reject(err, name, "transfer", "nonzero");
+    if (chunk->offset >= PEER_NUMBER_MAX) return reject(err, name, "offset", "below 2^62");
     if (chunk->bytes.size == 0 || chunk->bytes.size > PEER_CHUNK_BYTES_MAX) {
-        return refuse(err, name, "bytes", "1 to 262144");
+        return reject(err, name, "bytes", "1 to 262144");
     }
     return KTH_OK;
 }
@@ -186,33 +186,34 @@ static enum kth_status decode_ack(struct reader *reader, struct peer_snapshot_ac
     ack->status = read_u16(reader);
     uint16_t zero_16 = read_u16(reader);
     uint32_t zero_32 = read_u32(reader);
-    if (!reader_done(reader)) return refuse(err, name, "size", "the total size of its fields");
-    if (zero_16 != 0 || zero_32 != 0) return refuse(err, name, "reserved field", "0");
-    if (ack->transfer == 0) return refuse(err, name, "transfer", "nonzero");
-    if (ack->offset >= PEER_NUMBER_MAX) return refuse(err, name, "offset", "below 2^62");
-    if (!kth_status_known(ack->status)) return refuse(err, name, "status", "a known status");
+    if (!reader_done(reader)) return reject(err, name, "size", "the total size of its fields");
+    if (zero_16 != 0 || zero_32 != 0) return reject(err, name, "reserved field", "0");
+    if (ack->transfer == 0) return reject(err, name, "transfer", "nonzero");
+    if (ack->offset >= PEER_NUMBER_MAX) return reject(err, name, "offset", "below 2^62");
+    if (!kth_status_known(ack->status)) return reject(err, name, "status", "a known status");
     return KTH_OK;
 }
 
-static enum kth_status decode_room(struct reader *reader, struct peer_room *room, struct error *err)
+static enum kth_status decode_capacity(struct reader *reader, struct peer_capacity *room,
+                                       struct error *err)
 {
     room->bytes = read_u64(reader);
-    if (!reader_done(reader)) return refuse(err, "room", "size", "the total size of its fields");
-    return room->bytes != 0 ? KTH_OK : refuse(err, "room", "bytes", "nonzero");
+    if (!reader_done(reader)) return reject(err, "room", "size", "the total size of its fields");
+    return room->bytes != 0 ? KTH_OK : reject(err, "room", "bytes", "nonzero");
 }
 
 static enum kth_status decode_pass(struct reader *reader, struct peer_pass *pass, struct error *err)
 {
     read_copy(reader, pass->hash, sizeof(pass->hash));
-    return reader_done(reader) ? KTH_OK : refuse(err, "pass", "size", "the size of a SHA-256 hash");
+    return reader_done(reader) ? KTH_OK : reject(err, "pass", "size", "the size of a SHA-256 hash");
 }
 
 static enum kth_status decode_vitals(struct reader *reader, struct peer_vitals *vitals,
                                      struct error *err)
 {
     vitals->bytes = read_slice16(reader);
-    if (!reader_done(reader)) return refuse(err, "vitals", "size", "the total size of its fields");
-    return vitals->bytes.size > 0 ? KTH_OK : refuse(err, "vitals", "bytes", "nonempty");
+    if (!reader_done(reader)) return reject(err, "vitals", "size", "the total size of its fields");
+    return vitals->bytes.size > 0 ? KTH_OK : reject(err, "vitals", "bytes", "nonempty");
 }
 
 enum kth_status peer_decode(const uint8_t *frame, size_t size, uint64_t from,
@@ -251,7 +252,7 @@ enum kth_status peer_decode(const uint8_t *frame, size_t size, uint64_t from,
     case PEER_FRAME_SNAPSHOT_BEGIN: status = decode_begin(&reader, &message.begin, err); break;
     case PEER_FRAME_SNAPSHOT_CHUNK: status = decode_chunk(&reader, &message.chunk, err); break;
     case PEER_FRAME_SNAPSHOT_ACK: status = decode_ack(&reader, &message.ack, err); break;
-    case PEER_FRAME_ROOM: status = decode_room(&reader, &message.room, err); break;
+    case PEER_FRAME_CAPACITY: status = decode_capacity(&reader, &message.room, err); break;
     case PEER_FRAME_PASS: status = decode_pass(&reader, &message.pass, err); break;
     case PEER_FRAME_VITALS: status = decode_vitals(&reader, &message.vitals, err); break;
     default: KTH_ASSERT(false); /* peer_header_decode() rejects other types. */
@@ -261,12 +262,12 @@ enum kth_status peer_decode(const uint8_t *frame, size_t size, uint64_t from,
     return KTH_OK;
 }
 
-void peer_message_release(struct peer_message *message, bool batch_too)
+void peer_message_release(struct peer_message *message, bool free_payloads)
 {
     if (message->type != PEER_FRAME_RAFT || message->raft.type != RAFT_APPEND_ENTRIES) return;
     struct raft_append_entries *append = &message->raft.append_entries;
     if (append->entries == NULL) return;
-    if (batch_too) raft_free(append->entries[0].batch);
+    if (free_payloads) raft_free(append->entries[0].batch);
     free(append->entries);
     append->entries = NULL;
     append->n_entries = 0;
@@ -382,10 +383,10 @@ uint8_t *peer_encode_snapshot_ack(const struct peer_snapshot_ack *ack, size_t *s
     return frame_seal(frame, size_out);
 }
 
-uint8_t *peer_encode_room(const struct peer_room *room, size_t *size_out)
+uint8_t *peer_encode_capacity(const struct peer_capacity *room, size_t *size_out)
 {
     KTH_ASSERT(room->bytes != 0);
-    uint8_t *frame = frame_new(PEER_FRAME_ROOM, ROOM_BYTES);
+    uint8_t *frame = frame_new(PEER_FRAME_CAPACITY, CAPACITY_BYTES);
     if (frame == NULL) return NULL;
     put_u64(frame + PEER_HEADER_BYTES, room->bytes);
     return frame_seal(frame, size_out);

@@ -38,8 +38,8 @@ enum peer_frame_type {
     PEER_FRAME_SNAPSHOT_BEGIN = 3,
     PEER_FRAME_SNAPSHOT_CHUNK = 4,
     PEER_FRAME_SNAPSHOT_ACK = 5,
-    PEER_FRAME_ROOM = 6, /* Requires feature level 2; unknown to older releases. */
-    PEER_FRAME_PASS = 7, /* Requires feature level 2, as does the next type. */
+    PEER_FRAME_CAPACITY = 6, /* Requires feature level 2; unknown to older releases. */
+    PEER_FRAME_PASS = 7,     /* Requires feature level 2, as does the next type. */
     PEER_FRAME_VITALS = 8,
 };
 
@@ -94,7 +94,7 @@ struct peer_snapshot_ack {
 };
 
 /* Reports a follower's capacity to the leader: the maximum size of the state, in bytes. */
-struct peer_room {
+struct peer_capacity {
     uint64_t bytes; /* Never 0. */
 };
 
@@ -121,7 +121,7 @@ struct peer_message {
         struct peer_snapshot_begin begin;
         struct peer_snapshot_chunk chunk;
         struct peer_snapshot_ack ack;
-        struct peer_room room;
+        struct peer_capacity room;
         struct peer_pass pass;
         struct peer_vitals vitals;
     };
@@ -152,9 +152,9 @@ enum kth_status peer_header_decode(const uint8_t *header, uint8_t *type_out, uin
 enum kth_status peer_decode(const uint8_t *frame, size_t size, uint64_t from,
                             struct peer_message *message_out, struct error *err);
 
-/* Frees the entries array of a decoded message. If @batch_too is set, also frees the buffer that
- * holds the payloads; leave it unset when libraft has taken ownership of that buffer. */
-void peer_message_release(struct peer_message *message, bool batch_too);
+/* Frees the entries array of a decoded message. If @free_payloads is set, also frees the buffer
+ * that holds the payloads; leave it unset when libraft has taken ownership of that buffer. */
+void peer_message_release(struct peer_message *message, bool free_payloads);
 
 /* Each encoder returns a frame that the caller must free(), and stores its size in *@size_out. It
  * returns NULL if allocation fails or the frame exceeds its limit. For AppendEntries, the caller
@@ -164,7 +164,7 @@ uint8_t *peer_encode_raft(const struct raft_message *message, size_t *size_out);
 uint8_t *peer_encode_snapshot_begin(const struct peer_snapshot_begin *begin, size_t *size_out);
 uint8_t *peer_encode_snapshot_chunk(const struct peer_snapshot_chunk *chunk, size_t *size_out);
 uint8_t *peer_encode_snapshot_ack(const struct peer_snapshot_ack *ack, size_t *size_out);
-uint8_t *peer_encode_room(const struct peer_room *room, size_t *size_out);
+uint8_t *peer_encode_capacity(const struct peer_capacity *room, size_t *size_out);
 uint8_t *peer_encode_pass(const struct peer_pass *pass, size_t *size_out);
 uint8_t *peer_encode_vitals(const struct peer_vitals *vitals, size_t *size_out);
 

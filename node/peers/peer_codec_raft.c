@@ -146,7 +146,7 @@ void peer_raft_payload_encode(const struct raft_message *message, uint8_t *paylo
 
 /* ---- Decoding ---- */
 
-static enum kth_status refuse(struct error *err, const char *message, const char *field,
+static enum kth_status reject(struct error *err, const char *message, const char *field,
                               uint64_t value, const char *rule)
 {
     return error_set(err, KTH_ERR_FORMAT, "%s: %s is %llu, must be %s", message, field,
@@ -158,10 +158,10 @@ static enum kth_status refuse(struct error *err, const char *message, const char
 static enum kth_status check_position(const char *message, uint64_t index, uint64_t index_term,
                                       uint64_t term, struct error *err)
 {
-    if (index >= PEER_NUMBER_MAX) return refuse(err, message, "log index", index, "below 2^62");
-    if (index_term > term) return refuse(err, message, "log term", index_term, "at most the term");
+    if (index >= PEER_NUMBER_MAX) return reject(err, message, "log index", index, "below 2^62");
+    if (index_term > term) return reject(err, message, "log term", index_term, "at most the term");
     if ((index == 0) != (index_term == 0)) {
-        return refuse(err, message, "log term", index_term, "0 if and only if the log index is 0");
+        return reject(err, message, "log term", index_term, "0 if and only if the log index is 0");
     }
     return KTH_OK;
 }
@@ -174,10 +174,10 @@ static enum kth_status decode_result(struct reader *reader,
     result->rejected = read_u64(reader);
     result->last_log_index = read_u64(reader);
     if (result->rejected >= PEER_NUMBER_MAX) {
-        return refuse(err, name, "rejected", result->rejected, "below 2^62");
+        return reject(err, name, "rejected", result->rejected, "below 2^62");
     }
     if (result->last_log_index >= PEER_NUMBER_MAX) {
-        return refuse(err, name, "log index", result->last_log_index, "below 2^62");
+        return reject(err, name, "log index", result->last_log_index, "below 2^62");
     }
     return KTH_OK;
 }
@@ -193,7 +193,7 @@ static enum kth_status decode_vote(struct reader *reader, uint8_t flags, uint64_
     vote->disrupt_leader = (flags & FLAG_DISRUPT_LEADER) != 0;
     vote->pre_vote = (flags & FLAG_PRE_VOTE) != 0;
     if (vote->candidate_id != from) {
-        return refuse(err, name, "candidate", vote->candidate_id, "the sender's id");
+        return reject(err, name, "candidate", vote->candidate_id, "the sender's id");
     }
     return check_position(name, vote->last_log_index, vote->last_log_term, vote->term, err);
 }
@@ -224,13 +224,13 @@ static enum kth_status check_entry(const uint8_t *header, struct slice bytes, ui
     uint64_t term = get_u64(header);
     uint32_t type = get_u32(header + 12);
     if (term == 0 || term > term_last) {
-        return refuse(err, name, "entry term", term, "between 1 and the message's term");
+        return reject(err, name, "entry term", term, "between 1 and the message's term");
     }
     if (term < term_before) {
-        return refuse(err, name, "entry term", term, "at least the previous entry's term");
+        return reject(err, name, "entry term", term, "at least the previous entry's term");
     }
     if (type != RAFT_COMMAND && type != RAFT_BARRIER && type != RAFT_CHANGE) {
-        return refuse(err, name, "entry type", type, "1, 2 or 3");
+        return reject(err, name, "entry type", type, "1, 2 or 3");
     }
     if (type == RAFT_CHANGE) {
         enum kth_status status = peer_configuration_decode(bytes, NULL);
@@ -252,21 +252,21 @@ static enum kth_status check_entries(const struct entries *entries, struct error
         size_t left = entries->bytes.size - offset;
         uint32_t size = get_u32(header + 8);
         if (size > left || padded(size) > left) {
-            return refuse(err, name, "entry size", size, "small enough to fit in the frame");
+            return reject(err, name, "entry size", size, "small enough to fit in the frame");
         }
         struct slice bytes = slice_of(entries->bytes.data + offset, size);
         enum kth_status status = check_entry(header, bytes, term_before, entries->term_last, err);
         if (status != KTH_OK) return status;
         for (size_t k = size; k < padded(size); k++) {
             if (bytes.data[k] != 0) {
-                return refuse(err, name, "padding", bytes.data[k], "0");
+                return reject(err, name, "padding", bytes.data[k], "0");
             }
         }
         term_before = get_u64(header);
         offset += padded(size);
     }
     if (offset != entries->bytes.size) {
-        return refuse(err, name, "data after the entries", entries->bytes.size - offset, "0 bytes");
+        return reject(err, name, "data after the entries", entries->bytes.size - offset, "0 bytes");
     }
     return KTH_OK;
 }
@@ -283,13 +283,13 @@ static enum kth_status take_entries(const struct entries *entries,
     struct raft_entry *array = calloc(entries->count, sizeof(*array));
     /* Never allocate 0 bytes, because libraft recognizes a shared buffer by its non-NULL
      * pointer. */
-    uint8_t *batch = array == NULL ? NULL : raft_malloc(size == 0 ? 8 : size);
-    if (batch == NULL) {
+    uint8_t *payloads = array == NULL ? NULL : raft_malloc(size == 0 ? 8 : size);
+    if (payloads == NULL) {
         free(array);
         return error_set(err, KTH_ERR_NOMEM, "out of memory");
     }
-    if (size > 0) memcpy(batch, entries->bytes.data, size);
-    uint8_t *at = batch;
+    if (size > 0) memcpy(payloads, entries->bytes.data, size);
+    uint8_t *at = payloads;
     for (uint32_t i = 0; i < entries->count; i++) {
         const uint8_t *header = entries->headers.data + (size_t)i * ENTRY_HEADER_BYTES;
         uint32_t bytes = get_u32(header + 8);
@@ -297,11 +297,11 @@ static enum kth_status take_entries(const struct entries *entries,
             .term = get_u64(header),
             .type = (enum raft_entry_type)get_u32(header + 12),
             .buf = {.base = at, .len = bytes},
-            .batch = batch,
+            .batch = payloads,
         };
         at += padded(bytes);
     }
-    KTH_ASSERT((size_t)(at - batch) == size);
+    KTH_ASSERT((size_t)(at - payloads) == size);
     append->entries = array;
     append->n_entries = entries->count;
     return KTH_OK;
@@ -318,20 +318,20 @@ static enum kth_status decode_append(struct reader *reader, struct raft_append_e
     uint32_t count = read_u32(reader);
     uint32_t zero = read_u32(reader);
     if (reader->failed) return error_set(err, KTH_ERR_FORMAT, "%s: the frame is truncated", name);
-    if (zero != 0) return refuse(err, name, "reserved field", zero, "0");
+    if (zero != 0) return reject(err, name, "reserved field", zero, "0");
     if (append->leader_commit >= PEER_NUMBER_MAX) {
-        return refuse(err, name, "commit index", append->leader_commit, "below 2^62");
+        return reject(err, name, "commit index", append->leader_commit, "below 2^62");
     }
     enum kth_status status =
         check_position(name, append->prev_log_index, append->prev_log_term, append->term, err);
     if (status != KTH_OK) return status;
-    if (count > PEER_ENTRIES_MAX) return refuse(err, name, "entry count", count, "at most 1024");
+    if (count > PEER_ENTRIES_MAX) return reject(err, name, "entry count", count, "at most 1024");
     if (append->prev_log_index + count >= PEER_NUMBER_MAX) {
-        return refuse(err, name, "entry count", count,
+        return reject(err, name, "entry count", count,
                       "small enough to keep the last index below 2^62");
     }
     if (count > reader_left(reader) / ENTRY_HEADER_BYTES) {
-        return refuse(err, name, "entry count", count, "small enough to fit in the frame");
+        return reject(err, name, "entry count", count, "small enough to fit in the frame");
     }
     struct entries entries = {
         .count = count,
@@ -373,21 +373,21 @@ static enum kth_status check_start(const struct start *start, size_t size, struc
     };
     static const char name[] = "raft message";
     if (start->type >= sizeof(rules) / sizeof(*rules) || rules[start->type].size == 0) {
-        return refuse(err, name, "type", start->type, "a known type");
+        return reject(err, name, "type", start->type, "a known type");
     }
     size_t wanted = rules[start->type].size;
     if (size < wanted || (size > wanted && start->type != RAFT_APPEND_ENTRIES)) {
-        return refuse(err, name, "size", size, "the size defined for its type");
+        return reject(err, name, "size", size, "the size defined for its type");
     }
     if ((start->flags & (uint8_t)~rules[start->type].flags) != 0) {
-        return refuse(err, name, "flags", start->flags, "a combination of known flags");
+        return reject(err, name, "flags", start->flags, "a combination of known flags");
     }
-    if (start->zero != 0) return refuse(err, name, "reserved field", start->zero, "0");
+    if (start->zero != 0) return reject(err, name, "reserved field", start->zero, "0");
     if (!rules[start->type].result && (start->features != 0 || start->capacity != 0)) {
-        return refuse(err, name, "features", start->features, "0 except in results");
+        return reject(err, name, "features", start->features, "0 except in results");
     }
     if (start->term == 0 || start->term >= PEER_NUMBER_MAX) {
-        return refuse(err, name, "term", start->term, "1 to 2^62-1");
+        return reject(err, name, "term", start->term, "1 to 2^62-1");
     }
     return KTH_OK;
 }

@@ -9,37 +9,37 @@
 
 /* ---- Helpers for inbound and outbound connections ---- */
 
-static struct neighbour *neighbour_of(struct ring *link)
+static struct remote *remote_of(struct ring *link)
 {
-    return RING_OWNER(link, struct neighbour, link);
+    return RING_OWNER(link, struct remote, link);
 }
 
-static struct neighbour *neighbour_find(struct peers *peers, uint64_t id)
+static struct remote *remote_find(struct peers *peers, uint64_t id)
 {
-    struct ring *all = &peers->neighbours;
+    struct ring *all = &peers->remotes;
     for (struct ring *link = all->next; link != all; link = link->next) {
-        struct neighbour *neighbour = neighbour_of(link);
-        if (neighbour->id == id && !neighbour->left) return neighbour;
+        struct remote *remote = remote_of(link);
+        if (remote->id == id && !remote->removed) return remote;
     }
     return NULL;
 }
 
-struct dialled *peers_dialled_find(struct peers *peers, uint64_t member_id,
-                                   enum net_channel channel)
+struct outbound *peers_outbound_find(struct peers *peers, uint64_t member_id,
+                                     enum net_channel channel)
 {
-    struct neighbour *neighbour = neighbour_find(peers, member_id);
-    return neighbour == NULL ? NULL : &neighbour->dialled[channel];
+    struct remote *remote = remote_find(peers, member_id);
+    return remote == NULL ? NULL : &remote->outbound[channel];
 }
 
-void peers_neighbour_settle(struct neighbour *neighbour)
+void peers_remote_reap(struct remote *remote)
 {
-    const struct peers *peers = neighbour->dialled[0].peers;
-    if (!neighbour->left || peers->stopping) return;
+    const struct peers *peers = remote->outbound[0].peers;
+    if (!remote->removed || peers->stopping) return;
     for (unsigned i = 0; i < PEERS_CHANNELS; i++) {
-        if (neighbour->dialled[i].state != DIALLED_WAITING) return;
+        if (remote->outbound[i].state != OUTBOUND_WAITING) return;
     }
-    ring_remove(&neighbour->link);
-    free(neighbour);
+    ring_remove(&remote->link);
+    free(remote);
 }
 
 uint8_t *peers_hello_encode(struct peers *peers, uint64_t to, enum net_channel channel,
@@ -71,9 +71,9 @@ static void peers_free(struct peers *peers)
 {
     if (peers == NULL) return;
     struct ring *next = NULL;
-    for (struct ring *link = peers->neighbours.next; link != &peers->neighbours; link = next) {
+    for (struct ring *link = peers->remotes.next; link != &peers->remotes; link = next) {
         next = link->next;
-        free(neighbour_of(link));
+        free(remote_of(link));
     }
     free(peers);
 }
@@ -99,7 +99,7 @@ void peers_closed_one(struct peers *peers)
     peers->open_count--;
     if (peers->open_count > 0) return;
     KTH_ASSERT(peers->stopping); /* The acceptor is counted until shutdown. */
-    KTH_ASSERT(ring_is_empty(&peers->accepted));
+    KTH_ASSERT(ring_is_empty(&peers->inbound));
     deadlines_close(&peers->deadlines, on_deadlines_closed);
 }
 
@@ -134,37 +134,37 @@ static enum kth_status check_address(const struct peers_options *options,
     return KTH_OK;
 }
 
-/* Sets up the outbound connections to @member. The caller starts them with dialled_start(). */
-static enum kth_status neighbour_add(struct peers *peers, const struct peers_member *member,
-                                     struct error *err)
+/* Sets up the outbound connections to @member. The caller starts them with outbound_start(). */
+static enum kth_status remote_add(struct peers *peers, const struct peers_member *member,
+                                  struct error *err)
 {
     struct address address;
     enum kth_status status = check_address(&peers->options, member, &address, err);
     if (status != KTH_OK) return status;
-    struct neighbour *neighbour = calloc(1, sizeof(*neighbour));
-    if (neighbour == NULL) return error_set(err, KTH_ERR_NOMEM, "out of memory");
-    neighbour->id = member->id;
+    struct remote *remote = calloc(1, sizeof(*remote));
+    if (remote == NULL) return error_set(err, KTH_ERR_NOMEM, "out of memory");
+    remote->id = member->id;
     for (unsigned i = 0; i < PEERS_CHANNELS; i++) {
-        dialled_init(&neighbour->dialled[i], peers, neighbour, (enum net_channel)i, &address);
+        outbound_init(&remote->outbound[i], peers, remote, (enum net_channel)i, &address);
     }
-    ring_add(&peers->neighbours, &neighbour->link);
+    ring_add(&peers->remotes, &remote->link);
     return KTH_OK;
 }
 
-static void neighbour_leave(struct neighbour *neighbour)
+static void remote_remove(struct remote *remote)
 {
-    neighbour->left = true;
+    remote->removed = true;
     for (unsigned i = 0; i < PEERS_CHANNELS; i++) {
-        dialled_stop(&neighbour->dialled[i]);
+        outbound_stop(&remote->outbound[i]);
     }
-    peers_neighbour_settle(neighbour);
+    peers_remote_reap(remote);
 }
 
-static bool address_is(const struct neighbour *neighbour, const char *text)
+static bool address_is(const struct remote *remote, const char *text)
 {
     struct address address;
     struct error err;
-    const struct address *now = &neighbour->dialled[0].address;
+    const struct address *now = &remote->outbound[0].address;
     return address_parse(text, &address, &err) == KTH_OK && address.port == now->port &&
            strcmp(address.host, now->host) == 0;
 }
@@ -174,59 +174,59 @@ static bool address_is(const struct neighbour *neighbour, const char *text)
 static void net_dial(struct net *net, uint64_t to, const char *address)
 {
     struct peers *peers = (struct peers *)net;
-    struct neighbour *neighbour = neighbour_find(peers, to);
+    struct remote *remote = remote_find(peers, to);
     struct peers_member member = {.id = to, .address = address};
     struct error err;
     if (peers->stopping) return;
-    if (neighbour != NULL) {
-        if (address_is(neighbour, address)) return;
-        neighbour_leave(neighbour);
+    if (remote != NULL) {
+        if (address_is(remote, address)) return;
+        remote_remove(remote);
     }
-    if (neighbour_add(peers, &member, &err) != KTH_OK) {
-        log_throttle_write(&peers->notes, peers_now(peers), NOTE_MEMBER, NOTE_WARNING,
+    if (remote_add(peers, &member, &err) != KTH_OK) {
+        log_throttle_write(&peers->throttle, peers_now(peers), THROTTLE_MEMBER, PEER_LOG_WARNING,
                            "event=peer_address_refused peer=%llu reason=\"%s\"",
                            (unsigned long long)to, err.text);
         return;
     }
-    neighbour = neighbour_find(peers, to);
+    remote = remote_find(peers, to);
     for (unsigned i = 0; i < PEERS_CHANNELS; i++) {
-        dialled_start(&neighbour->dialled[i]);
+        outbound_start(&remote->outbound[i]);
     }
 }
 
 static void net_hang_up(struct net *net, uint64_t to)
 {
     struct peers *peers = (struct peers *)net;
-    struct neighbour *neighbour = neighbour_find(peers, to);
+    struct remote *remote = remote_find(peers, to);
     if (peers->stopping) return;
-    if (neighbour != NULL) neighbour_leave(neighbour);
-    for (struct ring *link = peers->accepted.next; link != &peers->accepted; link = link->next) {
-        struct accepted *accepted = RING_OWNER(link, struct accepted, link);
-        if (accepted->member_id == to) accepted_close(accepted);
+    if (remote != NULL) remote_remove(remote);
+    for (struct ring *link = peers->inbound.next; link != &peers->inbound; link = link->next) {
+        struct inbound *inbound = RING_OWNER(link, struct inbound, link);
+        if (inbound->member_id == to) inbound_close(inbound);
     }
 }
 
 static bool net_send(struct net *net, uint64_t to, enum net_channel channel, uint8_t *frame,
                      size_t size)
 {
-    struct dialled *dialled = peers_dialled_find((struct peers *)net, to, channel);
+    struct outbound *outbound = peers_outbound_find((struct peers *)net, to, channel);
     KTH_ASSERT(frame != NULL);
-    if (dialled != NULL) return dialled_send(dialled, frame, size);
+    if (outbound != NULL) return outbound_send(outbound, frame, size);
     free(frame);
     return false;
 }
 
 static bool net_connected(struct net *net, uint64_t to, enum net_channel channel)
 {
-    struct dialled *dialled = peers_dialled_find((struct peers *)net, to, channel);
-    return dialled != NULL && dialled_is_up(dialled);
+    struct outbound *outbound = peers_outbound_find((struct peers *)net, to, channel);
+    return outbound != NULL && outbound_is_up(outbound);
 }
 
 static size_t net_queued_bytes(struct net *net, uint64_t to, enum net_channel channel)
 {
-    struct dialled *dialled = peers_dialled_find((struct peers *)net, to, channel);
-    if (dialled == NULL || !dialled_is_up(dialled)) return 0;
-    return stream_queued_bytes(&dialled->stream);
+    struct outbound *outbound = peers_outbound_find((struct peers *)net, to, channel);
+    if (outbound == NULL || !outbound_is_up(outbound)) return 0;
+    return stream_queued_bytes(&outbound->stream);
 }
 
 static const struct net_ops net_ops = {
@@ -241,7 +241,7 @@ static const struct net_ops net_ops = {
 
 static void on_connection(void *context, int fd)
 {
-    accepted_take(context, fd);
+    inbound_accept(context, fd);
 }
 
 static enum kth_status open_port(const struct peers_options *options,
@@ -272,10 +272,10 @@ static void start_handles(struct peers *peers, const struct listeners *listeners
     deadlines_init(&peers->deadlines, loop, PEERS_TICK_MS);
     acceptor_open(&peers->acceptor, loop, listeners, on_connection, peers);
     peers->open_count = 1;
-    struct ring *all = &peers->neighbours;
+    struct ring *all = &peers->remotes;
     for (struct ring *link = all->next; link != all; link = link->next) {
         for (unsigned i = 0; i < PEERS_CHANNELS; i++) {
-            dialled_start(&neighbour_of(link)->dialled[i]);
+            outbound_start(&remote_of(link)->outbound[i]);
         }
     }
 }
@@ -290,16 +290,17 @@ enum kth_status peers_start(const struct peers_options *options, struct peers **
     if (peers == NULL) return error_set(err, KTH_ERR_NOMEM, "out of memory");
     peers->net.ops = &net_ops;
     peers->options = *options;
-    if (peers->options.connections_max == 0) peers->options.connections_max = PEERS_STRANGERS_MAX;
+    if (peers->options.connections_max == 0)
+        peers->options.connections_max = PEERS_UNIDENTIFIED_MAX;
     if (peers->options.hello_ms == 0) peers->options.hello_ms = PEERS_HELLO_MS;
     peers->random = options->self_id;
-    ring_init(&peers->neighbours);
-    ring_init(&peers->accepted);
-    ring_init(&peers->strangers);
-    log_throttle_init(&peers->notes, options->on_note, options->context);
+    ring_init(&peers->remotes);
+    ring_init(&peers->inbound);
+    ring_init(&peers->unidentified_list);
+    log_throttle_init(&peers->throttle, options->on_note, options->context);
     enum kth_status status = KTH_OK;
     for (uint32_t i = 0; i < options->member_count && status == KTH_OK; i++) {
-        status = neighbour_add(peers, &options->members[i], err);
+        status = remote_add(peers, &options->members[i], err);
     }
     if (status == KTH_OK) status = open_port(&peers->options, &listeners, err);
     if (status != KTH_OK) {
@@ -326,14 +327,14 @@ uint16_t peers_port(const struct peers *peers)
 void peers_hello_changed(struct peers *peers)
 {
     if (peers->stopping) return;
-    struct ring *all = &peers->neighbours;
+    struct ring *all = &peers->remotes;
     for (struct ring *link = all->next; link != all; link = link->next) {
-        struct neighbour *neighbour = neighbour_of(link);
-        if (!neighbour->left) dialled_hello(&neighbour->dialled[NET_CHANNEL_RAFT]);
+        struct remote *remote = remote_of(link);
+        if (!remote->removed) outbound_resend_hello(&remote->outbound[NET_CHANNEL_RAFT]);
     }
-    for (struct ring *link = peers->accepted.next; link != &peers->accepted; link = link->next) {
-        struct accepted *accepted = RING_OWNER(link, struct accepted, link);
-        if (accepted->channel == NET_CHANNEL_RAFT) accepted_hello(accepted);
+    for (struct ring *link = peers->inbound.next; link != &peers->inbound; link = link->next) {
+        struct inbound *inbound = RING_OWNER(link, struct inbound, link);
+        if (inbound->channel == NET_CHANNEL_RAFT) inbound_resend_hello(inbound);
     }
 }
 
@@ -344,14 +345,14 @@ void peers_stop(struct peers *peers, void (*stopped)(void *context), void *conte
     peers->stopping = true;
     peers->stopped = stopped;
     peers->stopped_context = context;
-    struct ring *all = &peers->neighbours;
+    struct ring *all = &peers->remotes;
     for (struct ring *link = all->next; link != all; link = link->next) {
         for (unsigned i = 0; i < PEERS_CHANNELS; i++) {
-            dialled_stop(&neighbour_of(link)->dialled[i]);
+            outbound_stop(&remote_of(link)->outbound[i]);
         }
     }
-    for (struct ring *link = peers->accepted.next; link != &peers->accepted; link = link->next) {
-        accepted_close(RING_OWNER(link, struct accepted, link));
+    for (struct ring *link = peers->inbound.next; link != &peers->inbound; link = link->next) {
+        inbound_close(RING_OWNER(link, struct inbound, link));
     }
     acceptor_close(&peers->acceptor, on_port_closed);
 }

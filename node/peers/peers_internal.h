@@ -1,6 +1,6 @@
 /* peers_internal.h - Private state of the peer transport.
  *
- * peers.c starts and stops the transport, dialled.c handles outbound connections, and accepted.c
+ * peers.c starts and stops the transport, outbound.c handles outbound connections, and inbound.c
  * handles inbound connections. Loop thread only. */
 #ifndef KTH_NODE_PEERS_PEERS_INTERNAL_H
 #define KTH_NODE_PEERS_PEERS_INTERNAL_H
@@ -13,24 +13,24 @@
 #include "rpc/net/deadline.h"
 #include "rpc/net/stream.h"
 
-#define PEERS_CHANNELS      2u
-#define PEERS_HELLO_MS      5000u
-#define PEERS_STRANGERS_MAX 64u
-#define PEERS_TICK_MS       10u
+#define PEERS_CHANNELS         2u
+#define PEERS_HELLO_MS         5000u
+#define PEERS_UNIDENTIFIED_MAX 64u
+#define PEERS_TICK_MS          10u
 
-enum dialled_state {
-    DIALLED_WAITING, /* Waiting for the next attempt, or stopped. */
-    DIALLED_LOOKUP,  /* Resolving the host name. */
-    DIALLED_OPENING, /* Connecting, or waiting for the peer's hello. */
-    DIALLED_UP,
+enum outbound_state {
+    OUTBOUND_WAITING, /* Waiting for the next attempt, or stopped. */
+    OUTBOUND_LOOKUP,  /* Resolving the host name. */
+    OUTBOUND_OPENING, /* Connecting, or waiting for the peer's hello. */
+    OUTBOUND_UP,
 };
 
-struct dialled {
+struct outbound {
     struct peers *peers;
-    struct neighbour *neighbour;
+    struct remote *remote;
     uint64_t member_id;
     enum net_channel channel;
-    enum dialled_state state;
+    enum outbound_state state;
     struct address address;
     struct stream stream;
     struct frame_reader reader;
@@ -40,42 +40,44 @@ struct dialled {
     uint32_t tries;
     uint64_t up_since_ms;
     bool hello_changed;    /* The local hello changed during the handshake and must be resent. */
-    uint64_t note_next_ms; /* Failures before this time are logged at debug level. */
+    uint64_t warn_next_ms; /* Failures before this time are logged at debug level. */
     struct error why;      /* Reason for closing, if this side closed the connection. */
 };
 
 /* A remote node that this node connects to. */
-struct neighbour {
-    struct ring link; /* In peers->neighbours. */
+struct remote {
+    struct ring link; /* In peers->remotes. */
     uint64_t id;
-    bool left; /* The node was removed. The struct is freed once both connections are closed. */
-    struct dialled dialled[PEERS_CHANNELS];
+    bool removed; /* The node was removed. The struct is freed once both connections are closed. */
+    struct outbound outbound[PEERS_CHANNELS];
 };
 
-struct accepted {
-    struct ring link;     /* In peers->accepted. */
-    struct ring stranger; /* In the list of unidentified connections until its hello is accepted. */
+struct inbound {
+    struct ring link; /* In peers->inbound. */
+    struct ring
+        unidentified; /* In the list of unidentified connections until its hello is accepted. */
     struct peers *peers;
     struct stream stream;
     struct frame_reader reader;
     struct deadline deadline; /* Handshake timeout. */
     uint64_t member_id;       /* 0 until the hello is accepted. */
     enum net_channel channel;
-    bool heard; /* The peer has sent at least one byte. */
+    bool received; /* The peer has sent at least one byte. */
 };
 
 struct peers {
     struct net net; /* Must be first, because the net_ops functions cast from it. */
     struct peers_options options;
-    struct ring neighbours;
-    struct ring accepted;
-    struct ring strangers; /* Inbound connections without an accepted hello, oldest first. */
-    uint32_t stranger_count;
+    struct ring remotes;
+    struct ring inbound;
+    struct ring
+        unidentified_list; /* Inbound connections without an accepted hello, oldest first. */
+    uint32_t unidentified_count;
     struct stream_group group;
     struct deadlines deadlines;
     struct acceptor acceptor;
     uint64_t random;
-    struct log_throttle notes;
+    struct log_throttle throttle;
     uint32_t open_count; /* Acceptor, streams and DNS lookups that shutdown waits for. */
     bool stopping;
     void (*stopped)(void *context);
@@ -83,11 +85,11 @@ struct peers {
 };
 
 /* Returns the outbound connection to @member_id on @channel, or NULL if the node is unknown. */
-struct dialled *peers_dialled_find(struct peers *peers, uint64_t member_id,
-                                   enum net_channel channel);
+struct outbound *peers_outbound_find(struct peers *peers, uint64_t member_id,
+                                     enum net_channel channel);
 
 /* Frees a remote node if it was removed and both of its connections are closed. */
-void peers_neighbour_settle(struct neighbour *neighbour);
+void peers_remote_reap(struct remote *remote);
 
 /* Returns this node's encoded hello for node @to, or NULL if allocation fails. */
 uint8_t *peers_hello_encode(struct peers *peers, uint64_t to, enum net_channel channel,
@@ -106,46 +108,46 @@ static inline uint64_t peers_now(const struct peers *peers)
     return uv_now(peers->options.loop);
 }
 
-/* ---- Inbound connections (accepted.c) ----
+/* ---- Inbound connections (inbound.c) ----
  *
  * An inbound connection must send a hello in time, and its later frames go to on_frame. Until then
  * it is unidentified and costs one stream, one hello buffer and one of connections_max slots. When
  * all slots are in use, the oldest unidentified connection is closed. */
 
 /* Takes ownership of @fd, a new connection to the peer port. */
-void accepted_take(struct peers *peers, int fd);
+void inbound_accept(struct peers *peers, int fd);
 
-void accepted_close(struct accepted *accepted);
+void inbound_close(struct inbound *inbound);
 
 /* Resends this node's hello if the handshake is complete. */
-void accepted_hello(struct accepted *accepted);
+void inbound_resend_hello(struct inbound *inbound);
 
-/* ---- Outbound connections (dialled.c) ----
+/* ---- Outbound connections (outbound.c) ----
  *
  * An outbound connection resolves the address, connects and exchanges hellos. When the connection
  * closes, it starts over after a backoff. */
 
-#define DIALLED_PAUSE_MS_MIN 50u
-#define DIALLED_PAUSE_MS_MAX 2000u
+#define OUTBOUND_BACKOFF_MS_MIN 50u
+#define OUTBOUND_BACKOFF_MS_MAX 2000u
 
-/* Initializes a zeroed struct. dialled_start() schedules the first attempt. */
-void dialled_init(struct dialled *dialled, struct peers *peers, struct neighbour *neighbour,
-                  enum net_channel channel, const struct address *address);
-void dialled_start(struct dialled *dialled);
+/* Initializes a zeroed struct. outbound_start() schedules the first attempt. */
+void outbound_init(struct outbound *outbound, struct peers *peers, struct remote *remote,
+                   enum net_channel channel, const struct address *address);
+void outbound_start(struct outbound *outbound);
 
 /* Stops reconnecting and closes the connection, which counts in peers->open_count until it is
  * closed. The transport must be stopping, or the remote node must have been removed. */
-void dialled_stop(struct dialled *dialled);
+void outbound_stop(struct outbound *outbound);
 
 /* Skips the remaining backoff. Call this when the remote node is known to be up. */
-void dialled_hurry(struct dialled *dialled);
+void outbound_retry_now(struct outbound *outbound);
 
-bool dialled_is_up(const struct dialled *dialled);
+bool outbound_is_up(const struct outbound *outbound);
 
 /* Sends a frame, as net_ops.send() does. */
-bool dialled_send(struct dialled *dialled, uint8_t *frame, size_t size);
+bool outbound_send(struct outbound *outbound, uint8_t *frame, size_t size);
 
 /* Resends this node's hello, either now or once the connection is up. */
-void dialled_hello(struct dialled *dialled);
+void outbound_resend_hello(struct outbound *outbound);
 
 #endif

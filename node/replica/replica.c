@@ -381,7 +381,7 @@ bool replica_receive(struct replica *r, uint64_t from, enum net_channel channel,
     }
     if (is_raft) {
         receive_raft(r, peer, &message);
-    } else if (message.type == PEER_FRAME_ROOM) {
+    } else if (message.type == PEER_FRAME_CAPACITY) {
         peer->state_bytes_max = message.room.bytes;
     } else if (message.type == PEER_FRAME_VITALS) {
         if (r->options.on_vitals != NULL) {

@@ -14,7 +14,7 @@ static bool is_open(const struct node_service *service, const struct caller *cal
            command->type != COMMAND_USER_SET;
 }
 
-bool audit_hook_can_skip(const struct node_service *service, const struct service_ask *ask)
+bool audit_hook_can_skip(const struct node_service *service, const struct service_call *ask)
 {
     return is_open(service, ask->caller, ask->command) && service->audit == NULL;
 }
@@ -68,7 +68,7 @@ static void audit(const struct node_service *service, struct audit_line *line, c
     service->on_line(service->context, 0, true, text);
 }
 
-static void audit_at_once(const struct node_service *service, const struct service_ask *ask,
+static void audit_at_once(const struct node_service *service, const struct service_call *ask,
                           const char *status, const char *why)
 {
     struct audit_line line;
@@ -134,7 +134,7 @@ void audit_hook_abort(struct proposal *proposal, enum kth_status status)
 
 /* ---- Requests without a proposal ---- */
 
-void audit_hook_done(const struct node_service *service, const struct service_ask *ask,
+void audit_hook_done(const struct node_service *service, const struct service_call *ask,
                      enum kth_status status)
 {
     struct audit_event event;
@@ -146,7 +146,7 @@ void audit_hook_done(const struct node_service *service, const struct service_as
     if (targets.audit) audit_at_once(service, ask, outcome_of(status), NULL);
 }
 
-void audit_hook_denied(const struct node_service *service, const struct service_ask *ask,
+void audit_hook_denied(const struct node_service *service, const struct service_call *ask,
                        const struct error *err)
 {
     struct audit_event event;
@@ -158,7 +158,7 @@ void audit_hook_denied(const struct node_service *service, const struct service_
     if (service->audit != NULL) audit_at_once(service, ask, "refused", err->text);
 }
 
-void audit_hook_invalid(const struct node_service *service, const struct service_ask *ask,
+void audit_hook_invalid(const struct node_service *service, const struct service_call *ask,
                         enum kth_status status, const struct error *err)
 {
     if (targets_of(service, ask->caller, ask->command).audit) {
@@ -166,7 +166,7 @@ void audit_hook_invalid(const struct node_service *service, const struct service
     }
 }
 
-void audit_hook_forwarded(const struct node_service *service, const struct service_ask *ask)
+void audit_hook_forwarded(const struct node_service *service, const struct service_call *ask)
 {
     struct audit_event event;
     if (!caller_is_anonymous(ask->caller)) return;

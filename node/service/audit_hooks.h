@@ -12,7 +12,7 @@
 /* Returns true if the request needs neither authorization nor auditing. This is the case if the
  * cluster has no users and the audit log is disabled, except for the command that creates the first
  * user. */
-bool audit_hook_can_skip(const struct node_service *service, const struct service_ask *ask);
+bool audit_hook_can_skip(const struct node_service *service, const struct service_call *ask);
 
 /* Arranges for the command to be logged when @proposal completes, if the command needs logging. */
 void audit_hook_watch(const struct node_service *service, const struct authorization *auth,
@@ -23,18 +23,18 @@ void audit_hook_watch(const struct node_service *service, const struct authoriza
 void audit_hook_abort(struct proposal *proposal, enum kth_status status);
 
 /* Logs a request that was handled without a proposal. */
-void audit_hook_done(const struct node_service *service, const struct service_ask *ask,
+void audit_hook_done(const struct node_service *service, const struct service_call *ask,
                      enum kth_status status);
 
-void audit_hook_denied(const struct node_service *service, const struct service_ask *ask,
+void audit_hook_denied(const struct node_service *service, const struct service_call *ask,
                        const struct error *err);
 
 /* Logs a request that failed validation. */
-void audit_hook_invalid(const struct node_service *service, const struct service_ask *ask,
+void audit_hook_invalid(const struct node_service *service, const struct service_call *ask,
                         enum kth_status status, const struct error *err);
 
 /* Logs a forwarded anonymous request, because the leader will record this node's address instead of
  * the client's. */
-void audit_hook_forwarded(const struct node_service *service, const struct service_ask *ask);
+void audit_hook_forwarded(const struct node_service *service, const struct service_call *ask);
 
 #endif

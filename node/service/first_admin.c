@@ -40,7 +40,7 @@ static void propose(struct first_admin *first, const struct command_user_set *se
     buffer_init(&bytes, KTH_COMMAND_BYTES_MAX);
     command_encode_user_set(&bytes, set);
     if (!bytes.failed && command_decode(buffer_slice(&bytes), &command, NULL) == KTH_OK) {
-        const struct service_ask ask = {.caller = first->self, .command = &command};
+        const struct service_call ask = {.caller = first->self, .command = &command};
         *user = (struct first_user){.request.answer = on_response, .first = first};
         first->in_flight++;
         enum kth_status status = service->ops->submit(service, &ask, &user->request, &ignored);

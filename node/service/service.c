@@ -57,7 +57,7 @@ static struct proposal *proposal_init(struct service_request *request)
 static enum kth_status check(struct service *base, const struct caller *caller,
                              const struct command *command, struct error *err)
 {
-    const struct service_ask ask = {.caller = caller, .command = command};
+    const struct service_call ask = {.caller = caller, .command = command};
     enum kth_status status = node_validate(base, caller, command, err);
     if (status != KTH_OK) audit_hook_invalid(service_of(base), &ask, status, err);
     return status;
@@ -66,7 +66,7 @@ static enum kth_status check(struct service *base, const struct caller *caller,
 /* Authorizes a request and audits a rejection. This is the only place that calls authorize(). Call
  * it only on the node that serves the request. After KTH_OK, the caller releases auth->own. */
 static enum kth_status authorize_request(const struct node_service *service,
-                                         const struct service_ask *ask, struct authorization *auth,
+                                         const struct service_call *ask, struct authorization *auth,
                                          struct error *err)
 {
     *auth = (struct authorization){
@@ -87,7 +87,7 @@ typedef enum kth_status (*submit_fn)(struct replica *replica, const struct comma
                                      struct proposal *proposal);
 
 static enum kth_status authorize_and_submit(struct node_service *service,
-                                            const struct service_ask *ask,
+                                            const struct service_call *ask,
                                             struct service_request *request, submit_fn to,
                                             struct error *err)
 {
@@ -116,7 +116,7 @@ static enum kth_status check_service(const struct node_service *service, struct 
                      NODE_FENCED_MESSAGE "; connect to that cluster instead");
 }
 
-static enum kth_status submit(struct service *base, const struct service_ask *ask,
+static enum kth_status submit(struct service *base, const struct service_call *ask,
                               struct service_request *request, struct error *err)
 {
     struct node_service *service = service_of(base);
@@ -131,7 +131,7 @@ static enum kth_status submit(struct service *base, const struct service_ask *as
 
 /* Serves a backup, which any node can do. A fenced-off node has the old cluster's state, so it
  * accepts only stale requests. */
-static enum kth_status query_backup(struct node_service *service, const struct service_ask *ask,
+static enum kth_status query_backup(struct node_service *service, const struct service_call *ask,
                                     struct service_request *request, struct error *err)
 {
     struct authorization auth;
@@ -144,7 +144,7 @@ static enum kth_status query_backup(struct node_service *service, const struct s
     return status;
 }
 
-static enum kth_status query(struct service *base, const struct service_ask *ask,
+static enum kth_status query(struct service *base, const struct service_call *ask,
                              struct service_request *request, struct error *err)
 {
     struct node_service *service = service_of(base);
@@ -233,7 +233,7 @@ static void cluster_put(const struct replica *replica, struct buffer *result)
     result_end(result, begin);
 }
 
-static enum kth_status query_stale(struct service *base, const struct service_ask *ask,
+static enum kth_status query_stale(struct service *base, const struct service_call *ask,
                                    struct buffer *result, struct error *err)
 {
     struct node_service *service = service_of(base);
@@ -293,7 +293,7 @@ static uint64_t rights_index(const struct service *base)
     return access_generation(&service->access, index, index == 0 ? 0 : node_time().wall_ms);
 }
 
-static bool is_welcome(struct service *base, const struct caller *caller)
+static bool is_authorized(struct service *base, const struct caller *caller)
 {
     const struct node_service *service = service_of(base);
     const struct fsm *fsm = service->replica == NULL ? NULL : replica_state(service->replica);
@@ -378,7 +378,7 @@ static const struct service_ops ops = {
     .login = login,
     .logout = logout,
     .rights_index = rights_index,
-    .is_welcome = is_welcome,
+    .is_authorized = is_authorized,
     .user = access_user,
     .vouch = vouch,
     .speak_for = access_speak_for,

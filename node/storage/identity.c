@@ -62,7 +62,7 @@ enum kth_status identity_read(struct disk *disk, struct identity *identity_out, 
     return KTH_OK;
 }
 
-enum kth_status identity_keep(struct disk *disk, const char *name, struct error *err)
+enum kth_status identity_copy(struct disk *disk, const char *name, struct error *err)
 {
     struct small_file file;
     if (small_file_read(disk, NAME, &format, &file, err) != KTH_OK) return KTH_OK;

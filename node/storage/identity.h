@@ -41,7 +41,7 @@ enum kth_status identity_read(struct disk *disk, struct identity *identity_out, 
 
 /* Copies the identity file to @name. Does nothing and returns KTH_OK if the identity is unreadable
  * or has no cluster id. */
-enum kth_status identity_keep(struct disk *disk, const char *name, struct error *err);
+enum kth_status identity_copy(struct disk *disk, const char *name, struct error *err);
 
 enum kth_status identity_write(struct disk *disk, const struct identity *identity,
                                struct error *err);

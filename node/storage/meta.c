@@ -11,30 +11,30 @@
 static const struct small_format format = {.magic = "KTHMETA1", .version = 1};
 static const char *const names[2] = {"meta-a", "meta-b"};
 
-struct side {
+struct meta_copy {
     enum kth_status status; /* KTH_OK, KTH_ERR_NOT_FOUND or KTH_ERR_CORRUPT */
     struct error err;
     struct meta meta;
 };
 
-static enum kth_status side_read(struct disk *disk, const char *name, struct side *side)
+static enum kth_status copy_read(struct disk *disk, const char *name, struct meta_copy *copy)
 {
     struct small_file file;
-    side->status = small_file_read(disk, name, &format, &file, &side->err);
-    if (side->status == KTH_OK) {
-        side->meta = (struct meta){
+    copy->status = small_file_read(disk, name, &format, &file, &copy->err);
+    if (copy->status == KTH_OK) {
+        copy->meta = (struct meta){
             .disk = disk,
             .counter = get_u64(file.bytes + OFFSET_COUNTER),
             .term = get_u64(file.bytes + OFFSET_TERM),
             .voted_for = get_u64(file.bytes + OFFSET_VOTED_FOR),
         };
     }
-    bool known = side->status == KTH_OK || side->status == KTH_ERR_NOT_FOUND ||
-                 side->status == KTH_ERR_CORRUPT;
-    return known ? KTH_OK : side->status;
+    bool known = copy->status == KTH_OK || copy->status == KTH_ERR_NOT_FOUND ||
+                 copy->status == KTH_ERR_CORRUPT;
+    return known ? KTH_OK : copy->status;
 }
 
-static enum kth_status side_write(const struct meta *meta, const char *name, bool exists,
+static enum kth_status copy_write(const struct meta *meta, const char *name, bool exists,
                                   struct error *err)
 {
     struct small_file file;
@@ -70,16 +70,16 @@ static enum kth_status newer_find(const struct meta *a, const struct meta *b, st
 
 /* Determines the current term and vote from the two copies. Sets the counter to 0 if neither file
  * exists. */
-static enum kth_status values_find(const struct side *sides, struct meta *meta_out,
+static enum kth_status values_find(const struct meta_copy *copies, struct meta *meta_out,
                                    struct error *err)
 {
-    bool sound[2] = {sides[0].status == KTH_OK, sides[1].status == KTH_OK};
-    if (sound[0] && sound[1]) return newer_find(&sides[0].meta, &sides[1].meta, meta_out, err);
-    if (sound[0] || sound[1]) {
-        *meta_out = sides[sound[0] ? 0 : 1].meta;
+    bool valid[2] = {copies[0].status == KTH_OK, copies[1].status == KTH_OK};
+    if (valid[0] && valid[1]) return newer_find(&copies[0].meta, &copies[1].meta, meta_out, err);
+    if (valid[0] || valid[1]) {
+        *meta_out = copies[valid[0] ? 0 : 1].meta;
         return KTH_OK;
     }
-    if (sides[0].status == KTH_ERR_NOT_FOUND && sides[1].status == KTH_ERR_NOT_FOUND) {
+    if (copies[0].status == KTH_ERR_NOT_FOUND && copies[1].status == KTH_ERR_NOT_FOUND) {
         *meta_out = (struct meta){.counter = 0};
         return KTH_OK;
     }
@@ -92,13 +92,14 @@ static enum kth_status values_find(const struct side *sides, struct meta *meta_o
 
 /* Writes the current values to both files, starting with the outdated copy. The up-to-date copy is
  * rewritten too, because after a failed sync its contents may exist only in the page cache. */
-static enum kth_status mend(const struct meta *found, const struct side *sides, struct error *err)
+static enum kth_status repair(const struct meta *found, const struct meta_copy *copies,
+                              struct error *err)
 {
-    int first = sides[0].status == KTH_OK && same(&sides[0].meta, found) ? 1 : 0;
+    int first = copies[0].status == KTH_OK && same(&copies[0].meta, found) ? 1 : 0;
     for (int n = 0; n < 2; n++) {
         int i = n == 0 ? first : 1 - first;
-        bool exists = sides[i].status != KTH_ERR_NOT_FOUND;
-        enum kth_status status = side_write(found, names[i], exists, err);
+        bool exists = copies[i].status != KTH_ERR_NOT_FOUND;
+        enum kth_status status = copy_write(found, names[i], exists, err);
         if (status != KTH_OK) return status;
     }
     return KTH_OK;
@@ -106,22 +107,22 @@ static enum kth_status mend(const struct meta *found, const struct side *sides, 
 
 enum kth_status meta_open(struct meta *meta, struct disk *disk, struct error *err)
 {
-    struct side sides[2];
+    struct meta_copy copies[2];
     struct meta found = {.counter = 0};
     /* A killed process may have left a directory entry that is not durable yet. */
     enum kth_status status = disk->ops->sync_dir(disk, err);
     if (status != KTH_OK) return status;
     for (int i = 0; i < 2; i++) {
-        status = side_read(disk, names[i], &sides[i]);
+        status = copy_read(disk, names[i], &copies[i]);
         if (status != KTH_OK) {
-            *err = sides[i].err;
+            *err = copies[i].err;
             return status;
         }
     }
-    status = values_find(sides, &found, err);
+    status = values_find(copies, &found, err);
     if (status != KTH_OK) return status;
     found.disk = disk;
-    if (found.counter > 0) status = mend(&found, sides, err);
+    if (found.counter > 0) status = repair(&found, copies, err);
     if (status == KTH_OK) *meta = found;
     return status;
 }
@@ -137,7 +138,7 @@ enum kth_status meta_write(struct meta *meta, uint64_t term, uint64_t voted_for,
         .voted_for = voted_for,
     };
     for (int i = 0; i < 2; i++) {
-        enum kth_status status = side_write(&next, names[i], meta->counter > 0, err);
+        enum kth_status status = copy_write(&next, names[i], meta->counter > 0, err);
         if (status != KTH_OK) return status;
     }
     *meta = next;

@@ -9,17 +9,17 @@ struct search {
     char name[DISK_NAME_MAX]; /* The first data file, or empty if there is none. */
 };
 
-static void look(void *context, const char *name)
+static void find_data_file(void *context, const char *name)
 {
     struct search *search = context;
     if (search->name[0] != '\0' || !identity_is_data(name)) return;
     (void)snprintf(search->name, sizeof(search->name), "%s", name);
 }
 
-static enum kth_status put_one(struct disk *disk, const char *name, struct error *err)
+static enum kth_status quarantine_file(struct disk *disk, const char *name, struct error *err)
 {
-    char to[DISK_NAME_MAX + sizeof(ASIDE_PREFIX)];
-    (void)snprintf(to, sizeof(to), ASIDE_PREFIX "%s", name);
+    char to[DISK_NAME_MAX + sizeof(QUARANTINE_PREFIX)];
+    (void)snprintf(to, sizeof(to), QUARANTINE_PREFIX "%s", name);
     if (strlen(to) < DISK_NAME_MAX) return disk->ops->rename(disk, name, to, err);
     return error_set(err, KTH_ERR_INVALID, "cannot rename '%s': the new name would be too long",
                      name);
@@ -32,13 +32,13 @@ enum kth_status quarantine_data_dir(struct disk *disk, uint64_t node_id, uint64_
     uint32_t files = 0;
     for (;; files++) {
         struct search search = {.name = ""};
-        enum kth_status status = disk->ops->list(disk, look, &search, err);
+        enum kth_status status = disk->ops->list(disk, find_data_file, &search, err);
         if (status != KTH_OK) return status;
         if (search.name[0] == '\0') break;
-        status = put_one(disk, search.name, err);
+        status = quarantine_file(disk, search.name, err);
         if (status != KTH_OK) return status;
     }
-    enum kth_status status = identity_keep(disk, ASIDE_PREFIX "identity", err);
+    enum kth_status status = identity_copy(disk, QUARANTINE_PREFIX "identity", err);
     if (status == KTH_OK) status = disk->ops->sync_dir(disk, err);
     if (status == KTH_OK) status = identity_write(disk, &identity, err);
     if (status == KTH_OK) *files_out = files;

@@ -13,7 +13,7 @@
 #define REMOVE_MAX 64u /* Maximum number of old snapshots removed per call. */
 
 /* An incomplete file under its temporary name. */
-struct draft {
+struct temp_file {
     struct disk *disk;
     struct disk_file *file;
     const char *name;
@@ -22,13 +22,13 @@ struct draft {
 };
 
 struct snapshot_writer {
-    struct draft draft;
+    struct temp_file temp;
     uint64_t index;
     uint64_t seed;
     struct snapshot_end end;
 };
 
-#define SENT_ADVICE "the leader sent this file and will create and send a new snapshot"
+#define RECEIVED_ADVICE "the leader sent this file and will create and send a new snapshot"
 
 struct snapshot_reader {
     struct disk *disk;
@@ -44,7 +44,7 @@ struct snapshot_reader {
 };
 
 struct snapshot_receiver {
-    struct draft draft;
+    struct temp_file temp;
     bool verified;
     uint64_t index; /* Valid once the file is verified. */
 };
@@ -52,54 +52,54 @@ struct snapshot_receiver {
 /* ---- Temporary files ---- */
 
 /* Creates the temporary file, after removing any file that a crash left under that name. */
-static enum kth_status draft_open(struct draft *draft, struct disk *disk, const char *name,
-                                  struct error *err)
+static enum kth_status temp_open(struct temp_file *temp, struct disk *disk, const char *name,
+                                 struct error *err)
 {
-    *draft = (struct draft){.disk = disk, .name = name};
+    *temp = (struct temp_file){.disk = disk, .name = name};
     enum kth_status status = disk->ops->remove(disk, name, err);
     if (status != KTH_OK && status != KTH_ERR_NOT_FOUND) return status;
-    return disk->ops->open(disk, name, DISK_OPEN_WRITE | DISK_OPEN_CREATE, &draft->file, err);
+    return disk->ops->open(disk, name, DISK_OPEN_WRITE | DISK_OPEN_CREATE, &temp->file, err);
 }
 
-static enum kth_status draft_write(struct draft *draft, const struct slice *pieces, size_t count,
-                                   struct error *err)
+static enum kth_status temp_write(struct temp_file *temp, const struct slice *pieces, size_t count,
+                                  struct error *err)
 {
-    const struct disk_ops *ops = draft->disk->ops;
-    enum kth_status status = ops->write(draft->file, draft->offset, pieces, count, err);
+    const struct disk_ops *ops = temp->disk->ops;
+    enum kth_status status = ops->write(temp->file, temp->offset, pieces, count, err);
     if (status != KTH_OK) return status;
     for (size_t i = 0; i < count; i++) {
-        draft->offset += pieces[i].size;
+        temp->offset += pieces[i].size;
     }
-    if (draft->offset - draft->offset_synced < SYNC_BYTES) return KTH_OK;
-    draft->offset_synced = draft->offset;
-    return ops->sync(draft->file, err);
+    if (temp->offset - temp->offset_synced < SYNC_BYTES) return KTH_OK;
+    temp->offset_synced = temp->offset;
+    return ops->sync(temp->file, err);
 }
 
 /* Durably renames the file to its final name. The file must already be synced. */
-static enum kth_status draft_publish(const struct draft *draft, uint64_t index, struct error *err)
+static enum kth_status temp_publish(const struct temp_file *temp, uint64_t index, struct error *err)
 {
     char name[SNAPSHOT_NAME_SIZE];
     snapshot_name(index, name);
-    enum kth_status status = draft->disk->ops->rename(draft->disk, draft->name, name, err);
-    if (status == KTH_OK) status = draft->disk->ops->sync_dir(draft->disk, err);
+    enum kth_status status = temp->disk->ops->rename(temp->disk, temp->name, name, err);
+    if (status == KTH_OK) status = temp->disk->ops->sync_dir(temp->disk, err);
     return status;
 }
 
-static void draft_remove(const struct draft *draft)
+static void temp_remove(const struct temp_file *temp)
 {
-    struct error ignored; /* The next draft_open() retries the removal. */
-    (void)draft->disk->ops->remove(draft->disk, draft->name, &ignored);
+    struct error ignored; /* The next temp_open() retries the removal. */
+    (void)temp->disk->ops->remove(temp->disk, temp->name, &ignored);
 }
 
-static void draft_close(const struct draft *draft, bool is_published)
+static void temp_close(const struct temp_file *temp, bool is_published)
 {
-    draft->disk->ops->close(draft->file);
-    if (!is_published) draft_remove(draft);
+    temp->disk->ops->close(temp->file);
+    if (!is_published) temp_remove(temp);
 }
 
 /* Returns KTH_ERR_CLOSED if the node is shutting down. Writing or reading gigabytes of state takes
  * longer than a service manager waits for a node to stop. */
-static enum kth_status go_on(const struct disk *disk, struct error *err)
+static enum kth_status check_shutdown(const struct disk *disk, struct error *err)
 {
     if (!atomic_load(&disk->stops)) return KTH_OK;
     return error_set(err, KTH_ERR_CLOSED, "the node is shutting down");
@@ -113,7 +113,7 @@ static enum kth_status header_put(struct snapshot_writer *writer, const struct s
     uint8_t header[SNAPSHOT_HEADER_BYTES];
     snapshot_header_encode(meta, header);
     struct slice piece = slice_of(header, sizeof(header));
-    return draft_write(&writer->draft, &piece, 1, err);
+    return temp_write(&writer->temp, &piece, 1, err);
 }
 
 enum kth_status snapshot_writer_open(struct disk *disk, const struct snapshot_meta *meta,
@@ -126,7 +126,7 @@ enum kth_status snapshot_writer_open(struct disk *disk, const struct snapshot_me
         return error_set(err, KTH_ERR_NOMEM, "out of memory while writing a snapshot");
     writer->index = meta->index;
     writer->seed = snapshot_seed(meta);
-    enum kth_status status = draft_open(&writer->draft, disk, SNAPSHOT_NAME_TMP, err);
+    enum kth_status status = temp_open(&writer->temp, disk, SNAPSHOT_NAME_TMP, err);
     if (status == KTH_OK) status = header_put(writer, meta, err);
     if (status != KTH_OK) {
         snapshot_writer_abort(writer);
@@ -145,14 +145,14 @@ static enum kth_status chunk_put(struct snapshot_writer *writer, enum snapshot_c
     snapshot_chunk_encode(&chunk, data, writer->seed, head);
     struct slice pieces[2] = {slice_of(head, sizeof(head)), data};
     if (kind == SNAPSHOT_CHUNK_PIECE) snapshot_end_add(&writer->end, &chunk);
-    return draft_write(&writer->draft, pieces, 2, err);
+    return temp_write(&writer->temp, pieces, 2, err);
 }
 
 enum kth_status snapshot_writer_put(struct snapshot_writer *writer, struct slice piece,
                                     struct error *err)
 {
     KTH_ASSERT(piece.size <= SNAPSHOT_PIECE_MAX);
-    enum kth_status status = go_on(writer->draft.disk, err);
+    enum kth_status status = check_shutdown(writer->temp.disk, err);
     return status == KTH_OK ? chunk_put(writer, SNAPSHOT_CHUNK_PIECE, piece, err) : status;
 }
 
@@ -162,11 +162,11 @@ enum kth_status snapshot_writer_commit(struct snapshot_writer *writer, uint64_t 
     uint8_t end[SNAPSHOT_END_BYTES];
     snapshot_end_encode(&writer->end, end);
     enum kth_status status = chunk_put(writer, SNAPSHOT_CHUNK_END, slice_of(end, sizeof(end)), err);
-    struct draft *draft = &writer->draft;
-    if (status == KTH_OK) status = draft->disk->ops->sync(draft->file, err);
-    if (status == KTH_OK) status = draft_publish(draft, writer->index, err);
-    if (status == KTH_OK) *file_bytes_out = draft->offset;
-    draft_close(draft, status == KTH_OK);
+    struct temp_file *temp = &writer->temp;
+    if (status == KTH_OK) status = temp->disk->ops->sync(temp->file, err);
+    if (status == KTH_OK) status = temp_publish(temp, writer->index, err);
+    if (status == KTH_OK) *file_bytes_out = temp->offset;
+    temp_close(temp, status == KTH_OK);
     free(writer);
     return status;
 }
@@ -174,7 +174,7 @@ enum kth_status snapshot_writer_commit(struct snapshot_writer *writer, uint64_t 
 void snapshot_writer_abort(struct snapshot_writer *writer)
 {
     if (writer == NULL) return;
-    draft_close(&writer->draft, false);
+    temp_close(&writer->temp, false);
     free(writer);
 }
 
@@ -283,7 +283,7 @@ enum kth_status snapshot_reader_next(struct snapshot_reader *reader, struct slic
     struct snapshot_chunk chunk;
     const struct disk_ops *ops = reader->disk->ops;
     uint64_t left = reader->meta.file_bytes - reader->offset;
-    enum kth_status status = go_on(reader->disk, err);
+    enum kth_status status = check_shutdown(reader->disk, err);
     if (status != KTH_OK) return status;
     if (left < sizeof(head)) return damaged(reader, "the end chunk is missing", err);
     status = ops->read(reader->file, reader->offset, head, sizeof(head), err);
@@ -304,7 +304,7 @@ enum kth_status snapshot_reader_next(struct snapshot_reader *reader, struct slic
         return damaged(reader, "chunk checksum mismatch", err);
     }
     bool end = chunk.kind == SNAPSHOT_CHUNK_END;
-    if (end && (!snapshot_end_agrees(&reader->end, data) || left != sizeof(head) + chunk.size)) {
+    if (end && (!snapshot_end_matches(&reader->end, data) || left != sizeof(head) + chunk.size)) {
         return damaged(reader, "the end chunk does not match the rest of the file", err);
     }
     if (!end) {
@@ -347,7 +347,7 @@ enum kth_status snapshot_receiver_open(struct disk *disk, struct snapshot_receiv
     struct snapshot_receiver *receiver = calloc(1, sizeof(*receiver));
     if (receiver == NULL)
         return error_set(err, KTH_ERR_NOMEM, "out of memory while receiving a snapshot");
-    enum kth_status status = draft_open(&receiver->draft, disk, SNAPSHOT_NAME_RECEIVE, err);
+    enum kth_status status = temp_open(&receiver->temp, disk, SNAPSHOT_NAME_RECEIVE, err);
     if (status != KTH_OK) {
         free(receiver);
         return status;
@@ -360,7 +360,7 @@ enum kth_status snapshot_receiver_put(struct snapshot_receiver *receiver, struct
                                       struct error *err)
 {
     KTH_ASSERT(!receiver->verified);
-    return draft_write(&receiver->draft, &bytes, 1, err);
+    return temp_write(&receiver->temp, &bytes, 1, err);
 }
 
 /* Reads the whole file back and verifies it. */
@@ -369,7 +369,7 @@ static enum kth_status receiver_check(struct snapshot_receiver *receiver,
 {
     struct snapshot_reader *reader = NULL;
     enum kth_status status =
-        reader_open(receiver->draft.disk, SNAPSHOT_NAME_RECEIVE, SENT_ADVICE, &reader, err);
+        reader_open(receiver->temp.disk, SNAPSHOT_NAME_RECEIVE, RECEIVED_ADVICE, &reader, err);
     if (status != KTH_OK) return status;
     *meta = reader->meta;
     bool end = false;
@@ -389,14 +389,14 @@ enum kth_status snapshot_receiver_verify(struct snapshot_receiver *receiver,
     struct snapshot_meta *meta = malloc(sizeof(*meta));
     if (meta == NULL)
         return error_set(err, KTH_ERR_NOMEM, "out of memory while verifying a snapshot");
-    enum kth_status status = receiver->draft.disk->ops->sync(receiver->draft.file, err);
+    enum kth_status status = receiver->temp.disk->ops->sync(receiver->temp.file, err);
     if (status == KTH_OK) status = receiver_check(receiver, meta, err);
     if (status == KTH_OK) {
         receiver->verified = true;
         receiver->index = meta->index;
         *meta_out = *meta;
     } else if (status == KTH_ERR_CORRUPT || status == KTH_ERR_VERSION) {
-        draft_remove(&receiver->draft);
+        temp_remove(&receiver->temp);
     }
     free(meta);
     return status;
@@ -405,8 +405,8 @@ enum kth_status snapshot_receiver_verify(struct snapshot_receiver *receiver,
 enum kth_status snapshot_receiver_commit(struct snapshot_receiver *receiver, struct error *err)
 {
     KTH_ASSERT(receiver->verified);
-    enum kth_status status = draft_publish(&receiver->draft, receiver->index, err);
-    draft_close(&receiver->draft, status == KTH_OK);
+    enum kth_status status = temp_publish(&receiver->temp, receiver->index, err);
+    temp_close(&receiver->temp, status == KTH_OK);
     free(receiver);
     return status;
 }
@@ -414,7 +414,7 @@ enum kth_status snapshot_receiver_commit(struct snapshot_receiver *receiver, str
 void snapshot_receiver_abort(struct snapshot_receiver *receiver)
 {
     if (receiver == NULL) return;
-    draft_close(&receiver->draft, false);
+    temp_close(&receiver->temp, false);
     free(receiver);
 }
 
@@ -422,7 +422,8 @@ enum kth_status snapshot_receiver_read(struct snapshot_receiver *receiver,
                                        struct snapshot_reader **reader_out, struct error *err)
 {
     KTH_ASSERT(receiver->verified);
-    return reader_open(receiver->draft.disk, SNAPSHOT_NAME_RECEIVE, SENT_ADVICE, reader_out, err);
+    return reader_open(receiver->temp.disk, SNAPSHOT_NAME_RECEIVE, RECEIVED_ADVICE, reader_out,
+                       err);
 }
 
 /* ---- Listing and removing ---- */
@@ -434,7 +435,7 @@ struct listing {
     size_t older_count;
 };
 
-static void name_take(void *context, const char *name)
+static void collect_name(void *context, const char *name)
 {
     struct listing *listing = context;
     uint64_t index;
@@ -456,7 +457,7 @@ enum kth_status snapshot_newest(struct disk *disk, struct snapshot_meta *meta_ou
     }
     /* A killed process may have left a directory entry that is not durable yet. */
     enum kth_status status = disk->ops->sync_dir(disk, err);
-    if (status == KTH_OK) status = disk->ops->list(disk, name_take, &listing, err);
+    if (status == KTH_OK) status = disk->ops->list(disk, collect_name, &listing, err);
     if (status != KTH_OK) return status;
     if (listing.newest == 0) return error_set(err, KTH_ERR_NOT_FOUND, "there is no snapshot");
     struct snapshot_reader *reader = NULL;
@@ -468,7 +469,7 @@ enum kth_status snapshot_newest(struct disk *disk, struct snapshot_meta *meta_ou
 enum kth_status snapshot_remove_older(struct disk *disk, uint64_t keep_index, struct error *err)
 {
     struct listing listing = {.keep_index = keep_index};
-    enum kth_status status = disk->ops->list(disk, name_take, &listing, err);
+    enum kth_status status = disk->ops->list(disk, collect_name, &listing, err);
     if (status != KTH_OK || listing.older_count == 0) return status;
     for (size_t i = 0; i < listing.older_count; i++) {
         char name[SNAPSHOT_NAME_SIZE];

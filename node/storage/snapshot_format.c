@@ -152,7 +152,7 @@ void snapshot_end_encode(const struct snapshot_end *end, uint8_t to[SNAPSHOT_END
     put_u64(to + 16, end->chain);
 }
 
-bool snapshot_end_agrees(const struct snapshot_end *end, struct slice data)
+bool snapshot_end_matches(const struct snapshot_end *end, struct slice data)
 {
     uint8_t bytes[SNAPSHOT_END_BYTES];
     snapshot_end_encode(end, bytes);

@@ -58,6 +58,6 @@ bool snapshot_chunk_is_valid(const struct snapshot_chunk *chunk, struct slice da
 /* Adds a piece to the totals. */
 void snapshot_end_add(struct snapshot_end *end, const struct snapshot_chunk *chunk);
 void snapshot_end_encode(const struct snapshot_end *end, uint8_t to[SNAPSHOT_END_BYTES]);
-bool snapshot_end_agrees(const struct snapshot_end *end, struct slice data);
+bool snapshot_end_matches(const struct snapshot_end *end, struct slice data);
 
 #endif

@@ -150,7 +150,7 @@ static struct http_connection *connection_new(struct http *http, struct MHD_Conn
     if (http->options.tls != NULL) {
         struct gnutls_session_int *session =
             MHD_get_connection_info(base, MHD_CONNECTION_INFO_GNUTLS_SESSION)->tls_session;
-        connection->keys = tls_lend(http->options.tls, session);
+        connection->keys = tls_keys_acquire(http->options.tls, session);
         if (connection->keys == NULL) {
             free(connection);
             return NULL;
@@ -166,7 +166,7 @@ static void connection_free(struct http_connection *connection)
     KTH_ASSERT(connection->exchange == NULL);
     ring_remove(&connection->link);
     connection->http->connection_count--;
-    tls_keys_return(connection->keys);
+    tls_keys_release(connection->keys);
     buffer_release(&connection->target);
     free(connection);
 }

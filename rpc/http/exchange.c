@@ -222,7 +222,7 @@ static struct gnutls_session_int *tls_session_of(const struct exchange *exchange
 
 bool exchange_client_is_trusted(const struct exchange *exchange)
 {
-    return exchange_is_encrypted(exchange) && tls_client_is_known(tls_session_of(exchange));
+    return exchange_is_encrypted(exchange) && tls_client_is_verified(tls_session_of(exchange));
 }
 
 bool exchange_client_user(const struct exchange *exchange, char name_out[TLS_USER_SIZE])

@@ -14,7 +14,7 @@ static int spare_open(void)
 
 /* Accepts one connection with the spare descriptor and closes it, because a pending connection
  * would wake the event loop forever. Returns false if no connection could be accepted. */
-static bool turn_away(struct acceptor *acceptor, int listener)
+static bool drop_connection(struct acceptor *acceptor, int listener)
 {
     if (acceptor->spare_fd >= 0) (void)close(acceptor->spare_fd);
     int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
@@ -29,12 +29,12 @@ static void on_ready(uv_poll_t *poll, int status, int events)
     int listener = acceptor->listeners.fds[poll - acceptor->polls];
     (void)status;
     (void)events;
-    for (unsigned i = 0; i < ACCEPTOR_TURN_MAX && acceptor->closed == NULL; i++) {
+    for (unsigned i = 0; i < ACCEPTOR_BURST_MAX && acceptor->closed == NULL; i++) {
         int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
         if (fd >= 0) {
             acceptor->on_connection(acceptor->context, fd);
         } else if (errno == EMFILE || errno == ENFILE) {
-            if (!turn_away(acceptor, listener)) return;
+            if (!drop_connection(acceptor, listener)) return;
         } else if (errno != EINTR && errno != ECONNABORTED) {
             return;
         }

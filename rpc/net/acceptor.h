@@ -1,7 +1,7 @@
 /* acceptor.h - Accepts connections on the listening sockets of one port.
  *
  * A TLS handshake costs as much as twenty requests, so a burst of connections could starve the
- * event loop. Each socket therefore accepts at most ACCEPTOR_TURN_MAX connections per iteration,
+ * event loop. Each socket therefore accepts at most ACCEPTOR_BURST_MAX connections per iteration,
  * and the rest wait in the kernel's backlog. If the process is out of file descriptors, new
  * connections are closed immediately. Loop thread only. */
 #ifndef KTH_RPC_NET_ACCEPTOR_H
@@ -11,7 +11,7 @@
 
 #include "rpc/net/listener.h"
 
-#define ACCEPTOR_TURN_MAX 16u
+#define ACCEPTOR_BURST_MAX 16u
 
 struct acceptor { /* Embedded in its owner. */
     uv_poll_t polls[ADDRESS_LIST_MAX];

@@ -8,9 +8,9 @@ static struct ring *slot_of(struct deadlines *deadlines, uint64_t tick)
 }
 
 /* Returns the slot of the second wheel that covers @tick. */
-static struct ring *turn_of(struct deadlines *deadlines, uint64_t tick)
+static struct ring *revolution_of(struct deadlines *deadlines, uint64_t tick)
 {
-    return &deadlines->turns[tick / DEADLINE_SLOTS % DEADLINE_SLOTS];
+    return &deadlines->revolutions[tick / DEADLINE_SLOTS % DEADLINE_SLOTS];
 }
 
 static uint64_t tick_of(const struct deadlines *deadlines, const struct deadline *deadline)
@@ -19,11 +19,11 @@ static uint64_t tick_of(const struct deadlines *deadlines, const struct deadline
 }
 
 /* Moves the deadlines of the revolution that starts at @tick into the first wheel. */
-static void turn_begin(struct deadlines *deadlines, uint64_t tick)
+static void revolution_begin(struct deadlines *deadlines, uint64_t tick)
 {
-    struct ring *turn = turn_of(deadlines, tick);
-    struct ring *link = turn->next;
-    while (link != turn) {
+    struct ring *revolution = revolution_of(deadlines, tick);
+    struct ring *link = revolution->next;
+    while (link != revolution) {
         struct deadline *deadline = RING_OWNER(link, struct deadline, link);
         uint64_t due = tick_of(deadlines, deadline);
         link = link->next;
@@ -41,7 +41,7 @@ static void timer_set(struct deadlines *deadlines, uv_timer_cb on_timer)
     uint64_t tick = deadlines->tick_next;
     for (uint32_t i = 0; i < DEADLINE_SLOTS; i++, tick++) {
         if (!ring_is_empty(slot_of(deadlines, tick))) break;
-        if (tick % DEADLINE_SLOTS == 0 && !ring_is_empty(turn_of(deadlines, tick))) break;
+        if (tick % DEADLINE_SLOTS == 0 && !ring_is_empty(revolution_of(deadlines, tick))) break;
     }
     uint64_t wake_ms = tick * deadlines->tick_ms;
     deadlines->tick_wake = tick;
@@ -58,9 +58,10 @@ static void collect(struct deadlines *deadlines)
     uint64_t tick_end = now_ms / deadlines->tick_ms + 1;
     if (tick_end < deadlines->tick_next) tick_end = deadlines->tick_next;
     uint64_t count = tick_end - deadlines->tick_next;
-    uint64_t turn = (tick_end - 1) / DEADLINE_SLOTS;
-    for (uint32_t i = 0; i < DEADLINE_SLOTS && turn * DEADLINE_SLOTS >= deadlines->tick_next; i++) {
-        turn_begin(deadlines, turn-- * DEADLINE_SLOTS);
+    uint64_t revolution = (tick_end - 1) / DEADLINE_SLOTS;
+    for (uint32_t i = 0; i < DEADLINE_SLOTS && revolution * DEADLINE_SLOTS >= deadlines->tick_next;
+         i++) {
+        revolution_begin(deadlines, revolution-- * DEADLINE_SLOTS);
     }
     if (count > DEADLINE_SLOTS) count = DEADLINE_SLOTS;
     for (uint64_t tick = tick_end - count; tick < tick_end; tick++) {
@@ -107,7 +108,7 @@ void deadlines_init(struct deadlines *deadlines, uv_loop_t *loop, uint32_t tick_
     ring_init(&deadlines->due);
     for (uint32_t i = 0; i < DEADLINE_SLOTS; i++) {
         ring_init(&deadlines->slots[i]);
-        ring_init(&deadlines->turns[i]);
+        ring_init(&deadlines->revolutions[i]);
     }
 }
 
@@ -136,7 +137,7 @@ void deadline_arm(struct deadlines *deadlines, struct deadline *deadline, uint32
     uint64_t tick = tick_of(deadlines, deadline);
     if (tick < deadlines->tick_next) tick = deadlines->tick_next;
     bool near = tick - deadlines->tick_next < DEADLINE_SLOTS;
-    ring_add(near ? slot_of(deadlines, tick) : turn_of(deadlines, tick), &deadline->link);
+    ring_add(near ? slot_of(deadlines, tick) : revolution_of(deadlines, tick), &deadline->link);
     deadline->armed = deadlines;
     deadlines->armed_count++;
 

@@ -27,7 +27,7 @@ struct deadlines {
     void (*closed)(struct deadlines *deadlines);
     struct ring due;                   /* Expired deadlines whose callbacks have not run yet. */
     struct ring slots[DEADLINE_SLOTS]; /* First wheel: the ticks from tick_next onward. */
-    struct ring turns[DEADLINE_SLOTS]; /* Second wheel: later revolutions. */
+    struct ring revolutions[DEADLINE_SLOTS]; /* Second wheel: later revolutions. */
 };
 
 struct deadline {

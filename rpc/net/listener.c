@@ -8,7 +8,7 @@
 
 #define PORT_TRIES_MAX 8u
 
-static enum kth_status refuse(struct error *err, const struct sockaddr *to, const char *what)
+static enum kth_status socket_error(struct error *err, const struct sockaddr *to, const char *what)
 {
     char text[ADDRESS_SHOW_MAX];
     int code = errno;
@@ -33,18 +33,18 @@ static enum kth_status open_one(const struct sockaddr *to, int *fd_out, uint16_t
     int on = 1;
     int v6_only = address_is_any(to) ? 0 : 1;
     int fd = socket(to->sa_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (fd < 0) return refuse(err, to, "open a socket for");
+    if (fd < 0) return socket_error(err, to, "open a socket for");
     /* Lingering connections of a previous process must not block the port. */
     (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
     if (to->sa_family == AF_INET6) {
         (void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &v6_only, sizeof(v6_only));
     }
     if (bind(fd, to, address_size(to)) != 0 || listen(fd, SOMAXCONN) != 0) {
-        status = refuse(err, to, "listen on");
+        status = socket_error(err, to, "listen on");
         goto done;
     }
     if (getsockname(fd, (struct sockaddr *)&bound, &size) != 0) {
-        status = refuse(err, to, "get the port of");
+        status = socket_error(err, to, "get the port of");
         goto done;
     }
     *port_out = address_port((struct sockaddr *)&bound);

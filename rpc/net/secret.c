@@ -29,23 +29,23 @@ bool secret_random(void *to, size_t size)
     return got == (ssize_t)size;
 }
 
-bool secret_make(const char *start, char *token_out)
+bool secret_generate(const char *prefix, char *token_out)
 {
     uint8_t bytes[SECRET_DIGITS / 2];
     if (!secret_random(bytes, sizeof(bytes))) return false;
 
-    size_t size = strlen(start);
-    memcpy(token_out, start, size);
+    size_t size = strlen(prefix);
+    memcpy(token_out, prefix, size);
     put_hex(token_out + size, bytes, sizeof(bytes));
     token_out[size + SECRET_DIGITS] = '\0';
     secret_wipe(bytes, sizeof(bytes));
     return true;
 }
 
-bool secret_is(const char *start, struct slice token)
+bool secret_is(const char *prefix, struct slice token)
 {
-    size_t size = strlen(start);
-    if (token.size != size + SECRET_DIGITS || memcmp(token.data, start, size) != 0) return false;
+    size_t size = strlen(prefix);
+    if (token.size != size + SECRET_DIGITS || memcmp(token.data, prefix, size) != 0) return false;
     for (size_t i = size; i < token.size; i++) {
         uint8_t digit = token.data[i];
         if (!(digit >= '0' && digit <= '9') && !(digit >= 'a' && digit <= 'f')) return false;
@@ -60,7 +60,7 @@ bool secret_sha256(struct slice bytes, uint8_t hash_out[SECRET_HASH_BYTES])
 
 bool secret_hash(struct slice token, uint8_t hash_out[SECRET_HASH_BYTES])
 {
-    if (!secret_is(SECRET_TOKEN_START, token)) return false;
+    if (!secret_is(SECRET_TOKEN_PREFIX, token)) return false;
 
     char salted[SECRET_TOKEN_SIZE - 1 + sizeof(SALT) - 1];
     memcpy(salted, token.data, token.size);

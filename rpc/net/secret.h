@@ -13,25 +13,25 @@
 
 #include "raft_fsm/base/bytes.h"
 
-#define SECRET_DIGITS      64u
-#define SECRET_HASH_BYTES  32u
-#define SECRET_TOKEN_START "kth_" /* Prefix of a user's access token. */
+#define SECRET_DIGITS       64u
+#define SECRET_HASH_BYTES   32u
+#define SECRET_TOKEN_PREFIX "kth_" /* Prefix of a user's access token. */
 /* Prefix of a node's local admin token; see node/access/README.md. */
-#define SECRET_PASS_START "kthn_"
-#define SECRET_TOKEN_SIZE 69u /* Includes the NUL. */
-#define SECRET_PASS_SIZE  70u /* Includes the NUL. */
+#define SECRET_PASS_PREFIX "kthn_"
+#define SECRET_TOKEN_SIZE  69u /* Includes the NUL. */
+#define SECRET_PASS_SIZE   70u /* Includes the NUL. */
 
-/* Generates a token with the prefix @start. @token_out must have space for the prefix,
+/* Generates a token with the prefix @prefix. @token_out must have space for the prefix,
  * SECRET_DIGITS digits and a NUL. Returns false if the system's random generator fails. */
-bool secret_make(const char *start, char *token_out);
+bool secret_generate(const char *prefix, char *token_out);
 
 /* Fills @to with up to SECRET_RANDOM_MAX random bytes. Returns false if the system's random
  * generator fails. */
 #define SECRET_RANDOM_MAX 256u
 bool secret_random(void *to, size_t size);
 
-/* Returns true if @token is @start followed by SECRET_DIGITS lowercase hex digits. */
-bool secret_is(const char *start, struct slice token);
+/* Returns true if @token is @prefix followed by SECRET_DIGITS lowercase hex digits. */
+bool secret_is(const char *prefix, struct slice token);
 
 /* Computes the hash that the cluster stores for @token. Returns false if @token is not a
  * well-formed user token. */

@@ -8,7 +8,7 @@
 #include "raft_fsm/base/assert.h"
 #include "rpc/net/status_uv.h"
 
-#define SEAL_BYTES (1024u * 1024) /* Roughly the most that one event-loop iteration encrypts. */
+#define ENCRYPT_BYTES (1024u * 1024) /* Roughly the most that one event-loop iteration encrypts. */
 
 static struct stream *stream_of(void *handle)
 {
@@ -46,53 +46,53 @@ static void close_why(struct stream *stream, int uv_code, const char *what)
 static void drop_sent(struct stream *stream, size_t size)
 {
     size_t gone = write_queue_sent(&stream->queue, size);
-    stream->sealed = stream->sealed > gone ? stream->sealed - gone : 0;
+    stream->encrypted = stream->encrypted > gone ? stream->encrypted - gone : 0;
 }
 
 /* Fills the group's buffer array with the pieces that are ready to send. Returns their number. */
 static unsigned gather(struct stream *stream, size_t *bytes_out)
 {
-    size_t ready = stream->tls == NULL ? stream->queue.count : stream->sealed;
+    size_t ready = stream->tls == NULL ? stream->queue.count : stream->encrypted;
     size_t count_max = ready < STREAM_WRITE_PARTS ? ready : STREAM_WRITE_PARTS;
     return write_queue_gather(&stream->queue, count_max, stream->group->parts, bytes_out);
 }
 
 /* Queues the TLS session's output after the earlier ciphertext and in front of all plaintext.
  * Returns false if allocation fails. */
-static bool take_sealed(struct stream *stream)
+static bool queue_ciphertext(struct stream *stream)
 {
     size_t size = 0;
     uint8_t *bytes = tls_take(stream->tls, &size);
     if (bytes == NULL) return true;
-    if (!write_queue_insert(&stream->queue, stream->sealed, (struct write_piece){bytes, size})) {
+    if (!write_queue_insert(&stream->queue, stream->encrypted, (struct write_piece){bytes, size})) {
         free(bytes);
         return false;
     }
-    stream->sealed++;
+    stream->encrypted++;
     return true;
 }
 
-/* Encrypts about SEAL_BYTES of queued plaintext at most. If the stream is ending, adds the TLS
+/* Encrypts about ENCRYPT_BYTES of queued plaintext at most. If the stream is ending, adds the TLS
  * close_notify after the last piece. Returns false if allocation fails. */
-static bool seal(struct stream *stream)
+static bool encrypt_queued(struct stream *stream)
 {
     size_t bytes = 0;
     size_t count = 0;
-    if (!tls_is_ready(stream->tls)) return take_sealed(stream);
-    size_t plain_count = stream->queue.count - stream->sealed;
-    while (count < plain_count && bytes < SEAL_BYTES) {
-        const struct write_piece *plain = write_queue_at(&stream->queue, stream->sealed + count);
+    if (!tls_is_ready(stream->tls)) return queue_ciphertext(stream);
+    size_t plain_count = stream->queue.count - stream->encrypted;
+    while (count < plain_count && bytes < ENCRYPT_BYTES) {
+        const struct write_piece *plain = write_queue_at(&stream->queue, stream->encrypted + count);
         count++;
         bytes += plain->size;
-        bool more = count < plain_count && bytes < SEAL_BYTES;
+        bool more = count < plain_count && bytes < ENCRYPT_BYTES;
         if (tls_write(stream->tls, plain->memory, plain->size, more) != KTH_OK) return false;
     }
-    write_queue_remove(&stream->queue, stream->sealed, count);
+    write_queue_remove(&stream->queue, stream->encrypted, count);
     if (stream->state == STREAM_ENDING && count == plain_count && !stream->tls_ended) {
         stream->tls_ended = true;
         tls_end(stream->tls);
     }
-    return take_sealed(stream);
+    return queue_ciphertext(stream);
 }
 
 static void on_shutdown(uv_shutdown_t *request, int code)
@@ -137,8 +137,8 @@ static void settle(struct stream *stream)
 static void flush(struct stream *stream, uv_write_cb on_written)
 {
     if (stream->write_in_flight) return;
-    if (!stream->wired || stream->state == STREAM_CLOSING) return;
-    if (stream->tls != NULL && !seal(stream)) {
+    if (!stream->connected || stream->state == STREAM_CLOSING) return;
+    if (stream->tls != NULL && !encrypt_queued(stream)) {
         close_why(stream, UV_ENOMEM, "cannot encrypt");
         return;
     }
@@ -206,7 +206,7 @@ static void on_prepare(uv_prepare_t *prepare)
 /* Closes the stream after a TLS error, and first tries to send the alert to the peer. */
 static void close_tls(struct stream *stream, const struct error *err)
 {
-    if (!stream->write_in_flight && take_sealed(stream)) {
+    if (!stream->write_in_flight && queue_ciphertext(stream)) {
         size_t bytes = 0;
         unsigned count = gather(stream, &bytes);
         if (count > 0) {
@@ -222,13 +222,13 @@ static void feed_tls(struct stream *stream, struct slice data)
 {
     struct error err = {.status = KTH_OK};
     size_t plain = 0;
-    uint8_t *room = stream->group->read_bytes;
-    enum kth_status status = tls_read(stream->tls, data, room, &plain, &err);
+    uint8_t *buffer = stream->group->read_bytes;
+    enum kth_status status = tls_read(stream->tls, data, buffer, &plain, &err);
     if (status != KTH_OK && status != KTH_ERR_CLOSED) {
         close_tls(stream, &err);
         return;
     }
-    if (!take_sealed(stream)) {
+    if (!queue_ciphertext(stream)) {
         close_why(stream, UV_ENOMEM, "cannot encrypt");
         return;
     }
@@ -238,7 +238,7 @@ static void feed_tls(struct stream *stream, struct slice data)
         stream->options.events->on_connected(stream);
     }
     if (plain > 0 && stream->state == STREAM_OPEN) {
-        stream->options.events->on_read(stream, room, plain);
+        stream->options.events->on_read(stream, buffer, plain);
     }
     if (status != KTH_ERR_CLOSED) return;
     if (stream->state == STREAM_ENDING) {
@@ -262,7 +262,7 @@ static bool start_tls(struct stream *stream)
 
 /* ---- Reading ---- */
 
-static void on_read_room(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
+static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 {
     struct stream *stream = stream_of(handle);
     (void)suggested;
@@ -291,7 +291,7 @@ static void on_read_done(uv_stream_t *tcp, ssize_t size, const uv_buf_t *buf)
 
 static void read_start(struct stream *stream)
 {
-    int code = uv_read_start((uv_stream_t *)&stream->tcp, on_read_room, on_read_done);
+    int code = uv_read_start((uv_stream_t *)&stream->tcp, on_alloc, on_read_done);
     if (code == 0) {
         stream->reading = true;
     } else {
@@ -336,7 +336,7 @@ static void on_connected(uv_connect_t *request, int code)
         close_why(stream, code, "cannot connect");
         return;
     }
-    stream->wired = true;
+    stream->connected = true;
     if (stream->tls != NULL) { /* The owner's on_connected runs after the handshake. */
         read_start(stream);
         if (stream->state == STREAM_CONNECTING) feed_tls(stream, slice_of(NULL, 0));
@@ -396,7 +396,7 @@ void stream_adopt(struct stream *stream, struct stream_group *group,
         return;
     }
     stream->state = STREAM_OPEN;
-    stream->wired = true;
+    stream->connected = true;
     set_options(stream);
     if (start_tls(stream)) read_start(stream);
 }

@@ -88,11 +88,11 @@ struct stream { /* Embedded in its owner. Use the functions below to read it. */
     bool write_in_flight; /* libuv is waiting for the socket to become writable. */
     bool above_drain;
     bool shutdown_sent;
-    bool wired;              /* The TCP connection is established, so TLS can start. */
+    bool connected;          /* The TCP connection is established, so TLS can start. */
     struct tls_session *tls; /* NULL for plain TCP. */
     bool tls_ended;
     struct write_queue queue; /* Includes the write in flight. */
-    size_t sealed; /* Number of pieces at the front of the queue that are already encrypted. */
+    size_t encrypted; /* Number of pieces at the front of the queue that are already encrypted. */
     size_t flight_bytes; /* Size of the write in flight. */
     struct error why;
 };

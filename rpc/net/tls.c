@@ -48,14 +48,15 @@ struct tls_session {
     unsigned wanted_count;
 };
 
-static enum kth_status fault(struct error *err, enum kth_status status, const char *what, int code)
+static enum kth_status tls_error(struct error *err, enum kth_status status, const char *what,
+                                 int code)
 {
     return error_set(err, status, "%s: %s", what, gnutls_strerror(code));
 }
 
 /* ---- Certificates ---- */
 
-void tls_keys_return(struct tls_keys *keys)
+void tls_keys_release(struct tls_keys *keys)
 {
     if (keys == NULL || --keys->uses > 0) return;
     gnutls_certificate_free_credentials(keys->credentials);
@@ -102,14 +103,15 @@ static enum kth_status read_files(gnutls_certificate_credentials_t credentials,
 
 /* Verifies this node's certificate as its peers would. Otherwise the operator would learn of a bad
  * certificate only after the node had dropped out of the cluster. */
-static enum kth_status judge_own(gnutls_certificate_credentials_t credentials,
-                                 const struct tls *tls, unsigned flags, struct error *err)
+static enum kth_status verify_own_certificate(gnutls_certificate_credentials_t credentials,
+                                              const struct tls *tls, unsigned flags,
+                                              struct error *err)
 {
-    gnutls_x509_trust_list_t believed;
+    gnutls_x509_trust_list_t trusted;
     gnutls_x509_crt_t *chain = NULL;
     unsigned count = 0;
-    unsigned faults = 0;
-    gnutls_datum_t words = {.data = NULL};
+    unsigned problems = 0;
+    gnutls_datum_t description = {.data = NULL};
     char purpose[] = GNUTLS_KP_TLS_WWW_SERVER;
     char name[TLS_NODE_NAME_MAX];
     (void)snprintf(name, sizeof name, "%s", tls->name);
@@ -117,20 +119,21 @@ static enum kth_status judge_own(gnutls_certificate_credentials_t credentials,
         {.type = GNUTLS_DT_KEY_PURPOSE_OID, .data = (unsigned char *)purpose},
         {.type = GNUTLS_DT_DNS_HOSTNAME, .data = (unsigned char *)name},
     };
-    gnutls_certificate_get_trust_list(credentials, &believed);
+    gnutls_certificate_get_trust_list(credentials, &trusted);
     int code = gnutls_certificate_get_x509_crt(credentials, 0, &chain, &count);
-    if (code < 0) return fault(err, KTH_ERR_NOMEM, "cannot inspect the certificate", code);
-    code =
-        gnutls_x509_trust_list_verify_crt2(believed, chain, count, wanted, 2, flags, &faults, NULL);
+    if (code < 0) return tls_error(err, KTH_ERR_NOMEM, "cannot inspect the certificate", code);
+    code = gnutls_x509_trust_list_verify_crt2(trusted, chain, count, wanted, 2, flags, &problems,
+                                              NULL);
     for (unsigned i = 0; i < count; i++) {
         gnutls_x509_crt_deinit(chain[i]);
     }
     gnutls_free(chain);
-    if (code == 0 && faults == 0) return KTH_OK;
-    (void)gnutls_certificate_verification_status_print(faults, GNUTLS_CRT_X509, &words, 0);
+    if (code == 0 && problems == 0) return KTH_OK;
+    (void)gnutls_certificate_verification_status_print(problems, GNUTLS_CRT_X509, &description, 0);
     (void)error_set(err, KTH_ERR_INVALID, "'%.80s' is not a valid certificate for %s: %s",
-                    tls->cert, tls->name, words.data == NULL ? "" : (const char *)words.data);
-    gnutls_free(words.data);
+                    tls->cert, tls->name,
+                    description.data == NULL ? "" : (const char *)description.data);
+    gnutls_free(description.data);
     return KTH_ERR_INVALID;
 }
 
@@ -144,13 +147,13 @@ static enum kth_status keys_read(struct tls *tls, unsigned flags, struct error *
     keys->uses = 1;
     enum kth_status status = read_files(keys->credentials, tls, err);
     if (status == KTH_OK && tls->name[0] != '\0') {
-        status = judge_own(keys->credentials, tls, flags, err);
+        status = verify_own_certificate(keys->credentials, tls, flags, err);
     }
     if (status != KTH_OK) {
-        tls_keys_return(keys);
+        tls_keys_release(keys);
         return status;
     }
-    tls_keys_return(tls->keys);
+    tls_keys_release(tls->keys);
     tls->keys = keys;
     return KTH_OK;
 }
@@ -192,7 +195,7 @@ void tls_free(struct tls *tls)
 {
     if (tls == NULL) return;
     if (tls->priorities != NULL) gnutls_priority_deinit(tls->priorities);
-    tls_keys_return(tls->keys);
+    tls_keys_release(tls->keys);
     free(tls->ca);
     free(tls->cert);
     free(tls->key);
@@ -256,7 +259,7 @@ static void set_wanted(struct tls_session *session, enum tls_role role)
 
 /* Sets the protocol versions and credentials of @gnutls. Returns a new reference to the
  * credentials, or NULL on failure. */
-static struct tls_keys *lend(const struct tls *tls, gnutls_session_t gnutls)
+static struct tls_keys *acquire_keys(const struct tls *tls, gnutls_session_t gnutls)
 {
     if (gnutls_priority_set(gnutls, tls->priorities) != 0 ||
         gnutls_credentials_set(gnutls, GNUTLS_CRD_CERTIFICATE, tls->keys->credentials) != 0) {
@@ -266,10 +269,10 @@ static struct tls_keys *lend(const struct tls *tls, gnutls_session_t gnutls)
     return tls->keys;
 }
 
-struct tls_keys *tls_lend(const struct tls *tls, struct gnutls_session_int *gnutls)
+struct tls_keys *tls_keys_acquire(const struct tls *tls, struct gnutls_session_int *gnutls)
 {
     gnutls_certificate_server_set_request(gnutls, GNUTLS_CERT_REQUEST);
-    return lend(tls, gnutls);
+    return acquire_keys(tls, gnutls);
 }
 
 static ssize_t on_source_pull(gnutls_transport_ptr_t pointer, void *data, size_t size)
@@ -324,7 +327,7 @@ static int set_up(struct tls_session *session, const struct tls *tls, enum tls_r
         session->gnutls = NULL;
         return code;
     }
-    session->keys = lend(tls, session->gnutls);
+    session->keys = acquire_keys(tls, session->gnutls);
     if (session->keys == NULL) return GNUTLS_E_MEMORY_ERROR;
     if (role != TLS_CLIENT) {
         gnutls_certificate_server_set_request(
@@ -366,7 +369,7 @@ void tls_session_free(struct tls_session *session)
 {
     if (session == NULL) return;
     if (session->gnutls != NULL) gnutls_deinit(session->gnutls);
-    tls_keys_return(session->keys);
+    tls_keys_release(session->keys);
     buffer_release(&session->out);
     free(session->peer_name);
     free(session);
@@ -374,15 +377,16 @@ void tls_session_free(struct tls_session *session)
 
 /* Handles a failed handshake or record: queues an alert for the peer, describes the failure in
  * @err, and returns KTH_ERR_REFUSED. */
-static enum kth_status refuse(struct tls_session *session, int code, struct error *err)
+static enum kth_status fail_session(struct tls_session *session, int code, struct error *err)
 {
     (void)gnutls_alert_send_appropriate(session->gnutls, code);
     if (code == GNUTLS_E_CERTIFICATE_VERIFICATION_ERROR) {
-        gnutls_datum_t words = {NULL, 0};
+        gnutls_datum_t description = {NULL, 0};
         unsigned status = gnutls_session_get_verify_cert_status(session->gnutls);
-        if (gnutls_certificate_verification_status_print(status, GNUTLS_CRT_X509, &words, 0) == 0) {
-            (void)error_set(err, KTH_ERR_REFUSED, "TLS: %.200s", (const char *)words.data);
-            gnutls_free(words.data);
+        if (gnutls_certificate_verification_status_print(status, GNUTLS_CRT_X509, &description,
+                                                         0) == 0) {
+            (void)error_set(err, KTH_ERR_REFUSED, "TLS: %.200s", (const char *)description.data);
+            gnutls_free(description.data);
             return KTH_ERR_REFUSED;
         }
     }
@@ -390,7 +394,7 @@ static enum kth_status refuse(struct tls_session *session, int code, struct erro
         return error_set(err, KTH_ERR_REFUSED, "TLS: the peer rejected the connection: %s",
                          gnutls_alert_get_name(gnutls_alert_get(session->gnutls)));
     }
-    return fault(err, KTH_ERR_REFUSED, "TLS", code);
+    return tls_error(err, KTH_ERR_REFUSED, "TLS", code);
 }
 
 /* Verifies an optional client certificate. Returns 0 if the certificate is valid or absent, and a
@@ -407,27 +411,27 @@ static int check_client(gnutls_session_t gnutls, bool *shown_out)
     return code == 0 && status != 0 ? GNUTLS_E_CERTIFICATE_ERROR : code;
 }
 
-bool tls_client_is_known(struct gnutls_session_int *gnutls)
+bool tls_client_is_verified(struct gnutls_session_int *gnutls)
 {
     bool shown = false;
     return check_client(gnutls, &shown) == 0 && shown;
 }
 
-static bool is_over(int code)
+static bool is_fatal(int code)
 {
     return code < 0 && gnutls_error_is_fatal(code) != 0;
 }
 
-static enum kth_status shake_hands(struct tls_session *session, struct error *err)
+static enum kth_status run_handshake(struct tls_session *session, struct error *err)
 {
     int code = 0;
     bool shown = false;
     do {
         code = gnutls_handshake(session->gnutls);
-    } while (code < 0 && code != GNUTLS_E_AGAIN && !is_over(code));
+    } while (code < 0 && code != GNUTLS_E_AGAIN && !is_fatal(code));
     /* A required certificate was already verified during the handshake. */
     if (code == 0 && session->wanted_count == 0) code = check_client(session->gnutls, &shown);
-    if (is_over(code)) return refuse(session, code, err);
+    if (is_fatal(code)) return fail_session(session, code, err);
     session->ready = code == 0;
     return KTH_OK;
 }
@@ -435,17 +439,17 @@ static enum kth_status shake_hands(struct tls_session *session, struct error *er
 enum kth_status tls_read(struct tls_session *session, struct slice data, uint8_t *plain,
                          size_t *plain_size_out, struct error *err)
 {
-    size_t room = data.size + TLS_PLAIN_EXTRA;
+    size_t capacity = data.size + TLS_PLAIN_EXTRA;
     size_t got = 0;
     session->in = data;
     *plain_size_out = 0;
     if (!session->ready) {
-        enum kth_status status = shake_hands(session, err);
+        enum kth_status status = run_handshake(session, err);
         if (status != KTH_OK || !session->ready) return status;
     }
-    while (got < room) {
+    while (got < capacity) {
         size_t left = session->in.size;
-        ssize_t count = gnutls_record_recv(session->gnutls, plain + got, room - got);
+        ssize_t count = gnutls_record_recv(session->gnutls, plain + got, capacity - got);
         /* GnuTLS also returns GNUTLS_E_AGAIN after a record without data, such as a key update
          * or a ticket. More records may follow, so stop only when no input is left or none was
          * consumed. */
@@ -454,7 +458,7 @@ enum kth_status tls_read(struct tls_session *session, struct slice data, uint8_t
             *plain_size_out = got;
             return error_set(err, KTH_ERR_CLOSED, "connection closed by peer");
         }
-        if (count < 0 && is_over((int)count)) return refuse(session, (int)count, err);
+        if (count < 0 && is_fatal((int)count)) return fail_session(session, (int)count, err);
         if (count > 0) got += (size_t)count;
     }
     if (session->in.size > 0) {

@@ -105,8 +105,8 @@ struct gnutls_session_int; /* The struct behind gnutls_session_t. */
 /* Configures the server session @gnutls like a TLS_SERVER session, before its handshake. Returns a
  * reference to the credentials, which must be held as long as the session exists. Returns NULL on
  * failure, and the handshake must not start in that case. */
-struct tls_keys *tls_lend(const struct tls *tls, struct gnutls_session_int *gnutls);
-void tls_keys_return(struct tls_keys *keys); /* Releases the reference. Accepts NULL. */
+struct tls_keys *tls_keys_acquire(const struct tls *tls, struct gnutls_session_int *gnutls);
+void tls_keys_release(struct tls_keys *keys); /* Releases the reference. Accepts NULL. */
 
 /* The non-blocking socket from which such a session reads. */
 struct tls_source {
@@ -120,7 +120,7 @@ struct tls_source {
 void tls_read_from(struct gnutls_session_int *gnutls, struct tls_source *source);
 
 /* Returns true if the peer of @gnutls presented a valid client certificate from the CA. */
-bool tls_client_is_known(struct gnutls_session_int *gnutls);
+bool tls_client_is_verified(struct gnutls_session_int *gnutls);
 
 /* Works like tls_peer_user(), for a GnuTLS session. */
 bool tls_client_user(struct gnutls_session_int *gnutls, char name_out[TLS_USER_SIZE]);

@@ -7,51 +7,51 @@
 
 #define CAPACITY_MIN 16u
 
-struct write_piece *write_queue_at(const struct write_queue *queue, size_t place)
+struct write_piece *write_queue_at(const struct write_queue *queue, size_t position)
 {
-    return queue->room + queue->first + place;
+    return queue->pieces + queue->first + position;
 }
 
-static bool make_room(struct write_queue *queue)
+static bool reserve_one(struct write_queue *queue)
 {
     if (queue->first + queue->count < queue->capacity) return true;
     if (queue->first > 0 && queue->first >= queue->capacity / 2) {
-        memmove(queue->room, queue->room + queue->first, queue->count * sizeof(*queue->room));
+        memmove(queue->pieces, queue->pieces + queue->first, queue->count * sizeof(*queue->pieces));
         queue->first = 0;
         return true;
     }
     size_t capacity = queue->capacity == 0 ? CAPACITY_MIN : 2 * queue->capacity;
-    struct write_piece *room = realloc(queue->room, capacity * sizeof(*room));
-    if (room == NULL) return false;
-    queue->room = room;
+    struct write_piece *pieces = realloc(queue->pieces, capacity * sizeof(*pieces));
+    if (pieces == NULL) return false;
+    queue->pieces = pieces;
     queue->capacity = capacity;
     return true;
 }
 
-bool write_queue_insert(struct write_queue *queue, size_t place, struct write_piece piece)
+bool write_queue_insert(struct write_queue *queue, size_t position, struct write_piece piece)
 {
-    KTH_ASSERT(place <= queue->count);
-    KTH_ASSERT(place > 0 || queue->first_sent == 0);
-    if (!make_room(queue)) return false;
-    struct write_piece *at = write_queue_at(queue, place);
-    if (place < queue->count) memmove(at + 1, at, (queue->count - place) * sizeof(*at));
+    KTH_ASSERT(position <= queue->count);
+    KTH_ASSERT(position > 0 || queue->first_sent == 0);
+    if (!reserve_one(queue)) return false;
+    struct write_piece *at = write_queue_at(queue, position);
+    if (position < queue->count) memmove(at + 1, at, (queue->count - position) * sizeof(*at));
     *at = piece;
     queue->count++;
     queue->bytes += piece.size;
     return true;
 }
 
-void write_queue_remove(struct write_queue *queue, size_t place, size_t count)
+void write_queue_remove(struct write_queue *queue, size_t position, size_t count)
 {
-    KTH_ASSERT(place + count <= queue->count);
-    KTH_ASSERT(place > 0 || queue->first_sent == 0);
+    KTH_ASSERT(position + count <= queue->count);
+    KTH_ASSERT(position > 0 || queue->first_sent == 0);
     if (count == 0) return;
-    struct write_piece *at = write_queue_at(queue, place);
+    struct write_piece *at = write_queue_at(queue, position);
     for (size_t i = 0; i < count; i++) {
         queue->bytes -= at[i].size;
         free(at[i].memory);
     }
-    memmove(at, at + count, (queue->count - place - count) * sizeof(*at));
+    memmove(at, at + count, (queue->count - position - count) * sizeof(*at));
     queue->count -= count;
 }
 
@@ -98,6 +98,6 @@ void write_queue_release(struct write_queue *queue)
     for (size_t i = 0; i < queue->count; i++) {
         free(write_queue_at(queue, i)->memory);
     }
-    free(queue->room);
-    *queue = (struct write_queue){.room = NULL};
+    free(queue->pieces);
+    *queue = (struct write_queue){.pieces = NULL};
 }

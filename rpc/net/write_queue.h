@@ -15,7 +15,7 @@ struct write_piece {
 };
 
 struct write_queue { /* A zeroed struct is an empty queue. */
-    struct write_piece *room;
+    struct write_piece *pieces;
     size_t first; /* Array index of the first piece. */
     size_t count;
     size_t capacity;
@@ -25,14 +25,14 @@ struct write_queue { /* A zeroed struct is an empty queue. */
 };
 
 /* Returns the piece at the given position, where 0 is the next piece to send. */
-struct write_piece *write_queue_at(const struct write_queue *queue, size_t place);
+struct write_piece *write_queue_at(const struct write_queue *queue, size_t position);
 
 /* Inserts @piece at the given position, which may be the end of the queue. If allocation fails,
  * returns false and the caller keeps the piece. */
-bool write_queue_insert(struct write_queue *queue, size_t place, struct write_piece piece);
+bool write_queue_insert(struct write_queue *queue, size_t position, struct write_piece piece);
 
 /* Removes and frees @count pieces from the given position. None of them may be partly sent. */
-void write_queue_remove(struct write_queue *queue, size_t place, size_t count);
+void write_queue_remove(struct write_queue *queue, size_t position, size_t count);
 
 /* Fills @buffers with up to @count_max pieces from the front. Returns the number of buffers. */
 unsigned write_queue_gather(const struct write_queue *queue, size_t count_max, uv_buf_t *buffers,

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "rpc/net/address.h"
-#include "rpc/server/greeting.h"
 #include "rpc/server/handlers.h"
+#include "rpc/server/handshake.h"
 #include "rpc/server/server_internal.h"
 
 #define END_MS         5000u /* Time for the client to read the last bytes and close. */
@@ -13,7 +13,7 @@
 #define KEEPALIVE_S    30u
 #define IN_KEPT_BYTES  (16u * 1024) /* A larger input buffer is freed when it empties. */
 #define OVERRUN_FACTOR 4u /* Unsent responses may reach this multiple of write_queue_max. */
-#define SPARE_PART     8u /* Slow handshakes time out once only 1/8 of connections_max is free. */
+#define SPARE_DIVISOR  8u /* Slow handshakes time out once only 1/8 of connections_max is free. */
 #define SLACK_BYTES    (64u * 1024) /* A queued buffer with more unused space is shrunk. */
 
 static struct connection *connection_of(struct stream *stream)
@@ -60,7 +60,7 @@ const char *connection_client(const struct connection *connection, char *text)
     return address_show((const struct sockaddr *)&peer, text);
 }
 
-static void note(struct connection *connection, int level, const char *event, const char *why)
+static void log_client(struct connection *connection, int level, const char *event, const char *why)
 {
     char text[ADDRESS_SHOW_MAX];
     server_log_event(connection->server, level, "%s client=%s why=\"%s\"", event,
@@ -115,12 +115,12 @@ static void on_closed(struct stream *stream, const struct error *why)
     ring_remove(&connection->link);
     deadline_cancel(&connection->clock);
     deadline_cancel(&connection->stall);
-    greeting_end(connection);
+    handshake_end(connection);
     server->memory -= connection->memory;
     if (connection->counted) {
         server->stats.connections--;
     } else {
-        server->refusing--;
+        server->rejecting--;
     }
     id_table_release(&connection->by_id);
     buffer_release(&connection->in);
@@ -129,18 +129,20 @@ static void on_closed(struct stream *stream, const struct error *why)
     server_settle(server);
 }
 
-void connection_turn_away(struct connection *connection, enum kth_status status, const char *text)
+void connection_reject_quietly(struct connection *connection, enum kth_status status,
+                               const char *text)
 {
     if (connection->state >= CONNECTION_ENDING) return;
     connection_send_error(connection, FRAME_ERROR, 0, status, text);
     end(connection);
 }
 
-void connection_refuse(struct connection *connection, enum kth_status status, const char *text)
+void connection_reject(struct connection *connection, enum kth_status status, const char *text)
 {
     if (connection->state >= CONNECTION_ENDING) return;
-    note(connection, 2, "event=client_refused", text == NULL ? kth_status_text(status) : text);
-    connection_turn_away(connection, status, text);
+    log_client(connection, 2, "event=client_refused",
+               text == NULL ? kth_status_text(status) : text);
+    connection_reject_quietly(connection, status, text);
 }
 
 void connection_goodbye(struct connection *connection, enum kth_status status, const char *text)
@@ -151,10 +153,10 @@ void connection_goodbye(struct connection *connection, enum kth_status status, c
     connection_settle(connection);
 }
 
-void connection_sacrifice(struct connection *connection)
+void connection_evict(struct connection *connection)
 {
-    note(connection, 1, "event=client_stalled",
-         "connection memory is exhausted and this client has the most unread responses");
+    log_client(connection, 1, "event=client_stalled",
+               "connection memory is exhausted and this client has the most unread responses");
     connection_close(connection);
 }
 
@@ -170,11 +172,11 @@ static void clock_arm(struct connection *connection, uint32_t after_ms)
  *
  * The handshake can be slow during a connection storm or on a busy client machine. A rejected
  * client would only start over, which costs both sides more than waiting. */
-static bool wait_on(struct connection *connection)
+static bool extend_hello_timeout(struct connection *connection)
 {
     const struct server *server = connection->server;
     const struct server_options *options = &server->options;
-    uint32_t many = options->connections_max - options->connections_max / SPARE_PART;
+    uint32_t many = options->connections_max - options->connections_max / SPARE_DIVISOR;
     connection->waited_ms += options->hello_ms;
     if (connection->waited_ms >= options->idle_ms) return false;
     if (server->stats.connections >= many) return false;
@@ -189,13 +191,13 @@ static void on_clock(struct deadline *deadline)
     char text[80];
     switch (connection->state) {
     case CONNECTION_HELLO:
-        if (connection->doubt != NULL) {
-            greeting_again(connection);
+        if (connection->login_retry != NULL) {
+            handshake_retry(connection);
             break;
         }
-        if (wait_on(connection)) break;
+        if (extend_hello_timeout(connection)) break;
         (void)snprintf(text, sizeof(text), "no hello received within %u ms", connection->waited_ms);
-        connection_refuse(connection, KTH_ERR_TIMEOUT, text);
+        connection_reject(connection, KTH_ERR_TIMEOUT, text);
         break;
     case CONNECTION_OPEN:
         if (connection->by_id.count > 0 || connection_unsent(connection) > 0) {
@@ -216,7 +218,8 @@ static void on_stall(struct deadline *deadline)
     if (stream_queued_bytes(&connection->stream) == 0) return;
     uint64_t sent_bytes = stream_sent_bytes(&connection->stream);
     if (sent_bytes == connection->stall_sent_bytes) {
-        note(connection, 1, "event=client_stalled", "the client is not reading its responses");
+        log_client(connection, 1, "event=client_stalled",
+                   "the client is not reading its responses");
         connection_close(connection);
         return;
     }
@@ -241,8 +244,8 @@ void connection_send(struct connection *connection, const struct frame *frame)
     if (out->size == 0) (void)buffer_reserve(out, connection->out_hint);
     frame_encode(out, frame);
     if (out->failed) {
-        note(connection, 1, "event=client_stalled",
-             "the client's unread responses exceed the write queue limit");
+        log_client(connection, 1, "event=client_stalled",
+                   "the client's unread responses exceed the write queue limit");
         connection_close(connection);
         return;
     }
@@ -296,7 +299,8 @@ void connection_flush(struct connection *connection)
         connection->out_hint = size < STREAM_READ_BYTES ? size : STREAM_READ_BYTES;
         if (!stream_write(&connection->stream, bytes, size)) {
             if (connection->stream.state == STREAM_OPEN) {
-                note(connection, 1, "event=client_stalled", "the client's write queue is full");
+                log_client(connection, 1, "event=client_stalled",
+                           "the client's write queue is full");
             }
             connection_close(connection);
             return;
@@ -331,12 +335,12 @@ static void skip_if_large(struct connection *connection, struct slice rest, size
                           "this node has reached its memory limit for connections; retry later");
 }
 
-static void refuse_size(struct connection *connection, size_t payload_max)
+static void reject_too_large(struct connection *connection, size_t payload_max)
 {
     char text[96];
     (void)snprintf(text, sizeof(text), "the frame's payload is larger than the limit of %zu bytes",
                    payload_max);
-    connection_refuse(connection, KTH_ERR_TOO_LARGE, text);
+    connection_reject(connection, KTH_ERR_TOO_LARGE, text);
 }
 
 void connection_pause(struct connection *connection)
@@ -363,11 +367,11 @@ static size_t next_frame(struct connection *connection, struct slice rest, struc
     size_t size = rest.size == 0 ? 0 : frame_peek_size(rest, payload_max);
     if (size == 0) return 0;
     if (size == SIZE_MAX) {
-        refuse_size(connection, payload_max);
+        reject_too_large(connection, payload_max);
     } else if (rest.size < size) {
         skip_if_large(connection, rest, size);
     } else if (frame_decode(slice_of(rest.data, size), frame_out) != KTH_OK) {
-        connection_refuse(connection, KTH_ERR_FORMAT,
+        connection_reject(connection, KTH_ERR_FORMAT,
                           "a frame has an invalid checksum, type or size");
     } else if (frame_out->type == FRAME_REQUEST && is_full(connection)) {
         connection_pause(connection);
@@ -433,7 +437,7 @@ static void on_read(struct stream *stream, const uint8_t *data, size_t size)
         if (!connection->in.failed) take_kept_frames(connection);
     }
     if (connection->in.failed) {
-        connection_refuse(connection, KTH_ERR_NOMEM, NULL);
+        connection_reject(connection, KTH_ERR_NOMEM, NULL);
     }
     if (connection->state >= CONNECTION_ENDING) return;
     account(connection);
@@ -513,7 +517,7 @@ static struct connection *connection_new(struct server *server, bool counted)
         server->stats.connections++;
         server->stats.accepted++;
     } else {
-        server->refusing++;
+        server->rejecting++;
         server->stats.refused++;
     }
     return connection;
@@ -533,14 +537,14 @@ static struct stream_options stream_options_of(const struct server_options *opti
     };
 }
 
-bool connection_accept(struct server *server, int fd, enum kth_status refusal)
+bool connection_accept(struct server *server, int fd, enum kth_status rejection)
 {
-    struct connection *connection = connection_new(server, refusal == KTH_OK);
+    struct connection *connection = connection_new(server, rejection == KTH_OK);
     if (connection == NULL) return false;
     struct stream_options stream_options = stream_options_of(&server->options);
     stream_adopt(&connection->stream, &server->group, &stream_options, fd);
     clock_arm(connection, server->options.hello_ms);
-    if (refusal != KTH_OK) connection_refuse(connection, refusal, NULL);
+    if (rejection != KTH_OK) connection_reject(connection, rejection, NULL);
     return true;
 }
 
@@ -548,7 +552,7 @@ bool connection_adopt(struct server *server, int fd)
 {
     struct connection *connection = connection_new(server, true);
     if (connection == NULL) return false;
-    connection->is_inside = true;
+    connection->is_internal = true;
     struct stream_options stream_options = stream_options_of(&server->options);
     stream_options.tls = NULL;
     stream_adopt(&connection->stream, &server->group, &stream_options, fd);

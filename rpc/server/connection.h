@@ -3,7 +3,7 @@
  * A connection handles frames as they arrive, and writes its responses once per event-loop
  * iteration. It passes through these states:
  *
- * - HELLO: accepts only a hello of at most 1 KiB, within a timeout. See greeting.h.
+ * - HELLO: accepts only a hello of at most 1 KiB, within a timeout. See handshake.h.
  * - OPEN: serves requests. Leaving this state drops all outstanding requests.
  * - ENDING: sends the queued output and handles no more input.
  * - CLOSING: waits for the stream to close.
@@ -41,11 +41,11 @@ struct connection {
     struct ring dirty;   /* In server->dirty while there is output to flush. */
     struct ring resumed; /* In server->resumed, or in server->readers while a stale query waits. */
     enum connection_state state;
-    struct caller *caller; /* The authenticated client; NULL until login succeeds. */
-    struct doubt *doubt;   /* A failed login that is waiting for its retry, or NULL. */
+    struct caller *caller;           /* The authenticated client; NULL until login succeeds. */
+    struct login_retry *login_retry; /* A failed login that is waiting for its retry, or NULL. */
     bool paused;
-    bool goodbye;   /* The client was told to move to another node. */
-    bool is_inside; /* An internal connection from this process's HTTP server. */
+    bool goodbye;     /* The client was told to move to another node. */
+    bool is_internal; /* An internal connection from this process's HTTP server. */
     bool counted; /* Counts toward connections_max. False if it was accepted only to be rejected. */
     uint64_t skip_bytes; /* Remaining bytes of a frame that is being discarded. */
     struct buffer in;    /* Input that has not been handled yet. */
@@ -60,10 +60,10 @@ struct connection {
     size_t memory; /* This connection's share of server->memory. */
 };
 
-/* Takes ownership of @fd, a new connection to the client port. If @refusal is not KTH_OK, sends
+/* Takes ownership of @fd, a new connection to the client port. If @rejection is not KTH_OK, sends
  * that error and closes the connection. If allocation fails, returns false and the caller keeps
  * @fd. */
-bool connection_accept(struct server *server, int fd, enum kth_status refusal);
+bool connection_accept(struct server *server, int fd, enum kth_status rejection);
 
 /* Implements server_adopt(). If allocation fails, returns false and the caller keeps @fd. */
 bool connection_adopt(struct server *server, int fd);
@@ -82,10 +82,11 @@ void connection_send_wire_error(struct connection *connection, uint16_t type, ui
 
 /* Logs the reason, sends it in a connection-level FRAME_ERROR, and closes the connection
  * gracefully. Use this for protocol violations. */
-void connection_refuse(struct connection *connection, enum kth_status status, const char *text);
+void connection_reject(struct connection *connection, enum kth_status status, const char *text);
 
-/* Works like connection_refuse(), but logs nothing. */
-void connection_turn_away(struct connection *connection, enum kth_status status, const char *text);
+/* Works like connection_reject(), but logs nothing. */
+void connection_reject_quietly(struct connection *connection, enum kth_status status,
+                               const char *text);
 
 /* Sends FRAME_GOODBYE, at most once. The connection closes after its last response. */
 void connection_goodbye(struct connection *connection, enum kth_status status, const char *text);
@@ -113,7 +114,7 @@ void connection_resume(struct connection *connection);
 size_t connection_unsent(const struct connection *connection);
 
 /* Evicts the connection to free memory for the others. */
-void connection_sacrifice(struct connection *connection);
+void connection_evict(struct connection *connection);
 
 /* Drops the outstanding requests and closes the connection immediately. */
 void connection_close(struct connection *connection);

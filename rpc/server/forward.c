@@ -36,7 +36,7 @@ static uint64_t wait_until_ms(struct forward *forward)
     return since_ms + FORWARD_WAIT_MS;
 }
 
-static void note_leader(struct forward *forward, const struct service_leader *leader)
+static void track_leader(struct forward *forward, const struct service_leader *leader)
 {
     if (leader->id != 0) {
         forward->leaderless_ms = 0;
@@ -57,7 +57,7 @@ static uint8_t *unpark(struct forward *forward, struct request *request)
 {
     KTH_ASSERT(request->state == REQUEST_PARKED);
     uint8_t *bytes = request->bytes;
-    ring_remove(&request->place);
+    ring_remove(&request->wait_link);
     forward->server->memory -= request->byte_count;
     request->bytes = NULL;
     request->state = REQUEST_NEW;
@@ -71,7 +71,7 @@ static void park(struct forward *forward, struct request *request, uint8_t *byte
     request->byte_count = size;
     request->state = REQUEST_PARKED;
     forward->server->memory += size;
-    ring_add(&forward->parked, &request->place);
+    ring_add(&forward->parked, &request->wait_link);
     if (!deadline_is_armed(&forward->retry)) {
         deadline_arm(&forward->server->deadlines, &forward->retry, FORWARD_RETRY_MS);
     }
@@ -111,7 +111,7 @@ void forward_pump(struct forward *forward)
     /* A response can close a connection and drop its other requests, so always take the current
      * head of the list. */
     while (!ring_is_empty(&forward->unparked)) {
-        route_parked(forward, RING_OWNER(forward->unparked.next, struct request, place));
+        route_parked(forward, RING_OWNER(forward->unparked.next, struct request, wait_link));
     }
 }
 
@@ -127,7 +127,7 @@ void forward_init(struct forward *forward, struct server *server)
 }
 
 /* Retires one idle link, so that another user can open one. */
-static void make_room(struct forward *forward)
+static void retire_idle_link(struct forward *forward)
 {
     for (struct ring *at = forward->links.next; at != &forward->links; at = at->next) {
         struct forward_link *link = RING_OWNER(at, struct forward_link, link);
@@ -142,7 +142,7 @@ static void open_link(struct forward *forward, const struct service_leader *lead
 {
     if (forward->stopping || now_ms(forward) < forward->connect_after_ms) return;
     if (forward->link_count >= FORWARD_LINKS_MAX) {
-        make_room(forward);
+        retire_idle_link(forward);
         return;
     }
     struct forward_link *link = forward_link_open(forward, leader->id, leader->address, user);
@@ -154,14 +154,14 @@ static void open_link(struct forward *forward, const struct service_leader *lead
     forward->link_count++;
 }
 
-static bool was_refused(const struct forward *forward, struct slice user)
+static bool was_rejected(const struct forward *forward, struct slice user)
 {
-    return now_ms(forward) < forward->refusal.until_ms &&
-           slice_equal(slice_text(forward->refusal.user), user);
+    return now_ms(forward) < forward->rejection.until_ms &&
+           slice_equal(slice_text(forward->rejection.user), user);
 }
 
-static bool waits_in_the_way(const struct forward *forward, const struct forward_link *link,
-                             const struct request *request)
+static bool too_many_blocking(const struct forward *forward, const struct forward_link *link,
+                              const struct request *request)
 {
     uint32_t waiting_max = link->in_flight_max - link->in_flight_max / 4;
     return request->blocks && link->state == LINK_READY &&
@@ -176,10 +176,10 @@ bool forward_send(struct forward *forward, struct request *request, struct slice
     bool connecting = false;
     uint32_t count = 0;
     leader_of(forward, &leader);
-    note_leader(forward, &leader);
+    track_leader(forward, &leader);
     if (leader.id == 0 || leader.is_self || leader.address.size == 0) return false;
-    if (was_refused(forward, user)) {
-        request_fail(request, KTH_ERR_REFUSED, forward->refusal.why);
+    if (was_rejected(forward, user)) {
+        request_fail(request, KTH_ERR_REFUSED, forward->rejection.why);
         return true;
     }
     for (struct ring *at = forward->links.next; at != &forward->links; at = at->next) {
@@ -187,13 +187,13 @@ bool forward_send(struct forward *forward, struct request *request, struct slice
         if (link->retired || !leads_to(link, &leader)) continue;
         if (!slice_equal(slice_of(link->user, link->user_size), user)) continue;
         count++;
-        if (waits_in_the_way(forward, link, request)) {
+        if (too_many_blocking(forward, link, request)) {
             request_fail(request, KTH_ERR_OVERLOADED,
                          "too many blocking requests are being forwarded through this node; "
                          "connect to the leader directly");
             return true;
         }
-        if (forward_link_has_room(link)) return forward_link_send(link, request, bytes);
+        if (forward_link_has_capacity(link)) return forward_link_send(link, request, bytes);
         if (link->state < LINK_READY) connecting = true;
     }
     if (!connecting && count < FORWARD_USER_MAX) open_link(forward, &leader, user);
@@ -214,7 +214,7 @@ void forward_leader_changed(struct forward *forward)
 {
     struct service_leader leader = {0};
     leader_of(forward, &leader);
-    note_leader(forward, &leader);
+    track_leader(forward, &leader);
     struct ring *next = NULL;
     for (struct ring *at = forward->links.next; at != &forward->links; at = next) {
         struct forward_link *link = RING_OWNER(at, struct forward_link, link);
@@ -250,16 +250,16 @@ void forward_link_closed(struct forward *forward, struct forward_link *link)
     server_settle(forward->server);
 }
 
-void forward_link_refused(struct forward *forward, struct forward_link *link, struct slice why)
+void forward_link_rejected(struct forward *forward, struct forward_link *link, struct slice why)
 {
     const struct service *service = forward->server->options.service;
     link->was_ready = true; /* Do not delay the links of other users. */
     if (!service->ops->is_current(service)) return;
-    (void)snprintf(forward->refusal.user, sizeof(forward->refusal.user), "%.*s",
+    (void)snprintf(forward->rejection.user, sizeof(forward->rejection.user), "%.*s",
                    (int)link->user_size, link->user);
-    (void)snprintf(forward->refusal.why, sizeof(forward->refusal.why), "%.*s", (int)why.size,
+    (void)snprintf(forward->rejection.why, sizeof(forward->rejection.why), "%.*s", (int)why.size,
                    (const char *)why.data);
-    forward->refusal.until_ms = now_ms(forward) + BACKOFF_MS;
+    forward->rejection.until_ms = now_ms(forward) + BACKOFF_MS;
     forward_pump(forward);
 }
 

@@ -24,8 +24,8 @@
 #include "rpc/server/requests.h"
 
 #define FORWARD_LINKS_MAX 256u
-#define FORWARD_USER_MAX \
-    32u /* Links per user. Each link carries as many requests as the leader allows per connection. */
+/* Links per user. Each link carries as many requests as the leader allows per connection. */
+#define FORWARD_USER_MAX 32u
 #define FORWARD_WAIT_MS  3000u /* An election takes one or two election timeouts. */
 #define FORWARD_RETRY_MS 50u   /* Parked requests are retried at least this often. */
 
@@ -43,7 +43,7 @@ struct forward {
         uint64_t until_ms;     /* Until then, this user's requests fail immediately. */
         char user[SERVICE_USER_MAX + 1];
         char why[WIRE_TEXT_MAX + 1];
-    } refusal;
+    } rejection;
     uint64_t leaderless_ms; /* When the node lost its leader, or 0 if it has one. */
     struct deadline retry;
     bool leader_is_old; /* Set while opening links to a leader that runs a release before 0.3. */
@@ -77,7 +77,7 @@ void forward_stop(struct forward *forward);
 /* ---- Link events ---- */
 void forward_link_ready(struct forward *forward, struct forward_link *link);
 void forward_link_closed(struct forward *forward, struct forward_link *link);
-void forward_link_refused(struct forward *forward, struct forward_link *link, struct slice why);
+void forward_link_rejected(struct forward *forward, struct forward_link *link, struct slice why);
 void forward_link_is_old(struct forward *forward, struct forward_link *link);
 
 #endif

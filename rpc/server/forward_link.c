@@ -44,7 +44,7 @@ static void detach(struct forward_link *link, struct request *request)
     KTH_ASSERT(request->state == REQUEST_FORWARDED);
     KTH_ASSERT(request->via == link);
     id_table_remove(&link->sent, &request->by_sent_id);
-    ring_remove(&request->place);
+    ring_remove(&request->wait_link);
     link->forward->sent_count--;
     if (request->blocks) link->forward->waiting_count--;
     request->via = NULL;
@@ -56,7 +56,7 @@ static void detach(struct forward_link *link, struct request *request)
 static void fail_sent(struct forward_link *link)
 {
     while (!ring_is_empty(&link->requests)) {
-        struct request *request = RING_OWNER(link->requests.next, struct request, place);
+        struct request *request = RING_OWNER(link->requests.next, struct request, wait_link);
         detach(link, request);
         if (request_is_write(request)) {
             request_fail(request, KTH_ERR_UNKNOWN,
@@ -136,7 +136,7 @@ void forward_link_flush(struct forward_link *link)
 
 /* Sends the client's address in a ping, so that the leader logs that address instead of this
  * node's. The request is forwarded even if this fails. */
-static void name_client(struct forward_link *link, const struct request *request)
+static void send_client_address(struct forward_link *link, const struct request *request)
 {
     const struct service *service = server_of(link)->options.service;
     if (service->ops->client == NULL) return;
@@ -148,7 +148,7 @@ static void name_client(struct forward_link *link, const struct request *request
 
 bool forward_link_send(struct forward_link *link, struct request *request, struct slice bytes)
 {
-    KTH_ASSERT(forward_link_has_room(link));
+    KTH_ASSERT(forward_link_has_capacity(link));
     KTH_ASSERT(request->state == REQUEST_NEW);
     struct server *server = server_of(link);
     size_t unsent = link->out.size + stream_queued_bytes(&link->stream);
@@ -165,7 +165,7 @@ bool forward_link_send(struct forward_link *link, struct request *request, struc
     };
     request->by_sent_id.id = frame.request_id;
     if (!id_table_add(&link->sent, &request->by_sent_id)) return false;
-    name_client(link, request);
+    send_client_address(link, request);
     if (!put(link, &frame)) {
         id_table_remove(&link->sent, &request->by_sent_id);
         return false;
@@ -173,7 +173,7 @@ bool forward_link_send(struct forward_link *link, struct request *request, struc
     link->forward->id_last++;
     link->forward->sent_count++;
     if (request->blocks) link->forward->waiting_count++;
-    ring_add(&link->requests, &request->place);
+    ring_add(&link->requests, &request->wait_link);
     request->via = link;
     request->state = REQUEST_FORWARDED;
     return true;
@@ -190,7 +190,7 @@ void forward_link_recall(struct forward_link *link, struct request *request)
 
 /* ---- Handshake ---- */
 
-static void say_hello(struct forward_link *link)
+static void send_hello(struct forward_link *link)
 {
     struct buffer payload;
     const struct service *service = server_of(link)->options.service;
@@ -224,8 +224,8 @@ static void handle_welcome(struct forward_link *link, const struct frame *frame)
             status = error.status;
         }
         forward_link_close(link, kth_status_text(status));
-        if (status == KTH_ERR_REFUSED) forward_link_refused(link->forward, link, error.text);
-        if (link->asks && frame->type == FRAME_ERROR && status == KTH_ERR_FORMAT) {
+        if (status == KTH_ERR_REFUSED) forward_link_rejected(link->forward, link, error.text);
+        if (link->probing && frame->type == FRAME_ERROR && status == KTH_ERR_FORMAT) {
             forward_link_is_old(link->forward, link);
         }
         return;
@@ -253,7 +253,7 @@ static bool is_current(const struct forward_link *link)
     return service->ops->is_current(service);
 }
 
-static void handle_answer(struct forward_link *link, const struct frame *frame)
+static void handle_response(struct forward_link *link, const struct frame *frame)
 {
     struct wire_error error;
     struct id_link *found = id_table_find(&link->sent, frame->request_id);
@@ -269,7 +269,7 @@ static void handle_answer(struct forward_link *link, const struct frame *frame)
     struct request *request = RING_OWNER(found, struct request, by_sent_id);
     detach(link, request);
     if (frame->type == FRAME_RESULT) {
-        request_answer(request, frame->payload);
+        request_respond(request, frame->payload);
     } else if (error.status == KTH_ERR_REFUSED && !is_current(link)) {
         request_fail(request, KTH_ERR_UNAVAILABLE, NULL);
     } else {
@@ -280,18 +280,18 @@ static void handle_answer(struct forward_link *link, const struct frame *frame)
 
 static void handle_frame_of_leader(struct forward_link *link, const struct frame *frame)
 {
-    if (link->asks && frame->type == FRAME_PONG) {
-        link->asks = false;
-        say_hello(link);
+    if (link->probing && frame->type == FRAME_PONG) {
+        link->probing = false;
+        send_hello(link);
         return;
     }
-    if (link->state == LINK_GREETING) {
+    if (link->state == LINK_HANDSHAKING) {
         handle_welcome(link, frame);
         return;
     }
     switch (frame->type) {
     case FRAME_RESULT:
-    case FRAME_ERROR: handle_answer(link, frame); break;
+    case FRAME_ERROR: handle_response(link, frame); break;
     case FRAME_GOODBYE: forward_link_retire(link); break;
     case FRAME_PING: {
         struct frame pong = *frame;
@@ -360,13 +360,13 @@ static void on_connected(struct stream *stream)
     struct forward_link *link = link_of(stream);
     const struct frame ping = {.type = FRAME_PING};
     if (link->state == LINK_CLOSING) return;
-    link->state = LINK_GREETING;
+    link->state = LINK_HANDSHAKING;
     clock_arm(link, time_left_ms(link));
     /* Probe with a ping before sending the admin token in plaintext. A plain node port responds,
      * but a TLS port does not. */
-    link->asks = server_of(link)->options.tls == NULL && link->user_size > 0 && !link->is_old;
-    if (!link->asks) {
-        say_hello(link);
+    link->probing = server_of(link)->options.tls == NULL && link->user_size > 0 && !link->is_old;
+    if (!link->probing) {
+        send_hello(link);
     } else if (!put(link, &ping)) {
         forward_link_close(link, "out of memory while sending a ping");
     }

@@ -1,8 +1,8 @@
 /* forward_link.h - One forwarding connection from this node to the leader's client port.
  *
- * A link passes through the states RESOLVING, CONNECTING (to each address in turn), GREETING, READY
- * and CLOSING. It can be retired in any state except CLOSING. A retired link takes no new requests,
- * and closes after its last response or after FORWARD_RETIRE_MS. Loop thread only. */
+ * A link passes through the states RESOLVING, CONNECTING (to each address in turn), HANDSHAKING,
+ * READY and CLOSING. It can be retired in any state except CLOSING. A retired link takes no new
+ * requests, and closes after its last response or after FORWARD_RETIRE_MS. Loop thread only. */
 #ifndef KTH_RPC_SERVER_FORWARD_LINK_H
 #define KTH_RPC_SERVER_FORWARD_LINK_H
 
@@ -19,15 +19,15 @@
 
 #define FORWARD_CONNECT_MS 2000u /* Timeout from DNS lookup to welcome. */
 #define FORWARD_RETIRE_MS  500u
-#define FORWARD_PING_MS \
-    5000u /* Maximum ping interval. The link closes if the leader stays silent until the next ping. */
+/* Maximum ping interval. The link closes if the leader stays silent until the next ping. */
+#define FORWARD_PING_MS 5000u
 
 #define FORWARD_UNUSED_MS 60000u /* A user's link closes after being idle this long. */
 
 enum forward_link_state {
     LINK_RESOLVING,
     LINK_CONNECTING,
-    LINK_GREETING,
+    LINK_HANDSHAKING,
     LINK_READY,
     LINK_CLOSING,
 };
@@ -42,8 +42,8 @@ struct forward_link {
     enum forward_link_state state;
     bool retired;
     bool was_ready;
-    bool asks; /* A ping is probing whether the port is plain TCP. The hello waits for the pong. */
-    bool is_old; /* The leader runs a release before 0.3, which needs the hello first. */
+    bool probing; /* The hello waits until a pong shows that the port is plain TCP. */
+    bool is_old;  /* The leader predates release 0.3 and needs the hello first. */
     uint64_t leader_id;
     uint64_t used_ms;  /* Event-loop time of the last request. */
     uint8_t user_size; /* 0 for anonymous clients. */
@@ -70,7 +70,7 @@ struct forward_link {
 struct forward_link *forward_link_open(struct forward *forward, uint64_t leader_id,
                                        struct slice address, struct slice user);
 
-static inline bool forward_link_has_room(const struct forward_link *link)
+static inline bool forward_link_has_capacity(const struct forward_link *link)
 {
     return link->state == LINK_READY && !link->retired && link->sent.count < link->in_flight_max;
 }

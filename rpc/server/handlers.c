@@ -4,7 +4,7 @@
 
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/command.h"
-#include "rpc/server/greeting.h"
+#include "rpc/server/handshake.h"
 #include "rpc/server/server_internal.h"
 
 #define FLAGS_KNOWN (FRAME_FLAG_FORWARDED | FRAME_FLAG_STALE)
@@ -13,7 +13,7 @@
 
 /* Returns the reason why a client may not send @command in @frame, or NULL if the request is
  * valid. */
-static const char *fault_of(const struct frame *frame, const struct command *command)
+static const char *request_error(const struct frame *frame, const struct command *command)
 {
     if ((frame->flags & ~FLAGS_KNOWN) != 0) return "the frame has unknown flags";
     if (command_info(command->type)->kind == COMMAND_KIND_LEADERS) {
@@ -25,15 +25,15 @@ static const char *fault_of(const struct frame *frame, const struct command *com
     return NULL;
 }
 
-static void answer_stale(struct connection *connection, const struct frame *frame,
-                         const struct command *query)
+static void respond_stale(struct connection *connection, const struct frame *frame,
+                          const struct command *query)
 {
     struct service *service = connection->server->options.service;
-    struct service_ask ask = {connection->caller, query, true};
+    struct service_call call = {connection->caller, query, true};
     struct buffer result;
     struct error err;
     buffer_init(&result, FRAME_RESULT_BYTES_MAX);
-    enum kth_status status = service->ops->query_stale(service, &ask, &result, &err);
+    enum kth_status status = service->ops->query_stale(service, &call, &result, &err);
     if (status != KTH_OK) {
         connection_send_error(connection, FRAME_ERROR, frame->request_id, status, err.text);
     } else if (result.failed) {
@@ -78,7 +78,7 @@ static void start_request(struct connection *connection, const struct frame *fra
 }
 
 /* Returns true if this node answers from memory. A backup waits for the disk, even a stale one. */
-static bool is_answered_at_once(const struct frame *frame, uint16_t type)
+static bool is_served_locally(const struct frame *frame, uint16_t type)
 {
     if ((frame->flags & FRAME_FLAG_STALE) != 0) return type != QUERY_BACKUP;
     return type == QUERY_CLUSTER || type == QUERY_NODE || type == QUERY_HISTORY ||
@@ -103,7 +103,7 @@ static void handle_request(struct connection *connection, const struct frame *fr
     const char *why = NULL;
 
     if (id == 0 || id_table_find(&connection->by_id, id) != NULL) {
-        connection_refuse(connection, KTH_ERR_INVALID,
+        connection_reject(connection, KTH_ERR_INVALID,
                           id == 0 ? "the request id must not be 0"
                                   : "the request id is already used by an outstanding request");
         return;
@@ -121,7 +121,7 @@ static void handle_request(struct connection *connection, const struct frame *fr
         return;
     }
     if (status == KTH_OK) {
-        why = fault_of(frame, &command);
+        why = request_error(frame, &command);
         if (why != NULL) status = KTH_ERR_INVALID;
     }
     if (status == KTH_OK && service->ops->check != NULL) {
@@ -130,16 +130,16 @@ static void handle_request(struct connection *connection, const struct frame *fr
     }
     if (status != KTH_OK) {
         connection_send_error(connection, FRAME_ERROR, id, status, why);
-    } else if (is_answered_at_once(frame, command.type)) {
+    } else if (is_served_locally(frame, command.type)) {
         server->stats.requests++;
-        answer_stale(connection, frame, &command);
+        respond_stale(connection, frame, &command);
     } else {
         start_request(connection, frame, &command);
     }
 }
 
 /* Fails a command that needs a higher feature level than the cluster has. */
-static void refuse_as_new(struct request *request, struct slice command)
+static void reject_feature_level(struct request *request, struct slice command)
 {
     char text[192];
     (void)snprintf(text, sizeof(text),
@@ -154,12 +154,12 @@ bool request_route(struct request *request, const struct command *command)
     struct server *server = request->connection->server;
     struct service *service = server->options.service;
     bool stale = (request->flags & FRAME_FLAG_STALE) != 0;
-    struct service_ask ask = {request->connection->caller, command, stale};
+    struct service_call call = {request->connection->caller, command, stale};
     struct error err = {.status = KTH_OK};
     KTH_ASSERT(request->state == REQUEST_NEW);
     enum kth_status status = request_is_write(request)
-                                 ? service->ops->submit(service, &ask, &request->service, &err)
-                                 : service->ops->query(service, &ask, &request->service, &err);
+                                 ? service->ops->submit(service, &call, &request->service, &err)
+                                 : service->ops->query(service, &call, &request->service, &err);
     if (status == KTH_OK) {
         request->state = REQUEST_SERVICE;
         return true;
@@ -171,7 +171,7 @@ bool request_route(struct request *request, const struct command *command)
         return forward_send(&server->forward, request, command->bytes);
     }
     if (status == KTH_ERR_VERSION) {
-        refuse_as_new(request, command->bytes);
+        reject_feature_level(request, command->bytes);
     } else {
         request_fail(request, status, err.status == status ? err.text : NULL);
     }
@@ -191,7 +191,7 @@ void handle_frame(struct connection *connection, const struct frame *frame)
 {
     char text[64];
     if (connection->state == CONNECTION_HELLO) {
-        greeting_begin(connection, frame);
+        handshake_begin(connection, frame);
         return;
     }
     switch (frame->type) {
@@ -201,7 +201,7 @@ void handle_frame(struct connection *connection, const struct frame *frame)
         struct frame pong = *frame;
         const struct service_ops *ops = connection->server->options.service->ops;
         if (frame->payload.size > 0 && ops->speak_for != NULL) {
-            ops->speak_for(connection->caller, connection->is_inside, frame->payload);
+            ops->speak_for(connection->caller, connection->is_internal, frame->payload);
         }
         pong.type = FRAME_PONG;
         connection_send(connection, &pong);
@@ -210,7 +210,7 @@ void handle_frame(struct connection *connection, const struct frame *frame)
     case FRAME_PONG: break;
     default:
         (void)snprintf(text, sizeof(text), "unexpected frame type %u from a client", frame->type);
-        connection_refuse(connection, KTH_ERR_FORMAT, text);
+        connection_reject(connection, KTH_ERR_FORMAT, text);
         break;
     }
 }

@@ -31,7 +31,7 @@ void request_pool_release(struct request_pool *pool)
     pool->free_count = 0;
 }
 
-static struct request *take(struct request_pool *pool)
+static struct request *pool_get(struct request_pool *pool)
 {
     if (ring_is_empty(&pool->free)) return malloc(sizeof(struct request));
     struct request *request = RING_OWNER(pool->free.next, struct request, link);
@@ -41,7 +41,7 @@ static struct request *take(struct request_pool *pool)
     return request;
 }
 
-static void give_back(struct request_pool *pool, struct request *request)
+static void pool_put(struct request_pool *pool, struct request *request)
 {
     if (pool->free_count == POOL_FREE_MAX) {
         free(request);
@@ -53,7 +53,7 @@ static void give_back(struct request_pool *pool, struct request *request)
 
 /* Unlinks a request and returns it to the pool. This must happen before the response is sent,
  * because a failed send closes the connection and drops all requests that are still linked. */
-static void strike(struct request *request)
+static void unlink_request(struct request *request)
 {
     KTH_ASSERT(request->state == REQUEST_NEW);
     KTH_ASSERT(request->bytes == NULL);
@@ -63,7 +63,7 @@ static void strike(struct request *request)
     id_table_remove(&connection->by_id, &request->by_id);
     ring_remove(&request->link);
     request->state = REQUEST_FREE;
-    give_back(&server->pool, request);
+    pool_put(&server->pool, request);
     KTH_ASSERT(server->request_count > 0);
     server->request_count--;
 }
@@ -75,7 +75,7 @@ static void on_answer(struct service_request *service, enum kth_status status, s
     KTH_ASSERT(request->state == REQUEST_SERVICE);
     request->state = REQUEST_NEW;
     if (status == KTH_OK) {
-        request_answer(request, result);
+        request_respond(request, result);
     } else {
         request_fail(request, status, NULL);
     }
@@ -97,7 +97,7 @@ static void on_deadline(struct deadline *deadline)
 struct request *request_new(struct connection *connection, uint64_t id, uint32_t deadline_ms)
 {
     struct server *server = connection->server;
-    struct request *request = take(&server->pool);
+    struct request *request = pool_get(&server->pool);
     if (request == NULL) return NULL;
     *request = (struct request){
         .service = {.answer = on_answer},
@@ -109,7 +109,7 @@ struct request *request_new(struct connection *connection, uint64_t id, uint32_t
         free(request);
         return NULL;
     }
-    ring_init(&request->place);
+    ring_init(&request->wait_link);
     ring_add(&connection->requests, &request->link);
     deadline_init(&request->deadline, on_deadline);
     deadline_arm(&server->deadlines, &request->deadline, deadline_ms);
@@ -118,11 +118,11 @@ struct request *request_new(struct connection *connection, uint64_t id, uint32_t
     return request;
 }
 
-void request_answer(struct request *request, struct slice result)
+void request_respond(struct request *request, struct slice result)
 {
     struct connection *connection = request->connection;
     struct frame frame = {.request_id = request->by_id.id, .type = FRAME_RESULT, .payload = result};
-    strike(request);
+    unlink_request(request);
     connection_send(connection, &frame);
     connection_settle(connection);
 }
@@ -132,7 +132,7 @@ void request_fail(struct request *request, enum kth_status status, const char *t
     struct connection *connection = request->connection;
     uint64_t id = request->by_id.id;
     if (status == KTH_ERR_OVERLOADED) connection->server->stats.refused++;
-    strike(request);
+    unlink_request(request);
     connection_send_error(connection, FRAME_ERROR, id, status, text);
     connection_settle(connection);
 }
@@ -141,7 +141,7 @@ void request_fail_as(struct request *request, const struct wire_error *error)
 {
     struct connection *connection = request->connection;
     uint64_t id = request->by_id.id;
-    strike(request);
+    unlink_request(request);
     connection_send_wire_error(connection, FRAME_ERROR, id, error);
     connection_settle(connection);
 }
@@ -150,7 +150,7 @@ void request_drop(struct request *request)
 {
     struct connection *connection = request->connection;
     request_recall(request);
-    strike(request);
+    unlink_request(request);
     connection_settle(connection);
 }
 

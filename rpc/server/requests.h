@@ -1,7 +1,7 @@
 /* requests.h - The lifecycle of a request in the RPC server.
  *
  * Each request gets exactly one response, unless it is canceled or its connection closes. A request
- * starts when its frame is read. It ends with request_answer(), request_fail() or request_drop(),
+ * starts when its frame is read. It ends with request_respond(), request_fail() or request_drop(),
  * which return its memory to the server's pool. The state says which component holds the request,
  * and that component must release the request before it ends:
  *
@@ -38,7 +38,7 @@ struct request {
     struct connection *connection;
     struct id_link by_id;      /* In the connection's table, keyed by the client's id. */
     struct ring link;          /* In the connection's list or in the pool. */
-    struct ring place;         /* In the parked list or in a link's list. */
+    struct ring wait_link;     /* In the parked list or in a link's list. */
     struct id_link by_sent_id; /* In the link's table, keyed by the forwarded id. */
     struct forward_link *via;  /* The link, while FORWARDED. */
     struct deadline deadline;  /* The request fails when this expires. */
@@ -66,7 +66,7 @@ struct request *request_new(struct connection *connection, uint64_t id, uint32_t
 
 /* Complete a request, either with one encoded result or with an error. If @text is NULL, the error
  * has the default message for @status. */
-void request_answer(struct request *request, struct slice result);
+void request_respond(struct request *request, struct slice result);
 void request_fail(struct request *request, enum kth_status status, const char *text);
 
 /* Completes a request with an error from another node, keeping that node's message and leader. */

@@ -7,13 +7,13 @@
 
 #include "raft_fsm/base/assert.h"
 #include "rpc/net/address.h"
-#include "rpc/server/greeting.h"
+#include "rpc/server/handshake.h"
 #include "rpc/server/server_internal.h"
 
-#define RELIEVE_MS        100u /* Minimum interval between evictions. */
-#define RELIEVE_BYTES_MIN (1024u * 1024)
-#define TICK_MS           20u
-#define REFUSING_MAX      64u /* Excess connections that may be waiting for their error at once. */
+#define EVICT_MS        100u /* Minimum interval between evictions. */
+#define EVICT_BYTES_MIN (1024u * 1024)
+#define TICK_MS         20u
+#define REJECTING_MAX   64u /* Excess connections that may be waiting for their error at once. */
 
 void server_log_event(struct server *server, int level, const char *format, ...)
 {
@@ -127,13 +127,13 @@ void server_wake(struct server *server)
 
 /* Evicts the connection with the most unsent responses if memory is low. Clients that request much
  * and read little cause the shortage, so closing the worst one protects the others. */
-static void relieve(struct server *server)
+static void evict_if_needed(struct server *server)
 {
     struct connection *worst = NULL;
-    size_t most = RELIEVE_BYTES_MIN;
+    size_t most = EVICT_BYTES_MIN;
     uint64_t now_ms = uv_now(server->options.loop);
-    if (!server_memory_short(server) || now_ms - server->relieved_ms < RELIEVE_MS) return;
-    server->relieved_ms = now_ms;
+    if (!server_memory_short(server) || now_ms - server->evicted_ms < EVICT_MS) return;
+    server->evicted_ms = now_ms;
     for (struct ring *at = server->connections.next; at != &server->connections; at = at->next) {
         struct connection *connection = RING_OWNER(at, struct connection, link);
         size_t unsent = connection_unsent(connection);
@@ -141,7 +141,7 @@ static void relieve(struct server *server)
         most = unsent;
         worst = connection;
     }
-    if (worst != NULL) connection_sacrifice(worst);
+    if (worst != NULL) connection_evict(worst);
 }
 
 static void on_later(struct deadline *deadline)
@@ -164,8 +164,8 @@ static void resume_readers(struct server *server)
 static void on_prepare(uv_prepare_t *prepare)
 {
     struct server *server = prepare->data;
-    greeting_review(server);
-    relieve(server);
+    handshake_review_access(server);
+    evict_if_needed(server);
     resume_readers(server);
     struct ring flushed;
     ring_init(&flushed);
@@ -190,15 +190,15 @@ static void on_prepare(uv_prepare_t *prepare)
 static void on_connection(void *context, int fd)
 {
     struct server *server = context;
-    enum kth_status refusal = KTH_OK;
+    enum kth_status rejection = KTH_OK;
     if (server->stats.connections >= server->options.connections_max ||
         server_memory_short(server)) {
-        refusal = KTH_ERR_OVERLOADED;
+        rejection = KTH_ERR_OVERLOADED;
         server_log_event(server, 1, "event=client_refused connections=%u buffer_bytes=%llu",
                          server->stats.connections, (unsigned long long)server->memory);
     }
-    bool too_many = refusal != KTH_OK && server->refusing >= REFUSING_MAX;
-    if (!too_many && connection_accept(server, fd, refusal)) return;
+    bool too_many = rejection != KTH_OK && server->rejecting >= REJECTING_MAX;
+    if (!too_many && connection_accept(server, fd, rejection)) return;
     server->stats.refused++;
     (void)close(fd);
 }
@@ -213,7 +213,7 @@ void server_options_init(struct server_options *options)
         .write_queue_max = 16u * 1024 * 1024,
         .memory_max = 1024ull * 1024 * 1024,
         .hello_ms = 5000,
-        .doubt_ms = 500,
+        .login_retry_ms = 500,
         .idle_ms = 60000,
         .write_stall_ms = 30000,
         .request_ms_max = 60000,
@@ -242,7 +242,7 @@ static void init(struct server *server, const struct server_options *options)
     uv_loop_t *loop = options->loop;
     server->options = *options;
     ring_init(&server->connections);
-    ring_init(&server->doubts);
+    ring_init(&server->login_retries);
     ring_init(&server->dirty);
     ring_init(&server->dirty_links);
     ring_init(&server->resumed);

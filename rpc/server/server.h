@@ -36,7 +36,7 @@ struct server_options {
     /* Hello timeout, which extends to idle_ms while more than 1/8 of connections_max is free.
      * Default 5000. */
     uint32_t hello_ms;
-    uint32_t doubt_ms; /* Delay before a failed login is retried. Default 500. */
+    uint32_t login_retry_ms; /* Delay before a failed login is retried. Default 500. */
     /* Timeout for a connection without input or outstanding requests. Default 60,000. */
     uint32_t idle_ms;
     uint32_t write_stall_ms; /* Default 30,000. */

@@ -31,13 +31,13 @@ struct server {
     struct request_pool pool;
     struct forward forward;
     bool leader_changed;
-    struct ring doubts; /* Failed logins that are waiting for their retry. */
-    uint32_t doubt_count;
+    struct ring login_retries; /* Failed logins that are waiting for their retry. */
+    uint32_t login_retry_count;
     uint64_t rights_index;  /* The service's value when connections were last checked. */
-    uint32_t refusing;      /* Connections that were accepted only to be rejected. */
+    uint32_t rejecting;     /* Connections that were accepted only to be rejected. */
     uint32_t request_count; /* Outstanding requests of all connections. */
     uint64_t memory;        /* Bytes in connection buffers and parked requests. */
-    uint64_t relieved_ms;   /* Event-loop time of the last eviction check. */
+    uint64_t evicted_ms;    /* Event-loop time of the last eviction check. */
     struct server_stats stats;
     struct deadline grace; /* End of the drain's grace period. */
     void (*drained)(void *context);

@@ -81,7 +81,7 @@ static int compare(const void *a, const void *b)
 static void wait_for_room(size_t bytes)
 {
     uint64_t end = uv_hrtime() + WAIT_SECONDS_MAX * 1000000000ull;
-    while (wal_room_bytes(bench.wal) < bytes) {
+    while (wal_free_bytes(bench.wal) < bytes) {
         if (uv_hrtime() > end) die("no segment became ready: is the disk full?");
         wal_upkeep(bench.wal, uv_hrtime() / 1000000);
         (void)uv_run(&bench.loop, UV_RUN_NOWAIT);

@@ -27,7 +27,7 @@ static uint8_t *encode_again(const struct peer_message *message, size_t *size_ou
     case PEER_FRAME_SNAPSHOT_BEGIN: return peer_encode_snapshot_begin(&message->begin, size_out);
     case PEER_FRAME_SNAPSHOT_CHUNK: return peer_encode_snapshot_chunk(&message->chunk, size_out);
     case PEER_FRAME_SNAPSHOT_ACK: return peer_encode_snapshot_ack(&message->ack, size_out);
-    case PEER_FRAME_ROOM: return peer_encode_room(&message->room, size_out);
+    case PEER_FRAME_CAPACITY: return peer_encode_capacity(&message->room, size_out);
     case PEER_FRAME_PASS: return peer_encode_pass(&message->pass, size_out);
     case PEER_FRAME_VITALS: return peer_encode_vitals(&message->vitals, size_out);
     default: abort();

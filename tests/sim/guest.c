@@ -20,7 +20,7 @@ struct slice guest_name(unsigned guest)
 struct slice guest_token(unsigned guest)
 {
     static char token[SECRET_TOKEN_SIZE];
-    (void)snprintf(token, sizeof(token), "%s%064x", SECRET_TOKEN_START, guest);
+    (void)snprintf(token, sizeof(token), "%s%064x", SECRET_TOKEN_PREFIX, guest);
     return slice_text(token);
 }
 

@@ -50,7 +50,7 @@ static uint64_t rights_index(const struct service *service)
     return ((const struct fake_service *)(const void *)service)->rights_index;
 }
 
-static bool is_welcome(struct service *service, const struct caller *caller)
+static bool is_authorized(struct service *service, const struct caller *caller)
 {
     return !is_stranger(fake_of(service), caller->name);
 }
@@ -75,7 +75,7 @@ static bool is_current(const struct service *service)
 
 /* ---- What is asked ---- */
 
-static enum kth_status take(struct fake_service *fake, const struct service_ask *ask,
+static enum kth_status take(struct fake_service *fake, const struct service_call *ask,
                             struct service_request *request, bool is_query)
 {
     struct slice bytes = ask->command->bytes;
@@ -92,7 +92,7 @@ static enum kth_status take(struct fake_service *fake, const struct service_ask 
     return KTH_OK;
 }
 
-static enum kth_status submit(struct service *service, const struct service_ask *ask,
+static enum kth_status submit(struct service *service, const struct service_call *ask,
                               struct service_request *request, struct error *err)
 {
     if (fake_of(service)->over) return error_set(err, KTH_ERR_UNAVAILABLE, "all is over");
@@ -102,7 +102,7 @@ static enum kth_status submit(struct service *service, const struct service_ask 
     return status;
 }
 
-static enum kth_status query(struct service *service, const struct service_ask *ask,
+static enum kth_status query(struct service *service, const struct service_call *ask,
                              struct service_request *request, struct error *err)
 {
     enum kth_status status = take(fake_of(service), ask, request, true);
@@ -110,7 +110,7 @@ static enum kth_status query(struct service *service, const struct service_ask *
     return status;
 }
 
-static enum kth_status query_stale(struct service *service, const struct service_ask *ask,
+static enum kth_status query_stale(struct service *service, const struct service_call *ask,
                                    struct buffer *result, struct error *err)
 {
     struct fake_service *fake = fake_of(service);
@@ -174,7 +174,7 @@ static const struct service_ops ops = {
     .login = login,
     .logout = logout,
     .rights_index = rights_index,
-    .is_welcome = is_welcome,
+    .is_authorized = is_authorized,
     .user = user,
     .vouch = vouch,
     .is_current = is_current,

@@ -52,7 +52,7 @@ static bool token_read_file(const char *path, struct given_token *token)
     enum kth_status status =
         fd < 0 ? error_unreadable(&err, errno, path) : token_read_once(fd, path, &read, &err);
     if (fd >= 0 && !is_stdin) (void)close(fd);
-    if (status == KTH_OK && !secret_is(SECRET_TOKEN_START, token_slice(&read))) {
+    if (status == KTH_OK && !secret_is(SECRET_TOKEN_PREFIX, token_slice(&read))) {
         status =
             error_set(&err, KTH_ERR_INVALID, "%.160s does not contain a user's access token", path);
     }

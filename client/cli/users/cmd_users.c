@@ -148,8 +148,8 @@ static void find_token(const struct user_pages *found, uint32_t id, struct self 
 
 static bool is_local_admin_token(struct slice token)
 {
-    size_t size = strlen(SECRET_PASS_START) + SECRET_DIGITS;
-    return token.size == size && secret_is(SECRET_PASS_START, token);
+    size_t size = strlen(SECRET_PASS_PREFIX) + SECRET_DIGITS;
+    return token.size == size && secret_is(SECRET_PASS_PREFIX, token);
 }
 
 static struct self find_self(const struct user_pages *found, struct slice token)

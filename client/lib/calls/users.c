@@ -104,7 +104,7 @@ void kth_user_change_init(struct kth_user_change *change)
 enum kth_status kth_token_new(char token_out[KTH_TOKEN_SIZE])
 {
     if (token_out == NULL) return KTH_ERR_MISUSE;
-    return secret_make(SECRET_TOKEN_START, token_out) ? KTH_OK : KTH_ERR_IO;
+    return secret_generate(SECRET_TOKEN_PREFIX, token_out) ? KTH_OK : KTH_ERR_IO;
 }
 
 /* Reads rights with blanks between them, or "none". */

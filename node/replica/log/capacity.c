@@ -29,7 +29,7 @@ static bool disk_is_full(const struct replica *r)
 /* Returns the space already allocated to the log, minus the commands waiting to be written. */
 static uint64_t log_space_left(const struct replica *r)
 {
-    uint64_t room = wal_room_bytes(r->wal);
+    uint64_t room = wal_free_bytes(r->wal);
     uint64_t waiting = r->proposer.waiting_bytes;
     return room > waiting ? room - waiting : 0;
 }
@@ -84,13 +84,13 @@ enum kth_status capacity_for_command(const struct replica *r, bool jobs, size_t 
 
 bool capacity_for_entries(const struct replica *r, uint64_t payload_bytes, uint64_t count)
 {
-    return wal_room_bytes(r->wal) >=
+    return wal_free_bytes(r->wal) >=
            payload_bytes + count * WAL_RECORD_OVERHEAD + LEADER_RESERVE_BYTES;
 }
 
 bool capacity_to_lead(const struct replica *r)
 {
-    return wal_room_bytes(r->wal) >= BARRIER_BYTES + WAL_RECORD_OVERHEAD;
+    return wal_free_bytes(r->wal) >= BARRIER_BYTES + WAL_RECORD_OVERHEAD;
 }
 
 uint64_t capacity_to_begin_bytes(const struct replica *r)
@@ -112,6 +112,6 @@ uint16_t capacity_units(const struct replica *r)
     if (wal_is_stalled(r->wal)) return 0;
     /* Count the next segment if there is space for it, even if it does not exist yet. */
     uint64_t grows = r->capacity.log_can_grow ? r->options.segment_bytes : 0;
-    uint64_t units = (wal_room_bytes(r->wal) + grows) / CAPACITY_UNIT;
+    uint64_t units = (wal_free_bytes(r->wal) + grows) / CAPACITY_UNIT;
     return units < UINT16_MAX ? (uint16_t)units : UINT16_MAX;
 }

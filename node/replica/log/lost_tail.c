@@ -66,7 +66,7 @@ void lost_tail_detect(struct replica *r, struct peer *peer,
 
 void lost_tail_start(struct replica *r)
 {
-    if (!wal_was_cut(r->wal)) return;
+    if (!wal_had_torn_tail(r->wal)) return;
     r->known_commit.wait_ms =
         r->now.mono_ms + (uint64_t)WAIT_TIMEOUTS * r->options.election_timeout_ms;
 }

@@ -41,7 +41,7 @@ static void report_limit(struct replica *r)
     if (leader == 0 || reported) return;
     size_t size = 0;
     uint8_t *frame =
-        peer_encode_room(&(struct peer_room){.bytes = r->options.state_bytes_max}, &size);
+        peer_encode_capacity(&(struct peer_capacity){.bytes = r->options.state_bytes_max}, &size);
     if (!peer_send(r, leader, NET_CHANNEL_RAFT, frame, size)) return;
     state_max->sent_term = r->role_term;
     state_max->sent_ms = r->now.mono_ms;

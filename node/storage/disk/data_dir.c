@@ -37,25 +37,25 @@ static enum kth_status parent_sync(const char *path, struct error *err)
  * of rejected, because Kubernetes grants it (fsGroup) each time it mounts a volume. If another user
  * owns the directory, as with a volume's root, the permission stays because the node itself depends
  * on it. */
-static enum kth_status rights_keep(int fd, const char *path, struct error *err)
+static enum kth_status restrict_permissions(int fd, const char *path, struct error *err)
 {
-    struct stat about;
-    if (fstat(fd, &about) != 0) {
+    struct stat info;
+    if (fstat(fd, &info) != 0) {
         return error_sys(err, errno, "cannot stat the data directory '%s'", path);
     }
-    if ((about.st_mode & S_IWOTH) != 0) {
+    if ((info.st_mode & S_IWOTH) != 0) {
         return error_set(
             err, KTH_ERR_REFUSED,
             "the data directory '%s' is world-writable (mode %03o); run: chmod go-w '%s'", path,
-            (unsigned)(about.st_mode & 0777), path);
+            (unsigned)(info.st_mode & 0777), path);
     }
-    if ((about.st_mode & S_IWGRP) == 0 || about.st_uid != geteuid()) return KTH_OK;
-    if (fchmod(fd, about.st_mode & 07777 & ~(mode_t)S_IWGRP) == 0) return KTH_OK;
+    if ((info.st_mode & S_IWGRP) == 0 || info.st_uid != geteuid()) return KTH_OK;
+    if (fchmod(fd, info.st_mode & 07777 & ~(mode_t)S_IWGRP) == 0) return KTH_OK;
     return error_sys(err, errno, "cannot remove group write permission from '%s'", path);
 }
 
 /* Opens the directory, creating it if necessary, and checks its permissions. */
-static enum kth_status folder_open(const char *path, int *fd_out, struct error *err)
+static enum kth_status open_or_create(const char *path, int *fd_out, struct error *err)
 {
     if (mkdir(path, 0700) == 0) {
         enum kth_status status = parent_sync(path, err);
@@ -65,7 +65,7 @@ static enum kth_status folder_open(const char *path, int *fd_out, struct error *
     }
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) return error_sys(err, errno, "cannot open the data directory '%s'", path);
-    enum kth_status status = rights_keep(fd, path, err);
+    enum kth_status status = restrict_permissions(fd, path, err);
     if (status != KTH_OK) {
         (void)close(fd);
         return status;
@@ -99,7 +99,7 @@ static enum kth_status lock_take(int lock_fd, int how, const char *path, struct 
  * Files inherit the flag from the directory at creation and cannot get it later
  * (ioctl_iflags(2), btrfs(5)), so the flag is set while the directory is new. Other file systems
  * reject or ignore it. */
-static void write_in_place(int dir_fd)
+static void disable_cow(int dir_fd)
 {
     int flags = 0;
     /* Not a new directory. */
@@ -113,23 +113,23 @@ static enum kth_status files_each(int dir_fd, void (*each)(int dir_fd, const cha
                                   struct error *err)
 {
     int fd = openat(dir_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *folder = fd < 0 ? NULL : fdopendir(fd);
-    if (folder == NULL) {
+    DIR *listing = fd < 0 ? NULL : fdopendir(fd);
+    if (listing == NULL) {
         int number = errno;
         if (fd >= 0) (void)close(fd);
         return error_sys(err, number, "cannot list the data directory");
     }
     const struct dirent *entry;
-    while ((entry = readdir(folder)) != NULL) { /* NOLINT(concurrency-mt-unsafe) */
+    while ((entry = readdir(listing)) != NULL) { /* NOLINT(concurrency-mt-unsafe) */
         each(dir_fd, entry->d_name);
     }
-    (void)closedir(folder);
+    (void)closedir(listing);
     return KTH_OK;
 }
 
 /* Waits, without a timeout, until a killed process has no more writes in flight to the log segment
  * @name. See direct_file_open(). Locks on other files are ignored. */
-static void writes_wait(int dir_fd, const char *name)
+static void wait_for_writes(int dir_fd, const char *name)
 {
     uint64_t seq;
     if (!wal_name_parse(name, &seq) && strcmp(name, WAL_NAME_TMP) != 0) return;
@@ -144,9 +144,9 @@ enum kth_status data_dir_open(const char *path, struct data_dir *dir_out, struct
     int dir_fd = -1;
     int lock_fd = -1;
 
-    enum kth_status status = folder_open(path, &dir_fd, err);
+    enum kth_status status = open_or_create(path, &dir_fd, err);
     if (status != KTH_OK) goto done;
-    write_in_place(dir_fd);
+    disable_cow(dir_fd);
     lock_fd = openat(dir_fd, LOCK_NAME, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (lock_fd < 0) {
         bool is_full = errno == ENOSPC || errno == EDQUOT;
@@ -155,7 +155,7 @@ enum kth_status data_dir_open(const char *path, struct data_dir *dir_out, struct
         goto done;
     }
     status = lock_take(lock_fd, LOCK_EX, path, err);
-    if (status == KTH_OK) status = files_each(dir_fd, writes_wait, err);
+    if (status == KTH_OK) status = files_each(dir_fd, wait_for_writes, err);
     if (status != KTH_OK) goto done;
     *dir_out = (struct data_dir){.dir_fd = dir_fd, .lock_fd = lock_fd};
     dir_fd = lock_fd = -1; /* The caller owns both descriptors now. */
@@ -166,7 +166,8 @@ done:
     return status;
 }
 
-enum kth_status data_dir_look(const char *path, struct data_dir *dir_out, struct error *err)
+enum kth_status data_dir_open_readonly(const char *path, struct data_dir *dir_out,
+                                       struct error *err)
 {
     struct data_dir dir = {.lock_fd = -1};
     dir.dir_fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -20,7 +20,8 @@ struct data_dir {
  * data_dir_close(). */
 enum kth_status data_dir_open(const char *path, struct data_dir *dir_out, struct error *err);
 /* Opens an existing directory without changing it. Returns KTH_ERR_BUSY if a node is using it. */
-enum kth_status data_dir_look(const char *path, struct data_dir *dir_out, struct error *err);
+enum kth_status data_dir_open_readonly(const char *path, struct data_dir *dir_out,
+                                       struct error *err);
 void data_dir_close(struct data_dir *dir);
 
 /* Asks the kernel to prefetch all files. Startup reads every file in full, so the log can be

@@ -9,13 +9,13 @@
 
 #include "raft_fsm/base/assert.h"
 
-#define PAGE_BYTES 4096u /* Satisfies the alignment requirement of any disk. */
-#define ROOM_BYTES (256u * 1024)
-#define NOWHERE    UINT64_MAX
+#define PAGE_BYTES    4096u /* Satisfies the alignment requirement of any disk. */
+#define STAGING_BYTES (256u * 1024)
+#define NO_PAGE       UINT64_MAX
 
 struct direct_file {
     int fd;
-    uint8_t *room;    /* The staging buffer, followed by a copy of the last page written. */
+    uint8_t *staging; /* The staging buffer, followed by a copy of the last page written. */
     uint64_t page_at; /* File offset of that page, or NOWHERE if the copy may be stale. */
 };
 
@@ -29,10 +29,11 @@ struct direct_file *direct_file_open(int dir_fd, const char *name)
     if (file == NULL) return NULL;
     *file = (struct direct_file){
         .fd = openat(dir_fd, name, O_RDWR | O_DIRECT | O_CLOEXEC | O_NOFOLLOW),
-        .room = aligned_alloc(PAGE_BYTES, ROOM_BYTES + PAGE_BYTES),
-        .page_at = NOWHERE,
+        .staging = aligned_alloc(PAGE_BYTES, STAGING_BYTES + PAGE_BYTES),
+        .page_at = NO_PAGE,
     };
-    if (file->fd >= 0 && file->room != NULL && flock(file->fd, LOCK_SH | LOCK_NB) == 0) return file;
+    if (file->fd >= 0 && file->staging != NULL && flock(file->fd, LOCK_SH | LOCK_NB) == 0)
+        return file;
     direct_file_close(file);
     return NULL;
 }
@@ -41,7 +42,7 @@ void direct_file_close(struct direct_file *file)
 {
     if (file == NULL) return;
     if (file->fd >= 0) (void)close(file->fd);
-    free(file->room);
+    free(file->staging);
     free(file);
 }
 
@@ -49,27 +50,27 @@ void direct_file_close(struct direct_file *file)
 static bool page_load(struct direct_file *file, uint64_t at)
 {
     if (file->page_at == at) {
-        memcpy(file->room, file->room + ROOM_BYTES, PAGE_BYTES);
+        memcpy(file->staging, file->staging + STAGING_BYTES, PAGE_BYTES);
         return true;
     }
-    return TEMP_FAILURE_RETRY(pread(file->fd, file->room, PAGE_BYTES, (off_t)at)) == PAGE_BYTES;
+    return TEMP_FAILURE_RETRY(pread(file->fd, file->staging, PAGE_BYTES, (off_t)at)) == PAGE_BYTES;
 }
 
 /* Caches the last page of the @size staged bytes that were written at offset @at. */
 static void page_keep(struct direct_file *file, uint64_t at, size_t size)
 {
-    memcpy(file->room + ROOM_BYTES, file->room + size - PAGE_BYTES, PAGE_BYTES);
+    memcpy(file->staging + STAGING_BYTES, file->staging + size - PAGE_BYTES, PAGE_BYTES);
     file->page_at = at + size - PAGE_BYTES;
 }
 
 /* Writes the first @size bytes of the staging buffer at offset @at. */
-static enum direct_result room_write(struct direct_file *file, uint64_t at, size_t size)
+static enum direct_result staging_write(struct direct_file *file, uint64_t at, size_t size)
 {
     KTH_ASSERT(size > 0 && size % PAGE_BYTES == 0);
-    file->page_at = NOWHERE;
-    ssize_t n = TEMP_FAILURE_RETRY(pwrite(file->fd, file->room, size, (off_t)at));
+    file->page_at = NO_PAGE;
+    ssize_t n = TEMP_FAILURE_RETRY(pwrite(file->fd, file->staging, size, (off_t)at));
     if (n < 0 && errno != EINVAL) return DIRECT_FAILED;
-    if (n != (ssize_t)size) return DIRECT_NOT; /* A buffered write will report the error. */
+    if (n != (ssize_t)size) return DIRECT_UNSUPPORTED; /* A buffered write will report the error. */
     page_keep(file, at, size);
     return DIRECT_WRITTEN;
 }
@@ -84,18 +85,18 @@ enum direct_result direct_file_write(struct direct_file *file, uint64_t offset,
         end += pieces[i].size;
     }
     if (end % PAGE_BYTES != 0 || (filled > 0 && !page_load(file, at))) {
-        file->page_at = NOWHERE; /* The caller's buffered write will change the page. */
-        return DIRECT_NOT;
+        file->page_at = NO_PAGE; /* The caller's buffered write will change the page. */
+        return DIRECT_UNSUPPORTED;
     }
     for (size_t i = 0; i < piece_count; i++) {
         struct slice left = pieces[i];
         while (left.size > 0) {
-            size_t part = left.size < ROOM_BYTES - filled ? left.size : ROOM_BYTES - filled;
-            memcpy(file->room + filled, left.data, part);
+            size_t part = left.size < STAGING_BYTES - filled ? left.size : STAGING_BYTES - filled;
+            memcpy(file->staging + filled, left.data, part);
             left = slice_of(left.data + part, left.size - part);
             filled += part;
-            if (filled < ROOM_BYTES && at + filled < end) continue;
-            enum direct_result result = room_write(file, at, filled);
+            if (filled < STAGING_BYTES && at + filled < end) continue;
+            enum direct_result result = staging_write(file, at, filled);
             if (result != DIRECT_WRITTEN) return result;
             at += filled;
             filled = 0;
@@ -113,15 +114,15 @@ bool direct_file_begin(struct direct_file *file, uint64_t offset, const struct s
     for (size_t i = 0; i < piece_count; i++) {
         size += pieces[i].size;
     }
-    if (size % PAGE_BYTES != 0 || size > ROOM_BYTES) return false;
+    if (size % PAGE_BYTES != 0 || size > STAGING_BYTES) return false;
     if (filled > 0 && (file->page_at != at || !page_load(file, at))) return false;
-    file->page_at = NOWHERE;
+    file->page_at = NO_PAGE;
     for (size_t i = 0; i < piece_count; i++) {
-        if (pieces[i].size > 0) memcpy(file->room + filled, pieces[i].data, pieces[i].size);
+        if (pieces[i].size > 0) memcpy(file->staging + filled, pieces[i].data, pieces[i].size);
         filled += pieces[i].size;
     }
-    *write_out =
-        (struct direct_write){.fd = file->fd, .from = file->room, .size = (uint32_t)size, .at = at};
+    *write_out = (struct direct_write){
+        .fd = file->fd, .from = file->staging, .size = (uint32_t)size, .at = at};
     return true;
 }
 

@@ -20,8 +20,8 @@ struct direct_file;
 
 enum direct_result {
     DIRECT_WRITTEN,
-    DIRECT_NOT,    /* Direct I/O is not possible. Repeat the whole write through the page cache. */
-    DIRECT_FAILED, /* errno holds the reason. */
+    DIRECT_UNSUPPORTED, /* Repeat the whole write through the page cache. */
+    DIRECT_FAILED,      /* errno holds the reason. */
 };
 
 /* Opens a second descriptor for @name, for direct I/O. Returns NULL if the file system does not

@@ -46,7 +46,7 @@ enum kth_status file_failed(const struct disk_file *file, struct error *err, int
     return disk_failed(err, number, what, slash == NULL ? path : slash + 1);
 }
 
-enum kth_status file_open(struct descriptors *descriptors, const char *name, int flags,
+enum kth_status file_open(struct fd_reserve *reserve, const char *name, int flags,
                           struct disk_file **file_out, struct error *err)
 {
     KTH_ASSERT(strlen(name) < DISK_NAME_MAX);
@@ -58,16 +58,15 @@ enum kth_status file_open(struct descriptors *descriptors, const char *name, int
     if (file == NULL)
         return error_set(err, KTH_ERR_NOMEM, "out of memory while opening '%s'", name);
     memcpy(file->name, name, strlen(name) + 1);
-    file->descriptors = descriptors;
-    file->fd = descriptors_open(descriptors, name, how);
+    file->reserve = reserve;
+    file->fd = fd_reserve_open(reserve, name, how);
     if (file->fd < 0) {
         int number = errno;
         free(file);
         return disk_failed(err, number, "open", name);
     }
     file->synced = false;
-    file->direct =
-        (flags & DISK_OPEN_LOG) != 0 ? direct_file_open(descriptors->dir_fd, name) : NULL;
+    file->direct = (flags & DISK_OPEN_LOG) != 0 ? direct_file_open(reserve->dir_fd, name) : NULL;
     *file_out = file;
     return KTH_OK;
 }
@@ -76,7 +75,7 @@ void file_close(struct disk_file *file)
 {
     if (file == NULL) return;
     direct_file_close(file->direct);
-    descriptors_close(file->descriptors, file->fd);
+    fd_reserve_close(file->reserve, file->fd);
     free(file);
 }
 
@@ -151,7 +150,7 @@ static enum kth_status write_cached(struct disk_file *file, uint64_t offset,
 enum kth_status file_write(struct disk_file *file, uint64_t offset, const struct slice *pieces,
                            size_t piece_count, struct error *err)
 {
-    enum direct_result result = DIRECT_NOT;
+    enum direct_result result = DIRECT_UNSUPPORTED;
     if (file->direct != NULL) {
         result = direct_file_write(file->direct, offset, pieces, piece_count);
     }
@@ -176,12 +175,12 @@ enum kth_status file_reserve(struct disk_file *file, uint64_t size, struct error
 
 enum kth_status file_size(struct disk_file *file, uint64_t *size_out, struct error *err)
 {
-    struct stat about;
-    if (fstat(file->fd, &about) != 0) return file_failed(file, err, errno, "read the size of");
-    if (!S_ISREG(about.st_mode)) {
+    struct stat info;
+    if (fstat(file->fd, &info) != 0) return file_failed(file, err, errno, "read the size of");
+    if (!S_ISREG(info.st_mode)) {
         return error_set(err, KTH_ERR_IO, "'%s' is not a regular file", file->name);
     }
-    *size_out = (uint64_t)about.st_size;
+    *size_out = (uint64_t)info.st_size;
     return KTH_OK;
 }
 

@@ -5,11 +5,11 @@
 #include <stdbool.h>
 
 #include "node/interfaces/disk.h"
-#include "node/storage/disk/descriptors.h"
 #include "node/storage/disk/direct_file.h"
+#include "node/storage/disk/fd_reserve.h"
 
 struct disk_file {
-    struct descriptors *descriptors;
+    struct fd_reserve *reserve;
     int fd;
     struct direct_file *direct; /* NULL if writes use the page cache. */
     bool synced;                /* No written data is waiting for a sync. */
@@ -23,7 +23,7 @@ enum kth_status disk_failed(struct error *err, int number, const char *what, con
 enum kth_status file_failed(const struct disk_file *file, struct error *err, int number,
                             const char *what);
 
-enum kth_status file_open(struct descriptors *descriptors, const char *name, int flags,
+enum kth_status file_open(struct fd_reserve *reserve, const char *name, int flags,
                           struct disk_file **file_out, struct error *err);
 void file_close(struct disk_file *file);
 enum kth_status file_read(struct disk_file *file, uint64_t offset, void *to, size_t size,

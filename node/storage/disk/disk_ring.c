@@ -37,7 +37,7 @@ void disk_ring_submit(struct disk_ring *ring)
     if (taken > 0) ring->waiting -= (uint32_t)taken;
 }
 
-static void on_end_of_turn(uv_prepare_t *prepare)
+static void on_prepare(uv_prepare_t *prepare)
 {
     disk_ring_submit(prepare->data);
 }
@@ -59,7 +59,7 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 
 /* Reports that io_uring is unavailable. EPERM comes from a system call filter or from
  * kernel.io_uring_disabled, and ENOSYS from an old kernel. */
-static enum kth_status refused(int code, struct error *err)
+static enum kth_status unavailable(int code, struct error *err)
 {
     return error_set(err, KTH_ERR_REFUSED, "io_uring: %s", uv_strerror(code));
 }
@@ -71,20 +71,20 @@ enum kth_status disk_ring_open(uv_loop_t *loop, struct disk_ring **ring_out, str
     int code = io_uring_queue_init(RING_WRITES_MAX, &ring->uring, 0);
     if (code < 0) {
         free(ring);
-        return refused(code, err);
+        return unavailable(code, err);
     }
     code = uv_poll_init(loop, &ring->poll, ring->uring.ring_fd);
     if (code < 0) {
         io_uring_queue_exit(&ring->uring);
         free(ring);
-        return refused(code, err);
+        return unavailable(code, err);
     }
     (void)uv_prepare_init(loop, &ring->prepare);
     ring->open_handles = 2;
     ring->poll.data = ring->prepare.data = ring;
     code = uv_poll_start(&ring->poll, UV_READABLE, on_readable);
     KTH_ASSERT(code == 0);
-    (void)uv_prepare_start(&ring->prepare, on_end_of_turn);
+    (void)uv_prepare_start(&ring->prepare, on_prepare);
     *ring_out = ring;
     return KTH_OK;
 }

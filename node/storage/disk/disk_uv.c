@@ -29,7 +29,7 @@ struct disk_uv {
     struct disk disk;
     uv_loop_t *loop;
     int dir_fd;
-    struct descriptors descriptors;
+    struct fd_reserve reserve;
     size_t in_flight; /* Submitted work that has not completed. Loop thread only. */
     struct disk_writer *writer;
     /* Low-priority thread for work that yields, or NULL to use the pool. */
@@ -38,7 +38,7 @@ struct disk_uv {
     struct appending appending;
     struct disk_times ring_times;
     bool closing;
-    bool writer_ends;
+    bool writer_closing;
     void (*closed)(void *context);
     void *closed_context;
 };
@@ -56,26 +56,26 @@ static struct disk_uv *uv_of(struct disk *disk)
 
 /* ---- Directory operations ---- */
 
-static enum kth_status folder_open(struct disk *disk, const char *name, int flags,
-                                   struct disk_file **file_out, struct error *err)
+static enum kth_status dir_open(struct disk *disk, const char *name, int flags,
+                                struct disk_file **file_out, struct error *err)
 {
-    return file_open(&uv_of(disk)->descriptors, name, flags, file_out, err);
+    return file_open(&uv_of(disk)->reserve, name, flags, file_out, err);
 }
 
-static enum kth_status folder_rename(struct disk *disk, const char *from, const char *to,
-                                     struct error *err)
+static enum kth_status dir_rename(struct disk *disk, const char *from, const char *to,
+                                  struct error *err)
 {
     int fd = uv_of(disk)->dir_fd;
     return renameat(fd, from, fd, to) == 0 ? KTH_OK : disk_failed(err, errno, "rename", from);
 }
 
-static enum kth_status folder_remove(struct disk *disk, const char *name, struct error *err)
+static enum kth_status dir_remove(struct disk *disk, const char *name, struct error *err)
 {
     return unlinkat(uv_of(disk)->dir_fd, name, 0) == 0 ? KTH_OK
                                                        : disk_failed(err, errno, "remove", name);
 }
 
-static enum kth_status folder_sync(struct disk *disk, struct error *err)
+static enum kth_status dir_sync(struct disk *disk, struct error *err)
 {
     return fsync(uv_of(disk)->dir_fd) == 0 ? KTH_OK
                                            : disk_failed(err, errno, "sync", "the data directory");
@@ -112,14 +112,14 @@ static enum kth_status names_add(struct names *names, const char *name, struct e
     return KTH_OK;
 }
 
-static enum kth_status names_read(struct descriptors *descriptors, struct names *names,
+static enum kth_status names_read(struct fd_reserve *reserve, struct names *names,
                                   struct error *err)
 {
     /* Open a separate descriptor, because closedir() closes it and the read position must not be
      * shared. */
-    int fd = descriptors_open(descriptors, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *folder = fd < 0 ? NULL : fdopendir(fd);
-    if (folder == NULL) {
+    int fd = fd_reserve_open(reserve, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *listing = fd < 0 ? NULL : fdopendir(fd);
+    if (listing == NULL) {
         int number = errno;
         if (fd >= 0) (void)close(fd);
         return disk_failed(err, number, "list", "the data directory");
@@ -127,22 +127,22 @@ static enum kth_status names_read(struct descriptors *descriptors, struct names 
     enum kth_status status = KTH_OK;
     while (status == KTH_OK) {
         errno = 0;
-        const struct dirent *entry = readdir(folder); /* NOLINT(concurrency-mt-unsafe) */
+        const struct dirent *entry = readdir(listing); /* NOLINT(concurrency-mt-unsafe) */
         if (entry == NULL) {
             if (errno != 0) status = disk_failed(err, errno, "list", "the data directory");
             break;
         }
         status = names_add(names, entry->d_name, err);
     }
-    (void)closedir(folder);
+    (void)closedir(listing);
     return status;
 }
 
-static enum kth_status folder_list(struct disk *disk, void (*each)(void *context, const char *name),
-                                   void *context, struct error *err)
+static enum kth_status dir_list(struct disk *disk, void (*each)(void *context, const char *name),
+                                void *context, struct error *err)
 {
     struct names names = {.list = NULL};
-    enum kth_status status = names_read(&uv_of(disk)->descriptors, &names, err);
+    enum kth_status status = names_read(&uv_of(disk)->reserve, &names, err);
     if (status == KTH_OK && names.count > 0) {
         qsort(names.list, names.count, sizeof(names.list[0]), names_compare);
         for (size_t i = 0; i < names.count; i++) {
@@ -153,21 +153,21 @@ static enum kth_status folder_list(struct disk *disk, void (*each)(void *context
     return status;
 }
 
-static enum kth_status folder_free_bytes(struct disk *disk, uint64_t *bytes_out, struct error *err)
+static enum kth_status dir_free_bytes(struct disk *disk, uint64_t *bytes_out, struct error *err)
 {
-    struct statvfs about;
-    if (fstatvfs(uv_of(disk)->dir_fd, &about) != 0) {
+    struct statvfs info;
+    if (fstatvfs(uv_of(disk)->dir_fd, &info) != 0) {
         return disk_failed(err, errno, "get the free space of", "the data directory");
     }
-    *bytes_out = (uint64_t)about.f_bavail * (uint64_t)about.f_frsize;
+    *bytes_out = (uint64_t)info.f_bavail * (uint64_t)info.f_frsize;
     return KTH_OK;
 }
 
 uint64_t disk_uv_bytes(struct disk_uv *disk)
 {
-    struct statvfs about;
-    if (fstatvfs(disk->dir_fd, &about) != 0) return 0;
-    return (uint64_t)about.f_blocks * (uint64_t)about.f_frsize;
+    struct statvfs info;
+    if (fstatvfs(disk->dir_fd, &info) != 0) return 0;
+    return (uint64_t)info.f_blocks * (uint64_t)info.f_frsize;
 }
 
 /* ---- Work on other threads ---- */
@@ -177,7 +177,7 @@ static void closed_done(void *context)
     struct disk_uv *uv = context;
     void (*closed)(void *context) = uv->closed;
     void *closed_context = uv->closed_context;
-    descriptors_release(&uv->descriptors);
+    fd_reserve_release(&uv->reserve);
     free(uv);
     if (closed != NULL) closed(closed_context);
 }
@@ -202,8 +202,8 @@ static void ring_closed(void *context)
 /* Closes the ring and the writer threads once no work is in flight. */
 static void close_finish(struct disk_uv *uv)
 {
-    if (!uv->closing || uv->in_flight > 0 || uv->writer_ends) return;
-    uv->writer_ends = true;
+    if (!uv->closing || uv->in_flight > 0 || uv->writer_closing) return;
+    uv->writer_closing = true;
     if (uv->ring != NULL) {
         disk_ring_close(uv->ring, ring_closed, uv);
     } else {
@@ -264,7 +264,7 @@ static void run(struct disk *disk, enum disk_lane lane, struct disk_work *work)
 
 /* Returns true if the writer thread must repeat the write, because it was short, interrupted or
  * unsupported. The thread then reports any error. I/O errors are never retried. */
-static bool is_the_threads(const struct appending *appending, int result)
+static bool needs_writer_thread(const struct appending *appending, int result)
 {
     if (result >= 0) return result != (int)appending->direct.size;
     return result == -EINVAL || result == -EOPNOTSUPP || result == -EINTR || result == -EAGAIN;
@@ -278,7 +278,7 @@ static void on_appended(struct ring_write *write, int result)
     uv->appending.append = NULL;
     file->synced = result == (int)uv->appending.direct.size;
     direct_file_end(file->direct, &uv->appending.direct, file->synced);
-    if (is_the_threads(&uv->appending, result)) {
+    if (needs_writer_thread(&uv->appending, result)) {
         disk_writer_run(uv->writer, &append->work);
         return;
     }
@@ -324,10 +324,10 @@ static void append_to_log(struct disk *disk, struct disk_append *append)
 enum kth_status disk_uv_use_ring(struct disk_uv *disk, struct error *why)
 {
     KTH_ASSERT(disk->ring == NULL);
-    struct file_system about = file_system_of(disk->dir_fd);
-    if (!about.syncs_writes) {
+    struct file_system info = file_system_of(disk->dir_fd);
+    if (!info.syncs_writes) {
         return error_set(why, KTH_ERR_REFUSED, "io_uring writes are not known to be durable on %s",
-                         about.name);
+                         info.name);
     }
     return disk_ring_open(disk->loop, &disk->ring, why);
 }
@@ -348,7 +348,7 @@ enum kth_status disk_uv_open(uv_loop_t *loop, const struct data_dir *dir, struct
                              struct error *err)
 {
     static const struct disk_ops ops = {
-        .open = folder_open,
+        .open = dir_open,
         .close = file_close,
         .read = file_read,
         .write = file_write,
@@ -356,11 +356,11 @@ enum kth_status disk_uv_open(uv_loop_t *loop, const struct data_dir *dir, struct
         .reserve = file_reserve,
         .size = file_size,
         .truncate = file_truncate,
-        .rename = folder_rename,
-        .remove = folder_remove,
-        .sync_dir = folder_sync,
-        .list = folder_list,
-        .free_bytes = folder_free_bytes,
+        .rename = dir_rename,
+        .remove = dir_remove,
+        .sync_dir = dir_sync,
+        .list = dir_list,
+        .free_bytes = dir_free_bytes,
         .run = run,
         .append = append_to_log,
     };
@@ -370,10 +370,10 @@ enum kth_status disk_uv_open(uv_loop_t *loop, const struct data_dir *dir, struct
     uv->disk.ops = &ops;
     uv->loop = loop;
     uv->dir_fd = dir->dir_fd;
-    descriptors_init(&uv->descriptors, dir->dir_fd);
+    fd_reserve_init(&uv->reserve, dir->dir_fd);
     enum kth_status status = disk_writer_open(loop, work_end, uv, &uv->writer, err);
     if (status != KTH_OK) {
-        descriptors_release(&uv->descriptors);
+        fd_reserve_release(&uv->reserve);
         free(uv);
         return status;
     }

@@ -223,9 +223,9 @@ static enum kth_status single_read(struct disk_file *file, uint64_t offset, void
 
 static enum kth_status single_size(struct disk_file *file, uint64_t *size_out, struct error *err)
 {
-    struct stat about;
-    if (fstat(file->fd, &about) != 0) return error_sys(err, errno, "cannot stat the file");
-    *size_out = (uint64_t)about.st_size;
+    struct stat info;
+    if (fstat(file->fd, &info) != 0) return error_sys(err, errno, "cannot stat the file");
+    *size_out = (uint64_t)info.st_size;
     return KTH_OK;
 }
 
@@ -238,10 +238,10 @@ enum kth_status disk_single_open(const char *path, struct disk_single *single_ou
         .read = single_read,
         .size = single_size,
     };
-    struct stat about;
+    struct stat info;
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK); /* Do not block on a FIFO. */
     if (fd < 0) return error_sys(err, errno, "cannot open '%.200s'", path);
-    if (fstat(fd, &about) != 0 || !S_ISREG(about.st_mode)) {
+    if (fstat(fd, &info) != 0 || !S_ISREG(info.st_mode)) {
         (void)close(fd);
         return error_set(err, KTH_ERR_INVALID, "'%.200s' is not a regular file", path);
     }

@@ -27,7 +27,7 @@ struct disk_writer {
     uv_sem_t wake;    /* Posted once per work item. A post with an empty queue stops the thread. */
     uv_mutex_t mutex; /* Guards the fields below. */
     struct queue waiting;
-    struct queue over;
+    struct queue finished;
     struct disk_times times;
 };
 
@@ -55,7 +55,7 @@ static struct disk_work *queue_take(struct queue *queue)
 
 /* Lowers the priority of the calling thread. On Linux the nice value is per thread; see BUGS in
  * getpriority(2). */
-static void step_back(struct disk_writer *writer)
+static void lower_priority(struct disk_writer *writer)
 {
     (void)setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + writer->nice);
     writer->nice = 0;
@@ -73,13 +73,13 @@ static void thread_main(void *argument)
         struct disk_work *work = queue_take(&writer->waiting);
         uv_mutex_unlock(&writer->mutex);
         if (work == NULL) return;
-        if (writer->nice > 0) step_back(writer);
+        if (writer->nice > 0) lower_priority(writer);
         uint64_t begin = uv_hrtime();
         work->run(work);
         uint64_t end = uv_hrtime();
         uv_mutex_lock(&writer->mutex);
         disk_times_count(&writer->times, (end - begin) / 1000);
-        queue_push(&writer->over, work);
+        queue_push(&writer->finished, work);
         uv_mutex_unlock(&writer->mutex);
         int result = eventfd_write(writer->wake_loop, 1);
         KTH_ASSERT(result == 0); /* The counter would take centuries to overflow. */
@@ -115,10 +115,11 @@ static void on_ended(uv_poll_t *poll, int status, int events)
     (void)events;
     (void)eventfd_read(writer->wake_loop, &count); /* One wakeup can cover several items. */
     uv_mutex_lock(&writer->mutex);
-    struct queue over = writer->over;
-    writer->over = (struct queue){.first = NULL};
+    struct queue finished = writer->finished;
+    writer->finished = (struct queue){.first = NULL};
     uv_mutex_unlock(&writer->mutex);
-    for (struct disk_work *work = queue_take(&over); work != NULL; work = queue_take(&over)) {
+    for (struct disk_work *work = queue_take(&finished); work != NULL;
+         work = queue_take(&finished)) {
         writer->ended(writer->context, work);
     }
 }

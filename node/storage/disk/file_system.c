@@ -37,25 +37,25 @@ static const struct {
 
 struct file_system file_system_known(uint32_t magic, const char *release)
 {
-    struct file_system about = {.syncs_writes = false};
+    struct file_system info = {.syncs_writes = false};
     unsigned major = 0;
     unsigned minor = 0;
     (void)sscanf(release, "%u.%u", &major,
                  &minor); /* NOLINT(cert-err34-c): trusted kernel string */
-    (void)snprintf(about.name, sizeof(about.name), "0x%x", magic);
+    (void)snprintf(info.name, sizeof(info.name), "0x%x", magic);
     for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
         if (known[i].magic != magic) continue;
-        (void)snprintf(about.name, sizeof(about.name), "%s", known[i].name);
-        about.syncs_writes = KERNEL(major, minor) >= known[i].since;
+        (void)snprintf(info.name, sizeof(info.name), "%s", known[i].name);
+        info.syncs_writes = KERNEL(major, minor) >= known[i].since;
     }
-    return about;
+    return info;
 }
 
 struct file_system file_system_of(int dir_fd)
 {
-    struct statfs about = {.f_type = 0};
+    struct statfs info = {.f_type = 0};
     struct utsname kernel = {.release = ""};
-    (void)fstatfs(dir_fd, &about);
+    (void)fstatfs(dir_fd, &info);
     (void)uname(&kernel);
-    return file_system_known((uint32_t)about.f_type, kernel.release);
+    return file_system_known((uint32_t)info.f_type, kernel.release);
 }

@@ -5,15 +5,16 @@
 
 #include "node/storage/disk/disk_uv.h"
 
-struct folder { /* Must not be moved while it is open. */
+struct offline_disk { /* Must not be moved while it is open. */
     uv_loop_t loop;
     struct data_dir dir;
     struct disk_uv *disk;
 };
 
 /* Opens the directory @path. In read-only mode, the directory must exist and is not modified (see
- * data_dir_look()). */
-enum kth_status folder_open(struct folder *folder, const char *path, bool looks, struct error *err);
-void folder_close(struct folder *folder);
+ * data_dir_open_readonly()). */
+enum kth_status offline_disk_open(struct offline_disk *offline, const char *path, bool readonly,
+                                  struct error *err);
+void offline_disk_close(struct offline_disk *offline);
 
 #endif

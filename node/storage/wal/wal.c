@@ -17,17 +17,17 @@ void wal_fail(struct wal *wal, const struct error *err)
     wal->failure = *err;
 }
 
-void wal_fatal_tell(struct wal *wal)
+void wal_report_failure(struct wal *wal)
 {
-    if (!wal->failed || wal->fatal_told) return;
-    wal->fatal_told = true;
+    if (!wal->failed || wal->failure_reported) return;
+    wal->failure_reported = true;
     wal->options.on_fatal(wal->options.context, &wal->failure);
 }
 
 void wal_close_finish(struct wal *wal)
 {
     KTH_ASSERT(wal->closing);
-    if (wal->writing || wal->chores.busy) return;
+    if (wal->writing || wal->segment_work.busy) return;
     for (size_t i = 0; i < wal->segment_count; i++) {
         wal_segment_close(wal->disk, &wal->segments[i]);
     }
@@ -49,7 +49,7 @@ static void write_run(struct disk_work *work)
 static void write_start(struct wal *wal)
 {
     wal->writing = true;
-    if (wal_group_as_one(wal->flight, &wal->write)) {
+    if (wal_group_to_append(wal->flight, &wal->write)) {
         wal->disk->ops->append(wal->disk, &wal->write);
     } else {
         wal->disk->ops->run(wal->disk, DISK_LANE_WRITER, &wal->write.work);
@@ -75,7 +75,7 @@ static void stall(struct wal *wal)
     wal->stalled = true;
 }
 
-void wal_stall_end(struct wal *wal)
+void wal_retry_stalled(struct wal *wal)
 {
     if (!wal->stalled || wal->writing || wal->failed) return;
     write_start(wal);
@@ -96,7 +96,7 @@ static void write_done(struct disk_work *work)
     }
     if (wal->write.status != KTH_OK) {
         wal_fail(wal, &wal->write.err);
-        wal_fatal_tell(wal);
+        wal_report_failure(wal);
         return;
     }
     if (wal->stalled) wal_log_event(wal, "log: disk space is available again, writes have resumed");
@@ -105,16 +105,16 @@ static void write_done(struct disk_work *work)
     if (group->anchor != 0) wal->anchor = group->anchor;
     for (size_t i = 0; i < wal->active; i++) {
         struct wal_segment *segment = &wal->segments[i];
-        if (segment->header.seq >= wal_place_seq(wal->durable)) break;
+        if (segment->header.seq >= wal_pos_seq(wal->durable)) break;
         wal->disk->ops->close(segment->writer);
         segment->writer = NULL;
     }
-    bool news = group->op > wal->op_told;
-    wal->op_told = group->op;
+    bool advanced = group->op > wal->op_reported;
+    wal->op_reported = group->op;
     wal_group_clear(group);
     wal_flush(wal);
-    wal_chores_consider(wal);
-    if (news) wal->options.on_durable(wal->options.context, wal->op_told);
+    wal_segment_work_schedule(wal);
+    if (advanced) wal->options.on_durable(wal->options.context, wal->op_reported);
 }
 
 void wal_put(struct wal *wal, struct wal_record *record, struct slice payload)
@@ -134,13 +134,13 @@ void wal_put(struct wal *wal, struct wal_record *record, struct slice payload)
 }
 
 /* Ends the active segment and switches to the next. Returns false if no segment is available. */
-static bool move_on(struct wal *wal)
+static bool next_segment(struct wal *wal)
 {
-    if (wal_spare_count(wal) == 0 || !wal_group_can_move_on(wal->fill)) return false;
+    if (wal_spare_count(wal) == 0 || !wal_group_can_add_segment(wal->fill)) return false;
     struct wal_record record = {.kind = WAL_KIND_END};
     wal_put(wal, &record, slice_of(NULL, 0));
     wal->active++;
-    wal->end = wal_place(wal->segments[wal->active].header.seq, WAL_HEADER_BYTES);
+    wal->end = wal_pos(wal->segments[wal->active].header.seq, WAL_HEADER_BYTES);
     return true;
 }
 
@@ -149,8 +149,8 @@ static void add(struct wal *wal, struct wal_record *record, struct slice payload
 {
     uint32_t span = wal_record_span((uint32_t)payload.size);
     bool entry = record->kind == WAL_KIND_ENTRY;
-    if (!wal_fits(wal, span, entry ? WAL_RESERVE_BYTES : WAL_RECORD_BYTES) && !move_on(wal)) {
-        KTH_ASSERT(!entry); /* The caller checked wal_room_bytes(). */
+    if (!wal_fits(wal, span, entry ? WAL_RESERVE_BYTES : WAL_RECORD_BYTES) && !next_segment(wal)) {
+        KTH_ASSERT(!entry); /* The caller checked wal_free_bytes(). */
         struct error err;
         (void)error_set(&err, KTH_ERR_NOSPACE,
                         "cannot install a snapshot: the log has no space left");
@@ -176,12 +176,12 @@ uint64_t wal_append(struct wal *wal, const struct wal_entry *entries, size_t cou
         KTH_ASSERT(entries[i].payload.size <= WAL_SEGMENT_BYTES_MAX);
         bytes += entries[i].payload.size + WAL_RECORD_OVERHEAD;
     }
-    uint64_t room = wal_room_bytes(wal);
-    KTH_ASSERT(bytes <= room);
+    uint64_t space = wal_free_bytes(wal);
+    KTH_ASSERT(bytes <= space);
 
     if (entries[0].index <= last) {
         wal_index_truncate(&wal->index, entries[0].index);
-        wal->op_hold = op;
+        wal->op_truncate = op;
     }
     for (size_t i = 0; i < count && !wal->failed; i++) {
         const struct wal_entry *entry = &entries[i];
@@ -194,7 +194,7 @@ uint64_t wal_append(struct wal *wal, const struct wal_entry *entries, size_t cou
         add(wal, &record, entry->payload);
         if (wal->failed) break;
         struct wal_item item = {
-            .place = wal->end - wal_record_span(record.payload_bytes),
+            .pos = wal->end - wal_record_span(record.payload_bytes),
             .term = entry->term,
             .payload_bytes = record.payload_bytes,
             .type = entry->type,
@@ -217,7 +217,7 @@ uint64_t wal_reset(struct wal *wal, uint64_t start_index)
     if (wal->failed) return op;
     struct wal_record record = {.kind = WAL_KIND_RESET, .index = start_index};
     wal_index_reset(&wal->index, start_index);
-    wal->op_hold = op;
+    wal->op_truncate = op;
     wal->keep_index = start_index;
     add(wal, &record, slice_of(NULL, 0));
     wal_flush(wal);
@@ -234,7 +234,7 @@ static void other_data_find(void *context, const char *name)
 }
 
 /* Creates the first segment of a new data directory. */
-static enum kth_status first_make(struct wal *wal, struct error *err)
+static enum kth_status create_first_segment(struct wal *wal, struct error *err)
 {
     bool other_data = false;
     struct disk_file *writer = NULL;
@@ -244,13 +244,13 @@ static enum kth_status first_make(struct wal *wal, struct error *err)
         return error_set(err, KTH_ERR_CORRUPT, "the log (wal-*) is missing; %s", STORAGE_ADVICE);
     }
     struct wal_header header = wal_header_next(&wal->options, 1, false);
-    status = wal_segment_make(wal->disk, &header, 0, &writer, err);
+    status = wal_segment_create(wal->disk, &header, 0, &writer, err);
     if (status != KTH_OK) return status;
     if (!wal_segment_push(wal, &header, writer)) {
         wal->disk->ops->close(writer);
         return error_set(err, KTH_ERR_NOMEM, "out of memory for the list of log segments");
     }
-    wal->end = wal_place(1, WAL_HEADER_BYTES);
+    wal->end = wal_pos(1, WAL_HEADER_BYTES);
     return KTH_OK;
 }
 
@@ -270,14 +270,14 @@ static enum kth_status start(struct wal *wal,
     wal->marked = found.mark;
     wal->anchor = found.anchor;
     wal->content = found.anchor;
-    wal->cut = found.cut;
-    if (wal->segment_count == 0) status = first_make(wal, err);
+    wal->torn_tail = found.torn_tail;
+    if (wal->segment_count == 0) status = create_first_segment(wal, err);
     for (size_t i = wal->active; i < wal->segment_count && status == KTH_OK; i++) {
         struct wal_segment *segment = &wal->segments[i];
         status =
             wal_segment_open(wal->disk, segment->header.seq, WAL_WRITER, &segment->writer, err);
     }
-    if (status == KTH_OK) wal->chores.remove_from = wal->segments[0].header.seq;
+    if (status == KTH_OK) wal->segment_work.remove_from = wal->segments[0].header.seq;
     wal->durable = wal->end;
     return status;
 }
@@ -304,7 +304,7 @@ enum kth_status wal_open(const struct wal_options *options,
         wal_close(wal);
         return status;
     }
-    wal_chores_consider(wal);
+    wal_segment_work_schedule(wal);
     *wal_out = wal;
     return KTH_OK;
 }

@@ -78,11 +78,11 @@ uint64_t wal_last_index(const struct wal *wal);  /* Returns 0 if the log never h
 
 /* Returns true if recovery discarded what looked like a torn write. The cause could also have been
  * damage to the last entries. */
-bool wal_was_cut(const struct wal *wal);
+bool wal_had_torn_tail(const struct wal *wal);
 
 /* Queues entries with consecutive indexes and copies their payloads. If the first index is at or
  * below the last index of the log, the log is truncated there. The entries must not leave a gap and
- * must fit in wal_room_bytes(). Returns the operation number, which counts up from 1. */
+ * must fit in wal_free_bytes(). Returns the operation number, which counts up from 1. */
 uint64_t wal_append(struct wal *wal, const struct wal_entry *entries, size_t count);
 
 /* Drops all entries, so that the next entry has index @start_index. Call this when installing a
@@ -100,7 +100,7 @@ enum kth_status wal_read(struct wal *wal, uint64_t index, struct wal_entry *entr
 
 /* Returns how many more bytes the log is guaranteed to accept, in the active segment or in the next
  * spare segment. Each entry needs its payload size plus WAL_RECORD_OVERHEAD. */
-uint64_t wal_room_bytes(const struct wal *wal);
+uint64_t wal_free_bytes(const struct wal *wal);
 #define WAL_RECORD_OVERHEAD 64u
 
 /* Returns the size of the log from entry @index to the end, or 0 if that entry is not in the

@@ -27,19 +27,19 @@
 
 /* Returns a log position, which packs a segment number and an offset into one integer. Positions
  * increase along the log. */
-static inline uint64_t wal_place(uint64_t seq, uint32_t offset)
+static inline uint64_t wal_pos(uint64_t seq, uint32_t offset)
 {
     return (seq << 32) | offset;
 }
 
-static inline uint64_t wal_place_seq(uint64_t place)
+static inline uint64_t wal_pos_seq(uint64_t pos)
 {
-    return place >> 32;
+    return pos >> 32;
 }
 
-static inline uint32_t wal_place_offset(uint64_t place)
+static inline uint32_t wal_pos_offset(uint64_t pos)
 {
-    return (uint32_t)place;
+    return (uint32_t)pos;
 }
 
 struct wal_header {

@@ -28,56 +28,56 @@ void wal_group_clear(struct wal_group *group)
     group->anchor = 0;
 }
 
-bool wal_group_can_move_on(const struct wal_group *group)
+bool wal_group_can_add_segment(const struct wal_group *group)
 {
     return group->run_count + 2 <= WAL_GROUP_RUNS_MAX; /* The end record may need a run too. */
 }
 
 /* Returns the run that ends at the given position, or starts a new run. */
 static struct wal_run *run_for(struct wal_group *group, const struct wal_segment *segment,
-                               uint64_t place)
+                               uint64_t pos)
 {
     if (group->run_count > 0) {
         struct wal_run *last = &group->runs[group->run_count - 1];
-        if (last->place + last->size == place) return last;
+        if (last->pos + last->size == pos) return last;
     }
     KTH_ASSERT(group->run_count < WAL_GROUP_RUNS_MAX);
     KTH_ASSERT(segment->writer != NULL);
     struct wal_run *run = &group->runs[group->run_count++];
     *run = (struct wal_run){
-        .place = place,
+        .pos = pos,
         .at = group->bytes.size,
         .writer = segment->writer,
     };
     return run;
 }
 
-bool wal_group_put(struct wal_group *group, const struct wal_segment *segment, uint64_t place,
+bool wal_group_put(struct wal_group *group, const struct wal_segment *segment, uint64_t pos,
                    const struct wal_record *record, struct slice payload)
 {
     KTH_ASSERT(payload.size == record->payload_bytes);
-    KTH_ASSERT(wal_place_seq(place) == segment->header.seq);
+    KTH_ASSERT(wal_pos_seq(pos) == segment->header.seq);
     size_t span = wal_record_span(record->payload_bytes);
     if (!buffer_reserve(&group->bytes, span)) return false;
-    struct wal_run *run = run_for(group, segment, place);
+    struct wal_run *run = run_for(group, segment, pos);
     uint8_t *to = buffer_grow(&group->bytes, span);
-    wal_record_encode(record, segment->header.nonce, wal_place_offset(place), to);
+    wal_record_encode(record, segment->header.nonce, wal_pos_offset(pos), to);
     if (payload.size > 0) memcpy(to + WAL_RECORD_BYTES, payload.data, payload.size);
     size_t used = WAL_RECORD_BYTES + payload.size;
     memset(to + used, 0, span - used);
     run->size += span;
-    group->end = place + span;
+    group->end = pos + span;
     bool anchors = record->kind == WAL_KIND_ENTRY || record->kind == WAL_KIND_RESET;
     if (anchors) group->anchor = group->end;
     return true;
 }
 
-const uint8_t *wal_group_find(const struct wal_group *group, uint64_t place)
+const uint8_t *wal_group_find(const struct wal_group *group, uint64_t pos)
 {
     for (size_t i = 0; i < group->run_count; i++) {
         const struct wal_run *run = &group->runs[i];
-        if (place < run->place || place - run->place >= run->size) continue;
-        return group->bytes.data + run->at + (size_t)(place - run->place);
+        if (pos < run->pos || pos - run->pos >= run->size) continue;
+        return group->bytes.data + run->at + (size_t)(pos - run->pos);
     }
     return NULL;
 }
@@ -88,17 +88,17 @@ static void run_pieces(const struct wal_group *group, const struct wal_run *run,
                        struct slice pieces_out[2])
 {
     static const uint8_t zeros[WAL_PAGE_BYTES];
-    size_t rest = (wal_place_offset(run->place) + run->size) % WAL_PAGE_BYTES;
+    size_t rest = (wal_pos_offset(run->pos) + run->size) % WAL_PAGE_BYTES;
     pieces_out[0] = slice_of(group->bytes.data + run->at, run->size);
     pieces_out[1] = slice_of(zeros, rest == 0 ? 0 : WAL_PAGE_BYTES - rest);
 }
 
-bool wal_group_as_one(const struct wal_group *group, struct disk_append *append)
+bool wal_group_to_append(const struct wal_group *group, struct disk_append *append)
 {
     if (group->run_count != 1) return false;
     const struct wal_run *run = &group->runs[0];
     append->file = run->writer;
-    append->offset = wal_place_offset(run->place);
+    append->offset = wal_pos_offset(run->pos);
     run_pieces(group, run, append->pieces);
     return true;
 }
@@ -110,7 +110,7 @@ enum kth_status wal_group_write(const struct wal_group *group, struct disk *disk
         struct slice pieces[2];
         run_pieces(group, run, pieces);
         enum kth_status status =
-            disk->ops->write(run->writer, wal_place_offset(run->place), pieces, 2, err);
+            disk->ops->write(run->writer, wal_pos_offset(run->pos), pieces, 2, err);
         if (status != KTH_OK) return status;
     }
     for (size_t i = 0; i < group->run_count; i++) {

@@ -13,7 +13,7 @@
 #define WAL_GROUP_RUNS_MAX 4u /* Maximum number of segments that one group touches. */
 
 struct wal_run { /* Contiguous records in one segment. */
-    uint64_t place;
+    uint64_t pos;
     size_t at; /* Offset in the group's buffer. */
     size_t size;
     struct disk_file *writer; /* The segment's write handle. */
@@ -33,20 +33,20 @@ void wal_group_release(struct wal_group *group);
 void wal_group_clear(struct wal_group *group);
 
 /* Returns true if the group can take records for one more segment. */
-bool wal_group_can_move_on(const struct wal_group *group);
+bool wal_group_can_add_segment(const struct wal_group *group);
 
 /* Adds a record at the given position in @segment. Returns false and leaves the group unchanged if
  * allocation fails. */
-bool wal_group_put(struct wal_group *group, const struct wal_segment *segment, uint64_t place,
+bool wal_group_put(struct wal_group *group, const struct wal_segment *segment, uint64_t pos,
                    const struct wal_record *record, struct slice payload);
 
 /* Returns the bytes of the record at the given position, or NULL if the record is not in the
  * group. */
-const uint8_t *wal_group_find(const struct wal_group *group, uint64_t place);
+const uint8_t *wal_group_find(const struct wal_group *group, uint64_t pos);
 
 /* Describes the group as a single write in @append. Returns false unless the records are contiguous
  * in one segment. */
-bool wal_group_as_one(const struct wal_group *group, struct disk_append *append);
+bool wal_group_to_append(const struct wal_group *group, struct disk_append *append);
 
 /* Writes and syncs all records. Blocks. */
 enum kth_status wal_group_write(const struct wal_group *group, struct disk *disk,

@@ -53,7 +53,7 @@ static bool reserve_one(struct wal_index *index)
 bool wal_index_push(struct wal_index *index, const struct wal_item *item)
 {
     const struct wal_item *last = wal_index_find(index, wal_index_last(index));
-    KTH_ASSERT(last == NULL || last->place < item->place);
+    KTH_ASSERT(last == NULL || last->pos < item->pos);
     if (!reserve_one(index)) return false;
     index->items[index->head + index->count] = *item;
     index->count++;
@@ -74,9 +74,9 @@ void wal_index_reset(struct wal_index *index, uint64_t first)
     index->first = first;
 }
 
-void wal_index_drop_before(struct wal_index *index, uint64_t place)
+void wal_index_drop_before(struct wal_index *index, uint64_t pos)
 {
-    while (index->count > 0 && index->items[index->head].place < place) {
+    while (index->count > 0 && index->items[index->head].pos < pos) {
         index->head++;
         index->count--;
         index->first++;

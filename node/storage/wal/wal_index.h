@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 struct wal_item {
-    uint64_t place; /* Position of the record; increases with the index. */
+    uint64_t pos; /* Position of the record; increases with the index. */
     uint64_t term;
     uint32_t payload_bytes;
     uint8_t type;
@@ -44,6 +44,6 @@ void wal_index_truncate(struct wal_index *index, uint64_t at);
 void wal_index_reset(struct wal_index *index, uint64_t first);
 
 /* Drops the entries that are stored before the given position. */
-void wal_index_drop_before(struct wal_index *index, uint64_t place);
+void wal_index_drop_before(struct wal_index *index, uint64_t pos);
 
 #endif

@@ -13,23 +13,23 @@
 
 /* Background work that removes, recycles and creates segments on a pool thread. Only one such
  * operation runs at a time. */
-struct wal_chores {
+struct wal_segment_work {
     struct disk_work work;
     bool busy;
 
-    /* Input. The operation removes the segments from remove_from up to remove_end. If make.seq is
-     * not 0, it then creates that segment, reusing the file of recycle_seq unless that is 0.
-     * remove_from always names the oldest remaining file, so the next operation retries a failed
-     * removal. */
+    /* Input. The operation removes the segments from remove_from up to remove_end. If
+     * new_header.seq is not 0, it then creates that segment, reusing the file of recycle_seq
+     * unless that is 0. remove_from always names the oldest remaining file, so the next
+     * operation retries a failed removal. */
     uint64_t remove_from;
     uint64_t remove_end;
     uint64_t recycle_seq;
-    struct wal_header make;
+    struct wal_header new_header;
 
     /* Result. */
     enum kth_status status;
     struct error err;
-    struct disk_file *made; /* Write handle of the new segment, or NULL if none was created. */
+    struct disk_file *created; /* Write handle of the new segment, or NULL if none was created. */
 };
 
 struct wal {
@@ -50,9 +50,9 @@ struct wal {
     uint64_t content; /* Position after the last entry or reset. */
 
     uint64_t op_last;
-    uint64_t op_told; /* Last operation reported through on_durable. */
+    uint64_t op_reported; /* Last operation reported through on_durable. */
     /* Last truncation or reset. No segment is removed until this operation is durable. */
-    uint64_t op_hold;
+    uint64_t op_truncate;
 
     struct wal_group groups[2];
     struct wal_group *fill;   /* Collects new records. */
@@ -61,20 +61,20 @@ struct wal {
     bool writing;
     bool stalled; /* The last write hit a full disk and will be retried. */
 
-    struct wal_chores chores;
+    struct wal_segment_work segment_work;
     uint64_t keep_index; /* Entries below this index are obsolete. */
 
     uint64_t now_ms;
-    uint64_t idle_place; /* Durable position, unchanged since idle_ms. */
+    uint64_t idle_pos; /* Durable position, unchanged since idle_ms. */
     uint64_t idle_ms;
     bool space_short;
     uint64_t space_retry_ms;
 
     bool failed;
-    bool fatal_told;
+    bool failure_reported;
     struct error failure;
     bool closing;
-    bool cut; /* See wal_was_cut(). */
+    bool torn_tail; /* See wal_had_torn_tail(). */
 };
 
 /* Returns the number of empty segments that are ready after the active one. */
@@ -87,21 +87,21 @@ static inline size_t wal_spare_count(const struct wal *wal)
 static inline bool wal_fits(const struct wal *wal, uint64_t bytes, uint32_t reserve)
 {
     uint64_t size = wal->segments[wal->active].header.segment_bytes;
-    return wal_place_offset(wal->end) + bytes + reserve <= size;
+    return wal_pos_offset(wal->end) + bytes + reserve <= size;
 }
 
 /* Passes a message for the operator to the on_note callback. */
 void wal_log_event(struct wal *wal, const char *text);
 
 /* Retries a write that failed because the disk was full. */
-void wal_stall_end(struct wal *wal);
+void wal_retry_stalled(struct wal *wal);
 
 /* Records the first failure. Nothing is written afterwards. */
 void wal_fail(struct wal *wal, const struct error *err);
 
 /* Calls on_fatal if a failure has not been reported yet. The callback may close the log, so do not
  * use @wal afterwards. */
-void wal_fatal_tell(struct wal *wal);
+void wal_report_failure(struct wal *wal);
 
 /* Frees a closing log, unless disk work is still in flight. */
 void wal_close_finish(struct wal *wal);
@@ -120,6 +120,6 @@ struct wal_header wal_header_next(const struct wal_options *options, uint64_t se
 bool wal_segment_push(struct wal *wal, const struct wal_header *header, struct disk_file *writer);
 
 /* Starts background work if segments can be removed or a spare segment is needed. */
-void wal_chores_consider(struct wal *wal);
+void wal_segment_work_schedule(struct wal *wal);
 
 #endif

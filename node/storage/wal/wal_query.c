@@ -41,8 +41,8 @@ static enum kth_status read_file(struct wal *wal, const struct wal_item *item, u
 {
     uint8_t head[WAL_RECORD_BYTES];
     struct wal_record record;
-    uint32_t offset = wal_place_offset(item->place);
-    struct wal_segment *segment = segment_find(wal, wal_place_seq(item->place));
+    uint32_t offset = wal_pos_offset(item->pos);
+    struct wal_segment *segment = segment_find(wal, wal_pos_seq(item->pos));
     const struct disk_ops *ops = wal->disk->ops;
     enum kth_status status = reader_open(wal, segment, err);
     if (status == KTH_OK) status = ops->read(segment->reader, offset, head, sizeof(head), err);
@@ -52,11 +52,11 @@ static enum kth_status read_file(struct wal *wal, const struct wal_item *item, u
     }
     if (status != KTH_OK) return status;
     uint64_t nonce = segment->header.nonce;
-    bool sound =
+    bool valid =
         wal_record_decode(head, nonce, offset, &record) &&
         record.payload_bytes == item->payload_bytes && record.term == item->term &&
         wal_payload_hash(nonce, slice_of(payload, item->payload_bytes)) == record.payload_hash;
-    if (sound) return KTH_OK;
+    if (valid) return KTH_OK;
     return error_set(err, KTH_ERR_CORRUPT, "wal-%016llx is damaged at offset %u; %s",
                      (unsigned long long)segment->header.seq, offset, STORAGE_ADVICE);
 }
@@ -74,8 +74,8 @@ enum kth_status wal_read(struct wal *wal, uint64_t index, struct wal_entry *entr
     if (payload == NULL)
         return error_set(err, KTH_ERR_NOMEM, "out of memory while reading a log entry");
 
-    const uint8_t *queued = wal_group_find(wal->fill, item->place);
-    if (queued == NULL) queued = wal_group_find(wal->flight, item->place);
+    const uint8_t *queued = wal_group_find(wal->fill, item->pos);
+    if (queued == NULL) queued = wal_group_find(wal->flight, item->pos);
     enum kth_status status = KTH_OK;
     if (queued != NULL) {
         memcpy(payload, queued + WAL_RECORD_BYTES, size);
@@ -101,8 +101,8 @@ enum kth_status wal_read(struct wal *wal, uint64_t index, struct wal_entry *entr
 
 bool wal_idle(const struct wal *wal)
 {
-    bool rests = wal->stalled || wal->fill->run_count == 0;
-    return !wal->writing && rests && !wal->chores.busy;
+    bool nothing_to_write = wal->stalled || wal->fill->run_count == 0;
+    return !wal->writing && nothing_to_write && !wal->segment_work.busy;
 }
 
 bool wal_is_stalled(const struct wal *wal)
@@ -125,24 +125,24 @@ uint64_t wal_last_index(const struct wal *wal)
     return wal_index_last(&wal->index);
 }
 
-bool wal_was_cut(const struct wal *wal)
+bool wal_had_torn_tail(const struct wal *wal)
 {
-    return wal->cut;
+    return wal->torn_tail;
 }
 
-uint64_t wal_room_bytes(const struct wal *wal)
+uint64_t wal_free_bytes(const struct wal *wal)
 {
     /* The result is the larger of the two, not their sum, because a record cannot span segments. */
-    uint64_t room = 0;
+    uint64_t space = 0;
     uint64_t size = wal->segments[wal->active].header.segment_bytes;
-    uint64_t used = wal_place_offset(wal->end) + (uint64_t)WAL_RESERVE_BYTES;
-    if (size > used) room = size - used;
-    if (wal_spare_count(wal) > 0 && wal_group_can_move_on(wal->fill)) {
+    uint64_t used = wal_pos_offset(wal->end) + (uint64_t)WAL_RESERVE_BYTES;
+    if (size > used) space = size - used;
+    if (wal_spare_count(wal) > 0 && wal_group_can_add_segment(wal->fill)) {
         uint64_t spare = wal->segments[wal->active + 1].header.segment_bytes;
         spare -= WAL_HEADER_BYTES + WAL_RESERVE_BYTES;
-        if (spare > room) room = spare;
+        if (spare > space) space = spare;
     }
-    return room;
+    return space;
 }
 
 uint64_t wal_bytes_since(const struct wal *wal, uint64_t index)
@@ -150,12 +150,12 @@ uint64_t wal_bytes_since(const struct wal *wal, uint64_t index)
     const struct wal_item *item = wal_index_find(&wal->index, index);
     if (item == NULL) return 0;
     uint64_t bytes = 0;
-    uint64_t place = item->place;
-    size_t i = (size_t)(wal_place_seq(place) - wal->segments[0].header.seq);
+    uint64_t pos = item->pos;
+    size_t i = (size_t)(wal_pos_seq(pos) - wal->segments[0].header.seq);
     while (i < wal->active) {
-        bytes += wal->segments[i].header.segment_bytes - wal_place_offset(place);
+        bytes += wal->segments[i].header.segment_bytes - wal_pos_offset(pos);
         i++;
-        place = wal_place(wal->segments[i].header.seq, WAL_HEADER_BYTES);
+        pos = wal_pos(wal->segments[i].header.seq, WAL_HEADER_BYTES);
     }
-    return bytes + (wal->end - place);
+    return bytes + (wal->end - pos);
 }

@@ -32,7 +32,7 @@ struct recovery {
 
 /* ---- Finding the segments ---- */
 
-static void name_take(void *context, const char *name)
+static void collect_segment(void *context, const char *name)
 {
     struct recovery *r = context;
     struct wal_recovered *out = r->out;
@@ -75,7 +75,7 @@ static enum kth_status segments_list(struct recovery *r)
     /* A killed process may have left directory entries that are not durable yet. */
     status = ops->sync_dir(r->disk, r->err);
     if (status != KTH_OK) return status;
-    status = ops->list(r->disk, name_take, r, r->err);
+    status = ops->list(r->disk, collect_segment, r, r->err);
     return status != KTH_OK ? status : r->status;
 }
 
@@ -89,10 +89,10 @@ static enum kth_status segment_load(struct recovery *r, size_t number)
 
 /* ---- Scanning the records ---- */
 
-static enum kth_status damaged(struct recovery *r, uint64_t place, const char *why)
+static enum kth_status damaged(struct recovery *r, uint64_t pos, const char *why)
 {
     return error_set(r->err, KTH_ERR_CORRUPT, "wal-%016llx is damaged at offset %u: %s; %s",
-                     (unsigned long long)wal_place_seq(place), wal_place_offset(place), why,
+                     (unsigned long long)wal_pos_seq(pos), wal_pos_offset(pos), why,
                      STORAGE_ADVICE);
 }
 
@@ -111,31 +111,31 @@ static bool record_at(const struct recovery *r, uint32_t offset, struct wal_reco
 }
 
 /* Applies a valid record to the recovered index. */
-static enum kth_status record_take(struct recovery *r, uint64_t place,
-                                   const struct wal_record *record)
+static enum kth_status apply_record(struct recovery *r, uint64_t pos,
+                                    const struct wal_record *record)
 {
     struct wal_recovered *out = r->out;
     struct wal_index *index = &out->index;
     if (record->mark > out->mark) out->mark = record->mark;
     if (record->kind == WAL_KIND_MARK || record->kind == WAL_KIND_END) return KTH_OK;
     if (record->index == 0 || record->index > WAL_INDEX_MAX) {
-        return damaged(r, place, "entry index out of range");
+        return damaged(r, pos, "entry index out of range");
     }
 
     /* The first entry or reset can have any index, because earlier entries were compacted. An entry
      * below the first index is a truncation of entries that have been compacted since. */
     bool starts = out->anchor == 0 || record->index < index->first;
-    out->anchor = place + wal_record_span(record->payload_bytes);
+    out->anchor = pos + wal_record_span(record->payload_bytes);
     if (record->kind == WAL_KIND_RESET || starts) {
         wal_index_reset(index, record->index);
     } else if (record->index > wal_index_last(index) + 1) {
-        return damaged(r, place, "earlier entries are missing");
+        return damaged(r, pos, "earlier entries are missing");
     } else {
         wal_index_truncate(index, record->index);
     }
     if (record->kind == WAL_KIND_RESET) return KTH_OK;
     struct wal_item item = {
-        .place = place,
+        .pos = pos,
         .term = record->term,
         .payload_bytes = record->payload_bytes,
         .type = record->type,
@@ -149,20 +149,20 @@ static enum kth_status record_take(struct recovery *r, uint64_t place,
 /* Scans the bytes after the end of the log, starting at @offset. If a valid record there has a mark
  * beyond the end, the log was once durable past that point. The log is then corrupt and must not be
  * shortened. */
-static enum kth_status behind_end_check(struct recovery *r, uint32_t offset)
+static enum kth_status check_after_end(struct recovery *r, uint32_t offset)
 {
     struct wal_recovered *out = r->out;
     const struct wal_header *header = &r->header;
     uint32_t dirty_end = 0;
     while (offset < header->segment_bytes) {
         struct wal_record record;
-        bool header_sound = header->segment_bytes - offset >= WAL_RECORD_BYTES &&
+        bool header_valid = header->segment_bytes - offset >= WAL_RECORD_BYTES &&
                             wal_record_decode(r->bytes + offset, header->nonce, offset, &record);
-        if (header_sound && record.mark > out->end) {
+        if (header_valid && record.mark > out->end) {
             return damaged(r, out->end, "a later record proves that this data was durable");
         }
-        if (header_sound || (!header->recycled && get_u64(r->bytes + offset) != 0)) {
-            dirty_end = offset + (header_sound ? WAL_RECORD_BYTES : 8u);
+        if (header_valid || (!header->recycled && get_u64(r->bytes + offset) != 0)) {
+            dirty_end = offset + (header_valid ? WAL_RECORD_BYTES : 8u);
         }
         offset += 8;
     }
@@ -179,17 +179,17 @@ static enum kth_status segment_scan(struct recovery *r, size_t number)
 {
     struct wal_recovered *out = r->out;
     uint32_t offset = WAL_HEADER_BYTES;
-    if (r->end_found) return behind_end_check(r, offset);
+    if (r->end_found) return check_after_end(r, offset);
     for (;;) {
-        uint64_t place = wal_place(r->header.seq, offset);
+        uint64_t pos = wal_pos(r->header.seq, offset);
         struct wal_record record;
         if (!record_at(r, offset, &record)) {
             r->end_found = true;
-            out->end = place;
+            out->end = pos;
             out->active = number;
-            return behind_end_check(r, offset);
+            return check_after_end(r, offset);
         }
-        enum kth_status status = record_take(r, place, &record);
+        enum kth_status status = apply_record(r, pos, &record);
         if (status != KTH_OK) return status;
         if (record.kind == WAL_KIND_END) return KTH_OK;
         offset += wal_record_span(record.payload_bytes);
@@ -220,7 +220,7 @@ static enum kth_status segments_scan(struct recovery *r)
 /* Rewrites and syncs the records of segment @number that no mark covers, and zeroes the remains of
  * a torn write. A sync alone is not enough, because after a failed sync the page cache can hold
  * data that never reached the disk. */
-static enum kth_status segment_settle(struct recovery *r, size_t number)
+static enum kth_status segment_make_durable(struct recovery *r, size_t number)
 {
     struct wal_recovered *out = r->out;
     struct wal_segment *segment = &out->segments[number];
@@ -228,8 +228,8 @@ static enum kth_status segment_settle(struct recovery *r, size_t number)
     uint32_t from = WAL_HEADER_BYTES;
     uint32_t to = segment->header.segment_bytes;
     uint32_t wipe_end = 0;
-    if (seq == wal_place_seq(out->mark)) from = wal_place_offset(out->mark);
-    if (seq == wal_place_seq(out->end)) to = wal_place_offset(out->end);
+    if (seq == wal_pos_seq(out->mark)) from = wal_pos_offset(out->mark);
+    if (seq == wal_pos_seq(out->end)) to = wal_pos_offset(out->end);
     if (number > out->active) to = from = WAL_HEADER_BYTES;
     for (size_t i = 0; i < r->leftover_count; i++) {
         if (r->leftovers[i].seq == seq) wipe_end = r->leftovers[i].end;
@@ -255,21 +255,21 @@ static enum kth_status segment_settle(struct recovery *r, size_t number)
     return status;
 }
 
-static enum kth_status settle(struct recovery *r)
+static enum kth_status make_durable(struct recovery *r)
 {
     struct wal_recovered *out = r->out;
     for (size_t i = 0; i < out->segment_count; i++) {
-        if (out->segments[i].header.seq < wal_place_seq(out->mark)) continue;
-        enum kth_status status = segment_settle(r, i);
+        if (out->segments[i].header.seq < wal_pos_seq(out->mark)) continue;
+        enum kth_status status = segment_make_durable(r, i);
         if (status != KTH_OK) return status;
     }
-    out->cut = r->leftover_count > 0;
-    if (out->cut && r->options->on_note != NULL) {
+    out->torn_tail = r->leftover_count > 0;
+    if (out->torn_tail && r->options->on_note != NULL) {
         char text[160];
         (void)snprintf(text, sizeof(text),
                        "log: discarded an unfinished write after wal-%016llx offset %u; earlier "
                        "entries are not affected",
-                       (unsigned long long)wal_place_seq(out->end), wal_place_offset(out->end));
+                       (unsigned long long)wal_pos_seq(out->end), wal_pos_offset(out->end));
         r->options->on_note(r->options->context, text);
     }
     return KTH_OK;
@@ -277,21 +277,21 @@ static enum kth_status settle(struct recovery *r)
 
 /* ---- Replaying the entries ---- */
 
-static enum kth_status entries_tell(struct recovery *r,
-                                    void (*each)(void *context, const struct wal_entry *entry))
+static enum kth_status replay_entries(struct recovery *r,
+                                      void (*each)(void *context, const struct wal_entry *entry))
 {
     const struct wal_recovered *out = r->out;
     uint64_t loaded_seq = 0;
     for (uint64_t at = out->index.first; at <= wal_index_last(&out->index); at++) {
         const struct wal_item *item = wal_index_find(&out->index, at);
         KTH_ASSERT(item != NULL);
-        uint64_t seq = wal_place_seq(item->place);
+        uint64_t seq = wal_pos_seq(item->pos);
         if (seq != loaded_seq) {
             enum kth_status status = segment_load(r, (size_t)(seq - out->segments[0].header.seq));
             if (status != KTH_OK) return status;
             loaded_seq = seq;
         }
-        size_t payload_at = wal_place_offset(item->place) + WAL_RECORD_BYTES;
+        size_t payload_at = wal_pos_offset(item->pos) + WAL_RECORD_BYTES;
         struct wal_entry entry = {
             .index = at,
             .term = item->term,
@@ -314,8 +314,8 @@ enum kth_status wal_recover(const struct wal_options *options,
 
     enum kth_status status = segments_list(&r);
     if (status == KTH_OK) status = segments_scan(&r);
-    if (status == KTH_OK) status = settle(&r);
-    if (status == KTH_OK) status = entries_tell(&r, each);
+    if (status == KTH_OK) status = make_durable(&r);
+    if (status == KTH_OK) status = replay_entries(&r, each);
     buffer_release(&r.buffer);
     if (status != KTH_OK) {
         for (size_t i = 0; i < out->segment_count; i++) {

@@ -21,7 +21,7 @@ struct wal_recovered {
     uint64_t end;    /* Position of the next record. */
     uint64_t mark;   /* Highest mark found. */
     uint64_t anchor; /* Position after the last entry or reset, or 0 if there is none. */
-    bool cut;        /* Recovery discarded what looked like a torn write. */
+    bool torn_tail;  /* Recovery discarded what looked like a torn write. */
 };
 
 /* Recovers the log and calls @each for every entry. On success, the caller owns the contents of

@@ -93,9 +93,9 @@ static enum kth_status file_create(struct disk *disk, uint32_t bytes, struct dis
     return wal_segment_zero(disk, *file_out, 0, bytes, err);
 }
 
-enum kth_status wal_segment_make(struct disk *disk, const struct wal_header *header,
-                                 uint64_t recycle_seq, struct disk_file **writer_out,
-                                 struct error *err)
+enum kth_status wal_segment_create(struct disk *disk, const struct wal_header *header,
+                                   uint64_t recycle_seq, struct disk_file **writer_out,
+                                   struct error *err)
 {
     KTH_ASSERT(header->recycled == (recycle_seq != 0));
     KTH_ASSERT(header->segment_bytes >= WAL_SEGMENT_BYTES_MIN);

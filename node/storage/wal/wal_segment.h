@@ -27,9 +27,9 @@ enum kth_status wal_segment_open(struct disk *disk, uint64_t seq, int flags,
 /* Durably creates an empty segment and opens it for writing. Reuses the file of segment
  * @recycle_seq, or writes a new file of zeros if @recycle_seq is 0. On error, the temporary file is
  * removed and the recycled segment may be gone. Returns KTH_ERR_NOSPACE if the disk is full. */
-enum kth_status wal_segment_make(struct disk *disk, const struct wal_header *header,
-                                 uint64_t recycle_seq, struct disk_file **writer_out,
-                                 struct error *err);
+enum kth_status wal_segment_create(struct disk *disk, const struct wal_header *header,
+                                   uint64_t recycle_seq, struct disk_file **writer_out,
+                                   struct error *err);
 
 /* Durably removes segment @seq if it exists. Remove only the oldest segment, so that a crash cannot
  * leave a gap. */

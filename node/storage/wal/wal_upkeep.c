@@ -44,11 +44,11 @@ bool wal_segment_push(struct wal *wal, const struct wal_header *header, struct d
  * recovery can find the last index. */
 static uint64_t keep_seq(const struct wal *wal)
 {
-    if (wal->anchor == 0 || wal->op_hold > wal->op_told) return wal->segments[0].header.seq;
+    if (wal->anchor == 0 || wal->op_truncate > wal->op_reported) return wal->segments[0].header.seq;
     uint64_t at = wal->keep_index > wal->index.first ? wal->keep_index : wal->index.first;
-    uint64_t seq = wal_place_seq(wal->anchor);
+    uint64_t seq = wal_pos_seq(wal->anchor);
     const struct wal_item *item = wal_index_find(&wal->index, at);
-    if (item != NULL && wal_place_seq(item->place) < seq) seq = wal_place_seq(item->place);
+    if (item != NULL && wal_pos_seq(item->pos) < seq) seq = wal_pos_seq(item->pos);
     return seq;
 }
 
@@ -63,46 +63,50 @@ static void segments_retire(struct wal *wal, size_t count)
     wal->segment_count -= count;
     wal->active -= count;
     memmove(wal->segments, wal->segments + count, wal->segment_count * sizeof(wal->segments[0]));
-    wal_index_drop_before(&wal->index, wal_place(wal->segments[0].header.seq, 0));
+    wal_index_drop_before(&wal->index, wal_pos(wal->segments[0].header.seq, 0));
 }
 
-static void chores_run(struct disk_work *work)
+static void segment_work_run(struct disk_work *work)
 {
     struct wal *wal = work->context;
-    struct wal_chores *chores = &wal->chores;
-    while (chores->remove_from < chores->remove_end) {
-        chores->status = wal_segment_remove(wal->disk, chores->remove_from, &chores->err);
-        if (chores->status != KTH_OK) return;
-        chores->remove_from++;
+    struct wal_segment_work *segment_work = &wal->segment_work;
+    while (segment_work->remove_from < segment_work->remove_end) {
+        segment_work->status =
+            wal_segment_remove(wal->disk, segment_work->remove_from, &segment_work->err);
+        if (segment_work->status != KTH_OK) return;
+        segment_work->remove_from++;
     }
-    chores->status = KTH_OK;
-    if (chores->make.seq == 0) return;
-    chores->status = wal_segment_make(wal->disk, &chores->make, chores->recycle_seq, &chores->made,
-                                      &chores->err);
-    if (chores->status == KTH_OK && chores->recycle_seq != 0) chores->remove_from++;
+    segment_work->status = KTH_OK;
+    if (segment_work->new_header.seq == 0) return;
+    segment_work->status =
+        wal_segment_create(wal->disk, &segment_work->new_header, segment_work->recycle_seq,
+                           &segment_work->created, &segment_work->err);
+    if (segment_work->status == KTH_OK && segment_work->recycle_seq != 0)
+        segment_work->remove_from++;
 }
 
-static void chores_done(struct disk_work *work)
+static void segment_work_done(struct disk_work *work)
 {
     struct wal *wal = work->context;
-    struct wal_chores *chores = &wal->chores;
-    chores->busy = false;
+    struct wal_segment_work *segment_work = &wal->segment_work;
+    segment_work->busy = false;
     if (wal->closing) {
-        wal->disk->ops->close(chores->made);
+        wal->disk->ops->close(segment_work->created);
         wal_close_finish(wal);
         return;
     }
-    struct error err = chores->err;
+    struct error err = segment_work->err;
     /* Transient errors. */
-    if (chores->status == KTH_ERR_NOSPACE || chores->status == KTH_ERR_NOMEM) {
+    if (segment_work->status == KTH_ERR_NOSPACE || segment_work->status == KTH_ERR_NOMEM) {
         if (!wal->space_short) wal_log_event(wal, err.text);
         wal->space_short = true;
         wal->space_retry_ms = wal->now_ms + SPACE_RETRY_MS;
-    } else if (chores->status != KTH_OK) {
+    } else if (segment_work->status != KTH_OK) {
         wal_fail(wal, &err);
     } else {
-        if (chores->made != NULL && !wal_segment_push(wal, &chores->make, chores->made)) {
-            wal->disk->ops->close(chores->made);
+        if (segment_work->created != NULL &&
+            !wal_segment_push(wal, &segment_work->new_header, segment_work->created)) {
+            wal->disk->ops->close(segment_work->created);
             (void)error_set(&err, KTH_ERR_NOMEM, "out of memory for the list of log segments");
             wal_fail(wal, &err);
         }
@@ -110,14 +114,14 @@ static void chores_done(struct disk_work *work)
             wal_log_event(wal, "log: disk space for the next segment is available again");
         wal->space_short = false;
     }
-    wal_chores_consider(wal);
-    wal_fatal_tell(wal);
+    wal_segment_work_schedule(wal);
+    wal_report_failure(wal);
 }
 
-void wal_chores_consider(struct wal *wal)
+void wal_segment_work_schedule(struct wal *wal)
 {
-    struct wal_chores *chores = &wal->chores;
-    if (chores->busy || wal->failed || wal->closing) return;
+    struct wal_segment_work *segment_work = &wal->segment_work;
+    if (segment_work->busy || wal->failed || wal->closing) return;
 
     uint64_t first = wal->segments[0].header.seq;
     uint64_t keep = keep_seq(wal);
@@ -125,32 +129,33 @@ void wal_chores_consider(struct wal *wal)
     size_t retire = (size_t)(keep - first);
     size_t spares = wal_spare_count(wal);
     bool may_retry = !wal->space_short || wal->now_ms >= wal->space_retry_ms;
-    bool left = chores->remove_from < first && may_retry; /* An earlier removal failed. */
+    bool left = segment_work->remove_from < first && may_retry; /* An earlier removal failed. */
     bool recycle = retire > 0 && spares < SPARES_MAX &&
                    wal->segments[retire - 1].header.segment_bytes == wal->options.segment_bytes;
     bool create = !recycle && spares == 0 && (retire > 0 || may_retry);
     if (retire == 0 && !create && !left) return;
 
-    chores->remove_end = recycle ? keep - 1 : keep;
-    chores->recycle_seq = recycle ? keep - 1 : 0;
-    chores->make.seq = 0;
+    segment_work->remove_end = recycle ? keep - 1 : keep;
+    segment_work->recycle_seq = recycle ? keep - 1 : 0;
+    segment_work->new_header.seq = 0;
     if (recycle || create) {
         uint64_t next = wal->segments[wal->segment_count - 1].header.seq + 1;
         KTH_ASSERT(next <= WAL_SEQ_MAX);
-        chores->make = wal_header_next(&wal->options, next, recycle);
+        segment_work->new_header = wal_header_next(&wal->options, next, recycle);
     }
     segments_retire(wal, retire);
-    chores->busy = true;
-    chores->made = NULL;
-    chores->work = (struct disk_work){.run = chores_run, .done = chores_done, .context = wal};
-    wal->disk->ops->run(wal->disk, DISK_LANE_POOL, &chores->work);
+    segment_work->busy = true;
+    segment_work->created = NULL;
+    segment_work->work =
+        (struct disk_work){.run = segment_work_run, .done = segment_work_done, .context = wal};
+    wal->disk->ops->run(wal->disk, DISK_LANE_POOL, &segment_work->work);
 }
 
 void wal_compact(struct wal *wal, uint64_t index)
 {
     if (index <= wal->keep_index) return;
     wal->keep_index = index;
-    wal_chores_consider(wal);
+    wal_segment_work_schedule(wal);
 }
 
 /* ---- Periodic maintenance ---- */
@@ -160,7 +165,7 @@ void wal_compact(struct wal *wal, uint64_t index)
 static void mark_put(struct wal *wal)
 {
     static const uint8_t zeros[2 * WAL_PAGE_BYTES];
-    uint32_t used = wal_place_offset(wal->end) % WAL_PAGE_BYTES;
+    uint32_t used = wal_pos_offset(wal->end) % WAL_PAGE_BYTES;
     uint32_t fill = used == 0 ? 0 : WAL_PAGE_BYTES - used;
     if (fill > 0 && fill < WAL_RECORD_BYTES) fill += WAL_PAGE_BYTES;
     struct wal_record record = {.kind = WAL_KIND_MARK};
@@ -177,8 +182,8 @@ static void mark_idle(struct wal *wal)
 {
     bool quiet = !wal->writing && !wal->stalled && wal->fill->run_count == 0;
     if (!quiet || wal->marked >= wal->content) return;
-    if (wal->idle_place != wal->durable) {
-        wal->idle_place = wal->durable;
+    if (wal->idle_pos != wal->durable) {
+        wal->idle_pos = wal->durable;
         wal->idle_ms = wal->now_ms;
         return;
     }
@@ -189,9 +194,9 @@ void wal_upkeep(struct wal *wal, uint64_t mono_ms)
 {
     wal->now_ms = mono_ms;
     if (!wal->failed) {
-        wal_stall_end(wal);
+        wal_retry_stalled(wal);
         mark_idle(wal);
-        wal_chores_consider(wal);
+        wal_segment_work_schedule(wal);
     }
-    wal_fatal_tell(wal);
+    wal_report_failure(wal);
 }

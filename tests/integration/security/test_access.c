@@ -165,7 +165,7 @@ static struct buffer *user(const char *name, uint8_t verbs, const char *pattern,
     set.rights = buffer_slice(&rights);
     if (token_out != NULL) {
         set.what |= USER_ADD_TOKEN;
-        assert_true(secret_make(SECRET_TOKEN_START, token_out));
+        assert_true(secret_generate(SECRET_TOKEN_PREFIX, token_out));
         assert_true(secret_hash(slice_text(token_out), set.hash));
     }
     command_encode_user_set(command, &set);
@@ -196,7 +196,7 @@ static int setup(void **state)
 TEST(who_shows_no_good_token_is_refused_at_each_node)
 {
     char other[SECRET_TOKEN_SIZE];
-    assert_true(secret_make(SECRET_TOKEN_START, other));
+    assert_true(secret_generate(SECRET_TOKEN_PREFIX, other));
     for (unsigned node = 0; node < 3; node++) {
         assert_int_equal(ask_as(node, "", stats()), KTH_ERR_REFUSED);
         assert_int_equal(ask_as(node, other, stats()), KTH_ERR_REFUSED);
@@ -467,8 +467,8 @@ TEST(logs_say_who_did_what_and_hold_no_token)
         size_t size = fread(text, 1, sizeof(text) - 1, file);
         text[size] = '\0';
         (void)fclose(file);
-        assert_null(strstr(text, SECRET_PASS_START));
-        assert_null(strstr(text, admin + strlen(SECRET_TOKEN_START)));
+        assert_null(strstr(text, SECRET_PASS_PREFIX));
+        assert_null(strstr(text, admin + strlen(SECRET_TOKEN_PREFIX)));
     }
 }
 

@@ -374,7 +374,7 @@ TEST(a_fenced_off_node_serves_only_stale_backups)
     assert_int_equal(caller_new_superuser(0, &admin, &err), KTH_OK);
     buffer_init(&query, 100);
     command_encode_query_backup(&query, &(struct query_backup){.index = 1});
-    struct service_ask asked = {.caller = admin, .command = decoded(buffer_slice(&query))};
+    struct service_call asked = {.caller = admin, .command = decoded(buffer_slice(&query))};
     node_service_init(&service, 1);
     service.replica = cluster_replica(cluster, 1);
     service.backups.disk = backups.disk;

@@ -26,8 +26,8 @@ TEST(a_request_is_judged_by_who_answers_it_alone)
     for (uint64_t id = 1; id <= NODES; id++) {
         static struct node_service service;
         struct error err = {.text = ""};
-        const struct service_ask ask = {.caller = &nobody,
-                                        .command = decoded(buffer_slice(&bytes))};
+        const struct service_call ask = {.caller = &nobody,
+                                         .command = decoded(buffer_slice(&bytes))};
         node_service_init(&service, id);
         service.replica = cluster_replica(cluster, id);
         enum kth_status status =

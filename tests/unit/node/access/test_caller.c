@@ -139,7 +139,7 @@ TEST(a_node_vouches_for_users_with_its_pass)
     struct access access;
     char token[WIRE_TOKEN_MAX + 1];
     access_init(&access, 1);
-    assert_true(secret_make(SECRET_PASS_START, access.pass));
+    assert_true(secret_generate(SECRET_PASS_PREFIX, access.pass));
     access_vouch(&access, slice_text("ada"), token);
     assert_int_equal(strlen(token), SECRET_PASS_SIZE - 1 + 4);
     assert_string_equal(token + SECRET_PASS_SIZE - 1, " ada");

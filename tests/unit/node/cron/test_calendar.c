@@ -80,7 +80,7 @@ TEST(more_zones_than_are_kept_are_served)
     struct error err;
     uint64_t next = 0;
     write_zone("Town", "TWN-2", 7200);
-    for (uint32_t i = 0; i < 3 * ZONES_KEPT; i++) {
+    for (uint32_t i = 0; i < 3 * ZONE_CACHE_SIZE; i++) {
         char name[64];
         (void)snprintf(name, sizeof(name), "missing%u", i);
         assert_int_equal(ask("0 12 * * *", name, &next, &err), KTH_ERR_IO);

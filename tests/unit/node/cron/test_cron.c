@@ -59,15 +59,15 @@ TEST(lists_ranges_steps_and_names_are_read)
     assert_int_equal(cron.days, (1u << 1) | (1u << 15));
     assert_int_equal(cron.months, (1u << 1) | (1u << 3) | (1u << 4) | (1u << 5));
     assert_int_equal(cron.weekdays, 0x3e);
-    assert_false(cron.is_paced);
+    assert_false(cron.follows_real_time);
     assert_int_equal(parsed("50/5 * * * *").minutes >> 50, (1u << 0) | (1u << 5));
     assert_int_equal(parsed("0 3-3/5 * * *").hours, 1u << 3);
     assert_int_equal(parsed("  0 0\t* *   7 ").weekdays, 1);
     assert_int_equal(parsed("0 0 * * 5-7").weekdays, 0x61);
     assert_int_equal(parsed("0 0 * * */2").weekdays, 0x55);
     assert_int_equal(parsed("0 0 * * *").weekdays, 0x7f);
-    assert_true(parsed("* 2 * * *").is_paced);
-    assert_true(parsed("0 */2 * * *").is_paced);
+    assert_true(parsed("* 2 * * *").follows_real_time);
+    assert_true(parsed("0 */2 * * *").follows_real_time);
 }
 
 TEST(presets_are_the_fields_that_they_stand_for)
@@ -85,7 +85,7 @@ TEST(presets_are_the_fields_that_they_stand_for)
         assert_int_equal(a.days, b.days);
         assert_int_equal(a.months, b.months);
         assert_int_equal(a.weekdays, b.weekdays);
-        assert_int_equal(a.is_paced, b.is_paced);
+        assert_int_equal(a.follows_real_time, b.follows_real_time);
     }
 }
 

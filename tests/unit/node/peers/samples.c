@@ -128,7 +128,7 @@ size_t samples_make(struct sample samples[SAMPLES_MAX])
     struct peer_snapshot_ack ack = {.transfer = 3, .offset = 8192, .status = KTH_ERR_BUSY};
     frame = peer_encode_snapshot_ack(&ack, &size);
     add(samples, &count, "snapshot_ack", frame, size);
-    frame = peer_encode_room(&(struct peer_room){.bytes = 1u << 30}, &size);
+    frame = peer_encode_capacity(&(struct peer_capacity){.bytes = 1u << 30}, &size);
     add(samples, &count, "room", frame, size);
     frame = peer_encode_pass(&(struct peer_pass){.hash = {1, 2, 3}}, &size);
     add(samples, &count, "pass", frame, size);

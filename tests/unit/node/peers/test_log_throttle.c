@@ -31,26 +31,28 @@ static int set_up(void **state)
 TEST(a_flood_is_cut_and_counted)
 {
     for (unsigned i = 0; i < 1000; i++) {
-        log_throttle_write(&notes, 50000 + i, NOTE_STRANGER, NOTE_WARNING, "event=x n=%u", i);
+        log_throttle_write(&notes, 50000 + i, THROTTLE_UNIDENTIFIED, PEER_LOG_WARNING,
+                           "event=x n=%u", i);
     }
     assert_int_equal(said.count, 5);
     assert_string_equal(said.text, "event=x n=4");
-    log_throttle_write(&notes, 50000, NOTE_MEMBER, NOTE_INFO, "event=y"); /* has its own count */
+    log_throttle_write(&notes, 50000, THROTTLE_MEMBER, PEER_LOG_INFO,
+                       "event=y"); /* has its own count */
     assert_int_equal(said.count, 6);
-    assert_int_equal(said.level, NOTE_INFO);
-    log_throttle_write(&notes, 60000, NOTE_STRANGER, NOTE_WARNING, "event=z");
+    assert_int_equal(said.level, PEER_LOG_INFO);
+    log_throttle_write(&notes, 60000, THROTTLE_UNIDENTIFIED, PEER_LOG_WARNING, "event=z");
     assert_string_equal(said.text, "event=z left_out=995");
-    log_throttle_write(&notes, 60000, NOTE_STRANGER, NOTE_WARNING, "event=z");
+    log_throttle_write(&notes, 60000, THROTTLE_UNIDENTIFIED, PEER_LOG_WARNING, "event=z");
     assert_string_equal(said.text, "event=z");
 }
 
 TEST(debug_lines_never_take_the_place_of_others)
 {
     for (unsigned i = 0; i < 1000; i++) {
-        log_throttle_write(&notes, 50000, NOTE_STRANGER, NOTE_FINE, "event=x");
+        log_throttle_write(&notes, 50000, THROTTLE_UNIDENTIFIED, PEER_LOG_DEBUG, "event=x");
     }
     assert_true(said.count <= 20);
-    log_throttle_write(&notes, 50000, NOTE_STRANGER, NOTE_WARNING, "event=y");
+    log_throttle_write(&notes, 50000, THROTTLE_UNIDENTIFIED, PEER_LOG_WARNING, "event=y");
     assert_string_equal(said.text, "event=y");
 }
 
@@ -59,10 +61,10 @@ TEST(long_lines_are_cut_and_nobody_need_listen)
     char text[2000];
     memset(text, 'a', sizeof(text));
     text[sizeof(text) - 1] = '\0';
-    log_throttle_write(&notes, 50000, NOTE_MEMBER, NOTE_INFO, "%s", text);
+    log_throttle_write(&notes, 50000, THROTTLE_MEMBER, PEER_LOG_INFO, "%s", text);
     assert_int_equal(strlen(said.text), 511);
     log_throttle_init(&notes, NULL, NULL);
-    log_throttle_write(&notes, 50000, NOTE_MEMBER, NOTE_INFO, "%s", text);
+    log_throttle_write(&notes, 50000, THROTTLE_MEMBER, PEER_LOG_INFO, "%s", text);
 }
 
 EACH_TEST_WITH(set_up, NULL)

@@ -283,7 +283,7 @@ TEST(a_burst_leaves_the_reserve_of_a_full_disk_alone)
     assert_int_equal(asks[taken - 1].refused, KTH_ERR_NOSPACE);
     const struct replica *replica = cluster_replica(cluster, leader);
     uint64_t waiting = replica->proposer.waiting_bytes;
-    assert_true(wal_room_bytes(replica->wal) >= waiting + replica->options.segment_bytes / 8);
+    assert_true(wal_free_bytes(replica->wal) >= waiting + replica->options.segment_bytes / 8);
     assert_true(ask_wait(&asks[taken - 2], 5000));
 }
 

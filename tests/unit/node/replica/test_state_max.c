@@ -89,7 +89,7 @@ TEST(who_has_no_vote_has_no_say)
 
 TEST(nodes_of_the_first_level_never_hear_of_it)
 {
-    struct frames told = {.type = PEER_FRAME_ROOM};
+    struct frames told = {.type = PEER_FRAME_CAPACITY};
     release_all(1);
     cluster_filter(cluster, frames_count, &told);
     (void)begin();

@@ -98,7 +98,7 @@ TEST(a_write_that_ends_within_a_page_is_left_to_others_and_seen_afterwards)
     struct slice piece = slice_of(text, sizeof(text));
     if (rig->direct == NULL) skip();
     assert_int_equal(put(rig, 0, text, sizeof(text)), DIRECT_WRITTEN);
-    assert_int_equal(direct_file_write(rig->direct, 100, &piece, 1), DIRECT_NOT);
+    assert_int_equal(direct_file_write(rig->direct, 100, &piece, 1), DIRECT_UNSUPPORTED);
     assert_int_equal(pwrite(rig->fd, text, sizeof(text), 100), sizeof(text));
     memcpy(rig->expected + 100, text, sizeof(text));
     assert_int_equal(put(rig, 200, text, sizeof(text)), DIRECT_WRITTEN);

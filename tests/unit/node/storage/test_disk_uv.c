@@ -367,10 +367,10 @@ static void a_folder_on_nfs_is_looked_at_while_no_node_runs(void **state)
     struct data_dir look;
     struct data_dir other;
     on_nfs = true;
-    assert_int_equal(data_dir_look(rig->path, &look, &rig->err), KTH_ERR_BUSY);
+    assert_int_equal(data_dir_open_readonly(rig->path, &look, &rig->err), KTH_ERR_BUSY);
     rig_close(rig);
-    assert_int_equal(data_dir_look(rig->path, &look, &rig->err), KTH_OK);
-    assert_int_equal(data_dir_look(rig->path, &other, &rig->err), KTH_OK);
+    assert_int_equal(data_dir_open_readonly(rig->path, &look, &rig->err), KTH_OK);
+    assert_int_equal(data_dir_open_readonly(rig->path, &other, &rig->err), KTH_OK);
     data_dir_close(&other);
     assert_int_equal(data_dir_open(rig->path, &other, &rig->err), KTH_ERR_BUSY);
     data_dir_close(&look);
@@ -382,7 +382,7 @@ static void a_folder_that_cannot_be_locked_is_refused_with_the_cause(void **stat
     struct rig *rig = *state;
     struct data_dir look;
     lock_error = ENOLCK;
-    assert_int_equal(data_dir_look(rig->path, &look, &rig->err), KTH_ERR_IO);
+    assert_int_equal(data_dir_open_readonly(rig->path, &look, &rig->err), KTH_ERR_IO);
     assert_non_null(strstr(rig->err.text, "does not support locks"));
     assert_int_equal(data_dir_open(rig->path, &look, &rig->err), KTH_ERR_IO);
     assert_non_null(strstr(rig->err.text, "does not support locks"));
@@ -397,10 +397,10 @@ static void a_lock_that_cannot_be_opened_is_not_taken_for_none(void **state)
     char name[120];
     (void)snprintf(name, sizeof(name), "%s/LOCK", rig->path);
     assert_int_equal(unlink(name), 0);
-    assert_int_equal(data_dir_look(rig->path, &look, &rig->err), KTH_OK);
+    assert_int_equal(data_dir_open_readonly(rig->path, &look, &rig->err), KTH_OK);
     data_dir_close(&look);
     assert_int_equal(symlink("elsewhere", name), 0);
-    assert_int_equal(data_dir_look(rig->path, &look, &rig->err), KTH_ERR_IO);
+    assert_int_equal(data_dir_open_readonly(rig->path, &look, &rig->err), KTH_ERR_IO);
     assert_non_null(strstr(rig->err.text, "LOCK"));
     assert_int_equal(unlink(name), 0);
     rig_open(rig);
@@ -556,7 +556,7 @@ static void log_append(struct log *log, size_t size)
     static uint8_t payload[9000];
     uint64_t index = wal_last_index(log->wal) + 1;
     assert_true(size <= sizeof(payload));
-    while (wal_room_bytes(log->wal) < size + WAL_RECORD_OVERHEAD) {
+    while (wal_free_bytes(log->wal) < size + WAL_RECORD_OVERHEAD) {
         assert_int_not_equal(uv_run(&log->rig->loop, UV_RUN_ONCE), 0);
         assert_string_equal(log->fatal, "");
     }

@@ -21,7 +21,7 @@ TEST(a_record_has_its_fields_where_the_readme_says)
         .payload_bytes = 7,
         .index = 0x1122,
         .term = 0x33,
-        .mark = wal_place(2, 4096),
+        .mark = wal_pos(2, 4096),
         .payload_hash = wal_payload_hash(0x55, slice_of(payload, 7)),
     };
     static const uint8_t expected[32] = {

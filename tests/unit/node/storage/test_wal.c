@@ -192,7 +192,7 @@ LOG_TEST(a_segment_that_was_not_finished_goes_also_while_the_disk_is_full)
         (void)disk_mem_poll(rig->mem);
         disk_mem_fail_at(rig->mem, 0, KTH_OK);
         disk_mem_limit(rig->mem, disk_mem_used_bytes(rig->mem));
-        while (wal_room_bytes(rig->wal) >= 9000 + WAL_RECORD_OVERHEAD && index < 100) {
+        while (wal_free_bytes(rig->wal) >= 9000 + WAL_RECORD_OVERHEAD && index < 100) {
             (void)rig_append(rig, index++, 1, 9000);
             (void)disk_mem_poll(rig->mem);
         }
@@ -234,7 +234,7 @@ LOG_TEST(a_full_disk_is_no_failure_and_space_is_used_when_it_returns)
     (void)disk_mem_poll(rig->mem);
     disk_mem_limit(rig->mem, 2 * RIG_SEGMENT_BYTES + 100);
     uint64_t index = 1;
-    while (wal_room_bytes(rig->wal) >= 3000 + WAL_RECORD_OVERHEAD) {
+    while (wal_free_bytes(rig->wal) >= 3000 + WAL_RECORD_OVERHEAD) {
         (void)rig_append(rig, index++, 1, 3000);
         (void)disk_mem_poll(rig->mem);
         assert_true(index < 100);
@@ -249,7 +249,7 @@ LOG_TEST(a_full_disk_is_no_failure_and_space_is_used_when_it_returns)
     disk_mem_limit(rig->mem, UINT64_MAX);
     rig_run(rig, 3000);
     assert_int_equal(rig->note_count, 2);
-    assert_true(wal_room_bytes(rig->wal) >= 3000 + WAL_RECORD_OVERHEAD);
+    assert_true(wal_free_bytes(rig->wal) >= 3000 + WAL_RECORD_OVERHEAD);
     (void)rig_append(rig, index, 1, 3000);
     rig_close(rig);
     assert_int_equal(rig_open(rig), KTH_OK);
@@ -262,7 +262,7 @@ LOG_TEST(a_log_with_no_room_left_can_still_be_opened_reset_and_compacted)
     (void)disk_mem_poll(rig->mem);
     disk_mem_limit(rig->mem, 2 * RIG_SEGMENT_BYTES);
     uint64_t index = 1;
-    while (wal_room_bytes(rig->wal) >= 3000 + WAL_RECORD_OVERHEAD) {
+    while (wal_free_bytes(rig->wal) >= 3000 + WAL_RECORD_OVERHEAD) {
         (void)rig_append(rig, index++, 1, 3000);
         (void)disk_mem_poll(rig->mem);
         assert_true(index < 100);
@@ -274,7 +274,7 @@ LOG_TEST(a_log_with_no_room_left_can_still_be_opened_reset_and_compacted)
     (void)wal_reset(rig->wal, 500);
     rig_run(rig, 2000);
     assert_int_equal(rig->fatal_count, 0);
-    assert_true(wal_room_bytes(rig->wal) >= 3000 + WAL_RECORD_OVERHEAD);
+    assert_true(wal_free_bytes(rig->wal) >= 3000 + WAL_RECORD_OVERHEAD);
 }
 
 LOG_TEST(a_write_or_sync_that_fails_is_fatal_and_told_once)
@@ -342,10 +342,10 @@ LOG_TEST(a_segment_is_made_later_if_something_was_short_that_comes_back)
     (void)disk_mem_poll(rig->mem);
     assert_int_equal(rig->note_count, 1);
     (void)rig_append(rig, 1, 1, 9000);
-    uint64_t room = wal_room_bytes(rig->wal);
+    uint64_t room = wal_free_bytes(rig->wal);
     rig_run(rig, 3000);
     assert_int_equal(rig->fatal_count, 0);
-    assert_true(wal_room_bytes(rig->wal) > room);
+    assert_true(wal_free_bytes(rig->wal) > room);
 }
 
 LOG_TEST(entries_of_the_largest_size_fit_and_a_gap_is_a_bug)
@@ -354,7 +354,7 @@ LOG_TEST(entries_of_the_largest_size_fit_and_a_gap_is_a_bug)
     for (uint64_t i = 1; i <= 10; i++) {
         size_t size = 64 * 1024 - 8192 - WAL_RECORD_OVERHEAD;
         (void)disk_mem_poll(rig->mem);
-        assert_true(wal_room_bytes(rig->wal) >= size + WAL_RECORD_OVERHEAD);
+        assert_true(wal_free_bytes(rig->wal) >= size + WAL_RECORD_OVERHEAD);
         (void)rig_append(rig, i, 1, size);
         assert_true(rig_reads(rig, i, 1, size));
     }

@@ -141,7 +141,7 @@ LOG_TEST(a_kill_and_then_a_power_failure_lose_no_segment)
         for (uint64_t i = 1; i <= 12; i++) {
             while (!wal_idle(rig->wal)) {
                 (void)disk_mem_poll_one(rig->mem, DISK_LANE_WRITER);
-                if (wal_room_bytes(rig->wal) > 10000) break;
+                if (wal_free_bytes(rig->wal) > 10000) break;
                 (void)disk_mem_poll_one(rig->mem, DISK_LANE_POOL);
             }
             (void)rig_append(rig, i, 1, 9000);

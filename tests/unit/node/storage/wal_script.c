@@ -47,7 +47,7 @@ static void append_some(struct script *script)
         sizes[i] = (size_t)script_random(script, script_random(script, 6) == 0 ? 12000 : 900);
         total += sizes[i] + WAL_RECORD_OVERHEAD;
     }
-    if (wal_room_bytes(wal) < total || index + count >= RIG_ENTRIES_MAX) return;
+    if (wal_free_bytes(wal) < total || index + count >= RIG_ENTRIES_MAX) return;
     for (size_t i = 0; i < count; i++) {
         *step_add(script) =
             (struct script_step){.index = index + i, .term = script->term, .size = sizes[i]};

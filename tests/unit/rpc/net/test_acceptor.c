@@ -6,7 +6,7 @@
 #include "tests/support/hang.h"
 #include "tests/support/test.h"
 
-#define CLIENTS (ACCEPTOR_TURN_MAX + 4u)
+#define CLIENTS (ACCEPTOR_BURST_MAX + 4u)
 
 struct fixture {
     uv_loop_t loop;
@@ -71,7 +71,7 @@ TEST(a_crowd_is_taken_in_several_turns_of_the_loop)
     while (fixture.count == 0) {
         (void)uv_run(&fixture.loop, UV_RUN_ONCE);
     }
-    assert_in_range(fixture.count, 1, ACCEPTOR_TURN_MAX);
+    assert_in_range(fixture.count, 1, ACCEPTOR_BURST_MAX);
     while (fixture.count < CLIENTS) {
         (void)uv_run(&fixture.loop, UV_RUN_ONCE);
     }

@@ -48,14 +48,14 @@ TEST(what_is_made_is_a_token_and_never_the_same)
     char second[SECRET_TOKEN_SIZE];
     char pass[SECRET_PASS_SIZE];
     uint8_t hash[SECRET_HASH_BYTES];
-    assert_true(secret_make(SECRET_TOKEN_START, first));
-    assert_true(secret_make(SECRET_TOKEN_START, second));
-    assert_true(secret_make(SECRET_PASS_START, pass));
+    assert_true(secret_generate(SECRET_TOKEN_PREFIX, first));
+    assert_true(secret_generate(SECRET_TOKEN_PREFIX, second));
+    assert_true(secret_generate(SECRET_PASS_PREFIX, pass));
     assert_int_equal(strlen(first), SECRET_TOKEN_SIZE - 1);
     assert_int_equal(strlen(pass), SECRET_PASS_SIZE - 1);
     assert_true(secret_hash(slice_text(first), hash));
-    assert_true(secret_is(SECRET_PASS_START, slice_text(pass)));
-    assert_false(secret_is(SECRET_TOKEN_START, slice_text(pass)));
+    assert_true(secret_is(SECRET_PASS_PREFIX, slice_text(pass)));
+    assert_false(secret_is(SECRET_TOKEN_PREFIX, slice_text(pass)));
     assert_string_not_equal(first, second);
 }
 

@@ -41,7 +41,7 @@ static size_t take(struct write_queue *queue, size_t size, uint8_t *next)
 
 TEST(bytes_go_once_and_in_order)
 {
-    struct write_queue queue = {.room = NULL};
+    struct write_queue queue = {.pieces = NULL};
     struct prng prng;
     uint8_t in = 0;
     uint8_t out = 0;
@@ -67,7 +67,7 @@ TEST(bytes_go_once_and_in_order)
 /* As TLS does it: plain pieces become others, in front of those that are still plain. */
 TEST(pieces_are_replaced_where_they_are)
 {
-    struct write_queue queue = {.room = NULL};
+    struct write_queue queue = {.pieces = NULL};
     uint8_t in = 0;
     uint8_t out = 0;
     struct write_piece first = piece_of(10, &in);

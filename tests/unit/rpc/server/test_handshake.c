@@ -1,5 +1,5 @@
 /* Who is let in, when he hears that he is not, and what becomes of those who lose their rights. */
-#include "rpc/server/greeting.h"
+#include "rpc/server/handshake.h"
 
 #include "tests/support/test.h"
 #include "tests/unit/rpc/server/rig.h"
@@ -54,7 +54,7 @@ TEST(a_stranger_is_told_so_after_a_second_look)
     struct client *client = client_hello(0, "eve");
     expect_error(client, FRAME_ERROR, 0, KTH_ERR_REFUSED, "nobody knows you");
     assert_true(rig_now_ms() - begin_ms >=
-                rig.nodes[0].options.doubt_ms - 20); /* a tick of its clock */
+                rig.nodes[0].options.login_retry_ms - 20); /* a tick of its clock */
     assert_true(client_ended(client));
     assert_int_equal(refused(), 1);
 }
@@ -90,7 +90,7 @@ TEST(so_few_wait_for_a_second_look_that_the_others_do_not_miss_their_places)
     struct client *clients[12];
     rig_stop(0);
     rig.nodes[0].options.connections_max = 4;
-    rig.nodes[0].options.doubt_ms = 600000;
+    rig.nodes[0].options.login_retry_ms = 600000;
     rig_start(0);
     fake->stranger = "eve";
     for (size_t i = 0; i < 12; i++) {

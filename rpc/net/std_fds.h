@@ -1,10 +1,10 @@
-/* descriptors.h - Protects the descriptor numbers of stdin, stdout and stderr. */
-#ifndef KTH_RPC_NET_DESCRIPTORS_H
-#define KTH_RPC_NET_DESCRIPTORS_H
+/* std_fds.h - Protects the descriptor numbers of stdin, stdout and stderr. */
+#ifndef KTH_RPC_NET_STD_FDS_H
+#define KTH_RPC_NET_STD_FDS_H
 
 /* Opens /dev/null for each standard descriptor that is closed, as it can be under a daemon or cron.
  * Otherwise the next file or socket would get that number and receive the program's output. Reading
  * from or writing to such a descriptor still fails. */
-void descriptors_keep_standard(void);
+void std_fds_reserve(void);
 
 #endif

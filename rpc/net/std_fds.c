@@ -1,9 +1,9 @@
-#include "rpc/net/descriptors.h"
+#include "rpc/net/std_fds.h"
 
 #include <fcntl.h>
 #include <unistd.h>
 
-void descriptors_keep_standard(void)
+void std_fds_reserve(void)
 {
     for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
         if (fcntl(fd, F_GETFD) >= 0) continue;

@@ -1,4 +1,4 @@
-#include "rpc/server/greeting.h"
+#include "rpc/server/handshake.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -9,9 +9,9 @@
 #include "rpc/server/server_internal.h"
 
 /* At most about 1/64 of connections_max may wait for a login retry. */
-#define DOUBTS_PART 64u
+#define RETRIES_DIVISOR 64u
 
-struct doubt {
+struct login_retry {
     struct ring link; /* In the server's list of pending retries, oldest first. */
     struct connection *connection;
     size_t size;
@@ -49,35 +49,36 @@ static void send_welcome(struct connection *connection)
 
 /* ---- Login retries ---- */
 
-static void doubt_end(struct connection *connection)
+static void retry_end(struct connection *connection)
 {
-    struct doubt *doubt = connection->doubt;
-    if (doubt == NULL) return;
-    connection->doubt = NULL;
-    ring_remove(&doubt->link);
-    connection->server->doubt_count--;
-    secret_wipe(doubt->hello, doubt->size);
-    free(doubt);
+    struct login_retry *login_retry = connection->login_retry;
+    if (login_retry == NULL) return;
+    connection->login_retry = NULL;
+    ring_remove(&login_retry->link);
+    connection->server->login_retry_count--;
+    secret_wipe(login_retry->hello, login_retry->size);
+    free(login_retry);
 }
 
 /* Schedules a retry of a failed login. If too many retries are pending, runs the oldest one now.
  * Returns false if allocation fails, in which case the caller must reject the login immediately. */
-static bool doubt_begin(struct connection *connection, struct slice hello)
+static bool retry_begin(struct connection *connection, struct slice hello)
 {
     struct server *server = connection->server;
-    if (server->doubt_count > server->options.connections_max / DOUBTS_PART) {
-        greeting_again(RING_OWNER(server->doubts.next, struct doubt, link)->connection);
+    if (server->login_retry_count > server->options.connections_max / RETRIES_DIVISOR) {
+        handshake_retry(
+            RING_OWNER(server->login_retries.next, struct login_retry, link)->connection);
     }
-    struct doubt *doubt = malloc(sizeof(*doubt) + hello.size);
-    if (doubt == NULL) return false;
-    doubt->connection = connection;
-    doubt->size = hello.size;
-    memcpy(doubt->hello, hello.data, hello.size);
-    connection->doubt = doubt;
-    ring_add(&server->doubts, &doubt->link);
-    server->doubt_count++;
+    struct login_retry *login_retry = malloc(sizeof(*login_retry) + hello.size);
+    if (login_retry == NULL) return false;
+    login_retry->connection = connection;
+    login_retry->size = hello.size;
+    memcpy(login_retry->hello, hello.data, hello.size);
+    connection->login_retry = login_retry;
+    ring_add(&server->login_retries, &login_retry->link);
+    server->login_retry_count++;
     connection_pause(connection);
-    deadline_arm(&server->deadlines, &connection->clock, server->options.doubt_ms);
+    deadline_arm(&server->deadlines, &connection->clock, server->options.login_retry_ms);
     return true;
 }
 
@@ -89,26 +90,26 @@ static enum kth_status log_in(struct connection *connection, const struct wire_h
     struct service *service = connection->server->options.service;
     char client[ADDRESS_SHOW_MAX];
     char name[SERVICE_USER_MAX + 1];
-    struct service_login shown = {
+    struct service_login credentials = {
         .token = hello->token,
         .client = connection_client(connection, client),
     };
-    if (stream_peer_user(&connection->stream, name)) shown.certificate = slice_text(name);
-    return service->ops->login(service, &shown, &connection->caller, err);
+    if (stream_peer_user(&connection->stream, name)) credentials.certificate = slice_text(name);
+    return service->ops->login(service, &credentials, &connection->caller, err);
 }
 
-static void refuse(struct connection *connection, const struct error *err)
+static void reject_login(struct connection *connection, const struct error *err)
 {
     struct server *server = connection->server;
     char client[ADDRESS_SHOW_MAX];
-    bool for_good = err->status == KTH_ERR_REFUSED;
-    if (for_good) server->stats.logins_refused++;
-    server_log_event(server, for_good ? 1 : 2, "event=login_refused client=%s why=\"%s\"",
+    bool is_final = err->status == KTH_ERR_REFUSED;
+    if (is_final) server->stats.logins_refused++;
+    server_log_event(server, is_final ? 1 : 2, "event=login_refused client=%s why=\"%s\"",
                      connection_client(connection, client), err->text);
-    connection_turn_away(connection, err->status, err->text);
+    connection_reject_quietly(connection, err->status, err->text);
 }
 
-static void let_in(struct connection *connection)
+static void open_session(struct connection *connection)
 {
     struct server *server = connection->server;
     connection->state = CONNECTION_OPEN;
@@ -119,13 +120,13 @@ static void let_in(struct connection *connection)
 
 /* Wipes the access token from the read buffer. The server owns that buffer, so casting away const
  * is safe. */
-static void forget_token(const struct wire_hello *hello)
+static void wipe_token(const struct wire_hello *hello)
 {
     void *token = (void *)(uintptr_t)hello->token.data; /* NOLINT(performance-no-int-to-ptr) */
     if (hello->token.size > 0) secret_wipe(token, hello->token.size);
 }
 
-void greeting_begin(struct connection *connection, const struct frame *frame)
+void handshake_begin(struct connection *connection, const struct frame *frame)
 {
     struct wire_hello hello;
     struct error err;
@@ -136,55 +137,56 @@ void greeting_begin(struct connection *connection, const struct frame *frame)
         return;
     }
     if (frame->type != FRAME_HELLO) {
-        connection_refuse(connection, KTH_ERR_FORMAT, "the first frame must be a hello");
+        connection_reject(connection, KTH_ERR_FORMAT, "the first frame must be a hello");
         return;
     }
     enum kth_status status = wire_hello_decode(frame->payload, &hello);
     if (status != KTH_OK) {
-        connection_refuse(connection, status,
+        connection_reject(connection, status,
                           status == KTH_ERR_VERSION
                               ? "this node supports only version 1 of the protocol"
                               : "the hello is malformed");
         return;
     }
     status = log_in(connection, &hello, &err);
-    bool doubted = status != KTH_OK && doubt_begin(connection, frame->payload);
-    forget_token(&hello);
+    bool will_retry = status != KTH_OK && retry_begin(connection, frame->payload);
+    wipe_token(&hello);
     if (status == KTH_OK) {
-        let_in(connection);
-    } else if (!doubted) {
-        refuse(connection, &err);
+        open_session(connection);
+    } else if (!will_retry) {
+        reject_login(connection, &err);
     }
 }
 
-void greeting_again(struct connection *connection)
+void handshake_retry(struct connection *connection)
 {
-    const struct doubt *doubt = connection->doubt;
+    const struct login_retry *login_retry = connection->login_retry;
     struct wire_hello hello;
     struct error err;
-    enum kth_status status = wire_hello_decode(slice_of(doubt->hello, doubt->size), &hello);
+    enum kth_status status =
+        wire_hello_decode(slice_of(login_retry->hello, login_retry->size), &hello);
     KTH_ASSERT(status == KTH_OK); /* The same bytes were decoded on arrival. */
     status = log_in(connection, &hello, &err);
-    doubt_end(connection);
+    retry_end(connection);
     if (status != KTH_OK) {
-        refuse(connection, &err);
+        reject_login(connection, &err);
         return;
     }
-    let_in(connection);
+    open_session(connection);
     connection_settle(connection);
 }
 
-void greeting_end(struct connection *connection)
+void handshake_end(struct connection *connection)
 {
     struct service *service = connection->server->options.service;
-    doubt_end(connection);
+    retry_end(connection);
     service->ops->logout(service, connection->caller);
     connection->caller = NULL;
 }
 
 /* ---- Revocation ---- */
 
-void greeting_review(struct server *server)
+void handshake_review_access(struct server *server)
 {
     struct service *service = server->options.service;
     uint64_t index = service->ops->rights_index(service);
@@ -193,9 +195,9 @@ void greeting_review(struct server *server)
     for (struct ring *at = server->connections.next; at != &server->connections; at = at->next) {
         struct connection *connection = RING_OWNER(at, struct connection, link);
         if (connection->state != CONNECTION_OPEN) continue;
-        if (service->ops->is_welcome(service, connection->caller)) continue;
+        if (service->ops->is_authorized(service, connection->caller)) continue;
         buffer_clear(&connection->out); /* Unsent responses may contain jobs. */
-        connection_refuse(connection, KTH_ERR_REFUSED,
+        connection_reject(connection, KTH_ERR_REFUSED,
                           "this user's permissions changed, or the access token expired or was "
                           "revoked; reconnect");
     }

@@ -1,0 +1,337 @@
+#include "node/peers/peers_internal.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "raft_fsm/base/assert.h"
+#include "rpc/net/status_uv.h"
+
+#define QUEUE_BYTES_RAFT      (32u * 1024 * 1024)
+#define QUEUE_BYTES_BULK      (4u * 1024 * 1024)
+#define KEEPALIVE_S           15u
+#define UNACKED_MS_RAFT       5000u
+#define UNACKED_MS_BULK       15000u
+#define STEADY_MS             1000u /* A connection that stays up this long resets the backoff. */
+#define FAILURE_WARNING_MS    60000u
+#define BACKOFF_DOUBLINGS_MAX 5u
+#define TRIES_MAX             1000000u /* The attempt counter saturates here. */
+
+_Static_assert(2 * OUTBOUND_BACKOFF_MS_MIN << BACKOFF_DOUBLINGS_MAX >= OUTBOUND_BACKOFF_MS_MAX,
+               "the backoff must reach its maximum");
+
+/* Returns the delay before the next attempt. The exponential backoff has 50% jitter, so that nodes
+ * do not reconnect in lockstep. */
+static uint32_t backoff_ms(struct outbound *outbound)
+{
+    uint32_t doublings =
+        outbound->tries < BACKOFF_DOUBLINGS_MAX ? outbound->tries : BACKOFF_DOUBLINGS_MAX;
+    uint32_t whole = (2 * OUTBOUND_BACKOFF_MS_MIN) << doublings;
+    if (whole > OUTBOUND_BACKOFF_MS_MAX) whole = OUTBOUND_BACKOFF_MS_MAX;
+    return whole / 2 + (uint32_t)(peers_random(outbound->peers) % (whole / 2 + 1));
+}
+
+/* Returns true if the connection is no longer wanted. */
+static bool is_stopped(const struct outbound *outbound)
+{
+    return outbound->peers->stopping || outbound->remote->removed;
+}
+
+static void schedule_retry(struct outbound *outbound)
+{
+    outbound->state = OUTBOUND_WAITING;
+    if (is_stopped(outbound)) return;
+    deadline_arm(&outbound->peers->deadlines, &outbound->deadline, backoff_ms(outbound));
+    if (outbound->tries < TRIES_MAX) outbound->tries++;
+}
+
+/* Logs a connection failure. The first failure, and then one per minute, is a warning. All others
+ * are logged at debug level. */
+static void log_failure(struct outbound *outbound, bool was_up, const struct error *why)
+{
+    struct peers *peers = outbound->peers;
+    uint64_t now_ms = peers_now(peers);
+    bool should_warn = outbound->channel == NET_CHANNEL_RAFT && now_ms >= outbound->warn_next_ms;
+    if (should_warn) outbound->warn_next_ms = now_ms + FAILURE_WARNING_MS;
+    log_throttle_write(
+        &peers->throttle, now_ms, THROTTLE_MEMBER, should_warn ? PEER_LOG_WARNING : PEER_LOG_DEBUG,
+        "%s peer=%llu channel=%s address=%s:%u reason=\"%s\"",
+        was_up ? "event=peer_down" : "event=peer_unreachable",
+        (unsigned long long)outbound->member_id, peers_channel_name(outbound->channel),
+        outbound->address.host, outbound->address.port, why->text);
+}
+
+/* ---- Stream callbacks ---- */
+
+static void close_why(struct outbound *outbound, const struct error *why)
+{
+    if (outbound->stream.state == STREAM_CLOSING) return;
+    outbound->why = *why;
+    deadline_cancel(&outbound->deadline);
+    stream_close(&outbound->stream);
+}
+
+static void on_closed(struct stream *stream, const struct error *why)
+{
+    struct outbound *outbound = stream->options.context;
+    struct peers *peers = outbound->peers;
+    bool was_up = outbound->state == OUTBOUND_UP;
+    uint64_t now_ms = peers_now(peers);
+    if (was_up && now_ms - outbound->up_since_ms >= STEADY_MS) outbound->tries = 0;
+    deadline_cancel(&outbound->deadline);
+    frame_reader_release(&outbound->reader);
+    if (!is_stopped(outbound)) {
+        if (was_up) outbound->warn_next_ms = 0;
+        log_failure(outbound, was_up, why->status == KTH_OK ? &outbound->why : why);
+    }
+    schedule_retry(outbound);
+    peers_closed_one(peers); /* May complete a shutdown. */
+    if (was_up && !is_stopped(outbound)) {
+        peers->options.on_connection(peers->options.context, outbound->member_id, outbound->channel,
+                                     false);
+    }
+    peers_remote_reap(outbound->remote);
+}
+
+static void send_hello(struct outbound *outbound)
+{
+    size_t size = 0;
+    uint8_t *frame =
+        peers_hello_encode(outbound->peers, outbound->member_id, outbound->channel, &size);
+    outbound->hello_changed = false;
+    if (frame == NULL || !stream_write(&outbound->stream, frame, size)) {
+        struct error err;
+        (void)error_set(&err, KTH_ERR_NOMEM, "cannot send hello: out of memory");
+        close_why(outbound, &err);
+    }
+}
+
+/* Handles a hello from the peer, which is either the reply to this node's hello or a later
+ * update. */
+static enum kth_status handle_hello(struct outbound *outbound, struct slice frame,
+                                    struct error *err)
+{
+    struct peers *peers = outbound->peers;
+    struct peer_message message;
+    enum kth_status status =
+        peer_decode(frame.data, frame.size, outbound->member_id, &message, err);
+    if (status != KTH_OK) return status;
+    if (message.hello.to != peers->options.self_id || message.hello.channel != outbound->channel) {
+        return error_set(err, KTH_ERR_FORMAT,
+                         "the peer's hello names another node or channel than this connection");
+    }
+    message.hello.answers = true;
+    (void)error_set(err, KTH_ERR_REFUSED, "the peer's hello was rejected");
+    if (!peers->options.hello_check(peers->options.context, &message.hello, err)) {
+        return KTH_ERR_REFUSED;
+    }
+    if (is_stopped(outbound) || outbound->state != OUTBOUND_OPENING) return KTH_OK;
+    outbound->state = OUTBOUND_UP;
+    outbound->up_since_ms = peers_now(peers);
+    outbound->warn_next_ms = 0;
+    deadline_cancel(&outbound->deadline);
+    log_throttle_write(
+        &peers->throttle, peers_now(peers), THROTTLE_MEMBER,
+        outbound->channel == NET_CHANNEL_RAFT ? PEER_LOG_INFO : PEER_LOG_DEBUG,
+        "event=peer_up peer=%llu channel=%s address=%s:%u", (unsigned long long)outbound->member_id,
+        peers_channel_name(outbound->channel), outbound->address.host, outbound->address.port);
+    peers->options.on_connection(peers->options.context, outbound->member_id, outbound->channel,
+                                 true);
+    /* The local hello may have changed during the handshake, and nothing else would resend it. */
+    if (outbound->hello_changed && outbound_is_up(outbound)) send_hello(outbound);
+    return KTH_OK;
+}
+
+static void on_read(struct stream *stream, const uint8_t *data, size_t size)
+{
+    struct outbound *outbound = stream->options.context;
+    struct slice input = slice_of(data, size);
+    struct error err = {.status = KTH_OK};
+    while (stream->state == STREAM_OPEN) {
+        struct slice frame;
+        enum kth_status status = frame_reader_next(&outbound->reader, &input, &frame, &err);
+        if (status == KTH_OK && frame.size == 0) return;
+        if (status == KTH_OK) status = handle_hello(outbound, frame, &err);
+        if (status != KTH_OK) close_why(outbound, &err);
+    }
+}
+
+static void on_connected(struct stream *stream)
+{
+    send_hello(stream->options.context);
+}
+
+static const struct stream_events events = {
+    .on_connected = on_connected,
+    .on_read = on_read,
+    .on_closed = on_closed,
+};
+
+/* ---- Connecting ---- */
+
+static void connect_to(struct outbound *outbound, const struct sockaddr *to)
+{
+    struct peers *peers = outbound->peers;
+    bool raft = outbound->channel == NET_CHANNEL_RAFT;
+    char name[TLS_NODE_NAME_MAX];
+    struct stream_options options = {
+        .events = &events,
+        .context = outbound,
+        .queue_bytes_max = raft ? QUEUE_BYTES_RAFT : QUEUE_BYTES_BULK,
+        .drain_bytes = raft ? QUEUE_BYTES_RAFT : QUEUE_BYTES_BULK,
+        .keepalive_s = KEEPALIVE_S,
+        .unacked_ms_max = raft ? UNACKED_MS_RAFT : UNACKED_MS_BULK,
+        .tls = peers->options.tls,
+        .tls_role = TLS_CLIENT,
+        .tls_name = name,
+    };
+    tls_node_name(outbound->member_id, name);
+    if (!peers->options.insecure && options.tls == NULL && !address_is_loopback(to)) {
+        struct error err;
+        char text[ADDRESS_SHOW_MAX];
+        (void)error_set(&err, KTH_ERR_REFUSED,
+                        "%s is on another machine and the connection would not be encrypted: set "
+                        "up TLS or use --insecure",
+                        address_show(to, text));
+        log_failure(outbound, false, &err);
+        schedule_retry(outbound);
+        return;
+    }
+    outbound->state = OUTBOUND_OPENING;
+    peers->open_count++;
+    frame_reader_init(&outbound->reader, true);
+    deadline_arm(&peers->deadlines, &outbound->deadline, peers->options.hello_ms);
+    stream_connect(&outbound->stream, &peers->group, &options, to);
+}
+
+/* Picks one of the host's addresses, rotating through them with each attempt. */
+static const struct addrinfo *choose(const struct addrinfo *found, uint32_t tries)
+{
+    uint32_t count = 0;
+    for (const struct addrinfo *each = found; each != NULL; each = each->ai_next) {
+        if (address_size(each->ai_addr) != 0) count++;
+    }
+    uint32_t wanted = count == 0 ? 0 : tries % count;
+    for (const struct addrinfo *each = found; each != NULL; each = each->ai_next) {
+        if (address_size(each->ai_addr) == 0) continue;
+        if (wanted == 0) return each;
+        wanted--;
+    }
+    return NULL;
+}
+
+static void on_lookup(uv_getaddrinfo_t *lookup, int code, struct addrinfo *found)
+{
+    struct outbound *outbound = lookup->data;
+    const struct addrinfo *address = code == 0 ? choose(found, outbound->tries) : NULL;
+    struct peers *peers = outbound->peers;
+    if (is_stopped(outbound)) {
+        outbound->state = OUTBOUND_WAITING;
+    } else if (address == NULL) {
+        struct error err;
+        (void)error_uv(&err, code == 0 ? UV_EAI_NODATA : code, "cannot resolve '%.128s'",
+                       outbound->address.host);
+        log_failure(outbound, false, &err);
+        schedule_retry(outbound);
+    } else {
+        connect_to(outbound, address->ai_addr);
+    }
+    uv_freeaddrinfo(found);
+    peers_closed_one(peers);
+    peers_remote_reap(outbound->remote);
+}
+
+static void try_now(struct outbound *outbound)
+{
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
+    struct peers *peers = outbound->peers;
+    struct sockaddr_storage to;
+    char port[8];
+    if (address_numeric(&outbound->address, &to)) {
+        connect_to(outbound, (struct sockaddr *)&to);
+        return;
+    }
+    (void)snprintf(port, sizeof(port), "%u", outbound->address.port);
+    outbound->lookup.data = outbound;
+    int code = uv_getaddrinfo(peers->options.loop, &outbound->lookup, on_lookup,
+                              outbound->address.host, port, &hints);
+    if (code != 0) {
+        struct error err;
+        (void)error_uv(&err, code, "cannot resolve '%.128s'", outbound->address.host);
+        log_failure(outbound, false, &err);
+        schedule_retry(outbound);
+        return;
+    }
+    outbound->state = OUTBOUND_LOOKUP;
+    peers->open_count++;
+}
+
+static void on_due(struct deadline *deadline)
+{
+    struct outbound *outbound = RING_OWNER(deadline, struct outbound, deadline);
+    if (outbound->state == OUTBOUND_WAITING) {
+        try_now(outbound);
+    } else if (outbound->state == OUTBOUND_OPENING) {
+        struct error err;
+        (void)error_set(&err, KTH_ERR_TIMEOUT, "no hello within %u ms",
+                        outbound->peers->options.hello_ms);
+        close_why(outbound, &err);
+    }
+}
+
+void outbound_init(struct outbound *outbound, struct peers *peers, struct remote *remote,
+                   enum net_channel channel, const struct address *address)
+{
+    KTH_ASSERT(remote->id != 0);
+    KTH_ASSERT(remote->id != peers->options.self_id);
+    outbound->peers = peers;
+    outbound->remote = remote;
+    outbound->member_id = remote->id;
+    outbound->channel = channel;
+    outbound->state = OUTBOUND_WAITING;
+    outbound->address = *address;
+    deadline_init(&outbound->deadline, on_due);
+}
+
+void outbound_start(struct outbound *outbound)
+{
+    deadline_arm(&outbound->peers->deadlines, &outbound->deadline, 0);
+}
+
+void outbound_stop(struct outbound *outbound)
+{
+    KTH_ASSERT(is_stopped(outbound));
+    deadline_cancel(&outbound->deadline);
+    if (outbound->state == OUTBOUND_LOOKUP) (void)uv_cancel((uv_req_t *)&outbound->lookup);
+    if (outbound->state == OUTBOUND_OPENING || outbound->state == OUTBOUND_UP) {
+        stream_close(&outbound->stream);
+    }
+}
+
+void outbound_retry_now(struct outbound *outbound)
+{
+    if (outbound->state != OUTBOUND_WAITING || outbound->peers->stopping) return;
+    deadline_arm(&outbound->peers->deadlines, &outbound->deadline, 0);
+}
+
+bool outbound_is_up(const struct outbound *outbound)
+{
+    return outbound->state == OUTBOUND_UP && outbound->stream.state == STREAM_OPEN;
+}
+
+bool outbound_send(struct outbound *outbound, uint8_t *frame, size_t size)
+{
+    if (!outbound_is_up(outbound)) {
+        free(frame);
+        return false;
+    }
+    return stream_write(&outbound->stream, frame, size);
+}
+
+void outbound_resend_hello(struct outbound *outbound)
+{
+    if (outbound_is_up(outbound)) {
+        send_hello(outbound);
+    } else {
+        outbound->hello_changed = true;
+    }
+}
