@@ -1,8 +1,11 @@
-/* buffer.h - growable bytes with a cap.
+/* buffer.h - A growable byte buffer with a maximum size.
  *
- * A write that would pass the cap, or for which there is no memory, marks the buffer failed; later
- * writes do nothing. An encoder writes all its fields and asks once at the end.
- * Owner: whoever called buffer_init(); buffer_release() frees. One thread. */
+ * If a write would exceed the maximum size or an allocation fails, the buffer is marked as failed
+ * and ignores later writes. An encoder can therefore write all its fields and check for failure
+ * once at the end.
+ *
+ * The caller of buffer_init() owns the buffer and frees its memory with buffer_release(). Not
+ * thread-safe. */
 #ifndef KTH_RAFT_FSM_BASE_BUFFER_H
 #define KTH_RAFT_FSM_BASE_BUFFER_H
 
@@ -15,23 +18,23 @@
 struct buffer {
     uint8_t *data;
     size_t size;
-    size_t capacity; /* never above size_max */
+    size_t capacity; /* Never exceeds size_max. */
     size_t size_max;
-    bool failed; /* the cap was reached or memory ran out */
+    bool failed; /* A write exceeded size_max, or an allocation failed. */
 };
 
-/* An empty buffer that never holds more than @size_max bytes; takes no memory yet. */
+/* Initializes an empty buffer that can grow to @size_max bytes. Does not allocate. */
 void buffer_init(struct buffer *buffer, size_t size_max);
 void buffer_release(struct buffer *buffer);
 
-/* Empties it, keeps its memory, forgets a failure. */
+/* Empties the buffer and clears its failed flag, but keeps the allocated memory. */
 void buffer_clear(struct buffer *buffer);
 
-/* The part of buffer_grow() that may take memory. */
+/* Implements the slow path of buffer_grow(), which may allocate. */
 uint8_t *buffer_grow_slow_path(struct buffer *buffer, size_t size);
 
-/* Makes room for @size more bytes, appends them uninitialised and returns where they begin (valid
- * until the next write). NULL: failed. */
+/* Appends @size uninitialized bytes. Returns a pointer to them that is valid until the next write,
+ * or NULL on failure. */
 static inline uint8_t *buffer_grow(struct buffer *buffer, size_t size)
 {
     if (buffer->failed || size >= buffer->capacity - buffer->size) {
@@ -42,7 +45,7 @@ static inline uint8_t *buffer_grow(struct buffer *buffer, size_t size)
     return at;
 }
 
-/* Room for @size more bytes without appending them; false: failed. */
+/* Reserves capacity for @size more bytes without appending them. Returns false on failure. */
 bool buffer_reserve(struct buffer *buffer, size_t size);
 
 void buffer_put_u8(struct buffer *buffer, uint8_t v);
@@ -51,11 +54,12 @@ void buffer_put_u32(struct buffer *buffer, uint32_t v);
 void buffer_put_u64(struct buffer *buffer, uint64_t v);
 void buffer_put(struct buffer *buffer, const void *data, size_t size);
 
-/* The size as u16 or u32, then the bytes. Requires: the size fits. */
+/* Appends the length as a u16 or u32, followed by the bytes. The length must fit in that type. */
 void buffer_put_slice16(struct buffer *buffer, struct slice bytes);
 void buffer_put_slice32(struct buffer *buffer, struct slice bytes);
 
-/* Takes the memory out of @buffer, which is empty afterwards; free() it. NULL if it was empty. */
+/* Transfers ownership of the contents to the caller, who must free() them, and leaves @buffer
+ * empty. Returns NULL if the buffer has no allocated memory. */
 uint8_t *buffer_take(struct buffer *buffer, size_t *size_out);
 
 static inline struct slice buffer_slice(const struct buffer *buffer)

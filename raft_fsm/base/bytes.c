@@ -17,7 +17,8 @@ bool slice_contains(struct slice bytes, struct slice part)
     return bytes.size > 0 && memmem(bytes.data, bytes.size, part.data, part.size) != NULL;
 }
 
-/* Takes @size bytes; NULL, and failed for ever, if there are not so many. */
+/* Consumes @size bytes and returns a pointer to them. If too few bytes remain, marks the reader as
+ * failed and returns NULL. */
 static const uint8_t *advance(struct reader *reader, size_t size)
 {
     KTH_ASSERT(reader->offset <= reader->size);
@@ -32,7 +33,7 @@ static const uint8_t *advance(struct reader *reader, size_t size)
 
 void reader_init(struct reader *reader, struct slice bytes)
 {
-    static const uint8_t nothing[1] = {0}; /* so that no arithmetic is done on NULL */
+    static const uint8_t nothing[1] = {0}; /* Avoids pointer arithmetic on NULL. */
     KTH_ASSERT(bytes.size == 0 || bytes.data != NULL);
     *reader = (struct reader){
         .data = bytes.data == NULL ? nothing : bytes.data,

@@ -1,8 +1,8 @@
-/* bytes.h - bounded reading and writing of little-endian bytes.
+/* bytes.h - Byte slices, little-endian integers and a bounds-checked reader.
  *
- * A reader never reads past its end: the first read that would marks it failed and gives zero, and
- * all later reads give zero as well, so that a decoder reads all its fields and asks once at the
- * end. A slice does not own its bytes. */
+ * A slice refers to bytes that it does not own. A reader never reads past the end of its input.
+ * Instead it marks itself as failed and returns zero from that read and all later reads. A decoder
+ * can therefore read all its fields and check for failure once at the end. */
 #ifndef KTH_RAFT_FSM_BASE_BYTES_H
 #define KTH_RAFT_FSM_BASE_BYTES_H
 
@@ -12,7 +12,7 @@
 #include <string.h>
 
 struct slice {
-    const uint8_t *data; /* may be NULL if size is 0 */
+    const uint8_t *data; /* May be NULL if size is 0. */
     size_t size;
 };
 
@@ -38,10 +38,11 @@ static inline bool slice_equal(struct slice a, struct slice b)
     return a.size == b.size && (a.size == 0 || memcmp(a.data, b.data, a.size) == 0);
 }
 
-/* Bytewise order, a prefix before its longer form: below, equal or above 0. */
+/* Compares two slices bytewise and returns a negative, zero or positive value, like memcmp(). A
+ * prefix sorts before the longer slice. */
 int slice_compare(struct slice a, struct slice b);
 
-/* True if @part is in @bytes; an empty one always is. */
+/* Returns true if @bytes contains @part. An empty @part always matches. */
 bool slice_contains(struct slice bytes, struct slice part);
 
 static inline void put_u16(uint8_t *at, uint16_t v)
@@ -83,14 +84,14 @@ uint16_t read_u16(struct reader *reader);
 uint32_t read_u32(struct reader *reader);
 uint64_t read_u64(struct reader *reader);
 
-/* The next @size bytes, in place. */
+/* Returns the next @size bytes without copying them. */
 struct slice read_slice(struct reader *reader, size_t size);
 
-/* A slice that was written by buffer_put_slice16() or _slice32(): its size, then its bytes. */
+/* Reads a length-prefixed slice, as written by buffer_put_slice16() or buffer_put_slice32(). */
 struct slice read_slice16(struct reader *reader);
 struct slice read_slice32(struct reader *reader);
 
-/* Copies the next @size bytes to @to; zeroes @to if they are not there. */
+/* Copies the next @size bytes to @to. Fills @to with zeros if the input is too short. */
 void read_copy(struct reader *reader, void *to, size_t size);
 
 static inline size_t reader_left(const struct reader *reader)
@@ -98,7 +99,7 @@ static inline size_t reader_left(const struct reader *reader)
     return reader->failed ? 0 : reader->size - reader->offset;
 }
 
-/* True if nothing failed and every byte was read: a decoder's last question. */
+/* Returns true if every byte was read and no read failed. Decoders call this last. */
 static inline bool reader_done(const struct reader *reader)
 {
     return !reader->failed && reader->offset == reader->size;

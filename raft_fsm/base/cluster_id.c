@@ -1,7 +1,8 @@
 #include "raft_fsm/base/cluster_id.h"
 
-/* Each forced recovery adds a random step to the id, so two standbys that are forced at the same time get different ids. A
- * successor is still recognized after 16 recoveries. An unrelated id falls into that range with a probability of 1 in 16 million. */
+/* Each forced recovery adds a random step to the id, so two standbys that are forced at the same
+ * time get different ids. A successor is still recognized after 16 recoveries. An unrelated id
+ * falls into that range with a probability of 1 in 16 million. */
 #define AFTER_STEP_MAX ((uint64_t)1 << 36)
 #define AFTER_MAX      (16 * AFTER_STEP_MAX)
 

@@ -1,14 +1,16 @@
-/* cluster_id.h - cluster ids after a forced recovery.
+/* cluster_id.h - Cluster ids after a forced recovery.
  *
- * A forced recovery gives the new cluster an id slightly above the id of the old cluster, so nodes and clients can tell which
- * cluster is newer. A bootstrapped or restored cluster gets a random id. 0 is not a valid id. */
+ * A forced recovery gives the new cluster an id slightly above the id of the old cluster, so nodes
+ * and clients can tell which cluster is newer. A bootstrapped or restored cluster gets a random id.
+ * 0 is not a valid id. */
 #ifndef KTH_RAFT_FSM_BASE_CLUSTER_ID_H
 #define KTH_RAFT_FSM_BASE_CLUSTER_ID_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Returns the id for the cluster that replaces @cluster_id in a forced recovery. @random is a random number. */
+/* Returns the id for the cluster that replaces @cluster_id in a forced recovery. @random is a
+ * random number. */
 uint64_t cluster_id_after(uint64_t cluster_id, uint64_t random);
 
 /* Returns true if cluster @id has replaced cluster @older through one or more forced recoveries. */

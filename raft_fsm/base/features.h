@@ -1,12 +1,14 @@
-/* features.h - what a cluster does otherwise since a later feature level than its first. raft_fsm/README.md tells both ways
- * of each, under the same words. */
+/* features.h - The behavior changes that each feature level enables.
+ *
+ * raft_fsm/README.md describes the old and the new behavior of each feature. A test matches the
+ * descriptions below against the first column of the tables on that page. */
 #ifndef KTH_RAFT_FSM_BASE_FEATURES_H
 #define KTH_RAFT_FSM_BASE_FEATURES_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* X(NAME, level, what it is about) */
+/* X(NAME, first level with the feature, description) */
 #define FEATURE_TABLE(X)                                                    \
     X(UNPACKED_CONTENT, 2, "comparing compressed args")                     \
     X(NEAR_REPLACE, 2, "`replace` of a unique key")                         \

@@ -1,15 +1,18 @@
-/* hashed_id.h - ids that are worked out and not drawn: UUIDs of version 8 that hold a hash. The cluster gives
- * them to the jobs that it makes by itself, so that they are the same on each node and in each repeat. */
+/* hashed_id.h - Deterministic ids: version 8 UUIDs that contain a hash.
+ *
+ * The cluster assigns these ids to the jobs that it creates itself, so every node computes the same
+ * id, even if the command is repeated. */
 #ifndef KTH_RAFT_FSM_BASE_HASHED_ID_H
 #define KTH_RAFT_FSM_BASE_HASHED_ID_H
 
 #include "raft_fsm/base/bytes.h"
 #include "raft_fsm/base/job_id.h"
 
-/* The id that belongs to @of and @seed, for ever. */
+/* Returns the id derived from @of and @seed. The result must be the same in every release. */
 struct kth_id hashed_id(struct slice of, uint64_t seed);
 
-/* True if it has the marks of one. Clients may use such ids as well. */
+/* Returns true if @id has the version and variant bits of a version 8 UUID. Ids chosen by clients
+ * can have these bits too. */
 bool hashed_id_is_v8(const struct kth_id *id);
 
 #endif

@@ -1,18 +1,21 @@
-/* json_escape.h - the escapes of JSON's strings: \n, \/, \u00fc, and pairs of these. Pure; any thread. */
+/* json_escape.h - Decodes JSON string escapes such as \n, \/ and \u00fc, including surrogate pairs.
+ * All functions are thread-safe. */
 #ifndef KTH_RAFT_FSM_BASE_JSON_ESCAPE_H
 #define KTH_RAFT_FSM_BASE_JSON_ESCAPE_H
 
 #include "raft_fsm/base/bytes.h"
 
-/* The character that the escape at @at means, and how many bytes it takes: 2, 6, or 12 for a pair of surrogates.
- * 0: JSON has none such. */
+/* Decodes the escape sequence at @at and stores its code point in *@code_out. Returns the length of
+ * the sequence: 2 or 6 bytes, or 12 for a surrogate pair. Returns 0 if the sequence is not valid
+ * JSON. */
 size_t json_escape(const uint8_t *at, const uint8_t *end, uint32_t *code_out);
 
-/* Writes @code as UTF-8 and returns its size. */
+/* Encodes the code point @code as UTF-8. Returns the number of bytes written. */
 size_t utf8_put(uint32_t code, uint8_t to[4]);
 
-/* Writes @text to @to with each escape as the character that it means, and returns the size, which is never larger; what
- * is no escape stays. @to may be where @text is. */
+/* Copies @text to @to, replacing each escape sequence with its character. Invalid sequences are
+ * copied unchanged. Returns the output size, which never exceeds the input size. @to may equal
+ * @text.data. */
 size_t json_unescape(struct slice text, uint8_t *to);
 
 #endif

@@ -1,27 +1,27 @@
-/* limits.h - every hard limit of the job model, with its reason.
+/* limits.h - The hard limits of the job model.
  *
- * They are the same on each node by being compiled in: a limit that differed between replicas would
- * let them answer one command differently. So another value comes with a feature level, and this one holds
- * below it. */
+ * The limits are compiled in because replicas with different limits would return different results
+ * for the same command. Changing a limit requires a new feature level, and the old value must still
+ * apply at lower levels. */
 #ifndef KTH_RAFT_FSM_BASE_LIMITS_H
 #define KTH_RAFT_FSM_BASE_LIMITS_H
 
-#define KTH_QUEUE_NAME_MAX  128u           /* bytes; [A-Za-z0-9._:/-] */
-#define KTH_WORKER_NAME_MAX 255u           /* bytes of UTF-8 without control characters */
-#define KTH_ARGS_MAX        (1024u * 1024) /* bytes; anything larger belongs into an object store */
+#define KTH_QUEUE_NAME_MAX  128u           /* Bytes, each in [A-Za-z0-9._:/-]. */
+#define KTH_WORKER_NAME_MAX 255u           /* Bytes of printable UTF-8 in a task name. */
+#define KTH_ARGS_MAX        (1024u * 1024) /* Bytes. Larger data belongs in an object store. */
 #define KTH_RESULT_MAX      (64u * 1024)
-#define KTH_OPTIONS_MAX     8192u /* bytes of what only some jobs carry: tags, meta, ... */
+#define KTH_OPTIONS_MAX     8192u /* Total bytes of a job's options, such as tags and metadata. */
 #define KTH_TAGS_MAX        16u
-#define KTH_TAG_MAX         64u /* bytes */
+#define KTH_TAG_MAX         64u /* Bytes in one tag. */
 #define KTH_META_MAX        4096u
-/* Room for a traceparent (55 bytes) and, behind a blank, a tracestate of the 512 bytes that W3C Trace Context wants to see
- * passed on at least. */
+/* Enough for a traceparent (55 bytes), a space and a tracestate of 512 bytes. W3C Trace Context
+ * recommends propagating at least that much of a tracestate. */
 #define KTH_TRACE_MAX        640u
-#define KTH_KEY_MAX          255u  /* bytes of a unique key */
-#define KTH_NOTE_MAX         255u  /* bytes of what a worker says about its progress */
-#define KTH_REASON_MAX       4096u /* bytes kept of the reason of a failure; longer ones are cut */
-#define KTH_ERRORS_MAX       16u   /* failures kept for each job; the oldest are dropped */
-#define KTH_HISTORY_MAX      16u   /* lifecycle events kept for each job */
+#define KTH_KEY_MAX          255u  /* Bytes in a unique key. */
+#define KTH_NOTE_MAX         255u  /* Bytes in a progress note. */
+#define KTH_REASON_MAX       4096u /* Longer failure reasons are truncated. */
+#define KTH_ERRORS_MAX       16u   /* Errors kept per job; the oldest are dropped. */
+#define KTH_HISTORY_MAX      16u   /* Lifecycle events kept per job. */
 #define KTH_PRIORITY_MAX     65535u
 #define KTH_ATTEMPTS_MAX     65535u
 #define KTH_ATTEMPTS_DEFAULT 20u
@@ -33,75 +33,87 @@
 #define KTH_SESSION_TTL_MS_MIN     2000u
 #define KTH_SESSION_TTL_MS_MAX     (24u * 60 * 60 * 1000)
 #define KTH_SESSION_TTL_MS_DEFAULT (60u * 1000)
-#define KTH_SESSION_NAME_MAX       64u /* bytes of a session's name and of its host's */
+#define KTH_SESSION_NAME_MAX       64u /* Bytes in a session name or host name. */
 #define KTH_SESSIONS_MAX           65536u
-#define KTH_SESSION_LEASES_MAX     4096u /* bounds the work of one heartbeat */
-#define KTH_CLAIM_WINDOW           64u   /* claim numbers of a session that are remembered */
+#define KTH_SESSION_LEASES_MAX     4096u /* Bounds the work of one heartbeat. */
+#define KTH_CLAIM_WINDOW           64u   /* Recent claim numbers remembered per session. */
 
-/* Times are ms since the Unix epoch; the horizon is the end of the year 9999, so that a time in
- * other units (ns, or ms taken for s) is refused instead of silently meaning never. */
+/* Times are milliseconds since the Unix epoch, up to the end of the year 9999. The limit rejects a
+ * time in the wrong unit, such as nanoseconds, which would otherwise schedule a job that never
+ * runs. */
 #define KTH_TIME_MS_MAX  253402300799999ull
 #define KTH_DELAY_MS_MAX (10ull * 365 * 24 * 60 * 60 * 1000)
 
-#define KTH_ENQUEUE_COUNT_MAX  1000u /* jobs in one enqueue command */
+#define KTH_ENQUEUE_COUNT_MAX  1000u /* Jobs in one enqueue command. */
 #define KTH_COMPLETE_COUNT_MAX 1000u
 #define KTH_CLAIM_COUNT_MAX    1000u
 #define KTH_CLAIM_QUEUES_MAX   64u
-#define KTH_CLAIM_BYTES_MAX    (2u * 1024 * 1024) /* a claim ends early here, but gives one job */
-#define KTH_WAIT_MS_MAX        (10u * 60 * 1000)  /* longest time that a claim may block */
-#define KTH_PAGE_MAX           1000u              /* rows of one page of a list */
+/* A claim stops adding jobs at this size, but always returns at least one job. */
+#define KTH_CLAIM_BYTES_MAX (2u * 1024 * 1024)
+#define KTH_WAIT_MS_MAX     (10u * 60 * 1000) /* The longest that a claim may block. */
+#define KTH_PAGE_MAX        1000u             /* Rows in one page of a list. */
 
-#define KTH_COMMAND_BYTES_MAX (4u * 1024 * 1024) /* one command, header included */
-#define KTH_RESULT_BYTES_MAX  (8u * 1024 * 1024) /* one result, header included */
-#define KTH_ENTRY_COUNT_MAX   4096u              /* commands in one entry */
-#define KTH_ENTRY_BYTES       (1024u * 1024)     /* an entry closes here; one command may pass it */
-#define KTH_ENTRY_BYTES_MAX   (KTH_ENTRY_BYTES + KTH_COMMAND_BYTES_MAX)
+#define KTH_COMMAND_BYTES_MAX (4u * 1024 * 1024) /* One command, including its header. */
+#define KTH_RESULT_BYTES_MAX  (8u * 1024 * 1024) /* One result, including its header. */
+#define KTH_ENTRY_COUNT_MAX   4096u              /* Commands in one log entry. */
+/* A log entry is full at this size, but its last command may extend beyond it. */
+#define KTH_ENTRY_BYTES     (1024u * 1024)
+#define KTH_ENTRY_BYTES_MAX (KTH_ENTRY_BYTES + KTH_COMMAND_BYTES_MAX)
 
-#define KTH_STATE_MAX_MIN (16ull * 1024 * 1024) /* what the state may take is never less */
+#define KTH_STATE_MAX_MIN (16ull * 1024 * 1024) /* Lowest allowed limit on the state size. */
 
-#define KTH_QUEUES_MAX    1000000u
-#define KTH_QUEUES_KEPT   10000u                   /* beyond it those that nobody uses lapse... */
-#define KTH_QUEUE_IDLE_MS (24ull * 60 * 60 * 1000) /* ...so long after their last job */
+#define KTH_QUEUES_MAX 1000000u
+/* If there are more than KTH_QUEUES_KEPT queues, an unused queue expires KTH_QUEUE_IDLE_MS after
+ * its last job was removed. */
+#define KTH_QUEUES_KEPT   10000u
+#define KTH_QUEUE_IDLE_MS (24ull * 60 * 60 * 1000)
 
-#define KTH_MEMBER_ADDRESS_MAX 238u /* of a node: 255 in a raft configuration, less its instance */
+/* Bytes in a node's address. The Raft configuration stores up to 255 bytes, which include the
+ * node's instance id. */
+#define KTH_MEMBER_ADDRESS_MAX 238u
 
-/* A rate is a bucket of count * period, which must fit 64 bits with room to spare. */
+/* A rate limit is a token bucket with a capacity of count * period. That product must fit
+ * comfortably in 64 bits. */
 #define KTH_RATE_COUNT_MAX     1000000u
 #define KTH_RATE_PERIOD_MS_MAX (24u * 60 * 60 * 1000)
-#define KTH_WEIGHT_MAX         1000u   /* of a queue in a weighted claim */
-#define KTH_PURGE_MAX          1000u   /* jobs that one purge removes */
-#define KTH_DEAD_MAX           1000u   /* discarded jobs that one command retries or deletes */
-#define KTH_DEAD_TEXT_MAX      255u    /* bytes to look for in the last error of a job */
-#define KTH_EVENTS_MAX         262144u /* kept for subscribers; 40 bytes each */
+#define KTH_WEIGHT_MAX         1000u   /* Weight of a queue in a weighted claim. */
+#define KTH_PURGE_MAX          1000u   /* Jobs removed by one purge command. */
+#define KTH_DEAD_MAX           1000u   /* Discarded jobs retried or deleted per command. */
+#define KTH_DEAD_TEXT_MAX      255u    /* Bytes of search text in a dead-letter filter. */
+#define KTH_EVENTS_MAX         262144u /* Events kept for subscribers, 40 bytes each. */
 
 #define KTH_SCHEDULES_MAX         10000u
-#define KTH_SCHEDULE_PAST_MAX     16u          /* occurrences whose outcome a schedule remembers */
-#define KTH_SCHEDULE_CATCH_UP_MAX 100u         /* missed occurrences that run late, at most */
-#define KTH_SCHEDULE_LATE_MS      (60u * 1000) /* one that is dealt with later than this was missed */
-#define KTH_CRON_MAX              256u         /* bytes of a schedule's cron text */
-#define KTH_ZONE_MAX              64u          /* and of its time zone's name */
+#define KTH_SCHEDULE_PAST_MAX     16u  /* Past occurrences recorded per schedule. */
+#define KTH_SCHEDULE_CATCH_UP_MAX 100u /* Missed occurrences that still run. */
+/* An occurrence that fires more than this late counts as missed. */
+#define KTH_SCHEDULE_LATE_MS (60u * 1000)
+#define KTH_CRON_MAX         256u /* Bytes in a cron expression. */
+#define KTH_ZONE_MAX         64u  /* Bytes in a time zone name. */
 
-#define KTH_AFTER_MAX      64u  /* jobs that one may wait for: as many as a word has bits */
-#define KTH_CHAIN_WORK_MAX 100u /* jobs that waited for others and go on, with one command */
+#define KTH_AFTER_MAX      64u  /* Dependencies per job; one bit each in a 64-bit word. */
+#define KTH_CHAIN_WORK_MAX 100u /* Dependent jobs that one command can unblock or cancel. */
 
-#define KTH_BATCHES_MAX      100000u
-#define KTH_BATCH_DEPTH_MAX  8u   /* batches in batches: bounds what the end of one job can end */
-#define KTH_BATCH_FAILED_MAX 16u  /* members that failed whose ids a batch keeps */
-#define KTH_BATCH_NOTE_MAX   255u /* bytes of its description */
+#define KTH_BATCHES_MAX 100000u
+/* Nesting depth of batches. Bounds how many batches can finish when one job finishes. */
+#define KTH_BATCH_DEPTH_MAX  8u
+#define KTH_BATCH_FAILED_MAX 16u  /* Ids of failed members kept per batch. */
+#define KTH_BATCH_NOTE_MAX   255u /* Bytes in a batch description. */
 
 #define KTH_USERS_MAX        4096u
-#define KTH_USER_NAME_MAX    64u /* bytes; [A-Za-z0-9._-] */
-#define KTH_RIGHTS_MAX       32u /* of a user */
-#define KTH_PATTERN_MAX      128u /* bytes of the queue's name in a right, or of its beginning and a * */
-#define KTH_TOKENS_MAX       4u /* of a user */
+#define KTH_USER_NAME_MAX    64u  /* Bytes, each in [A-Za-z0-9._-]. */
+#define KTH_RIGHTS_MAX       32u  /* Permissions per user. */
+#define KTH_PATTERN_MAX      128u /* Bytes in a permission's queue pattern, including any *. */
+#define KTH_TOKENS_MAX       4u   /* Access tokens per user. */
 #define KTH_TOKEN_HASH_BYTES 32u
 
-#define KTH_RETENTION_MS    (7ull * 24 * 60 * 60 * 1000) /* finished jobs are kept so long */
-#define KTH_DEDUP_WINDOW_MS (10ull * 60 * 1000)          /* and their ids so much longer */
-/* Completed ones are kept so long at least while more than half of the room is taken, and more than three quarters. */
+#define KTH_RETENTION_MS (7ull * 24 * 60 * 60 * 1000) /* How long finished jobs are kept. */
+/* How long the id of a removed job is remembered. */
+#define KTH_DEDUP_WINDOW_MS (10ull * 60 * 1000)
+/* Minimum retention of completed jobs when the state is more than half full and more than three
+ * quarters full, respectively. */
 #define KTH_COMPLETED_MS_MIN        (60ull * 1000)
 #define KTH_COMPLETED_MS_LOW_MEMORY 1000ull
-#define KTH_TICK_WORK_MAX           1000u /* jobs that one tick moves or removes */
+#define KTH_TICK_WORK_MAX           1000u /* Jobs that one tick moves or removes. */
 
 _Static_assert(KTH_ARGS_MAX + 64u * 1024 < KTH_COMMAND_BYTES_MAX, "the largest job fits a command");
 _Static_assert(KTH_CLAIM_BYTES_MAX + KTH_ARGS_MAX + 64u * 1024 * 4 < KTH_RESULT_BYTES_MAX,

@@ -1,20 +1,20 @@
-/* memory.h - memory for the state machine's tables: it is there, or the process stops.
+/* memory.h - Allocation functions for the state machine, which abort if memory runs out.
  *
- * A replica that skipped a command because it had no memory would differ from the others, so there
- * is nothing to return. free() gives the memory back. */
+ * A replica that skipped a command after a failed allocation would diverge from the other replicas,
+ * so these functions never return NULL. Release the memory with free(). */
 #ifndef KTH_RAFT_FSM_BASE_MEMORY_H
 #define KTH_RAFT_FSM_BASE_MEMORY_H
 
 #include <stddef.h>
 
-/* Called with each piece that was taken, by whichever thread did; NULL: nobody wants to know. To be set before
- * there are threads. */
+/* Optional hook that is called after each allocation, on the allocating thread. Set the hook before
+ * starting any threads. */
 extern void (*memory_alloc_hook)(void *memory, size_t size);
 
 void *memory_alloc(size_t size);
 void *memory_alloc_zeroed(size_t count, size_t size);
 
-/* As realloc(); @old may be NULL. */
+/* Resizes an allocation, like realloc(). @old may be NULL. */
 void *memory_resize(void *old, size_t size);
 
 #endif

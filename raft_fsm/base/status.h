@@ -1,10 +1,14 @@
-/* status.h - every outcome a call can have, from the state machine to the man page.
+/* status.h - The status codes that Kathikon calls return.
  *
- * Installed as <kathikon/status.h>. The numbers travel on the wire and stand in the log. */
+ * Installed as <kathikon/status.h>. libkathikon(3) explains each code. */
 #ifndef KTH_RAFT_FSM_BASE_STATUS_H
 #define KTH_RAFT_FSM_BASE_STATUS_H
 
-/* X(NAME, number, text). Never reuse or change a number: old nodes and old clients read it. */
+/* X(NAME, number, description). The numbers are sent over the network and read by older nodes and
+ * clients, so they are never changed or reused.
+ *
+ * The description of ERR_UNAVAILABLE is also fixed. Released clients compare an error message with
+ * it to tell a temporary lack of a leader from a permanent failure. */
 #define KTH_STATUS_MAP(X)                                                              \
     X(OK, 0, "success")                                                                \
     X(ERR_NOMEM, 1, "out of memory")                                                   \
@@ -44,20 +48,22 @@
     X(ERR_BATCHES, 50, "there are as many batches as there may be")                    \
     X(ERR_SPOOLED, 60, "stored on this machine alone until a relay hands it over")
 
+/* The result of a call: KTH_OK or an error code. */
 enum kth_status {
 #define X(name, number, text) KTH_##name = number,
     KTH_STATUS_MAP(X)
 #undef X
 };
 
-/* The fixed English text of @status; never NULL, never freed. Any thread. */
+/* Returns an English description of @status. The string is static and never NULL. This function is
+ * thread-safe. */
 const char *kth_status_text(enum kth_status status);
 
-/* The short name of @status without prefix, in lower case letters as the API has it ("ERR_FENCED");
- * never NULL, never freed. Any thread. */
+/* Returns the name of @status without the KTH_ prefix, for example "ERR_FENCED". The string is
+ * static and never NULL. This function is thread-safe. */
 const char *kth_status_name(enum kth_status status);
 
-/* True if @number is one of the list. */
+/* Returns 1 if @number is a status code that this release defines, and 0 otherwise. */
 int kth_status_known(unsigned number);
 
 #endif

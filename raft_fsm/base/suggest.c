@@ -2,17 +2,17 @@
 
 #include <string.h>
 
-#define SHORT 4u /* a word of fewer letters is another one after two slips */
+#define SHORT 4u /* Shorter words are allowed only one edit. */
 
 static unsigned least(unsigned a, unsigned b)
 {
     return a < b ? a : b;
 }
 
-/* Slips between both, as the optimal string alignment counts them. */
+/* Returns the optimal string alignment distance between @a and @b. */
 static unsigned edit_distance(struct slice a, struct slice b)
 {
-    unsigned rows[3][SUGGEST_NAME_MAX + 1]; /* the one before the last, the last, this one */
+    unsigned rows[3][SUGGEST_NAME_MAX + 1]; /* The three most recent rows of the matrix. */
     for (size_t i = 0; i <= a.size; i++) {
         unsigned *row = rows[i % 3];
         const unsigned *last = rows[(i + 2) % 3];

@@ -5,7 +5,8 @@
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/limits.h"
 
-/* One bit for each byte that a queue's name may have: "-./0123456789:", letters and '_'. */
+/* Returns true if a queue name may contain @c. The bitmap has one bit for each allowed byte:
+ * letters, digits and "-./:_". */
 static bool is_name_byte(uint8_t c)
 {
     static const uint64_t allowed[4] = {0x07ffe00000000000u, 0x07fffffe87fffffeu};
@@ -35,18 +36,19 @@ static bool is_continuation(uint8_t c)
     return (c & 0xC0u) == 0x80u;
 }
 
-/* How many bytes the sequence that begins with @lead has; 0: no sequence begins so. */
+/* Returns the length of the UTF-8 sequence that starts with @lead, or 0 if @lead cannot start
+ * one. */
 static size_t sequence_size(uint8_t lead)
 {
     if (lead < 0x80u) return 1;
-    if (lead < 0xC2u) return 0; /* a continuation, or an overlong form of ASCII */
+    if (lead < 0xC2u) return 0; /* A continuation byte, or an overlong form of ASCII. */
     if (lead < 0xE0u) return 2;
     if (lead < 0xF0u) return 3;
     return lead < 0xF5u ? 4 : 0;
 }
 
-/* The range of the second byte excludes the other overlong forms, surrogates and what lies above
- * U+10FFFF. */
+/* Checks the range of the second byte, which excludes the remaining overlong forms, surrogates and
+ * code points above U+10FFFF. */
 static bool second_fits(uint8_t lead, uint8_t second)
 {
     switch (lead) {
@@ -118,16 +120,19 @@ char *text_put(char **at, struct slice text)
     return begin;
 }
 
-#define FOLD_MAX 4096u /* bytes at a time */
-#define LATIN_1  0xc3u /* begins U+00C0 to U+00FF, whose small letters lie 32 behind the others */
+#define FOLD_MAX 4096u /* Bytes converted to lowercase at a time. */
+/* The UTF-8 lead byte of U+00C0 to U+00FF. In that range, each lowercase letter is 32 above its
+ * uppercase form. */
+#define LATIN_1 0xc3u
 
-/* Writes the first @size bytes of @from in lower case. */
+/* Writes the first @size bytes of @from to @to in lowercase. @before is the byte preceding
+ * @from. */
 static void fold(struct slice from, uint8_t before, size_t size, uint8_t *to)
 {
     for (size_t i = 0; i < size; i++) {
         uint8_t c = from.data[i];
         bool is_latin =
-            before == LATIN_1 && c >= 0x80 && c <= 0x9e && c != 0x97; /* the times sign */
+            before == LATIN_1 && c >= 0x80 && c <= 0x9e && c != 0x97; /* U+00D7 is not a letter. */
         to[i] = (uint8_t)(c + ((c >= 'A' && c <= 'Z') || is_latin ? 32 : 0));
         before = c;
     }
@@ -145,7 +150,8 @@ bool text_contains_nocase(struct slice bytes, struct slice part)
         size_t size = bytes.size < sizeof(folded) ? bytes.size : sizeof(folded);
         fold(bytes, before, size, folded);
         if (slice_contains(slice_of(folded, size), slice_of(wanted, part.size))) return true;
-        size_t passed = size - part.size + 1; /* what begins in here may end behind it */
+        /* The windows overlap, so a match that spans two windows is still found. */
+        size_t passed = size - part.size + 1;
         before = bytes.data[passed - 1];
         bytes = slice_of(bytes.data + passed, bytes.size - passed);
     }

@@ -1,5 +1,6 @@
-/* text.h - which bytes may be a name, and texts that follow each other in memory. No locale: a fixed rule on
- * every node. */
+/* text.h - Validates names and UTF-8, and provides small string helpers.
+ *
+ * Nothing here depends on the locale, so every node gets the same results. */
 #ifndef KTH_RAFT_FSM_BASE_TEXT_H
 #define KTH_RAFT_FSM_BASE_TEXT_H
 
@@ -7,30 +8,33 @@
 
 #include "raft_fsm/base/bytes.h"
 
-/* 1 to KTH_QUEUE_NAME_MAX bytes of [A-Za-z0-9._:/-]. */
+/* Returns true if @name consists of 1 to KTH_QUEUE_NAME_MAX characters from [A-Za-z0-9._:/-]. */
 bool text_is_queue_name(struct slice name);
 
-/* If @name is one that @pattern means: a name, or the beginning of names with a * behind it. */
+/* Returns true if @name matches @pattern, which is either an exact name or a prefix followed by
+ * *. */
 bool text_matches_pattern(struct slice pattern, struct slice name);
 
-/* How many bytes the UTF-8 sequence has with which @text begins. 0: it begins with none that is well-formed (no
- * overlong form, no surrogate, at most U+10FFFF), or is empty. */
+/* Returns the length in bytes of the first UTF-8 character of @text. Returns 0 if @text is empty or
+ * the sequence is malformed. Overlong forms, surrogates and code points above U+10FFFF are
+ * malformed. */
 size_t text_utf8_char_size(struct slice text);
 
 bool text_is_utf8(struct slice text);
 
-/* Well-formed UTF-8 without control characters (below U+0020, and U+007F). Empty text is well-formed. */
+/* Returns true if @text is valid UTF-8 without control characters (U+0000 to U+001F and U+007F). An
+ * empty string is valid. */
 bool text_is_printable_utf8(struct slice text);
 
-/* The length of the longest prefix of @text that is at most @size_max bytes and does not end inside
- * a UTF-8 sequence. */
+/* Returns the length of the longest prefix of @text that fits in @size_max bytes without splitting
+ * a UTF-8 character. */
 size_t text_cut(struct slice text, size_t size_max);
 
-/* True if @part is in @bytes, whatever the case of letters: those of ASCII, and of Latin-1 in UTF-8. @part has at most 255
- * bytes. */
+/* Returns true if @bytes contains @part, ignoring the case of ASCII and Latin-1 letters. Both are
+ * UTF-8, and @part must not exceed 255 bytes. */
 bool text_contains_nocase(struct slice bytes, struct slice part);
 
-/* Copies @text and a zero to *@at, which moves behind them. Returns the copy. */
+/* Copies @text and a terminating NUL to *@at, then advances *@at past the NUL. Returns the copy. */
 char *text_put(char **at, struct slice text);
 
 #endif

@@ -1,11 +1,15 @@
-/* unpack.c - the block format of LZ4 (lz4_Block_format.md in its sources): a sequence is {u8 lengths of both,
- * more of the first, literals, u16 offset, more of the second}, and the last one ends with its literals. */
+/* unpack.c - Decodes the LZ4 block format (see lz4_Block_format.md in the LZ4 sources).
+ *
+ * A block is a series of sequences. Each sequence is {u8 literal and match lengths, extra literal
+ * length bytes, literals, u16 offset, extra match length bytes}. The last sequence ends after its
+ * literals. */
 #include "raft_fsm/base/unpack.h"
 
-#define LENGTH_LONG 15u /* more bytes follow, up to the first that is not full */
+#define LENGTH_LONG 15u /* Extra length bytes follow, through the first byte below 255. */
 #define MATCH_MIN   4u
 
-/* Stays below what the block has bytes times 255, so that it cannot wrap. */
+/* Adds any extra length bytes to @length and returns the sum. Each input byte adds at most 255, so
+ * the sum cannot overflow. */
 static size_t read_length(struct reader *block, size_t length)
 {
     if (length < LENGTH_LONG) return length;
@@ -17,8 +21,8 @@ static size_t read_length(struct reader *block, size_t length)
     return length;
 }
 
-/* Repeats @length bytes that begin @offset before @at. They may reach into what they make: each copy is twice as
- * long as the one before. */
+/* Copies a match of @length bytes that starts @offset bytes before @at. The match may overlap its
+ * own output, so it is copied in non-overlapping pieces that double in size. */
 static void repeat(uint8_t *at, size_t offset, size_t length)
 {
     const uint8_t *from = at - offset;

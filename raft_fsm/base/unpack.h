@@ -1,14 +1,15 @@
-/* unpack.h - reads LZ4 blocks that clients have made, with the same answer on each node.
+/* unpack.h - A deterministic LZ4 block decoder for untrusted input.
  *
- * LZ4's own decoder is for blocks that somebody vouches for: which damaged ones it refuses, and what it makes of
- * an offset of 0, differs from release to release and with what lay in memory. Replicas may not differ in it. */
+ * The decoder in liblz4 is not deterministic for corrupt input. Which blocks it rejects, and how it
+ * handles an offset of 0, depend on its version and on the previous contents of memory. Replicas
+ * must get identical results, so they use this decoder instead. */
 #ifndef KTH_RAFT_FSM_BASE_UNPACK_H
 #define KTH_RAFT_FSM_BASE_UNPACK_H
 
 #include "raft_fsm/base/bytes.h"
 
-/* Writes what @block holds to @to. False: it is no sound block of exactly @size bytes; what @to has is
- * then of no use. Pure; any thread. */
+/* Decompresses @block into @to. Returns false unless @block is valid and expands to exactly @size
+ * bytes. After a failure, the contents of @to are undefined. Thread-safe. */
 bool unpack(struct slice block, uint8_t *to, size_t size);
 
 #endif

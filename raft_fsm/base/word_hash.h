@@ -1,14 +1,16 @@
-/* word_hash.h - the hash of a record, for the digest of the state.
+/* word_hash.h - A fast hash of fixed-size records, used for the state digest.
  *
- * A record begins with words of 8 bytes that are written down: release 0.1.0 hashed them as they lie there,
- * padding named and zero, and every release must come to the same digest. So nothing is put between them,
- * moved or taken away. What a later release adds stands at the end of the struct, and is hashed by itself as
- * soon as it is not zero: snapshot/README.md says what else a new field needs.
+ * Every release must compute the same digest. Release 0.1.0 hashed a fixed number of 8-byte
+ * words at the start of each record, exactly as laid out in memory, with explicit zeroed
+ * padding. Never insert, move or remove a field among those words. Add new fields at the end of
+ * the struct, where they are hashed separately and only if they are nonzero. See
+ * raft_fsm/snapshot/README.md for the other steps that a new field requires.
  *
- * Each move of a job pays for several of these, so it is as cheap as a hash can be: four sums side by
- * side, each word added and multiplied once. Any change of one word changes the hash; two records
- * that were not made for it have the same one with a chance of 2^-64. It is no guard against somebody
- * who forges records: he could forge the digest as well. */
+ * Each job state transition computes several of these hashes, so speed matters. The hash uses
+ * four independent accumulators and costs one addition and one multiplication per word. Changing
+ * any single word always changes the hash, and accidental collisions have a probability of
+ * 2^-64. The hash is not cryptographic, because an attacker who can forge records can also forge
+ * the digest. */
 #ifndef KTH_RAFT_FSM_BASE_WORD_HASH_H
 #define KTH_RAFT_FSM_BASE_WORD_HASH_H
 
@@ -16,7 +18,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#define WORD_HASH_A 0x9e3779b185ebca87u /* odd, half of the bits set: those of XXH64 */
+#define WORD_HASH_A 0x9e3779b185ebca87u /* The XXH64 primes: odd, with about half their bits set. */
 #define WORD_HASH_B 0xc2b2ae3d27d4eb4fu
 #define WORD_HASH_C 0x165667b19e3779f9u
 #define WORD_HASH_D 0x85ebca77c2b2ae63u
@@ -28,14 +30,14 @@ static inline uint64_t word_at(const uint8_t *at)
     return word;
 }
 
-/* Stirs @hash, so that its upper half depends on all of it. */
+/* Returns @hash mixed so that its upper half depends on all of its bits. */
 static inline uint64_t word_hash_mix(uint64_t hash)
 {
     hash = (hash ^ (hash >> 32)) * WORD_HASH_C;
     return hash ^ (hash >> 29);
 }
 
-/* The hash of the @count words of 8 bytes at @data. */
+/* Returns the hash of the @count 8-byte words at @data. */
 static inline uint64_t word_hash(const void *data, uint32_t count)
 {
     const uint8_t *at = data;
@@ -55,11 +57,13 @@ static inline uint64_t word_hash(const void *data, uint32_t count)
     return word_hash_mix((a ^ (b << 21 | b >> 43)) + (c ^ (d << 42 | d >> 22)));
 }
 
-/* Where the field behind @member begins, in a struct without padding. */
+/* The offset of the first byte after @member. In a struct without padding, the next field starts
+ * there. */
 #define OFFSET_AFTER(type, member) (offsetof(type, member) + sizeof(((type *)0)->member))
 
-/* @hash with the fields that later releases put into @record, from byte @from to its end at @size. Those that
- * are zero leave no mark: a state that none of them was used in has the digest that it always had. */
+/* Extends @hash with the fields that were added to @record after 0.1.0, which occupy bytes @from to
+ * @size, and returns the new hash. Zero words are skipped, so a state that does not use the new
+ * fields keeps its old digest. */
 static inline uint64_t word_hash_added(uint64_t hash, const void *record, size_t from, size_t size)
 {
     const uint8_t *at = record;

@@ -81,7 +81,7 @@ void entry_encode_header(uint8_t to[ENTRY_HEADER_BYTES], const struct entry_head
     KTH_ASSERT(header->count <= KTH_ENTRY_COUNT_MAX);
     KTH_ASSERT(header->wall_ms <= KTH_TIME_MS_MAX);
     KTH_ASSERT(header->lease_ms <= KTH_TIME_MS_MAX);
-    put_u32(to, ENTRY_VERSION); /* the version and three zero bytes */
+    put_u32(to, ENTRY_VERSION); /* The version byte and three zero bytes. */
     put_u32(to + 4, header->count);
     put_u64(to + 8, header->wall_ms);
     put_u64(to + 16, header->lease_ms);

@@ -1,9 +1,9 @@
-/* command_cost.c - how much work is in a command, before it is applied. */
+/* command_cost.c - Estimates the cost of a command before it is applied. */
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/layout.h"
 
-#define MOVE_STEPS 8u     /* of a job */
-#define LONG_STEPS 16384u /* of what looks at thousands of jobs, or moves as many as a tick */
+#define MOVE_STEPS 8u     /* The cost of moving one job. */
+#define LONG_STEPS 16384u /* The cost of scanning thousands of jobs, or of a full tick. */
 
 uint32_t command_steps(struct slice command)
 {

@@ -1,5 +1,7 @@
-/* command_items.c - the jobs of an enqueue and the items of a complete: whole commands are decoded for
- * their structure, and each item is checked when its turn comes, so that a bad one is refused alone. */
+/* command_items.c - Decodes the items of the bulk commands ENQUEUE and COMPLETE.
+ *
+ * Decoding a command checks only its structure. Each item is validated during iteration, so an
+ * invalid item is rejected without affecting the others. */
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/decode.h"
@@ -14,7 +16,7 @@ _Static_assert(KTH_ENQUEUE_COUNT_MAX == 1000 && KTH_COMPLETE_COUNT_MAX == 1000, 
 _Static_assert(KTH_TIME_MS_MAX == 253402300799999, "texts");
 _Static_assert(KTH_DELAY_MS_MAX == 315360000000, "texts");
 
-/* Bytes of the item of an enqueue that begins at @at, of which @left bytes are there; 0: cut. */
+/* Returns the size of the enqueue item at @at, or 0 if the item does not fit in @left bytes. */
 static size_t spec_bytes(const uint8_t *at, size_t left)
 {
     if (left < SPEC_BYTES) return 0;
@@ -72,7 +74,8 @@ enum kth_status decode_complete(struct slice body, struct command *out, const ch
     return KTH_OK;
 }
 
-/* Notes on the way whether there is a trace among them. */
+/* Validates the options of @spec and sets spec->traced. Returns an error message, or NULL if the
+ * options are valid. */
 static const char *options_error(struct job_spec *spec, bool traces)
 {
     if (!traces) return job_options_untraced_error(spec->options);
@@ -81,7 +84,8 @@ static const char *options_error(struct job_spec *spec, bool traces)
     return fault;
 }
 
-/* The first of the fields of @spec that is out of range, in words; NULL: none. */
+/* Returns an error message for the first invalid field of @spec, or NULL if all fields are
+ * valid. */
 static const char *spec_error(struct job_spec *spec, bool traces)
 {
     if (kth_id_is_zero(&spec->id)) return WHY_ID;

@@ -1,10 +1,10 @@
-/* command_namespaces.c - the space of a unique key is told to the state machine with the job that asks for it. */
+/* command_namespaces.c - Adds the namespace option to enqueued jobs that have a unique key. */
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/layout.h"
 
-/* Appends the item of @spec, whose bytes behind the id are @content, with its key in @space. Returns if it takes version 2 of
- * the command. */
+/* Appends the item for @spec with its unique key in the namespace @space. @content is the original
+ * item without its id. Returns true if the new item requires version 2 of the command. */
 static bool put_item(struct buffer *to, const struct job_spec *spec, struct slice content,
                      struct slice space)
 {

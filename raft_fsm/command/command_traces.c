@@ -1,10 +1,10 @@
-/* command_traces.c - commands about traces, and what an older cluster takes in their place. */
+/* command_traces.c - Command versions: requesting traces, and removing them for older clusters. */
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/content.h"
 #include "raft_fsm/command/decode.h"
 #include "raft_fsm/command/layout.h"
 
-/* The latest version of commands of @type. */
+/* Returns the newest supported version of command @type. */
 static uint8_t latest_version(uint16_t type)
 {
     switch (type) {
@@ -34,7 +34,8 @@ enum kth_status command_check_version(const uint8_t *header, const char **why)
 void command_set_version_flags(struct command *command, uint16_t type)
 {
     switch (type) {
-    case COMMAND_BATCH_OPEN: /* one that has an owner says it itself */
+    /* Version 2 implies `patient`. Version 3 has an owner and encodes the flag explicitly. */
+    case COMMAND_BATCH_OPEN:
         if (command->batch_open.owner.size == 0) command->batch_open.patient = true;
         break;
 #define X(known, body) \
@@ -53,7 +54,8 @@ void command_request_traces(struct buffer *command)
     command->data[HEADER_VERSION] = latest_version(type);
 }
 
-/* Writes the enqueue that begins at @at in @command, which is all behind it, without traces. */
+/* Removes the traces from the enqueue that runs from offset @at to the end of @command. Returns
+ * false if the enqueue is malformed or allocation fails. */
 static bool drop_from_jobs(struct buffer *command, size_t at)
 {
     struct command_enqueue jobs;
@@ -81,7 +83,7 @@ static bool drop_from_jobs(struct buffer *command, size_t at)
     put_u32(bare.data + at, (uint32_t)(bare.size - at - COMMAND_HEADER_BYTES));
     bare.data[at + HEADER_VERSION] = COMMAND_VERSION;
     buffer_clear(command);
-    buffer_put(command, bare.data, bare.size); /* it is no larger than what was there */
+    buffer_put(command, bare.data, bare.size); /* Cannot fail: the command did not grow. */
     buffer_release(&bare);
     return true;
 }

@@ -13,8 +13,8 @@
 #include "raft_fsm/command/job_options.h"
 #include "raft_fsm/command/layout.h"
 
-/* Hashes the item as if its args, which are @packed bytes at its end, had never been packed. False: they are no
- * block that unpacks to @raw bytes. */
+/* Hashes the item as if its args had never been compressed. The args are the last @packed bytes of
+ * @content. Returns false unless they are a valid LZ4 block that expands to @raw bytes. */
 static bool hash_unpacked(struct slice content, size_t packed, uint32_t raw, uint64_t *hash_out)
 {
     size_t before = content.size - packed;
@@ -42,7 +42,7 @@ uint64_t content_hash_at(struct slice content, uint64_t level)
 
 void content_put_untraced(struct buffer *to, struct slice content)
 {
-    const uint8_t *sizes = content.data - KTH_ID_BYTES; /* which stands before it */
+    const uint8_t *sizes = content.data - KTH_ID_BYTES; /* The SPEC_ offsets include the id. */
     size_t options_at = (size_t)SPEC_BYTES - KTH_ID_BYTES + get_u16(sizes + SPEC_QUEUE_SIZE) +
                         get_u16(sizes + SPEC_WORKER_SIZE);
     struct slice options = slice_of(content.data + options_at, get_u16(sizes + SPEC_OPTIONS_SIZE));
@@ -55,7 +55,7 @@ void content_put_untraced(struct buffer *to, struct slice content)
     put_u16(to->data + begin + SPEC_OPTIONS_SIZE - KTH_ID_BYTES, (uint16_t)left);
 }
 
-/* Of the one item of the command @job. */
+/* Returns the content hash of the only item in the enqueue command @job. */
 static uint64_t job_content_hash(struct slice job, uint64_t level)
 {
     struct command_enqueue jobs;
@@ -63,7 +63,7 @@ static uint64_t job_content_hash(struct slice job, uint64_t level)
     struct slice content;
     const char *why = NULL;
     enum kth_status status = command_decode_enqueue(job, &jobs, &why);
-    KTH_ASSERT(status == KTH_OK); /* it was checked when it came */
+    KTH_ASSERT(status == KTH_OK); /* The job was validated on arrival. */
     bool is_there = enqueue_next(&jobs, &spec, &content, &status, &why);
     KTH_ASSERT(is_there);
     return content_hash_at(content, level);

@@ -1,22 +1,25 @@
-/* fields.h - structs to bytes and back, from the list of their fields in the order of their bytes. The list stands
- * behind the struct:
+/* fields.h - Generates encoders and decoders from field lists. Private to the codecs.
+ *
+ * A field list follows its struct and names the fields in encoding order:
  *
  *     #define FIELDS_command_retry(F) F(id, id), F(u8, flags)
  *
- * F(kind, field): the kinds are below. Each takes a pointer, so that a field of another width does not compile.
- * Included by the codecs alone. */
+ * Each element is F(kind, field), and this file defines the kinds. The functions for each kind take
+ * a pointer, so a field of the wrong width causes a compile error. */
 #ifndef KTH_RAFT_FSM_COMMAND_FIELDS_H
 #define KTH_RAFT_FSM_COMMAND_FIELDS_H
 
 #include "raft_fsm/command/job.h"
 #include "raft_fsm/command/types/queue_commands.h"
 
-/* What FIELDS_...() is given: `it` points to the struct, `to` to the buffer, `from` to the reader. */
+/* Arguments for FIELDS_...(). They expect `it` to point to the struct, `to` to the output buffer
+ * and `from` to the reader. */
 #define PUT_FIELD(kind, field) put_field_##kind(to, &it->field)
 #define GET_FIELD(kind, field) get_field_##kind(from, &it->field)
 
-/* NAME_encode() and NAME_next() of a row that is its fields. @sound: what must hold of `it`, or the row is refused and
- * the reader failed. What is no field is zero, here and below. */
+/* Defines NAME_encode() and NAME_next() for a row that consists only of its listed fields. @valid
+ * is a condition on `it`. If it is false, NAME_next() marks the reader as failed and returns false.
+ * Members that are not in the field list are zeroed. */
 #define ROW_CODEC(name, valid)                                   \
     void name##_encode(struct buffer *to, const struct name *it) \
     {                                                            \
@@ -32,7 +35,7 @@
         return !from->failed;                                    \
     }
 
-/* NAME_encode() and NAME_decode() of a whole result that is its fields. */
+/* Like ROW_CODEC, but defines NAME_encode() and NAME_decode() for an entire result body. */
 #define RESULT_CODEC(name, valid)                                             \
     void name##_encode(struct buffer *to, const struct name *it)              \
     {                                                                         \
@@ -65,7 +68,7 @@ NUMBER_FIELD(u32, uint32_t)
 NUMBER_FIELD(u64, uint64_t)
 #undef NUMBER_FIELD
 
-/* u8, 0 or 1 */
+/* A flag is encoded as a u8 that is 0 or 1. */
 static inline void put_field_flag(struct buffer *to, const bool *field)
 {
     buffer_put_u8(to, *field ? 1 : 0);
@@ -88,8 +91,9 @@ static inline void get_field_id(struct reader *from, struct kth_id *field)
     read_copy(from, field->bytes, KTH_ID_BYTES);
 }
 
-/* size16, size32: the size of bytes that come later, as `bytes`. slice16, slice32: both, one behind the other. What the
- * encoding cannot hold marks the buffer failed. */
+/* The kinds size16 and size32 encode only the length of a slice, and a later `bytes` field encodes
+ * its contents. The kinds slice16 and slice32 encode the length immediately followed by the
+ * contents. A length that does not fit marks the buffer as failed. */
 static inline void put_field_bytes(struct buffer *to, const struct slice *field)
 {
     buffer_put(to, field->data, field->size);
@@ -123,11 +127,11 @@ SLICE_FIELD(16)
 SLICE_FIELD(32)
 #undef SLICE_FIELD
 
-/* The settings of a queue, each in its width. */
+/* Queue settings are encoded as listed in KTH_QUEUE_FIELDS. */
 #define put_field_settings queue_settings_encode
 #define get_field_settings queue_settings_decode
 
-/* A u64 for each state; index 0 is unused and not sent. */
+/* Counts are encoded as one u64 per job state. Index 0 is unused and is not encoded. */
 static inline void put_field_counts(struct buffer *to, const uint64_t (*field)[KTH_JOB_STATE_COUNT])
 {
     for (unsigned i = 1; i < KTH_JOB_STATE_COUNT; i++) {

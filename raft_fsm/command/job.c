@@ -12,8 +12,8 @@
 _Static_assert(KTH_JOB_ERRORS_MAX == KTH_ERRORS_MAX, "job.h is installed alone, limits.h is not");
 _Static_assert(KTH_JOB_HISTORY_MAX == KTH_HISTORY_MAX, "job.h is installed alone");
 
-/* Where the fields of a record lie; then queue, worker, options, note, args, result, errors, history,
- * checksum. */
+/* Offsets in the fixed part of a job record. The fixed part is followed by the queue, worker,
+ * options, note, args, result, errors, history and checksum. */
 enum {
     RECORD_MAGIC = 0,
     RECORD_VERSION = 4,
@@ -28,7 +28,7 @@ enum {
     RECORD_MAX_ATTEMPTS = 58,
     RECORD_ATTEMPTS = 60,
     RECORD_LEASE_MS = 64,
-    RECORD_TIMES = 68, /* seven u64 */
+    RECORD_TIMES = 68, /* Seven u64 timestamps. */
     RECORD_ERRORS_DROPPED = 124,
     RECORD_HISTORY_DROPPED = 128,
     RECORD_QUEUE_SIZE = 132,
@@ -46,8 +46,8 @@ enum {
 
 #define RECORD_VERSION_NOW      1u
 #define RECORD_CANCEL_REQUESTED 1u
-#define ERROR_BYTES             14u /* u64 at, u32 attempt, u16 size; then the reason */
-#define HISTORY_BYTES           19u /* u64 at, u64 who, u8 event, from, to */
+#define ERROR_BYTES             14u /* {u64 at, u32 attempt, u16 size}, before the reason. */
+#define HISTORY_BYTES           19u /* {u64 at, u64 who, u8 event, u8 from, u8 to} */
 #define CHECKSUM_BYTES          8u
 
 static const uint8_t record_magic[4] = {'K', 'J', 'O', 'B'};
@@ -85,7 +85,7 @@ int kth_job_state_parse(const char *text)
 uint32_t kth_backoff_seconds(int64_t attempt)
 {
     if (attempt <= 0) return 1;
-    if (attempt > 131) return 86400; /* 132 * 132 * 5 is past it */
+    if (attempt > 131) return 86400; /* 132 * 132 * 5 exceeds the cap. */
     return (uint32_t)(attempt * attempt * 5);
 }
 
@@ -105,7 +105,7 @@ static struct kth_bytes bytes_from(struct slice slice)
     return (struct kth_bytes){.data = slice.data, .size = slice.size};
 }
 
-/* Counts are in range; then each error and event is. */
+/* Returns true if the error and event counts are in range and every error and event is valid. */
 static bool history_is_valid(const struct kth_job *job)
 {
     if (job->error_count > KTH_ERRORS_MAX || job->history_count > KTH_HISTORY_MAX) return false;
@@ -120,7 +120,8 @@ static bool history_is_valid(const struct kth_job *job)
     return true;
 }
 
-/* What holds for each sound job, whoever made the struct. Sizes are in range after it. */
+/* Returns true if all fields of @job, including their sizes, are in range. Both the encoder and the
+ * decoder use this check. */
 static bool job_is_valid(const struct kth_job *job)
 {
     if (job->state < KTH_JOB_SCHEDULED || job->state > KTH_JOB_DISCARDED) return false;
@@ -252,7 +253,8 @@ static void get_fixed(const uint8_t *at, struct kth_job *job)
     job->percent = at[RECORD_PERCENT];
 }
 
-/* What follows the fixed part. False: cut, or bytes are left. */
+/* Reads the variable-length part of a record. Returns false if the record is truncated or has
+ * trailing bytes. */
 static bool read_variable(struct reader *reader, const uint8_t *fixed, struct kth_job *job)
 {
     if (job->error_count > KTH_ERRORS_MAX || job->history_count > KTH_HISTORY_MAX) return false;

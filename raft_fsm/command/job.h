@@ -1,8 +1,10 @@
-/* job.h - a job as the outside sees it, its states, and what can happen to it.
+/* job.h - The job record, with its states and lifecycle events.
  *
- * Installed as <kathikon/job.h>. Times are ms since the Unix epoch on the cluster's replicated wall
- * clock; 0 means "none". Durations are ms. Strings and bytes point into memory owned by whoever
- * made the struct (the decoder's input, or the client library); they are not NUL-terminated. */
+ * Installed as <kathikon/job.h>. Times are milliseconds since the Unix epoch on the cluster's
+ * replicated wall clock, and 0 means that the time is not set. Durations are in milliseconds.
+ *
+ * Strings and byte arrays are not NUL-terminated. They point into memory that belongs to the call
+ * that returned the job, and are valid until that job is freed. */
 #ifndef KTH_RAFT_FSM_COMMAND_JOB_H
 #define KTH_RAFT_FSM_COMMAND_JOB_H
 
@@ -13,7 +15,8 @@
 #include "raft_fsm/base/job_id.h"
 #include "raft_fsm/base/status.h"
 
-/* X(NAME, number, text). Numbers are stored and sent: never reuse or change one. */
+/* X(NAME, number, name): the job states. The numbers are stored and sent over the network, so they
+ * are never changed or reused. */
 #define KTH_JOB_STATE_MAP(X)     \
     X(SCHEDULED, 1, "scheduled") \
     X(AVAILABLE, 2, "available") \
@@ -29,9 +32,9 @@ enum kth_job_state {
 #undef X
 };
 
-#define KTH_JOB_STATE_COUNT 8 /* an array indexed by state; index 0 is unused */
+#define KTH_JOB_STATE_COUNT 8 /* Size of an array indexed by state. Index 0 is unused. */
 
-/* X(NAME, number, text): what can happen to a job; the events of its history. */
+/* X(NAME, number, name): the events in a job's history. */
 #define KTH_JOB_EVENT_MAP(X)                    \
     X(ENQUEUED, 1, "enqueued")                  \
     X(DUE, 2, "due")                            \
@@ -53,50 +56,57 @@ enum kth_job_event {
 #undef X
 };
 
-/* Fixed English text; "unknown" for a number outside the list. Never NULL, never freed. */
+/* Returns the name of a job state or event, such as "available" or "claimed". Returns "unknown" for
+ * an unrecognized number. The string is static and never NULL. */
 const char *kth_job_state_text(int state);
 const char *kth_job_event_text(int event);
 
-/* The state with that text, or 0. */
+/* Returns the job state named @text, or 0 if there is no such state. */
 int kth_job_state_parse(const char *text);
 
+/* A string or byte array. The data is not NUL-terminated. */
 struct kth_bytes {
-    const void *data; /* may be NULL if size is 0 */
+    const void *data; /* May be NULL if size is 0. */
     size_t size;
 };
 
+/* One failed attempt of a job. */
 struct kth_job_error {
     uint64_t at_ms;
-    uint32_t attempt; /* which attempt failed, from 1 */
+    uint32_t attempt; /* The attempt that failed, starting at 1. */
     struct kth_bytes reason;
 };
 
+/* One event in a job's history, with the states before and after the event. */
 struct kth_job_history {
     uint64_t at_ms;
-    uint64_t who; /* number of the session that did it; 0: a producer, an operator or the clock */
-    uint8_t event;
-    uint8_t from; /* state before; 0 for the first */
+    /* Number of the session that caused the event, or 0 for a producer, an operator or a timer. */
+    uint64_t who;
+    uint8_t event; /* enum kth_job_event */
+    uint8_t from;  /* The previous state, or 0 for the first event. */
     uint8_t to;
 };
 
 #define KTH_JOB_ERRORS_MAX  16
 #define KTH_JOB_HISTORY_MAX 16
 
+/* A job as stored in the cluster. Times are milliseconds since the Unix epoch, or 0 if not set. The
+ * cluster keeps the last 16 errors and the last 16 events of each job. */
 struct kth_job {
     struct kth_id id;
-    uint64_t seq; /* place in the total order of enqueues, from 1 */
+    uint64_t seq; /* Position in the cluster's enqueue order, starting at 1. */
     struct kth_bytes queue;
-    struct kth_bytes worker;
+    struct kth_bytes worker; /* The task name. */
     struct kth_bytes args;
-    uint32_t args_raw;        /* 0: args are plain; else an LZ4 block that unpacks to this size */
-    struct kth_bytes options; /* tags, meta and other things that only some jobs have */
+    uint32_t args_raw;        /* Uncompressed size if args is an LZ4 block, otherwise 0. */
+    struct kth_bytes options; /* Encoded options. Read with kth_job_tags() and others. */
     struct kth_bytes result;
     uint8_t state; /* enum kth_job_state */
     bool cancel_requested;
-    uint16_t priority; /* higher runs first */
+    uint16_t priority; /* Jobs with a higher priority run first. */
     uint16_t max_attempts;
-    uint32_t attempts; /* attempts that have ended */
-    uint32_t lease_ms; /* length of a lease of this job */
+    uint32_t attempts; /* Number of attempts that have ended. */
+    uint32_t lease_ms; /* Duration of each lease. */
 
     uint64_t inserted_at_ms;
     uint64_t scheduled_at_ms;
@@ -106,54 +116,63 @@ struct kth_job {
     uint64_t cancelled_at_ms;
     uint64_t discarded_at_ms;
 
-    struct kth_id session; /* holder; zero unless executing */
-    uint64_t token;        /* fencing token of the current or last lease; 0: never claimed */
-    uint8_t percent;       /* how far its worker says it is; 0 unless executing */
-    struct kth_bytes note; /* and in words; at most 255 bytes */
+    struct kth_id session; /* The session that is executing the job, otherwise zero. */
+    uint64_t token;        /* The current or last lease token, or 0 if never claimed. */
+    uint8_t percent;       /* Progress reported by the worker. 0 unless executing. */
+    struct kth_bytes note; /* Progress message, at most 255 bytes. */
 
-    uint32_t errors_dropped; /* older failures that are no longer kept */
+    uint32_t errors_dropped; /* Number of older errors that are no longer kept. */
     uint32_t error_count;
-    struct kth_job_error errors[KTH_JOB_ERRORS_MAX]; /* oldest first */
-    uint32_t history_dropped;
+    struct kth_job_error errors[KTH_JOB_ERRORS_MAX]; /* Oldest first. */
+    uint32_t history_dropped; /* Number of older events that are no longer kept. */
     uint32_t history_count;
-    struct kth_job_history history[KTH_JOB_HISTORY_MAX]; /* oldest first */
+    struct kth_job_history history[KTH_JOB_HISTORY_MAX]; /* Oldest first. */
 };
 
 #define KTH_JOB_TAGS_MAX 16
 
-/* Fills @tags_out with the tags of the job and returns how many it has. Tags, meta and unique key
- * (below) point into job->options. Any thread. */
+/* Stores the tags of @job in @tags_out and returns the number of tags. The tags point into the
+ * job's memory, as do the metadata and the unique key. This function is thread-safe. */
 uint32_t kth_job_tags(const struct kth_job *job, struct kth_bytes tags_out[KTH_JOB_TAGS_MAX]);
 
-/* The meta data of the job; empty: none. */
+/* Returns the metadata of @job. The size is 0 if the job has no metadata. */
 struct kth_bytes kth_job_meta(const struct kth_job *job);
 
-/* How long a job holds its unique key, which no two jobs of a cluster hold at once. Stored and sent. */
+/* How long a job holds its unique key. Only one job at a time can hold a given key. */
 enum kth_unique_until {
-    KTH_UNIQUE_START = 1, /* until it is claimed */
-    KTH_UNIQUE_DONE = 2,  /* until it has ended */
-    KTH_UNIQUE_SPAN = 3 /* for span_ms from its enqueue on, also after its end, while it is kept */
+    KTH_UNIQUE_START = 1, /* Until the job is claimed. */
+    KTH_UNIQUE_DONE = 2,  /* Until the job is completed, cancelled or discarded. */
+    /* For span_ms after the enqueue, even if the job has finished. Removing the job releases the
+     * key early. */
+    KTH_UNIQUE_SPAN = 3
 };
 
+/* A job's unique key and the options that it was enqueued with. */
 struct kth_unique {
     struct kth_bytes key;
-    uint64_t span_ms; /* with KTH_UNIQUE_SPAN, else 0 */
+    uint64_t span_ms; /* 0 unless `until` is KTH_UNIQUE_SPAN. */
     uint8_t until;    /* enum kth_unique_until */
-    bool replace;     /* it took the key from a job that was never claimed, if one had it */
+    /* The job was allowed to replace a holder of the key that had never been claimed. */
+    bool replace;
 };
 
-/* The unique key that the job asked for. False: none. */
+/* Stores the unique key options that @job was enqueued with in @unique_out and returns true.
+ * Returns false if the job has no unique key. */
 bool kth_job_unique(const struct kth_job *job, struct kth_unique *unique_out);
 
-/* The job of which this one is a rerun. False: it is no rerun. */
+/* If @job is a rerun, stores the id of the original job in @id_out and returns true. Otherwise
+ * returns false. */
 bool kth_job_rerun_of(const struct kth_job *job, struct kth_id *id_out);
 
-/* Seconds to wait before the attempt after @attempt: min(attempt^2 * 5, 86400), and 1 for attempt
- * <= 0 (the rule of the Elixir library Kathikon). Never wraps. Any thread. */
+/* Returns the default retry backoff, in seconds, after attempt number @attempt has failed. The
+ * backoff is 5 times the square of @attempt and at most 86400 (one day). Returns 1 if @attempt is
+ * zero or negative. The Elixir library Kathikon uses the same formula. This function is thread-safe
+ * and cannot overflow. */
 uint32_t kth_backoff_seconds(int64_t attempt);
 
-/* True if a worker may claim @job at @now_ms: available or retryable, and available_at_ms is not in
- * the future. Any thread. */
+/* Returns true if a worker may claim @job at the time @now_ms. A job is claimable if it is
+ * available or retryable and its available_at_ms is not in the future. This function is
+ * thread-safe. */
 bool kth_job_claimable(const struct kth_job *job, uint64_t now_ms);
 
 #endif

@@ -95,7 +95,8 @@ static const char *option_error(uint8_t kind, struct slice value)
     }
 }
 
-/* Takes the next option off @reader. False: there is none, or the block is cut (reader.failed). */
+/* Reads the next option from @reader. Returns false at the end of the block. If the block is
+ * malformed, returns false and sets reader->failed. */
 static bool option_next(struct reader *reader, uint8_t *kind_out, struct slice *value_out)
 {
     if (reader_left(reader) == 0) return false;
@@ -105,7 +106,8 @@ static bool option_next(struct reader *reader, uint8_t *kind_out, struct slice *
     return !reader->failed;
 }
 
-/* @kind_end: kinds from it on are not known here. */
+/* Validates a block, treating kinds from @kind_end upward as unknown. Returns an error message, or
+ * NULL if the block is valid. */
 static const char *block_error(struct slice options, unsigned kind_end)
 {
     if (options.size > KTH_OPTIONS_MAX) return "the options of the job are larger than 8192 bytes";
@@ -255,7 +257,7 @@ void job_option_put(struct buffer *to, enum job_option kind, struct slice value)
     buffer_put_slice16(to, value);
 }
 
-/* ---- What users see of it: job.h ---- */
+/* ---- Public accessors, declared in job.h ---- */
 
 static struct kth_bytes bytes_from(struct slice slice)
 {

@@ -1,8 +1,9 @@
-/* job_options.h - what only some jobs carry: a block of options behind the fields that all have.
+/* job_options.h - The encoded block of optional job attributes, such as tags and unique keys.
  *
- * A block is a sequence of {u8 kind, u8 zero, u16 size, bytes}, by rising kind, each kind at most
- * once: so that the same options are the same bytes. It is checked once where it arrives, and read in
- * place from then on. README.md beside this file has the bytes of each kind. No I/O, any thread. */
+ * A block is a sequence of {u8 kind, u8 zero, u16 size, bytes}. Kinds appear in ascending order and
+ * at most once, so equal options always have the same encoding. A block is validated once on
+ * arrival and then read in place. README.md in this directory specifies each kind. All functions
+ * are thread-safe and do no I/O. */
 #ifndef KTH_RAFT_FSM_COMMAND_JOB_OPTIONS_H
 #define KTH_RAFT_FSM_COMMAND_JOB_OPTIONS_H
 
@@ -13,83 +14,91 @@
 #include "raft_fsm/base/bytes.h"
 #include "raft_fsm/command/job.h"
 
-/* Stored and sent: never reuse or change a number. */
+/* These numbers are stored and sent over the network. Never change or reuse one. */
 enum job_option {
-    JOB_OPTION_TAGS = 1, /* each {u8 size, bytes}: 1 to 64 bytes of printable UTF-8, 16 at most */
-    JOB_OPTION_META =
-        2, /* at most 4 KiB of any bytes, for people and programs; never interpreted */
-    JOB_OPTION_UNIQUE = 3,   /* {u8 until, u8 replace, u64 span_ms, key}: see struct job_unique */
-    JOB_OPTION_BATCH = 4,    /* the id of the batch that it is a member of */
-    JOB_OPTION_AFTER = 5,    /* jobs that must be completed first: struct job_after */
-    JOB_OPTION_RERUN_OF = 6, /* the id of the job that this one repeats; set by the cluster */
-    /* These tell of whoever asked for the job, and are no part of what tells a repeated enqueue from another job. They are
-     * always the last, for programs of earlier releases get the block without them.
-     * The space of its unique key: the pattern of the right by which it was enqueued. Set by the cluster; without it the
-     * space is the common one. */
+    /* Up to 16 tags. Each is {u8 size, bytes}, with 1 to 64 bytes of printable UTF-8. */
+    JOB_OPTION_TAGS = 1,
+    JOB_OPTION_META = 2,     /* Up to 4 KiB of opaque application data. */
+    JOB_OPTION_UNIQUE = 3,   /* {u8 until, u8 replace, u64 span_ms, key} */
+    JOB_OPTION_BATCH = 4,    /* The id of the job's batch. */
+    JOB_OPTION_AFTER = 5,    /* The job's dependencies; see struct job_after. */
+    JOB_OPTION_RERUN_OF = 6, /* The id of the original job. Set by the cluster. */
+    /* The last two options describe the job's producer. They are ignored when a repeated enqueue is
+     * compared with the stored job. They always come last, so that they can be stripped for clients
+     * of earlier releases.
+     *
+     * The namespace of the unique key is the queue pattern of the permission that allowed the
+     * enqueue. The cluster sets this option. Without it, the key is in the shared namespace. */
     JOB_OPTION_NAMESPACE = 254,
-    /* 1 to 640 bytes of printable UTF-8 that lead from the work to that one, never interpreted: a W3C traceparent. */
+    /* Trace context that links the job to its producer, typically a W3C traceparent. It is 1 to 640
+     * bytes of printable UTF-8, which the cluster never interprets. */
     JOB_OPTION_TRACE = 255,
 };
 
 struct job_unique {
-    struct slice key;   /* 1 to 255 bytes of printable UTF-8; each space has each but once */
-    struct slice space; /* JOB_OPTION_NAMESPACE, which job_unique_put() does not write */
-    uint64_t span_ms;   /* 1 to KTH_DELAY_MS_MAX with KTH_UNIQUE_SPAN, else 0 */
+    struct slice key;   /* 1 to 255 bytes of printable UTF-8, unique per namespace. */
+    struct slice space; /* The namespace. job_unique_put() does not write it. */
+    uint64_t span_ms;   /* 1 to KTH_DELAY_MS_MAX with KTH_UNIQUE_SPAN, otherwise 0. */
     uint8_t until;      /* enum kth_unique_until */
-    uint8_t replace;    /* 1: take the key from a holder that was never claimed; it is cancelled */
+    uint8_t replace;    /* If 1, cancel a holder that was never claimed and take its key. */
 };
 
-/* What is wrong with the block, in words that name option and limit; NULL: nothing. */
+/* Validates an options block. Returns NULL if the block is valid, or else a message that names the
+ * option and its limit. */
 const char *job_options_error(struct slice options);
 
-/* The same for what must have neither space nor trace. */
+/* Like job_options_error(), but also rejects the namespace and trace options. */
 const char *job_options_untraced_error(struct slice options);
 
-/* @options up to space and trace, if there are any. Requires: job_options_error() said NULL. */
+/* Returns @options without the namespace and trace options. @options must be valid. */
 struct slice job_options_untraced(struct slice options);
 
-/* The bytes of the option @kind. False: the job has none. Requires: job_options_error() said NULL. */
+/* Stores the value of option @kind in *@value_out. Returns false if the option is absent. @options
+ * must be valid. */
 bool job_option_find(struct slice options, enum job_option kind, struct slice *value_out);
 
-/* True if the job has @tag. Requires as above. */
+/* Returns true if @options includes the tag @tag. @options must be valid. */
 bool job_option_has_tag(struct slice options, struct slice tag);
 
-/* The unique key that the job asks for. False: none. Requires: job_options_error() said NULL. */
+/* Decodes the unique key into *@unique_out. Returns false if the job has no unique key. @options
+ * must be valid. */
 bool job_unique_read(struct slice options, struct job_unique *unique_out);
 static inline bool job_unique_find(struct slice options, struct job_unique *unique_out)
 {
-    return options.size > 0 && job_unique_read(options, unique_out); /* most jobs have no options */
+    /* Most jobs have no options. */
+    return options.size > 0 && job_unique_read(options, unique_out);
 }
 
-/* Appends it, as job_option_put() does. */
+/* Appends the unique key option, under the same rules as job_option_put(). */
 void job_unique_put(struct buffer *to, const struct job_unique *unique);
 
-/* Appends an option to a block that is being made. Requires: rising kinds. Too large a value marks the
- * buffer failed. */
+/* Appends an option to the block in @to. Options must be appended in ascending order of kind. An
+ * oversized value marks the buffer as failed. */
 void job_option_put(struct buffer *to, enum job_option kind, struct slice value);
 
-/* What becomes of a job if one that it waits for is discarded or cancelled. */
+/* What happens to a job when one of its dependencies is discarded or cancelled. */
 enum job_after_failed {
-    JOB_AFTER_CANCEL = 0, /* it is cancelled too */
-    JOB_AFTER_RUN = 1,    /* it goes on as if that one were completed */
-    JOB_AFTER_WAIT = 2,   /* it waits for a retry, and is cancelled if there can be none any more */
+    JOB_AFTER_CANCEL = 0, /* Cancel the job too. */
+    JOB_AFTER_RUN = 1,    /* Proceed as if the dependency had completed. */
+    /* Wait for the dependency to be retried. Cancel the job once a retry is no longer possible. */
+    JOB_AFTER_WAIT = 2,
 };
 
-/* Encoded: {u8 failed, the ids}. */
+/* The dependencies of a job, encoded as {u8 failed, ids}. */
 struct job_after {
     uint8_t failed; /* enum job_after_failed */
-    uint32_t count; /* 1 to KTH_AFTER_MAX */
+    uint32_t count; /* 1 to KTH_AFTER_MAX. */
     const uint8_t *ids;
 };
 
-/* False: a job with these options waits for none. */
+/* Decodes the job's dependencies into *@after_out. Returns false if the job has none. */
 bool job_after_find(struct slice options, struct job_after *after_out);
 struct kth_id job_after_at(const struct job_after *after, uint32_t index);
 
-/* Appends the option; as job_option_put(). */
+/* Appends the dependencies option, under the same rules as job_option_put(). */
 void job_after_put(struct buffer *to, uint8_t failed, const struct kth_id *ids, size_t count);
 
-/* The batch that a job with these options is a member of. False: it is in none. */
+/* Stores the id of the job's batch in *@batch_out. Returns false if the job is not in a batch. */
 bool job_batch_find(struct slice options, struct kth_id *batch_out);
 
 #endif

@@ -19,7 +19,7 @@ static const char *rate_error(const struct kth_queue_settings *settings)
     return NULL;
 }
 
-/* NOLINTNEXTLINE(readability-function-cognitive-complexity): one line for each field of the list */
+/* NOLINTNEXTLINE(readability-function-cognitive-complexity): expands to one test per field */
 void queue_settings_copy(struct kth_queue_settings *to, const struct kth_queue_settings *from,
                          uint32_t mask)
 {
@@ -29,7 +29,7 @@ void queue_settings_copy(struct kth_queue_settings *to, const struct kth_queue_s
 #undef X
 }
 
-/* NOLINTNEXTLINE(readability-function-cognitive-complexity): one line for each field of the list */
+/* NOLINTNEXTLINE(readability-function-cognitive-complexity): expands to one test per field */
 bool queue_settings_are_default(const struct kth_queue_settings *settings)
 {
 #define X(width, name, bit) \

@@ -1,40 +1,48 @@
-/* queue_settings.h - what an operator may set for a queue.
+/* queue_settings.h - Per-queue settings: pausing, concurrency and rate limits, retries and
+ * retention.
  *
- * Installed as <kathikon/queue_settings.h>. Zero is the default of every field: a queue that nobody
- * has set anything for behaves as the README says. Durations are ms. */
+ * Installed as <kathikon/queue_settings.h>. A value of 0 selects the default for every field.
+ * Durations are in milliseconds. */
 #ifndef KTH_RAFT_FSM_COMMAND_QUEUE_SETTINGS_H
 #define KTH_RAFT_FSM_COMMAND_QUEUE_SETTINGS_H
 
 #include <stdint.h>
 
-/* How long a failed job waits; @n is its number of attempts that have ended. Stored and sent. */
+/* The backoff strategy, which determines how long a failed job waits before its next attempt. In
+ * the formulas, n is the number of attempts that have ended. The base is backoff_base_ms, and the
+ * delay never exceeds backoff_cap_ms. */
 enum kth_backoff {
-    KTH_BACKOFF_QUADRATIC = 0, /* base * n * n, with a base of 5 s and a cap of a day by default */
+    KTH_BACKOFF_QUADRATIC = 0,   /* base * n * n (the default) */
     KTH_BACKOFF_EXPONENTIAL = 1, /* base * 2^(n - 1) */
     KTH_BACKOFF_FIXED = 2,       /* base */
 };
 
+/* The settings of a queue. A field that is 0 has its default value. */
 struct kth_queue_settings {
-    uint64_t rate_period_ms;  /* see rate_count */
-    uint64_t backoff_base_ms; /* 0: 5000 */
-    uint64_t backoff_cap_ms;  /* 0: 86400000 */
-    uint64_t completed_ms;    /* a completed job is kept so long; 0: as long as the cluster says */
-    uint64_t cancelled_ms;    /* likewise */
-    uint64_t discarded_ms;    /* likewise */
-    uint32_t completed_count; /* and so many of them at most, the oldest go first; 0: any number */
-    uint32_t cancelled_count; /* likewise */
-    uint32_t discarded_count; /* likewise */
-    uint32_t executing_max;   /* jobs that run at once in the whole cluster; 0: any number */
-    uint32_t rate_count;      /* claims in each rate_period_ms; both 0: any number */
-    uint32_t lease_ms;        /* of a job that is enqueued without one; 0: 30000 */
-    uint16_t max_attempts;    /* likewise; 0: 20 */
-    uint8_t paused;           /* 1: no job is handed out; jobs that run go on */
-    uint8_t backoff;          /* enum kth_backoff */
-    uint8_t jitter_percent;   /* delays are made shorter by up to so much, by id and attempt */
+    uint64_t rate_period_ms;  /* The rate limit's period; see rate_count. */
+    uint64_t backoff_base_ms; /* Default: 5000 (5 seconds). */
+    uint64_t backoff_cap_ms;  /* Default: 86400000 (1 day). */
+    /* How long completed jobs are kept. Default: the cluster's retention period. */
+    uint64_t completed_ms;
+    uint64_t cancelled_ms; /* The same for cancelled jobs. */
+    uint64_t discarded_ms; /* The same for discarded jobs. */
+    /* How many completed jobs are kept. The oldest are removed first. Default: unlimited. */
+    uint32_t completed_count;
+    uint32_t cancelled_count; /* The same for cancelled jobs. */
+    uint32_t discarded_count; /* The same for discarded jobs. */
+    uint32_t executing_max;   /* Cluster-wide concurrency limit. Default: unlimited. */
+    /* Rate limit: jobs claimed per rate_period_ms. Set both to 0 for no limit. */
+    uint32_t rate_count;
+    uint32_t lease_ms;     /* Lease duration for jobs that set none. Default: 30000. */
+    uint16_t max_attempts; /* Attempt limit for jobs that set none. Default: 20. */
+    uint8_t paused;        /* If 1, no jobs are claimed. Executing jobs continue. */
+    uint8_t backoff;       /* enum kth_backoff */
+    /* Shortens each backoff by up to this percentage, based on the job id and the attempt. */
+    uint8_t jitter_percent;
     uint8_t reserved[3];
 };
 
-/* Which fields a change means; the others stay as they are. */
+/* Mask bits that select the settings to change. The other settings keep their values. */
 #define KTH_QUEUE_PAUSED        0x001u
 #define KTH_QUEUE_EXECUTING_MAX 0x002u
 #define KTH_QUEUE_RATE          0x004u /* rate_count and rate_period_ms */
@@ -47,7 +55,7 @@ struct kth_queue_settings {
 #define KTH_QUEUE_DISCARDED     0x200u
 #define KTH_QUEUE_ALL           0x3FFu
 
-/* X(width, name, field of the mask): in the order in which they are encoded. */
+/* X(type, name, mask bit): the settings, in encoding order. */
 #define KTH_QUEUE_FIELDS(X)                        \
     X(u8, paused, KTH_QUEUE_PAUSED)                \
     X(u32, executing_max, KTH_QUEUE_EXECUTING_MAX) \
@@ -66,6 +74,6 @@ struct kth_queue_settings {
     X(u64, discarded_ms, KTH_QUEUE_DISCARDED)      \
     X(u32, discarded_count, KTH_QUEUE_DISCARDED)
 
-#define KTH_QUEUE_FIELDS_BYTES 77u /* of them all, encoded */
+#define KTH_QUEUE_FIELDS_BYTES 77u /* Total encoded size. */
 
 #endif

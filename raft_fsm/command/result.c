@@ -4,7 +4,8 @@
 #include "raft_fsm/command/fields.h"
 #include "raft_fsm/command/layout.h"
 
-/* Texts for people are ours and short; a longer one is cut rather than refused. */
+/* Error messages come from this code base and are short. A longer message is truncated rather than
+ * rejected. */
 #define TEXT_MAX 1024u
 
 static struct slice text_slice(const char *text)
@@ -30,7 +31,9 @@ void result_end(struct buffer *to, size_t begin)
     KTH_ASSERT(begin <= to->size);
     if (to->size - begin > KTH_RESULT_BYTES_MAX) to->failed = true;
     if (to->failed) {
-        to->size = begin; /* its beginning would look like a whole one without a body */
+        /* Discard the header, which would otherwise look like a complete result with an empty
+         * body. */
+        to->size = begin;
         return;
     }
     KTH_ASSERT(to->size - begin >= RESULT_HEADER_BYTES);

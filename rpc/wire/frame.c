@@ -16,7 +16,8 @@ enum {
 
 _Static_assert(AT_DEADLINE + 4 == FRAME_HEADER_BYTES, "the deadline is the header's last field");
 
-/* @frame is a whole one. Its size is not hashed as a number: it decides how much is hashed. */
+/* Returns the checksum of a complete frame. The size field is not hashed, but it determines how
+ * many bytes are hashed. */
 static uint32_t checksum(const uint8_t *frame, size_t size)
 {
     return (uint32_t)XXH3_64bits(frame + AT_REQUEST, size - AT_REQUEST);
@@ -38,7 +39,7 @@ size_t frame_payload_max(uint16_t type)
     case FRAME_GOODBYE: return FRAME_ERROR_BYTES_MAX;
     case FRAME_PING: return FRAME_PING_BYTES_MAX;
     case FRAME_PONG: return FRAME_PING_BYTES_MAX;
-    default: return 0; /* a cancel, too, has no payload */
+    default: return 0; /* FRAME_CANCEL and unknown types. */
     }
 }
 

@@ -4,7 +4,7 @@
 #include "raft_fsm/base/text.h"
 #include "rpc/wire/frame.h"
 
-/* What each message holds beside its texts. */
+/* The size of each message without its strings. */
 #define HELLO_FIXED_BYTES   (4u + 2 + 2 + 2 + 2)
 #define WELCOME_FIXED_BYTES (4u + 2 + 8 + 8 + 8 + 2 + 4 + 4 + 4)
 #define ERROR_FIXED_BYTES   (2u + 8 + 2 + 2)
@@ -36,7 +36,8 @@ enum kth_status wire_hello_decode(struct slice bytes, struct wire_hello *hello_o
     if (reader.failed || magic != WIRE_MAGIC || hello.version_min > hello.version_max) {
         return KTH_ERR_FORMAT;
     }
-    /* What follows may look otherwise in a version that is not ours, so this is asked first. */
+    /* Check the version first, because other versions may encode the remaining fields
+     * differently. */
     if (hello.version_min > WIRE_VERSION || hello.version_max < WIRE_VERSION) {
         return KTH_ERR_VERSION;
     }

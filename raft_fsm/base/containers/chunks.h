@@ -1,7 +1,8 @@
-/* chunks.h - an array that grows in chunks, so that growing never copies what is there.
+/* chunks.h - A chunked array that grows without copying its items.
  *
- * Holds what is derived from the records (links, heap positions): it is rebuilt after a restore and
- * no snapshot reads it. Items begin zeroed and stay where they are. One thread. */
+ * These arrays hold data derived from the records, such as list links and heap positions. Snapshots
+ * do not include that data, and a restore rebuilds it. Items start out zeroed and never move. Not
+ * thread-safe. */
 #ifndef KTH_RAFT_FSM_BASE_CONTAINERS_CHUNKS_H
 #define KTH_RAFT_FSM_BASE_CONTAINERS_CHUNKS_H
 
@@ -19,11 +20,11 @@ struct chunks {
     uint32_t item_bytes;
 };
 
-/* An empty array of items of @item_bytes; takes no memory yet. */
+/* Initializes an empty array with items of @item_bytes bytes. Does not allocate. */
 void chunks_init(struct chunks *chunks, uint32_t item_bytes);
 void chunks_release(struct chunks *chunks);
 
-/* Makes sure that the item @index is there. */
+/* Grows the array until it contains the item at @index. */
 void chunks_grow(struct chunks *chunks, uint32_t index);
 
 static inline void chunks_ensure(struct chunks *chunks, uint32_t index)
@@ -31,7 +32,8 @@ static inline void chunks_ensure(struct chunks *chunks, uint32_t index)
     if ((index >> CHUNK_SHIFT) >= chunks->chunk_count) chunks_grow(chunks, index);
 }
 
-/* The item @index, which must have been reached. Aligned as malloc() does if item_bytes is. */
+/* Returns the item at @index, which must exist (see chunks_ensure()). The item has malloc()
+ * alignment if item_bytes is a multiple of that alignment. */
 static inline void *chunks_at(const struct chunks *chunks, uint32_t index)
 {
     KTH_ASSERT((index >> CHUNK_SHIFT) < chunks->chunk_count);
@@ -39,7 +41,7 @@ static inline void *chunks_at(const struct chunks *chunks, uint32_t index)
            (uint64_t)(index & (CHUNK_ITEMS - 1)) * chunks->item_bytes;
 }
 
-/* Gives chunks back that lie wholly behind the first @count items. */
+/* Frees the chunks that contain none of the first @count items. */
 void chunks_trim(struct chunks *chunks, uint32_t count);
 
 #endif

@@ -1,45 +1,50 @@
-/* cow.h - what a snapshot still reads must not change: epochs, and memory that waits to be freed.
+/* cow.h - Copy-on-write epochs and deferred freeing, which keep an open snapshot consistent.
  *
- * Whatever holds state (a page of records, a blob) carries the epoch in which it was made. Opening a
- * snapshot raises the epoch; what is older than that is shared with the snapshot until it ends: the
- * owner copies it before a change, and hands it here instead of freeing it.
- * Threads: the owner's only. A snapshot writer never looks at an epoch. */
+ * Each allocation that holds state, such as a page of records or a blob, records the epoch in which
+ * it was created. Opening a snapshot increments the epoch. Until the snapshot closes, allocations
+ * from earlier epochs are shared with it. The owner must copy a shared allocation before modifying
+ * it, and must call cow_free() instead of free().
+ *
+ * Only the owner's thread uses this module. The snapshot writer never reads an epoch. */
 #ifndef KTH_RAFT_FSM_BASE_CONTAINERS_COW_H
 #define KTH_RAFT_FSM_BASE_CONTAINERS_COW_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-struct cow_garbage; /* a piece of the list of what waits; opaque */
+struct cow_garbage; /* Opaque node in a list of allocations waiting to be freed. */
 
 struct cow {
     uint32_t epoch;
-    bool frozen;                 /* a snapshot is open */
-    struct cow_garbage *held;    /* read by the open snapshot */
-    struct cow_garbage *waiting; /* read by nobody any more; freed a few at a time */
-    uint64_t deferred_count;     /* pieces that came since the last of these times */
+    bool frozen;                 /* A snapshot is open. */
+    struct cow_garbage *held;    /* Allocations that the open snapshot still reads. */
+    struct cow_garbage *waiting; /* Unused allocations, which are freed a few at a time. */
+    uint64_t deferred_count;     /* Frees deferred since the last cow_drain(). */
 };
 
 void cow_init(struct cow *cow);
 
-/* Frees all that waits. Requires: no snapshot is open. */
+/* Frees all deferred allocations. No snapshot may be open. */
 void cow_release(struct cow *cow);
 
-/* Opens or closes a snapshot. Requires: none is open; one is open. */
+/* cow_freeze() opens a snapshot and cow_thaw() closes it. Only one snapshot can be open at a
+ * time. */
 void cow_freeze(struct cow *cow);
 void cow_thaw(struct cow *cow);
 
-/* True if what was made in @epoch is shared with the open snapshot. */
+/* Returns true if an allocation created in @epoch is shared with the open snapshot. */
 static inline bool cow_shared(const struct cow *cow, uint32_t epoch)
 {
     return cow->frozen && epoch < cow->epoch;
 }
 
-/* Frees @memory, made in @epoch, now or once the snapshot that reads it has ended. */
+/* Frees @memory, which was allocated in @epoch. If the open snapshot shares the memory, the free is
+ * deferred until that snapshot has closed. */
 void cow_free(struct cow *cow, uint32_t epoch, void *memory);
 
-/* Frees up to @count of what waits, and twice as many as came since the last call: a long list must not cost
- * one command a pause, and must come to an end however much is handed over meanwhile. */
+/* Frees up to @count deferred allocations, plus two for each free that was deferred since the last
+ * call. The limit keeps a long list from stalling one command. The extra frees ensure that the list
+ * shrinks however fast new items are added. */
 void cow_drain(struct cow *cow, uint32_t count);
 
 #endif

@@ -7,10 +7,10 @@
 #include "raft_fsm/base/memory.h"
 
 #define SIZE_MIN 64u
-#define MOVED    ((uint64_t)1 << 32) /* no slot: the entry went to the new table or was removed */
+#define MOVED    ((uint64_t)1 << 32) /* Marks an entry that was migrated or removed. */
 
-/* So many entries of the old table are looked at per change. A table that has just shrunk may shrink again after a
- * sixteenth as many changes as the old one has places: all entries have moved by then. */
+/* The number of old-table positions migrated per insert or remove. After a shrink, the next shrink
+ * is at least (old table size / 16) operations away, so migration always finishes first. */
 #define MOVE_STEP 16u
 
 static uint64_t entry_of(uint32_t tag, uint32_t slot)
@@ -82,7 +82,8 @@ static void table_put(struct hash_table *table, uint64_t entry)
     table->entry[at] = entry;
 }
 
-/* The old table only loses entries, and a lost one leaves a mark so that probing goes on past it. */
+/* Migrates up to @count positions of the old table. Each migrated entry leaves a MOVED marker, so
+ * that probes continue past it. */
 static void move_some(struct hash_index *index, uint32_t count)
 {
     if (index->old.entry == NULL) return;
@@ -101,7 +102,7 @@ static void move_some(struct hash_index *index, uint32_t count)
     }
 }
 
-/* @table takes the place of `now`, whose entries are on their way from now on. */
+/* Makes @table the current table and starts migrating the entries of the previous one. */
 static void replace_now(struct hash_index *index, struct hash_table table)
 {
     index->old = index->now;
@@ -123,7 +124,8 @@ static void grow_if_needed(struct hash_index *index)
         index->next = table_new(size * 2);
     }
     if ((uint64_t)(index->count + 1) * 4 <= (uint64_t)size * 3) return;
-    move_some(index, UINT32_MAX); /* a move takes far fewer steps than the next growth is away */
+    /* Normally a no-op, because migration ends long before the next growth. */
+    move_some(index, UINT32_MAX);
     replace_now(index, index->next);
 }
 
@@ -173,7 +175,7 @@ void hash_index_insert(struct hash_index *index, uint64_t hash, uint32_t slot)
     index->count++;
 }
 
-/* Closes the gap at @at: moves up what probing could no longer reach. */
+/* Deletes the entry at @at by backward shifting, so that probes still reach the later entries. */
 static void gap_close(struct hash_table *table, uint32_t at)
 {
     uint32_t next = (at + 1) & table->mask;

@@ -1,9 +1,10 @@
-/* hash_index.h - from a hash to the slots of the records that have it. Lookup only, by design: there
- * is no way to walk it, so that no answer can depend on where an entry lies.
+/* hash_index.h - An open-addressing hash table that maps a hash to record slots.
  *
- * Open addressing; it grows and shrinks a few entries at a time, so that no command pays for moving
- * them all. A larger table is taken some time before it is needed, so that the system can have cleared its
- * pages by then. The caller compares keys. One thread. */
+ * The index deliberately has no iterator, so no result can depend on the order of its entries. It
+ * stores no keys, so the caller must compare the key of each candidate slot.
+ *
+ * Resizing is incremental, so no single command pays for moving all entries. The next larger table
+ * is allocated early, which gives the operating system time to zero its pages. Not thread-safe. */
 #ifndef KTH_RAFT_FSM_BASE_CONTAINERS_HASH_INDEX_H
 #define KTH_RAFT_FSM_BASE_CONTAINERS_HASH_INDEX_H
 
@@ -11,18 +12,21 @@
 #include <stdint.h>
 
 struct hash_table {
-    uint64_t *entry; /* 0: empty; else the hash's upper half and slot + 1 */
+    uint64_t *entry; /* The upper half of the hash, and slot + 1. Empty entries are 0. */
     uint32_t mask;
 };
 
 struct hash_index {
     struct hash_table now;
-    struct hash_table old;  /* entry is NULL unless its entries are on their way to `now` */
-    struct hash_table next; /* entry is NULL until `now` is nearly full: twice as large */
-    uint32_t old_next;      /* the first of them that was not looked at */
+    /* The previous table while its entries migrate to `now`. Otherwise old.entry is NULL. */
+    struct hash_table old;
+    /* A table twice the size, allocated once `now` is nearly full. Until then next.entry is
+     * NULL. */
+    struct hash_table next;
+    uint32_t old_next; /* The next position in `old` to migrate. */
     uint32_t count;
-    uint32_t shrink_below; /* `now` shrinks with fewer entries, and is nearly full with `most` */
-    uint32_t nearly_full;
+    uint32_t shrink_below; /* `now` shrinks when count falls below this. */
+    uint32_t nearly_full;  /* `next` is allocated when count reaches this. */
 };
 
 struct hash_probe {
@@ -34,18 +38,21 @@ struct hash_probe {
 void hash_index_init(struct hash_index *index);
 void hash_index_release(struct hash_index *index);
 
-/* Room for @count entries at once: for a restore. Requires: the index is empty. */
+/* Allocates capacity for @count entries up front, for restoring a snapshot. The index must be
+ * empty. */
 void hash_index_reserve(struct hash_index *index, uint32_t count);
 
-/* The slots whose hash has the same upper half as @hash, one after the other; SLOT_NONE ends. */
+/* These functions iterate over the slots whose hash has the same upper half as @hash. They return
+ * the next such slot, or SLOT_NONE at the end. */
 uint32_t hash_index_first(const struct hash_index *index, uint64_t hash, struct hash_probe *probe);
 uint32_t hash_index_next(const struct hash_index *index, struct hash_probe *probe);
 
-/* Requires: that pair is not there; it is there. */
+/* Inserts or removes the pair (@hash, @slot). The pair must be absent before an insert and present
+ * before a remove. */
 void hash_index_insert(struct hash_index *index, uint64_t hash, uint32_t slot);
 void hash_index_remove(struct hash_index *index, uint64_t hash, uint32_t slot);
 
-/* Bytes of memory that it takes. */
+/* Returns the memory used by the index, in bytes. */
 uint64_t hash_index_bytes(const struct hash_index *index);
 
 #endif

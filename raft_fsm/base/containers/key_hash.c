@@ -13,7 +13,8 @@ void key_hash_set_secret(const uint64_t secret[2])
     secrets[1] = secret[1];
 }
 
-/* One product of both halves: without the secret nobody can tell which ids have the same. */
+/* Multiplies the two halves of the id after mixing each with the secret. Collisions cannot be
+ * predicted without the secret. */
 uint64_t key_hash_id(const struct kth_id *id)
 {
     __extension__ typedef unsigned __int128 wide;

@@ -15,7 +15,8 @@ void name_order_release(struct name_order *order)
     *order = (struct name_order){.block = NULL};
 }
 
-/* How many names of @block are at or before @text; NULL: of the first ones of all blocks. */
+/* Returns the number of names in @block that are less than or equal to @text. If @block is NULL,
+ * searches the first name of each block instead. */
 static uint32_t count_before(const struct name_order *order, const struct name_block *block,
                              struct slice text, name_order_name name, const void *context)
 {
@@ -109,7 +110,7 @@ uint32_t name_order_find(const struct name_order *order, struct slice text, name
                          const void *context)
 {
     struct name_place place = name_order_after(order, text, name, context);
-    if (place.at == 0) return SLOT_NONE; /* the first name of a block is at or before @text */
+    if (place.at == 0) return SLOT_NONE; /* Every name sorts after @text. */
     uint32_t slot = order->block[place.block]->slot[place.at - 1];
     return slice_equal(name(context, slot), text) ? slot : SLOT_NONE;
 }

@@ -1,7 +1,7 @@
-/* name_order.h - slots in the order of their names, for pages of queues, schedules and users.
+/* name_order.h - An index of slots sorted by name, for paging through queues, schedules and users.
  *
- * Blocks of at most NAME_BLOCK numbers, so that an insertion among a million names moves some KiB
- * and no more. Derived; one thread. */
+ * Slots are stored in blocks of at most NAME_BLOCK, so an insert moves only a few KiB even with a
+ * million names. The index is derived from the records. Not thread-safe. */
 #ifndef KTH_RAFT_FSM_BASE_CONTAINERS_NAME_ORDER_H
 #define KTH_RAFT_FSM_BASE_CONTAINERS_NAME_ORDER_H
 
@@ -13,7 +13,7 @@
 #define NAME_BLOCK 512u
 
 struct name_block {
-    uint32_t count; /* never 0 */
+    uint32_t count; /* Never 0. */
     uint32_t slot[NAME_BLOCK];
 };
 
@@ -23,34 +23,35 @@ struct name_order {
     uint32_t block_capacity;
 };
 
-/* A place in the order. */
+/* A position in the index, used as an iterator. */
 struct name_place {
     uint32_t block;
     uint32_t at;
 };
 
-/* Tells the name of a slot; @context is the caller's. */
+/* Callback that returns the name of @slot. @context is passed through from the caller. */
 typedef struct slice (*name_order_name)(const void *context, uint32_t slot);
 
 void name_order_release(struct name_order *order);
 
-/* Requires: no slot with that name is there. */
+/* Inserts @slot. The index must not already contain a slot with the same name. */
 void name_order_insert(struct name_order *order, uint32_t slot, name_order_name name,
                        const void *context);
 
-/* Requires: it is there, and still has its name. */
+/* Removes @slot, which must be in the index. The @name callback must still return the slot's
+ * name. */
 void name_order_remove(struct name_order *order, uint32_t slot, name_order_name name,
                        const void *context);
 
-/* The slot that is called @text; SLOT_NONE: there is none. */
+/* Returns the slot named @text, or SLOT_NONE if there is none. */
 uint32_t name_order_find(const struct name_order *order, struct slice text, name_order_name name,
                          const void *context);
 
-/* The place of the first name after @after. */
+/* Returns the position of the first name that sorts after @after. */
 struct name_place name_order_after(const struct name_order *order, struct slice after,
                                    name_order_name name, const void *context);
 
-/* The slot at @place, which then moves on; SLOT_NONE: the end. */
+/* Returns the slot at @place and advances @place. Returns SLOT_NONE at the end. */
 uint32_t name_order_next(const struct name_order *order, struct name_place *place);
 
 #endif

@@ -102,7 +102,7 @@ void pages_drop_slot(struct pages *pages, uint32_t slot)
     page->used--;
     pages->used--;
     if (page->used == 0) {
-        /* The open snapshot frees a shared page: it sees that the live table has another one. */
+        /* If the open snapshot shares the page, pages_thaw() frees it later. */
         if (!cow_shared(pages->cow, page->epoch)) free(page->data);
         page->data = NULL;
     } else {
@@ -130,7 +130,7 @@ void pages_unshare(struct pages *pages, uint32_t at)
     struct page *page = &pages->page[at];
     uint8_t *copy = memory_alloc(page_bytes(pages));
     memcpy(copy, page->data, page_bytes(pages));
-    page->data = copy; /* the old one is the snapshot's alone now */
+    page->data = copy; /* The snapshot now owns the old page. */
     page->epoch = pages->cow->epoch;
 }
 

@@ -1,12 +1,13 @@
-/* pages.h - a table of records of one fixed size that can be frozen in O(pages).
+/* pages.h - A paged copy-on-write table of fixed-size records.
  *
- * Records lie in pages of at most 64 KiB. A frozen table is a copy of the page pointers; the first
- * change to a page after that copies the page, and the old one stays with the frozen table. A page
- * whose last record goes is given back.
+ * Records are stored in pages of at most 64 KiB. Freezing the table for a snapshot copies only the
+ * page pointers. The first write to a page after that copies the page, and the frozen table keeps
+ * the original. A page is freed when its last record is removed.
  *
- * A slot that is not in use reads as zero bytes, so a record needs some field that is never zero.
- * Threads: one owner. A frozen table may be read by another thread; it holds pages that nobody
- * changes. */
+ * An unused slot reads as all zeros, so each record type needs a field that is never zero.
+ *
+ * One thread owns the table. Another thread may read a frozen table, because its pages never
+ * change. */
 #ifndef KTH_RAFT_FSM_BASE_CONTAINERS_PAGES_H
 #define KTH_RAFT_FSM_BASE_CONTAINERS_PAGES_H
 
@@ -20,7 +21,7 @@
 #define PAGE_BYTES_MAX (64u * 1024)
 
 struct page {
-    uint8_t *data; /* NULL: no slot of it is in use */
+    uint8_t *data; /* NULL if no slot in the page is in use. */
     uint32_t epoch;
     uint32_t used;
 };
@@ -31,38 +32,41 @@ struct pages {
     uint32_t page_count;
     uint32_t page_capacity;
     uint32_t record_bytes;
-    uint32_t shift;      /* a page holds 1 << shift records */
-    uint32_t slot_count; /* slots that were ever in use lie below */
+    uint32_t shift;      /* A page holds 1 << shift records. */
+    uint32_t slot_count; /* One more than the highest slot ever used. */
     uint32_t used;
-    struct chunks free_slots; /* a stack of uint32_t */
+    struct chunks free_slots; /* A stack of uint32_t. */
     uint32_t free_count;
 };
 
 struct frozen_pages {
-    uint8_t **page; /* NULL: no slot of it is in use */
+    uint8_t **page; /* An element is NULL if no slot in that page is in use. */
     uint32_t page_count;
     uint32_t record_bytes;
     uint32_t shift;
     uint32_t slot_count;
 };
 
-/* An empty table of records of @record_bytes (a multiple of 8). @cow must outlive it. */
+/* Initializes an empty table. @record_bytes must be a multiple of 8, and @cow must outlive the
+ * table. */
 void pages_init(struct pages *pages, struct cow *cow, uint32_t record_bytes);
 
-/* Requires: no frozen table is left. */
+/* Frees the table. Any frozen copy must have been thawed first. */
 void pages_release(struct pages *pages);
 
-/* Takes a slot into use; its record is zeroed. */
+/* Allocates a slot and returns its number. The new record is zeroed. */
 uint32_t pages_take_slot(struct pages *pages);
 void pages_free_slot(struct pages *pages, uint32_t slot);
 
-/* For a table whose owner chooses the slots: takes @slot, which is not in use and at most slot_count,
- * into use; gives it back without keeping it for pages_take_slot(). */
+/* These functions are for tables whose owner chooses the slot numbers. pages_place_slot() allocates
+ * @slot, which must be unused and at most slot_count. pages_drop_slot() frees @slot without making
+ * it available to pages_take_slot(). */
 void pages_place_slot(struct pages *pages, uint32_t slot);
 void pages_drop_slot(struct pages *pages, uint32_t slot);
-void pages_skip_slot(struct pages *pages); /* slot_count rises by one that is not in use */
+void pages_skip_slot(struct pages *pages); /* Appends one unused slot. */
 
-/* The record for reading, until the next change of the table. Requires: the slot is in use. */
+/* Returns the record in @slot for reading. The slot must be in use. The pointer is valid until the
+ * table next changes. */
 static inline const void *pages_at(const struct pages *pages, uint32_t slot)
 {
     KTH_ASSERT(slot < pages->slot_count);
@@ -71,13 +75,14 @@ static inline const void *pages_at(const struct pages *pages, uint32_t slot)
     return data + (uint64_t)(slot & ((1u << pages->shift) - 1)) * pages->record_bytes;
 }
 
-/* Like pages_at(), for a slot that may be out of use (NULL) but is below slot_count. */
+/* Like pages_at(), but accepts any slot below slot_count. For an unused slot, returns either NULL
+ * or a zeroed record. */
 const void *pages_peek(const struct pages *pages, uint32_t slot);
 
-/* Copies page @at, which a frozen table shares. */
+/* Replaces page @at, which is shared with a frozen table, with a private copy. */
 void pages_unshare(struct pages *pages, uint32_t at);
 
-/* The record for writing; its page is copied first if a frozen table shares it. */
+/* Returns the record in @slot for writing. Copies the page first if a frozen table shares it. */
 static inline void *pages_edit(struct pages *pages, uint32_t slot)
 {
     KTH_ASSERT(slot < pages->slot_count);
@@ -87,13 +92,15 @@ static inline void *pages_edit(struct pages *pages, uint32_t slot)
     return page->data + (uint64_t)(slot & ((1u << pages->shift) - 1)) * pages->record_bytes;
 }
 
-/* Copies the page pointers to @frozen_out; call it together with cow_freeze(). False: no memory. */
+/* Copies the page pointers to @frozen_out. Call this together with cow_freeze(). Returns false if
+ * allocation fails. */
 bool pages_freeze(const struct pages *pages, struct frozen_pages *frozen_out);
 
-/* Frees the table and the pages that only it still has. Safe on a zeroed table. */
+/* Frees @frozen and any pages that the live table no longer uses. @frozen may be all zeros. */
 void pages_thaw(const struct pages *pages, struct frozen_pages *frozen);
 
-/* The record at @slot (below slot_count), or NULL if its page has none in use. */
+/* Returns the record in @slot, which must be below slot_count. Returns NULL if no slot in that page
+ * is in use. */
 static inline const void *frozen_pages_at(const struct frozen_pages *frozen, uint32_t slot)
 {
     KTH_ASSERT(slot < frozen->slot_count);

@@ -13,7 +13,7 @@
 struct record_page {
     uint32_t epoch;
     uint32_t zero;
-    uint8_t data[]; /* PAGE_RECORDS of them */
+    uint8_t data[]; /* PAGE_RECORDS records. */
 };
 
 void record_queue_init(struct record_queue *queue, struct cow *cow, uint32_t record_bytes)
@@ -27,7 +27,8 @@ static struct record_page **page_of(const struct record_queue *queue, uint32_t p
     return &queue->page[(place >> PAGE_SHIFT) & (queue->page_capacity - 1)];
 }
 
-/* Pages that have a record, or had one and may take more. */
+/* Returns the number of allocated pages, including a partly filled page whose records have all been
+ * dropped. */
 static uint32_t page_count(const struct record_queue *queue)
 {
     uint32_t before = queue->first & (PAGE_RECORDS - 1);
@@ -43,7 +44,7 @@ void record_queue_release(struct record_queue *queue)
     record_queue_init(queue, queue->cow, queue->record_bytes);
 }
 
-/* Doubles the ring: a page has another place in it then. */
+/* Doubles the ring and moves each page pointer to its new index. */
 static void ring_grow(struct record_queue *queue)
 {
     struct record_queue wider = *queue;

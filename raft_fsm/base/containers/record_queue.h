@@ -1,9 +1,10 @@
-/* record_queue.h - records of one fixed size that come at the end and go at the beginning, and can be
- * frozen in O(pages).
+/* record_queue.h - A FIFO queue of immutable fixed-size records that can be frozen for a snapshot.
  *
- * A record never changes, so that a frozen queue shares all its pages with the live one: what comes later lies
- * behind its end, and a page that has been passed waits until the snapshot ends (see cow.h).
- * Threads: one owner. A frozen queue may be read by another thread. */
+ * Freezing copies only the page pointers. Records never change, so the frozen queue shares all its
+ * pages with the live queue. New records are added beyond the end of the frozen queue, and a fully
+ * consumed page is not freed until the snapshot closes (see cow.h).
+ *
+ * One thread owns the queue. Another thread may read a frozen queue. */
 #ifndef KTH_RAFT_FSM_BASE_CONTAINERS_RECORD_QUEUE_H
 #define KTH_RAFT_FSM_BASE_CONTAINERS_RECORD_QUEUE_H
 
@@ -12,38 +13,40 @@
 
 #include "raft_fsm/base/containers/cow.h"
 
-struct record_page; /* a piece of the queue; opaque */
+struct record_page; /* Opaque page of records. */
 
-/* Each record has a place, from 0 on and around at 2^31, which it keeps until it goes. */
+/* Each record keeps the same position (its "place") until it is dropped. Positions start at 0 and
+ * wrap around at 2^31. */
 struct record_queue {
     struct cow *cow;
-    struct record_page **page; /* a ring; page_capacity is a power of two */
+    struct record_page **page; /* Ring of pages; page_capacity is a power of two. */
     uint32_t page_capacity;
     uint32_t record_bytes;
-    uint32_t first; /* place of the oldest */
+    uint32_t first; /* Position of the oldest record. */
     uint32_t count;
 };
 
-/* An empty queue of records of @record_bytes; takes no memory yet. @cow must outlive it. */
+/* Initializes an empty queue without allocating. @cow must outlive the queue. */
 void record_queue_init(struct record_queue *queue, struct cow *cow, uint32_t record_bytes);
 
-/* Requires: no frozen queue is left. */
+/* Frees the queue. Any frozen copy must have been thawed first. */
 void record_queue_release(struct record_queue *queue);
 
-/* Copies @record to the end; returns its place. */
+/* Appends a copy of @record and returns its position. */
 uint32_t record_queue_add(struct record_queue *queue, const void *record);
 
-/* The record at @place, which must be in the queue. */
+/* Returns the record at position @place, which must be in the queue. */
 const void *record_queue_at(const struct record_queue *queue, uint32_t place);
 
-/* The record behind @index others, from 0: for a walk over all of them. */
+/* Returns the record at @index, where index 0 is the oldest record. */
 const void *record_queue_nth(const struct record_queue *queue, uint32_t index);
 
-/* Drops the oldest record. Requires: there is one. */
+/* Drops the oldest record. The queue must not be empty. */
 void record_queue_drop(struct record_queue *queue);
 
-/* Copies the page pointers to @frozen_out, which record_queue_nth() reads, too; call it together with
- * cow_freeze(). False: no memory. Free it with record_queue_thaw(), which is safe on a zeroed one. */
+/* Creates a frozen copy in @frozen_out, which can be read with record_queue_nth(). Call this
+ * together with cow_freeze(). Returns false if allocation fails. Free the copy with
+ * record_queue_thaw(), which also accepts a zeroed struct. */
 bool record_queue_freeze(const struct record_queue *queue, struct record_queue *frozen_out);
 void record_queue_thaw(struct record_queue *frozen);
 

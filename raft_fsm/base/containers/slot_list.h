@@ -1,7 +1,7 @@
-/* slot_list.h - doubly linked lists of slots whose links lie in a parallel array.
+/* slot_list.h - Doubly linked lists of slots, with the links stored in a parallel array.
  *
- * A slot is the number of a record in its table. A list only grows at its end, so that it stays in
- * the order of the stamps that the records were given. One thread. */
+ * A slot is the index of a record in its table. Slots can only be appended, so a list stays sorted
+ * by the increasing order stamps that its records receive. Not thread-safe. */
 #ifndef KTH_RAFT_FSM_BASE_CONTAINERS_SLOT_LIST_H
 #define KTH_RAFT_FSM_BASE_CONTAINERS_SLOT_LIST_H
 
@@ -23,7 +23,7 @@ struct slot_list {
     uint32_t last;
 };
 
-/* Where the links of a kind of list lie: @offset bytes into the items of @side. */
+/* Locates the links for one kind of list, at @offset bytes into each item of the array @side. */
 struct slot_links {
     const struct chunks *side;
     uint32_t offset;

@@ -64,7 +64,7 @@ static void sift_down(struct timer_heap *heap, uint32_t place, const struct time
     put(heap, place, timer);
 }
 
-/* Puts @timer where it belongs, beginning at the free @place. */
+/* Sifts @timer up or down, starting from the vacant position @place. */
 static void settle(struct timer_heap *heap, uint32_t place, const struct timer *timer)
 {
     if (place > 0 && before(timer, timer_at(heap, (place - 1) / 2))) {
@@ -100,7 +100,8 @@ void timer_heap_remove(struct timer_heap *heap, uint32_t slot)
         struct timer last = *timer_at(heap, heap->count);
         settle(heap, place, &last);
     }
-    /* Half a chunk of slack, so that a heap of a steady size does not take and give memory. */
+    /* Keep spare capacity, so that a heap of steady size does not repeatedly allocate and free a
+     * chunk. */
     if (heap->count % CHUNK_ITEMS == CHUNK_ITEMS / 2) {
         chunks_trim(&heap->timers, heap->count + CHUNK_ITEMS);
     }
@@ -151,7 +152,9 @@ bool timer_heap_contains(const struct timer_heap *heap, const struct timer *time
 uint32_t timer_heap_collect(const struct timer_heap *heap, uint64_t due, uint32_t *slots_out,
                             uint32_t count_max)
 {
-    uint32_t given = 0; /* also where the next due parent is: places first, slots at the end */
+    /* Search breadth-first, using @slots_out as the queue of heap positions. The last loop converts
+     * the positions to slots. */
+    uint32_t given = 0;
     if (heap->count > 0 && count_max > 0 && timer_at(heap, 0)->due <= due) slots_out[given++] = 0;
     for (uint32_t i = 0; i < given && given < count_max; i++) {
         uint64_t child = 2ull * slots_out[i] + 1;

@@ -1,8 +1,9 @@
-/* timer_heap.h - what is due when: slots by (due, seq), which is a total order.
+/* timer_heap.h - An indexed min-heap of timers, totally ordered by (due, seq).
  *
- * Each slot is in the heap at most once; where it lies is kept in a parallel array, so that a timer
- * can be moved or removed. Several heaps may share that array if a slot is in one of them at most.
- * Derived from the records: rebuilt after a restore. One thread. */
+ * Each slot is in the heap at most once. A parallel array stores the heap position of each slot, so
+ * a timer can be rescheduled or removed. Several heaps may share that array if no slot is in more
+ * than one of them. The heap is derived from the records and rebuilt after a restore. Not
+ * thread-safe. */
 #ifndef KTH_RAFT_FSM_BASE_CONTAINERS_TIMER_HEAP_H
 #define KTH_RAFT_FSM_BASE_CONTAINERS_TIMER_HEAP_H
 
@@ -13,42 +14,47 @@
 
 struct timer {
     uint64_t due;
-    uint64_t seq; /* breaks ties; unique in the heap */
+    uint64_t seq; /* Breaks ties. Unique within the heap. */
     uint32_t slot;
 };
 
 struct timer_heap {
     struct chunks timers;
     uint32_t count;
-    const struct chunks *side; /* item of a slot: a uint32_t at @offset, its place + 1; 0: none */
+    /* The parallel array. Each item has a uint32_t at `offset` that holds the slot's heap position
+     * + 1, or 0 if the slot is not in a heap. */
+    const struct chunks *side;
     uint32_t offset;
 };
 
 void timer_heap_init(struct timer_heap *heap, const struct chunks *side, uint32_t offset);
 void timer_heap_release(struct timer_heap *heap);
 
-/* Requires: timer->slot is in no heap that shares the array. */
+/* Adds @timer. Its slot must not be in any heap that shares the parallel array. */
 void timer_heap_add(struct timer_heap *heap, const struct timer *timer);
 
-/* Requires: @slot is in this heap. */
+/* Removes or reschedules the timer of @slot, which must be in this heap. */
 void timer_heap_remove(struct timer_heap *heap, uint32_t slot);
 void timer_heap_move(struct timer_heap *heap, uint32_t slot, uint64_t due);
 
-/* Adds, moves or removes @slot, which is also the timer's seq; UINT64_MAX: it is due never. */
+/* Adds or reschedules the timer of @slot, or removes it if @due is UINT64_MAX. Uses @slot as the
+ * timer's seq. */
 void timer_heap_set(struct timer_heap *heap, uint32_t slot, uint64_t due);
 
-/* The earliest timer, valid until the next change; NULL: none. */
+/* Returns the earliest timer, or NULL if the heap is empty. The pointer is valid until the heap
+ * next changes. */
 const struct timer *timer_heap_first(const struct timer_heap *heap);
 
-/* When the earliest is due; UINT64_MAX: never. */
+/* Returns the due time of the earliest timer, or UINT64_MAX if the heap is empty. */
 uint64_t timer_heap_due(const struct timer_heap *heap);
 
-/* The slots of timers that are due at or before @due, at most @count_max of them: the first ones in no
- * particular order. Costs as many steps as it gives slots. */
+/* Writes up to @count_max slots whose timers are due at or before @due to @slots_out, in no
+ * particular order. Returns the number written. The cost is proportional to that number. */
 uint32_t timer_heap_collect(const struct timer_heap *heap, uint64_t due, uint32_t *slots_out,
                             uint32_t count_max);
 
-/* True if the heap holds @timer at the place that the array says, and its parent is not later. */
+/* Checks an invariant. Returns true if @timer is at the position that the parallel array records
+ * and is not earlier than its parent. */
 bool timer_heap_contains(const struct timer_heap *heap, const struct timer *timer);
 
 #endif

@@ -8,7 +8,8 @@
 _Static_assert(KTH_PAGE_MAX == 1000 && KTH_BATCH_NOTE_MAX == 255 && KTH_WAIT_MS_MAX == 600000,
                "texts");
 
-/* Any other would do; this one is no time of a schedule, whose jobs have such ids too. */
+/* Schedules derive job ids the same way, with an occurrence time as the seed. This seed is not a
+ * valid time, so the two kinds of id do not collide. */
 #define JOB_ID_SEED UINT64_MAX
 
 struct kth_id batch_job_id(const struct kth_id *batch)
@@ -23,7 +24,7 @@ bool batch_makes_job(uint8_t when, bool succeeded)
 
 /* --- decode --- */
 
-/* What is wrong with the completion job of a batch whose outer one is *@outer (zero: none). */
+/* Implements batch_job_check() for a job that is not empty. */
 static enum kth_status job_check(struct slice job, const struct kth_id *outer, const char **why)
 {
     struct job_spec spec;

@@ -1,7 +1,9 @@
-/* cluster_commands.h - what operators ask of the cluster itself; part of command.h.
+/* cluster_commands.h - Membership changes and other cluster administration. Included by
+ * command.h.
  *
- * Shaped like a query, since it changes no state machine: the leader's node carries it out. Each may be
- * sent again: what is done already is answered with changed = 0. No I/O, any thread. */
+ * These requests are encoded as a query, because the leader node executes them without involving
+ * the state machine. They are idempotent: a change that is already in effect returns
+ * CHANGE_NONE. */
 #ifndef KTH_RAFT_FSM_COMMAND_TYPES_CLUSTER_COMMANDS_H
 #define KTH_RAFT_FSM_COMMAND_TYPES_CLUSTER_COMMANDS_H
 
@@ -12,30 +14,32 @@
 #include "raft_fsm/base/status.h"
 
 enum cluster_action {
-    CLUSTER_ADD = 1,      /* node id at address becomes a member */
-    CLUSTER_REMOVE = 2,   /* node id is none any more */
-    CLUSTER_REPLACE = 3,  /* member id has an empty folder: it is removed and added again */
-    CLUSTER_TRANSFER = 4, /* node id leads; 0: whichever other voter has the most */
-    CLUSTER_SNAPSHOT = 5, /* the leader takes a snapshot now */
-    CLUSTER_STANDBY = 6,  /* member id has no vote, and gets none by itself */
-    CLUSTER_VOTER = 7,    /* member id gets its vote once it has the log */
+    CLUSTER_ADD = 1,     /* Adds node `id` at `address` as a member. */
+    CLUSTER_REMOVE = 2,  /* Removes member `id`. */
+    CLUSTER_REPLACE = 3, /* Removes and re-adds member `id`, whose data directory is empty. */
+    /* Transfers leadership to node `id`. If `id` is 0, chooses the most up-to-date other voter. */
+    CLUSTER_TRANSFER = 4,
+    CLUSTER_SNAPSHOT = 5, /* Makes the leader take a snapshot now. */
+    CLUSTER_STANDBY = 6,  /* Makes member `id` a non-voter that is not promoted automatically. */
+    CLUSTER_VOTER = 7,    /* Makes member `id` a voter once it has caught up with the log. */
 };
 
-/* QUERY_CHANGE. */
+/* The body of QUERY_CHANGE. */
 struct query_change {
     uint8_t action;       /* enum cluster_action */
-    uint64_t id;          /* a node's; 0 for a snapshot */
-    struct slice address; /* where the other nodes reach it; replace: empty means as before */
+    uint64_t id;          /* The node id, or 0 for a snapshot. */
+    struct slice address; /* The node's peer address. For a replace, empty keeps the old address. */
 };
 #define FIELDS_query_change(F) F(u8, action), F(u64, id), F(slice16, address)
 
 enum change_outcome {
-    CHANGE_NONE = 0,      /* it was so already */
-    CHANGE_MADE = 1,      /* it is so now */
-    CHANGE_UNDER_WAY = 2, /* a snapshot takes long: ask again to go on waiting for it */
+    CHANGE_NONE = 0, /* The change was already in effect. */
+    CHANGE_MADE = 1, /* The change was made. */
+    /* The snapshot is still being written. Repeat the request to keep waiting. */
+    CHANGE_UNDER_WAY = 2,
 };
 
-/* The result of QUERY_CHANGE: u8, the outcome. */
+/* Appends the result of QUERY_CHANGE, whose body is the outcome as a u8. */
 void change_result_encode(struct buffer *to, enum change_outcome outcome);
 enum kth_status change_result_decode(struct slice body, enum change_outcome *outcome_out);
 

@@ -3,7 +3,8 @@
 _Static_assert(KTH_PAGE_MAX == 1000 && KTH_DEAD_MAX == 1000, "texts");
 _Static_assert(KTH_DEAD_TEXT_MAX == 255, "texts");
 
-/* What is wrong with a filter, in words; NULL: nothing. Names that cannot be match nothing. */
+/* Returns an error message if @filter is invalid, or NULL. Only lengths are checked, because a
+ * malformed name simply matches no job. */
 static const char *filter_error(const struct dead_filter *filter)
 {
     if (filter->error.size > KTH_DEAD_TEXT_MAX) return "error to look for is over 255 bytes";

@@ -36,7 +36,7 @@ void query_events_set_cursor(uint8_t *query, uint64_t cursor)
 {
     uint16_t type = command_type_peek(slice_of(query, COMMAND_HEADER_BYTES));
     KTH_ASSERT(type == QUERY_EVENTS);
-    put_u64(query + COMMAND_HEADER_BYTES, cursor); /* the first field */
+    put_u64(query + COMMAND_HEADER_BYTES, cursor); /* The cursor is the first field. */
 }
 
 ROW_CODEC(events_result, true)

@@ -1,5 +1,7 @@
-/* history_queries.h - what a node remembers of the last two days, and what the nodes have said of themselves; part of
- * command.h. The node that is asked answers at once. */
+/* history_queries.h - Queries for the last two days of job metrics and for node statistics
+ * ("vitals"). Included by command.h.
+ *
+ * The node that receives one of these queries responds immediately, without forwarding it. */
 #ifndef KTH_RAFT_FSM_COMMAND_TYPES_HISTORY_QUERIES_H
 #define KTH_RAFT_FSM_COMMAND_TYPES_HISTORY_QUERIES_H
 
@@ -7,48 +9,54 @@
 
 #include "raft_fsm/base/buffer.h"
 
-/* What is counted of jobs: of all, of a queue's, or of a worker's. */
+/* The counters that are kept for all jobs, per queue and per task. */
 enum history_count {
     HISTORY_ENQUEUED,
-    HISTORY_STARTED, /* attempts; so is what follows */
+    HISTORY_STARTED, /* STARTED, COMPLETED and FAILED count attempts. */
     HISTORY_COMPLETED,
     HISTORY_FAILED,
-    HISTORY_CANCELLED, /* jobs again */
+    HISTORY_CANCELLED, /* CANCELLED and DISCARDED count jobs. */
     HISTORY_DISCARDED,
     HISTORY_COUNTS,
 };
 
-#define HISTORY_BUCKETS 20u /* bucket i: below 2^i ms; the last has all that is longer, too */
+/* Histogram bucket i counts durations below 2^i ms. The last bucket also counts all longer
+ * durations. */
+#define HISTORY_BUCKETS 20u
 
-/* One step of time. Encoded as so many u32. */
+/* The metrics for one time step, encoded as HISTORY_SAMPLE_WORDS u32 values. */
 struct history_sample {
     uint32_t counts[HISTORY_COUNTS];
-    uint32_t available; /* jobs at its end; 0 of a worker, like the two below */
+    /* Available jobs at the end of the step. This field and the next two are 0 in the history of a
+     * task. */
+    uint32_t available;
     uint32_t executing;
-    uint32_t oldest_s;                /* how long the first available job had been waiting */
-    uint32_t waited[HISTORY_BUCKETS]; /* of the attempts that began: until then */
-    uint32_t took[HISTORY_BUCKETS];   /* of those that ended */
+    uint32_t oldest_s;                /* Seconds that the oldest available job had waited. */
+    uint32_t waited[HISTORY_BUCKETS]; /* Histogram of the wait before each started attempt. */
+    uint32_t took[HISTORY_BUCKETS];   /* Histogram of the run time of finished attempts. */
 };
 #define HISTORY_SAMPLE_WORDS 49u
 _Static_assert(sizeof(struct history_sample) == 4 * HISTORY_SAMPLE_WORDS, "only words");
 
-/* QUERY_HISTORY, of all jobs or of a worker's; QUERY_QUEUE_HISTORY. */
+/* The body of QUERY_HISTORY (all jobs or one task) and QUERY_QUEUE_HISTORY (one queue). */
 struct query_history {
-    uint32_t span_ms;  /* up to an hour in steps of 10 s, up to two days in steps of 5 min */
-    struct slice name; /* of the queue, or of the worker; empty: all jobs */
+    /* Spans of up to an hour use 10-second steps. Spans of up to two days use 5-minute steps. */
+    uint32_t span_ms;
+    struct slice name; /* The queue or task name, or empty for all jobs. */
 };
 #define FIELDS_query_history(F) F(u32, span_ms), F(slice16, name)
 
-/* Its answer: {u64 from_ms, u32 step_ms, u32 recent_ms, u16 count and samples, u16 count and queues that wait, u16 count
- * and queues, u16 count and workers}. The last three are for all alone. */
+/* The start of a history result. Four lists follow, each with a u16 count: the samples, the queues
+ * with waiting jobs, the recently active queues and the recently active tasks. The last three lists
+ * are filled only in the history of all jobs. */
 struct history_head {
-    uint64_t from_ms; /* of the first sample */
+    uint64_t from_ms; /* The time of the first sample. */
     uint32_t step_ms;
-    uint32_t recent_ms; /* the time of which the rows tell */
+    uint32_t recent_ms; /* The period that the history_recent rows cover. */
 };
 #define FIELDS_history_head(F) F(u64, from_ms), F(u32, step_ms), F(u32, recent_ms)
 
-/* Those whose first job has waited longest. */
+/* One of the queues whose oldest available job has waited longest. */
 struct history_waiting {
     struct slice queue;
     uint64_t since_ms;
@@ -56,12 +64,13 @@ struct history_waiting {
 };
 #define FIELDS_history_waiting(F) F(slice16, queue), F(u64, since_ms), F(u64, available)
 
-/* {slice16 name, u32 counts, u64 error_at_ms, slice16 error}: a queue or a worker of late. */
+/* The recent activity of a queue or task, encoded as {slice16 name, u32 counts, u64 error_at_ms,
+ * slice16 error}. */
 struct history_recent {
     struct slice name;
     uint32_t counts[HISTORY_COUNTS];
-    uint64_t error_at_ms; /* of its last error; 0: none is known */
-    struct slice error;   /* its first line */
+    uint64_t error_at_ms; /* The time of the last error, or 0 if none is known. */
+    struct slice error;   /* The first line of the last error. */
 };
 
 void history_head_encode(struct buffer *to, const struct history_head *it);
@@ -73,25 +82,28 @@ bool history_waiting_next(struct reader *from, struct history_waiting *row_out);
 void history_recent_encode(struct buffer *to, const struct history_recent *row);
 bool history_recent_next(struct reader *body, struct history_recent *row_out);
 
-/* How far the leader finds another member behind. */
+/* The replication lag of a member, as measured by the leader. */
 struct vitals_lag {
     uint64_t id;
     uint32_t ms;
 };
-#define VITALS_LAGS_MAX 15u /* as many as a cluster has beside the leader */
+#define VITALS_LAGS_MAX 15u /* The maximum number of members other than the leader. */
 
-/* What a node says of itself. Encoded in this order; further fields may follow, and are passed over. */
+/* The statistics that a node reports about itself, in encoding order. The decoder ignores trailing
+ * bytes, so later releases can append fields. */
 struct vitals {
-    struct slice version; /* of the release */
-    uint64_t start_ms;    /* when the process began */
+    struct slice version; /* The node's release version. */
+    uint64_t start_ms;    /* When the process started. */
     uint64_t applied_index;
     uint64_t disk_free_bytes;
     uint64_t disk_bytes;
-    uint64_t memory_bytes; /* of the process */
+    uint64_t memory_bytes; /* Memory used by the process. */
     uint64_t state_bytes;
-    uint32_t cpu_permille;     /* of one processor, since it last told */
-    uint32_t log_write_p99_us; /* of the writes since then, about; 0: there was none */
-    /* A leader's alone: u8 count, and as many {u64 id, u32 ms}. Left out where there is none. */
+    uint32_t cpu_permille; /* Usage of one CPU core since the last report. */
+    /* Approximate p99 since the last report, or 0 if there were no log writes. */
+    uint32_t log_write_p99_us;
+    /* Reported only by the leader, as a u8 count followed by {u64 id, u32 ms} per member. Omitted
+     * entirely if the count is 0. */
     uint32_t lag_count;
     struct vitals_lag lags[VITALS_LAGS_MAX];
 };
@@ -101,10 +113,11 @@ struct vitals {
         F(u32, log_write_p99_us)
 #define VITALS_BYTES_MAX 256u
 
-/* QUERY_VITALS, without a body. Its answer: u16 count of rows {u64 id, u64 age_ms, slice16 vitals}. */
+/* One row in the result of QUERY_VITALS, a query without a body. The result is a u16 count followed
+ * by {u64 id, u64 age_ms, slice16 vitals} per node. */
 struct vitals_row {
     uint64_t id;
-    uint64_t age_ms; /* since it said so */
+    uint64_t age_ms; /* Time since the node reported these statistics. */
     struct vitals vitals;
 };
 
@@ -113,9 +126,11 @@ bool vitals_decode(struct slice bytes, struct vitals *vitals_out);
 void vitals_row_encode(struct buffer *to, uint64_t id, uint64_t age_ms, struct slice vitals);
 bool vitals_row_next(struct reader *body, struct vitals_row *row_out);
 
-/* How far the members are behind is what the leader said last: of all rows, put into an empty @leader one by one, that one stays. */
+/* Selects the most recent row that reports replication lags. Start with a zeroed @leader and call
+ * this function for each @row. */
 void vitals_pick_leader(struct vitals_row *leader, const struct vitals_row *row);
-/* False: it is not known, or the leader itself. */
+/* Stores the replication lag of node @id in *@ms_out. Returns false if the lag is unknown or @id is
+ * the leader. */
 bool vitals_lag_find(const struct vitals_row *leader, uint64_t id, uint64_t *ms_out);
 
 #endif

@@ -1,17 +1,18 @@
-/* level_command.h - raises the feature level of the cluster; part of command.h.
+/* level_command.h - The command that raises the cluster's feature level. Included by command.h.
  *
- * What a release adds to the log or the state that earlier ones do not know belongs to a level of its own
- * (FSM_LEVEL), and is refused or left undone while the cluster's level is lower: so nodes of two releases
- * work together, and any of them may go back, until an operator raises it. It never falls. */
+ * If a release adds something to the log or the state that earlier releases cannot read, it defines
+ * a new feature level (FSM_LEVEL). The addition stays disabled until an operator raises the cluster
+ * to that level. Until then, nodes of both releases can run together and any node can be
+ * downgraded. The level never decreases. */
 #ifndef KTH_RAFT_FSM_COMMAND_TYPES_LEVEL_COMMAND_H
 #define KTH_RAFT_FSM_COMMAND_TYPES_LEVEL_COMMAND_H
 
 #include "raft_fsm/base/buffer.h"
 #include "raft_fsm/base/status.h"
 
-/* COMMAND_LEVEL. The result's body: {u32 level}, as it is then. */
+/* COMMAND_LEVEL. The result is the cluster's u32 level after the command. */
 struct command_level {
-    uint32_t level; /* from 1; lower than the cluster's: it only tells that one */
+    uint32_t level; /* At least 1. A value below the current level only reads the current level. */
 };
 #define FIELDS_command_level(F) F(u32, level)
 

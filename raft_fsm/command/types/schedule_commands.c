@@ -55,7 +55,7 @@ enum kth_status job_template_check(struct slice job, const char **why)
     return KTH_OK;
 }
 
-/* What is wrong with the job of a schedule; KTH_OK: nothing. */
+/* Validates the job template of a schedule. Returns KTH_OK, or an error with a message in *@why. */
 static enum kth_status job_check(struct slice bytes, const char **why)
 {
     struct job_spec spec;
@@ -122,7 +122,7 @@ enum kth_status validate_schedule_fire(const struct command_schedule_fire *fire,
     return KTH_OK;
 }
 
-/* Exposed as well: rows and snapshots hold such jobs. */
+/* Exported because result rows and snapshots also contain job templates. */
 enum kth_status schedule_job_check(struct slice job, const char **why)
 {
     return job_check(job, why);

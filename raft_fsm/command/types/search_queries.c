@@ -5,7 +5,7 @@
 _Static_assert(KTH_SEARCH_TEXT_MAX == 255 && KTH_ERROR_KIND_MAX == 200, "texts");
 _Static_assert(KTH_PAGE_MAX == 1000 && KTH_WORKER_NAME_MAX == 255 && KTH_TAG_MAX == 64, "texts");
 
-/* What is wrong with the query, in words; NULL: nothing. */
+/* Returns an error message if @query is invalid, or NULL. */
 static const char *search_error(const struct query_search *query)
 {
     if (!text_is_queue_name(query->queue)) return WHY_QUEUE;

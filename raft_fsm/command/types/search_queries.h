@@ -1,4 +1,5 @@
-/* search_queries.h - jobs of one queue and state that match, as rows or grouped by their last error; part of command.h. */
+/* search_queries.h - Queries that search the jobs in one queue and state, or group them by their
+ * last error. Included by command.h. */
 #ifndef KTH_RAFT_FSM_COMMAND_TYPES_SEARCH_QUERIES_H
 #define KTH_RAFT_FSM_COMMAND_TYPES_SEARCH_QUERIES_H
 
@@ -7,41 +8,44 @@
 #include "raft_fsm/base/buffer.h"
 #include "raft_fsm/base/job_id.h"
 
-#define KTH_SEARCH_TEXT_MAX  255u /* bytes to look for */
-#define KTH_ERROR_KIND_MAX   200u /* bytes of a kind of error: see view/error_kind.h */
-#define KTH_ERROR_GROUPS_MAX 200u /* of one page */
+#define KTH_SEARCH_TEXT_MAX  255u /* Bytes of search text. */
+#define KTH_ERROR_KIND_MAX   200u /* Bytes in an error kind; see view/error_kind.h. */
+#define KTH_ERROR_GROUPS_MAX 200u /* Error groups per page. */
 
-/* QUERY_SEARCH and QUERY_ERRORS. Order and cursor are those of QUERY_JOBS, and so is the answer to QUERY_SEARCH. A page
- * looks at a bounded number of jobs and bytes: it may be short, even empty, and have a cursor. */
+/* The body of QUERY_SEARCH and QUERY_ERRORS. Both use the order and cursor of QUERY_JOBS, and
+ * QUERY_SEARCH also uses its result format. Each page scans a limited number of jobs and bytes, so
+ * a short or empty page can still have a cursor. */
 struct query_search {
-    uint32_t limit; /* rows, 1 to KTH_PAGE_MAX; QUERY_ERRORS does not look at it */
+    uint32_t limit; /* 1 to KTH_PAGE_MAX rows. Ignored by QUERY_ERRORS. */
     uint8_t state;
-    uint64_t since_ms; /* the last that happened to the job was at or after it... */
-    uint64_t until_ms; /* ...and before this; 0: any time */
+    uint64_t since_ms; /* The job last changed at or after this time. */
+    uint64_t until_ms; /* The job last changed before this time, unless 0. */
     struct slice queue;
-    struct slice cursor; /* empty: from the start */
-    struct slice worker; /* empty: any; so are those below */
+    struct slice cursor; /* Empty for the first page. */
+    struct slice worker; /* The task name. This filter and the next three are ignored if empty. */
     struct slice tag;
-    struct slice text;  /* args, meta or the last error have these bytes in them */
-    struct slice error; /* the kind of the last error */
-    bool traces;        /* see TRACED_TABLE */
-    /* Of QUERY_FIND alone: */
-    bool newest;      /* the latest first */
-    bool broad_match; /* upper and lower case are alike, and the text may stand elsewhere, too */
-    struct kth_id session; /* that holds the job; zero: any, or none */
+    struct slice text;  /* A substring of the args, the metadata or the last error. */
+    struct slice error; /* The kind of the last error. */
+    bool traces;        /* See TRACED_TABLE. */
+    /* The remaining members are used only by QUERY_FIND. */
+    bool newest;           /* Return the newest jobs first. */
+    bool broad_match;      /* Ignore case, and search more fields for `text`. */
+    struct kth_id session; /* Filters by the session that holds the job, unless zero. */
 };
 #define FIELDS_query_search(F)                                                          \
     F(u32, limit), F(u8, state), F(u64, since_ms), F(u64, until_ms), F(slice16, queue), \
         F(slice16, cursor), F(slice16, worker), F(slice16, tag), F(slice16, text),      \
         F(slice16, error)
 
-#define KTH_FIND_ARGS_MAX 200u /* bytes of args that a row begins with */
-#define KTH_FIND_ID_MIN   8u   /* digits of an id, at least */
+#define KTH_FIND_ARGS_MAX 200u /* A row includes at most this many bytes of args. */
+#define KTH_FIND_ID_MIN   8u   /* Minimum number of digits to match against an id. */
 
-/* QUERY_FIND: as people look for jobs. The text may also be the worker's name, stand in an option, or be digits of the id. With a
- * limit of 0 only the number is told. In each list the order is by time; lists of several priorities follow each other. The
- * answer: u16 count, each {u32 size, record whose args are no more than their beginning}, u32 how many match of those that were
- * looked at, slice16 cursor. */
+/* QUERY_FIND is the search for interactive use. The text can also match the task name, an option or
+ * part of the job id. A limit of 0 returns only the number of matches. Jobs are ordered by time
+ * within each priority.
+ *
+ * The result is a u16 count, a {u32 size, record with truncated args} for each job, the u32 number
+ * of matches among the scanned jobs, and a slice16 cursor. */
 struct query_find {
     struct query_search search;
 };
@@ -51,16 +55,16 @@ struct query_find {
         F(slice16, search.cursor), F(slice16, search.worker), F(slice16, search.tag),           \
         F(slice16, search.text), F(slice16, search.error)
 
-/* One row of QUERY_ERRORS: {slice16 worker, error, u32 count, u64 first_ms, u64 last_ms, id of a job, slice16 text}. The
- * answer: u16 count of them, then slice16 cursor (empty: no more). */
+/* One group of jobs in the result of QUERY_ERRORS. The result is a u16 count, the rows and a
+ * slice16 cursor that is empty on the last page. */
 struct error_row {
     struct slice worker;
-    struct slice error; /* its kind */
+    struct slice error; /* The error kind. */
     uint32_t count;
-    uint64_t first_ms; /* of the last errors of these jobs, the first... */
-    uint64_t last_ms;  /* ...and the last */
-    struct kth_id job; /* that has the last */
-    struct slice text; /* the first line of that one */
+    uint64_t first_ms; /* The time of the earliest last error in the group. */
+    uint64_t last_ms;  /* The time of the latest error in the group. */
+    struct kth_id job; /* The job with the latest error. */
+    struct slice text; /* The first line of the latest error. */
 };
 #define FIELDS_error_row(F)                                                                  \
     F(slice16, worker), F(slice16, error), F(u32, count), F(u64, first_ms), F(u64, last_ms), \

@@ -1,7 +1,8 @@
-/* session_commands.h - what an operator wishes of a worker, and how the worker hears of it; part of command.h.
+/* session_commands.h - Control requests ("wishes") that tell a worker to quiet or stop. Included by
+ * command.h.
  *
- * From feature level 2 on. A worker opens its session again now and then, with version 2 of the command, whose
- * answer brings the wish. */
+ * Control requests require feature level 2. A worker polls for them by periodically reopening its
+ * session with version 2 of SESSION_OPEN, whose result includes the current request. */
 #ifndef KTH_RAFT_FSM_COMMAND_TYPES_SESSION_COMMANDS_H
 #define KTH_RAFT_FSM_COMMAND_TYPES_SESSION_COMMANDS_H
 
@@ -11,40 +12,42 @@
 #include "raft_fsm/base/job_id.h"
 #include "raft_fsm/base/status.h"
 
-#define SESSION_OPEN_VERSION 2u /* the highest; 1 is that of release 0.1.0 */
+#define SESSION_OPEN_VERSION 2u /* The newest version. Release 0.1.0 uses version 1. */
 
-/* For people, where a leader of release 0.1.0 says that it does not know the command. */
+/* The error message to show when a 0.1.0 leader rejects the command as unknown. */
 #define SESSION_WISH_TOO_EARLY                                                                   \
     "the cluster works at feature level 1, which has no wishes for workers: once all nodes run " \
     "a release that has them, switch them on with kathikon cluster upgrade"
 
 enum session_wish {
     SESSION_WISH_NONE = 0,
-    SESSION_WISH_QUIET = 1, /* it claims nothing more, and goes on with what it has */
-    SESSION_WISH_STOP = 2,  /* it ends, as after SIGTERM */
+    SESSION_WISH_QUIET = 1, /* Stop claiming jobs, but continue the running ones. */
+    SESSION_WISH_STOP = 2,  /* Shut down gracefully, as on SIGTERM. */
 };
 
-/* What becomes of a session that gave no sign of life for its time. */
+/* What happens when a session has been inactive for its time to live. */
 enum session_end_rule {
-    SESSION_END_UNCHANGED = 0, /* a new one is LOST */
-    SESSION_END_RENEWED = 1,   /* while it holds jobs, its time begins anew: their leases decide */
-    SESSION_END_LOST = 2,      /* its jobs fail with it */
+    SESSION_END_UNCHANGED = 0, /* Keep the current rule. A new session uses LOST. */
+    /* Renew the session while it holds jobs, so only their leases can expire. */
+    SESSION_END_RENEWED = 1,
+    SESSION_END_LOST = 2, /* End the session and fail its jobs. */
 };
 
-/* COMMAND_SESSION_WISH. The result's body: {u8 wish}, as it is then. */
+/* COMMAND_SESSION_WISH sets the control request of a session. The result is the session's u8 wish
+ * after the command. */
 struct command_session_wish {
     struct kth_id session;
-    uint8_t wish; /* never goes back: one below that of the session only tells it */
+    uint8_t wish; /* The wish can only increase. A lower value just reads the current wish. */
 };
 #define FIELDS_command_session_wish(F) F(id, session), F(u8, wish)
 
-/* The answer to a SESSION_OPEN: {u64 number}, and {u8 wish} behind it if its version was 2. */
+/* The result of SESSION_OPEN: {u64 number}, followed by {u8 wish} in version 2. */
 struct session_opened {
     uint64_t number;
     uint8_t wish;
 };
 
-/* "quiet" or "stop"; NULL: none. */
+/* Returns "quiet" or "stop", or NULL for any other value. */
 const char *session_wish_text(uint8_t wish);
 
 enum kth_status session_wish_result_decode(struct slice body, uint8_t *wish_out);

@@ -1,7 +1,9 @@
-/* state_max_command.h - how many bytes the state may take, for the whole cluster; part of command.h.
+/* state_max_command.h - The command that sets the cluster-wide limit on the state size. Included by
+ * command.h.
  *
- * Nodes may have different memories, and state machines must not: so what the smallest voter can hold is agreed on
- * here, and until then the bound that the state began with holds. */
+ * Nodes can have different amounts of memory, but their state machines must enforce the same limit.
+ * The leader therefore replicates the limit that the smallest voter can support. Until then, the
+ * state machine's initial limit applies. */
 #ifndef KTH_RAFT_FSM_COMMAND_TYPES_STATE_MAX_COMMAND_H
 #define KTH_RAFT_FSM_COMMAND_TYPES_STATE_MAX_COMMAND_H
 
@@ -11,7 +13,7 @@
 
 /* COMMAND_STATE_MAX. The result has no body. */
 struct command_state_max {
-    uint64_t bytes; /* from KTH_STATE_MAX_MIN */
+    uint64_t bytes; /* At least KTH_STATE_MAX_MIN. */
 };
 #define FIELDS_command_state_max(F) F(u64, bytes)
 

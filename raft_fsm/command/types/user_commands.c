@@ -9,7 +9,7 @@ _Static_assert(KTH_USER_NAME_MAX == 64 && KTH_RIGHTS_MAX == 32 && KTH_PATTERN_MA
     "name is no name of a user; it must be 1 to 64 bytes of [A-Za-z0-9._-], and not begin with " \
     "node-"
 
-/* --- rights --- */
+/* --- permissions --- */
 
 bool user_right_next(struct slice *rights, struct user_right *right_out)
 {
@@ -62,14 +62,14 @@ const char *user_rights_error(struct slice rights, uint8_t count)
     return rights.size == 0 ? NULL : WHY_CUT;
 }
 
-/* --- names and tokens --- */
+/* --- names and access tokens --- */
 
 bool user_name_is_valid(struct slice name)
 {
     static const char reserved[] = "node-";
     if (!text_is_queue_name(name) || name.size > KTH_USER_NAME_MAX) return false;
     for (size_t i = 0; i < name.size; i++) {
-        if (name.data[i] == ':' || name.data[i] == '/') return false; /* a queue's may have them */
+        if (name.data[i] == ':' || name.data[i] == '/') return false; /* Queue names only. */
     }
     return name.size < 5 || memcmp(name.data, reserved, 5) != 0;
 }
