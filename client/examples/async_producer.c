@@ -1,9 +1,10 @@
-/* async_producer.c - enqueues COUNT jobs from one thread on a libuv loop, up to 256 of them on their way
- * at once, and prints how many the cluster took.
+/* async_producer.c - Enqueues COUNT jobs from a libuv loop, with up to 256 requests in flight, and
+ * prints how many the cluster stored.
  *
- *   async_producer WORKER COUNT      the nodes come from KATHIKON_NODES
+ *   async_producer WORKER COUNT
  *
- * Built by make; by hand: cc async_producer.c $(pkg-config --cflags --libs libkathikon libuv) */
+ * The nodes come from KATHIKON_NODES. Build with make, or with:
+ *   cc async_producer.c $(pkg-config --cflags --libs libkathikon libuv) */
 #include <kathikon/async.h>
 
 #include <stdio.h>
@@ -14,17 +15,17 @@
 struct producer {
     struct kth_async *async;
     const char *worker;
-    unsigned long left; /* not begun yet */
+    unsigned long left; /* Jobs not yet submitted. */
     unsigned long stored;
     int failed;
     struct kth_new_job jobs[AT_ONCE];
 };
 
-/* One of the places; each has its job, which the library writes to until the callback. */
+/* One request in flight. The library writes to its job until the callback runs. */
 struct place {
     struct producer *producer;
     struct kth_new_job *job;
-    int again; /* the outcome was unknown once: the same id finds out */
+    int again; /* Set after one retry. Retrying with the same id cannot create a duplicate. */
 };
 
 static void begin(struct place *place);
@@ -50,7 +51,7 @@ static void stored(struct kth_async *async, struct kth_async_result *result, voi
     begin(place);
 }
 
-/* The next job in this place, unless there is none or one has failed. */
+/* Submits the next job, unless none is left or an enqueue has failed. */
 static void begin(struct place *place)
 {
     struct producer *producer = place->producer;
@@ -87,7 +88,7 @@ int main(int argc, char **argv)
         places[i] = (struct place){.producer = &producer, .job = &producer.jobs[i]};
         begin(&places[i]);
     }
-    (void)uv_run(&loop, UV_RUN_DEFAULT); /* until no call is open */
+    (void)uv_run(&loop, UV_RUN_DEFAULT); /* Returns when no call is in flight. */
     (void)printf("%lu\n", producer.stored);
     kth_async_close(producer.async, NULL, NULL);
     (void)uv_run(&loop, UV_RUN_DEFAULT);

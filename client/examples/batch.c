@@ -1,9 +1,10 @@
-/* batch.c - many jobs, and one that is made when all of them have ended.
+/* batch.c - Creates a batch of jobs with a callback job that runs when all of them have finished.
  *
- *   batch COUNT      the nodes come from KATHIKON_NODES
+ *   batch COUNT
  *
- * The members are sent a thousand at a time, so that a hundred thousand take no more memory than that.
- * Built by make; by hand: cc batch.c $(pkg-config --cflags --libs libkathikon) */
+ * Members are enqueued 1000 at a time, so memory use does not depend on COUNT. The nodes come from
+ * KATHIKON_NODES. Build with make, or with:
+ *   cc batch.c $(pkg-config --cflags --libs libkathikon) */
 #include <kathikon/kathikon.h>
 
 #include <stdio.h>
@@ -11,8 +12,8 @@
 
 #define GROUP 1000
 
-/* Adds @count members. If the outcome of a call is open the same one is made again: jobs that the cluster
- * has already are not made a second time. */
+/* Adds @count members, and retries once if the outcome is unknown. The retry uses the same job ids,
+ * so it creates no duplicates. */
 static enum kth_status add(struct kth_client *client, const struct kth_id *batch, size_t first,
                            size_t count)
 {

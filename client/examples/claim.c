@@ -1,18 +1,18 @@
-/* claim.c - takes jobs of one queue by hand, one after the other, and completes them with the size of their
- * args as the result. worker.c does the same with threads that renew their leases.
+/* claim.c - Claims jobs from one queue, one at a time, and completes each with the size of its
+ * arguments as the result. See worker.c for a threaded worker that renews its leases.
  *
- *   claim [QUEUE [COUNT]]      ends after COUNT jobs, or after 5 s without one; the nodes come from
- *                              KATHIKON_NODES
+ *   claim [QUEUE [COUNT]]
  *
- * A job that may take longer than its lease needs kth_heartbeat() or kth_extend() in between. Built by
- * make; by hand: cc claim.c $(pkg-config --cflags --libs libkathikon) */
+ * Exits after COUNT jobs, or after 5 s without a job. A job that can outlast its lease needs calls
+ * to kth_heartbeat() or kth_extend(). The nodes come from KATHIKON_NODES. Build with make, or with:
+ *   cc claim.c $(pkg-config --cflags --libs libkathikon) */
 #include <kathikon/kathikon.h>
 
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-/* The job's work. Nothing here can fail; kth_fail() would say so, with a reason. */
+/* Runs the job. This work cannot fail, but a real job would report failure with kth_fail(). */
 static enum kth_status run(struct kth_client *client, const struct kth_claimed *job)
 {
     char result[64];
@@ -20,19 +20,19 @@ static enum kth_status run(struct kth_client *client, const struct kth_claimed *
     return kth_complete(client, &job->id, job->token, result, (size_t)size);
 }
 
-/* Claims one job and runs it; counts it in @done if it was completed. False: no more jobs, or @status_out
- * says why there is an end. */
+/* Claims and runs one job, and increments @done if it completes. Returns false if there are no more
+ * jobs or an error occurred, which is stored in @status_out. */
 static bool take_one(struct kth_client *client, const struct kth_claim_options *options,
                      unsigned long *done, enum kth_status *status_out)
 {
     struct kth_claimed_list *list = NULL;
     enum kth_status status = kth_claim(client, options, &list);
-    bool go_on = status == KTH_ERR_SESSION; /* it ended; the next claim opens another */
+    bool go_on = status == KTH_ERR_SESSION; /* The next claim opens a new session. */
     if (status == KTH_OK && list->count > 0) {
         status = run(client, &list->jobs[0]);
         if (status == KTH_ERR_UNKNOWN) status = run(client, &list->jobs[0]);
         if (status == KTH_OK) (*done)++;
-        /* KTH_ERR_FENCED: the lease ran out and somebody else has the job. It is theirs: go on. */
+        /* KTH_ERR_FENCED means that the lease expired and another worker has the job. */
         go_on = status == KTH_OK || status == KTH_ERR_FENCED;
     }
     kth_claimed_list_free(list);
@@ -65,6 +65,6 @@ int main(int argc, char **argv)
         (void)fprintf(stderr, "claim: %s: %s\n", kth_status_name(status), kth_client_error(client));
     }
     (void)printf("%lu jobs done\n", done);
-    kth_client_close(client, 1000); /* ends the session */
+    kth_client_close(client, 1000); /* Ends the session. */
     return status == KTH_OK || status == KTH_ERR_FENCED ? 0 : 1;
 }

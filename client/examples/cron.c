@@ -1,8 +1,10 @@
-/* cron.c - makes a job by the calendar, whichever nodes are up then, and prints when the next one is due.
+/* cron.c - Creates a recurring job and prints when it is next due. The cluster runs the schedule,
+ * so it does not depend on any one node.
  *
- *   cron NAME "30 6 * * mon-fri" WORKER [ZONE]      the nodes come from KATHIKON_NODES
+ *   cron NAME "30 6 * * mon-fri" WORKER [ZONE]
  *
- * Built by make; by hand: cc cron.c $(pkg-config --cflags --libs libkathikon) */
+ * The nodes come from KATHIKON_NODES. Build with make, or with:
+ *   cc cron.c $(pkg-config --cflags --libs libkathikon) */
 #include <kathikon/kathikon.h>
 
 #include <stdio.h>
@@ -38,8 +40,8 @@ int main(int argc, char **argv)
     schedule.cron = argv[2];
     schedule.job.worker = argv[3];
     if (argc == 5) schedule.zone = argv[4];
-    schedule.skip_overlap = true; /* no second job while one still runs */
-    /* The same again changes nothing: a program may say this at each start. */
+    schedule.skip_overlap = true; /* Skip a run while the previous job is unfinished. */
+    /* The call is idempotent, so a program can make it at every startup. */
     enum kth_status status = kth_schedule_set(client, &schedule, NULL);
     if (status == KTH_OK) status = kth_schedule(client, schedule.name, &list);
     if (status == KTH_OK) {

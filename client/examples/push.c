@@ -1,8 +1,9 @@
-/* push.c - enqueues one job and prints its id.
+/* push.c - Enqueues one job and prints its id.
  *
- *   push WORKER [ARGS]      the nodes come from KATHIKON_NODES
+ *   push WORKER [ARGS]
  *
- * Built by make; by hand: cc push.c $(pkg-config --cflags --libs libkathikon) */
+ * The nodes come from KATHIKON_NODES. Build with make, or with:
+ *   cc push.c $(pkg-config --cflags --libs libkathikon) */
 #include <kathikon/kathikon.h>
 
 #include <stdio.h>
@@ -28,8 +29,8 @@ int main(int argc, char **argv)
         job.args = argv[2];
         job.args_size = strlen(argv[2]);
     }
-    /* The library made job.id before its first try. If the outcome is open, the same call with the same
-     * id finds out, and never makes a second job. */
+    /* The library generates job.id before sending. If the outcome is unknown, retrying with the
+     * same id never creates a second job. */
     enum kth_status status = kth_enqueue(client, &job);
     if (status == KTH_ERR_UNKNOWN) status = kth_enqueue(client, &job);
     if (status == KTH_OK) {

@@ -1,8 +1,9 @@
-/* worker.c - runs a handler for the jobs named "count" of one queue: its result is how many words the args have.
+/* worker.c - A worker for "count" jobs, whose result is the number of words in their arguments.
  *
- *   worker [QUEUE]      until SIGTERM or SIGINT; the nodes come from KATHIKON_NODES
+ *   worker [QUEUE]
  *
- * Built by make; by hand: cc worker.c $(pkg-config --cflags --libs libkathikon) */
+ * Runs until SIGTERM or SIGINT. The nodes come from KATHIKON_NODES. Build with make, or with:
+ *   cc worker.c $(pkg-config --cflags --libs libkathikon) */
 #include <kathikon/worker.h>
 
 #include <signal.h>
@@ -13,11 +14,11 @@ static struct kth_worker *worker;
 static void on_signal(int number)
 {
     (void)number;
-    /* NOLINTNEXTLINE(bugprone-signal-handler,cert-sig30-c): it may be called here, as worker.h says */
+    /* NOLINTNEXTLINE(bugprone-signal-handler,cert-sig30-c): async-signal-safe, see worker.h */
     kth_worker_stop(worker);
 }
 
-/* Runs in one of the worker's threads; returning completes the job. */
+/* Runs on one of the worker's threads. Returning completes the job. */
 static void count_words(struct kth_task *task, void *data)
 {
     const struct kth_claimed *job = kth_task_job(task);
@@ -26,12 +27,12 @@ static void count_words(struct kth_task *task, void *data)
     unsigned words = 0;
     (void)data;
     for (size_t i = 0; i < job->args_size; i++) {
-        if (kth_task_lost(task)) return; /* for long work: somebody else has the job */
+        if (kth_task_lost(task)) return; /* Another worker may have the job now. */
         if (text[i] != ' ' && (i == 0 || text[i - 1] == ' ')) words++;
     }
     int size = snprintf(result, sizeof result, "%u", words);
     if (kth_task_result(task, result, (size_t)size) != KTH_OK) {
-        kth_task_fail(task, "no memory for the result", NULL); /* tried again later */
+        kth_task_fail(task, "no memory for the result", NULL); /* The job will be retried. */
     }
 }
 
@@ -51,7 +52,7 @@ int main(int argc, char **argv)
     enum kth_status status = kth_worker_handle(worker, "count", count_words, NULL, 10000);
     (void)signal(SIGTERM, on_signal);
     (void)signal(SIGINT, on_signal);
-    /* Ends the work that it has before it returns, or gives it back. */
+    /* Finishes or requeues the running jobs before it returns. */
     if (status == KTH_OK) status = kth_worker_run(worker);
     if (status != KTH_OK) (void)fprintf(stderr, "worker: %s\n", kth_worker_error(worker));
     kth_worker_close(worker);

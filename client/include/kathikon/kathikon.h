@@ -1,24 +1,30 @@
-/* kathikon.h - the client library of Kathikon, a replicated job queue.
+/* kathikon.h - Client library for Kathikon, a replicated job queue.
  *
- * A handle talks to a cluster. A program names any of the nodes; the handle finds the leader,
- * also after a fail-over, and repeats a call with jittered backoff until its deadline.
- * Repetition is safe: an enqueue carries the id of its job, a claim carries its number, and
- * every call that ends a job carries the token of its lease. If the outcome of a call is open at
- * its deadline, the call returns KTH_ERR_UNKNOWN, and the same call (same id, same token) may be
- * made again later.
+ * A handle connects to a cluster through any of its nodes. It finds the leader, follows failovers,
+ * and retries each call with jittered backoff until the call's deadline. Retries are safe because
+ * calls are idempotent: an enqueue carries the job id, a claim carries a sequence number, and every
+ * call that finishes a job carries the lease token. If a call's outcome is unknown at its deadline,
+ * the call returns KTH_ERR_UNKNOWN. You can repeat it later with the same job id or lease token.
  *
- * Threads: any number of threads may share a handle; their calls share a connection and are
- * pipelined. A handle has a thread of its own only while it looks up the name of a host. Close a
- * handle only when no thread is in a call with it. No call is a cancellation point.
- * Processes: after fork() the child opens a handle of its own. With a handle that its parent
- * used, its calls return KTH_ERR_MISUSE; it may close that handle, which changes nothing for the
- * parent.
- * Ownership: a struct kth_..._list that a call returns is freed with its _free() function, which
- * accepts NULL; the strings and bytes in it live as long as the list. The library keeps no
- * pointers to arguments.
- * Errors: every call returns a status; kth_client_error() explains the last error of this thread
- * in words.
- * Times are ms since the Unix epoch, durations are ms. All names are UTF-8. Since 0.1.0. */
+ * Threads: any number of threads may share a handle. Their calls are pipelined on one connection. A
+ * handle starts a thread only to resolve a host name. Close a handle only when no thread is using
+ * it. No call is a cancellation point.
+ *
+ * Processes: after fork(), the child must open its own handle. Calls on a handle that the parent
+ * has used return KTH_ERR_MISUSE in the child. The child may close that handle without affecting
+ * the parent.
+ *
+ * Ownership: free each returned struct kth_..._list with its _free() function, which accepts NULL.
+ * The strings and bytes in a list live as long as the list. The library keeps no pointers to
+ * arguments.
+ *
+ * Errors: every call returns a status code. kth_client_error() returns the message for the calling
+ * thread's last error.
+ *
+ * Pagination: pass a NULL cursor for the first page, then the cursor of the previous page.
+ *
+ * Times are in milliseconds since the Unix epoch, and durations are in milliseconds. All names are
+ * UTF-8. Since 0.1.0. */
 #ifndef KATHIKON_KATHIKON_H
 #define KATHIKON_KATHIKON_H
 
@@ -48,20 +54,20 @@ extern "C" {
 struct kth_client;
 
 struct kth_client_options {
-    size_t size; /* of this struct; set by kth_client_options_init() */
-    /* "host:port,host:port,..." or "kathikon://host:port,..."; port defaults to 7600. NULL: the
-     * environment's KATHIKON_NODES, else 127.0.0.1:7600. */
+    size_t size; /* Set by kth_client_options_init(). */
+    /* "host:port,host:port,..." or "kathikon://host:port,...". The default port is 7600. NULL: the
+     * KATHIKON_NODES environment variable, or 127.0.0.1:7600 if it is unset. */
     const char *nodes;
-    uint32_t timeout_ms; /* deadline of each call without its own: 30,000 */
-    /* To connect to one node, and again to receive its greeting: 2,000. With several nodes it is
-     * at most half of the deadline of the calls. */
+    uint32_t timeout_ms; /* Default deadline of a call. Default: 30,000. */
+    /* Time limit for connecting to one node, and again for its handshake. Default: 2,000. If
+     * several nodes are listed, the limit is at most half the time left for the calls. */
     uint32_t connect_timeout_ms;
-    const char *name;        /* shown to operators: sessions and logs; NULL: program name */
-    uint32_t session_ttl_ms; /* 0: 60,000 */
-    /* Files in PEM. With tls_ca, the certificate of the cluster's authority, connections use
-     * TLS, and nodes must have certificates of that authority. tls_cert and tls_key are the
-     * client's own, for nodes that ask for them. NULL: the environment's KATHIKON_TLS_CA,
-     * KATHIKON_TLS_CERT and KATHIKON_TLS_KEY, else none. */
+    const char *name;        /* Shown in session lists and logs. NULL: the program's name. */
+    uint32_t session_ttl_ms; /* Session timeout. 0: 60,000. */
+    /* Paths of PEM files. tls_ca is the certificate of the cluster's certificate authority (CA). If
+     * it is set, connections use TLS and nodes must present certificates signed by that CA.
+     * tls_cert and tls_key identify the client to nodes that require client certificates. NULL: the
+     * KATHIKON_TLS_CA, KATHIKON_TLS_CERT and KATHIKON_TLS_KEY environment variables, if set. */
     const char *tls_ca;
     const char *tls_cert;
     const char *tls_key;
@@ -69,138 +75,153 @@ struct kth_client_options {
 
 KTH_API void kth_client_options_init(struct kth_client_options *options);
 
-/* Makes a handle without connecting: the first call connects. KTH_ERR_INVALID: @options->nodes
- * cannot be read, or the token in the environment is malformed. KTH_ERR_IO: a file cannot be
- * read. KTH_ERR_NOMEM. After an error *@error_out (may be NULL) explains it, in static or
- * thread-local memory. */
+/* Creates a handle. The handle does not connect until its first call.
+ *
+ * Returns KTH_ERR_INVALID if @options->nodes or the access token in the environment is malformed,
+ * KTH_ERR_IO if a file cannot be read, or KTH_ERR_NOMEM. On error, *@error_out points to a message
+ * in static or thread-local memory. @error_out may be NULL. */
 KTH_API KTH_MUST enum kth_status kth_client_open(const struct kth_client_options *options,
                                                  struct kth_client **client_out,
                                                  const char **error_out);
 
-/* Ends the session, if there is one, closes the connections and frees the handle. The jobs of
- * the session go back to their queues at once; this takes at most @timeout_ms. NULL is fine. */
+/* Ends the handle's sessions, closes its connections and frees it. Jobs that the handle still holds
+ * are requeued immediately. Blocks for at most @timeout_ms. Does nothing if @client is NULL. */
 KTH_API void kth_client_close(struct kth_client *client, uint32_t timeout_ms);
 
-/* Explains the error of this thread's last call, if that was a call with @client and failed;
- * else "". Valid until the next call of the thread. */
+/* Returns the error message of this thread's last call, or "" if that call succeeded or used
+ * another handle. The string is valid until the thread's next call. */
 KTH_API const char *kth_client_error(const struct kth_client *client);
 
-/* Sets the deadline of all later calls with this handle, in all threads; 0: that of the options. */
+/* Sets the timeout of all later calls on this handle, in all threads. 0 restores the timeout that
+ * the handle was opened with. */
 KTH_API void kth_client_set_timeout(struct kth_client *client, uint32_t timeout_ms);
 
-/* With true, the first node that can be reached answers kth_get(), kth_list(), kth_queues(),
- * kth_sessions() and kth_stats() at once, from its own state. That state may be behind the
- * leader's. kth_backup() then accepts a node that was fenced off by a forced recovery. */
+/* Enables or disables stale reads. When they are enabled, the first reachable node answers
+ * kth_get(), kth_list(), kth_queues(), kth_sessions() and kth_stats() immediately from its local
+ * state, which may lag behind the leader's. Stale reads also let kth_backup() use a node that was
+ * fenced off by a forced recovery. */
 KTH_API void kth_client_set_stale(struct kth_client *client, bool stale);
 
-/* Sets the token of the user for whom the client acts, "kth_...", for all later connections: use
- * it before the first call. The default is the environment's KATHIKON_TOKEN, else the token in
- * the file KATHIKON_TOKEN_FILE. Without a token, and with NULL, the client is the user
- * `anonymous`. KTH_ERR_INVALID: @token is malformed. Since 0.2.0. */
+/* Sets the access token ("kth_...") for all later connections, so call this function before any
+ * other. By default the token comes from the KATHIKON_TOKEN environment variable, or else from the
+ * file named by KATHIKON_TOKEN_FILE. If there is no token, or @token is NULL, the client acts as
+ * the `anonymous` user. Returns KTH_ERR_INVALID if @token is malformed. Since 0.2.0. */
 KTH_API KTH_MUST enum kth_status kth_client_set_token(struct kth_client *client, const char *token);
 
-/* The same with a file that holds the token. It is read for each connection, so you can replace
- * the token while the program runs. KTH_ERR_IO: the file cannot be read. Since 0.2.0. */
+/* Sets the file from which the access token is read. The file is read for each connection, so you
+ * can rotate the token while the program runs. Returns KTH_ERR_IO if the file cannot be read. Since
+ * 0.2.0. */
 KTH_API KTH_MUST enum kth_status kth_client_set_token_file(struct kth_client *client,
                                                            const char *path);
 
-/* Lets kth_enqueue() and kth_enqueue_many() go on while the cluster cannot be reached, or has no
- * room: they sync the job to a file in @folder, and the job's status is KTH_ERR_SPOOLED.
- * `kathikon relay --spool` has made the folder, and hands the job over once. Set it before other
- * threads use the handle. Jobs of a batch are not spooled. A job's schedule_in_ms counts from its
- * first try, which writes schedule_at_ms. KTH_ERR_IO: the folder is not there, or this program may
- * not write to it. Since 0.3.0. */
+/* Enables spooling, so that kth_enqueue() and kth_enqueue_many() keep working while the cluster is
+ * unreachable or full. They then sync each job to a file in the directory @folder and set its
+ * status to KTH_ERR_SPOOLED. `kathikon relay --spool` creates the directory and later enqueues each
+ * spooled job once.
+ *
+ * Call this function before other threads use the handle. Jobs that belong to a batch are never
+ * spooled. The first enqueue attempt converts a job's schedule_in_ms to schedule_at_ms. Returns
+ * KTH_ERR_IO if the directory does not exist or is not writable. Since 0.3.0. */
 KTH_API KTH_MUST enum kth_status kth_client_set_spool(struct kth_client *client,
                                                       const char *folder);
 
-/* Makes a new id. It is a UUIDv7, so later ids are higher. */
+/* Generates a new id. Ids are UUIDv7, so they sort by creation time. */
 KTH_API void kth_id_new(struct kth_id *id_out);
 
-/* --- enqueue --- */
+/* --- Enqueuing --- */
 
 #define KTH_AFTER 64
 
-/* What happens to a job if one of the jobs that it waits for is discarded or cancelled. */
+/* What happens to a job if one of its dependencies is discarded or cancelled. */
 enum kth_if_failed {
-    KTH_IF_FAILED_CANCEL = 0, /* it is cancelled too */
-    KTH_IF_FAILED_RUN = 1,    /* it runs all the same */
-    KTH_IF_FAILED_WAIT =
-        2 /* it waits for a retry of the other job, and is cancelled if that one is removed */
+    KTH_IF_FAILED_CANCEL = 0, /* The job is cancelled too. */
+    KTH_IF_FAILED_RUN = 1,    /* The job runs anyway. */
+    /* The job waits for the dependency to be retried, and is cancelled if the dependency is
+         * removed. */
+    KTH_IF_FAILED_WAIT = 2
 };
 
 struct kth_new_job {
-    size_t size;        /* of this struct; set by kth_new_job_init() */
-    struct kth_id id;   /* zero: the library makes one and writes it here before the first try */
-    const char *queue;  /* NULL: "default" */
-    const char *worker; /* required */
+    size_t size;       /* Set by kth_new_job_init(). */
+    struct kth_id id;  /* If zero, the library generates an id and stores it here before sending. */
+    const char *queue; /* NULL: "default". */
+    const char *worker; /* The task name. Required. */
     const void *args;
-    size_t args_size;        /* at most 1 MiB */
-    uint16_t priority;       /* higher runs first */
-    uint16_t max_attempts;   /* 0: 20 */
-    uint32_t lease_ms;       /* 0: 30,000 */
-    uint64_t schedule_at_ms; /* 0: none; wins over schedule_in_ms */
-    uint64_t schedule_in_ms; /* 0: none */
-    /* Words to find the job by. They are shown with the job, and never interpreted. */
-    const char *const *tags; /* at most 16, each of 1 to 64 bytes */
+    size_t args_size;        /* At most 1 MiB. */
+    uint16_t priority;       /* Jobs with higher priority run first. */
+    uint16_t max_attempts;   /* 0: the queue's setting, 20 by default. */
+    uint32_t lease_ms;       /* 0: the queue's setting, 30,000 by default. */
+    uint64_t schedule_at_ms; /* When to run. Overrides schedule_in_ms. 0: not set. */
+    uint64_t schedule_in_ms; /* Delay before running. 0: no delay. */
+    /* Labels to search by. They are shown with the job and never interpreted. */
+    const char *const *tags; /* At most 16 tags of 1 to 64 bytes each. */
     size_t tag_count;
-    const void *meta; /* any bytes */
-    size_t meta_size; /* at most 4 KiB */
-    /* Only one job of the cluster can hold a key at a time. At most 255 bytes; NULL: none. */
+    const void *meta; /* Arbitrary bytes. */
+    size_t meta_size; /* At most 4 KiB. */
+    /* Only one job in the cluster can hold a unique key at a time. At most 255 bytes. NULL:
+     * none. */
     const char *unique_key;
-    uint64_t unique_ms; /* with KTH_UNIQUE_SPAN; the key is free earlier if the job is removed */
-    int unique_until;   /* enum kth_unique_until; default: KTH_UNIQUE_DONE */
-    /* Cancel the job that holds the key, if it is in the same queue and was never claimed. That
-     * job must not be in `after` as well. */
+    /* How long KTH_UNIQUE_SPAN holds the key. Removing the job frees the key early. */
+    uint64_t unique_ms;
+    int unique_until; /* enum kth_unique_until. Default: KTH_UNIQUE_DONE. */
+    /* Cancel the job that holds the key, if it is in the same queue and was never claimed. That job
+     * must not also be listed in `after`. */
     bool unique_replace;
-    uint8_t if_failed; /* enum kth_if_failed: for `after` */
-    /* Jobs that must be completed before this one can be claimed, at most KTH_AFTER.
-     * KTH_ERR_NOT_FOUND: one of them never existed, was removed without being completed, or was
-     * removed over 10 minutes ago. */
+    uint8_t if_failed; /* enum kth_if_failed. Applies to `after`. */
+    /* Dependencies: up to KTH_AFTER jobs that must complete before this job can be claimed. The
+     * enqueue fails with KTH_ERR_NOT_FOUND if a dependency never existed, was removed without
+     * completing, or was removed more than 10 minutes ago. */
     const struct kth_id *after;
     size_t after_count;
-    struct kth_id batch; /* the batch that the job joins; zero: none */
-    /* A closed batch takes jobs only from the worker of one of its members: give the id of that
-     * member and the token of its claim. The same for all jobs of a call; zero: none. */
+    struct kth_id batch; /* The batch that the job joins. Zero: none. */
+    /* A closed batch accepts new jobs only from a worker that is running one of its members. Give
+     * that member's id and lease token, the same for all jobs in a call. Zero: none. */
     struct kth_id member;
     uint64_t member_token;
-    /* out */
-    enum kth_status status; /* of this job. The cluster has it after KTH_OK (it is new) and
-                             * KTH_ERR_EXISTS (it was there already); else why it was refused */
-    uint8_t state;          /* enum kth_job_state as stored; 0: refused, or ended and removed */
-    struct kth_id holder;   /* KTH_ERR_DUPLICATE: the job that holds the key; state is its state */
-    char error[128];        /* why the job was refused, in words */
+    /* Output fields. */
+    /* KTH_OK if the job was created, KTH_ERR_EXISTS if it was already stored, or an error. */
+    enum kth_status status;
+    uint8_t state; /* enum kth_job_state. 0 if the job was rejected, or finished and was removed. */
+    /* With KTH_ERR_DUPLICATE, the job that holds the key. `state` is then its state. */
+    struct kth_id holder;
+    char error[128]; /* Error message if the job was rejected. */
 };
 
 KTH_API void kth_new_job_init(struct kth_new_job *job);
 
-/* Stores one job. KTH_OK: the job is on disk on a majority of the nodes, even if it was there
- * before; see job->status. KTH_ERR_CONFLICT: the id belongs to a job with other content.
- * KTH_ERR_DUPLICATE: the job job->holder has the unique key, and nothing was stored.
- * KTH_ERR_INVALID, KTH_ERR_LIMIT (jobs_max), KTH_ERR_MEMORY (state_bytes_max), KTH_ERR_QUEUES,
- * KTH_ERR_NOSPACE: refused. KTH_ERR_UNKNOWN: the outcome is open; call again with the same job. */
+/* Enqueues one job. Returns KTH_OK once a majority of nodes have written the job to disk.
+ * job->status then shows whether the job already existed.
+ *
+ * Returns KTH_ERR_CONFLICT if the id belongs to a job with different content. Returns
+ * KTH_ERR_DUPLICATE and stores nothing if another job, job->holder, has the unique key. The cluster
+ * can also reject the job with KTH_ERR_INVALID, KTH_ERR_LIMIT (jobs_max), KTH_ERR_MEMORY
+ * (state_bytes_max), KTH_ERR_QUEUES or KTH_ERR_NOSPACE. After KTH_ERR_UNKNOWN, call again with the
+ * same job. */
 KTH_API KTH_MUST enum kth_status kth_enqueue(struct kth_client *client, struct kth_new_job *job);
 
-/* Stores many jobs, in as many requests as the limits make necessary. Each job has its own
- * status; a refused job does not affect the others. KTH_OK: the cluster has answered for every
- * job. With any other code, jobs without an answer have the status KTH_ERR_UNKNOWN: call again
- * with the same array. Those of a request that the cluster refused as a whole, for want of room
- * or rights, have its code. */
+/* Enqueues many jobs, using as many requests as the limits require. Each job gets its own status,
+ * and a rejected job does not affect the others.
+ *
+ * Returns KTH_OK if the cluster responded for every job. After any other code, jobs without a
+ * response have the status KTH_ERR_UNKNOWN, so call again with the same array. If the cluster
+ * rejects a whole request for lack of capacity or permission, each job in that request gets the
+ * request's error code. */
 KTH_API KTH_MUST enum kth_status kth_enqueue_many(struct kth_client *client,
                                                   struct kth_new_job *jobs, size_t count);
 
-/* --- claim and finish --- */
+/* --- Claiming and finishing jobs --- */
 
 struct kth_claim_options {
     size_t size;
-    const char *const *queues; /* NULL: "default" */
-    size_t queue_count;        /* at most 64 */
-    /* A weight for each queue, up to 1000; NULL: strict order. Each queue gives its share of the
-     * jobs, and none starves. A queue with weight 0 is served only when no other queue has a
-     * job. */
+    const char *const *queues; /* NULL: "default". */
+    size_t queue_count;        /* At most 64. */
+    /* One weight per queue, up to 1000. Jobs are claimed in proportion to the weights, so no queue
+     * starves. A queue with weight 0 is served only when the others are empty. NULL: serve the
+     * queues in strict order. */
     const uint16_t *weights;
-    uint32_t count_max; /* 0: 1 */
-    uint32_t lease_ms;  /* 0: each job's own */
-    uint32_t wait_ms;   /* how long to wait for a job if there is none; 0: do not wait */
+    uint32_t count_max; /* Maximum number of jobs to claim. 0: 1. */
+    uint32_t lease_ms;  /* 0: each job's own lease time. */
+    uint32_t wait_ms;   /* How long to wait if no job is available. 0: do not wait. */
 };
 
 KTH_API void kth_claim_options_init(struct kth_claim_options *options);
@@ -214,16 +235,16 @@ struct kth_claimed {
     uint16_t priority;
     uint64_t inserted_at_ms;
     uint64_t scheduled_at_ms;
-    struct kth_id batch; /* the batch of the job; zero: none */
-    const char *queue;   /* NUL-terminated */
-    const char *worker;  /* NUL-terminated */
-    const void *args;    /* a NUL follows that args_size does not count */
+    struct kth_id batch; /* The job's batch. Zero: none. */
+    const char *queue;   /* NUL-terminated. */
+    const char *worker;  /* The task name, NUL-terminated. */
+    const void *args;    /* Followed by a NUL that args_size does not count. */
     size_t args_size;
-    const void *meta; /* as enqueued; a NUL follows */
+    const void *meta; /* As enqueued, followed by a NUL. */
     size_t meta_size;
-    enum kth_status
-        status; /* KTH_ERR_CORRUPT: the stored arguments are damaged and left out; fail the
-                             * job permanently. Else KTH_OK */
+    /* KTH_OK, or KTH_ERR_CORRUPT if the stored arguments are damaged. In that case args is
+         * empty, and you should fail the job permanently. */
+    enum kth_status status;
 };
 
 struct kth_claimed_list {
@@ -231,21 +252,22 @@ struct kth_claimed_list {
     struct kth_claimed *jobs;
 };
 
-/* Claims up to count_max jobs. If none comes in time, the list has the count 0. The first claim
- * opens a session. KTH_ERR_SESSION: the session had ended, because the handle was silent for
- * longer than its ttl; its leases are lost, and the next claim opens a new session. Threads that
- * claim at the same time have a session each, up to 64; further threads wait for their turn, and
- * get KTH_ERR_TIMEOUT if it does not come. KTH_ERR_UNKNOWN: jobs may have been leased. The next
- * claim of any thread gets them, whatever queues it names; if a heartbeat comes first, the jobs
- * go back to the cluster. */
+/* Claims up to count_max jobs. The list is empty if no job becomes available in time. The first
+ * claim opens a session. Up to 64 threads can claim concurrently, each with its own session.
+ * Further threads wait for a free session and get KTH_ERR_TIMEOUT if none becomes free.
+ *
+ * Returns KTH_ERR_SESSION if the session expired because the handle was idle for longer than its
+ * TTL. The session's leases are then lost, and the next claim opens a new session. After
+ * KTH_ERR_UNKNOWN, jobs may have been leased. The next claim from any thread receives those jobs,
+ * whatever queues it names. If a heartbeat comes first, the jobs are requeued instead. */
 KTH_API KTH_MUST enum kth_status kth_claim(struct kth_client *client,
                                            const struct kth_claim_options *options,
                                            struct kth_claimed_list **list_out);
 KTH_API void kth_claimed_list_free(struct kth_claimed_list *list);
 
-/* Reports that a job is done. @result may be NULL; at most 64 KiB. KTH_ERR_FENCED: the lease is
- * gone, and another worker may have the job: drop the work. A second call with the same token
- * gets the same answer. */
+/* Marks a job as completed. @result may be NULL and is limited to 64 KiB. Repeating the call with
+ * the same lease token returns the same status. Returns KTH_ERR_FENCED if the lease is lost. In
+ * that case discard the work, because another worker may have the job. */
 KTH_API KTH_MUST enum kth_status kth_complete(struct kth_client *client, const struct kth_id *id,
                                               uint64_t token, const void *result,
                                               size_t result_size);
@@ -255,45 +277,46 @@ struct kth_done {
     uint64_t token;
     const void *result;
     size_t result_size;
-    enum kth_status status; /* out */
+    enum kth_status status; /* Output. */
 };
 
-/* Reports that many jobs are done, in as many requests as the limits make necessary. Each job
- * has its own status. KTH_OK: the cluster has answered for all of them. Otherwise call again
- * with the same array. */
+/* Marks many jobs as completed, using as many requests as the limits require. Each job gets its own
+ * status. Returns KTH_OK if the cluster responded for every job. Otherwise, call again with the
+ * same array. */
 KTH_API KTH_MUST enum kth_status kth_complete_many(struct kth_client *client, struct kth_done *done,
                                                    size_t count);
 
 struct kth_fail_options {
     size_t size;
-    const char *reason;  /* UTF-8; cut after 4 KiB */
-    bool permanent;      /* no further attempt: the job is discarded */
-    bool confirm_cancel; /* stopped because a cancel was requested: the job is cancelled */
-    bool retry_in_set;   /* use retry_in_ms instead of the backoff */
+    const char *reason;  /* UTF-8, truncated to 4 KiB. */
+    bool permanent;      /* Discard the job instead of retrying it. */
+    bool confirm_cancel; /* Mark the job cancelled, in response to a cancellation request. */
+    bool retry_in_set;   /* Use retry_in_ms instead of the backoff. */
     uint64_t retry_in_ms;
 };
 
 KTH_API void kth_fail_options_init(struct kth_fail_options *options);
-/* Reports that an attempt has failed. *@state_out (may be NULL) is then the state of the job:
- * retryable, discarded or cancelled. */
+/* Reports a failed attempt. Sets *@state_out to the job's new state: retryable, discarded or
+ * cancelled. @state_out may be NULL. */
 KTH_API KTH_MUST enum kth_status kth_fail(struct kth_client *client, const struct kth_id *id,
                                           uint64_t token, const struct kth_fail_options *options,
                                           uint8_t *state_out);
 
-/* Gives the job back, to run after @delay_ms (> 0). This does not count as an attempt. */
+/* Requeues a job to run after @delay_ms, which must be positive. This does not count as an
+ * attempt. */
 KTH_API KTH_MUST enum kth_status kth_snooze(struct kth_client *client, const struct kth_id *id,
                                             uint64_t token, uint64_t delay_ms);
 
-/* Gives the job back, to run now. This does not count as an attempt. */
+/* Requeues a job to run immediately. This does not count as an attempt. */
 KTH_API KTH_MUST enum kth_status kth_release(struct kth_client *client, const struct kth_id *id,
                                              uint64_t token);
 
-/* Renews a lease: it ends @lease_ms from now (0: the lease time of the job). */
+/* Renews a lease so that it expires @lease_ms from now. 0 means the job's own lease time. */
 KTH_API KTH_MUST enum kth_status kth_extend(struct kth_client *client, const struct kth_id *id,
                                             uint64_t token, uint32_t lease_ms);
 
-/* Reports the progress of a job, which is shown while the job runs: @percent up to 100, and
- * @note, at most 255 bytes (NULL: none). Renews the lease like a heartbeat. */
+/* Reports progress, which is shown while the job runs, and renews the job's lease. @percent is at
+ * most 100. @note is at most 255 bytes and may be NULL. */
 KTH_API KTH_MUST enum kth_status kth_progress(struct kth_client *client, const struct kth_id *id,
                                               uint64_t token, uint8_t percent, const char *note);
 
@@ -305,129 +328,139 @@ struct kth_held {
 
 struct kth_held_list {
     size_t count;
-    struct kth_held *leases; /* all that the handle holds; a missing one was lost */
+    struct kth_held *leases; /* All leases that the handle holds. A missing lease was lost. */
 };
 
-/* Renews all leases of this handle, whichever thread claimed them. If the answer to a claim was
- * lost, its leases are not renewed: their jobs go back to the cluster for other workers.
- * KTH_ERR_SESSION: all sessions of the handle have ended, and every lease is lost. */
+/* Renews all of the handle's leases, whichever thread claimed them. If the response to a claim was
+ * lost, that claim's jobs are requeued for other workers instead. Returns KTH_ERR_SESSION if all of
+ * the handle's sessions have ended, which means that every lease is lost. */
 KTH_API KTH_MUST enum kth_status kth_heartbeat(struct kth_client *client,
                                                struct kth_held_list **list_out);
 KTH_API void kth_held_list_free(struct kth_held_list *list);
 
-/* What an operator asks of a worker. A higher number asks for more. */
+/* A control request from an operator to a worker. Each value includes the ones below it. */
 enum kth_wish {
     KTH_WISH_NONE = 0,
-    KTH_WISH_QUIET = 1, /* claim no more jobs, and finish those that it has */
-    KTH_WISH_STOP = 2   /* end, as after SIGTERM */
+    KTH_WISH_QUIET = 1, /* Stop claiming, and finish the running jobs. */
+    KTH_WISH_STOP = 2   /* Shut down gracefully, as after SIGTERM. */
 };
 
-/* What an operator asks of this handle (enum kth_wish). A program that claims by itself calls
- * this every 20 s, busy or not. The call keeps the session alive, but renews no lease. Before
- * the first claim, and in a cluster at feature level 1, the wish is KTH_WISH_NONE.
- * KTH_ERR_SESSION: a session had ended, and its leases are lost. Since 0.2.0. */
+/* Fetches the operator's control request for this handle and stores it in *@wish_out as an enum
+ * kth_wish. A program that calls kth_claim() directly should call this function every 20 s, even
+ * while busy. The call keeps the session alive but renews no leases.
+ *
+ * The result is KTH_WISH_NONE before the first claim, and in a cluster at feature level 1. Returns
+ * KTH_ERR_SESSION if a session has ended and lost its leases. Since 0.2.0. */
 KTH_API KTH_MUST enum kth_status kth_wish(struct kth_client *client, int *wish_out);
 
-/* --- operate and look --- */
+/* --- Managing and inspecting jobs and queues --- */
 
-/* Cancels a job that does not run. For a job that runs the answer is KTH_ERR_EXECUTING; with
- * @request it is KTH_OK, and the worker hears of the request with its next heartbeat.
- * KTH_ERR_STATE: the job is completed or discarded. KTH_ERR_NOT_FOUND. Cancelling a cancelled
- * job changes nothing, so the call may be repeated. *@state_out (may be NULL): the state of the
- * job afterwards. */
+/* Cancels a job. If the job is running, returns KTH_ERR_EXECUTING unless @request is true. With
+ * @request, the call succeeds and the worker learns of the cancellation request at its next
+ * heartbeat. Cancelling a cancelled job has no effect, so the call is idempotent.
+ *
+ * Sets *@state_out to the job's new state, unless @state_out is NULL. Returns KTH_ERR_STATE if the
+ * job is completed or discarded, or KTH_ERR_NOT_FOUND. */
 KTH_API KTH_MUST enum kth_status kth_cancel(struct kth_client *client, const struct kth_id *id,
                                             bool request, uint8_t *state_out);
 
-/* Makes a retryable, discarded or cancelled job available at once, even if it was waiting for
- * other jobs. A job that had finished counts its attempts anew, unless @keep_attempts is true.
- * An available job stays as it is, so the call may be repeated. KTH_ERR_EXECUTING, KTH_ERR_STATE
- * (scheduled or completed), KTH_ERR_NOT_FOUND, KTH_ERR_DUPLICATE (the job had finished, and
- * another one holds its unique key; the words of the error say which). */
+/* Makes a retryable, discarded or cancelled job available immediately, even if it was waiting for
+ * dependencies. A finished job's attempt count is reset unless @keep_attempts is true. An available
+ * job is left unchanged, so the call is idempotent.
+ *
+ * Returns KTH_ERR_EXECUTING if the job is running, KTH_ERR_STATE if it is scheduled or completed,
+ * or KTH_ERR_NOT_FOUND. Returns KTH_ERR_DUPLICATE if the job had finished and another job now holds
+ * its unique key. The error message names that job. */
 KTH_API KTH_MUST enum kth_status kth_retry(struct kth_client *client, const struct kth_id *id,
                                            bool keep_attempts, uint8_t *state_out);
 
-/* Makes a new job like a finished one (@of), with its arguments, options and settings. The new
- * job is linked to the old one (kth_job_rerun_of()), which stays as it is. *@id_inout is the id
- * of the new job; if it is zero, the library makes one. A second call with the same id finds the
- * job of the first. @state_out may be NULL. KTH_ERR_EXECUTING, KTH_ERR_STATE (the old job has
- * not ended), KTH_ERR_NOT_FOUND, KTH_ERR_DUPLICATE, KTH_ERR_LIMIT. */
+/* Enqueues a copy of the finished job @of, with the same arguments, options and settings. The
+ * original is unchanged, and kth_job_rerun_of() links the copy to it. *@id_inout is the copy's id,
+ * which the library generates if it is zero. Repeating the call with the same id does not create a
+ * second copy. @state_out may be NULL.
+ *
+ * Returns KTH_ERR_EXECUTING or KTH_ERR_STATE if the original has not finished. Can also return
+ * KTH_ERR_NOT_FOUND, KTH_ERR_DUPLICATE or KTH_ERR_LIMIT. */
 KTH_API KTH_MUST enum kth_status kth_rerun(struct kth_client *client, const struct kth_id *of,
                                            struct kth_id *id_inout, uint8_t *state_out);
 
-/* Removes a finished job. The cluster remembers its id for 10 minutes more. KTH_ERR_EXECUTING,
- * KTH_ERR_STATE (the job has not ended), KTH_ERR_NOT_FOUND (there is no such job, or it was
- * removed otherwise than by this call). */
+/* Deletes a finished job. The cluster remembers its id for another 10 minutes. Returns
+ * KTH_ERR_EXECUTING or KTH_ERR_STATE if the job has not finished. Returns KTH_ERR_NOT_FOUND if the
+ * job does not exist or was already removed some other way. */
 KTH_API KTH_MUST enum kth_status kth_delete(struct kth_client *client, const struct kth_id *id);
 
 struct kth_change {
-    size_t size; /* of this struct; set by kth_change_init() */
+    size_t size; /* Set by kth_change_init(). */
     bool priority_set;
     uint16_t priority;
     bool schedule_set;
-    uint64_t schedule_at_ms; /* 0, or a time that has passed: claimable at once */
-    const char *queue;       /* NULL: as it is; a new queue is made */
+    uint64_t schedule_at_ms; /* 0 or a past time makes the job claimable immediately. */
+    const char *queue;       /* Created if it does not exist. NULL: unchanged. */
 };
 
 KTH_API void kth_change_init(struct kth_change *change);
 
-/* Gives a waiting job another priority, time or queue. The job goes to the end of its new place.
- * The same change again does nothing. KTH_ERR_EXECUTING, KTH_ERR_STATE (the job has ended),
- * KTH_ERR_NOT_FOUND, KTH_ERR_QUEUES, KTH_ERR_MEMORY (no room for a new queue). */
+/* Changes the priority, scheduled time or queue of a waiting job. The job goes to the back of the
+ * line at its new position. Repeating the same change has no effect.
+ *
+ * Returns KTH_ERR_EXECUTING if the job is running, KTH_ERR_STATE if it has finished, or
+ * KTH_ERR_NOT_FOUND. Returns KTH_ERR_QUEUES or KTH_ERR_MEMORY if a new queue cannot be created. */
 KTH_API KTH_MUST enum kth_status kth_change_job(struct kth_client *client, const struct kth_id *id,
                                                 const struct kth_change *change,
                                                 uint8_t *state_out);
 
-/* Gets one job; free it with kth_job_free(). The arguments are as they were enqueued, even if
- * they were stored compressed. If the stored block is damaged, args_raw is not 0, and args is
- * the damaged block. */
+/* Fetches one job. Free it with kth_job_free(). Compressed arguments are decompressed. If the
+ * compressed block is damaged, args holds that block and args_raw is nonzero. */
 KTH_API KTH_MUST enum kth_status kth_get(struct kth_client *client, const struct kth_id *id,
                                          struct kth_job **job_out);
 KTH_API void kth_job_free(struct kth_job *job);
 
-/* The batch that the job belongs to; false: none. */
+/* Stores the id of the job's batch in *@batch_out. Returns false if the job is not in a batch. */
 KTH_API bool kth_job_batch(const struct kth_job *job, struct kth_id *batch_out);
 
-/* The jobs that this job was to wait for; returns how many. @if_failed_out may be NULL. */
+/* Stores the ids of the job's dependencies in @ids_out and returns their number. @if_failed_out may
+ * be NULL. */
 KTH_API size_t kth_job_after(const struct kth_job *job, struct kth_id ids_out[KTH_AFTER],
                              uint8_t *if_failed_out);
 
 struct kth_job_list {
     size_t count;
-    struct kth_job *jobs; /* without args and result */
-    char *cursor;         /* of the next page; NULL: this was the last */
+    struct kth_job *jobs; /* Without arguments and results. */
+    char *cursor;         /* Cursor for the next page. NULL on the last page. */
 };
 
-/* A page of the jobs of @queue in @state; @cursor NULL or from the page before. */
+/* Lists one page of the jobs in @queue that are in @state. @cursor is NULL for the first page, and
+ * the previous page's cursor after that. */
 KTH_API KTH_MUST enum kth_status kth_list(struct kth_client *client, const char *queue, int state,
                                           uint32_t limit, const char *cursor,
                                           struct kth_job_list **list_out);
 
 struct kth_job_filter {
-    const char *queue;  /* NULL: "default" */
-    int state;          /* enum kth_job_state */
-    const char *worker; /* NULL: of any */
-    const char *tag;    /* NULL: with or without */
+    const char *queue;  /* NULL: "default". */
+    int state;          /* enum kth_job_state. */
+    const char *worker; /* Task name. NULL: any. */
+    const char *tag;    /* NULL: any. */
 };
 
-/* The same for jobs that match @filter. For one page the cluster looks at 20,000 jobs at most,
- * so a page may be short or even empty and still have a cursor. */
+/* Lists one page of the jobs that match @filter. The cluster scans at most 20,000 jobs per page, so
+ * a page may be short or even empty and still have a cursor. */
 KTH_API KTH_MUST enum kth_status kth_find(struct kth_client *client,
                                           const struct kth_job_filter *filter, uint32_t limit,
                                           const char *cursor, struct kth_job_list **list_out);
 KTH_API void kth_job_list_free(struct kth_job_list *list);
 
-/* Selects discarded jobs; NULL and 0 match all. */
+/* Selects discarded jobs. A field that is NULL or 0 matches every job. */
 struct kth_dead_filter {
     const char *queue;
     const char *worker;
-    const char *error; /* the last error contains this text; at most 255 bytes */
-    uint64_t from_ms;  /* discarded at or after it */
-    uint64_t to_ms;    /* discarded before it */
+    const char *error; /* Substring of the last error. At most 255 bytes. */
+    uint64_t from_ms;  /* Discarded at or after this time. */
+    uint64_t to_ms;    /* Discarded before this time. */
 };
 
-/* A page of the dead-letter set: all discarded jobs that match @filter (NULL: all), the oldest
- * first. Free it with kth_job_list_free(). A page may be short or even empty and still have a
- * cursor. */
+/* Lists one page of the dead-letter set: the discarded jobs that match @filter, oldest first. A
+ * NULL filter matches all of them. Free the page with kth_job_list_free(). A page may be short or
+ * even empty and still have a cursor. */
 KTH_API KTH_MUST enum kth_status kth_dead_list(struct kth_client *client,
                                                const struct kth_dead_filter *filter, uint32_t limit,
                                                const char *cursor, struct kth_job_list **list_out);
@@ -436,42 +469,43 @@ KTH_API KTH_MUST enum kth_status kth_dead_list(struct kth_client *client,
 #define KTH_DEAD_DELETE 2
 
 struct kth_dead_run {
-    size_t size; /* of this struct; set by kth_dead_run_init() */
-    int action;  /* KTH_DEAD_RETRY or _DELETE */
+    size_t size; /* Set by kth_dead_run_init(). */
+    int action;  /* KTH_DEAD_RETRY or KTH_DEAD_DELETE. */
     bool keep_attempts;
-    uint32_t limit; /* jobs of one call: 1 to 1000, which is the default */
+    uint32_t limit; /* Jobs per call, from 1 to 1000. Default: 1000. */
     struct kth_dead_filter filter;
-    /* where the last call ended; zero before the first call */
+    /* Where the previous call stopped. Zero before the first call. */
     uint64_t mark;
     uint8_t cursor[64];
     uint32_t cursor_size;
-    /* out */
-    uint32_t done; /* by this call */
-    bool more;     /* call again with the same struct */
+    /* Output fields. */
+    uint32_t done; /* Number of jobs that this call handled. */
+    bool more;     /* If true, call again with the same struct. */
 };
 
 KTH_API void kth_dead_run_init(struct kth_dead_run *run);
 
-/* Retries or deletes all discarded jobs that match, up to @run->limit with each call. Call again
- * while @run->more is set. Each job is handled once: jobs that are discarded after the first
- * call, even for a second time, are left alone. */
+/* Retries or deletes the matching discarded jobs, at most @run->limit per call. Call again while
+ * @run->more is set. Each job is handled only once, because jobs discarded after the first call are
+ * skipped. That includes retried jobs that fail again. */
 KTH_API KTH_MUST enum kth_status kth_dead_run(struct kth_client *client, struct kth_dead_run *run);
 
 struct kth_queue {
     const char *name;
-    uint64_t counts[KTH_JOB_STATE_COUNT]; /* by enum kth_job_state */
-    uint64_t oldest_available_ms;         /* since when the first claimable job waits; 0: none */
+    uint64_t counts[KTH_JOB_STATE_COUNT]; /* Indexed by enum kth_job_state. */
+    uint64_t oldest_available_ms;         /* When the first claimable job began to wait. 0: none. */
 };
 
 struct kth_queue_list {
     size_t count;
-    struct kth_queue *queues; /* by name */
+    struct kth_queue *queues; /* Sorted by name. */
     char *cursor;
 };
 
-/* A page of the queues, at most 1000; @cursor is NULL or from the page before. While there are
- * more than 10,000 queues, a queue without jobs and settings is removed a day after its last job
- * was. The next job makes it again. */
+/* Lists one page of at most 1000 queues. @cursor is NULL or the previous page's cursor.
+ *
+ * If the cluster has more than 10,000 queues, an empty queue without settings is removed one day
+ * after its last job was removed. The next enqueue recreates the queue. */
 KTH_API KTH_MUST enum kth_status kth_queues(struct kth_client *client, uint32_t limit,
                                             const char *cursor, struct kth_queue_list **list_out);
 KTH_API void kth_queue_list_free(struct kth_queue_list *list);
@@ -479,68 +513,75 @@ KTH_API void kth_queue_list_free(struct kth_queue_list *list);
 struct kth_queue_info {
     struct kth_queue queue;
     struct kth_queue_settings settings;
-    uint32_t rate_left; /* claims that the rate limit allows now; UINT32_MAX: there is none */
+    uint32_t rate_left; /* Claims that the rate limit allows now. UINT32_MAX: no limit. */
 };
 
-/* One queue with its settings; free with kth_queue_info_free(). KTH_ERR_NOT_FOUND. */
+/* Fetches one queue with its settings. Free it with kth_queue_info_free(). Returns
+ * KTH_ERR_NOT_FOUND if the queue does not exist. */
 KTH_API KTH_MUST enum kth_status kth_queue(struct kth_client *client, const char *queue,
                                            struct kth_queue_info **info_out);
 
-/* Sets the fields that @mask names (a sum of KTH_QUEUE_...) and leaves the others. Makes the
- * queue if there is none. Lease and attempts hold for jobs that are enqueued from then on, all
- * other settings at once. *@info_out (may be NULL) is the queue afterwards. KTH_ERR_INVALID: the
- * words of the error name the field and the limit. */
+/* Updates the settings selected by @mask, a combination of the KTH_QUEUE_* flags, and creates the
+ * queue if necessary. The lease time and attempt limit apply only to jobs enqueued afterwards. All
+ * other settings apply immediately.
+ *
+ * Sets *@info_out to the updated queue, unless @info_out is NULL. After KTH_ERR_INVALID, the error
+ * message names the field and its limit. */
 KTH_API KTH_MUST enum kth_status kth_queue_set(struct kth_client *client, const char *queue,
                                                uint32_t mask,
                                                const struct kth_queue_settings *settings,
                                                struct kth_queue_info **info_out);
 KTH_API void kth_queue_info_free(struct kth_queue_info *info);
 
-/* Pauses it, and notes for people who did so, when, and why: up to 200 bytes in one line, or NULL.
- * Below feature level 3 of the cluster there is no note. */
+/* Pauses a queue and records a note of who paused it, when and why. @reason is one line of up to
+ * 200 bytes, or NULL. A cluster below feature level 3 records no note. */
 KTH_API KTH_MUST enum kth_status kth_queue_pause(struct kth_client *client, const char *queue,
                                                  const char *reason,
                                                  struct kth_queue_info **info_out);
 
 struct kth_queue_note {
-    uint64_t since_at_ms; /* ms since 1970; 0: there is no note */
-    char by[65];          /* the user; empty: nobody had signed in */
+    uint64_t since_at_ms; /* When the queue was paused. 0: there is no note. */
+    char by[65];          /* The user, or "" if the client was not authenticated. */
     char reason[201];
 };
 
-/* The note of a paused queue. KTH_ERR_NOT_FOUND. */
+/* Fetches the note of a paused queue. Returns KTH_ERR_NOT_FOUND if the queue does not exist. */
 KTH_API KTH_MUST enum kth_status kth_queue_paused(struct kth_client *client, const char *queue,
                                                   struct kth_queue_note *note_out);
 
-/* Deletes a queue with its settings. KTH_ERR_NOT_EMPTY: the queue has jobs; finished jobs count. */
+/* Deletes a queue and its settings. Returns KTH_ERR_NOT_EMPTY if the queue has any jobs, including
+ * finished ones. */
 KTH_API KTH_MUST enum kth_status kth_queue_delete(struct kth_client *client, const char *queue);
 
 struct kth_purge {
-    size_t size;        /* of this struct; set by kth_purge_init() */
-    int state;          /* enum kth_job_state, but not executing */
-    uint32_t limit;     /* jobs of one call: 1 to 1000, which is the default */
-    uint64_t before_ms; /* finished jobs: only those that ended before this time; 0: all */
-    uint64_t mark;      /* 0 before the first call, then as the last call left it */
-    /* out */
-    uint32_t removed; /* by this call */
-    uint64_t left;    /* jobs in that state now, including those that came since the first call */
-    bool more;        /* call again with the same struct */
+    size_t size;    /* Set by kth_purge_init(). */
+    int state;      /* Any enum kth_job_state except executing. */
+    uint32_t limit; /* Jobs per call, from 1 to 1000. Default: 1000. */
+    /* For finished states, remove only jobs that finished before this time. 0: all. */
+    uint64_t before_ms;
+    uint64_t mark; /* 0 before the first call. Do not change it between calls. */
+    /* Output fields. */
+    uint32_t removed; /* Number of jobs that this call removed. */
+    uint64_t left;    /* Jobs still in the state, including those added since the first call. */
+    bool more;        /* If true, call again with the same struct. */
 };
 
 KTH_API void kth_purge_init(struct kth_purge *purge);
 
-/* Removes the jobs of a queue that are in one state, the oldest first. Waiting jobs are
- * cancelled by this. Call again with the same struct while @purge->more is set. Jobs that come
- * into the state after the first call are left alone. KTH_ERR_EXECUTING, KTH_ERR_NOT_FOUND. */
+/* Removes a queue's jobs in one state, oldest first. Purging a waiting job cancels it. Call again
+ * with the same struct while @purge->more is set. Jobs that enter the state after the first call
+ * are skipped. Returns KTH_ERR_EXECUTING for the executing state, or KTH_ERR_NOT_FOUND if the queue
+ * does not exist. */
 KTH_API KTH_MUST enum kth_status kth_queue_purge(struct kth_client *client, const char *queue,
                                                  struct kth_purge *purge);
 
-/* --- wait, and follow --- */
+/* --- Waiting for jobs and following events --- */
 
-/* Blocks until the job has ended (completed, cancelled or discarded), but at most for @wait_ms.
- * A fail-over does not interrupt it. *@job_out is then the job with its result; free it with
- * kth_job_free(). KTH_ERR_TIMEOUT: the job has not ended. KTH_ERR_NOT_FOUND: there is no such
- * job, or it has ended and was removed. */
+/* Waits up to @wait_ms for a job to be completed, cancelled or discarded. The wait continues across
+ * failovers. On success, *@job_out is the job with its result. Free it with kth_job_free().
+ *
+ * Returns KTH_ERR_TIMEOUT if the job has not finished. Returns KTH_ERR_NOT_FOUND if the job never
+ * existed or has been removed. */
 KTH_API KTH_MUST enum kth_status kth_wait(struct kth_client *client, const struct kth_id *id,
                                           uint32_t wait_ms, struct kth_job **job_out);
 
@@ -548,97 +589,100 @@ KTH_API KTH_MUST enum kth_status kth_wait(struct kth_client *client, const struc
 
 struct kth_events_options {
     size_t size;
-    uint64_t cursor;   /* 0: from the oldest event that is kept; KTH_EVENTS_NOW; or a list's */
-    uint32_t limit;    /* of one list; 0: 1,000 */
-    uint32_t wait_ms;  /* how long to wait for an event if there is none; 0: do not wait */
-    const char *queue; /* only of this queue; NULL: any */
-    int state;         /* only moves into this state; 0: any */
-    struct kth_id job; /* only of this job; zero: any */
+    uint64_t cursor;   /* A list's cursor, KTH_EVENTS_NOW, or 0 for the oldest retained event. */
+    uint32_t limit;    /* Maximum number of events per list. 0: 1,000. */
+    uint32_t wait_ms;  /* How long to wait if there is no event. 0: do not wait. */
+    const char *queue; /* Only events in this queue. NULL: any. */
+    int state;         /* Only transitions to this state. 0: any. */
+    struct kth_id job; /* Only events of this job. Zero: any. */
 };
 
 KTH_API void kth_events_options_init(struct kth_events_options *options);
 
 struct kth_event {
-    uint64_t seq; /* rises by one from event to event of the cluster */
+    uint64_t seq; /* Cluster-wide sequence number, without gaps. */
     uint64_t at_ms;
     struct kth_id job;
-    const char *queue; /* "" if the queue was deleted since */
-    uint8_t event;     /* enum kth_job_event */
-    uint8_t from;      /* enum kth_job_state; 0: the job is new */
+    const char *queue; /* "" if the queue has since been deleted. */
+    uint8_t event;     /* enum kth_job_event. */
+    uint8_t from;      /* enum kth_job_state, or 0 for a new job. */
     uint8_t to;
 };
 
 struct kth_event_list {
-    size_t count; /* may be 0 before wait_ms is over: ask again with the cursor */
+    size_t count; /* Can be 0 before wait_ms has elapsed. Call again with the cursor. */
     struct kth_event *events;
-    uint64_t cursor; /* of the next list */
+    uint64_t cursor; /* Cursor for the next call. */
 };
 
-/* What happened to jobs after a cursor, the oldest event first. The cluster keeps the last
- * 262,144 events, and a cursor is valid as long as its events are kept, also after a fail-over.
- * To get each event at least once, continue with the cursor of the last list that you have
- * processed. KTH_ERR_BEHIND: the next events are no longer kept, and options->cursor is set to
- * the oldest one that is. */
+/* Fetches the job events after a cursor, oldest first. The cluster retains the last 262,144 events.
+ * A cursor stays valid while its events are retained, even across a failover. For at-least-once
+ * delivery, resume from the cursor of the last list that you processed.
+ *
+ * Returns KTH_ERR_BEHIND if the next events are no longer retained, and moves @options->cursor to
+ * the oldest retained event. */
 KTH_API KTH_MUST enum kth_status kth_events(struct kth_client *client,
                                             struct kth_events_options *options,
                                             struct kth_event_list **list_out);
 KTH_API void kth_event_list_free(struct kth_event_list *list);
 
-/* --- schedules: jobs made by the calendar --- */
+/* --- Schedules (cron jobs) --- */
 
-/* What happens to times of a schedule that were missed by more than a minute. */
+/* What a schedule does about occurrences that it missed by more than a minute. */
 enum kth_missed {
-    KTH_MISSED_SKIP = 0, /* no job is made for them */
-    KTH_MISSED_ONCE = 1, /* one job is made, for the latest */
-    KTH_MISSED_ALL = 2   /* a job is made for each of the latest 100 */
+    KTH_MISSED_SKIP = 0, /* Create no jobs. */
+    KTH_MISSED_ONCE = 1, /* Create one job, for the latest occurrence. */
+    KTH_MISSED_ALL = 2   /* Create a job for each of the latest 100 occurrences. */
 };
 
 struct kth_new_schedule {
-    size_t size;            /* of this struct; set by kth_new_schedule_init() */
-    const char *name;       /* 1 to 128 bytes of [A-Za-z0-9._:/-] */
-    const char *cron;       /* five fields, or @hourly, @daily, ... */
-    const char *zone;       /* "Europe/Berlin"; NULL: UTC */
-    uint8_t missed;         /* enum kth_missed; default: KTH_MISSED_ONCE */
-    bool skip_overlap;      /* make no job while the last one has not ended */
-    struct kth_new_job job; /* the job to make; its id, times, batch and out fields are ignored */
+    size_t size;            /* Set by kth_new_schedule_init(). */
+    const char *name;       /* 1 to 128 bytes of [A-Za-z0-9._:/-]. */
+    const char *cron;       /* Five cron fields, or @hourly, @daily, and so on. */
+    const char *zone;       /* Time zone, such as "Europe/Berlin". NULL: UTC. */
+    uint8_t missed;         /* enum kth_missed. Default: KTH_MISSED_ONCE. */
+    bool skip_overlap;      /* Skip an occurrence if the previous job has not finished. */
+    struct kth_new_job job; /* Job template. Its id, times, batch and output fields are ignored. */
 };
 
 KTH_API void kth_new_schedule_init(struct kth_new_schedule *schedule);
 
-/* Creates or changes a schedule; the same call again changes nothing. KTH_ERR_INVALID: a field
- * is out of range, the cron text cannot be read or never comes due, or the node does not know
- * the time zone; the words of the error say where. KTH_ERR_SCHEDULES: there are 10,000 already.
- * *@changed_out (may be NULL): whether this call changed something. */
+/* Creates or updates a schedule. The call is idempotent. Sets *@changed_out to whether anything
+ * changed, unless @changed_out is NULL.
+ *
+ * Returns KTH_ERR_INVALID if a field is out of range, the cron expression is malformed or never
+ * matches, or the node does not know the time zone. The error message identifies the problem.
+ * Returns KTH_ERR_SCHEDULES if there are already 10,000 schedules. */
 KTH_API KTH_MUST enum kth_status kth_schedule_set(struct kth_client *client,
                                                   const struct kth_new_schedule *schedule,
                                                   bool *changed_out);
 
-/* Deletes a schedule. The jobs that it made stay. KTH_ERR_NOT_FOUND: there is no schedule of
- * that name. */
+/* Deletes a schedule but keeps the jobs that it created. Returns KTH_ERR_NOT_FOUND if the schedule
+ * does not exist. */
 KTH_API KTH_MUST enum kth_status kth_schedule_delete(struct kth_client *client, const char *name);
 
-/* Pauses a schedule, or resumes it. A paused schedule makes no jobs, and does not make up for
- * them later. */
+/* Pauses or resumes a schedule. A paused schedule creates no jobs and does not catch up when it is
+ * resumed. */
 KTH_API KTH_MUST enum kth_status kth_schedule_pause(struct kth_client *client, const char *name,
                                                     bool paused);
 
-/* Makes a job of the schedule now, even if it is paused. *@id_inout is the id of the job; if it
- * is zero, the library makes one. A second call with the same id finds the job of the first.
- * @state_out may be NULL. */
+/* Enqueues a schedule's job now, even if the schedule is paused. *@id_inout is the job's id, which
+ * the library generates if it is zero. Repeating the call with the same id does not create a second
+ * job. @state_out may be NULL. */
 KTH_API KTH_MUST enum kth_status kth_schedule_run(struct kth_client *client, const char *name,
                                                   struct kth_id *id_inout, uint8_t *state_out);
 
 #define KTH_SCHEDULE_PAST 16
 
 struct kth_schedule_past {
-    uint64_t occurrence_ms; /* the time that was due; 0: run by hand */
-    uint64_t at_ms;         /* when the leader handled it */
-    struct kth_id job;      /* zero: none was made */
-    uint32_t missed;        /* how many times were missed, if that is the outcome */
-    uint8_t outcome;        /* for kth_schedule_outcome_text() */
+    uint64_t occurrence_ms; /* When the occurrence was due. 0: run manually. */
+    uint64_t at_ms;         /* When the leader handled the occurrence. */
+    struct kth_id job;      /* Zero if no job was created. */
+    uint32_t missed;        /* Number of missed occurrences, if that is the outcome. */
+    uint8_t outcome;        /* See kth_schedule_outcome_text(). */
 };
 
-/* Fixed English text: "ran", "missed", ...; never NULL. */
+/* Returns a static English name for @outcome, such as "ran" or "missed". Never returns NULL. */
 KTH_API const char *kth_schedule_outcome_text(int outcome);
 
 #define KTH_NEVER UINT64_MAX
@@ -652,216 +696,235 @@ struct kth_schedule {
     bool paused;
     uint64_t created_at_ms;
     uint64_t changed_at_ms;
-    uint64_t due_at_ms; /* 0: not planned yet, or paused; KTH_NEVER */
-    uint64_t jobs;      /* made so far */
+    uint64_t due_at_ms; /* Next occurrence, or KTH_NEVER. 0 if paused or not yet planned. */
+    uint64_t jobs;      /* Number of jobs created so far. */
     const char *queue;
     const char *worker;
-    struct kth_bytes args;    /* left out in a list of several */
-    struct kth_bytes options; /* tags, meta and unique key, as in struct kth_job */
+    struct kth_bytes args;    /* Omitted by kth_schedules(). */
+    struct kth_bytes options; /* Tags, metadata and unique key, as in struct kth_job. */
     uint16_t priority;
-    uint16_t max_attempts; /* 0: the queue's default, as below */
+    uint16_t max_attempts; /* 0 here or in lease_ms means the queue's default. */
     uint32_t lease_ms;
     uint32_t past_count;
-    struct kth_schedule_past past[KTH_SCHEDULE_PAST]; /* oldest first */
+    struct kth_schedule_past past[KTH_SCHEDULE_PAST]; /* Oldest first. */
 };
 
 struct kth_schedule_list {
     size_t count;
-    struct kth_schedule *schedules; /* by name */
-    char *cursor;                   /* of the next page; NULL: this was the last */
+    struct kth_schedule *schedules; /* Sorted by name. */
+    char *cursor;                   /* Cursor for the next page. NULL on the last page. */
 };
 
-/* A page of the schedules, without args; @cursor is NULL or from the page before. */
+/* Lists one page of schedules, without their arguments. @cursor is NULL or the previous page's
+ * cursor. */
 KTH_API KTH_MUST enum kth_status kth_schedules(struct kth_client *client, uint32_t limit,
                                                const char *cursor,
                                                struct kth_schedule_list **list_out);
 
-/* One schedule, with args: a list of one. KTH_ERR_NOT_FOUND. */
+/* Fetches one schedule with its arguments, as a one-element list. Returns KTH_ERR_NOT_FOUND if the
+ * schedule does not exist. */
 KTH_API KTH_MUST enum kth_status kth_schedule(struct kth_client *client, const char *name,
                                               struct kth_schedule_list **list_out);
 KTH_API void kth_schedule_list_free(struct kth_schedule_list *list);
 
-/* --- who works --- */
+/* --- Worker sessions --- */
 
-/* A session belongs to a handle that claims jobs. A handle whose threads claim at the same time
- * has several. */
+/* A session represents a handle that claims jobs. A handle has several sessions if its threads
+ * claim concurrently. */
 struct kth_session {
     struct kth_id id;
-    uint64_t number; /* later sessions have higher ones; the history of a job names it */
+    uint64_t number; /* Increases with each new session. Job histories refer to it. */
     const char *name;
     const char *host;
     uint32_t pid;
-    uint32_t ttl_ms; /* the session ends when it was silent for this time */
-    uint32_t leases; /* jobs that it holds */
+    uint32_t ttl_ms; /* The session expires after this long without contact. */
+    uint32_t leases; /* Number of jobs that the session holds. */
     uint64_t opened_at_ms;
 };
 
 struct kth_session_list {
     size_t count;
-    struct kth_session *sessions; /* the oldest first */
-    char *cursor;                 /* of the next page; NULL: this was the last */
+    struct kth_session *sessions; /* Oldest first. */
+    char *cursor;                 /* Cursor for the next page. NULL on the last page. */
 };
 
-/* A page of the sessions that are open, at most 1000. */
+/* Lists one page of at most 1000 open sessions. */
 KTH_API KTH_MUST enum kth_status kth_sessions(struct kth_client *client, uint32_t limit,
                                               const char *cursor,
                                               struct kth_session_list **list_out);
 KTH_API void kth_session_list_free(struct kth_session_list *list);
 
-/* What an operator has asked of the session at @index of a list from kth_sessions() (enum
- * kth_wish). Since 0.2.0. */
+/* Returns the control request (enum kth_wish) of the session at @index in a list from
+ * kth_sessions(). Since 0.2.0. */
 KTH_API int kth_session_wish(const struct kth_session_list *list, size_t index);
 
-/* Asks the worker of a session for @wish (enum kth_wish). The worker hears of it within 20 s. A
- * wish cannot be taken back: *@wish_out (may be NULL) is the one that holds now.
- * KTH_ERR_SESSION: there is no such session, or it has ended. KTH_ERR_VERSION: the cluster works
- * at feature level 1; the words of the error say what to do. Since 0.2.0. */
+/* Sends the control request @wish (enum kth_wish) to a session's worker, which receives it within
+ * 20 s. A control request cannot be withdrawn. Sets *@wish_out to the request now in effect, unless
+ * @wish_out is NULL.
+ *
+ * Returns KTH_ERR_SESSION if the session does not exist or has ended. Returns KTH_ERR_VERSION if
+ * the cluster is at feature level 1, with an error message that explains how to upgrade. Since
+ * 0.2.0. */
 KTH_API KTH_MUST enum kth_status
 kth_session_steer(struct kth_client *client, const struct kth_id *session, int wish, int *wish_out);
 
-/* --- batches: jobs that belong together, and one that is made when all of them have ended --- */
+/* --- Batches: groups of jobs, with a callback job that runs when all have finished --- */
 
-/* How a batch must end for its completion job to be made. */
+/* The batch outcome that triggers the callback job. */
 enum kth_batch_when {
-    KTH_BATCH_WHEN_ENDED = 0, /* any */
+    KTH_BATCH_WHEN_ENDED = 0, /* Success or failure. */
     KTH_BATCH_WHEN_SUCCEEDED = 1,
     KTH_BATCH_WHEN_FAILED = 2
 };
 
-/* Fixed English text: "ended", "succeeded", "failed"; never NULL. */
+/* Returns the static string "ended", "succeeded" or "failed". Never returns NULL. */
 KTH_API const char *kth_batch_when_text(int when);
 
 struct kth_new_batch {
-    size_t size;      /* of this struct; set by kth_new_batch_init() */
-    struct kth_id id; /* zero: the library makes one and writes it here before the first try */
-    const char *note; /* for people, at most 255 bytes; NULL: none */
-    uint32_t need;    /* how many members must be completed for it to succeed; 0: all */
-    /* The completion job: made when the batch ends, if it ends as `when` says. Without a worker
-     * there is none. Its id, times, batch and out fields are ignored. */
+    size_t size;      /* Set by kth_new_batch_init(). */
+    struct kth_id id; /* If zero, the library generates an id and stores it here before sending. */
+    const char *note; /* Description of at most 255 bytes. NULL: none. */
+    uint32_t need;    /* Number of members that must complete for the batch to succeed. 0: all. */
+    /* The callback job, which is enqueued if the batch finishes with the outcome given by `when`.
+     * Leave its `worker` NULL for no callback job. Its id, times, batch and output fields are
+     * ignored. */
     struct kth_new_job job;
-    struct kth_id outer;  /* a batch that this one and its job are members of; zero: none */
-    struct kth_id member; /* for a closed outer batch, as in struct kth_new_job */
+    struct kth_id outer;  /* Parent batch that this batch and its callback job join. Zero: none. */
+    struct kth_id member; /* Needed if the parent batch is closed. See struct kth_new_job. */
     uint64_t member_token;
-    uint8_t when; /* enum kth_batch_when; 0: however it ends, also if jobs failed */
+    uint8_t when; /* enum kth_batch_when. 0: any outcome, even if jobs failed. */
 };
 
 KTH_API void kth_new_batch_init(struct kth_new_batch *batch);
 
-/* Opens a batch. Until it is closed, jobs join it by their field `batch`, in any number of
- * calls. The same call again changes nothing. KTH_ERR_CONFLICT: the id belongs to another batch.
- * KTH_ERR_BATCHES: there are 100,000 already. KTH_ERR_LIMIT: there is no room for the completion
- * job, or batches are nested more than 8 deep. KTH_ERR_STATE: the outer batch is closed.
- * KTH_ERR_NOT_FOUND: there is no such outer batch. */
+/* Opens a batch. Until the batch is closed, any number of enqueue calls can add jobs by setting
+ * their `batch` field. The call is idempotent.
+ *
+ * Returns KTH_ERR_CONFLICT if the id belongs to a different batch, or KTH_ERR_BATCHES if there are
+ * already 100,000 batches. Returns KTH_ERR_LIMIT if the cluster has no capacity for the callback
+ * job or batches are nested more than 8 deep. Returns KTH_ERR_STATE if the parent batch is closed,
+ * or KTH_ERR_NOT_FOUND if it does not exist. */
 KTH_API KTH_MUST enum kth_status kth_batch_open(struct kth_client *client,
                                                 struct kth_new_batch *batch);
 
-/* The same for a batch that does not fail while members that failed can still be retried: it stays
- * closed, and succeeds when the last one is mended. It fails when so many of them were removed that
- * it cannot succeed any more. Since 0.3.0; needs feature level 3 (KTH_ERR_VERSION). */
+/* Opens a batch like kth_batch_open(), except that the batch waits for failed members to be
+ * retried. It stays closed instead of failing, and succeeds once the retried members complete. It
+ * fails only when so many failed members have been removed that success is impossible. Returns
+ * KTH_ERR_VERSION below feature level 3. Since 0.3.0. */
 KTH_API KTH_MUST enum kth_status kth_batch_open_patient(struct kth_client *client,
                                                         struct kth_new_batch *batch);
 
-/* Closes a batch: it takes no more members from outside, and ends when all its members have
- * ended. A second call changes nothing. */
+/* Closes a batch, so that only its own members can add jobs to it. The batch finishes when all of
+ * its members have finished. The call is idempotent. */
 KTH_API KTH_MUST enum kth_status kth_batch_close(struct kth_client *client,
                                                  const struct kth_id *id);
 
-/* Cancels a batch: it takes no more members and fails, and its completion job is not made.
- * Members that have not ended are cancelled; workers of those that run are asked to stop, as by
- * kth_cancel(). Batches within it go on. The library sends as many requests as are needed; a
- * second call changes nothing. KTH_ERR_STATE: the batch has ended without being cancelled. Since
- * 0.2.0; needs feature level 2 (KTH_ERR_VERSION). */
+/* Cancels a batch. The batch accepts no more members and fails without enqueuing its callback job.
+ * Waiting members are cancelled, and running members get a cancellation request, as with
+ * kth_cancel(). Nested batches continue. The call is idempotent and sends as many requests as
+ * needed.
+ *
+ * Returns KTH_ERR_STATE if the batch finished without being cancelled, or KTH_ERR_VERSION below
+ * feature level 2. Since 0.2.0. */
 KTH_API KTH_MUST enum kth_status kth_batch_cancel(struct kth_client *client,
                                                   const struct kth_id *id);
 
-/* Removes a batch that has ended. Without this call the cluster removes it after 7 days.
- * KTH_ERR_STATE: the batch has not ended. */
+/* Deletes a finished batch, which the cluster would otherwise remove after 7 days. Returns
+ * KTH_ERR_STATE if the batch has not finished. */
 KTH_API KTH_MUST enum kth_status kth_batch_delete(struct kth_client *client,
                                                   const struct kth_id *id);
 
 enum kth_batch_state {
     KTH_BATCH_OPEN = 1,
     KTH_BATCH_CLOSED = 2,
-    KTH_BATCH_SUCCEEDED = 3, /* in this state and the next the batch has ended */
+    KTH_BATCH_SUCCEEDED = 3, /* This state and the next are final. */
     KTH_BATCH_FAILED = 4
 };
 
-/* Fixed English text: "open", "closed", "succeeded", "failed"; never NULL. */
+/* Returns the static string "open", "closed", "succeeded" or "failed". Never returns NULL. */
 KTH_API const char *kth_batch_state_text(int state);
 
 #define KTH_BATCH_FAILURES 16
 
 struct kth_batch_failure {
-    struct kth_id id; /* of a job, or of an inner batch */
-    uint8_t state;    /* KTH_JOB_CANCELLED or _DISCARDED */
+    struct kth_id id; /* A job or a nested batch. */
+    uint8_t state;    /* KTH_JOB_CANCELLED or KTH_JOB_DISCARDED. */
 };
 
 struct kth_batch {
     struct kth_id id;
-    struct kth_id outer; /* zero: none */
-    struct kth_id job;   /* the completion job; zero: none, or the batch ended otherwise */
-    uint8_t state;       /* enum kth_batch_state */
-    uint32_t need;       /* UINT32_MAX: it was cancelled */
-    uint64_t members;    /* all that ever joined; the next three count those that have ended */
-    uint64_t completed;  /* with inner batches that succeeded; failed ones count as discarded */
+    struct kth_id outer; /* The parent batch. Zero: none. */
+    /* The callback job. Zero if there is none or the outcome did not trigger it. */
+    struct kth_id job;
+    uint8_t state;    /* enum kth_batch_state. */
+    uint32_t need;    /* UINT32_MAX if the batch was cancelled. */
+    uint64_t members; /* All members ever added. The next three fields count finished members. */
+    /* A nested batch counts as completed if it succeeded, and as discarded if it failed. */
+    uint64_t completed;
     uint64_t cancelled;
     uint64_t discarded;
     uint64_t opened_at_ms;
     uint64_t closed_at_ms;
     uint64_t ended_at_ms;
     const char *note;
-    const char *queue; /* of its job; "" if there is none, like the worker */
+    /* The callback job's queue. Both queue and worker are "" if there is no callback job. */
+    const char *queue;
     const char *worker;
     uint32_t failed_count;
-    struct kth_batch_failure failed[KTH_BATCH_FAILURES]; /* the latest, oldest first */
-    uint8_t when;                                        /* enum kth_batch_when */
+    struct kth_batch_failure failed[KTH_BATCH_FAILURES]; /* The latest failures, oldest first. */
+    uint8_t when;                                        /* enum kth_batch_when. */
 };
 
 struct kth_batch_list {
     size_t count;
-    struct kth_batch *batches; /* the youngest first */
-    char *cursor;              /* of the next page; NULL: this was the last */
+    struct kth_batch *batches; /* Newest first. */
+    char *cursor;              /* Cursor for the next page. NULL on the last page. */
 };
 
-/* A page of all batches; @cursor is NULL or from the page before. */
+/* Lists one page of batches. @cursor is NULL or the previous page's cursor. */
 KTH_API KTH_MUST enum kth_status kth_batches(struct kth_client *client, uint32_t limit,
                                              const char *cursor, struct kth_batch_list **list_out);
 
-/* One batch: a list of one. KTH_ERR_NOT_FOUND. */
+/* Fetches one batch, as a one-element list. Returns KTH_ERR_NOT_FOUND if the batch does not
+ * exist. */
 KTH_API KTH_MUST enum kth_status kth_batch(struct kth_client *client, const struct kth_id *id,
                                            struct kth_batch_list **list_out);
 
-/* Blocks until the batch has ended, but at most for @wait_ms. A fail-over does not interrupt it.
- * KTH_ERR_TIMEOUT: the batch has not ended. */
+/* Waits up to @wait_ms for a batch to finish. The wait continues across failovers. Returns
+ * KTH_ERR_TIMEOUT if the batch has not finished. */
 KTH_API KTH_MUST enum kth_status kth_batch_wait(struct kth_client *client, const struct kth_id *id,
                                                 uint32_t wait_ms, struct kth_batch_list **list_out);
-/* A page of the jobs of a batch, like kth_find(), but in all queues and states, one after the
- * other. KTH_ERR_NOT_FOUND. Since 0.2.0; needs feature level 2 (KTH_ERR_VERSION). */
+/* Lists one page of a batch's jobs. Works like kth_find(), but scans every queue and state in turn.
+ * Returns KTH_ERR_NOT_FOUND if the batch does not exist, or KTH_ERR_VERSION below feature level 2.
+ * Since 0.2.0. */
 KTH_API KTH_MUST enum kth_status kth_batch_jobs(struct kth_client *client, const struct kth_id *id,
                                                 uint32_t limit, const char *cursor,
                                                 struct kth_job_list **list_out);
 KTH_API void kth_batch_list_free(struct kth_batch_list *list);
 
 enum kth_before_kind {
-    KTH_BEFORE_NOTHING = 0, /* the job follows no others; or their batch was removed */
-    KTH_BEFORE_BATCH = 1,   /* the job was made when a batch ended; `jobs` are its members */
-    /* `jobs` are those that the job waited for, or the members of a batch that the user may not
-     * see. */
+    KTH_BEFORE_NOTHING = 0, /* The job has no upstream jobs, or their batch was removed. */
+    KTH_BEFORE_BATCH = 1,   /* The job is a callback job, and `jobs` are the batch's members. */
+    /* `jobs` are the job's dependencies, or the members of a batch that the user is not permitted
+     * to see. */
     KTH_BEFORE_JOBS = 2
 };
 
 struct kth_before {
-    int kind; /* enum kth_before_kind */
-    /* How many jobs are missing, because they were removed, or because the user may not inspect
-     * their queues. The last page has the exact number. */
+    int kind; /* enum kth_before_kind. */
+    /* Number of jobs that are missing because they were removed or the user is not permitted to
+     * inspect their queues. The number is exact on the last page. */
     uint64_t gone;
-    struct kth_batch_list *batch; /* with KTH_BEFORE_BATCH a list of one, else NULL */
-    struct kth_job_list *jobs;    /* with their results and errors, without their arguments */
+    struct kth_batch_list *batch; /* A one-element list with KTH_BEFORE_BATCH, otherwise NULL. */
+    struct kth_job_list *jobs;    /* With results and errors, but without arguments. */
 };
 
-/* A page of the jobs that came before the job @id: the members of the batch whose completion job
- * it is, or the jobs that it waited for. @cursor is NULL or from the page before. KTH_ERR_NOT_FOUND.
- * Since 0.3.0; the leader must run that release, too (KTH_ERR_FORMAT). */
+/* Lists one page of the upstream jobs of job @id, with their results. For a callback job these are
+ * the batch's members. For any other job they are its dependencies. @cursor is NULL or the previous
+ * page's cursor.
+ *
+ * Returns KTH_ERR_NOT_FOUND if the job does not exist, or KTH_ERR_FORMAT if the leader runs a
+ * release before 0.3.0. Since 0.3.0. */
 KTH_API KTH_MUST enum kth_status kth_before(struct kth_client *client, const struct kth_id *id,
                                             uint32_t limit, const char *cursor,
                                             struct kth_before **before_out);
@@ -881,36 +944,38 @@ struct kth_stats {
     uint64_t lease_ms;
     uint64_t state_bytes;
     uint64_t digest;
-    uint32_t level;       /* feature level on which all nodes have agreed */
-    uint32_t level_known; /* highest feature level that the answering node knows */
+    uint32_t level;       /* The cluster's current feature level. */
+    uint32_t level_known; /* The highest feature level that the responding node supports. */
 };
 
-/* Gets the counts of the whole cluster. */
+/* Fetches cluster-wide statistics. */
 KTH_API KTH_MUST enum kth_status kth_stats(struct kth_client *client, struct kth_stats *stats_out);
 
-/* Raises the feature level for good. A node whose release does not know the level ends and
- * cannot start again: first ask each node for its level_known. *@level_out (may be NULL) is the
- * level afterwards. */
+/* Raises the feature level permanently. A node that does not support the new level exits and cannot
+ * restart, so check each node's level_known first. Sets *@level_out to the resulting level, unless
+ * @level_out is NULL. */
 KTH_API KTH_MUST enum kth_status kth_upgrade(struct kth_client *client, uint32_t level,
                                              uint32_t *level_out);
 
-/* Takes the next bytes of a backup. Return 0 to go on; anything else ends the backup. */
+/* Receives the next chunk of a backup. Return 0 to continue, or any other value to abort. */
 typedef int kth_backup_sink(void *context, const void *bytes, size_t size);
 
-/* Gets the whole state of the cluster, while it serves clients, as bytes for `kathikond
- * --restore`. The state is that of a log entry at or after @index (0: a recent one; kth_stats()
- * gives the newest). *@index_out (may be NULL) is that entry. It comes from the node that the
- * handle is connected to, or else from a random one: to spare the leader, use a new handle.
+/* Streams a backup of the cluster's state to @sink, for use with `kathikond --restore`. The cluster
+ * keeps serving clients. The backup reflects a log entry at or after @index. Pass 0 for a recent
+ * entry, or the applied_index from kth_stats() for the newest. Sets *@index_out to that entry's
+ * index, unless @index_out is NULL. The backup comes from the connected node, or from a random node
+ * if the handle is not connected. Use a new handle to avoid always loading the leader.
  *
- * If @index came from the last kth_stats() on this handle, only nodes of that cluster are used.
- * If the handle lists a cluster that `kathikond --force-new-cluster` created and the cluster that
- * it replaced, only the new one is used. A fenced-off node serves a backup only after
+ * If @index came from this handle's last kth_stats(), only nodes of that cluster are used. If the
+ * handle lists both a cluster created by `kathikond --force-new-cluster` and the cluster that it
+ * replaced, only the new cluster is used. A fenced-off node serves a backup only after
  * kth_client_set_stale().
  *
- * The call blocks until everything has come. KTH_ERR_TIMEOUT: there was no progress for the
- * handle's timeout. KTH_ERR_CONFLICT: @index came from a replaced cluster, or no listed node
- * belongs to its cluster. KTH_ERR_NOT_FOUND: the node went away half-way; begin again from the
- * first byte. KTH_ERR_IO: @sink ended the backup. */
+ * Blocks until the backup is complete. Returns KTH_ERR_TIMEOUT if there is no progress within the
+ * handle's timeout. Returns KTH_ERR_CONFLICT if @index came from a replaced cluster, or if no
+ * listed node belongs to its cluster. Returns KTH_ERR_NOT_FOUND if the node became unavailable
+ * during the transfer, in which case you must start over. Returns KTH_ERR_IO if @sink aborted the
+ * backup. */
 KTH_API KTH_MUST enum kth_status kth_backup(struct kth_client *client, uint64_t index,
                                             kth_backup_sink *sink, void *context,
                                             uint64_t *index_out);
@@ -918,9 +983,9 @@ KTH_API KTH_MUST enum kth_status kth_backup(struct kth_client *client, uint64_t 
 struct kth_member {
     uint64_t id;
     bool voter;
-    bool standby; /* has no vote for good; other members get one once they have the log */
+    bool standby; /* A permanent non-voter. Other members become voters once they have caught up. */
     bool leader;
-    bool self; /* the node that answered */
+    bool self; /* The node that responded. */
     bool connected;
     uint64_t term;
     uint64_t last_index;
@@ -935,48 +1000,55 @@ struct kth_member_list {
     struct kth_member *members;
 };
 
-/* What one node knows of the cluster: the first that answers, leader or not. */
+/* Lists the cluster's members as seen by the first node that responds, which need not be the
+ * leader. */
 KTH_API KTH_MUST enum kth_status kth_cluster(struct kth_client *client,
                                              struct kth_member_list **list_out);
 KTH_API void kth_member_list_free(struct kth_member_list *list);
 
-/* Changes of the cluster itself, for operators. The leader makes one change at a time:
- * KTH_ERR_BUSY while another is in progress. After any failure the same call may be repeated: if
- * the change was made already, the answer is KTH_OK, and *@changed_out (may be NULL) is false.
- * kth_client_error() says why a change was refused. */
+/* Cluster administration. The leader makes one change at a time, and these functions return
+ * KTH_ERR_BUSY while another change is in progress. They are safe to retry after any failure. If
+ * the change was already made, they return KTH_OK and set *@changed_out to false. @changed_out may
+ * be NULL. kth_client_error() explains why a change was rejected. */
 
-/* Makes node @id a member, which the other nodes reach at @address ("host:port"). The node must
- * run there with `join = yes` and an empty data folder. It gets a vote by itself once it has the
- * log (see kth_cluster()). KTH_ERR_EXISTS: the node is a member at another address, or another
- * member has this address. KTH_ERR_TIMEOUT: the node does not answer. KTH_ERR_REFUSED: it
- * belongs to another cluster. */
+/* Adds node @id to the cluster. @address ("host:port") is where the other nodes reach it. The node
+ * must be running there with `join = yes` and an empty data directory. It becomes a voter
+ * automatically once it has caught up with the log (see kth_cluster()).
+ *
+ * Returns KTH_ERR_EXISTS if the node is a member at another address or another member has this
+ * address. Returns KTH_ERR_TIMEOUT if the node does not respond, or KTH_ERR_REFUSED if it belongs
+ * to another cluster. */
 KTH_API KTH_MUST enum kth_status kth_cluster_add(struct kth_client *client, uint64_t id,
                                                  const char *address, bool *changed_out);
 
-/* Removes node @id from the cluster. If it leads, it hands over leadership first. KTH_ERR_STATE:
- * no other node has a vote. KTH_ERR_TIMEOUT: too few of the other nodes are up. */
+/* Removes node @id from the cluster. If the node is the leader, it transfers leadership first.
+ * Returns KTH_ERR_STATE if it is the only voter, or KTH_ERR_TIMEOUT if too few other nodes are
+ * up. */
 KTH_API KTH_MUST enum kth_status kth_cluster_remove(struct kth_client *client, uint64_t id,
                                                     bool *changed_out);
 
-/* Takes member @id in again after it has lost its data folder, or was set up anew at another
- * @address. Once the node answers there, it is removed and added in one step. */
+/* Readmits member @id after it has lost its data directory or was reinstalled at a new @address.
+ * Once the node responds at that address, it is removed and added again in one step. */
 KTH_API KTH_MUST enum kth_status kth_cluster_replace(struct kth_client *client, uint64_t id,
                                                      const char *address, bool *changed_out);
 
-/* With @voter false, member @id becomes a standby: it has all data and serves clients, but no
- * majority needs it. If it leads, it hands over leadership first. With true, it gets a vote once
- * it has the log. KTH_ERR_STATE: no other node has a vote. KTH_ERR_NOT_FOUND: the node is not a
+/* Changes the role of member @id. If @voter is false, the member becomes a standby, which
+ * replicates all data and serves clients but does not count toward a majority. A leader transfers
+ * leadership first. If @voter is true, the member becomes a voter once it has caught up with the
+ * log.
+ *
+ * Returns KTH_ERR_STATE if the member is the only voter, or KTH_ERR_NOT_FOUND if the node is not a
  * member. */
 KTH_API KTH_MUST enum kth_status kth_cluster_role(struct kth_client *client, uint64_t id,
                                                   bool voter, bool *changed_out);
 
-/* Hands leadership to node @id; 0: to the other node that has most of the log.
- * KTH_ERR_NOT_FOUND: the node is not a member. KTH_ERR_TIMEOUT: the node could not take over,
- * and the leader stays. */
+/* Transfers leadership to node @id, or to the most up-to-date follower if @id is 0. Returns
+ * KTH_ERR_NOT_FOUND if the node is not a member. Returns KTH_ERR_TIMEOUT if the node could not take
+ * over, in which case the leader is unchanged. */
 KTH_API KTH_MUST enum kth_status kth_cluster_transfer(struct kth_client *client, uint64_t id,
                                                       bool *changed_out);
 
-/* Makes the leader take a snapshot now, so that the log before it can be removed. */
+/* Makes the leader take a snapshot now, so that older log entries can be removed. */
 KTH_API KTH_MUST enum kth_status kth_cluster_snapshot(struct kth_client *client, bool *changed_out);
 
 #ifdef __cplusplus

@@ -1,19 +1,24 @@
-/* worker.h - a worker: it claims jobs of some queues and runs a handler for each, in threads.
+/* worker.h - A multithreaded worker that claims jobs and runs a handler for each.
  *
- * kth_worker_run() claims as many jobs as there are free threads, and gives each job to the
- * handler for its worker name. It reports the outcome of a job until the cluster has answered,
- * and renews all leases with one message. The next claim is sent directly after a report,
- * without waiting for its answer, so a busy worker waits for the cluster once for each job. A
- * handler can ask whether a cancel was requested, and whether its lease is lost. A lease is lost
- * when the cluster says so, or when its time is over and no node can be reached. The worker then
- * drops the outcome, because another worker may have the job.
+ * kth_worker_run() claims one job per free thread and passes each job to the handler registered for
+ * its task name (the job's `worker` field). A struct kth_task represents one running job. The
+ * worker retries each outcome report until the cluster responds, and renews all leases with one
+ * heartbeat. It sends the next claim right after a report, without waiting for the response, so a
+ * busy worker needs one round trip per job.
  *
- * Threads: handlers run in threads of the worker, several at once. Call kth_task_...() in the
- * thread of the handler; other threads may call kth_task_cancelled(), kth_task_lost() and
- * kth_task_grace_ms() while the handler runs. While kth_worker_run() runs, only
- * kth_worker_stop() and kth_worker_stop_within() may be called; signal handlers may call them.
- * Processes: a worker belongs to the process that runs it; a child of fork() may close its copy.
- * Times are ms. Since 0.1.0. */
+ * A handler can check whether cancellation was requested and whether its lease is lost. A lease is
+ * lost when the cluster reports so, or when the lease expires while no node is reachable. The
+ * worker then discards the outcome, because another worker may have the job.
+ *
+ * Threads: handlers run concurrently on the worker's threads. Call the kth_task_...() functions on
+ * the handler's thread. While the handler runs, other threads may call kth_task_cancelled(),
+ * kth_task_lost() and kth_task_grace_ms(). During kth_worker_run(), the only worker functions that
+ * may be called are kth_worker_stop() and kth_worker_stop_within(). Both are safe in signal
+ * handlers.
+ *
+ * Processes: a worker belongs to the process that runs it. A child of fork() may close its copy.
+ *
+ * Times are in milliseconds. Since 0.1.0. */
 #ifndef KATHIKON_WORKER_H
 #define KATHIKON_WORKER_H
 
@@ -26,139 +31,150 @@ extern "C" {
 struct kth_worker;
 struct kth_task;
 
-/* Runs one job. When the handler returns, the job is completed, unless the handler called
- * kth_task_fail(), kth_task_snooze() or kth_task_release(). If the handler ends its thread, the
- * attempt has failed, and the worker goes on. If the process ends, the attempts of its jobs have
- * failed: at once if kathikon(1) is in the PATH (see kth_worker_run()), else when their leases are
- * over. C++: no exception may leave a handler. */
+/* Runs one job. When the handler returns, the job is completed unless the handler called
+ * kth_task_fail(), kth_task_snooze() or kth_task_release(). If the handler exits its thread, the
+ * attempt fails and the worker continues.
+ *
+ * If the process dies, its running attempts fail. They fail immediately if kathikon(1) is in the
+ * PATH (see kth_worker_run()), and otherwise when their leases expire. In C++, exceptions must not
+ * escape a handler. */
 typedef void kth_handler(struct kth_task *task, void *data);
 
 struct kth_worker_options {
-    size_t size;               /* of this struct; set by kth_worker_options_init() */
-    const char *nodes;         /* as in struct kth_client_options */
-    const char *name;          /* shown to operators; NULL: the program's */
-    const char *const *queues; /* NULL: "default" */
-    const uint16_t *weights;   /* as in struct kth_claim_options; NULL: strict order */
+    size_t size;               /* Set by kth_worker_options_init(). */
+    const char *nodes;         /* See struct kth_client_options. */
+    const char *name;          /* Shown to operators. NULL: the program's name. */
+    const char *const *queues; /* NULL: "default". */
+    const uint16_t *weights;   /* See struct kth_claim_options. NULL: strict order. */
     size_t queue_count;
-    uint32_t concurrency; /* handlers at once: 4; at most 256 */
-    uint32_t lease_ms;    /* 0: each job's own */
-    uint32_t grace_ms;    /* how long handlers may go on when the worker stops: 25,000 */
-    const char *tls_ca;   /* as in struct kth_client_options, like the next two */
+    uint32_t concurrency; /* Number of concurrent handlers, at most 256. Default: 4. */
+    uint32_t lease_ms;    /* 0: each job's own lease time. */
+    uint32_t grace_ms;    /* How long handlers may keep running at shutdown. Default: 25,000. */
+    const char *tls_ca;   /* For the three TLS files, see struct kth_client_options. */
     const char *tls_cert;
     const char *tls_key;
 };
 
 KTH_API void kth_worker_options_init(struct kth_worker_options *options);
 
-/* Makes a worker without connecting. Names are copied. Codes as kth_client_open(), and
- * KTH_ERR_INVALID: an option is out of range, or the name of a queue is not valid. After an
- * error *@error_out (may be NULL) explains it. */
+/* Creates a worker without connecting. Names are copied. Returns the same codes as
+ * kth_client_open(), and KTH_ERR_INVALID if an option is out of range or a queue name is invalid.
+ * On error, *@error_out points to a message. @error_out may be NULL. */
 KTH_API KTH_MUST enum kth_status kth_worker_open(const struct kth_worker_options *options,
                                                  struct kth_worker **worker_out,
                                                  const char **error_out);
 
-/* Gives jobs with the worker name @name to @handler. With @time_limit_ms > 0, an attempt that
- * takes longer has failed; its task is then lost, and another thread takes its place until the
- * handler returns. A job without a handler goes back for 10 s, since other workers may have one;
- * it fails when this worker has met its name for 10 minutes. KTH_ERR_EXISTS, KTH_ERR_LIMIT (64
- * handlers), KTH_ERR_INVALID: the name is empty or longer than 255 bytes. */
+/* Registers @handler for jobs with the task name @name. If @time_limit_ms is positive, an attempt
+ * that takes longer fails and kth_task_lost() becomes true. A new thread then replaces the blocked
+ * one.
+ *
+ * A job without a handler is requeued with a 10 s delay, because another worker may have a handler
+ * for it. Such jobs start to fail 10 minutes after this worker first saw their task name.
+ *
+ * Returns KTH_ERR_EXISTS if @name already has a handler, KTH_ERR_LIMIT if there are already 64
+ * handlers, or KTH_ERR_INVALID if @name is empty or longer than 255 bytes. */
 KTH_API KTH_MUST enum kth_status kth_worker_handle(struct kth_worker *worker, const char *name,
                                                    kth_handler *handler, void *data,
                                                    uint32_t time_limit_ms);
 
-/* Gives all jobs whose worker name has no handler of its own to @handler. KTH_ERR_EXISTS. Since
- * 0.2.0. */
+/* Registers @handler as the fallback for all task names without their own handler. Returns
+ * KTH_ERR_EXISTS if there is already a fallback. Since 0.2.0. */
 KTH_API KTH_MUST enum kth_status kth_worker_handle_others(struct kth_worker *worker,
                                                           kth_handler *handler, void *data,
                                                           uint32_t time_limit_ms);
 
-/* Lets kth_worker_run() return by itself after @jobs_max jobs, or when no job has come for
- * @idle_ms; 0: no such end. Call this before kth_worker_run(). Since 0.2.0. */
+/* Makes kth_worker_run() return after @jobs_max jobs, or after @idle_ms without a job. 0 disables
+ * the respective limit. Call this function before kth_worker_run(). Since 0.2.0. */
 KTH_API void kth_worker_end_after(struct kth_worker *worker, uint64_t jobs_max, uint64_t idle_ms);
 
-/* Receives messages for people while kth_worker_run() runs: that no node answers (at most every
- * 5 s), that the cluster refused the outcome of a job, or that a job has no handler. Threads of
- * the worker call it, possibly several at once. */
+/* Receives log messages during kth_worker_run(). The worker logs when no node responds (at most
+ * every 5 s), when the cluster rejects a job's outcome, and when a job has no handler. Several of
+ * the worker's threads may call the listener concurrently. */
 typedef void kth_worker_listener(void *data, const char *words);
 
-/* Sets the listener. Call this before kth_worker_run(). Since 0.2.0. */
+/* Sets the listener. Call this function before kth_worker_run(). Since 0.2.0. */
 KTH_API void kth_worker_listen(struct kth_worker *worker, kth_worker_listener *listener,
                                void *data);
 
-/* Like kth_client_set_token() and kth_client_set_token_file(). Call them before
- * kth_worker_run(). Since 0.2.0. */
+/* Set the access token, like kth_client_set_token() and kth_client_set_token_file(). Call these
+ * functions before kth_worker_run(). Since 0.2.0. */
 KTH_API KTH_MUST enum kth_status kth_worker_set_token(struct kth_worker *worker, const char *token);
 KTH_API KTH_MUST enum kth_status kth_worker_set_token_file(struct kth_worker *worker,
                                                            const char *path);
 
-/* Runs jobs until kth_worker_stop(). Then it claims no more jobs, waits grace_ms for handlers
- * that run, and gives the remaining jobs back, so that other workers run them at once. Call it
- * once for each worker. KTH_OK: every handler has returned. KTH_ERR_BUSY: some handlers have not
- * returned; their jobs were given back. Other codes say why the worker cannot go on:
- * KTH_ERR_VERSION, KTH_ERR_REFUSED, KTH_ERR_INVALID: the cluster refused its first claim, or all
- * claims for a minute; KTH_ERR_NOMEM: no thread; KTH_ERR_TIMEOUT: as many handlers as there are
- * places exceeded their time limit, and did not return for a minute. If the cluster is away, the
- * worker waits for it.
- * If kathikon(1) is in the PATH, this call starts it as a keeper: a process that fails the jobs of
- * the worker if this process dies, and ends with the worker. The program gets one child for that,
- * which ends at once and which the library reaps. Programs with rights of their own (setuid) have
- * no keeper. */
+/* Runs jobs until kth_worker_stop() is called, then shuts down gracefully. The worker stops
+ * claiming, waits up to grace_ms for running handlers, and requeues the remaining jobs so that
+ * other workers can run them immediately. If the cluster is unreachable, the worker waits for
+ * it. Call this function only once per worker.
+ *
+ * Returns KTH_OK if every handler has returned, or KTH_ERR_BUSY if some are still running and
+ * their jobs were requeued. Returns KTH_ERR_VERSION, KTH_ERR_REFUSED or KTH_ERR_INVALID if the
+ * cluster rejected the first claim, or rejected all claims for a minute. Returns KTH_ERR_NOMEM
+ * if a thread cannot be created. Returns KTH_ERR_TIMEOUT if `concurrency` handlers exceeded
+ * their time limit and none of them returned within a minute.
+ *
+ * If kathikon(1) is in the PATH, this function starts it as a watchdog process. The watchdog
+ * fails the worker's jobs if this process dies, and exits with the worker. Starting it creates
+ * one child process, which exits immediately and is reaped by the library. Setuid programs get
+ * no watchdog. */
 KTH_API KTH_MUST enum kth_status kth_worker_run(struct kth_worker *worker);
 
-/* Explains why the last call did not return KTH_OK; "" if it did. kth_worker_open() does not
- * count. */
+/* Returns the error message of the last call, or "" if that call returned KTH_OK. Errors from
+ * kth_worker_open() are not included. */
 KTH_API const char *kth_worker_error(const struct kth_worker *worker);
 
-/* Tells a worker to stop. Async-signal-safe. A worker that waits for jobs notices within a
+/* Starts a graceful shutdown. Async-signal-safe. A worker that is waiting for jobs notices within a
  * second. */
 KTH_API void kth_worker_stop(struct kth_worker *worker);
 
-/* The same with another grace time, which ends @grace_ms from now. A further call can only
- * shorten it; with 0 the jobs that run go back at once. Since 0.2.0. */
+/* Starts a graceful shutdown with a grace period that ends @grace_ms from now. Later calls can only
+ * shorten the period. With 0, running jobs are requeued immediately. Since 0.2.0. */
 KTH_API void kth_worker_stop_within(struct kth_worker *worker, uint32_t grace_ms);
 
-/* Waits for handlers that have not returned, ends the session and frees the worker. NULL is
- * fine. */
+/* Waits for any handlers that are still running, ends the session and frees the worker. Does
+ * nothing if @worker is NULL. */
 KTH_API void kth_worker_close(struct kth_worker *worker);
 
-/* The job of a task. It is valid until the handler returns. */
+/* Returns the job that the handler is running. The job is valid until the handler returns. */
 KTH_API const struct kth_claimed *kth_task_job(const struct kth_task *task);
 
-/* True if somebody asked to cancel the job: stop soon, and call kth_task_fail() with
- * confirm_cancel. */
+/* Returns true if cancellation of the job was requested. The handler should stop soon and call
+ * kth_task_fail() with confirm_cancel set. */
 KTH_API bool kth_task_cancelled(const struct kth_task *task);
 
-/* True if this worker has lost the job: stop now. */
+/* Returns true if this worker has lost the job's lease. The handler should stop immediately. */
 KTH_API bool kth_task_lost(const struct kth_task *task);
 
-/* The rest of the grace time; UINT32_MAX while nobody has told the worker to stop. Since 0.2.0. */
+/* Returns the remaining grace period, or UINT32_MAX if the worker is not shutting down. Since
+ * 0.2.0. */
 KTH_API uint32_t kth_task_grace_ms(const struct kth_task *task);
 
-/* Sets the result with which the job will be completed; it is copied. KTH_ERR_TOO_LARGE: over 64
- * KiB. KTH_ERR_NOMEM. */
+/* Sets the job's result, which is copied. Returns KTH_ERR_TOO_LARGE if the result exceeds 64 KiB,
+ * or KTH_ERR_NOMEM. */
 KTH_API KTH_MUST enum kth_status kth_task_result(struct kth_task *task, const void *result,
                                                  size_t result_size);
 
-/* Reports the progress of the job, for people: @percent up to 100, and @note (may be NULL; cut
- * after 255 bytes). The worker sends the latest report within about a second. */
+/* Reports the job's progress. @percent is at most 100. @note may be NULL and is truncated to 255
+ * bytes. The worker sends the latest report within about a second. */
 KTH_API void kth_task_progress(struct kth_task *task, uint8_t percent, const char *note);
 
-/* Makes this a failed attempt. @reason may be NULL; it is copied, up to the length that the
- * cluster keeps. @options may be NULL; its own reason is ignored. */
+/* Marks the attempt as failed. @reason may be NULL. It is copied and truncated to the length that
+ * the cluster stores. @options may be NULL, and its reason field is ignored. */
 KTH_API void kth_task_fail(struct kth_task *task, const char *reason,
                            const struct kth_fail_options *options);
 
-/* Gives the job back, to run again after @delay_ms (> 0). This does not count as an attempt. */
+/* Requeues the job to run after @delay_ms, which must be positive. This does not count as an
+ * attempt. */
 KTH_API void kth_task_snooze(struct kth_task *task, uint64_t delay_ms);
 
-/* Gives the job back because this worker cannot run it now. It runs elsewhere, this does not
- * count as an attempt, and the worker backs off as with kth_task_back_off(). Since 0.2.0. */
+/* Requeues the job for another worker because this worker cannot run it now. This does not count as
+ * an attempt. The worker backs off, as with kth_task_back_off(). Since 0.2.0. */
 KTH_API void kth_task_release(struct kth_task *task);
 
-/* Says that this machine is in trouble rather than the job, for example because a program is
- * missing. The worker claims nothing for a second, and then a single job to try. If that handler
- * calls this too, the pause doubles, up to a minute. A handler that returns without this call
- * ends the pauses. The outcome of the job stays the same. Since 0.2.0. */
+/* Reports a problem with this machine rather than with the job, such as a missing program. The
+ * worker stops claiming for a second and then claims a single job as a probe. If that job's handler
+ * also calls this function, the pause doubles, up to a minute. The backoff ends when a handler
+ * returns without calling this function. The job's outcome is not affected. Since 0.2.0. */
 KTH_API void kth_task_back_off(struct kth_task *task);
 
 #ifdef __cplusplus
