@@ -1,17 +1,17 @@
-# Makes the pages of section 3 from the headers of the library, so that both say the same:
+# Generates the section 3 man pages from the library's headers:
 #
-#   awk -v to=FOLDER -f client/man/pages.awk client/man/pages.txt HEADER...
+#   awk -v to=DIRECTORY -f client/man/pages.awk client/man/pages.txt HEADER...
 #
-# A page has the prototypes, what the comments say of each function, and the types; FOLDER/links has a line for each
-# further name of a page, FOLDER/functions the name of each function. Fails, and says why, if a function or type stands on no page or on two, has no words, or is
-# not there.
+# Each page contains prototypes, function comments and types. DIRECTORY/links lists the aliases of
+# each page, and DIRECTORY/functions lists all functions. Fails if a function or type is on no page
+# or on two, if a function has no comment, or if pages.txt lists an undeclared name.
 
 function bad(text) {
   print text > "/dev/stderr"
   failed = 1
 }
 
-# ---- Headers: every declaration with the comment above it ----
+# ---- Parsing declarations and their comments ----
 
 function text_of(line) {
   sub(/^[ \t]*\/?\*+\/?[ \t]?/, "", line)
@@ -19,7 +19,7 @@ function text_of(line) {
   return line
 }
 
-# A new declaration NAME; kind: function, type or struct. Without a comment of its own it shares the one above.
+# Records a function, type or struct. Adjacent declarations share the preceding comment.
 function declare(name, as, lines) {
   if (name in kind) {
     bad(FILENAME ": " name " is declared twice")
@@ -66,6 +66,7 @@ held == "" && (in_comment || /^\/\*/) {
     comment_no++
   }
   if (text_of($0) != "") comment = comment (comment == "" ? "" : " ") text_of($0)
+  else if (/^ \*$/) comment = comment " .Pp"
   in_comment = !/\*\/[ \t]*$/
   next
 }
@@ -94,8 +95,13 @@ function escape(text) {
   return text ~ /^[.']/ ? "\\&" text : text
 }
 
-# One word of a comment: names of functions, arguments and codes are marked as such.
+# Writes one word of a comment, with markup for functions, arguments and constants.
 function put_word(word,    open, close_, core, macro) {
+  if (word == ".Pp") { # an empty line in the comment
+    flush_line()
+    put(word)
+    return
+  }
   core = word
   if (match(core, /^\(+/)) {
     open = substr(core, 1, RLENGTH)
@@ -104,7 +110,7 @@ function put_word(word,    open, close_, core, macro) {
   if (match(core, /[.,:;)]+$/) && core !~ /\(\)$/) {
     close_ = substr(core, RSTART)
     core = substr(core, 1, RSTART - 1)
-    if (core ~ /\($/) { # of "kth_get(),"
+    if (core ~ /\($/) { # as in "kth_get(),"
       core = core ")"
       close_ = substr(close_, 2)
     }
@@ -164,13 +170,13 @@ function words_of(name) {
     told[group[name]] = 1
     return words[name]
   }
-  if (name ~ /_init$/) return "Sets the size, and every field to its default. Call it before you set a field."
-  if (name ~ /_free$/) return "Frees the result of a call. NULL is fine."
+  if (name ~ /_init$/) return "Initializes the struct with its size and default values. Call this function before setting any field."
+  if (name ~ /_free$/) return "Frees the result of a call. Accepts NULL."
   bad(header[name] ": " name "() has no comment")
   return ""
 }
 
-# Neighbours may share a comment: it stands with the last of them.
+# Adjacent functions may share a comment, which is printed after the last of them.
 function is_shared(name, after) {
   return words[name] != "" && group[after] == group[name] && kind[after] != "struct" && after !~ /_(init|free)$/
 }
@@ -203,11 +209,11 @@ function put_types(member, count,    i, any, lines, line_count, j) {
 function put_page(page,    member, count, i, returns) {
   count = split(list[page], member, " ")
   file = to "/" page ".3"
-  put(".\\\" Made from the headers by client/man/pages.awk.")
+  put(".\\\" Generated from the headers by client/man/pages.awk.")
   put(".Dd December 17, 2026\n.Dt " toupper(page) " 3\n.Os\n.Sh NAME")
   for (i = 1; i <= count; i++) {
-    if (!(member[i] in kind)) bad("pages.txt: " page " names " member[i] ", which no header has")
-    if (member[i] in seen) bad("pages.txt: " member[i] " stands on two pages")
+    if (!(member[i] in kind)) bad("pages.txt: " page " names " member[i] ", which no header declares")
+    if (member[i] in seen) bad("pages.txt: " member[i] " is on two pages")
     seen[member[i]] = page
     if (kind[member[i]] != "struct") functions = functions " " member[i]
   }
@@ -225,7 +231,7 @@ function put_page(page,    member, count, i, returns) {
   put_functions(member, count)
   put_types(member, count)
   if (returns) {
-    put(".Sh RETURN VALUES\n.Dv KTH_OK ,\nor a code;\n.Xr libkathikon 3\nexplains the codes.")
+    put(".Sh RETURN VALUES\n.Dv KTH_OK\non success, or one of the error codes listed in\n.Xr libkathikon 3 .")
   }
   put(".Sh SEE ALSO\n.Xr kathikon 1 ,\n.Xr libkathikon 3")
   close(file)
@@ -235,7 +241,7 @@ END {
   for (p = 1; p <= page_count; p++) put_page(pages[p])
   for (n = 1; n <= name_count; n++) {
     if (kind[names[n]] == "function" && code[names[n]] !~ /^static/) print names[n] > (to "/functions")
-    if (!(names[n] in seen)) bad(header[names[n]] ": " names[n] " stands on no page: add it to client/man/pages.txt")
+    if (!(names[n] in seen)) bad(header[names[n]] ": " names[n] " is on no page: add it to client/man/pages.txt")
   }
   exit failed
 }

@@ -179,9 +179,9 @@ fault elixir 'a line laid out by hand' "$elixir_project; add lib/a.ex 'x  = 1'" 
 fault elixir 'a variable that nobody uses' "$elixir_project; add lib/a.ex 'defmodule A do\n  def a(b), do: 1\nend'
   add mix.exs 'defmodule A.MixProject do\n  use Mix.Project\n  def project, do: [app: :a, version: \"1.0.0\"]\nend'" '"b" is unused'
 fault man 'an unknown macro in a page' "add node/page.1 '.Xyzzy'" 'page.1'
-fault pages 'a function without a page' "sed -i 's/^int kth_sum/int kth_less(int a);\n&/' client/include/kathikon/sum.h" 'kth_less stands on no page'
+fault pages 'a function without a page' "sed -i 's/^int kth_sum/int kth_less(int a);\n&/' client/include/kathikon/sum.h" 'kth_less is on no page'
 fault pages 'a function without words' "sed -i '/^.. The sum/d' client/include/kathikon/sum.h" 'kth_sum() has no comment'
-fault pages 'a page about nothing' "add client/man/pages.txt 'kth_less | less | kth_less'" 'kth_less, which no header has'
+fault pages 'a page about nothing' "add client/man/pages.txt 'kth_less | less | kth_less'" 'kth_less, which no header declares'
 fault pages 'a function that is not exported' "sed -i '/kth_sum;/d' client/lib/libkathikon.map" 'kth_sum: in a header, but not in'
 fault pages 'an export that is not there' "sed -i 's/kth_sum;/&\n    kth_less;/' client/lib/libkathikon.map" 'kth_less: in client/lib/libkathikon.map, but'
 fault calls 'a function that no test calls while nodes fail' \
