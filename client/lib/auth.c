@@ -1,4 +1,4 @@
-/* auth.c - a program says who it is, on each kind of handle. */
+/* auth.c - Sets the access token on blocking, worker and asynchronous handles. */
 #include "client/lib/async/async_internal.h"
 #include "client/lib/worker/worker_internal.h"
 

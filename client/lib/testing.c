@@ -1,5 +1,6 @@
-/* testing.c - a node for an application's tests. A shell stands between: it has the node as its child, and
- * ends it and removes the folder when the pipe that this process holds is closed, by whatever end. */
+/* testing.c - Runs a temporary node for an application's tests. A shell supervises the node and
+ * watches a pipe from this process. When the pipe closes for any reason, the shell kills the node
+ * and removes its directory. */
 #include <kathikon/testing.h>
 
 #include <errno.h>
@@ -17,11 +18,11 @@
 #define TIMEOUT_MS_DEFAULT 30000u
 #define LOOK_MS            2
 #define PATH_BYTES         512u
-#define LOG_BYTES          8192u /* far more than a start says */
+#define LOG_BYTES          8192u /* Far more than a node logs at startup. */
 
 struct kth_testing_node {
     pid_t shell;
-    int pipe; /* the shell acts when it is closed */
+    int pipe; /* Closing this pipe stops the node. */
     char folder[PATH_BYTES];
     char address[32];
 };
@@ -31,12 +32,12 @@ static _Thread_local char error[512];
 static void note(const char *what, int error_number)
 {
     char text[128];
-    /* The GNU form: it returns where the text is. */
+    /* The GNU strerror_r() returns the message. */
     const char *words = strerror_r(error_number, text, sizeof text);
     (void)snprintf(error, sizeof error, "%s: %s", what, words);
 }
 
-/* $0: the program, $1: the folder. Its standard input is the pipe. */
+/* The supervisor script. $0 is the program, $1 is the directory, and standard input is the pipe. */
 static const char script[] =
     "exec 3<&0 2>/dev/null\n"
     "PATH=$PATH:/usr/local/sbin:/usr/sbin\n"
@@ -67,7 +68,7 @@ static FILE *open_in(const struct kth_testing_node *node, const char *name, cons
     return fopen(path, mode);
 }
 
-/* What the file holds, as far as there is room; "" if there is none. */
+/* Reads up to @size - 1 bytes of a file into @text. A missing file reads as "". */
 static void read_file(const struct kth_testing_node *node, const char *name, char *text,
                       size_t size)
 {
@@ -79,7 +80,7 @@ static void read_file(const struct kth_testing_node *node, const char *name, cha
 
 static bool make_folder(struct kth_testing_node *node, const char *settings)
 {
-    const char *base = getenv("TMPDIR"); /* NOLINT(concurrency-mt-unsafe): as any library does */
+    const char *base = getenv("TMPDIR"); /* NOLINT(concurrency-mt-unsafe): read only */
     int size = snprintf(node->folder, sizeof node->folder, "%s/kathikon-node-XXXXXX",
                         base == NULL || base[0] == '\0' ? "/tmp" : base);
     if (size < 0 || (size_t)size >= sizeof node->folder || mkdtemp(node->folder) == NULL) {
@@ -96,7 +97,7 @@ static bool make_folder(struct kth_testing_node *node, const char *settings)
 
 /* ---- The process ---- */
 
-/* The environment without the settings that are meant for other nodes. NULL: no memory. */
+/* Returns the environment without KATHIKON_* variables, or NULL if memory runs out. */
 static char **environment_of_node(void)
 {
     size_t count = 0;
@@ -125,7 +126,7 @@ static int start_shell(struct kth_testing_node *node, char *program, int pipe_en
 static bool start_process(struct kth_testing_node *node, const char *program)
 {
     int ends[2];
-    const char *given = getenv("KATHIKOND"); /* NOLINT(concurrency-mt-unsafe): likewise */
+    const char *given = getenv("KATHIKOND"); /* NOLINT(concurrency-mt-unsafe): read only */
     if (program == NULL) program = given;
     char *name = strdup(program == NULL || program[0] == '\0' ? "kathikond" : program);
     char **environment = environment_of_node();
@@ -145,11 +146,11 @@ static bool start_process(struct kth_testing_node *node, const char *program)
 
 /* ---- Waiting ---- */
 
-/* It has ended; its last words say why. */
+/* Reports that the node exited, using its last log line as the error message. */
 static enum kth_status why_ended(const char *code, char *log)
 {
     size_t size = strlen(log);
-    if (size > 0) log[size - 1] = '\0'; /* the end of the last line */
+    if (size > 0) log[size - 1] = '\0'; /* Strip the final newline. */
     const char *last = strrchr(log, '\n');
     (void)snprintf(error, sizeof error, "kathikond ended: %.400s", last == NULL ? log : last + 1);
     return strncmp(code, "127", 3) == 0 ? KTH_ERR_NOT_FOUND : KTH_ERR_INVALID;
@@ -179,7 +180,7 @@ static enum kth_status wait_ready(struct kth_testing_node *node, uint32_t timeou
     return KTH_ERR_TIMEOUT;
 }
 
-/* ---- The face ---- */
+/* ---- Public interface ---- */
 
 enum kth_status kth_testing_node_start(const struct kth_testing_options *options,
                                        struct kth_testing_node **node_out, const char **error_out)
@@ -216,7 +217,7 @@ const char *kth_testing_node_address(const struct kth_testing_node *node)
     return node == NULL ? "" : node->address;
 }
 
-/* What a start left that never got as far as the shell. */
+/* Removes the directory if startup failed before the shell ran. */
 static void remove_folder(const struct kth_testing_node *node)
 {
     char path[PATH_BYTES + 16];
@@ -231,7 +232,7 @@ void kth_testing_node_stop(struct kth_testing_node *node)
     if (node->shell != 0) {
         (void)close(node->pipe);
         while (waitpid(node->shell, NULL, 0) < 0 && errno == EINTR) {
-            /* again; a program that takes its children's ends itself has ECHILD here */
+            /* Retry. If the application reaps children itself, waitpid() fails with ECHILD. */
         }
     } else {
         remove_folder(node);

@@ -1,4 +1,4 @@
-/* call.h - one command or query of a program: what is asked, and what came of it. */
+/* call.h - One client command or query, with its request, result and retry state. */
 #ifndef KTH_RPC_CLIENT_CALL_H
 #define KTH_RPC_CLIENT_CALL_H
 
@@ -14,56 +14,57 @@
 
 enum call_state {
     CALL_NEW,
-    CALL_QUEUED, /* open from here ... */
+    CALL_QUEUED, /* The open states are QUEUED, PAUSED and SENT. See open_calls.h. */
     CALL_PAUSED,
-    CALL_SENT, /* ... to here; see open_calls.h */
-    CALL_OVER, /* its outcome is known, `done` was not called yet */
+    CALL_SENT,
+    CALL_OVER, /* The outcome is known, but `done` has not been called yet. */
     CALL_DONE,
 };
 
 struct call {
-    /* What is asked. Set by the caller. */
-    struct buffer command; /* one encoded command; released by call_release() */
-    uint64_t deadline_ms;  /* os_now_ms() */
-    uint32_t stall_ms;     /* not 0: arriving answer bytes set the deadline this far ahead */
-    bool any_node;         /* no leader is needed */
-    bool stale;            /* answered by the node from its own state; implies any_node */
-    uint64_t cluster_id;   /* only nodes of this cluster get the call; 0: see calls->pinned_id */
-    /* The address for which this program asks, as the node's log is to have it; NULL: its own. */
+    /* The request, set by the caller. */
+    struct buffer command; /* One encoded command. Freed by call_release(). */
+    uint64_t deadline_ms;  /* On the os_now_ms() clock. */
+    uint32_t stall_ms;     /* If nonzero, new response bytes move the deadline to this far ahead. */
+    bool any_node;         /* The call does not need the leader. */
+    bool stale;            /* The node responds from its local state. Implies any_node. */
+    uint64_t cluster_id;   /* Send only to nodes of this cluster. 0: use calls->pinned_id. */
+    /* Address of the client on whose behalf the call is made, for the node's log. NULL: none. */
     const char *from;
-    void *context; /* the caller's, for prepare */
-    void *owner;   /* the caller's, for done */
-    /* Called before each sending, to encode `command` again: for calls whose answer may wait for
-     * something to happen, and that say how long. NULL: it is answered at once. False: no memory. */
+    void *context; /* Caller's data for `prepare`. */
+    void *owner;   /* Caller's data for `done`. */
+    /* Re-encodes `command` before each attempt, so that a long poll can send its remaining wait
+     * time. Returns false if memory runs out. NULL for calls that do not wait. */
     bool (*prepare)(struct call *call, uint64_t now_ms);
-    void (*done)(struct call *call); /* from calls_step(), once; may be NULL. May submit calls. */
+    /* Called once from calls_step(), and may submit calls. May be NULL. */
+    void (*done)(struct call *call);
 
-    /* What came of it, once DONE. */
+    /* The result, valid in CALL_DONE. */
     enum kth_status status;
-    struct slice body;    /* of a result with KTH_OK; in memory of the call */
-    uint64_t answered_by; /* the cluster that gave the result; 0: the node is in none */
+    struct slice body;    /* Body of a successful result. Owned by the call. */
+    uint64_t answered_by; /* Id of the responding node's cluster, or 0 if it has none. */
     char words[CALL_WORDS_SIZE];
 
-    /* Of the engine. */
+    /* Private to the engine. */
     enum call_state state;
     uint16_t type;
-    bool maybe; /* an earlier sending may have been done */
+    bool maybe; /* An earlier attempt may have taken effect. */
     uint32_t attempts;
     uint8_t *answer;
-    size_t arrived_max;                  /* bytes of the longest incomplete answer so far */
-    uint64_t number;                     /* calls that were submitted later have higher ones */
-    uint64_t request_id;                 /* SENT */
-    struct ordered_set_node by_deadline; /* while it is open */
-    struct ordered_set_node in_line;     /* QUEUED, PAUSED */
-    struct call *next;                   /* in a list, once it is over */
+    size_t arrived_max;                  /* Size of the longest partial response so far. */
+    uint64_t number;                     /* Submission order. */
+    uint64_t request_id;                 /* Valid in CALL_SENT. */
+    struct ordered_set_node by_deadline; /* Used while the call is open. */
+    struct ordered_set_node in_line;     /* Used in CALL_QUEUED and CALL_PAUSED. */
+    struct call *next;                   /* Links finished calls in a struct call_list. */
     struct call *previous;
 };
 
-/* An empty call of at most @command_bytes_max bytes. */
+/* Initializes an empty call whose command may grow to @command_bytes_max bytes. */
 void call_init(struct call *call, size_t command_bytes_max);
-void call_release(struct call *call); /* requires: NEW or DONE */
+void call_release(struct call *call); /* The call must be NEW or DONE. */
 
-/* Forgets what came of it, so that it can be made again. Requires: NEW or DONE. */
+/* Clears the result so that the call can be submitted again. The call must be NEW or DONE. */
 void call_reset(struct call *call);
 
 static inline bool call_is_open(const struct call *call)
@@ -71,11 +72,11 @@ static inline bool call_is_open(const struct call *call)
     return call->state >= CALL_QUEUED && call->state <= CALL_SENT;
 }
 
-/* True if it may have done something although no answer came: also a change of the cluster's
- * members. */
+/* Returns true if the call changes state, and so may have taken effect without a response.
+ * Membership changes count as writes. */
 bool call_is_write(const struct call *call);
 
-/* What is left of a wait until @until_ms, as a node takes it: each sending says so anew. */
+/* Returns the time left until @until_ms, capped at the longest wait that a node accepts. */
 static inline uint32_t call_wait_left_ms(uint64_t until_ms, uint64_t now_ms)
 {
     uint64_t left = until_ms > now_ms ? until_ms - now_ms : 0;

@@ -10,12 +10,12 @@
 #include "raft_fsm/command/result.h"
 #include "rpc/client/values/safe_text.h"
 
-#define REDIRECTS_MAX 3u   /* after that the node at hand has to do, and forwards */
-#define OVERLOADS_MAX 2u   /* of one call, before another node is tried */
-#define LEAVE_MS      250u /* for answers that are on their way when a node is left */
-#define LATE_MS       900u /* a node that owes answers so long, and gives none, is left */
+#define REDIRECTS_MAX 3u   /* After this many redirects, stay with the node and let it forward. */
+#define OVERLOADS_MAX 2u   /* Overload errors per call before trying another node. */
+#define LEAVE_MS      250u /* How long a draining connection waits for outstanding responses. */
+#define LATE_MS       900u /* Switch away from a node that has answered no call for this long. */
 
-/* ---- Ends of calls ---- */
+/* ---- Finishing calls ---- */
 
 void calls_finish(struct calls *calls, struct call *call, enum kth_status status)
 {
@@ -26,7 +26,8 @@ void calls_finish(struct calls *calls, struct call *call, enum kth_status status
     call_list_add(&calls->over, call);
 }
 
-/* What to say where an earlier sending of a command may have been done. */
+/* Fails a rejected call. The status becomes KTH_ERR_UNKNOWN if an earlier attempt may have taken
+ * effect, unless every node would have rejected the call in the same way. */
 static void finish_refused(struct calls *calls, struct call *call, enum kth_status status,
                            struct slice text)
 {
@@ -39,7 +40,8 @@ static void finish_refused(struct calls *calls, struct call *call, enum kth_stat
 
 /* ---- Connections ---- */
 
-/* "HOST:PORT" @verb @why, or @otherwise where @why is empty; unless that of another node tells more. */
+/* Records the node error "HOST:PORT" + @verb + @why, using @otherwise if @why is empty. Keeps the
+ * existing error if it came from another node and is more informative. */
 static void set_trouble(struct calls *calls, enum trouble tells, const char *verb, struct slice why,
                         const char *otherwise)
 {
@@ -72,14 +74,14 @@ void calls_hang_up(struct calls *calls, uint64_t now_ms, bool failed)
 
 void calls_lose(struct calls *calls, uint64_t now_ms, const char *why)
 {
-    /* One that was idle had every reason to go: the node is as good as it was. */
+    /* Nodes may close idle connections, so that is not a failure. */
     bool idle = calls->dial.state == DIAL_OPEN && calls->open.sent.count == 0;
     enum trouble tells = calls->dial.misfit ? TROUBLE_SETTINGS : TROUBLE_AWAY;
     if (!idle) set_trouble(calls, tells, ": ", slice_text(why), "lost");
     calls_hang_up(calls, now_ms, !idle);
 }
 
-/* Sends no more here; the connection ends with its last answer, or soon. */
+/* Starts draining the connection. It closes after the last response or after LEAVE_MS. */
 static void leave(struct calls *calls, uint64_t now_ms)
 {
     if (calls->leaving) return;
@@ -109,7 +111,8 @@ bool calls_check_cluster(struct calls *calls, struct call *call, uint64_t now_ms
 {
     char why[96] = "it is not in a cluster yet";
     uint64_t wanted = call->cluster_id != 0 ? call->cluster_id : calls->pinned_id;
-    /* A node may join after its welcome. Its leader's answer could then not be pinned. */
+    /* A node outside any cluster may join one after its welcome. A result from that node would then
+     * have no cluster id to pin. */
     bool needs_id = calls->pins && !call->any_node;
     bool fits = wanted != 0 ? calls->cluster_id == wanted : calls->cluster_id != 0 || !needs_id;
     if (fits) return true;
@@ -147,7 +150,7 @@ static void on_welcome(struct calls *calls, const struct wire_welcome *welcome, 
     }
 }
 
-/* None is on its way; those that pause end, too. */
+/* Fails all queued and paused calls. No call may be in flight. */
 static void finish_all(struct calls *calls, enum kth_status status)
 {
     struct call *call = open_calls_next(&calls->open, SIZE_MAX, UINT64_MAX);
@@ -157,8 +160,10 @@ static void finish_all(struct calls *calls, enum kth_status status)
     }
 }
 
-/* No node will serve: there is no use in waiting for the deadline. Who is let in is the same at all of them, and a node that
- * cannot tell says KTH_ERR_UNAVAILABLE; but their releases may differ. */
+/* Fails all calls early if no node will ever serve this client. One authentication failure is
+ * enough, because all nodes have the same users and a node that cannot check returns
+ * KTH_ERR_UNAVAILABLE. A version error must come from every node, because their releases may
+ * differ. */
 static void give_up_if_hopeless(struct calls *calls, enum kth_status status)
 {
     if (status != KTH_ERR_VERSION && status != KTH_ERR_REFUSED) {
@@ -171,7 +176,7 @@ static void give_up_if_hopeless(struct calls *calls, enum kth_status status)
     finish_all(calls, status);
 }
 
-/* The connection ends with these words of the node. */
+/* Handles an error that ends the connection. */
 static void on_connection_error(struct calls *calls, const struct wire_error *error,
                                 uint64_t now_ms)
 {
@@ -186,7 +191,7 @@ static void on_connection_error(struct calls *calls, const struct wire_error *er
 
 static void on_goodbye(struct calls *calls, const struct wire_error *error, uint64_t now_ms)
 {
-    /* An idle connection is ended with a time-out; that is no fault of the node. */
+    /* An idle timeout is not a node failure. */
     if (error->status != KTH_ERR_TIMEOUT) {
         set_trouble(calls, TROUBLE_AWAY, " says goodbye: ", error->text,
                     kth_status_text(error->status));
@@ -196,15 +201,15 @@ static void on_goodbye(struct calls *calls, const struct wire_error *error, uint
     leave(calls, now_ms);
 }
 
-/* True if a command that may have been done before, its answer lost, met what it had done itself: what it
- * was to delete is not there. */
+/* Returns true if a retried delete found nothing to delete. The earlier attempt, whose response was
+ * lost, is then assumed to have succeeded. */
 static bool is_done_before(const struct call *call, enum kth_status status)
 {
     bool deletes = command_info(call->type)->kind == COMMAND_KIND_DELETES;
     return call->maybe && deletes && status == KTH_ERR_NOT_FOUND;
 }
 
-/* False: the answer is not one to this command. */
+/* Finishes @call with @result. Returns false if the result does not match the command. */
 static bool on_result(struct calls *calls, struct call *call, struct slice result)
 {
     struct result_header header;
@@ -220,7 +225,7 @@ static bool on_result(struct calls *calls, struct call *call, struct slice resul
     if (header.body.size > 0) {
         call->answer = malloc(header.body.size);
         if (call->answer == NULL) {
-            /* It was done, but cannot be shown; asked again it will be answered the same. */
+            /* The command took effect, and a retry will return the same result. */
             (void)snprintf(call->words, sizeof call->words, "no memory for the answer");
             calls_finish(calls, call, call_is_write(call) ? KTH_ERR_UNKNOWN : KTH_ERR_NOMEM);
             return true;
@@ -233,20 +238,20 @@ static bool on_result(struct calls *calls, struct call *call, struct slice resul
     return true;
 }
 
-/* There is no other node to ask, and this one will never serve: one that has no leader just now has no words of its own
- * for that. */
+/* Returns true if the only permitted node is permanently unavailable. A node that merely has no
+ * leader sends the default text for the status, so any other text means a permanent error. */
 static bool is_for_good(const struct calls *calls, const struct wire_error *error)
 {
     return calls->endpoints.alone && error->status == KTH_ERR_UNAVAILABLE &&
            !slice_equal(error->text, slice_text(kth_status_text(error->status)));
 }
 
-/* What a node that did not let the state machine answer means by it. */
+/* Retries or fails @call after an error that came from the node instead of the state machine. */
 static void on_call_error(struct calls *calls, struct call *call, const struct wire_error *error,
                           uint64_t now_ms)
 {
-    bool move = false;  /* try another node */
-    bool maybe = false; /* it may have been done */
+    bool move = false;  /* Try another node. */
+    bool maybe = false; /* The call may have taken effect. */
     bool pause = true;
     switch (error->status) {
     case KTH_ERR_NOT_LEADER:
@@ -258,7 +263,8 @@ static void on_call_error(struct calls *calls, struct call *call, const struct w
     case KTH_ERR_UNAVAILABLE: move = calls->endpoints.count > 1; break;
     case KTH_ERR_OVERLOADED:
     case KTH_ERR_NOMEM:
-        /* Connecting anew costs it more than waiting does: only if it lasts. */
+        /* Reconnecting costs the node more than waiting, so switch only if the overload
+         * persists. */
         move = calls->endpoints.count > 1 && call->attempts >= OVERLOADS_MAX;
         break;
     case KTH_ERR_SHUTDOWN:
@@ -274,7 +280,7 @@ static void on_call_error(struct calls *calls, struct call *call, const struct w
     case KTH_ERR_TIMEOUT: calls_note_late(calls, now_ms); break;
     case KTH_ERR_UNKNOWN:
         maybe = true;
-        move = error->leader_id == 0 && calls->endpoints.count > 1; /* it is cut off */
+        move = error->leader_id == 0 && calls->endpoints.count > 1; /* The node is partitioned. */
         break;
     case KTH_OK:
     case KTH_ERR_BUSY:
@@ -316,7 +322,7 @@ static void on_call_error(struct calls *calls, struct call *call, const struct w
     }
 }
 
-/* An answer that counts: the node is good, and so is the way to it. */
+/* Marks the node as healthy after a result. */
 static void note_answer(struct calls *calls)
 {
     endpoints_succeeded(&calls->endpoints, calls->node);
@@ -324,14 +330,14 @@ static void note_answer(struct calls *calls)
     calls->trouble[0] = '\0';
 }
 
-/* That the time is over is none. */
+/* Returns true if @event is a response. A timeout error does not count. */
 static bool is_answer(const struct protocol_event *event)
 {
     return event->type == PROTOCOL_RESULT ||
            (event->type == PROTOCOL_ERROR && event->error.status != KTH_ERR_TIMEOUT);
 }
 
-/* What came is no answer of a node, or none that can be read. */
+/* Handles input that is malformed or did not come from a Kathikon node. */
 static void on_broken(struct calls *calls, const struct protocol_event *event, uint64_t now_ms)
 {
     bool greeting = calls->dial.state == DIAL_GREETING;
@@ -346,14 +352,14 @@ static void on_broken(struct calls *calls, const struct protocol_event *event, u
 static void handle_event(struct calls *calls, const struct protocol_event *event, uint64_t now_ms)
 {
     struct call *call = NULL;
-    /* What else it owes counts from now on. */
+    /* Restart the timer for the remaining calls in flight. */
     if (is_answer(event)) calls->owes_since_ms = calls->open.sent.count > 1 ? now_ms : 0;
     switch (event->type) {
     case PROTOCOL_WELCOME: on_welcome(calls, &event->welcome, now_ms); break;
     case PROTOCOL_GOODBYE: on_goodbye(calls, &event->error, now_ms); break;
     case PROTOCOL_PONG: break;
     case PROTOCOL_RESULT:
-        /* One that is not known was for a call that is over. */
+        /* An unknown request id belongs to a call that has already finished. */
         call = open_calls_find(&calls->open, event->request_id);
         if (call == NULL) break;
         if (!calls->leaving) note_answer(calls);

@@ -1,32 +1,33 @@
-/* call_events.h - what nodes say, what a lost connection means, and what becomes of the calls.
- * Below calls.c, which sends them. */
+/* call_events.h - Handles responses and connection loss, and decides whether to retry each call.
+ * This is the lower half of the engine. calls.c sends the requests. */
 #ifndef KTH_RPC_CLIENT_CALL_EVENTS_H
 #define KTH_RPC_CLIENT_CALL_EVENTS_H
 
 #include "rpc/client/calls.h"
 
-/* The call is over: its `done` is to be called. Requires: it is open, or could not be. */
+/* Finishes @call with @status and queues its `done` callback. The call must not be OVER already. */
 void calls_finish(struct calls *calls, struct call *call, enum kth_status status);
 
-/* Closes the connection; what was on its way goes back to the line. @failed: the node is tried last from
- * now, perhaps after a pause. */
+/* Closes the connection and requeues the calls in flight. If @failed, the node moves to the end of
+ * the rotation, and the next connection may be delayed by a backoff. */
 void calls_hang_up(struct calls *calls, uint64_t now_ms, bool failed);
 
-/* The same for a connection that was lost. One that was idle is no failure of the node. */
+/* Handles a lost connection. Losing an idle connection does not count as a node failure. */
 void calls_lose(struct calls *calls, uint64_t now_ms, const char *why);
 
-/* A call is over, and was not answered. A node that answers none for a while is left for another, although it
- * may give signs of life: one that is cut off from the others does. */
+/* Records that a call timed out. If the node has answered no call for a while, switches to another
+ * node. Pings cannot detect this case, because a partitioned node still answers them. */
 void calls_note_late(struct calls *calls, uint64_t now_ms);
 
-/* Leaves the connected node for another one. Returns false if only one node is listed. */
+/* Switches to another node. Returns false if only one node is listed. */
 bool calls_try_another(struct calls *calls, uint64_t now_ms);
 
-/* Returns true if the connected node belongs to the cluster that @call is for. Otherwise leaves the node, and ends the call with
- * KTH_ERR_CONFLICT if all listed nodes belong to other clusters. */
+/* Returns true if the connected node belongs to the cluster that @call is meant for. Otherwise
+ * switches to another node, and fails the call with KTH_ERR_CONFLICT if all listed nodes belong to
+ * other clusters. */
 bool calls_check_cluster(struct calls *calls, struct call *call, uint64_t now_ms);
 
-/* Takes all events that the bytes received so far hold. */
+/* Handles all protocol events in the bytes received so far. */
 void calls_handle_events(struct calls *calls, uint64_t now_ms);
 
 #endif

@@ -6,12 +6,12 @@
 #include "rpc/client/call_events.h"
 #include "rpc/client/os.h"
 
-#define QUIET_MS        2000u              /* a node that owes answers and is silent is pinged */
-#define PONG_MS         2000u              /* and given up so long after it */
-#define DOUBLED_MAX     3u                 /* how often the time for a greeting is doubled */
-#define PATIENCE_MS_MIN 100u               /* with a node that is connected to */
-#define STEPS_MAX       256                /* of one calls_step(): bounds a flood of answers */
-#define PENDING_MAX     (4u * 1024 * 1024) /* bytes to be written above which none are added */
+#define QUIET_MS        2000u /* Ping a node that is silent for this long with calls in flight. */
+#define PONG_MS         2000u /* Disconnect if the ping gets no reply within this time. */
+#define DOUBLED_MAX     3u    /* Maximum doublings of the handshake timeout. */
+#define PATIENCE_MS_MIN 100u  /* Lower bound of the connect timeout. */
+#define STEPS_MAX       256   /* Iterations per calls_step(), to bound a flood of responses. */
+#define PENDING_MAX     (4u * 1024 * 1024) /* Stop adding requests above this many unsent bytes. */
 
 /* ---- Deadlines ---- */
 
@@ -20,7 +20,7 @@ static uint64_t earlier(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-/* Ends the next one whose deadline is before @end_ms; false: there is none. */
+/* Fails the next call whose deadline is at or before @end_ms. Returns false if there is none. */
 static bool expire_one(struct calls *calls, uint64_t end_ms, uint64_t now_ms)
 {
     struct call *call = open_calls_overdue(&calls->open, end_ms);
@@ -46,8 +46,9 @@ void calls_give_up(struct calls *calls)
     }
 }
 
-/* Extends the deadline of a call with stall_ms while its answer arrives. Bytes that an earlier attempt also received do not
- * count, so a connection that keeps breaking cannot keep the call open forever. */
+/* Extends the deadline of a call with stall_ms while its response arrives. Bytes that an earlier
+ * attempt also received do not count, so a connection that keeps breaking cannot keep the call open
+ * forever. */
 static void note_partial(struct calls *calls, uint64_t now_ms)
 {
     uint64_t request_id = 0;
@@ -67,7 +68,7 @@ static void fail_memory(struct calls *calls, struct call *call)
     calls_finish(calls, call, call->maybe ? KTH_ERR_UNKNOWN : KTH_ERR_NOMEM);
 }
 
-/* False: no more can be sent for now. */
+/* Writes @call to the output buffer. Returns false if nothing more can be sent for now. */
 static bool send_call(struct calls *calls, struct call *call, uint64_t now_ms)
 {
     bool first = calls->open.sent.count == 0;
@@ -90,12 +91,12 @@ static bool send_call(struct calls *calls, struct call *call, uint64_t now_ms)
     }
     if (!protocol_request(&calls->dial.protocol, &frame)) {
         open_calls_return(&calls->open, call, 0);
-        if (waits) return false; /* there will be room */
+        if (waits) return false; /* The buffer will drain. */
         fail_memory(calls, call);
         return true;
     }
     if (calls->owes_since_ms == 0) calls->owes_since_ms = now_ms;
-    /* A node owes an answer from now on, not since it last said something. */
+    /* Measure silence from this request, not from the last bytes received. */
     if (first) {
         calls->dial.heard_at_ms = now_ms;
         calls->ping_at_ms = 0;
@@ -114,7 +115,7 @@ static void send_calls(struct calls *calls, uint64_t now_ms)
     }
 }
 
-/* A node that owes answers and says nothing is asked if it is there, and then given up. */
+/* Pings a node that is silent with calls in flight, and disconnects if the ping goes unanswered. */
 static void watch(struct calls *calls, uint64_t now_ms)
 {
     if (calls->dial.state != DIAL_OPEN || calls->open.sent.count == 0) return;
@@ -131,8 +132,8 @@ static void watch(struct calls *calls, uint64_t now_ms)
     }
 }
 
-/* How long a node may take to let itself be connected to: with others to ask, half of the time that is left for the call that has
- * the most, so that one that hangs does not use it all up. */
+/* Returns the connect timeout for the next node. With several nodes, it is at most half the time
+ * until the latest deadline, so that one unresponsive node cannot use up all of that time. */
 static uint32_t patience_ms(const struct calls *calls, uint64_t now_ms)
 {
     uint64_t most_ms = calls->connect_timeout_ms;
@@ -142,14 +143,14 @@ static uint32_t patience_ms(const struct calls *calls, uint64_t now_ms)
     return (uint32_t)(share_ms < most_ms ? share_ms : most_ms);
 }
 
-/* False: it could not even begin with the next node. */
+/* Starts connecting to the next node. Returns false on immediate failure. */
 static bool connect_next(struct calls *calls, uint64_t now_ms)
 {
-    /* One of an earlier release is asked again without a ping. */
+    /* If an older node rejected the initial ping, reconnect to the same node without it. */
     if (!calls->dial.is_node) calls->node = endpoints_take(&calls->endpoints);
     const struct endpoint *endpoint = &calls->endpoints.nodes[calls->node];
-    /* Nodes to which thousands come at once, after a fail-over say, are slow to greet them all: who goes
-     * away and comes again makes them slower. */
+    /* When thousands of clients connect at once, as after a failover, handshakes are slow.
+     * Reconnecting would add to the load, so the timeout doubles instead. */
     uint32_t doubled = calls->ignored < DOUBLED_MAX ? calls->ignored : DOUBLED_MAX;
     uint32_t timeout_ms = patience_ms(calls, now_ms);
     if (!dial_start(&calls->dial, endpoint, now_ms, timeout_ms, timeout_ms << doubled)) {
@@ -159,7 +160,7 @@ static bool connect_next(struct calls *calls, uint64_t now_ms)
     return true;
 }
 
-/* ---- The face ---- */
+/* ---- Public interface ---- */
 
 void calls_init(struct calls *calls, const char *name, uint32_t connect_timeout_ms)
 {
@@ -236,7 +237,7 @@ static void hear(struct calls *calls, uint64_t now_ms)
 static void turn(struct calls *calls, uint64_t now_ms)
 {
     struct dial *dial = &calls->dial;
-    /* Before a call is held to be late: it may be this program that was busy. */
+    /* Read before checking deadlines, because this process may have been the slow one. */
     hear(calls, now_ms);
     while (expire_one(calls, now_ms, now_ms)) {
     }
@@ -281,7 +282,7 @@ void calls_push(struct calls *calls)
     if (calls->dial.state != DIAL_OPEN || calls->leaving) return;
     send_calls(calls, os_now_ms());
     calls->fresh = false;
-    /* That it was lost is told to who polls it. */
+    /* The polling thread will notice a failed connection. */
     (void)dial_flush(&calls->dial);
 }
 
@@ -291,7 +292,7 @@ int calls_wait_fd(const struct calls *calls, short *events_out)
     return dial_fd(&calls->dial);
 }
 
-/* When a call may be sent after its pause. */
+/* Returns when the next paused call can be sent, or UINT64_MAX if sending is blocked. */
 static uint64_t pause_over_ms(const struct calls *calls)
 {
     if (calls->dial.state != DIAL_OPEN || calls->leaving) return UINT64_MAX;

@@ -1,14 +1,14 @@
-/* calls.h - requests on their way: which node they go to, what is tried again, when they are over.
+/* calls.h - The client engine: routes, pipelines, retries and times out calls.
  *
- * A call is one command or query. It is sent to the node at hand (the leader, where that is
- * known), together with others on one connection, and sent again, to the next node or to the
- * leader that was named, when a node has gone, is overloaded, is not the leader or cannot tell.
- * That is safe for all commands: each carries an id, a claim number or a token by which the
- * cluster knows it again. At its deadline a call ends: KTH_ERR_TIMEOUT if it certainly changed
- * nothing, KTH_ERR_UNKNOWN if a command may have been done.
+ * A call is one command or query. Calls are pipelined on one connection, to the leader if it is
+ * known. If the node is down, is overloaded, is not the leader or does not know the outcome, the
+ * engine retries the call on the next node or on the hinted leader. Retries are safe because every
+ * command carries a job id, claim number or lease token that lets the cluster detect duplicates. At
+ * its deadline a call fails with KTH_ERR_TIMEOUT if it definitely had no effect, and with
+ * KTH_ERR_UNKNOWN otherwise.
  *
- * Nothing here blocks: it is for a loop that polls. A call is owned by who submitted it and stays
- * where it is until it is DONE or was withdrawn. One owner, no threads. */
+ * The engine never blocks and must be driven by a poll loop. The submitter owns each call and must
+ * not move it until it is DONE or withdrawn. Not thread-safe. */
 #ifndef KTH_RPC_CLIENT_CALLS_H
 #define KTH_RPC_CLIENT_CALLS_H
 
@@ -19,69 +19,71 @@
 #include "rpc/client/endpoints.h"
 #include "rpc/client/open_calls.h"
 
-#define CALLS_SENT_MAX    256u /* calls on their way at once; further ones wait in line */
-#define CALL_TROUBLE_SIZE 320u /* a part of a call's words */
+#define CALLS_SENT_MAX    256u /* Maximum calls in flight. Further calls are queued. */
+#define CALL_TROUBLE_SIZE 320u /* Small enough to fit in a call's error message. */
 
-/* How much a trouble tells of what is wrong with the cluster, or with how it is asked. Of those of several nodes the
- * words of calls have the one that tells most, until that node has another one. */
+/* How informative a node's error is, from least to most. When several nodes fail, timeout messages
+ * quote the most informative error, until the same node produces a newer one. */
 enum trouble { TROUBLE_AWAY, TROUBLE_NODE, TROUBLE_SETTINGS };
 
 struct calls {
-    const char *name;            /* of the program; the owner's memory */
-    uint32_t connect_timeout_ms; /* for one node, and again for its greeting */
+    const char *name;            /* The program's name. Not owned. */
+    uint32_t connect_timeout_ms; /* For connecting to one node, and again for the handshake. */
     struct endpoints endpoints;
     struct dial dial;
     struct open_calls open;
-    struct call_list over; /* OVER */
-    uint32_t sent_max;     /* on their way at once: what the node allows, or less */
-    uint32_t sent_limit;   /* CALLS_SENT_MAX, unless the owner says otherwise */
-    uint32_t node;         /* of the connection */
-    uint64_t cluster_id;   /* in the last welcome; 0: that node is in no cluster yet */
-    uint64_t pinned_id;    /* only nodes of this cluster get calls; 0: any node does */
-    bool pins;             /* the first result sets pinned_id */
-    uint32_t redirects;    /* followed since the last answer */
-    uint32_t refusals;     /* nodes in a row that will never serve this client */
-    uint32_t ignored;      /* greetings in a row that no node answered in time */
-    uint64_t resume_at_ms; /* no new connection before */
-    bool fresh;            /* submitted since the last step */
-    bool names_each;       /* the node hears for whom each call is, whatever it is */
-    bool leaving;          /* nothing more is sent on this connection */
+    struct call_list over; /* Calls in CALL_OVER. */
+    /* Current limit on calls in flight: sent_limit, or the node's limit if that is lower. */
+    uint32_t sent_max;
+    uint32_t sent_limit;   /* CALLS_SENT_MAX unless the owner changes it. */
+    uint32_t node;         /* Index of the connected endpoint. */
+    uint64_t cluster_id;   /* From the last welcome. 0: that node is not in a cluster yet. */
+    uint64_t pinned_id;    /* Send calls only to nodes of this cluster. 0: any node. */
+    bool pins;             /* If true, the first result sets pinned_id. */
+    uint32_t redirects;    /* Redirects followed since the last response. */
+    uint32_t refusals;     /* Consecutive nodes that permanently rejected this client. */
+    uint32_t ignored;      /* Consecutive handshake timeouts. */
+    uint64_t resume_at_ms; /* Earliest time for the next connection. */
+    bool fresh;            /* A call was submitted since the last step. */
+    bool names_each;       /* Send call->from with every call, not only with audited commands. */
+    bool leaving;          /* The connection is draining and takes no new calls. */
     uint64_t leave_at_ms;
-    uint64_t ping_at_ms;             /* 0: none is on its way */
-    uint64_t owes_since_ms;          /* it has answered none of the calls since; 0: it owes none */
-    char trouble[CALL_TROUBLE_SIZE]; /* what went wrong; "" after an answer */
-    uint32_t trouble_node;           /* where */
-    uint8_t trouble_tells;           /* enum trouble */
+    uint64_t ping_at_ms; /* When the outstanding ping was sent. 0: none. */
+    /* Since when the node has left all calls unanswered. 0: none are outstanding. */
+    uint64_t owes_since_ms;
+    char trouble[CALL_TROUBLE_SIZE]; /* The last node error. Cleared by a response. */
+    uint32_t trouble_node;           /* The endpoint that caused that error. */
+    uint8_t trouble_tells;           /* enum trouble. */
 };
 
-/* Requires: calls->endpoints was read. */
+/* Initializes the engine. calls->endpoints must already be parsed. */
 void calls_init(struct calls *calls, const char *name, uint32_t connect_timeout_ms);
 
-/* Closes the connection. Requires: no call is open. */
+/* Closes the connection and frees the engine's memory. No call may be open. */
 void calls_release(struct calls *calls);
 
-/* The same in a child of fork() whose parent goes on with @calls: the node hears nothing, and open calls, which are
- * the parent's, are forgotten. */
+/* Frees a forked child's copy of an engine that the parent still uses. Sends nothing to the node,
+ * and forgets the parent's open calls. */
 void calls_drop(struct calls *calls);
 
-/* Requires: NEW or DONE; the command is encoded, or prepare does it. */
+/* Queues @call, which must be NEW or DONE. Its command must be encoded, unless it has `prepare`. */
 void calls_submit(struct calls *calls, struct call *call);
 
-/* Takes it out: its outcome will not be told. Requires: open or OVER; NEW afterwards. */
+/* Removes an open or OVER call without calling `done`. The call becomes NEW. */
 void calls_withdraw(struct calls *calls, struct call *call);
 
-/* Ends all that are open, as at their deadlines: who owns them knows that waiting is of no use. */
+/* Fails all open calls as if their deadlines had passed. Used when further waiting is pointless. */
 void calls_give_up(struct calls *calls);
 
-/* Does what can be done now, then calls `done` of those that are over. */
+/* Performs all I/O and timeouts that are due, then calls `done` for each finished call. */
 void calls_step(struct calls *calls);
 
-/* Sends what can be sent now, and nothing else: reads nothing, closes nothing, calls no `done`. For a
- * submitter while another thread polls the descriptor; look at calls_due_ms() after it. */
+/* Sends queued calls without reading, closing the connection or calling `done`. A submitter uses
+ * this while another thread polls the descriptor. Check calls_due_ms() afterwards. */
 void calls_push(struct calls *calls);
 
-/* What to wait for before the next calls_step(): the descriptor (-1: none), its events, and when it is
- * due at the latest (os_now_ms(); UINT64_MAX: never). */
+/* Return what to wait for before the next calls_step(): the descriptor (-1 for none) with its poll
+ * events, and a deadline on the os_now_ms() clock (UINT64_MAX for none). */
 int calls_wait_fd(const struct calls *calls, short *events_out);
 uint64_t calls_due_ms(const struct calls *calls);
 

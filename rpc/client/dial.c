@@ -15,7 +15,7 @@
 static void set_why(struct dial *dial, const char *what, int error_number)
 {
     char text[128];
-    /* The GNU form: it returns where the text is. */
+    /* The GNU strerror_r() returns the message. */
     const char *words = strerror_r(error_number, text, sizeof text);
     (void)snprintf(dial->why, sizeof dial->why, "%s: %s", what, words);
 }
@@ -26,7 +26,7 @@ void dial_init(struct dial *dial)
     protocol_init(&dial->protocol);
 }
 
-/* Who polls the descriptor must let go of it before its number is somebody else's. */
+/* Closes the descriptor. The poller must release it first, because its number may be reused. */
 static void drop_fd(struct dial *dial)
 {
     if (dial->fd < 0 && dial->lookup == NULL) return;
@@ -49,7 +49,8 @@ void dial_close(struct dial *dial)
     protocol_release(&dial->protocol);
 }
 
-/* Begins to connect to the address at hand, or to the first after it that can be tried. */
+/* Starts connecting to the current address or the next usable one. Returns false if none is
+ * left. */
 static bool try_address(struct dial *dial, uint64_t now_ms)
 {
     for (; dial->address != NULL; dial->address = dial->address->ai_next) {
@@ -74,7 +75,7 @@ static bool try_address(struct dial *dial, uint64_t now_ms)
     return false;
 }
 
-/* A number needs no name server and cannot block. False: it is a name. */
+/* Parses a numeric address, which never blocks. Returns false if the host is a name. */
 static bool read_number(const struct endpoint *endpoint, struct addrinfo **addresses_out)
 {
     char port[8];
@@ -87,7 +88,7 @@ static bool read_number(const struct endpoint *endpoint, struct addrinfo **addre
     return getaddrinfo(endpoint->host, port, &hints, addresses_out) == 0;
 }
 
-/* The addresses are there: connects to the first that can be tried. */
+/* Takes ownership of @addresses and starts connecting to the first usable one. */
 static bool begin_connect(struct dial *dial, struct addrinfo *addresses, uint64_t now_ms)
 {
     dial->addresses = addresses;
@@ -134,7 +135,7 @@ bool dial_start(struct dial *dial, const struct endpoint *endpoint, uint64_t now
     return true;
 }
 
-/* False: the name is not found, or not in time. */
+/* Checks on the DNS lookup. Returns false if it failed or timed out. */
 static bool finish_lookup(struct dial *dial, uint64_t now_ms)
 {
     struct addrinfo *addresses = NULL;
@@ -151,7 +152,7 @@ static bool finish_lookup(struct dial *dial, uint64_t now_ms)
     return false;
 }
 
-/* The address at hand did not work: takes the next one. */
+/* Abandons the current address and tries the next one. */
 static bool next_address(struct dial *dial, uint64_t now_ms)
 {
     drop_fd(dial);
@@ -160,7 +161,7 @@ static bool next_address(struct dial *dial, uint64_t now_ms)
     return try_address(dial, now_ms);
 }
 
-/* False: it cannot be told who asks. */
+/* Queues the hello. Returns false if the access token cannot be read. */
 static bool say_hello(struct dial *dial, const char *name)
 {
     struct token token = {0};
@@ -170,7 +171,8 @@ static bool say_hello(struct dial *dial, const char *name)
         (void)snprintf(dial->why, sizeof dial->why, "%.255s", err.text);
         return false;
     }
-    bool is_open = dial->tls == NULL && dial->open_fd == NULL; /* others can listen */
+    /* The connection can be eavesdropped on. */
+    bool is_open = dial->tls == NULL && dial->open_fd == NULL;
     if (is_open && token.size > 0 && !dial->is_node) {
         protocol_hello_held(&dial->protocol, dial->program, name, token_slice(&token));
     } else {
@@ -181,7 +183,7 @@ static bool say_hello(struct dial *dial, const char *name)
     return true;
 }
 
-/* Looks how the connect went; false: no address is left. */
+/* Checks on the pending connect. Returns false if the connection has failed. */
 static bool finish_connect(struct dial *dial, uint64_t now_ms, const char *name)
 {
     struct pollfd pollfd = {.fd = dial->fd, .events = POLLOUT};
@@ -215,7 +217,7 @@ static bool finish_connect(struct dial *dial, uint64_t now_ms, const char *name)
     return say_hello(dial, name);
 }
 
-/* What went wrong with the socket, or what TLS says of it. */
+/* Records the socket error or TLS error in dial->why. */
 static void set_broken(struct dial *dial)
 {
     if (errno == EPROTO && dial->secure != NULL) {
@@ -294,7 +296,8 @@ static bool is_secured(const struct dial *dial)
     return dial->secure != NULL && tls_is_ready(dial->secure->session);
 }
 
-/* Reads first, and looks at the clock afterwards: it may be this program that was busy. */
+/* Advances the handshake. Reads before checking the deadline, because this process may have been
+ * the slow one. */
 static bool greet(struct dial *dial, uint64_t now_ms)
 {
     bool was_secured = is_secured(dial);
@@ -315,7 +318,7 @@ bool dial_step(struct dial *dial, uint64_t now_ms, const char *name)
         return false;
     }
     if (dial->state < DIAL_GREETING) return true;
-    /* Read first: a node that has gone said so there, and its goodbye must not be lost. */
+    /* Read before writing, so that a write error does not hide the goodbye of a departing node. */
     bool sound = dial->state == DIAL_GREETING ? greet(dial, now_ms) : read_some(dial, now_ms);
     return sound && dial_flush(dial);
 }
@@ -332,7 +335,7 @@ short dial_events(const struct dial *dial)
     if (dial->state == DIAL_CLOSED) return 0;
     bool waits = protocol_pending(&dial->protocol).size > 0;
     if (dial->secure != NULL) {
-        /* What is not encrypted yet waits for the handshake, not for the socket. */
+        /* Plaintext waits for the TLS handshake, not for the socket to become writable. */
         waits = tls_socket_wants_to_send(dial->secure) ||
                 (waits && tls_is_ready(dial->secure->session));
     }

@@ -1,8 +1,8 @@
-/* connection.h - one TCP connection to one node: looked up, connected and greeted inside deadlines,
- * then bytes in and out without ever blocking.
+/* dial.h - One non-blocking connection to one node, with deadlines for name resolution, connecting
+ * and the handshake.
  *
- * CLOSED -> LOOKING (for a host that is a name) -> CONNECTING (each address of the host in turn) ->
- * GREETING -> OPEN -> CLOSED. Nothing blocks. SIGPIPE is never raised. One owner. */
+ * States: CLOSED -> LOOKING (only for host names) -> CONNECTING (each address in turn) -> GREETING
+ * (the handshake) -> OPEN -> CLOSED. Never raises SIGPIPE. Not thread-safe. */
 #ifndef KTH_RPC_CLIENT_DIAL_H
 #define KTH_RPC_CLIENT_DIAL_H
 
@@ -28,57 +28,58 @@ enum dial_state {
 
 struct dial {
     enum dial_state state;
-    int fd;                /* -1: none */
-    struct lookup *lookup; /* LOOKING */
+    int fd;                /* -1: none. */
+    struct lookup *lookup; /* Set while the host name is being resolved. */
     struct addrinfo *addresses;
-    const struct addrinfo *address; /* the one that is tried */
-    uint64_t address_deadline_ms;   /* of that one */
-    uint64_t deadline_ms;           /* until it must be connected, and then until it is welcome */
+    const struct addrinfo *address; /* The address being tried. */
+    uint64_t address_deadline_ms;   /* Deadline for that address. */
+    uint64_t deadline_ms;           /* Deadline for connecting, and later for the handshake. */
     uint32_t greeting_ms;
-    uint64_t heard_at_ms;    /* when bytes last came */
-    bool more;               /* the last read filled its room: there may be more */
-    bool ignored;            /* lost because nobody answered the greeting in time */
-    bool misfit;             /* lost because of our settings: TLS, or the token */
-    bool is_node;            /* one of an earlier release, as it has just said in plain text */
-    char why[DIAL_WHY_SIZE]; /* why it was lost */
+    uint64_t heard_at_ms; /* When bytes were last received. */
+    bool more;            /* The last read filled the buffer, so more may be available. */
+    bool ignored;         /* The connection failed because the handshake timed out. */
+    bool misfit;  /* The connection failed because of the TLS settings or the access token. */
+    bool is_node; /* The node runs an older release that rejected the initial ping. */
+    char why[DIAL_WHY_SIZE]; /* Why the connection failed. */
     struct tls_socket *secure;
     struct protocol protocol;
-    /* What follows is the owner's, and kept by dial_close(). */
-    const char *program;   /* what asks, for the node's logs */
-    const struct tls *tls; /* NULL: plain TCP */
-    /* Says who asks, for the hello of this connection: fills @token_out, which is empty, or leaves it so for nobody.
-     * False: that cannot be told, and @err says why; the connection is given up. NULL: nobody. */
+    /* The owner sets the remaining fields, and dial_close() preserves them. */
+    const char *program;   /* The client software, for the node's logs. */
+    const struct tls *tls; /* NULL: plain TCP. */
+    /* Fetches the access token for this connection's hello. Leaves @token_out empty for an
+     * anonymous client. On failure, sets @err and returns false, which aborts the connection. NULL:
+     * always anonymous. */
     bool (*get_token)(void *context, struct token *token_out, struct error *err);
     void *token_context;
-    /* Called before the descriptor that is polled goes away; may be NULL. */
+    /* Called before the polled descriptor is closed. May be NULL. */
     void (*leave_fd)(void *context);
     void *leave_context;
-    /* Gives a connected descriptor that does not block, or -1; NULL: addresses are connected to. */
+    /* Returns a connected non-blocking descriptor, or -1. NULL: connect with TCP. */
     int (*open_fd)(void *context);
     void *open_context;
 };
 
 void dial_init(struct dial *dial);
 
-/* Begins to connect to @endpoint, for which there are @connect_ms; the greeting has @greeting_ms after
- * that, and as long again when TLS is agreed on. False: it cannot even begin; dial->why says why.
- * Requires: CLOSED. */
+/* Starts connecting to @endpoint. The connection must be CLOSED. Connecting may take @connect_ms.
+ * The handshake may then take @greeting_ms, and that time restarts once TLS is established. Returns
+ * false and sets dial->why on immediate failure. */
 bool dial_start(struct dial *dial, const struct endpoint *endpoint, uint64_t now_ms,
                 uint32_t connect_ms, uint32_t greeting_ms);
 
-/* Says hello once it is connected, reads once and writes what can be written now. Take all events out
- * of the protocol after it; call it again at once if dial->more. False: it was lost
- * (dial->why); close it. */
+/* Advances the connection: sends the hello once connected, reads once, and writes pending bytes.
+ * The caller must then consume all protocol events, and call again immediately if dial->more is
+ * set. Returns false and sets dial->why if the connection failed. The caller must then close it. */
 bool dial_step(struct dial *dial, uint64_t now_ms, const char *name);
 
-/* Writes what waits. False: lost. */
+/* Writes pending bytes. Returns false if the connection failed. */
 bool dial_flush(struct dial *dial);
 
-/* What to poll, and for which events; -1: nothing. */
+/* Return the descriptor to poll (-1 for none) and the events to poll for. */
 int dial_fd(const struct dial *dial);
 short dial_events(const struct dial *dial);
 
-/* The welcome has come: the deadline no longer holds. */
+/* Marks the handshake as complete, which ends its deadline. */
 void dial_welcomed(struct dial *dial);
 
 void dial_close(struct dial *dial);

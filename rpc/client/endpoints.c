@@ -23,13 +23,13 @@ static bool is_host_byte(uint8_t c)
            c == '-' || c == '_';
 }
 
-/* "[...]" holds hex digits, colons, dots and perhaps a zone after '%'. */
+/* A bracketed address has hex digits, colons, dots and an optional zone after '%'. */
 static bool is_v6_byte(uint8_t c)
 {
     return is_host_byte(c) || c == ':' || c == '%';
 }
 
-/* Decimal, 1 to 65535. */
+/* Parses a decimal port from 1 to 65535. */
 static bool read_port(struct slice text, uint16_t *port_out)
 {
     uint32_t port = 0;
@@ -52,7 +52,7 @@ static size_t find_byte(struct slice text, uint8_t byte)
     return i;
 }
 
-/* Splits @text into host and what follows it. NULL, or what is wrong. */
+/* Splits @text into the host and the rest. Returns an error message, or NULL on success. */
 static const char *split(struct slice text, struct slice *host_out, struct slice *rest_out)
 {
     bool bracketed = text.size > 0 && text.data[0] == '[';
@@ -86,7 +86,7 @@ static bool is_url(struct slice text)
            (memcmp(text.data, "http://", 7) == 0 || memcmp(text.data, "https:/", 7) == 0);
 }
 
-/* NULL, or what is wrong. */
+/* Parses one list entry. Returns an error message, or NULL on success. */
 static const char *parse_one(struct slice text, struct endpoint *endpoint_out)
 {
     struct slice host;
@@ -106,7 +106,7 @@ static const char *parse_one(struct slice text, struct endpoint *endpoint_out)
     return NULL;
 }
 
-/* Takes the next entry off *@list; an empty one: there is none. */
+/* Removes and returns the next entry of *@list. Returns an empty slice at the end. */
 static struct slice item_next(struct slice *list)
 {
     static const char between[] = ",; \t\r\n";
@@ -136,11 +136,12 @@ static uint32_t find_node(const struct endpoints *endpoints, const struct endpoi
     return ENDPOINTS_NONE;
 }
 
-/* Text of the user in our words: cut, and without bytes that a terminal would act on. */
+/* Truncates user input and replaces control characters, for use in an error message. */
 static void quote(struct slice text, char shown[64])
 {
     size_t used = 0;
-    for (size_t at; (at = find_byte(text, '@')) < text.size;) { /* a password may stand before it */
+    /* A password may precede the '@'. */
+    for (size_t at; (at = find_byte(text, '@')) < text.size;) {
         text = slice_of(text.data + at + 1, text.size - at - 1);
     }
     for (; used < text.size && used < 60; used++) {
@@ -186,7 +187,7 @@ enum kth_status endpoints_parse(const char *text, uint64_t seed, struct endpoint
 void endpoint_show(const struct endpoint *endpoint, char text[ENDPOINT_TEXT_SIZE])
 {
     bool v6 = strchr(endpoint->host, ':') != NULL;
-    if (endpoint->port == 0) { /* it is reached without one */
+    if (endpoint->port == 0) { /* An in-process endpoint has no port. */
         (void)snprintf(text, ENDPOINT_TEXT_SIZE, "%s", endpoint->host);
         return;
     }
@@ -228,7 +229,7 @@ bool endpoints_hint(struct endpoints *endpoints, struct slice address, uint64_t 
 
 void endpoints_learn(struct endpoints *endpoints, struct slice nodes)
 {
-    /* A leader that was not in the list may be the one that says so: it keeps its number. */
+    /* An unlisted leader in the extra slot may be the connected node, so it must keep its index. */
     if (endpoints->count == 1) return;
     bool has_leader = endpoints->nodes[endpoints->count].host[0] != '\0';
     if (has_leader && endpoints->count < ENDPOINTS_MAX && nodes.size > 0) endpoints->count++;

@@ -16,10 +16,10 @@
 
 #define STACK_BYTES (256u * 1024)
 
-/* Owned by asker and thread together: the last to let go frees it. */
+/* Shared by the caller and the resolver thread. The last to release it frees it. */
 struct lookup {
     atomic_uint owners;
-    atomic_bool over; /* set after code and addresses were written */
+    atomic_bool over; /* Set after `code` and `addresses` are written. */
     int fd;
     int code;
     struct addrinfo *addresses;
@@ -55,7 +55,8 @@ static void *run(void *argument)
     return NULL;
 }
 
-/* A thread of a library takes no signals of its program. */
+/* Starts the thread with all signals blocked, so that it never receives the application's
+ * signals. */
 static bool start_thread(struct lookup *lookup)
 {
     pthread_attr_t attributes;

@@ -1,8 +1,9 @@
-/* lookup.h - the addresses of a host's name, asked for in a thread of its own.
+/* lookup.h - Asynchronous DNS resolution on a separate thread.
  *
- * getaddrinfo() blocks for as long as a name server likes. Here it does so where nobody waits for it: the
- * asker polls a descriptor, and may drop the look-up at any time; its thread then ends by itself. At most
- * LOOKUPS_MAX of them are on their way in one process. Any thread; one owner for each look-up. */
+ * getaddrinfo() can block for as long as the name server takes, so it runs on a detached thread
+ * while the caller polls a descriptor. The caller may drop a lookup at any time, and the thread
+ * then cleans up after itself. A process runs at most LOOKUPS_MAX lookups at once. Any thread may
+ * start a lookup, but each lookup has one owner. */
 #ifndef KTH_RPC_CLIENT_LOOKUP_H
 #define KTH_RPC_CLIENT_LOOKUP_H
 
@@ -14,17 +15,18 @@
 
 struct lookup;
 
-/* NULL: it cannot begin, and @why_out says why (fixed text). @host is copied. */
+/* Starts resolving @host, which is copied. On failure, returns NULL and sets @why_out to a static
+ * message. */
 struct lookup *lookup_start(const char *host, uint16_t port, const char **why_out);
 
-/* Readable once it is over; belongs to the look-up. */
+/* Returns a descriptor that becomes readable when the lookup finishes. The lookup owns it. */
 int lookup_fd(const struct lookup *lookup);
 
-/* False: not over yet. @code_out: 0, or what gai_strerror() takes. The addresses are the caller's then,
- * for freeaddrinfo(). */
+/* Returns false if the lookup is still running. Otherwise sets @code_out to 0 or a gai_strerror()
+ * code. The caller frees the addresses with freeaddrinfo(). */
 bool lookup_take(struct lookup *lookup, int *code_out, struct addrinfo **addresses_out);
 
-/* NULL is fine. */
+/* Releases the lookup, whether or not it has finished. Accepts NULL. */
 void lookup_drop(struct lookup *lookup);
 
 #endif

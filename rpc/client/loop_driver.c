@@ -7,7 +7,7 @@
 #include "rpc/client/os.h"
 #include "rpc/net/ring.h"
 
-#define AGAIN_MS 10u /* when the loop could not take the descriptor */
+#define AGAIN_MS 10u /* Retry interval if libuv cannot poll the descriptor. */
 
 static void on_timer(uv_timer_t *timer)
 {
@@ -18,7 +18,7 @@ static void on_timer(uv_timer_t *timer)
 static void on_poll(uv_poll_t *poll, int status, int events)
 {
     struct loop_driver *pump = poll->data;
-    (void)status; /* the engine asks the socket itself */
+    (void)status; /* The engine gets errors from the socket itself. */
     (void)events;
     pump->step(pump);
 }
@@ -28,7 +28,7 @@ static void on_poll_closed(uv_handle_t *handle)
     free(handle);
 }
 
-/* The engine closes its descriptor: the loop lets go of it first. */
+/* Stops polling before the engine closes its descriptor. */
 static void leave_fd(void *context)
 {
     struct loop_driver *pump = context;

@@ -1,6 +1,7 @@
-/* loop_driver.h - the engine of calls.h on a libuv loop: polls its descriptor and keeps its time.
+/* loop_driver.h - Drives the engine of calls.h from a libuv loop, with a poll handle and a timer.
  *
- * The owner's step does calls_step() and what else it has to do, then loop_driver_rearm(). Loop thread only. */
+ * The owner's step callback calls calls_step(), does its own work, and then calls
+ * loop_driver_rearm(). Use only on the loop's thread. */
 #ifndef KTH_RPC_CLIENT_LOOP_DRIVER_H
 #define KTH_RPC_CLIENT_LOOP_DRIVER_H
 
@@ -11,29 +12,31 @@
 
 struct loop_driver {
     struct calls *calls;
-    void (*step)(struct loop_driver *pump); /* from the loop; may close the pump */
+    void (*step)(struct loop_driver *pump); /* Called from the loop. May close the driver. */
     void (*closed)(struct loop_driver *pump);
     uv_loop_t *loop;
     uv_timer_t timer;
-    uv_poll_t *poll; /* NULL: there is nothing to poll */
-    int poll_events; /* that are polled; 0: none */
+    uv_poll_t *poll; /* NULL if there is no descriptor to poll. */
+    int poll_events; /* The events being polled. 0: none. */
 };
 
-/* Requires: calls_init() was called. It keeps no loop alive before the first loop_driver_soon(). */
+/* Initializes the driver, after calls_init(). The driver does not keep the loop alive until the
+ * first loop_driver_soon(). */
 void loop_driver_init(struct loop_driver *pump, uv_loop_t *loop, struct calls *calls,
                       void (*step)(struct loop_driver *pump));
 
-/* Waits for what the engine waits for, and at most until @due_ms (os_now_ms(); UINT64_MAX: no matter how
- * long). @keeps_loop: the loop does not end meanwhile. */
+/* Schedules the next step for when the engine needs it, but no later than @due_ms (os_now_ms()
+ * clock, UINT64_MAX for no limit). If @keeps_loop, the wait keeps the loop alive. */
 void loop_driver_rearm(struct loop_driver *pump, uint64_t due_ms, bool keeps_loop);
 
-/* Steps in the next turn of the loop. */
+/* Schedules a step for the next event-loop iteration. */
 void loop_driver_soon(struct loop_driver *pump);
 
-/* Waits for nothing until loop_driver_soon(), and keeps no loop alive. */
+/* Stops polling and stops the timer until loop_driver_soon(), so the loop may exit. */
 void loop_driver_rest(struct loop_driver *pump);
 
-/* Requires: calls_release() or calls_drop() was called. @closed is called from the loop; the memory may go then. */
+/* Closes the driver, after calls_release() or calls_drop(). The loop later calls @closed, which may
+ * free the driver. */
 void loop_driver_close(struct loop_driver *pump, void (*closed)(struct loop_driver *pump));
 
 #endif

@@ -64,7 +64,7 @@ bool open_calls_add(struct open_calls *open, struct call *call)
 {
     KTH_ASSERT(call->state == CALL_NEW || call->state == CALL_DONE);
     size_t count = open_calls_count(open) + 1;
-    /* Also for its pauses: to come back must not fail. */
+    /* Reserve a paused slot too, because requeuing a call must not fail. */
     if (!ordered_set_reserve(&open->deadlines, count) ||
         !ordered_set_reserve(&open->paused, count) ||
         !ordered_set_reserve(line_of(open, call), count)) {
@@ -77,7 +77,7 @@ bool open_calls_add(struct open_calls *open, struct call *call)
     return true;
 }
 
-/* Takes it from where it stands; it is still open. */
+/* Unlinks @call from the container for its state. The call remains open. */
 static void leave_place(struct open_calls *open, struct call *call)
 {
     if (call->state == CALL_QUEUED) {
@@ -99,7 +99,7 @@ void open_calls_remove(struct open_calls *open, struct call *call)
     call->state = CALL_NEW;
 }
 
-/* Those whose pause is over come back to the line. */
+/* Requeues the calls whose backoff has ended. */
 static void end_pauses(struct open_calls *open, uint64_t now_ms)
 {
     struct call *call = first_in(&open->paused);

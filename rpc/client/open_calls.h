@@ -1,10 +1,10 @@
-/* open_calls.h - the calls that are not over, and where each of them stands: in the line of those
- * to be sent, in a pause before that, or on its way. Knows their deadlines. No input or output, no
- * clock.
+/* open_calls.h - Tracks unfinished calls and their deadlines. Each call is queued for sending,
+ * paused for a backoff, or in flight.
  *
- * Whatever is asked takes the same steps, or as many as the logarithm of the count, however many
- * are open. The line is in the order in which calls were submitted, also for those that come back
- * to it. One owner. */
+ * Operations on one call take constant or logarithmic time. The send queue keeps submission order,
+ * even for retried calls. A "slow" call is a long poll, whose response may wait for an event.
+ *
+ * Does no I/O and reads no clock. Not thread-safe. */
 #ifndef KTH_RPC_CLIENT_OPEN_CALLS_H
 #define KTH_RPC_CLIENT_OPEN_CALLS_H
 
@@ -12,61 +12,61 @@
 #include "rpc/client/request_ids.h"
 
 struct open_calls {
-    struct ordered_set line; /* QUEUED, by number */
-    struct ordered_set
-        line_slow;             /* the same, those whose answer may wait for something to happen */
-    struct ordered_set paused; /* PAUSED, by the end of the pause */
-    struct ordered_set deadlines; /* all of them */
-    struct request_ids sent;      /* SENT, by their request's id */
+    struct ordered_set line;      /* Queued calls, in submission order. */
+    struct ordered_set line_slow; /* Queued slow calls, in submission order. */
+    struct ordered_set paused;    /* Paused calls, by the end of their backoff. */
+    struct ordered_set deadlines; /* All calls, by deadline. */
+    struct request_ids sent;      /* Calls in flight, by request id. */
     size_t sent_slow_count;
-    size_t leader_count; /* of all, those that want the leader */
-    uint64_t number;     /* of the last one */
+    size_t leader_count; /* Number of calls that need the leader. */
+    uint64_t number;     /* Number of the most recently added call. */
 };
 
 void open_calls_init(struct open_calls *open);
-void open_calls_release(struct open_calls *open); /* requires: none is open */
-void open_calls_drop(struct open_calls *open);    /* forgets those that are open */
+void open_calls_release(struct open_calls *open); /* No call may be open. */
+void open_calls_drop(struct open_calls *open);    /* Forgets any open calls. */
 
 static inline size_t open_calls_count(const struct open_calls *open)
 {
     return open->deadlines.count;
 }
 
-/* Puts @call at the end of the line. False: no memory; it is not open. */
+/* Appends @call to the send queue. Returns false if memory runs out, leaving the call unopened. */
 bool open_calls_add(struct open_calls *open, struct call *call);
 
-/* Takes @call out, wherever it stands; it is NEW. */
+/* Removes @call, whichever open state it is in. The call becomes NEW. */
 void open_calls_remove(struct open_calls *open, struct call *call);
 
-/* The call to be sent next with @sent_max on their way at most; NULL: there is none, or no room.
- * Slow ones never take all places, so that a heartbeat gets through beside them. Those whose pause
- * is over have come back to the line. */
+/* Requeues calls whose backoff has ended, then returns the next call to send. Returns NULL if there
+ * is none or @sent_max calls are in flight. Slow calls never take every slot, so a heartbeat can
+ * always get through. */
 struct call *open_calls_next(struct open_calls *open, size_t sent_max, uint64_t now_ms);
 
-/* @call, which is in line, is on its way, as the request call->request_id. False: no memory; it
- * stays in line. */
+/* Marks the queued @call as in flight and assigns call->request_id. Returns false if memory runs
+ * out, leaving the call queued. */
 bool open_calls_send(struct open_calls *open, struct call *call);
 
-/* The call whose request has that id; NULL: it is over, or came back. */
+/* Returns the call in flight with @request_id, or NULL if it has finished or was requeued. */
 struct call *open_calls_find(const struct open_calls *open, uint64_t request_id);
 
-/* @call, which is SENT, is to be sent again, not before @not_before_ms (0: it is not to pause). */
+/* Requeues the in-flight @call for a retry at or after @not_before_ms. 0 means no backoff. */
 void open_calls_return(struct open_calls *open, struct call *call, uint64_t not_before_ms);
 
-/* The same for all that are SENT and may have been done, as far as anybody can tell. */
+/* Requeues all calls in flight and records that they may have taken effect. */
 void open_calls_return_all(struct open_calls *open);
 
-/* Changes the deadline of @call, which is open. */
+/* Changes the deadline of the open @call. */
 void open_calls_set_deadline(struct open_calls *open, struct call *call, uint64_t deadline_ms);
 
-/* The one with the earliest deadline, if that has passed; else NULL. */
+/* Returns the call with the earliest deadline if that deadline has passed, or else NULL. */
 struct call *open_calls_overdue(const struct open_calls *open, uint64_t now_ms);
 
-/* When the first deadline passes, and when the first pause is over; UINT64_MAX: never. */
+/* Return the earliest deadline and the earliest end of a backoff, or UINT64_MAX if there is
+ * none. */
 uint64_t open_calls_deadline_ms(const struct open_calls *open);
 uint64_t open_calls_pause_ms(const struct open_calls *open);
 
-/* How much time the call has left that has the most; just @enough_ms if one has that or more. */
+/* Returns the time left until the latest deadline, capped at @enough_ms. */
 uint64_t open_calls_left_ms(const struct open_calls *open, uint64_t now_ms, uint64_t enough_ms);
 
 #endif

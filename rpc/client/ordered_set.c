@@ -4,8 +4,8 @@
 
 #include "raft_fsm/base/assert.h"
 
-#define CHILDREN \
-    4u /* of one place: half the levels of a binary heap, so half the nodes to write to */
+/* A 4-ary heap has half the levels of a binary heap, and so half the node updates. */
+#define CHILDREN     4u
 #define CAPACITY_MIN 16u
 
 void ordered_set_init(struct ordered_set *order)
@@ -48,7 +48,7 @@ static void put(struct ordered_set *order, size_t at, struct ordered_set_entry e
     entry.node->place = at + 1;
 }
 
-/* Puts @entry where it belongs, from the free place @at upwards. */
+/* Sifts @entry up from the free index @at. */
 static void rise(struct ordered_set *order, size_t at, struct ordered_set_entry entry)
 {
     while (at > 0) {
@@ -60,7 +60,7 @@ static void rise(struct ordered_set *order, size_t at, struct ordered_set_entry 
     put(order, at, entry);
 }
 
-/* The same downwards. */
+/* Sifts @entry down from the free index @at. */
 static void sink(struct ordered_set *order, size_t at, struct ordered_set_entry entry)
 {
     for (;;) {
@@ -90,7 +90,7 @@ static void heap_remove(struct ordered_set *order, size_t at)
     }
 }
 
-/* ---- Both ---- */
+/* ---- The list and the heap together ---- */
 
 static struct ordered_set_entry entry_of(struct ring *link)
 {

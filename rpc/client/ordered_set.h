@@ -1,8 +1,9 @@
-/* ordered_set.h - things in an order, of which any may be taken out: by a key, and among equals by a number.
+/* ordered_set.h - An intrusive priority queue that supports removing any node. Nodes are ordered by
+ * key, with a number as the tiebreaker.
  *
- * What is added in its order, as most things are, stands in a ring, and costs one step. The others
- * stand in a heap: as many steps as the logarithm of their count. The heap's memory is taken before
- * it is needed, so that nothing else can fail. A node lies in its thing (RING_OWNER). One owner. */
+ * Most nodes arrive in order and are appended to a linked list in O(1). The others go into a heap
+ * in O(log n). Heap memory is reserved in advance, so adding a node cannot fail. Use RING_OWNER to
+ * get from a node to the struct that contains it. Not thread-safe. */
 #ifndef KTH_RPC_CLIENT_ORDERED_SET_H
 #define KTH_RPC_CLIENT_ORDERED_SET_H
 
@@ -16,10 +17,10 @@ struct ordered_set_node {
     uint64_t key;
     uint64_t number;
     struct ring in_ring;
-    size_t place; /* in the heap, from 1; 0: not there */
+    size_t place; /* Heap index plus 1, or 0 if the node is not in the heap. */
 };
 
-/* Has a copy of what the order needs: to look at the things themselves would wait for their memory. */
+/* A heap entry. It copies the sort keys so that comparisons avoid a cache miss on the node. */
 struct ordered_set_entry {
     uint64_t key;
     uint64_t number;
@@ -28,31 +29,31 @@ struct ordered_set_entry {
 
 struct ordered_set {
     struct ring ring;
-    struct ordered_set_entry *heap; /* none is before its parent */
+    struct ordered_set_entry *heap; /* Min-heap. */
     size_t heap_count;
     size_t heap_capacity;
-    size_t count; /* of both */
+    size_t count; /* Nodes in the list and the heap together. */
 };
 
 void ordered_set_init(struct ordered_set *order);
-void ordered_set_release(struct ordered_set *order); /* requires: it is empty */
+void ordered_set_release(struct ordered_set *order); /* The set must be empty. */
 
-/* Room for @count things in all. False: no memory. */
+/* Reserves capacity for @count nodes in total. Returns false if memory runs out. */
 bool ordered_set_reserve(struct ordered_set *order, size_t count);
 
-/* Requires: there is room. */
+/* Adds @node. Capacity must have been reserved. */
 void ordered_set_add(struct ordered_set *order, struct ordered_set_node *node, uint64_t key,
                      uint64_t number);
 
-/* Requires: @node is in this order. */
+/* Removes @node, which must be in this set. */
 void ordered_set_remove(struct ordered_set *order, struct ordered_set_node *node);
 
-/* The first; NULL: none. Its key; UINT64_MAX: none. */
+/* Return the first node and its key, or NULL and UINT64_MAX if the set is empty. */
 struct ordered_set_node *ordered_set_first(const struct ordered_set *order);
 uint64_t ordered_set_first_key(const struct ordered_set *order);
 
-/* The highest key, or any that is @enough; 0: there is none. Looks at the whole heap if none is, and at
- * one or two things if those with high keys were added last. */
+/* Returns the highest key, or 0 if the set is empty. Stops early at any key of at least @enough.
+ * This usually takes one or two steps, but scans the whole heap if no key is that high. */
 uint64_t ordered_set_last_key(const struct ordered_set *order, uint64_t enough);
 
 #endif

@@ -33,7 +33,7 @@ uint64_t os_wall_ms(void)
     return clock_ns(CLOCK_REALTIME) / 1000000u;
 }
 
-/* splitmix64: only for a kernel that has no getrandom(). */
+/* Fallback based on splitmix64, for kernels without getrandom(). */
 static void fill_from_clocks(uint8_t *to, size_t size)
 {
     uint64_t state = clock_ns(CLOCK_REALTIME) ^ (clock_ns(CLOCK_MONOTONIC) << 20) ^
@@ -59,15 +59,15 @@ static void fill_from_kernel(uint8_t *to, size_t size)
     }
 }
 
-/* An id for each job would be a call of the kernel for each job, which costs as much as sending it. So each
- * thread takes some ahead; a child of fork() must not go on with those of its parent. */
+/* Per-thread pool of random bytes, because a system call for each job id would cost as much as
+ * sending the job. A child of fork() must not reuse its parent's pool. */
 static _Thread_local struct {
     uint64_t family;
     size_t left;
     uint8_t bytes[512];
 } pool;
 
-static atomic_uint_fast64_t family; /* 0: it is not known when this process forks */
+static atomic_uint_fast64_t family; /* 0 if forks cannot be detected. */
 static pthread_once_t family_once = PTHREAD_ONCE_INIT;
 
 static void on_fork(void)

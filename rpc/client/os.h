@@ -1,4 +1,4 @@
-/* os.h - the clocks and the randomness of the system. Any thread. */
+/* os.h - System clocks, randomness and fork detection. Thread-safe. */
 #ifndef KTH_RPC_CLIENT_OS_H
 #define KTH_RPC_CLIENT_OS_H
 
@@ -6,21 +6,21 @@
 #include <stdint.h>
 #include <time.h>
 
-/* ms of a clock that only goes forward: for deadlines. Never 0. */
+/* Returns monotonic time in milliseconds, for deadlines. Never returns 0. */
 uint64_t os_now_ms(void);
 
-/* The same as CLOCK_MONOTONIC has it: @now_ms is over then. */
+/* Converts an os_now_ms() time to a CLOCK_MONOTONIC timespec at which that time has passed. */
 struct timespec os_time_of(uint64_t now_ms);
 
-/* ms since the Unix epoch. */
+/* Returns milliseconds since the Unix epoch. */
 uint64_t os_wall_ms(void);
 
-/* Names this process among itself and those that it was forked from: each child of fork() has another
- * number. Not one that came by clone() or _Fork(). */
+/* Returns a number that distinguishes this process from its ancestors. The number changes in each
+ * child of fork(), but not after clone() or _Fork(). */
 uint64_t os_family(void);
 
-/* Fills @to from the kernel's generator; from clocks and the process id if that fails, so that it
- * always differs from process to process. */
+/* Fills @to with random bytes from the kernel. If that fails, derives the bytes from the clocks and
+ * the process id, so that they still differ between processes. */
 void os_random_fill(void *to, size_t size);
 
 #endif

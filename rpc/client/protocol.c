@@ -8,11 +8,11 @@
 
 #define IN_MAX (FRAME_HEADER_BYTES + FRAME_RESULT_BYTES_MAX + PROTOCOL_READ_BYTES)
 
-/* " /\r\n\r\n\r\n" as bytes. Nodes do not look at a hello's request id; to a port for HTTP the hello is a wrong request that
- * ends here, so that it answers at once, and not when it gives up waiting for the rest. */
+/* The bytes " /\r\n\r\n\r\n". Nodes ignore the request id of a hello. To an HTTP server, these
+ * bytes end a malformed request, so the server responds immediately instead of waiting for more. */
 #define HELLO_REQUEST_ID 0x0a0d0a0d0a0d2f20u
 
-/* Memory of an empty buffer above this is given back. */
+/* An empty buffer larger than this is freed. */
 #define KEPT_BYTES (256u * 1024)
 
 void protocol_init(struct protocol *protocol)
@@ -22,7 +22,7 @@ void protocol_init(struct protocol *protocol)
     buffer_init(&protocol->out, PROTOCOL_OUT_MAX);
 }
 
-/* Before the welcome there is nothing but the hello, with its token, and a ping. */
+/* Erases the access token. Before the welcome, the buffer holds only the hello and a ping. */
 static void wipe_hello(struct protocol *protocol)
 {
     if (protocol->welcomed || protocol->out.size == 0) return;
@@ -37,7 +37,7 @@ void protocol_release(struct protocol *protocol)
     protocol_init(protocol);
 }
 
-/* Takes back what a failed write left half done. */
+/* Rolls back a partially encoded frame. Returns false if encoding failed. */
 static bool settle(struct protocol *protocol, size_t size_before)
 {
     if (!protocol->out.failed) return true;
@@ -68,7 +68,7 @@ void protocol_hello(struct protocol *protocol, const char *program, const char *
     hello.client.size = text_cut(hello.client, hello.client.size);
 
     size_t before = protocol->out.size;
-    /* At once, so that no memory that it grew out of keeps the token. */
+    /* Reserve up front, so that a reallocation cannot leave a copy of the token behind. */
     (void)buffer_reserve(&protocol->out, FRAME_HEADER_BYTES + FRAME_HELLO_BYTES_MAX);
     size_t begin = frame_begin(&protocol->out);
     wire_hello_encode(&protocol->out, &hello);
@@ -114,12 +114,12 @@ void protocol_speak_for(struct protocol *protocol, const char *address)
 
 struct slice protocol_pending(const struct protocol *protocol)
 {
-    size_t end = protocol->held ? FRAME_HEADER_BYTES : protocol->out.size; /* that of the ping */
+    size_t end = protocol->held ? FRAME_HEADER_BYTES : protocol->out.size; /* Only the ping. */
     if (end == protocol->out_sent) return slice_of(NULL, 0);
     return slice_of(protocol->out.data + protocol->out_sent, end - protocol->out_sent);
 }
 
-/* Empties a buffer whose bytes are all done with. */
+/* Empties a fully consumed buffer. */
 static void drop_all(struct buffer *buffer)
 {
     if (buffer->capacity > KEPT_BYTES) {
@@ -179,7 +179,7 @@ static bool set_broken(struct protocol *protocol, struct protocol_event *event_o
     return true;
 }
 
-/* The answer to the hello. */
+/* Decodes the response to the hello. */
 static bool take_welcome(struct protocol *protocol, const struct frame *frame,
                          struct protocol_event *event)
 {
@@ -203,7 +203,7 @@ static bool take_welcome(struct protocol *protocol, const struct frame *frame,
     return true;
 }
 
-/* True: @event is filled. False: the frame asks for nothing from the caller. */
+/* Returns true if @event was filled in, or false if the frame was handled internally. */
 static bool take_frame(struct protocol *protocol, const struct frame *frame,
                        struct protocol_event *event)
 {
@@ -227,7 +227,7 @@ static bool take_frame(struct protocol *protocol, const struct frame *frame,
     case FRAME_PING: {
         struct frame pong = *frame;
         pong.type = FRAME_PONG;
-        /* A node that pings without taking the pongs gets none. */
+        /* Drop the pong if the node is not reading, to bound the buffer. */
         if (protocol->out.size < PROTOCOL_READ_BYTES) (void)put_frame(protocol, &pong);
         return false;
     }
@@ -241,18 +241,18 @@ static bool take_frame(struct protocol *protocol, const struct frame *frame,
 
 static bool is_http(const struct protocol *protocol, struct slice bytes)
 {
-    KTH_ASSERT(bytes.data != NULL); /* they have a size in them */
+    KTH_ASSERT(bytes.data != NULL); /* The caller has already read a size from these bytes. */
     return !protocol->welcomed && memcmp(bytes.data, "HTTP", 4) == 0;
 }
 
-/* Who sends @bytes, which are the beginning of no frame. */
+/* Returns an error message that guesses what sent @bytes, which do not start a valid frame. */
 static const char *stranger(const struct protocol *protocol, struct slice bytes)
 {
     if (protocol->welcomed) return "it sent a frame over the limit";
     if (is_http(protocol, bytes)) {
         return "this is an HTTP port; a node's client port is wanted, 7600 unless it was set";
     }
-    if (bytes.data[0] == 0x15 && bytes.data[1] == 3) { /* an alert, RFC 8446 */
+    if (bytes.data[0] == 0x15 && bytes.data[1] == 3) { /* A TLS alert (RFC 8446). */
         return "it speaks TLS alone: tls_ca (KATHIKON_TLS_CA) is wanted";
     }
     return "it is no node of Kathikon";

@@ -1,9 +1,12 @@
-/* protocol.h - the client's side of one connection as a pure machine: bytes in, events out.
+/* protocol.h - The client side of the wire protocol, as a state machine that turns bytes into
+ * events.
  *
- * It makes and reads frames (rpc/wire) and knows the order in which they may come: a welcome first,
- * then answers, pongs, pings (answered by itself) and perhaps one goodbye. It trusts no byte; after
- * PROTOCOL_BROKEN it gives nothing else. Memory grows with what was received, never with what a
- * header promises. No socket, no clock. One owner. */
+ * It encodes and decodes frames (rpc/wire) and enforces their order. A welcome comes first,
+ * followed by responses, pongs, pings and at most one goodbye. Pings are answered automatically.
+ * All input is untrusted, and no event follows PROTOCOL_BROKEN. Buffers grow with the bytes
+ * received, never with the size that a header claims.
+ *
+ * Uses no socket and no clock. Not thread-safe. */
 #ifndef KTH_RPC_CLIENT_PROTOCOL_H
 #define KTH_RPC_CLIENT_PROTOCOL_H
 
@@ -16,26 +19,28 @@
 
 #define PROTOCOL_READ_BYTES (64u * 1024)
 
-/* What may wait to be written: one request of the largest size, and as much as others gathered. */
+/* Limit of the output buffer: one maximum-size request plus the same amount for earlier frames. */
 #define PROTOCOL_OUT_MAX (2u * (FRAME_REQUEST_BYTES_MAX + FRAME_HEADER_BYTES))
 
 struct protocol {
     bool welcomed;
-    bool held; /* the hello waits behind a ping until that is answered */
+    bool held; /* The hello is held back until the initial ping is answered. */
     bool broken;
     struct buffer in;
-    size_t in_used; /* of `in`: handed out already */
+    size_t in_used; /* Bytes of `in` that were already decoded. */
     struct buffer out;
     size_t out_sent;
 };
 
 enum protocol_event_type {
     PROTOCOL_WELCOME,
-    PROTOCOL_RESULT,  /* request_id, result */
-    PROTOCOL_ERROR,   /* request_id, error; request_id 0: about the connection, which ends */
-    PROTOCOL_GOODBYE, /* error: the node takes no further requests here */
+    PROTOCOL_RESULT,  /* Sets request_id and result. */
+    PROTOCOL_ERROR,   /* Sets request_id and error. Request id 0 means a fatal connection error. */
+    PROTOCOL_GOODBYE, /* Sets error. The node accepts no more requests on this connection. */
     PROTOCOL_PONG,
-    PROTOCOL_BROKEN, /* status, why: close it. KTH_ERR_MISUSE: it is an HTTP port */
+    /* Sets status and why. The caller must close the connection. KTH_ERR_MISUSE means an HTTP
+     * port. */
+    PROTOCOL_BROKEN,
 };
 
 struct protocol_event {
@@ -45,47 +50,49 @@ struct protocol_event {
     struct wire_welcome welcome;
     struct wire_error error;
     enum kth_status status;
-    const char *why; /* fixed text */
+    const char *why; /* Static string. */
 };
 
 void protocol_init(struct protocol *protocol);
 void protocol_release(struct protocol *protocol);
 
-/* Writes the hello: for the node's logs what program asks, and the name that its user gave it (may be
- * empty), cut if they are too long; and the token of who asks (empty: none). That is wiped from memory once it was sent.
- * Requires: @token is printable and at most WIRE_TOKEN_MAX bytes long. */
+/* Queues the hello. @program and the optional @name identify the client in the node's logs, and are
+ * truncated if necessary. @token is the access token, or empty for none. It must be printable and
+ * at most WIRE_TOKEN_MAX bytes long. The buffered token is wiped once it has been sent. */
 void protocol_hello(struct protocol *protocol, const char *program, const char *name,
                     struct slice token);
 
-/* The same behind a ping, and sent only when that has its pong: a port that speaks TLS, or something else, gets no token. Nodes
- * of releases before 0.3 refuse the ping with KTH_ERR_FORMAT while protocol->held, and are asked again without it. */
+/* Like protocol_hello(), but sends a ping first and holds the hello until the pong arrives. This
+ * avoids sending a plaintext token to a port that speaks TLS or another protocol. Nodes before
+ * release 0.3 reject the ping with KTH_ERR_FORMAT while protocol->held is set. The engine then
+ * reconnects without the ping. */
 void protocol_hello_held(struct protocol *protocol, const char *program, const char *name,
                          struct slice token);
 
-/* Writes a request. False: no memory or too much waits to be written; nothing changed. */
+/* Queues a request. Returns false and changes nothing if memory runs out or the buffer is full. */
 bool protocol_request(struct protocol *protocol, const struct frame *request);
 
-/* The node may forget the request; nothing comes back. */
+/* Tells the node that it may drop a request. The node does not reply. */
 void protocol_forget(struct protocol *protocol, uint64_t request_id);
 void protocol_ping(struct protocol *protocol);
 
-/* What follows is asked for a client at @address: see rpc/README.md, "Who asks". */
+/* Attributes the following requests to the client at @address. See rpc/README.md. */
 void protocol_speak_for(struct protocol *protocol, const char *address);
 
-/* What is to be written, and that so much of it was. */
+/* protocol_pending() returns the bytes to write, and protocol_sent() consumes @size of them. */
 struct slice protocol_pending(const struct protocol *protocol);
 void protocol_sent(struct protocol *protocol, size_t size);
 
-/* Room for received bytes (at least 1 in *@size_out); then protocol_received() says how many came.
- * NULL: no memory. Slices of earlier events are gone after it. */
+/* Returns buffer space for at least one received byte, or NULL if memory runs out. Report the
+ * number of bytes read with protocol_received(). Invalidates the slices in earlier events. */
 uint8_t *protocol_room(struct protocol *protocol, size_t *size_out);
 void protocol_received(struct protocol *protocol, size_t size);
 
-/* The next event; false: none without more bytes. */
+/* Decodes the next event. Returns false if more bytes are needed. */
 bool protocol_next(struct protocol *protocol, struct protocol_event *event_out);
 
-/* Returns how many bytes of an incomplete frame have arrived, or 0 until its header is complete. Requires: protocol_next()
- * returned false. */
+/* Returns how many bytes of an incomplete frame have arrived, or 0 until its header is complete.
+ * Call only after protocol_next() has returned false. */
 size_t protocol_partial(const struct protocol *protocol, uint64_t *request_id_out);
 
 #endif

@@ -23,7 +23,8 @@ static struct request_id_slot *place_of(const struct request_ids *tickets, uint6
     return &tickets->places[number & (tickets->capacity - 1)];
 }
 
-/* Numbers that have different places have them in twice the room, too. */
+/* Doubles the capacity. Ids in distinct slots stay in distinct slots, so there are no
+ * collisions. */
 static bool grow(struct request_ids *tickets)
 {
     size_t capacity = tickets->capacity == 0 ? CAPACITY_MIN : tickets->capacity * 2;

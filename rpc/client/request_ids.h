@@ -1,9 +1,8 @@
-/* request_ids.h - numbers by which things are found until the numbers are given back. Each is given
- * once, and they rise.
+/* request_ids.h - A table that assigns increasing, nonzero ids to pointers. Ids are never reused.
  *
- * A thing lies at its number modulo the capacity; a number whose place is taken is passed by. At
- * most half of the places are, so that giving, finding and giving back take one step each, but for
- * that and for growing. Never 0. One owner. */
+ * An entry's slot is its id modulo the capacity, and ids whose slot is occupied are skipped. The
+ * table is at most half full, so lookup and removal take O(1), and assignment takes amortized O(1).
+ * Not thread-safe. */
 #ifndef KTH_RPC_CLIENT_REQUEST_IDS_H
 #define KTH_RPC_CLIENT_REQUEST_IDS_H
 
@@ -13,26 +12,26 @@
 
 struct request_id_slot {
     uint64_t number;
-    void *thing; /* NULL: the place is free */
+    void *thing; /* NULL if the slot is free. */
 };
 
 struct request_ids {
     struct request_id_slot *places;
-    size_t capacity; /* 0, or a power of two */
+    size_t capacity; /* 0 or a power of two. */
     size_t count;
     uint64_t last;
 };
 
 void request_ids_init(struct request_ids *tickets);
-void request_ids_release(struct request_ids *tickets); /* requires: all were given back */
+void request_ids_release(struct request_ids *tickets); /* The table must be empty. */
 
-/* A number for @thing. False: no memory. */
+/* Assigns a new id and stores it in @number_out. Returns false if memory runs out. */
 bool request_ids_assign(struct request_ids *tickets, void *thing, uint64_t *number_out);
 
-/* The thing with that number; NULL: it was given back, or was never given. */
+/* Returns the pointer with id @number, or NULL if that id was removed or never assigned. */
 void *request_ids_find(const struct request_ids *tickets, uint64_t number);
 
-/* Requires: @number is given. */
+/* Removes the id @number, which must be in the table. */
 void request_ids_remove(struct request_ids *tickets, uint64_t number);
 
 #endif

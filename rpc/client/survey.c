@@ -7,7 +7,8 @@
 #include "raft_fsm/command/command.h"
 #include "rpc/client/os.h"
 
-/* A connection to one node. The engine connects only while a call is open, so there is one that every user may send. */
+/* A connection to one node. The engine connects only while a call is open, so each probe submits a
+ * query that every user is permitted to send. */
 struct probe {
     struct calls calls;
     struct call call;
@@ -18,7 +19,7 @@ static void probe_start(struct probe *probe, const struct endpoint *node, const 
 {
     probe->calls.endpoints =
         (struct endpoints){.count = 1, .alone = true, .hinted = ENDPOINTS_NONE, .nodes = {*node}};
-    calls_init(&probe->calls, "", UINT32_MAX / 16); /* the call's deadline comes first */
+    calls_init(&probe->calls, "", UINT32_MAX / 16); /* The call's deadline expires first. */
     probe->calls.dial.program = model->program;
     probe->calls.dial.tls = model->tls;
     probe->calls.dial.get_token = model->get_token;
@@ -30,7 +31,7 @@ static void probe_start(struct probe *probe, const struct endpoint *node, const 
     calls_submit(&probe->calls, &probe->call);
 }
 
-/* Returns false once the node has answered or failed. A failed connection is not retried. */
+/* Returns false once the node has responded or failed. A failed connection is not retried. */
 static bool probe_step(struct probe *probe)
 {
     if (probe->call.state == CALL_DONE) return false;

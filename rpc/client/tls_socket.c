@@ -5,7 +5,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define SEAL_BYTES (256u * 1024) /* encrypted at once */
+#define SEAL_BYTES (256u * 1024) /* Maximum bytes to encrypt at once. */
 
 struct tls_socket *tls_socket_new(const struct tls *tls)
 {
@@ -60,17 +60,18 @@ bool tls_socket_flush(struct tls_socket *secure, int fd)
     }
 }
 
-/* Reads once from the socket. */
+/* Reads once from the socket and decrypts. Returns 1 on success, 0 at the end, or -1 on error. */
 static ssize_t fill(struct tls_socket *secure, int fd)
 {
-    uint8_t bytes[SECURE_READ_BYTES / 4]; /* it lies on the stack of whoever drives */
+    /* Kept small because this runs on an application thread's stack. */
+    uint8_t bytes[SECURE_READ_BYTES / 4];
     ssize_t got = recv(fd, bytes, sizeof bytes, 0);
     if (got == 0 || (got < 0 && errno != EAGAIN)) return got;
     struct slice data = slice_of(bytes, got > 0 ? (size_t)got : 0);
     enum kth_status status =
         tls_read(secure->session, data, secure->plain, &secure->plain_size, &secure->err);
     secure->plain_taken = 0;
-    (void)tls_socket_flush(secure, fd); /* also to say what is wrong */
+    (void)tls_socket_flush(secure, fd); /* Also sends any TLS alert. */
     if (status == KTH_OK) return 1;
     if (status == KTH_ERR_CLOSED) return secure->plain_size > 0 ? 1 : 0;
     errno = EPROTO;

@@ -1,6 +1,4 @@
-/* tls_socket.h - TLS between a connection and its socket: as recv(2) and send(2), without ever blocking.
- *
- * One owner: that of the connection. */
+/* tls_socket.h - Non-blocking TLS wrappers for recv(2) and send(2). Not thread-safe. */
 #ifndef KTH_RPC_CLIENT_TLS_SOCKET_H
 #define KTH_RPC_CLIENT_TLS_SOCKET_H
 
@@ -12,28 +10,31 @@
 
 struct tls_socket {
     struct tls_session *session;
-    uint8_t *out; /* encrypted, and the system has not taken it yet */
+    uint8_t *out; /* Ciphertext that the kernel has not accepted yet. */
     size_t out_size;
     size_t out_sent;
-    size_t plain_size; /* read and not asked for yet */
+    size_t plain_size; /* Decrypted bytes in `plain`. */
     size_t plain_taken;
     uint8_t plain[SECURE_READ_BYTES + TLS_PLAIN_EXTRA];
-    struct error err; /* after -1 with EPROTO: what TLS says */
+    struct error err; /* The TLS error, after a call fails with EPROTO. */
 };
 
-/* NULL: no memory. The node must have a certificate of the authority that @tls believes. */
+/* Creates a client session that accepts only certificates signed by the CA in @tls. Returns NULL if
+ * memory runs out. */
 struct tls_socket *tls_socket_new(const struct tls *tls);
-void tls_socket_free(struct tls_socket *secure); /* NULL is fine */
+void tls_socket_free(struct tls_socket *secure); /* Accepts NULL. */
 
-/* Bytes, 0 for the end, or -1 with errno. EAGAIN: nothing for now; EPROTO: see secure->err. The
- * handshake goes on by itself with each call. */
+/* Return the number of bytes transferred, 0 at the end of the stream, or -1 with errno set.
+ * EAGAIN means try again later, and EPROTO means a TLS error. Each call also advances the TLS
+ * handshake. */
 ssize_t tls_socket_recv(struct tls_socket *secure, int fd, void *room, size_t size);
 ssize_t tls_socket_send(struct tls_socket *secure, int fd, const void *data, size_t size);
 
-/* Sends what is encrypted already. False: errno says why. */
+/* Sends pending ciphertext. Returns false and sets errno on failure. */
 bool tls_socket_flush(struct tls_socket *secure, int fd);
 
-/* What can be had without the socket, and what waits for it. */
+/* Return whether plaintext is buffered for reading, and whether ciphertext is waiting to be
+ * sent. */
 bool tls_socket_has_plain(const struct tls_socket *secure);
 bool tls_socket_wants_to_send(const struct tls_socket *secure);
 

@@ -137,7 +137,7 @@ enum kth_if_failed {
     KTH_IF_FAILED_CANCEL = 0, /* The job is cancelled too. */
     KTH_IF_FAILED_RUN = 1,    /* The job runs anyway. */
     /* The job waits for the dependency to be retried, and is cancelled if the dependency is
-         * removed. */
+     * removed. */
     KTH_IF_FAILED_WAIT = 2
 };
 
@@ -243,7 +243,7 @@ struct kth_claimed {
     const void *meta; /* As enqueued, followed by a NUL. */
     size_t meta_size;
     /* KTH_OK, or KTH_ERR_CORRUPT if the stored arguments are damaged. In that case args is
-         * empty, and you should fail the job permanently. */
+     * empty, and you should fail the job permanently. */
     enum kth_status status;
 };
 

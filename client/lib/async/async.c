@@ -1,4 +1,4 @@
-/* async.c - the handle of the asynchronous API on its loop: when the engine is stepped, and the end. */
+/* async.c - Opens, steps and closes an asynchronous handle on its libuv loop. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,7 +7,7 @@
 #include "rpc/client/os.h"
 
 #define IN_FLIGHT_DEFAULT 4096u
-#define GOODBYE_MS        1000u /* for the end of the session, when the handle is closed */
+#define GOODBYE_MS        1000u /* Time allowed for ending the session when the handle closes. */
 
 static void rearm(struct kth_async *async);
 
@@ -24,7 +24,7 @@ void kth_async_options_init(struct kth_async_options *options)
     };
 }
 
-/* ---- The end ---- */
+/* ---- Closing ---- */
 
 static void on_pump_closed(struct loop_driver *pump)
 {
@@ -44,7 +44,7 @@ static void on_goodbye(struct call *call)
     async->goodbye_over = true;
 }
 
-/* Ends what is open, and then the session, so that others have its jobs at once. */
+/* Finishes all open operations, then ends the session so that its jobs are requeued immediately. */
 static void begin_end(struct kth_async *async)
 {
     struct call *goodbye = &async->goodbye;
@@ -81,12 +81,12 @@ void kth_async_close(struct kth_async *async, void (*closed)(void *data), void *
     loop_driver_soon(&async->pump);
 }
 
-/* ---- The loop ---- */
+/* ---- Stepping ---- */
 
-/* Callbacks may begin calls, abandon them or close the handle; each shows at the next look. */
+/* Steps the engine and runs callbacks, which may start calls, abandon calls or close the handle. */
 static void step(struct kth_async *async)
 {
-    struct ring settled; /* without those that callbacks add: they wait for the next turn */
+    struct ring settled; /* Operations that callbacks settle wait for the next iteration. */
     if (!async->closing || async->ending) calls_step(&async->calls);
     ring_init(&settled);
     ring_move(&settled, &async->settled);
@@ -104,8 +104,8 @@ static void step(struct kth_async *async)
     }
 }
 
-/* In a child of fork() whose parent uses the handle: connection, session and calls are the parent's. No callback
- * tells of them here, for the parent's does. */
+/* Steps a forked child's copy of a handle that the parent uses. The connection, session and calls
+ * belong to the parent, so no callbacks run in the child. */
 static void step_elsewhere(struct kth_async *async)
 {
     if (!async->closing) {
@@ -136,14 +136,14 @@ static void on_step(struct loop_driver *pump)
 static void rearm(struct kth_async *async)
 {
     uint64_t due_ms = ring_is_empty(&async->settled) ? UINT64_MAX : 0;
-    /* A connection that is idle keeps no loop alive. */
+    /* An idle connection does not keep the loop alive. */
     loop_driver_rearm(&async->pump, due_ms, async->tickets.count > 0 || async->ending);
 }
 
-/* ---- The beginning ---- */
+/* ---- Opening ---- */
 
-/* The same reading of options as the blocking handle's: endpoints, name and time-outs are taken from one
- * that is opened for it. */
+/* Opens a temporary blocking handle and copies its settings, so that both APIs interpret options in
+ * the same way. */
 enum kth_status kth_async_open(uv_loop_t *loop, const struct kth_async_options *options,
                                struct kth_async **async_out, const char **error_out)
 {
@@ -186,10 +186,10 @@ enum kth_status kth_async_open(uv_loop_t *loop, const struct kth_async_options *
     async->calls.endpoints = model->share.calls.endpoints;
     calls_init(&async->calls, async->name, model->share.calls.connect_timeout_ms);
     async->calls.dial.program = CLIENT_PROGRAM;
-    async->tls = model->tls; /* handed over */
+    async->tls = model->tls; /* Take ownership. */
     async->calls.dial.tls = async->tls;
     model->tls = NULL;
-    async->credential = model->credential; /* likewise */
+    async->credential = model->credential; /* Take ownership. */
     model->credential = (struct credential){0};
     async->calls.dial.get_token = credential_get;
     async->calls.dial.token_context = &async->credential;

@@ -1,4 +1,4 @@
-/* async_calls.c - the calls of the asynchronous API: begun, abandoned, ended in their callback. */
+/* async_calls.c - Starts, abandons and finishes the calls of the asynchronous API. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +14,7 @@ enum kth_status async_refuse(struct kth_async *async, enum kth_status status, co
     return status;
 }
 
-/* ---- Ends ---- */
+/* ---- Finishing calls ---- */
 
 static void set_format_error(struct kth_async_result *result, enum kth_status status)
 {
@@ -38,7 +38,7 @@ static void end_items(struct operation *operation, struct kth_async_result *resu
     }
 }
 
-/* Forgets it, unless another has taken its place. */
+/* Clears the session @id, unless a new session has already replaced it. */
 static void session_ended(struct kth_async *async, const struct kth_id *id)
 {
     if (kth_id_equal(&async->session.id, id)) client_session_clear(&async->session);
@@ -56,8 +56,8 @@ static void end_claim(struct operation *operation, struct kth_async_result *resu
     if (result->status == KTH_ERR_SESSION) client_session_clear(&async->session);
 }
 
-/* Gives back what no claim was answered with, unless it may be on its way to one; see kth_heartbeat(). What cannot
- * be begun now is begun after the next heartbeat. */
+/* Releases orphaned leases (see claimed_set.h), unless a claim in flight may still return them. If
+ * a release cannot be submitted now, it is retried after the next heartbeat. */
 static void end_heartbeat(const struct operation *operation, struct kth_held_list *held)
 {
     struct kth_async *async = operation->async;
@@ -137,7 +137,7 @@ void operation_settle(struct operation *operation, const char *words)
     if (!ring_is_empty(&operation->in_settled)) return;
     ring_add(&operation->async->settled, &operation->in_settled);
     if (call->state == CALL_OVER) {
-        calls_withdraw(&operation->async->calls, call); /* its status stays */
+        calls_withdraw(&operation->async->calls, call); /* The status is preserved. */
         return;
     }
     bool sent = call->state == CALL_SENT;
@@ -147,7 +147,7 @@ void operation_settle(struct operation *operation, const char *words)
     (void)snprintf(call->words, sizeof call->words, "%s", words);
 }
 
-/* Each sending says what is left of the wait. */
+/* Encodes the claim with its remaining wait time before each attempt. */
 static bool prepare_claim(struct call *call, uint64_t now_ms)
 {
     struct operation *operation = call->context;
@@ -182,7 +182,7 @@ static void submit_open(struct operation *operation)
     calls_submit(&async->calls, &operation->call);
 }
 
-/* A claim begins with its session, unless that is fresh. */
+/* Submits a claim, after opening the session if it is new or needs a keepalive. */
 static void begin_claim(struct operation *operation)
 {
     const struct kth_async *async = operation->async;
@@ -193,7 +193,8 @@ static void begin_claim(struct operation *operation)
     }
 }
 
-/* False: the session had ended, and so has the claim. */
+/* Handles the response to a session open. If the session had expired, fails the claim and returns
+ * false. */
 static bool take_opened(struct operation *operation)
 {
     struct call *call = &operation->call;
@@ -204,7 +205,7 @@ static bool take_opened(struct operation *operation)
     return false;
 }
 
-/* True if the claim got nothing, and is to be made anew; see kth_claim(). */
+/* Returns true if the claim came back empty and should be repeated. See kth_claim(). */
 static bool waits_on(struct operation *operation)
 {
     const struct call *call = &operation->call;
@@ -231,14 +232,15 @@ static void on_done(struct call *call)
     }
 }
 
-/* ---- Beginnings ---- */
+/* ---- Starting calls ---- */
 
 static enum kth_status refusal(const struct kth_async *async)
 {
     return async == NULL ? KTH_ERR_MISUSE : async->refused;
 }
 
-/* What all calls owe. NULL: refused, see refusal(). */
+/* Runs the checks common to all calls and allocates an operation. Returns NULL if the call is
+ * rejected, with the status in async->refused. */
 static struct operation *begin(struct kth_async *async, const struct kth_async_call *call,
                                enum operation_kind kind)
 {
@@ -281,7 +283,7 @@ static enum kth_status drop(struct operation *operation, enum kth_status status,
     return async_refuse(async, status, why);
 }
 
-/* Gives it a ticket. False: no memory. */
+/* Assigns a ticket and adds the operation to the open list. Returns false if memory runs out. */
 static bool list_open(struct operation *operation, struct kth_async_call *call)
 {
     struct kth_async *async = operation->async;
@@ -301,7 +303,7 @@ static enum kth_status submit(struct operation *operation, struct kth_async_call
     return KTH_OK;
 }
 
-/* Takes operation->many, whose items were checked. */
+/* Submits the operation's bulk call, whose items have been validated. */
 static enum kth_status submit_items(struct operation *operation, struct kth_async_call *call)
 {
     const struct bulk_call *many = &operation->many;
@@ -320,7 +322,7 @@ static enum kth_status submit_items(struct operation *operation, struct kth_asyn
         operation->indexes[operation->index_count++] = i;
     }
     if (operation->index_count == 0) {
-        /* Nothing to ask: each item has its refusal already. */
+        /* Every item failed validation, so there is nothing to send. */
         if (!list_open(operation, call)) {
             return drop(operation, KTH_ERR_NOMEM, "no memory for the request");
         }
@@ -359,7 +361,7 @@ enum kth_status kth_async_complete(struct kth_async *async, struct kth_done *don
     return submit_items(operation, call);
 }
 
-/* The names of the queues are the caller's, and a claim may be sent again when they are gone. */
+/* Copies the queue names, because a retry may happen after the caller has freed them. */
 static bool keep_names(struct operation *operation)
 {
     struct command_claim *claim = operation->claim;
@@ -411,7 +413,7 @@ enum kth_status kth_async_heartbeat(struct kth_async *async, struct kth_async_ca
     return submit(operation, call);
 }
 
-/* Those about one job. */
+/* Starts an operation on a single job. */
 static struct operation *begin_one(struct kth_async *async, const struct kth_id *id,
                                    const struct kth_async_call *call)
 {
@@ -468,7 +470,7 @@ enum kth_status kth_async_extend(struct kth_async *async, const struct kth_id *i
     return submit(operation, call);
 }
 
-/* NOLINTNEXTLINE(readability-function-size): as kth_progress(), with a handle and a call */
+/* NOLINTNEXTLINE(readability-function-size): mirrors kth_progress() */
 enum kth_status kth_async_progress(struct kth_async *async, const struct kth_id *id, uint64_t token,
                                    uint8_t percent, const char *note, struct kth_async_call *call)
 {

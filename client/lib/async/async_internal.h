@@ -1,5 +1,5 @@
-/* async_internal.h - what the two halves of the asynchronous API share: async.c has the handle on its
- * loop, async_calls.c the calls. */
+/* async_internal.h - Internals of the asynchronous API. async.c manages the handle, and
+ * async_calls.c implements the calls. */
 #ifndef KTH_CLIENT_LIB_ASYNC_ASYNC_INTERNAL_H
 #define KTH_CLIENT_LIB_ASYNC_ASYNC_INTERNAL_H
 
@@ -13,7 +13,7 @@
 
 enum operation_kind {
     OPERATION_ITEMS,
-    OPERATION_OPEN, /* of the session; goes on as a claim */
+    OPERATION_OPEN, /* Opens the session, then becomes OPERATION_CLAIM. */
     OPERATION_CLAIM,
     OPERATION_HEARTBEAT,
     OPERATION_MOVE,
@@ -29,50 +29,50 @@ struct operation {
     uint64_t ticket;
     kth_async_done *done;
     void *data;
-    struct bulk_call many; /* ITEMS */
+    struct bulk_call many; /* For OPERATION_ITEMS. */
     size_t *indexes;
     size_t index_count;
-    struct command_claim *claim; /* OPEN, CLAIM */
-    char *queue_names;           /* that the claim's slices lie in */
+    struct command_claim *claim; /* For OPERATION_OPEN and OPERATION_CLAIM. */
+    char *queue_names;           /* Storage for the claim's queue names. */
     uint64_t wait_until_ms;
-    uint64_t piece_until_ms; /* of that; see kth_claim() */
-    uint64_t asked_ms;       /* OPEN, HEARTBEAT */
-    struct kth_id session;   /* HEARTBEAT */
+    uint64_t piece_until_ms; /* End of the current wait interval. See kth_claim(). */
+    uint64_t asked_ms;       /* When the session open or heartbeat was submitted. */
+    struct kth_id session;   /* For OPERATION_HEARTBEAT. */
 };
 
 struct kth_async {
     struct calls calls;
     struct home home;
     struct client_session session;
-    struct ring open;    /* all operations, the oldest first */
-    struct ring settled; /* of them, those that wait for their callback alone */
+    struct ring open;    /* All operations, oldest first. */
+    struct ring settled; /* Finished operations that are waiting for their callback. */
     struct request_ids tickets;
     size_t open_max;
     uint32_t timeout_ms;
     uint32_t session_ttl_ms;
-    const char *why; /* of the last call that was refused; fixed text */
+    const char *why; /* Error message of the last rejected call. */
     enum kth_status refused;
     bool claiming;
     bool closing;
-    bool ending; /* no call is open any more, but the one that ends the session */
+    bool ending; /* Only the call that ends the session is still open. */
     bool goodbye_over;
     struct call goodbye;
     void (*closed)(void *data);
     void *closed_data;
     struct loop_driver pump;
-    struct tls *tls; /* NULL: plain TCP */
+    struct tls *tls; /* NULL: plain TCP. */
     struct credential credential;
-    struct error err; /* holds what `why` says of it */
+    struct error err; /* Storage for `why` after a credential error. */
     char name[KTH_SESSION_NAME_MAX + 1];
 };
 
-/* Refuses a call at once (KTH_OK: does not); returns @status. */
+/* Records the immediate result of a call for kth_async_error(), and returns @status. */
 enum kth_status async_refuse(struct kth_async *async, enum kth_status status, const char *why);
 
-/* Ends @operation in its callback and frees it. */
+/* Runs the callback of @operation and frees the operation. */
 void operation_end(struct operation *operation);
 
-/* Takes it back from the engine and gives it a status, unless it has one. */
+/* Withdraws @operation from the engine and sets its status, unless it already has one. */
 void operation_settle(struct operation *operation, const char *words);
 
 #endif

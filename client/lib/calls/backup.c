@@ -1,4 +1,5 @@
-/* backup.c - downloads a snapshot from one node, piece by piece, and only from the cluster that the index belongs to. */
+/* backup.c - Downloads a snapshot in chunks from one node of the cluster that the index belongs
+ * to. */
 #include <inttypes.h>
 #include <time.h>
 
@@ -12,22 +13,23 @@
 struct download {
     struct kth_client *client;
     struct query_backup query;
-    struct call call; /* holds the bytes of result.piece */
+    struct call call; /* Owns the bytes of result.piece. */
     struct backup_result result;
-    uint64_t cluster_id; /* 0: the first cluster that answers */
+    uint64_t cluster_id; /* 0: the first cluster that responds. */
     bool stale;
 };
 
-/* What is known about a node that has no snapshot for the index yet. */
+/* Tracks the progress of a node that has no snapshot for the index yet. */
 struct wait {
-    uint64_t applied;     /* the highest applied index of any node asked so far */
-    uint64_t counter;     /* the node's last progress counter; 0: none yet */
-    uint64_t since_ms;    /* the last progress, or the last change of node */
-    uint64_t deadline_ms; /* one timeout after the last progress; 0: no answer yet */
-    bool behind;          /* the node has not applied the index */
+    uint64_t applied;     /* The highest applied index of any node queried so far. */
+    uint64_t counter;     /* The node's last progress counter. 0: none yet. */
+    uint64_t since_ms;    /* Time of the last progress or node switch. */
+    uint64_t deadline_ms; /* One timeout after the last progress. 0: no response yet. */
+    bool behind;          /* The node has not applied the index. */
 };
 
-/* Finds the cluster to download from: the pinned one, the one whose kth_stats() gave @index, or the forced one among the listed. */
+/* Chooses the cluster to download from. In order of preference, that is the pinned cluster, the
+ * cluster whose kth_stats() returned @index, or a listed cluster created by a forced recovery. */
 static enum kth_status cluster_choose(struct kth_client *client, uint64_t index, uint64_t *id_out)
 {
     struct survey survey;
@@ -68,12 +70,13 @@ static enum kth_status piece_request(struct download *download)
     return download->call.status;
 }
 
-/* Gets the piece at query.offset into download->result. */
+/* Fetches the chunk at query.offset into download->result. */
 static enum kth_status piece_get(struct download *download)
 {
     enum kth_status status = piece_request(download);
     if (status == KTH_ERR_INVALID && download->stale) {
-        download->stale = false; /* older releases reject the flag, and serve without it */
+        /* Older releases reject the flag but serve the request without it. */
+        download->stale = false;
         status = piece_request(download);
     }
     if (status != KTH_OK) return client_fail(download->client, status, "%s", download->call.words);
@@ -82,7 +85,7 @@ static enum kth_status piece_get(struct download *download)
     return client_fail_format(download->client, "a backup");
 }
 
-/* ---- Until the snapshot exists ---- */
+/* ---- Waiting for the snapshot ---- */
 
 static enum kth_status applied_get(const struct download *download, uint64_t *applied_out)
 {
@@ -99,8 +102,8 @@ static enum kth_status applied_get(const struct download *download, uint64_t *ap
     return status;
 }
 
-/* Extends the deadline if the node has made progress. Leaves a node that is stuck before the index, because another listed node
- * may have applied it. */
+/* Extends the deadline if the node has made progress. Switches away from a node that is stuck
+ * before the index, because another listed node may have applied it. */
 static enum kth_status progress_check(const struct download *download, struct wait *wait)
 {
     struct kth_client *client = download->client;
@@ -114,7 +117,7 @@ static enum kth_status progress_check(const struct download *download, struct wa
     if (wait->behind) {
         advanced = advanced || applied > wait->applied;
     } else if (counter == 0) {
-        advanced = true; /* older releases have no counter while they write */
+        advanced = true; /* Older releases report no counter while they write. */
     }
     wait->counter = counter;
     if (applied > wait->applied) wait->applied = applied;
@@ -148,8 +151,9 @@ static enum kth_status stall_fail(const struct download *download, const struct 
                        timeout_ms, wait->applied, download->query.index);
 }
 
-/* Polls for the first piece while the node catches up and writes the snapshot. Each request gets the whole timeout, so a
- * request that times out is a fault of the node or the network, and keeps its own error. */
+/* Polls for the first chunk while the node catches up and writes the snapshot. Each request gets
+ * the full timeout, so a request that times out indicates a node or network failure and keeps its
+ * own error. */
 static enum kth_status first_piece_get(struct download *download)
 {
     struct wait wait = {.since_ms = os_now_ms()};

@@ -1,4 +1,4 @@
-/* batches.c - batches: open, close, cancel, look, wait. Each list is one block of memory. */
+/* batches.c - Opens, closes, cancels, lists and waits for batches. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -108,7 +108,8 @@ enum kth_status kth_batch_delete(struct kth_client *client, const struct kth_id 
     return run_id(client, COMMAND_BATCH_DELETE, id);
 }
 
-/* Where to go on; false: the answer cannot be read. */
+/* Reads the continuation cursor from a cancel response. Returns false if the response is
+ * malformed. */
 static bool cancel_read(struct slice body, uint8_t bytes[CURSOR_BYTES_MAX], struct slice *cursor)
 {
     struct reader reader;
@@ -143,9 +144,9 @@ enum kth_status kth_batch_cancel(struct kth_client *client, const struct kth_id 
     return status;
 }
 
-/* ---- Looking ---- */
+/* ---- Queries ---- */
 
-/* The completion job of a row; all empty if it has none. */
+/* Returns the batch's callback job, or an empty spec if it has none. */
 static struct job_spec spec_of(const struct batch_row *row)
 {
     struct job_spec spec = {.priority = 0};
@@ -153,7 +154,7 @@ static struct job_spec spec_of(const struct batch_row *row)
     return spec;
 }
 
-/* False also for one that has ended otherwise than its job wants. */
+/* Returns true if the batch has a callback job that its outcome has not ruled out. */
 static bool makes_job(const struct batch_row *row)
 {
     if (row->job.size == 0) return false;
@@ -204,10 +205,10 @@ enum kth_status kth_batches(struct kth_client *client, uint32_t limit, const cha
     return list_page(client, &(struct page_ask){QUERY_BATCHES, limit, cursor}, &batches, list_out);
 }
 
-/* ---- Waiting: a query, so that it is asked again after a fail-over, for the time that is left ---- */
+/* ---- Waiting: a long-poll query, retried for the remaining time after a failover ---- */
 
 struct batch_wait {
-    uint64_t until_ms; /* os_now_ms() */
+    uint64_t until_ms; /* On the os_now_ms() clock. */
     struct query_batch query;
 };
 

@@ -1,5 +1,5 @@
-/* claim.c - jobs under leases. A claim keeps its number until it is answered, however often it is sent,
- * so that the jobs of an answer that was lost come again. */
+/* claim.c - Claims jobs under leases. A claim keeps its number across retries until it gets a
+ * response, so the jobs of a lost response are returned again. */
 #include <stdlib.h>
 
 #include "client/lib/core/lists.h"
@@ -13,7 +13,7 @@ void kth_claim_options_init(struct kth_claim_options *options)
     if (options != NULL) *options = (struct kth_claim_options){.size = sizeof *options};
 }
 
-/* ---- Answers ---- */
+/* ---- Decoding responses ---- */
 
 static struct slice meta_of(const struct claimed_job *job)
 {
@@ -22,7 +22,8 @@ static struct slice meta_of(const struct claimed_job *job)
     return meta;
 }
 
-/* One damaged job must not keep the others of its claim from their workers. */
+/* Decompresses a job's arguments. Damage is reported per job, so the claim's other jobs still
+ * run. */
 static void put_args(char **at, const struct claimed_job *job, struct kth_claimed *claimed)
 {
     bool good = payload_unpack(job->args, job->args_raw, *at);
@@ -33,7 +34,7 @@ static void put_args(char **at, const struct claimed_job *job, struct kth_claime
     *at += claimed->args_size + 1;
 }
 
-/* Arguments may lie packed in the answer. */
+/* Returns the extra space needed because the arguments may be compressed. */
 static size_t more_for_args(struct reader *reader)
 {
     struct claimed_job job;
@@ -98,10 +99,10 @@ void kth_held_list_free(struct kth_held_list *list)
 
 struct claim {
     struct command_claim command;
-    uint64_t wait_until_ms; /* of this piece of the wait */
+    uint64_t wait_until_ms; /* End of the current wait interval. */
 };
 
-/* Each sending says what is left of the wait. */
+/* Encodes the claim with its remaining wait time before each attempt. */
 static bool prepare(struct call *call, uint64_t now_ms)
 {
     struct claim *claim = call->context;
@@ -161,7 +162,7 @@ enum kth_status client_claim_read(const struct kth_claim_options *options,
     return KTH_OK;
 }
 
-/* With a session that is open and in this thread's hands. */
+/* Sends one claim on an open session that this thread has acquired. */
 static enum kth_status run_claim(struct kth_client *client, struct client_session *session,
                                  struct claim *claim, uint64_t deadline_ms,
                                  struct kth_claimed_list **list_out)
@@ -204,7 +205,8 @@ enum kth_status kth_claim(struct kth_client *client, const struct kth_claim_opti
     if (session == NULL) {
         return client_fail(client, KTH_ERR_TIMEOUT, "64 other threads claim with this handle");
     }
-    /* The session would end during a long wait: it gives a sign of life between pieces of it. */
+    /* Split a long wait into intervals with keepalives between them, so the session does not
+     * expire. */
     for (bool again = true; again;) {
         struct kth_claimed_list *list = NULL;
         bool repeated = session->in_doubt;

@@ -1,4 +1,4 @@
-/* cluster.c - changes of the cluster itself, for operators. Any node takes them, the leader does them. */
+/* cluster.c - Cluster administration. Any node accepts a change, and the leader carries it out. */
 #include <string.h>
 
 #include "client/lib/core/client.h"
@@ -20,7 +20,7 @@ static enum kth_status ask(struct kth_client *client, enum cluster_action action
     return status;
 }
 
-/* A snapshot may take long; the leader says so, and is asked again. */
+/* Requests a change, and polls while the leader reports it in progress, as for a long snapshot. */
 static enum kth_status change(struct kth_client *client, enum cluster_action action, uint64_t id,
                               const char *address, bool *changed_out)
 {

@@ -1,4 +1,4 @@
-/* enqueue.c - one job or many: cut into requests, several of them on their way at once. */
+/* enqueue.c - Validates, encodes and enqueues jobs, singly or in bulk. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,9 +11,10 @@
 #include "rpc/client/values/payload.h"
 #include "rpc/client/values/safe_text.h"
 
-#define SPEC_FIXED_MAX    64u /* of a job in a command, and of the fixed parts of its options */
+/* Upper bounds for the fixed-size parts of an encoded job and of its options. */
+#define SPEC_FIXED_MAX    64u
 #define OPTIONS_FIXED_MAX 64u
-#define TRACE_OPTION_MAX  (KTH_TRACE_MAX + 8u) /* with what stands before its text */
+#define TRACE_OPTION_MAX  (KTH_TRACE_MAX + 8u) /* Includes the option header. */
 
 void kth_new_job_init(struct kth_new_job *job)
 {
@@ -28,7 +29,8 @@ static void refuse(struct kth_new_job *job, enum kth_status status, const char *
     safe_text_set(job->error, sizeof job->error, slice_text(why), "");
 }
 
-/* What is wrong with tags, meta and unique key; NULL: nothing that the cluster cannot judge. */
+/* Checks that the tags, metadata and unique key can be encoded. Returns an error message or
+ * NULL. */
 static const char *options_fault(const struct kth_new_job *job)
 {
     if (job->tag_count > KTH_TAGS_MAX) return "there are more than 16 tags";
@@ -47,8 +49,8 @@ static const char *options_fault(const struct kth_new_job *job)
     return NULL;
 }
 
-/* Refuses what cannot be encoded, in the job's status and words; everything else is the cluster's to
- * judge. False: refused. */
+/* Checks that @job can be encoded, and leaves all other validation to the cluster. If not, sets the
+ * job's status and error message and returns false. */
 static bool check(struct kth_new_job *job)
 {
     const char *fault = options_fault(job);
@@ -161,11 +163,12 @@ enum kth_status enqueue_later(struct kth_client *client, struct kth_new_job job,
     return KTH_OK;
 }
 
-/* About what a job takes of a request, at most BULK_CALL_REQUEST_BYTES. */
+/* Returns the approximate size of @job in a request. */
 static size_t request_bytes(const struct kth_new_job *job)
 {
     size_t names = strlen(job->worker) + (job->queue != NULL ? strlen(job->queue) : 0);
-    size_t args = job->args_size > PAYLOAD_PACK_MIN ? 0 : job->args_size; /* else below */
+    /* Larger arguments are counted by enqueue_memory(). */
+    size_t args = job->args_size > PAYLOAD_PACK_MIN ? 0 : job->args_size;
     return SPEC_FIXED_MAX + names + args + enqueue_memory(job);
 }
 
@@ -193,7 +196,7 @@ static size_t item_bytes(const struct bulk_call *many, size_t index)
     return request_bytes(job) + (trace_of(many, index) == NULL ? 0 : TRACE_OPTION_MAX);
 }
 
-/* The trace is the last of the options, which are copied. */
+/* Copies the job's options to @memory and appends the trace. */
 static void trace_add(struct job_spec *spec, const char *trace, struct buffer *memory)
 {
     size_t begin = memory->size;
@@ -221,7 +224,7 @@ static bool encode_items(const struct bulk_call *many, const size_t *indexes, si
         specs[i] = enqueue_spec(&jobs[indexes[i]], &memory);
         if (trace != NULL) trace_add(&specs[i], trace, &memory);
     }
-    const struct kth_new_job *first = &jobs[indexes[0]]; /* the others have the same member */
+    const struct kth_new_job *first = &jobs[indexes[0]]; /* All jobs have the same `member`. */
     if (good && kth_id_is_zero(&first->member)) {
         command_encode_enqueue(to, specs, (uint16_t)count);
     } else if (good) {
@@ -250,7 +253,8 @@ static void take_item(const struct bulk_call *many, size_t index, const struct i
     }
 }
 
-/* A cluster without room, or that takes no jobs of this user, refuses the request with all its jobs. */
+/* Fails a job whose request failed. Capacity and permission errors reject every job in the request.
+ * After any other error, the job's outcome is unknown. */
 static void leave_item(const struct bulk_call *many, size_t index, enum kth_status status,
                        const char *words)
 {

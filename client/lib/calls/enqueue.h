@@ -1,4 +1,4 @@
-/* enqueue.h - new jobs as users give them, checked and put into the form of a command. */
+/* enqueue.h - Validates a struct kth_new_job and converts it to the command format. */
 #ifndef KTH_CLIENT_LIB_CALLS_ENQUEUE_H
 #define KTH_CLIENT_LIB_CALLS_ENQUEUE_H
 
@@ -6,17 +6,21 @@
 
 #include "raft_fsm/command/command.h"
 
-/* Room that enqueue_spec() takes at most for the job's options and packed arguments. */
+/* Returns an upper bound on the bytes that enqueue_spec() needs for options and compressed
+ * arguments. */
 size_t enqueue_memory(const struct kth_new_job *job);
 
-/* How many of the @count jobs, from the first on, one request takes. Requires: @count > 0; each has a worker. */
+/* Returns how many of the first @count jobs fit in one request. @count must be positive, and each
+ * job must have a task name. */
 size_t enqueue_fits(const struct kth_new_job *jobs, size_t count);
 
-/* Encodes a job that the cluster makes later, whatever its own time is. Else why not, with words. */
+/* Encodes the job template of a schedule or callback job, ignoring its scheduled time. On failure,
+ * sets the error message and returns its status. */
 enum kth_status enqueue_later(struct kth_client *client, struct kth_new_job job, struct buffer *to);
 
-/* The job as a command has it. It points into @job and into @memory, which must have room for
- * enqueue_memory(job) bytes more: reserve for all jobs first. */
+/* Converts @job to the command format. The result points into @job and @memory, which needs
+ * enqueue_memory(job) free bytes. Reserve memory for all jobs first, so that the buffer never
+ * moves. */
 struct job_spec enqueue_spec(const struct kth_new_job *job, struct buffer *memory);
 
 #endif

@@ -1,4 +1,5 @@
-/* finish.c - what a worker says about a job it holds; each is fenced by the lease's token. */
+/* finish.c - Reports the outcome or progress of a leased job. The lease token fences each
+ * report. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -41,7 +42,7 @@ static bool encode_items(const struct bulk_call *many, const size_t *indexes, si
     return true;
 }
 
-/* The words of the single completion; those of many have only their codes. */
+/* Keeps only the status, because struct kth_done has no field for a message. */
 static void take_item(const struct bulk_call *many, size_t index, const struct item_result *result)
 {
     ((struct kth_done *)many->items)[index].status = result->status;
@@ -105,7 +106,7 @@ enum kth_status kth_complete(struct kth_client *client, const struct kth_id *id,
     return client_fail(client, done.status, "%s", kth_status_text(done.status));
 }
 
-/* ---- The others: one command, one moved_result ---- */
+/* ---- Single-job commands that return a struct moved_result ---- */
 
 void kth_fail_options_init(struct kth_fail_options *options)
 {
@@ -169,7 +170,7 @@ enum kth_status kth_release(struct kth_client *client, const struct kth_id *id, 
     return client_move(client, &call, "a release", NULL);
 }
 
-/* @reason: as for client_end_leases(). */
+/* Encodes a fail command, or a release command if @reason is NULL. */
 static void encode_end(const struct kth_held *job, const char *reason, struct buffer *to)
 {
     const struct command_fail fail = {

@@ -1,5 +1,5 @@
-/* heartbeat.c - signs of life of all sessions of a handle at once: heartbeats, which renew their leases, and openings,
- * which bring an operator's wish. */
+/* heartbeat.c - Keepalives for all of a handle's sessions. A heartbeat renews a session's leases.
+ * Reopening a session fetches the operator's control request. */
 #include <stdlib.h>
 
 #include "client/lib/core/lists.h"
@@ -7,8 +7,8 @@
 
 struct beat {
     struct client_session *session;
-    struct kth_id id; /* that it had then */
-    uint64_t number;  /* likewise */
+    struct kth_id id; /* The session's id when the request was made. */
+    uint64_t number;  /* The session's number when the request was made. */
     uint64_t asked_ms;
     const struct call *call;
     struct kth_held_list *list;
@@ -20,12 +20,12 @@ struct beats {
     struct call calls[CLIENT_LANES_MAX];
 };
 
-/* What is asked of each session. */
+/* Encodes the request for one session. */
 typedef void encode_beat(const struct kth_client *client, const struct kth_id *session,
                          struct buffer *to);
 
-/* Takes the sessions that are open, none of them out of the hands of a thread that claims: all that is
- * read here stays while it is open. */
+/* Prepares one request for each open session. Busy sessions need not be acquired, because their id
+ * and number do not change while they are open. */
 static void begin_beats(struct kth_client *client, struct beats *beats, encode_beat *encode)
 {
     shared_engine_lock(&client->share);
@@ -46,7 +46,7 @@ static void begin_beats(struct kth_client *client, struct beats *beats, encode_b
     shared_engine_unlock(&client->share);
 }
 
-/* It needs no other sign of life for a while. */
+/* Records the request as the session's latest keepalive. */
 static void note_beat(struct kth_client *client, const struct beat *beat)
 {
     shared_engine_lock(&client->share);
@@ -79,8 +79,8 @@ static void encode_heartbeat(const struct kth_client *client, const struct kth_i
     command_encode_heartbeat(to, &(struct command_heartbeat){.session = *session});
 }
 
-/* Nobody works on what no claim was answered with, and this heartbeat has renewed it. It goes back, unless a
- * thread claims with the session: it may be on its way to that one. */
+/* Releases orphaned leases (see claimed_set.h), which this heartbeat has just renewed. Skips a busy
+ * session, because its claim in flight may still return those jobs. */
 static void drop_unheard(struct kth_client *client, struct beat *beat, uint64_t deadline_ms)
 {
     struct client_session *session = beat->session;
@@ -99,8 +99,8 @@ static void drop_unheard(struct kth_client *client, struct beat *beat, uint64_t 
     client_lane_put(client, session);
 }
 
-/* All sessions are ended: true. One that has ended makes place for another, unless a thread claims with
- * it, which then hears of it itself. */
+/* Processes the heartbeat responses and resets the sessions that have ended. Returns true if all
+ * sessions have ended. */
 static bool take_beats(struct kth_client *client, struct beats *beats, enum kth_status *status)
 {
     size_t ended = 0;
@@ -122,7 +122,7 @@ static bool take_beats(struct kth_client *client, struct beats *beats, enum kth_
     return ended == beats->count;
 }
 
-/* The leases of all sessions as one list; the only one is given as it is. */
+/* Merges the leases of all sessions into one list. A single list is returned without copying. */
 static enum kth_status join_lists(struct kth_client *client, struct beats *beats,
                                   struct kth_held_list **list_out)
 {
@@ -149,7 +149,7 @@ static enum kth_status join_lists(struct kth_client *client, struct beats *beats
     return KTH_OK;
 }
 
-/* A handle that has no session yet opens one. */
+/* Prepares the heartbeats, after opening a session if the handle has none. */
 static enum kth_status begin_heartbeats(struct kth_client *client, struct beats *beats,
                                         uint64_t deadline_ms)
 {
@@ -187,7 +187,7 @@ enum kth_status kth_heartbeat(struct kth_client *client, struct kth_held_list **
     return status;
 }
 
-/* ---- Wishes ---- */
+/* ---- Control requests ---- */
 
 _Static_assert((int)KTH_WISH_QUIET == (int)SESSION_WISH_QUIET, "users have the same numbers");
 _Static_assert((int)KTH_WISH_STOP == (int)SESSION_WISH_STOP, "likewise");
@@ -198,12 +198,13 @@ static void encode_opening(const struct kth_client *client, const struct kth_id 
     client_open_encode(client->name, client->session_ttl_ms, session, SESSION_OPEN_VERSION, to);
 }
 
-/* A session that has another number than before had ended, and was opened anew just now. */
+/* Processes the response to reopening a session. A changed session number means that the session
+ * had expired and this request recreated it. */
 static enum kth_status take_wish(struct kth_client *client, const struct beat *beat, int *wish,
                                  bool *heard)
 {
     struct session_opened opened;
-    if (beat->call->status == KTH_ERR_VERSION) { /* feature level 1 knows no wishes */
+    if (beat->call->status == KTH_ERR_VERSION) { /* Feature level 1 has no control requests. */
         *heard = false;
         return KTH_OK;
     }

@@ -1,4 +1,4 @@
-/* inspect.c - looking at jobs, queues, statistics and nodes. Each answer is one block of memory. */
+/* inspect.c - Queries for jobs, queues, statistics and cluster members. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,7 +16,8 @@ _Static_assert((int)KTH_IF_FAILED_CANCEL == (int)JOB_AFTER_CANCEL &&
 
 /* ---- One job ---- */
 
-/* The job first, so that its address is the holder's; its bytes behind it. */
+/* One allocation for a job and its bytes. The job comes first, so that free() accepts its
+ * address. */
 struct job_holder {
     struct kth_job job;
     uint8_t record[];
@@ -68,7 +69,7 @@ void kth_job_free(struct kth_job *job)
     free(job);
 }
 
-/* What only some jobs carry, read from their records. */
+/* Returns the job's encoded options, or an empty slice if they are malformed. */
 static struct slice options_of(const struct kth_job *job)
 {
     struct slice options = slice_of(job->options.data, job->options.size);
@@ -92,9 +93,9 @@ size_t kth_job_after(const struct kth_job *job, struct kth_id ids_out[KTH_AFTER]
     return after.count;
 }
 
-/* ---- Jobs ---- */
+/* ---- Job lists ---- */
 
-/* The records are copied so that they stay. */
+/* Decodes a job from a copy of its record, which outlives the response. */
 static bool take_job(struct reader *reader, void *row, char **texts)
 {
     struct slice record = read_slice32(reader);
@@ -108,7 +109,7 @@ static bool take_job(struct reader *reader, void *row, char **texts)
 const struct list_kind list_jobs = {LIST_PAGE, sizeof(struct kth_job), take_job, NULL, "a list",
                                     "the list"};
 
-/* NOLINTNEXTLINE(readability-function-size): the public face; each stands for one thing asked */
+/* NOLINTNEXTLINE(readability-function-size): the signature is part of the public API */
 enum kth_status kth_list(struct kth_client *client, const char *queue, int state, uint32_t limit,
                          const char *cursor, struct kth_job_list **list_out)
 {
@@ -145,7 +146,7 @@ enum kth_status kth_find(struct kth_client *client, const struct kth_job_filter 
     return list_take(client, client_ask(client, &call), &call, &list_jobs, list_out);
 }
 
-/* NOLINTNEXTLINE(readability-function-size): the public face; each stands for one thing asked */
+/* NOLINTNEXTLINE(readability-function-size): the signature is part of the public API */
 enum kth_status kth_batch_jobs(struct kth_client *client, const struct kth_id *id, uint32_t limit,
                                const char *cursor, struct kth_job_list **list_out)
 {
@@ -185,7 +186,7 @@ void kth_job_list_free(struct kth_job_list *list)
     free(list);
 }
 
-/* ---- What came before a job ---- */
+/* ---- Upstream results ---- */
 
 static enum kth_status read_before(struct slice body, struct kth_before *before)
 {
@@ -198,7 +199,7 @@ static enum kth_status read_before(struct slice body, struct kth_before *before)
     return status == KTH_OK ? list_read(found.jobs, &list_jobs, &before->jobs) : status;
 }
 
-/* NOLINTNEXTLINE(readability-function-size): the public face; each stands for one thing asked */
+/* NOLINTNEXTLINE(readability-function-size): the signature is part of the public API */
 enum kth_status kth_before(struct kth_client *client, const struct kth_id *id, uint32_t limit,
                            const char *cursor, struct kth_before **before_out)
 {

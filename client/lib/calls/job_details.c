@@ -2,16 +2,16 @@
 
 #include <stdlib.h>
 
-#define LANES       64u /* jobs that are asked for at a time, if they are small */
-#define LANES_LARGE 2u  /* and if they are not: one may have 2 MiB */
+#define LANES       64u /* Requests in flight while the jobs are small. */
+#define LANES_LARGE 2u  /* Requests in flight after a large job. A job can take 2 MiB. */
 #define LARGE_BYTES (16u * 1024)
 
 struct wholes {
     struct kth_client *client;
     struct waiter waiter;
-    struct call calls[LANES]; /* job i has the one at i % LANES */
+    struct call calls[LANES]; /* Job i uses calls[i % LANES]. */
     bool over[LANES];
-    bool plain; /* the cluster knows no traces */
+    bool plain; /* The cluster does not support traces. */
     size_t width;
     size_t open;
 };
@@ -36,7 +36,7 @@ static void ask(struct wholes *wholes, size_t index, const struct kth_id *id)
     submit(wholes, call);
 }
 
-/* Blocks until one of those that were asked for is there. */
+/* Waits for one response. Resubmits the request without traces if the cluster rejects them. */
 static void hear(struct wholes *wholes)
 {
     struct call *call = shared_engine_take(&wholes->client->share, &wholes->waiter);

@@ -1,4 +1,4 @@
-/* jobs.c - what an operator does to single jobs, and to all dead ones that match. */
+/* jobs.c - Administrative actions on single jobs and on the dead-letter set. */
 #include <string.h>
 
 #include "client/lib/core/client.h"

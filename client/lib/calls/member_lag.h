@@ -1,4 +1,4 @@
-/* member_lag.h - how far the members of a cluster are behind its leader: struct kth_member never changes its form. */
+/* member_lag.h - Fetches replication lag, for which the frozen struct kth_member has no field. */
 #ifndef KTH_CLIENT_LIB_CALLS_MEMBER_LAG_H
 #define KTH_CLIENT_LIB_CALLS_MEMBER_LAG_H
 
@@ -6,8 +6,8 @@
 
 #define LAG_UNKNOWN UINT64_MAX
 
-/* Sets @lag_ms_out[i] for each member of @list, as the leader said within the last seconds. A node of an earlier release does not
- * know: then all are LAG_UNKNOWN. */
+/* Sets @lag_ms_out[i] to the lag that the leader recently reported for member i of @list. If the
+ * node runs an older release, every follower gets LAG_UNKNOWN. */
 void lags_find(struct kth_client *client, const struct kth_member_list *list, uint64_t *lag_ms_out);
 
 #endif

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-/* What the answer says of one queue. */
+/* Reads the paused flag from the response for one queue. */
 static enum kth_status take(const struct call *call, bool *paused_out)
 {
     struct queue_result found;

@@ -1,11 +1,11 @@
-/* queues.c - settings of queues, deletion and purge. */
+/* queues.c - Configures, pauses, purges and deletes queues. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "client/lib/core/client.h"
 #include "raft_fsm/base/text.h"
 
-/* Begins a public call about @queue; a status other than KTH_OK: refused here, with words. */
+/* Starts a public call and validates the name @queue. Sets the error message on failure. */
 static enum kth_status begin_named(struct kth_client *client, const char *queue,
                                    struct slice *name_out)
 {
@@ -13,7 +13,7 @@ static enum kth_status begin_named(struct kth_client *client, const char *queue,
     if (queue == NULL) return client_fail(client, KTH_ERR_MISUSE, "queue is NULL");
     struct slice name = slice_text(queue);
     if (!text_is_queue_name(name)) {
-        bool has_blank = strchr(queue, ' ') != NULL; /* which nobody sees at its end */
+        bool has_blank = strchr(queue, ' ') != NULL; /* A trailing space is easy to miss. */
         return client_fail(client, KTH_ERR_INVALID,
                            "queue is no queue name; it must be 1 to 128 bytes of "
                            "[A-Za-z0-9._:/-]%s",
@@ -23,7 +23,8 @@ static enum kth_status begin_named(struct kth_client *client, const char *queue,
     return KTH_OK;
 }
 
-/* The queue first, so that its address is the holder's; its name behind it. */
+/* One allocation for a queue and its name. The info comes first, so that free() accepts its
+ * address. */
 struct queue_holder {
     struct kth_queue_info info;
     char name[KTH_QUEUE_NAME_MAX + 1];
@@ -48,7 +49,7 @@ static enum kth_status decode_info(struct kth_client *client, struct slice body,
     return KTH_OK;
 }
 
-/* Runs @call, whose result is a queue, and releases it. @info_out may be NULL. */
+/* Runs and releases @call, whose result is a queue. @info_out may be NULL. */
 static enum kth_status ask_info(struct kth_client *client, struct call *call,
                                 struct kth_queue_info **info_out)
 {

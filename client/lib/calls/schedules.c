@@ -1,4 +1,4 @@
-/* schedules.c - schedules: set, pause, run, look. Each list is one block of memory. */
+/* schedules.c - Creates, pauses, runs and lists cron schedules. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,7 +26,7 @@ const char *kth_schedule_outcome_text(int outcome)
     return schedule_outcome_text(outcome);
 }
 
-/* Begins a public call about the schedule @name. */
+/* Starts a public call and validates the schedule's @name. */
 static enum kth_status begin_named(struct kth_client *client, const char *name,
                                    struct slice *name_out)
 {
@@ -136,9 +136,9 @@ enum kth_status kth_schedule_run(struct kth_client *client, const char *name,
     return client_move(client, &call, "a run", state_out);
 }
 
-/* ---- Looking ---- */
+/* ---- Queries ---- */
 
-/* Arguments lie packed in the answer. */
+/* Returns the extra space needed because the arguments may be compressed. */
 static size_t more_for_args(struct reader *reader)
 {
     struct schedule_row row;

@@ -1,10 +1,11 @@
-/* sessions.c - who claims: the sessions of workers, and what an operator wishes of them. */
+/* sessions.c - Lists worker sessions and sends them control requests. */
 #include <stdlib.h>
 
 #include "client/lib/core/lists.h"
 #include "raft_fsm/base/text.h"
 
-/* The wish stands before the name, since struct kth_session never changes its form. */
+/* Fills in @session. The control request is stored in the byte before the name, because the frozen
+ * struct kth_session has no field for it. */
 static bool put_row(bool there, const struct session_row *row, struct kth_session *session,
                     char **texts)
 {
@@ -31,7 +32,7 @@ static bool take_worker(struct reader *reader, void *to, char **texts)
     return put_row(worker_row_next(reader, &row), &row, to, texts);
 }
 
-/* Of a leader of 0.1.0, without a wish. */
+/* Decodes a row from a 0.1.0 leader, which has no control request. */
 static bool take_session(struct reader *reader, void *to, char **texts)
 {
     struct session_row row;
@@ -49,7 +50,7 @@ enum kth_status kth_sessions(struct kth_client *client, uint32_t limit, const ch
     enum kth_status status =
         list_page(client, &(struct page_ask){QUERY_WORKERS, limit, cursor}, &workers, list_out);
     if (status != KTH_ERR_FORMAT) return status;
-    /* A leader of 0.1.0 does not know it. */
+    /* A 0.1.0 leader does not support QUERY_WORKERS. */
     return list_page(client, &(struct page_ask){QUERY_SESSIONS, limit, cursor}, &sessions,
                      list_out);
 }

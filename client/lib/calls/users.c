@@ -1,4 +1,5 @@
-/* users.c - who may do what: users, their rights and their tokens. Of a token the cluster gets the hash alone. */
+/* users.c - Manages users, permissions and access tokens. Only a new token's hash is sent to the
+ * cluster. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,14 +18,14 @@ static enum kth_status run(struct kth_client *client, struct call *call)
 {
     enum kth_status status = client_ask(client, call);
     if (status != KTH_ERR_FORMAT) return status;
-    /* A leader of 0.1.0 does not know the command; a later one says it with these words. */
+    /* A 0.1.0 leader cannot decode the command. Return the error that a later leader would send. */
     return client_fail(client, KTH_ERR_VERSION,
                        "the cluster works at feature level 1, which has no users");
 }
 
-/* --- list --- */
+/* ---- Listing ---- */
 
-/* Writes the rights of @row as one text, with blanks between them, and returns its size. */
+/* Formats the permissions of @row, separated by spaces. Returns the size, including the NUL. */
 static size_t show_rights(const struct user_row *row, char *to)
 {
     struct slice rest = row->rights;
@@ -45,7 +46,7 @@ static size_t show_rights(const struct user_row *row, char *to)
     return (size_t)(at - to);
 }
 
-/* A text of rights is longer than their bytes. */
+/* Returns the extra space needed because permissions are longer as text than in encoded form. */
 static size_t more_for_rights(struct reader *reader)
 {
     struct user_row row;
@@ -94,7 +95,7 @@ void kth_user_list_free(struct kth_user_list *list)
     free(list);
 }
 
-/* --- changes --- */
+/* ---- Changes ---- */
 
 void kth_user_change_init(struct kth_user_change *change)
 {
@@ -107,7 +108,7 @@ enum kth_status kth_token_new(char token_out[KTH_TOKEN_SIZE])
     return secret_generate(SECRET_TOKEN_PREFIX, token_out) ? KTH_OK : KTH_ERR_IO;
 }
 
-/* Reads rights with blanks between them, or "none". */
+/* Parses space-separated permissions, or "none". */
 static enum kth_status read_rights(struct kth_client *client, const char *text,
                                    struct buffer *rights, struct command_user_set *set)
 {

@@ -1,5 +1,5 @@
-/* wait.c - calls that wait for something to happen: the end of a job, events. Both are queries, so that
- * they are simply asked again after a fail-over, for the time that is left. */
+/* wait.c - Long polls for a job to finish and for job events. Both are queries, so after a failover
+ * they are simply retried for the remaining time. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,7 +8,7 @@
 #include "rpc/client/os.h"
 
 struct follow {
-    uint64_t until_ms; /* os_now_ms() */
+    uint64_t until_ms; /* On the os_now_ms() clock. */
     struct query_wait wait;
     struct query_events events;
 };

@@ -18,7 +18,7 @@ struct run {
     struct waiter waiter;
     const struct bulk_call *many;
     struct part parts[BULK_CALL_REQUESTS];
-    size_t next; /* item */
+    size_t next; /* Index of the next unsent item. */
     uint64_t deadline_ms;
     enum kth_status status;
     char words[CALL_WORDS_SIZE];
@@ -39,7 +39,7 @@ static void fail_part(struct run *run, struct part *part, enum kth_status status
     }
 }
 
-/* Every item must be answered for before the first is believed. */
+/* Returns true if @body has exactly @count valid results. */
 static bool is_whole(struct slice body, size_t count)
 {
     struct reader reader;
@@ -80,7 +80,7 @@ static void take_answer(struct run *run, struct part *part)
     fail_part(run, part, KTH_ERR_UNKNOWN, words);
 }
 
-/* Gathers the next items and sends them, if there are any. */
+/* Submits a request for the next items, if any remain. */
 static void begin_part(struct run *run, struct part *part)
 {
     const struct bulk_call *many = run->many;
@@ -106,7 +106,7 @@ static void begin_part(struct run *run, struct part *part)
     shared_engine_submit(&run->client->share, &run->waiter, &part->call);
 }
 
-/* Returns how many requests are on their way. */
+/* Starts requests in all idle parts. Returns the number of requests in flight. */
 static size_t begin_parts(struct run *run, size_t part_count)
 {
     size_t busy = 0;
@@ -118,7 +118,7 @@ static size_t begin_parts(struct run *run, size_t part_count)
     return busy;
 }
 
-/* Blocks until one of the requests is over. */
+/* Waits for one request to finish and processes its response. */
 static void end_part(struct run *run, size_t part_count)
 {
     const struct call *call = shared_engine_take(&run->client->share, &run->waiter);

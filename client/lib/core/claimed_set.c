@@ -5,9 +5,10 @@
 #include "raft_fsm/base/bytes.h"
 
 #define CAPACITY_MIN 16u
-#define HELD         UINT64_MAX /* at_ms of one that a heartbeat has found */
+#define HELD         UINT64_MAX /* Value of at_ms that marks a job found in the heartbeat result. */
 
-/* An id is random, or a hash, in its last 8 bytes; splitmix64's last steps spread the token over all bits. */
+/* Hashes a lease. The last 8 bytes of a job id are already random or hashed, and the splitmix64
+ * finalizer spreads the lease token over all bits. */
 static uint64_t hash_of(const struct kth_id *id, uint64_t token)
 {
     uint64_t mixed = get_u64(id->bytes) ^ (get_u64(id->bytes + 8) + token * 0x9e3779b97f4a7c15u);
@@ -60,7 +61,7 @@ void claimed_set_add(struct claimed_set *given, const struct kth_claimed_list *l
     }
 }
 
-/* Whoever was unsure begins anew with what is there. */
+/* Rebuilds an incomplete set from the leases in @held. */
 static size_t take_all(struct claimed_set *given, const struct kth_held_list *held)
 {
     given->unsure = !reserve(given, held->count);

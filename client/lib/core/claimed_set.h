@@ -1,8 +1,9 @@
-/* claimed_set.h - the jobs that a session's claims were answered with: what the program knows that it has.
+/* claimed_set.h - Tracks the jobs that a session's claims returned, to detect orphaned leases.
  *
- * A claim whose answer was lost, or that a slow node made a second time, may have leased jobs that nobody works on,
- * and heartbeats would renew them for ever. They are those that the session holds and was not given. Tokens do
- * not tell: a cluster that was restored from a backup gives lower ones. Owner's lock or thread. */
+ * A claim can lease jobs that the program never sees, if its response is lost or a slow node
+ * applies it twice. Heartbeats would renew those leases forever. A lease is orphaned if the session
+ * holds it but it is not in this set. Comparing lease tokens would not work, because a cluster that
+ * was restored from a backup issues lower ones. The owner provides synchronization. */
 #ifndef KTH_CLIENT_LIB_CORE_CLAIMED_SET_H
 #define KTH_CLIENT_LIB_CORE_CLAIMED_SET_H
 
@@ -11,11 +12,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Claimed between two heartbeats; with more of them nobody is sure, and all that is held counts as given. */
+/* Maximum jobs tracked between two heartbeats. After an overflow, no lease counts as orphaned. */
 #define GIVEN_MAX 32768u
 
 struct claimed_set_job {
-    uint64_t hash; /* of id and token */
+    uint64_t hash; /* Hash of the job id and lease token. */
     uint64_t at_ms;
 };
 
@@ -23,17 +24,18 @@ struct claimed_set {
     struct claimed_set_job *jobs;
     size_t count;
     size_t capacity;
-    bool unsure; /* some are missing */
+    bool unsure; /* The set is incomplete. */
 };
 
 void claimed_set_release(struct claimed_set *given);
 
-/* A claim was answered with @list just now. */
+/* Adds the jobs that a claim has just returned. */
 void claimed_set_add(struct claimed_set *given, const struct kth_claimed_list *list,
                      uint64_t now_ms);
 
-/* @held is what a heartbeat that was asked for at @asked_ms found. Moves what was not given to its end, returns how
- * many are before it, and forgets what was given before and is held no more. */
+/* Reconciles the set with @held, the result of a heartbeat sent at @asked_ms. Moves orphaned leases
+ * to the end of @held and returns the number of other leases. Forgets jobs that were claimed before
+ * the heartbeat and are no longer held. */
 size_t claimed_set_find(struct claimed_set *given, struct kth_held_list *held, uint64_t asked_ms);
 
 #endif

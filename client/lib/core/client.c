@@ -1,4 +1,4 @@
-/* client.c - the handle: opened, closed, and what all its calls share. */
+/* client.c - Opens and closes the blocking handle, and implements the helpers of its calls. */
 #include "client/lib/core/client.h"
 
 #include <errno.h>
@@ -22,10 +22,10 @@
 #define NODES_DEFAULT              "127.0.0.1:7600"
 #define NODES_VARIABLE             "KATHIKON_NODES"
 
-/* Words about an open that failed have no handle to live in. */
+/* Error message of a failed open, which has no handle to store it in. */
 static _Thread_local char open_error[ENDPOINTS_WHY_SIZE + 64];
 
-/* What this thread's last call that failed said, and of which handle it was. */
+/* This thread's last error message, and the number of the handle that it belongs to. */
 static _Thread_local struct {
     uint64_t client;
     char words[CLIENT_ERROR_SIZE];
@@ -67,7 +67,8 @@ static void set_name(struct kth_client *client, const char *name)
     safe_text_set(client->name, sizeof client->name, text, "libkathikon");
 }
 
-/* As any library does that reads its environment: who changes it meanwhile has to wait. */
+/* Returns @option, or else the environment @variable, or NULL if the result is empty. As with any
+ * library, the application must not modify the environment concurrently. */
 static const char *option_or(const char *option, const char *variable)
 {
     if (option == NULL) option = getenv(variable); /* NOLINT(concurrency-mt-unsafe): see above */
@@ -144,7 +145,7 @@ enum kth_status kth_client_open(const struct kth_client_options *options,
     return KTH_OK;
 }
 
-/* All at once: one that gets no answer does not keep the others. */
+/* Ends all sessions concurrently, so that one missing response does not delay the others. */
 static void end_sessions(struct kth_client *client, uint32_t timeout_ms)
 {
     size_t count = 0;
@@ -167,7 +168,7 @@ void kth_client_close(struct kth_client *client, uint32_t timeout_ms)
 {
     if (client == NULL) return;
     if (home_is_elsewhere(&client->home)) {
-        /* What a thread of the parent was changing at the fork stays as it is. */
+        /* If a parent thread held the lock at the fork, the state may be inconsistent. Leak it. */
         if (!shared_engine_drop(&client->share)) return;
     } else {
         end_sessions(client, timeout_ms);
@@ -324,13 +325,13 @@ void client_session_encode(const char *name, uint32_t ttl_ms, struct client_sess
 {
     if (kth_id_is_zero(&session->id)) {
         os_random_fill(session->id.bytes, sizeof session->id.bytes);
-        session->id.bytes[0] |= 1; /* never zero */
+        session->id.bytes[0] |= 1; /* Ensures a nonzero id. */
         session->claim_no = 1;
     }
     client_open_encode(name, ttl_ms, &session->id, COMMAND_VERSION, to);
 }
 
-/* Inside the lock; NULL: all are busy. */
+/* Returns a free session, or NULL if all are busy. The caller holds the lock. */
 static struct client_session *lane_find(struct kth_client *client)
 {
     struct client_session *found = NULL;
@@ -347,7 +348,7 @@ struct client_session *client_lane_take(struct kth_client *client, uint64_t dead
 {
     struct client_session *found = NULL;
     int cancel = 0;
-    (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel); /* see shared_engine.c */
+    (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel); /* See shared_engine.c. */
     shared_engine_lock(&client->share);
     while (found == NULL) {
         found = lane_find(client);
@@ -414,7 +415,7 @@ uint64_t client_piece_ms(uint32_t ttl_ms, uint64_t now_ms, uint64_t until_ms)
     return piece_ms < until_ms ? piece_ms : until_ms;
 }
 
-/* A node that did not wait is not asked again and again. */
+/* An early response ends the wait, to avoid a busy loop against a node that does not wait. */
 bool client_waits_on(bool repeated, uint64_t piece_ms, uint64_t now_ms, uint64_t until_ms)
 {
     if (repeated) return now_ms < until_ms;

@@ -4,7 +4,8 @@
 
 #define BACKUP_WAIT_MS_MAX 15000u
 
-/* The survey runs without the handle's lock, so that calls of other threads continue. */
+/* Reads the credential under the handle's lock. The survey itself runs without the lock, so that
+ * other threads can continue their calls. */
 static bool token_get(void *context, struct token *token_out, struct error *err)
 {
     struct kth_client *client = context;

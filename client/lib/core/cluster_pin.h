@@ -1,24 +1,28 @@
-/* cluster_pin.h - ties a handle to one cluster, for callers that combine several answers.
+/* cluster_pin.h - Pins a handle to one cluster, for callers that combine several responses.
  *
- * After a forced recovery a node list may name nodes of the old cluster and of the new one. A pinned handle skips the nodes of
- * other clusters, and its calls fail with KTH_ERR_CONFLICT if no other node is listed. */
+ * After a forced recovery, a node list may contain nodes of both the old and the new cluster. A
+ * pinned handle skips nodes of other clusters. Its calls fail with KTH_ERR_CONFLICT if no listed
+ * node belongs to the pinned cluster. */
 #ifndef KTH_CLIENT_LIB_CORE_CLUSTER_PIN_H
 #define KTH_CLIENT_LIB_CORE_CLUSTER_PIN_H
 
 #include "client/lib/core/client.h"
 #include "rpc/client/survey.h"
 
-/* Decides how long a survey waits for silent nodes. */
+/* Determines how long a survey waits for unresponsive nodes. */
 enum pin_purpose {
-    PIN_FOR_COMMAND, /* a quarter of the handle's timeout, and at most its connect timeout */
-    PIN_FOR_BACKUP,  /* half of it, and at most 15 s: a wrong backup is noticed too late */
+    PIN_FOR_COMMAND, /* A quarter of the handle's timeout, capped at its connect timeout. */
+    /* Half of the handle's timeout, capped at 15 s. Longer because a wrong backup is noticed too
+     * late. */
+    PIN_FOR_BACKUP,
 };
 
-/* Asks all listed nodes for their cluster id, unless only one node is listed. The handle then tries silent nodes last. */
+/* Fetches the cluster id of every listed node, unless only one node is listed. Afterwards the
+ * handle tries unresponsive nodes last. */
 enum kth_status pin_survey(struct kth_client *client, enum pin_purpose purpose,
                            struct survey *survey_out);
 
-/* Pins the handle to @cluster_id. With 0, the first cluster that answers a call is pinned. */
+/* Pins the handle to @cluster_id. With 0, pins the first cluster that responds to a call. */
 void pin_set(struct kth_client *client, uint64_t cluster_id);
 
 /* Returns the pinned cluster, or 0 if there is none yet. */

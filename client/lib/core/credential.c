@@ -7,8 +7,9 @@
 #define FILE_VARIABLE  "KATHIKON_TOKEN_FILE"
 #define USER_VARIABLE  "KATHIKON_USER_TOKEN"
 
-/* A command that `kathikon work` runs finds the number of its job's lease under the same name, and the token of the
- * worker's user in USER_VARIABLE. That is read last: what such a command sets by itself counts. */
+/* Returns true if @token is a lease token. `kathikon work` passes its commands the job's lease
+ * token in TOKEN_VARIABLE and the worker's access token in USER_VARIABLE. USER_VARIABLE is read
+ * last, so that a command can override it. */
 static bool is_of_job(const char *token)
 {
     return strspn(token, "0123456789") == strlen(token);
@@ -17,7 +18,7 @@ static bool is_of_job(const char *token)
 enum kth_status credential_init(struct credential *credential, struct error *err)
 {
     *credential = (struct credential){0};
-    /* NOLINTBEGIN(concurrency-mt-unsafe): as any library does that reads its environment */
+    /* NOLINTBEGIN(concurrency-mt-unsafe): the application must not call setenv() concurrently */
     const char *token = getenv(TOKEN_VARIABLE);
     const char *file = getenv(FILE_VARIABLE);
     const char *user = getenv(USER_VARIABLE);
@@ -53,7 +54,7 @@ enum kth_status credential_set(struct credential *credential, const char *token,
 enum kth_status credential_set_file(struct credential *credential, const char *path,
                                     struct error *err)
 {
-    /* Read at once, so that who gives it hears what is wrong with it. */
+    /* Read the file now, so that the caller gets any error immediately. */
     struct token token = {0};
     enum kth_status status = token_read(path, &token, err);
     token_wipe(&token);

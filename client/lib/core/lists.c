@@ -7,14 +7,14 @@
 
 #define CURSOR_TEXT_MAX (2u * CURSOR_BYTES_MAX + 1)
 
-/* How each of them begins. */
+/* The common prefix of all public list structs. */
 struct head {
     size_t count;
     void *rows;
     char *cursor;
 };
 
-/* What the texts of @count rows want beside the room that @reader has for them. */
+/* Returns how many bytes the strings of @count rows need beyond their encoded size. */
 static size_t more_for(struct reader reader, const struct list_kind *kind, size_t count)
 {
     size_t more = kind->form == LIST_PAGE ? CURSOR_TEXT_MAX : 0;

@@ -8,7 +8,7 @@
 #include "raft_fsm/base/assert.h"
 #include "rpc/client/os.h"
 
-#define AGAIN_MS 10 /* for a poll that nobody can wake, since there was no descriptor */
+#define AGAIN_MS 10 /* Poll timeout if there is no wake_fd to interrupt the poll. */
 
 void shared_engine_init(struct shared_engine *share)
 {
@@ -27,7 +27,8 @@ void shared_engine_release(struct shared_engine *share)
     (void)pthread_mutex_destroy(&share->lock);
 }
 
-/* Lock and condition are left as they are: to destroy one that others wait for is to wait for them. */
+/* The mutex and condition variable are not destroyed, because that could block on waiters that
+ * exist only in the parent. */
 bool shared_engine_drop(struct shared_engine *share)
 {
     if (pthread_mutex_trylock(&share->lock) != 0) return false;
@@ -60,7 +61,7 @@ void waiter_release(struct waiter *waiter)
     (void)pthread_cond_destroy(&waiter->changed);
 }
 
-/* Inside the lock, in whichever thread drives. */
+/* Hands a finished call to its waiter. Runs on the driver thread with the lock held. */
 static void note_over(struct call *call)
 {
     struct waiter *waiter = call->owner;
@@ -73,8 +74,8 @@ static void wake_driver(struct shared_engine *share)
     if (share->wake_fd >= 0) (void)eventfd_write(share->wake_fd, 1);
 }
 
-/* A thread that was cancelled in here would never hand on the lock or the connection: it is cancelled when
- * its call is over. */
+/* Disables thread cancellation and returns the previous state. A thread that was cancelled inside
+ * the engine would never release the lock or the driver role. */
 static int cancel_put_off(void)
 {
     int before = 0;
@@ -101,10 +102,11 @@ void shared_engine_submit(struct shared_engine *share, struct waiter *waiter, st
     (void)pthread_setcancelstate(cancel, NULL);
 }
 
-/* Polls without the lock, until @waiter has a call that is over. */
+/* Drives the engine until one of @waiter's calls finishes. Releases the lock while polling. */
 static void drive(struct shared_engine *share, const struct waiter *waiter)
 {
-    /* Made here, since a child of fork() must not share it with its parent. */
+    /* Created on first use, so that a handle opened before fork() does not share it with the
+     * child. */
     if (share->wake_fd < 0) share->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     calls_step(&share->calls);
     while (waiter->over.first == NULL) {
@@ -160,7 +162,7 @@ struct call *shared_engine_take(struct shared_engine *share, struct waiter *wait
         drive(share, waiter);
         share->driver = NULL;
     }
-    /* Who leaves sees to it that somebody drives for those who stay. */
+    /* Wake a sleeping thread to take over as the driver. */
     if (share->driver == NULL && share->asleep != NULL) {
         (void)pthread_cond_signal(&share->asleep->changed);
     }

@@ -8,7 +8,8 @@
 #include "client/lib/core/spool.h"
 #include "rpc/client/os.h"
 
-#define TRY_MS 1000u /* while no node answers: between two tries, and for each of them */
+/* While the cluster is unreachable, the interval between probes and the timeout of each. */
+#define TRY_MS 1000u
 
 enum kth_status kth_client_set_spool(struct kth_client *client, const char *folder)
 {
@@ -24,7 +25,8 @@ enum kth_status kth_client_set_spool(struct kth_client *client, const char *fold
     return KTH_OK;
 }
 
-/* What is sent later has to be the same content as the first try, and a delay would begin anew. */
+/* Converts delays to absolute times. The relay must send the same content as the first attempt, and
+ * a relative delay would start over. */
 static void times_fix(struct kth_new_job *jobs, size_t count)
 {
     uint64_t now_ms = os_wall_ms();
@@ -68,14 +70,15 @@ enum kth_status spool_fallback_enqueue(struct kth_client *client, struct kth_new
         return KTH_OK;
     }
     if (try_ms != 0 && now_ms >= try_ms) {
-        atomic_store(&spare->try_ms, now_ms + 2 * TRY_MS); /* the other threads spool meanwhile */
+        /* Other threads keep spooling during the probe. */
+        atomic_store(&spare->try_ms, now_ms + 2 * TRY_MS);
         many->timeout_ms = TRY_MS;
     }
     enum kth_status status = bulk_call_run(client, many);
     atomic_store(&spare->try_ms, is_away(status) ? os_now_ms() + TRY_MS : 0);
     if (status != KTH_OK && !is_away(status) && !has_no_room(status)) return status;
     if (spool_jobs(spare->folder, jobs, many->count, &err) != KTH_OK) {
-        if (status == KTH_OK) return KTH_OK; /* each job has its own reason */
+        if (status == KTH_OK) return KTH_OK; /* Each job has its own status. */
         char words[CLIENT_ERROR_SIZE];
         (void)snprintf(words, sizeof words, "%s", kth_client_error(client));
         return client_fail(client, status, "%s; nor is it spooled: %s", words, err.text);

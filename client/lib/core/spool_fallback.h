@@ -1,4 +1,5 @@
-/* spool_fallback.h - what a handle does with new jobs while no node can be reached: see kth_client_set_spool(). */
+/* spool_fallback.h - Spools new jobs to disk while the cluster is unreachable or full. See
+ * kth_client_set_spool(). */
 #ifndef KTH_CLIENT_LIB_CORE_SPOOL_FALLBACK_H
 #define KTH_CLIENT_LIB_CORE_SPOOL_FALLBACK_H
 
@@ -9,10 +10,11 @@ struct bulk_call;
 struct spool_fallback {
     bool is_set;
     int folder;
-    _Atomic uint64_t try_ms; /* when the cluster is asked again; 0: it has answered */
+    _Atomic uint64_t try_ms; /* When to try the cluster again. 0: the cluster is reachable. */
 };
 
-/* As bulk_call_run() for @jobs, which are the items of @many; jobs without an answer are spooled. */
+/* Like bulk_call_run(), but spools the jobs that get no response. @jobs are the bulk call's
+ * items. */
 enum kth_status spool_fallback_enqueue(struct kth_client *client, struct kth_new_job *jobs,
                                        struct bulk_call *many);
 

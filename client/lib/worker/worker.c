@@ -1,5 +1,6 @@
-/* worker.c - the worker's handle, its threads and its end. One thread claims (the caller's), one renews,
- * the others run handlers. All use one handle, so what they ask is pipelined on one connection. */
+/* worker.c - Creates, runs and shuts down a worker. The caller's thread claims jobs, one thread
+ * sends heartbeats, and the other threads run handlers. All of them share one client handle, so
+ * their requests are pipelined on one connection. */
 #include <kathikon/worker.h>
 
 #include <pthread.h>
@@ -15,7 +16,7 @@
 
 #define CONCURRENCY_DEFAULT 4u
 #define GRACE_MS_DEFAULT    25000u
-#define CALL_MS             5000u /* of one call; what matters is called again */
+#define CALL_MS             5000u /* Timeout of one call. Important calls are retried. */
 
 /* ---- Opening ---- */
 
@@ -60,7 +61,7 @@ static void keep_options(struct kth_worker *worker, const struct kth_worker_opti
     }
 }
 
-/* Waits end by the clock that leases have: the time of day may be set back by an hour. */
+/* Makes timed waits use the monotonic clock, as leases do, because the wall clock can jump. */
 static void init_lock(struct kth_worker *worker)
 {
     pthread_condattr_t clock;
@@ -178,7 +179,7 @@ void kth_worker_end_after(struct kth_worker *worker, uint64_t jobs_max, uint64_t
     worker->end.idle_ms = idle_ms;
 }
 
-/* ---- Words for people ---- */
+/* ---- Logging ---- */
 
 void kth_worker_listen(struct kth_worker *worker, kth_worker_listener *listener, void *data)
 {
@@ -205,22 +206,23 @@ static enum kth_status start_threads(struct kth_worker *worker)
     return KTH_OK;
 }
 
-/* ---- The end ---- */
+/* ---- Shutdown ---- */
 
-/* Waits until each job has ended and was reported, or the grace time is over. Inside the lock. */
+/* Waits until every job has been reported or the grace period ends. The caller holds the lock. */
 static void drain(struct kth_worker *worker)
 {
     while (worker->open > 0) {
         uint64_t now_ms = os_now_ms();
-        uint64_t until_ms = atomic_load(&worker->stop_by_ms); /* may become earlier */
+        /* Another thread may shorten the period. */
+        uint64_t until_ms = atomic_load(&worker->stop_by_ms);
         if (now_ms >= until_ms) break;
         uint64_t left = until_ms - now_ms;
         worker_wait(worker, left < WORKER_AGAIN_MS ? (uint32_t)left : WORKER_AGAIN_MS);
     }
 }
 
-/* What still runs goes back: true if there is any. What has ended is reported, if that can be done soon. Inside the
- * lock. */
+/* Releases the jobs that are still running, and waits briefly for pending reports. Returns true if
+ * any handler was still running. The caller holds the lock. */
 static bool give_back(struct kth_worker *worker)
 {
     uint64_t until_ms = os_now_ms() + WORKER_LAST_MS;
@@ -265,7 +267,7 @@ void kth_worker_close(struct kth_worker *worker)
     if (worker == NULL) return;
     if (home_is_elsewhere(&worker->home)) {
         worker_keeper_release(&worker->keeper, false);
-        kth_client_close(worker->client, 0); /* threads and jobs are the parent's */
+        kth_client_close(worker->client, 0); /* The threads and jobs belong to the parent. */
         free(worker);
         return;
     }
@@ -275,9 +277,10 @@ void kth_worker_close(struct kth_worker *worker)
     (void)pthread_cond_broadcast(&worker->changed);
     (void)pthread_mutex_unlock(&worker->lock);
     for (uint32_t i = 0; i < worker->thread_count; i++) {
-        (void)pthread_join(worker->threads[i].id, NULL); /* no longer changes */
+        (void)pthread_join(worker->threads[i].id, NULL); /* The id no longer changes. */
     }
-    /* A job whose thread was ended by a handler just now: it went back when the grace time was over. */
+    /* Free any task that is left because its handler exited the last thread. Its job was already
+     * released when the grace period ended. */
     for (uint32_t i = 0; i < 2 * worker->concurrency; i++) {
         if (worker->tasks[i].state != TASK_FREE) worker_let_go(worker, &worker->tasks[i]);
     }

@@ -1,12 +1,12 @@
-/* worker_claim.c - the worker's jobs: as many are claimed as handlers are free, and when none is. */
+/* worker_claim.c - The worker's claim loop, which claims one job for each free handler slot. */
 #include <stdlib.h>
 
 #include "client/lib/worker/worker_internal.h"
 #include "rpc/client/os.h"
 
-#define WAIT_MS 1000u /* of a claim: a stop is noticed after it */
+#define WAIT_MS 1000u /* Wait time of one claim, which bounds how late a stop is noticed. */
 
-/* How many jobs it may claim now. Inside the lock. */
+/* Returns how many jobs the worker may claim now. The caller holds the lock. */
 static uint32_t places_free(const struct kth_worker *worker)
 {
     const struct worker_end *end = &worker->end;
@@ -16,15 +16,16 @@ static uint32_t places_free(const struct kth_worker *worker)
     if (worker->hung >= worker->concurrency) return 0;
     if (os_now_ms() < worker->trouble.until_ms) return 0;
     if (count > room) count = room;
-    if (count > 1 && worker->trouble.pause_ms > 0) count = 1; /* to try */
+    if (count > 1 && worker->trouble.pause_ms > 0) count = 1; /* A single probe job. */
     if (end->jobs_max != 0 && end->jobs_max - end->begun < count) {
         count = (uint32_t)(end->jobs_max - end->begun);
     }
     return count;
 }
 
-/* A handler that goes on after its job has failed keeps its thread, but not its place: another thread takes that. When all
- * places have hung, the worker claims nothing more, so none is wanted. Inside the lock. */
+/* Frees the slots of handlers that are still running after their attempt timed out. A hung handler
+ * keeps its thread, so a new thread takes over the slot. No thread is added once `concurrency`
+ * handlers have hung, because the worker then stops claiming. The caller holds the lock. */
 static void free_places(struct kth_worker *worker)
 {
     for (uint32_t i = 0; i < 2 * worker->concurrency; i++) {
@@ -33,7 +34,7 @@ static void free_places(struct kth_worker *worker)
         if (task->state != TASK_RUNNING || !task->overdue_told) continue;
         bool wanted =
             hung < worker->concurrency && worker->thread_count - hung < worker->concurrency;
-        if (wanted && !worker_add_thread(worker)) break; /* a little later */
+        if (wanted && !worker_add_thread(worker)) break; /* Retry later. */
         if (hung == worker->concurrency) worker->hung_at_ms = os_now_ms();
         worker->hung = hung;
         worker->busy--;
@@ -42,14 +43,14 @@ static void free_places(struct kth_worker *worker)
     }
 }
 
-/* Its handlers have taken all its threads, and do not return. Inside the lock. */
+/* Returns true if all slots have been hung for WORKER_PATIENCE_MS. The caller holds the lock. */
 static bool is_stuck(const struct kth_worker *worker)
 {
     return worker->hung >= worker->concurrency && worker->open == worker->hung &&
            os_now_ms() >= worker->hung_at_ms + WORKER_PATIENCE_MS;
 }
 
-/* All that it was to do is done. Inside the lock. */
+/* Returns true if the worker has reached its job limit or idle limit. The caller holds the lock. */
 static bool is_finished(const struct kth_worker *worker)
 {
     const struct worker_end *end = &worker->end;
@@ -61,7 +62,8 @@ static bool is_finished(const struct kth_worker *worker)
     return os_now_ms() >= since_ms + end->idle_ms;
 }
 
-/* How many jobs there is room for, once there is any; 0: it is to stop, and @stuck_out says whether by necessity. */
+/* Waits for free slots and returns their number. Returns 0 if the worker should stop, and sets
+ * *@stuck_out if hung handlers are the reason. */
 static uint32_t wait_free(struct kth_worker *worker, bool *stuck_out)
 {
     uint32_t count = 0;
@@ -78,7 +80,7 @@ static uint32_t wait_free(struct kth_worker *worker, bool *stuck_out)
     return count;
 }
 
-/* Inside the lock. */
+/* Assigns a claimed job to a free task and wakes a handler thread. The caller holds the lock. */
 static void begin_task(struct kth_worker *worker, struct worker_jobs *jobs, size_t index,
                        uint64_t asked_at_ms)
 {
@@ -113,7 +115,8 @@ static void begin_task(struct kth_worker *worker, struct worker_jobs *jobs, size
     (void)pthread_cond_signal(&worker->ready);
 }
 
-/* A claim whose answer was lost is made again, and then gives what it gave before: there may be no place. */
+/* Starts a job, or releases it if no slot is free. A slot can be missing because a retried claim
+ * returns all jobs of the lost response. */
 static void begin_or_give_back(struct kth_worker *worker, struct worker_jobs *jobs, size_t index,
                                uint64_t asked_at_ms)
 {
@@ -148,7 +151,7 @@ static void take_jobs(struct kth_worker *worker, struct kth_claimed_list *list,
     worker_leave_jobs(worker, jobs);
 }
 
-/* The time without jobs begins with the first claim. */
+/* Starts the idle timer at the first claim. */
 static void begin_idle(struct kth_worker *worker, uint64_t asked_at_ms)
 {
     (void)pthread_mutex_lock(&worker->lock);
@@ -162,7 +165,9 @@ static bool is_refusal(enum kth_status status)
            status == KTH_ERR_MISUSE;
 }
 
-/* Whoever was served may be again: a token is replaced, or a right given back. False: there is no use in waiting longer. */
+/* Waits after a rejected claim and returns true if the worker should retry. A worker that was
+ * served before retries for a while, because its access token may be rotated or its permission
+ * restored. */
 static bool bears_refusal(struct kth_worker *worker, bool served, uint64_t *refused_at_ms)
 {
     uint64_t now_ms = os_now_ms();
@@ -179,8 +184,8 @@ static bool bears_refusal(struct kth_worker *worker, bool served, uint64_t *refu
 enum kth_status worker_claim(struct kth_worker *worker)
 {
     struct kth_claim_options options;
-    uint64_t asked_at_ms = 0;   /* leases of this claim cannot be older */
-    uint64_t refused_at_ms = 0; /* the first refusal after the last answer; 0: there is none */
+    uint64_t asked_at_ms = 0;   /* Leases from this claim cannot start earlier than this. */
+    uint64_t refused_at_ms = 0; /* Start of the current run of rejections. 0: none. */
     bool served = false;
     bool stuck = false;
     kth_claim_options_init(&options);
@@ -200,7 +205,8 @@ enum kth_status worker_claim(struct kth_worker *worker)
                                "all handlers have exceeded their time limit, and do not return");
         }
         if (options.count_max == 0) return KTH_OK;
-        /* One whose answer was lost is the same claim again: its jobs have been leased since then. */
+        /* Keep the original time for a retried claim, because the first attempt may have leased its
+         * jobs. */
         if (asked_at_ms == 0) asked_at_ms = os_now_ms();
         enum kth_status status = kth_claim(worker->client, &options, &list);
         begin_idle(worker, asked_at_ms);

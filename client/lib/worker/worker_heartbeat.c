@@ -1,5 +1,5 @@
-/* worker_heartbeat.c - the thread beside the handlers: leases are renewed, cancels and losses noted, time limits kept; what
- * the worker does not run goes back to the cluster, and an operator is obeyed. */
+/* worker_heartbeat.c - The worker's heartbeat thread. It renews leases, detects cancellations and
+ * lost leases, enforces time limits, sends progress, releases jobs and follows control requests. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,9 +8,10 @@
 #include "raft_fsm/base/assert.h"
 #include "rpc/client/os.h"
 
-#define TICK_MS     100u   /* how often leases and time limits are looked at */
-#define PROGRESS_MS 1000u  /* how often what handlers say about their progress is passed on */
-#define BEAT_MS_MAX 20000u /* however long the leases are: a session ends after 60 s of silence */
+#define TICK_MS     100u  /* Interval for checking leases and time limits. */
+#define PROGRESS_MS 1000u /* Interval for sending progress reports. */
+/* Applies even to long leases, because a session expires after 60 s of silence. */
+#define BEAT_MS_MAX 20000u
 
 static int compare_held(const void *a, const void *b)
 {
@@ -46,17 +47,18 @@ void worker_lose(struct kth_worker *worker, uint64_t asked_at_ms, struct kth_hel
     (void)pthread_mutex_unlock(&worker->lock);
 }
 
-/* A task over its limit that the cluster has not heard of. */
+/* A task that has exceeded its time limit and whose failure has not been reported yet. */
 struct overdue {
     struct kth_task *task;
-    uint64_t number; /* of the job that it had */
+    uint64_t number; /* task->number, to detect reuse of the task. */
     struct kth_id id;
     uint64_t token;
     uint32_t limit_ms;
 };
 
-/* A handler over its limit: its job fails now, whatever it does later. Looks from task *@at on, and leaves
- * it behind the one that was found. False: there is none. */
+/* Finds the next unreported overdue task, starting at index *@at and advancing *@at past it. The
+ * attempt fails regardless of what the handler does later. Returns false if there is no such
+ * task. */
 static bool find_overdue(struct kth_worker *worker, uint32_t *at, struct overdue *overdue_out)
 {
     bool found = false;
@@ -90,7 +92,8 @@ static void end_overdue(struct kth_worker *worker)
         options.reason = reason;
         enum kth_status status =
             kth_fail(worker->client, &overdue.id, overdue.token, &options, NULL);
-        if (worker_is_open(status)) return; /* again with the next tick: leases come first */
+        /* Retry at the next tick, so heartbeats are not delayed. */
+        if (worker_is_open(status)) return;
         (void)pthread_mutex_lock(&worker->lock);
         if (overdue.task->number == overdue.number) overdue.task->overdue_told = true;
         (void)pthread_cond_broadcast(&worker->changed);
@@ -100,14 +103,14 @@ static void end_overdue(struct kth_worker *worker)
 
 struct progress {
     struct kth_task *task;
-    uint64_t number; /* of the job that it had */
+    uint64_t number; /* task->number, to detect reuse of the task. */
     struct kth_id id;
     uint64_t token;
     uint8_t percent;
     char note[KTH_NOTE_MAX + 1];
 };
 
-/* Takes what one handler has said, and the cluster has not heard; as find_overdue(). */
+/* Takes the next unsent progress report. Iterates like find_overdue(). */
 static bool take_progress(struct kth_worker *worker, uint32_t *at, struct progress *progress_out)
 {
     bool found = false;
@@ -128,8 +131,9 @@ static bool take_progress(struct kth_worker *worker, uint32_t *at, struct progre
     return found;
 }
 
-/* One that no node took is tried again in a second, unless there is a newer one by then. A refusal means
- * that the job is lost, of which heartbeats tell, or that the words cannot be shown. */
+/* Sends progress reports. A report without a response is retried a second later, unless a newer
+ * report replaces it. Rejections are ignored, because they mean either an unprintable note or a
+ * lost lease, which heartbeats detect. */
 static void tell_progress(struct kth_worker *worker)
 {
     struct progress progress;
@@ -145,7 +149,7 @@ static void tell_progress(struct kth_worker *worker)
     }
 }
 
-/* ---- What goes back ---- */
+/* ---- Releasing jobs ---- */
 
 void worker_give_back(struct kth_worker *worker, const struct kth_claimed *job)
 {
@@ -156,7 +160,7 @@ void worker_give_back(struct kth_worker *worker, const struct kth_claimed *job)
     (void)pthread_cond_broadcast(&worker->changed);
 }
 
-/* Forgets the first @count but those whose call got no answer. */
+/* Removes the first @count pending releases, except those that must be retried. */
 static void keep_open(struct kth_worker *worker, const struct call *calls, size_t count)
 {
     struct worker_back *back = &worker->back;
@@ -171,11 +175,12 @@ static void keep_open(struct kth_worker *worker, const struct call *calls, size_
     (void)pthread_mutex_unlock(&worker->lock);
 }
 
-/* What got no answer stays for the next time. */
+/* Sends the pending releases. Those without a response are kept for the next attempt. */
 static void send_back(struct kth_worker *worker)
 {
     (void)pthread_mutex_lock(&worker->lock);
-    size_t count = worker->back.count; /* these stay where they are: others only add */
+    /* These entries are stable, because other threads only append. */
+    size_t count = worker->back.count;
     worker->back.fresh = false;
     (void)pthread_mutex_unlock(&worker->lock);
     struct call *calls = count > 0 ? calloc(count, sizeof *calls) : NULL;
@@ -194,22 +199,22 @@ static void send_back(struct kth_worker *worker)
     free(calls);
 }
 
-/* ---- Wishes: kathikon workers quiet, kathikon workers stop ---- */
+/* ---- Control requests: kathikon workers quiet, kathikon workers stop ---- */
 
-/* Asks now and then, busy or not, and obeys. True: that was a sign of life, and there is nothing for which a heartbeat is
- * needed as well. */
+/* Periodically fetches and follows the operator's control request. Returns true if that request
+ * served as a keepalive and no heartbeat is needed as well. */
 static bool hear(struct kth_worker *worker)
 {
     int wish = KTH_WISH_NONE;
     bool heard = false;
     uint64_t now_ms = os_now_ms();
-    if (worker->wish_at_ms == 0) worker->wish_at_ms = now_ms; /* it has just begun */
+    if (worker->wish_at_ms == 0) worker->wish_at_ms = now_ms; /* The worker has just started. */
     if (now_ms < worker->wish_at_ms + client_sign_ms(worker->client->session_ttl_ms)) return false;
     worker->wish_at_ms = now_ms;
     if (client_wish(worker->client, &wish, &heard) != KTH_OK) return false;
     if (wish >= KTH_WISH_QUIET) worker_quiet(worker);
     if (wish >= KTH_WISH_STOP) kth_worker_stop(worker);
-    /* Who claims nothing more needs heartbeats to give back what an answer that was lost had brought. */
+    /* A quiet worker never retries a claim, so it needs heartbeats to release orphaned leases. */
     (void)pthread_mutex_lock(&worker->lock);
     bool idle = worker->open == 0 && !atomic_load(&worker->quiet);
     (void)pthread_mutex_unlock(&worker->lock);
@@ -224,7 +229,7 @@ uint32_t worker_beat_every_ms(uint32_t open, uint32_t lease_shortest_ms)
     return every_ms < BEAT_MS_MAX ? every_ms : BEAT_MS_MAX;
 }
 
-/* Until the next tick, or until something is to go back. */
+/* Waits for the next tick, or until there is a job to release. */
 static void wait_tick(struct kth_worker *worker)
 {
     uint64_t until_ms = os_now_ms() + TICK_MS;
@@ -245,7 +250,7 @@ void *worker_beat(void *argument)
     while (!over) {
         wait_tick(worker);
         (void)worker_keeper_reap(&worker->keeper);
-        send_back(worker); /* before a heartbeat renews what nobody runs */
+        send_back(worker); /* Release jobs before a heartbeat renews their leases. */
         end_overdue(worker);
         if (hear(worker)) beat_at_ms = os_now_ms();
         (void)pthread_mutex_lock(&worker->lock);

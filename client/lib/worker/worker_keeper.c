@@ -1,5 +1,6 @@
-/* worker_keeper.c - a process beside the worker's, which notices that it has died, and fails its jobs: they need not wait for
- * the ends of their leases then. A library cannot start itself, so that is the tool (client/cli/work/crash_report.c). */
+/* worker_keeper.c - Starts the watchdog process, which fails a dead worker's jobs without waiting
+ * for their leases to expire. A library cannot execute itself, so the CLI provides the watchdog
+ * (client/cli/work/crash_report.c). */
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -12,16 +13,17 @@
 #include "client/lib/core/spawn.h"
 #include "client/lib/worker/worker_internal.h"
 
-#define LOOKS   200 /* for a child that is about to end */
+#define LOOKS   200 /* How often to poll for an exiting child before killing it. */
 #define LOOK_MS 5
 
-/* ---- Its environment ---- */
+/* ---- Environment ---- */
 
 static void set(struct worker_keeper *keeper, const char *name, struct slice value)
 {
     char *text = NULL;
     if (asprintf(&text, "%s=%.*s", name, (int)value.size, (const char *)value.data) < 0) {
-        keeper->needless = true; /* it could not find the cluster */
+        /* Without this setting, the watchdog could not find the cluster. */
+        keeper->needless = true;
         return;
     }
     keeper->settings[keeper->setting_count++] = text;
@@ -42,7 +44,8 @@ void worker_keeper_init(struct worker_keeper *keeper, const struct kth_worker_op
     }
 }
 
-/* The worker's user, not the one of the environment or of the tool's configuration. */
+/* Passes on the worker's credential, overriding the environment and the CLI's configuration
+ * file. */
 static void set_user(struct worker_keeper *keeper, struct kth_client *client)
 {
     shared_engine_lock(&client->share);
@@ -58,18 +61,18 @@ static void forget_settings(struct worker_keeper *keeper)
 {
     while (keeper->setting_count > 0) {
         char *text = keeper->settings[--keeper->setting_count];
-        explicit_bzero(text, strlen(text)); /* one has the token */
+        explicit_bzero(text, strlen(text)); /* One setting contains the access token. */
         free(text);
     }
 }
 
-/* ---- Its life ---- */
+/* ---- Lifecycle ---- */
 
 static void start(struct worker_keeper *keeper)
 {
     int ends[2];
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) return;
-    /* Not "kathikon": who ends all that is called so, or has it in its command line, does not mean the keeper. */
+    /* The name avoids "kathikon", so that killing processes by that name spares the watchdog. */
     char name[] = "job-keeper";
     char command[] = "work";
     char flag[] = WORKER_KEEPER_FLAG;
@@ -90,7 +93,7 @@ void worker_keeper_start(struct kth_worker *worker)
 {
     struct worker_keeper *keeper = &worker->keeper;
     set_user(keeper, worker->client);
-    /* Whoever calls a program that has rights of its own (setuid) may not choose what that one starts. */
+    /* The invoker of a setuid program must not control, through PATH, what that program starts. */
     if (!keeper->needless && secure_getenv("PATH") != NULL) start(keeper);
     forget_settings(keeper);
 }
@@ -111,7 +114,7 @@ void worker_keeper_tell(struct kth_worker *worker)
     if (count == keeper->told_count && memcmp(sessions, keeper->told, size) == 0) return;
     memcpy(keeper->told, sessions, size);
     keeper->told_count = count;
-    /* If it is dead, the worker goes on without. */
+    /* If the watchdog has died, the worker continues without it. */
     (void)send(keeper->socket, sessions, size, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
@@ -142,7 +145,8 @@ void worker_keeper_release(struct worker_keeper *keeper, bool mine)
     forget_settings(keeper);
     if (!mine) return;
     for (int i = 0; i < 2 * LOOKS && !worker_keeper_reap(keeper); i++) {
-        if (i == LOOKS) (void)kill(-keeper->group, SIGKILL); /* it is no keeper */
+        /* A real watchdog would have exited. */
+        if (i == LOOKS) (void)kill(-keeper->group, SIGKILL);
         (void)poll(NULL, 0, LOOK_MS);
     }
 }

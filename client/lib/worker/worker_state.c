@@ -1,4 +1,4 @@
-/* worker_state.c - what all parts of the worker ask, say and wait for. */
+/* worker_state.c - Helpers for errors, logging, handler lookup, stopping and waiting. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,9 +7,9 @@
 #include "client/lib/worker/worker_internal.h"
 #include "rpc/client/os.h"
 
-#define AWAY_AGAIN_MS 5000u /* how often it is told that the cluster is away */
+#define AWAY_AGAIN_MS 5000u /* Minimum interval between messages about an unreachable cluster. */
 
-/* ---- Words for people ---- */
+/* ---- Errors and logging ---- */
 
 enum kth_status worker_fail(struct kth_worker *worker, enum kth_status status, const char *format,
                             ...)

@@ -1,4 +1,4 @@
-/* worker_task.c - one job in its handler, what is reported of it, and the threads for that. */
+/* worker_task.c - The worker's handler threads, which run jobs and report their outcomes. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,16 +8,17 @@
 #include "raft_fsm/base/text.h"
 #include "rpc/client/os.h"
 
-#define REPORT_MS    5000u /* of one try */
-#define PAUSE_MS     1000u /* the first one of a worker in trouble */
+#define REPORT_MS    5000u /* Timeout of one attempt to report an outcome. */
+#define PAUSE_MS     1000u /* Initial pause after kth_task_back_off(). */
 #define PAUSE_MS_MAX 60000u
 
-/* A job of a name without a handler here goes back for AGAIN_MS, and fails when the name was met UNKNOWN_MS ago. */
+/* A job without a handler is snoozed for AGAIN_MS. Such jobs fail once UNKNOWN_MS have passed since
+ * the worker first saw their task name. */
 #define AGAIN_MS   10000u
 #define UNKNOWN_MS 600000u
 #define TELL_MS    60000u
 
-/* ---- What handlers call ---- */
+/* ---- Functions for handlers ---- */
 
 const struct kth_claimed *kth_task_job(const struct kth_task *task)
 {
@@ -33,8 +34,8 @@ bool kth_task_lost(const struct kth_task *task)
 {
     if (atomic_load(&task->lost)) return true;
     if (os_now_ms() < atomic_load(&task->lease_until_ms)) return false;
-    /* Who was told so has stopped in the middle: it stays so, and the cluster, which may still have the lease, is
-     * told. */
+    /* The handler will now abandon its work, so the loss must be permanent. Release the job,
+     * because the cluster may still consider the lease valid. */
     struct kth_worker *worker = task->worker;
     (void)pthread_mutex_lock(&worker->lock);
     if (!atomic_exchange(&worker->tasks[task - worker->tasks].lost, true)) {
@@ -140,7 +141,7 @@ void worker_let_go(struct kth_worker *worker, struct kth_task *task)
     worker_leave_jobs(worker, jobs);
 }
 
-/* Its handler's place is free: the next job may be claimed. */
+/* Frees the task's handler slot, so that the next job can be claimed. */
 static void leave_place(struct kth_task *task)
 {
     struct kth_worker *worker = task->worker;
@@ -180,7 +181,7 @@ static void encode_report(struct kth_task *task, struct buffer *to)
     }
 }
 
-/* The words about a refusal are put into @reason. */
+/* Sends the outcome once and returns the status. Writes a rejection message to @reason. */
 static enum kth_status report_once(struct kth_task *task, char *reason, size_t reason_size)
 {
     struct waiter waiter;
@@ -191,7 +192,7 @@ static enum kth_status report_once(struct kth_task *task, char *reason, size_t r
     encode_report(task, &call.command);
     call.deadline_ms = os_now_ms() + REPORT_MS;
     shared_engine_submit(share, &waiter, &call);
-    leave_place(task); /* the next claim follows the report without waiting for its answer */
+    leave_place(task); /* Lets the next claim follow without waiting for the response. */
     (void)shared_engine_take(share, &waiter);
     enum kth_status status = call.status;
     (void)snprintf(reason, reason_size, "its outcome was refused: %.200s", call.words);
@@ -208,9 +209,10 @@ static void tell_refusal(struct kth_task *task, const char *reason)
     worker_tell(task->worker, "job %s: %s", id, reason);
 }
 
-/* Until a node has answered, also when the lease should be over by this machine's clock: that of the
- * cluster stands still without a leader, and the token decides. A report that was refused for its content
- * becomes a failure. False: the cluster has taken neither. */
+/* Reports the outcome, retrying until a node responds. Retries continue even if the lease has
+ * expired by the local clock, because the cluster's lease clock stops while there is no leader. An
+ * outcome that is rejected as invalid is replaced by a failure. Returns false if the cluster
+ * rejected the last report. */
 static bool report(struct kth_task *task)
 {
     bool taken = true;
@@ -222,7 +224,7 @@ static bool report(struct kth_task *task)
             worker_pause(task->worker, WORKER_AGAIN_MS);
             continue;
         }
-        /* A token that has ended is replaced; the job waits for it. */
+        /* An expired access token may be rotated soon, so wait for that. */
         if (status == KTH_ERR_REFUSED && os_now_ms() < begun_ms + WORKER_PATIENCE_MS) {
             worker_tell_away(task->worker, "report", reason);
             worker_pause(task->worker, WORKER_REFUSED_MS);
@@ -234,15 +236,15 @@ static bool report(struct kth_task *task)
         refused = true;
         struct kth_fail_options options;
         kth_fail_options_init(&options);
-        options.permanent = true; /* the next attempt would say the same */
+        options.permanent = true; /* Another attempt would produce the same outcome. */
         kth_task_fail(task, reason, &options);
     }
     leave_place(task);
     return taken;
 }
 
-/* A handler over its limit is reported by the thread that renews leases. False: it has not been, and the lease is
- * over by the clock. */
+/* Waits until the heartbeat thread has reported that the task exceeded its time limit, if it did.
+ * Returns false if the lease expires first by the local clock. */
 static bool wait_for_word(struct kth_task *task)
 {
     struct kth_worker *worker = task->worker;
@@ -256,11 +258,13 @@ static bool wait_for_word(struct kth_task *task)
     return told;
 }
 
-/* What a job tells of the worker. Those that were begun before the last pause tell nothing new. Inside the lock. */
+/* Updates the worker's backoff after a job. Ignores jobs that started before the backoff was last
+ * increased. The caller holds the lock. */
 static void learn(struct kth_worker *worker, const struct kth_task *task)
 {
     struct worker_trouble *trouble = &worker->trouble;
-    if (task->outcome == OUTCOME_RELEASE) worker->end.begun--; /* it has not run */
+    /* A released job does not count as run. */
+    if (task->outcome == OUTCOME_RELEASE) worker->end.begun--;
     if (task->begun_at_ms <= trouble->since_ms || atomic_load(&task->lost)) return;
     if (!task->backs_off) {
         trouble->pause_ms = 0;
@@ -273,7 +277,7 @@ static void learn(struct kth_worker *worker, const struct kth_task *task)
     trouble->until_ms = trouble->since_ms + trouble->pause_ms;
 }
 
-/* The handler has returned, or ended its thread. */
+/* Reports the outcome and frees the task, after the handler has returned or exited its thread. */
 static void finish(struct kth_task *task)
 {
     struct kth_worker *worker = task->worker;
@@ -283,7 +287,8 @@ static void finish(struct kth_task *task)
     (void)pthread_mutex_unlock(&worker->lock);
     bool taken = report(task) && wait_for_word(task);
     if (!taken) {
-        /* Heartbeats would renew its lease, and nobody run it. If it is somebody else's, nothing happens. */
+        /* Release the job, or heartbeats would renew its lease forever. The release has no effect
+         * if another worker has the job. */
         (void)pthread_mutex_lock(&worker->lock);
         worker_give_back(worker, task->job);
         (void)pthread_mutex_unlock(&worker->lock);
@@ -300,7 +305,8 @@ struct run {
     struct kth_task *task;
 };
 
-/* The thread ends: by pthread_exit() in the handler, or by somebody's pthread_cancel(). */
+/* Fails the attempt and starts a replacement thread, after pthread_exit() or pthread_cancel() ended
+ * a handler. */
 static void on_thread_end(void *argument)
 {
     const struct run *run = argument;
@@ -337,12 +343,13 @@ static void run_handler(struct worker_thread *thread, struct kth_task *task,
     pthread_cleanup_push(on_thread_end, &run);
     (void)pthread_setcancelstate(PTHREAD_CANCEL_ENABLE, NULL);
     handler->run(task, handler->data);
-    pthread_testcancel(); /* one that came just now was meant for this job, not for the next */
+    pthread_testcancel(); /* A pending cancellation was meant for this job, not the next. */
     (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, NULL);
     pthread_cleanup_pop(0);
 }
 
-/* If there are too many names, the last place is for all others. Inside the lock. */
+/* Finds or adds the record for a task name without a handler. If the table is full, further names
+ * share the last record. The caller holds the lock. */
 static struct worker_unknown *meet(struct kth_worker *worker, const char *name, uint64_t now_ms)
 {
     for (size_t i = 0; i < worker->unknown_count; i++) {
@@ -357,8 +364,8 @@ static struct worker_unknown *meet(struct kth_worker *worker, const char *name, 
     return unknown;
 }
 
-/* Others may have a handler, or this worker's next release. So the job goes back for so many ms; 0: that has lasted too long, and
- * it fails. */
+/* Returns how long to snooze a job that has no handler, or 0 if the job should fail. Snoozing lets
+ * another worker, or a newer deployment of this worker, run the job. */
 static uint32_t waits_for(struct kth_worker *worker, const char *name)
 {
     uint64_t now_ms = os_now_ms();
@@ -367,7 +374,7 @@ static uint32_t waits_for(struct kth_worker *worker, const char *name)
     bool fails = now_ms - unknown->met_at_ms >= UNKNOWN_MS;
     bool tells = unknown->told_at_ms == 0 || now_ms - unknown->told_at_ms >= TELL_MS;
     if (tells) unknown->told_at_ms = now_ms;
-    if (!fails) worker->end.begun--; /* it has not run */
+    if (!fails) worker->end.begun--; /* The job does not count as run. */
     (void)pthread_mutex_unlock(&worker->lock);
     if (tells) {
         worker_tell(worker, "this worker has no handler for '%s': such jobs %s", name,
@@ -392,7 +399,7 @@ static void task_run(struct worker_thread *thread, struct kth_task *task)
 {
     const struct worker_handler *handler = worker_handler_find(task->worker, task->job->worker);
     if (kth_task_lost(task)) {
-        /* It waited for a thread too long: somebody else has it. */
+        /* The lease was lost while the job waited for a thread. */
     } else if (handler == NULL) {
         wait_for_handler(task);
     } else if (task->job->status != KTH_OK) {
@@ -411,7 +418,7 @@ static void *run_tasks(void *argument)
     struct worker_thread *thread = argument;
     struct kth_worker *worker = thread->worker;
     (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE,
-                                 NULL); /* handlers may be cancelled, we may not */
+                                 NULL); /* Only handlers may be cancelled. */
     (void)pthread_mutex_lock(&worker->lock);
     bool follows = thread->follows;
     pthread_t before = thread->before;

@@ -1,4 +1,4 @@
-/* cursor.h - where a page of a list ended: opaque bytes of a node, which people and programs get as hex. */
+/* cursor.h - Converts a node's opaque pagination cursors to and from hex strings. */
 #ifndef KTH_RPC_CLIENT_VALUES_CURSOR_H
 #define KTH_RPC_CLIENT_VALUES_CURSOR_H
 
@@ -7,15 +7,15 @@
 
 #include "raft_fsm/base/bytes.h"
 
-#define CURSOR_BYTES_MAX 1024u /* longer than any that a node gives */
+#define CURSOR_BYTES_MAX 1024u /* Longer than any cursor that a node returns. */
 
-/* Writes two digits a byte to @to, and no zero behind them. */
+/* Writes two hex digits per byte to @to, without a terminating NUL. */
 void cursor_show(struct slice cursor, char *to);
 
-/* Reads @text into @bytes. False: it is none that cursor_show() wrote. */
+/* Decodes @text into @bytes. Returns false if @text is not valid output of cursor_show(). */
 bool cursor_read(struct slice text, uint8_t bytes[CURSOR_BYTES_MAX], struct slice *cursor_out);
 
-/* The same for any text of even length: into half as many bytes at @to. */
+/* Decodes hex @text of any even length into @to. Returns false at an invalid digit. */
 bool cursor_read_into(struct slice text, uint8_t *to);
 
 #endif

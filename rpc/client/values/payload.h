@@ -1,6 +1,7 @@
-/* payload.h - arguments as they travel and rest: one LZ4 block where that makes them smaller.
+/* payload.h - LZ4 compression of job arguments.
  *
- * The cluster never looks into them: who enqueues packs, who reads a job unpacks. No I/O, any thread. */
+ * The cluster treats arguments as opaque. Producers compress them into one LZ4 block if that saves
+ * space, and readers decompress them. Thread-safe. */
 #ifndef KTH_RPC_CLIENT_VALUES_PAYLOAD_H
 #define KTH_RPC_CLIENT_VALUES_PAYLOAD_H
 
@@ -10,20 +11,21 @@
 
 #include "raft_fsm/base/bytes.h"
 
-#define PAYLOAD_PACK_MIN 512u /* smaller ones are left alone */
+#define PAYLOAD_PACK_MIN 512u /* Arguments up to this size are not compressed. */
 
-/* Packs @args into @to, which has room for args.size bytes. Returns the size of the block; 0: it would
- * save less than an eighth, and is not worth it. */
+/* Compresses @args into @to, which must hold args.size bytes. Returns the size of the block, or 0
+ * if compression would save less than an eighth. */
 size_t payload_pack(struct slice args, void *to);
 
-/* Bytes that @args are when unpacked: @raw, as it came with them, or their own size if that is 0. */
+/* Returns the uncompressed size of @args. @raw is the original size that was stored with a
+ * compressed block, or 0 if @args is not compressed. */
 static inline size_t payload_size(struct slice args, uint32_t raw)
 {
     return raw == 0 ? args.size : raw;
 }
 
-/* Writes them to @to, which has room for payload_size(). False: the block is damaged, or is not one of
- * that size. Requires: the decoder has bounded @raw. */
+/* Decompresses or copies @args into @to, which must hold payload_size() bytes. Returns false if the
+ * block is damaged or has the wrong size. @raw must not exceed KTH_ARGS_MAX. */
 bool payload_unpack(struct slice args, uint32_t raw, void *to);
 
 #endif

@@ -1,4 +1,4 @@
-/* safe_text.h - texts of others in our messages: cut, and safe for a terminal. Pure, any thread. */
+/* safe_text.h - Sanitizes untrusted text for error messages and terminals. Thread-safe. */
 #ifndef KTH_RPC_CLIENT_VALUES_SAFE_TEXT_H
 #define KTH_RPC_CLIENT_VALUES_SAFE_TEXT_H
 
@@ -6,8 +6,8 @@
 
 #include "raft_fsm/base/bytes.h"
 
-/* Copies @text, cut to @size - 1 bytes at a character's end; each byte that is no printable UTF-8
- * becomes '?'. An empty @text: @otherwise is taken. */
+/* Copies @text, or @otherwise if @text is empty, truncated at a character boundary to @size - 1
+ * bytes. If the text is not printable UTF-8, every control or non-ASCII byte becomes '?'. */
 void safe_text_set(char *to, size_t size, struct slice text, const char *otherwise);
 
 #endif

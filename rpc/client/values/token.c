@@ -9,16 +9,17 @@
 #include "raft_fsm/base/text.h"
 #include "rpc/json/user_input.h"
 
-#define FILE_BYTES_MAX (2u * WIRE_TOKEN_MAX) /* blanks around it and all */
+#define FILE_BYTES_MAX (2u * WIRE_TOKEN_MAX) /* Including surrounding whitespace. */
 
-static const char token_begin[] = "kth"; /* of all kinds of them */
+static const char token_begin[] = "kth"; /* Prefix of every kind of token. */
 
 void token_wipe(struct token *token)
 {
     explicit_bzero(token, sizeof *token);
 }
 
-/* A token has one byte for each of its characters, also where PowerShell has written two. */
+/* Converts UTF-16, as written by PowerShell, to one byte per character. Returns other text as
+ * is. */
 static struct slice narrow(struct slice text, uint8_t to[FILE_BYTES_MAX])
 {
     size_t size = 0;
@@ -43,11 +44,12 @@ enum kth_status token_parse(struct slice text, const char *where, struct token *
     uint8_t narrowed[FILE_BYTES_MAX];
     text = user_input_plain(narrow(text, narrowed));
     const uint8_t *equals = text.size == 0 ? NULL : memchr(text.data, '=', text.size);
-    if (!is_token(text) && equals != NULL) { /* a line for systemd or a shell */
+    if (!is_token(text) && equals != NULL) { /* NAME=token, as in a systemd or shell file. */
         text = slice_of(equals + 1, text.size - (size_t)(equals + 1 - text.data));
         text = user_input_plain(text);
     }
-    bool good = is_token(text); /* else, perhaps by mistake, it is no node's business */
+    /* Anything else could be an unrelated secret, and must not be sent to a node. */
+    bool good = is_token(text);
     if (good) {
         memcpy(token_out->text, text.data, text.size);
         token_out->size = text.size;
@@ -56,7 +58,8 @@ enum kth_status token_parse(struct slice text, const char *where, struct token *
     return good ? KTH_OK : error_set(err, KTH_ERR_INVALID, "%.160s holds no token", where);
 }
 
-/* Reads until the end, or until @bytes are full; SIZE_MAX: errno says why not. */
+/* Reads until the end of the input or until @bytes is full. Returns the number of bytes, or
+ * SIZE_MAX with errno set. */
 static size_t read_all(int fd, uint8_t *bytes, size_t size)
 {
     size_t used = 0;
@@ -85,11 +88,12 @@ enum kth_status token_read_once(int fd, const char *where, struct token *token_o
 enum kth_status token_read(const char *path, struct token *token_out, struct error *err)
 {
     struct stat info;
-    if (strncmp(path, "kth_", 4) == 0 || strncmp(path, "kthn_", 5) == 0) { /* it would be shown */
+    /* Errors would print the token. */
+    if (strncmp(path, "kth_", 4) == 0 || strncmp(path, "kthn_", 5) == 0) {
         return error_set(err, KTH_ERR_INVALID,
                          "the name of a file is wanted here, and not the token itself");
     }
-    /* A pipe without a writer would not let go. */
+    /* Without O_NONBLOCK, opening a pipe that has no writer would hang. */
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
     if (fd < 0) return error_unreadable(err, errno, path);
     enum kth_status status = KTH_ERR_INVALID;

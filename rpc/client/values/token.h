@@ -1,7 +1,7 @@
-/* token.h - who a client says it is: the token in the hello of each connection.
+/* token.h - Parses and reads the access token that a client sends in each connection's hello.
  *
- * It is asked for anew each time (struct dial), so that a secret may be replaced while the program runs. Words about it
- * never hold a part of it. Any thread. */
+ * The token is fetched again for every connection (see struct dial), so it can be rotated while the
+ * program runs. Error messages never contain any part of a token. Thread-safe. */
 #ifndef KTH_RPC_CLIENT_VALUES_TOKEN_H
 #define KTH_RPC_CLIENT_VALUES_TOKEN_H
 
@@ -12,7 +12,7 @@
 #include "rpc/wire/message.h"
 
 struct token {
-    size_t size; /* 0: none */
+    size_t size; /* 0: no token. */
     char text[WIRE_TOKEN_MAX];
 };
 
@@ -21,20 +21,21 @@ static inline struct slice token_slice(const struct token *token)
     return slice_of(token->text, token->size);
 }
 
-/* Takes what @text holds besides blanks and line ends around it. KTH_ERR_INVALID: that is no token, of which @err says no
- * more than @where it is from. */
+/* Parses a token from @text, ignoring surrounding whitespace. Returns KTH_ERR_INVALID if there is
+ * none. The error message mentions only the source, @where. */
 enum kth_status token_parse(struct slice text, const char *where, struct token *token_out,
                             struct error *err) __attribute__((warn_unused_result));
 
-/* The same for the file @path; what is no regular file could be read only once and is refused. */
+/* Reads a token from @path. Rejects anything but a regular file, because a pipe could be read only
+ * once. */
 enum kth_status token_read(const char *path, struct token *token_out, struct error *err)
     __attribute__((warn_unused_result));
 
-/* The same for what @fd has to read, a pipe say, to its end. */
+/* Reads a token from @fd, which may be a pipe, up to the end of the input. */
 enum kth_status token_read_once(int fd, const char *where, struct token *token_out,
                                 struct error *err) __attribute__((warn_unused_result));
 
-/* Leaves nothing of it in memory. */
+/* Erases the token from memory. */
 void token_wipe(struct token *token);
 
 #endif

@@ -6,7 +6,7 @@
 #include "raft_fsm/command/command.h"
 #include "rpc/client/values/safe_text.h"
 
-#define SHOWN 48u /* bytes of a text that is wrong */
+#define SHOWN 48u /* How many bytes of invalid input an error quotes. */
 
 static const struct {
     const char *name;
@@ -20,7 +20,7 @@ static const struct {
 
 #define VERBS (sizeof(verbs) / sizeof(verbs[0]))
 
-/* Takes what stands before the next @mark off @text; the rest is what follows it. */
+/* Returns the part of @text before the next @mark, and advances @text past the mark. */
 static struct slice take_until(struct slice *text, char mark)
 {
     const uint8_t *at = text->size == 0 ? NULL : memchr(text->data, mark, text->size);
