@@ -32,7 +32,8 @@ static void count_words(struct kth_task *task, void *data)
     }
     int size = snprintf(result, sizeof result, "%u", words);
     if (kth_task_result(task, result, (size_t)size) != KTH_OK) {
-        kth_task_fail(task, "no memory for the result", NULL); /* The job will be retried. */
+        kth_task_fail(task, "not enough memory for the result",
+                      NULL); /* The job will be retried. */
     }
 }
 

@@ -84,14 +84,14 @@ static bool make_folder(struct kth_testing_node *node, const char *settings)
     int size = snprintf(node->folder, sizeof node->folder, "%s/kathikon-node-XXXXXX",
                         base == NULL || base[0] == '\0' ? "/tmp" : base);
     if (size < 0 || (size_t)size >= sizeof node->folder || mkdtemp(node->folder) == NULL) {
-        note("no folder for the node", errno);
+        note("cannot create the node's directory", errno);
         return false;
     }
     FILE *file = open_in(node, "conf", "we");
     bool written = file != NULL && fprintf(file, "election_timeout = 100\n%s\n",
                                            settings == NULL ? "" : settings) > 0;
     if (file != NULL && fclose(file) != 0) written = false;
-    if (!written) (void)snprintf(error, sizeof error, "cannot write the settings of the node");
+    if (!written) (void)snprintf(error, sizeof error, "cannot write the node's configuration file");
     return written;
 }
 
@@ -140,7 +140,7 @@ static bool start_process(struct kth_testing_node *node, const char *program)
     }
     free(name);
     free(environment);
-    if (code != 0) note("no process for the node", code);
+    if (code != 0) note("cannot start the node", code);
     return code == 0;
 }
 
@@ -152,7 +152,7 @@ static enum kth_status why_ended(const char *code, char *log)
     size_t size = strlen(log);
     if (size > 0) log[size - 1] = '\0'; /* Strip the final newline. */
     const char *last = strrchr(log, '\n');
-    (void)snprintf(error, sizeof error, "kathikond ended: %.400s", last == NULL ? log : last + 1);
+    (void)snprintf(error, sizeof error, "kathikond exited: %.400s", last == NULL ? log : last + 1);
     return strncmp(code, "127", 3) == 0 ? KTH_ERR_NOT_FOUND : KTH_ERR_INVALID;
 }
 
@@ -197,7 +197,7 @@ enum kth_status kth_testing_node_start(const struct kth_testing_options *options
     }
     struct kth_testing_node *node = calloc(1, sizeof *node);
     if (node == NULL) {
-        (void)snprintf(error, sizeof error, "no memory for a node");
+        (void)snprintf(error, sizeof error, "not enough memory for a node");
         return KTH_ERR_NOMEM;
     }
     enum kth_status status = KTH_ERR_IO;

@@ -93,7 +93,8 @@ void calls_note_late(struct calls *calls, uint64_t now_ms)
 {
     if (calls->owes_since_ms == 0 || now_ms - calls->owes_since_ms < LATE_MS) return;
     if (calls->leaving || calls->endpoints.count == 1) return;
-    set_trouble(calls, TROUBLE_NODE, ": ", slice_of(NULL, 0), "it answers no call in time");
+    set_trouble(calls, TROUBLE_NODE, ": ", slice_of(NULL, 0),
+                "the node is not responding to requests");
     endpoints_failed(&calls->endpoints, calls->node, now_ms);
     leave(calls, now_ms);
 }
@@ -109,7 +110,7 @@ bool calls_try_another(struct calls *calls, uint64_t now_ms)
 
 bool calls_check_cluster(struct calls *calls, struct call *call, uint64_t now_ms)
 {
-    char why[96] = "it is not in a cluster yet";
+    char why[96] = "the node is not in a cluster yet";
     uint64_t wanted = call->cluster_id != 0 ? call->cluster_id : calls->pinned_id;
     /* A node outside any cluster may join one after its welcome. A result from that node would then
      * have no cluster id to pin. */
@@ -118,7 +119,7 @@ bool calls_check_cluster(struct calls *calls, struct call *call, uint64_t now_ms
     if (fits) return true;
     if (calls->cluster_id != 0) {
         (void)snprintf(why, sizeof why,
-                       "it belongs to cluster %016" PRIx64 ", not to cluster %016" PRIx64,
+                       "the node belongs to cluster %016" PRIx64 ", not to cluster %016" PRIx64,
                        calls->cluster_id, wanted);
     }
     set_trouble(calls, wanted != 0 ? TROUBLE_AWAY : TROUBLE_NODE, ": ", slice_text(why), "");
@@ -183,8 +184,8 @@ static void on_connection_error(struct calls *calls, const struct wire_error *er
     bool greeting = calls->dial.state == DIAL_GREETING;
     bool never = error->status == KTH_ERR_VERSION || error->status == KTH_ERR_REFUSED;
     if (!never) (void)endpoints_hint(&calls->endpoints, error->leader_address, now_ms);
-    set_trouble(calls, never ? TROUBLE_SETTINGS : TROUBLE_NODE, " refused: ", error->text,
-                kth_status_text(error->status));
+    set_trouble(calls, never ? TROUBLE_SETTINGS : TROUBLE_NODE,
+                " rejected the connection: ", error->text, kth_status_text(error->status));
     calls_hang_up(calls, now_ms, true);
     if (greeting) give_up_if_hopeless(calls, error->status);
 }
@@ -193,7 +194,7 @@ static void on_goodbye(struct calls *calls, const struct wire_error *error, uint
 {
     /* An idle timeout is not a node failure. */
     if (error->status != KTH_ERR_TIMEOUT) {
-        set_trouble(calls, TROUBLE_AWAY, " says goodbye: ", error->text,
+        set_trouble(calls, TROUBLE_AWAY, " is closing the connection: ", error->text,
                     kth_status_text(error->status));
         endpoints_failed(&calls->endpoints, calls->node, now_ms);
         (void)endpoints_hint(&calls->endpoints, error->leader_address, now_ms);
@@ -226,7 +227,7 @@ static bool on_result(struct calls *calls, struct call *call, struct slice resul
         call->answer = malloc(header.body.size);
         if (call->answer == NULL) {
             /* The command took effect, and a retry will return the same result. */
-            (void)snprintf(call->words, sizeof call->words, "no memory for the answer");
+            (void)snprintf(call->words, sizeof call->words, "not enough memory for the response");
             calls_finish(calls, call, call_is_write(call) ? KTH_ERR_UNKNOWN : KTH_ERR_NOMEM);
             return true;
         }
@@ -311,7 +312,7 @@ static void on_call_error(struct calls *calls, struct call *call, const struct w
     case KTH_ERR_MEMORY:
     case KTH_ERR_DUPLICATE: finish_refused(calls, call, error->status, error->text); return;
     }
-    set_trouble(calls, TROUBLE_NODE, " answers: ", error->text, kth_status_text(error->status));
+    set_trouble(calls, TROUBLE_NODE, " responded: ", error->text, kth_status_text(error->status));
     call->attempts++;
     if (maybe) call->maybe = true;
     uint32_t pause_ms = pause ? endpoints_backoff_ms(&calls->endpoints, call->attempts) : 0;
@@ -364,7 +365,7 @@ static void handle_event(struct calls *calls, const struct protocol_event *event
         if (call == NULL) break;
         if (!calls->leaving) note_answer(calls);
         if (!on_result(calls, call, event->result)) {
-            calls_lose(calls, now_ms, "its answer cannot be read");
+            calls_lose(calls, now_ms, "the node sent a malformed response");
         }
         break;
     case PROTOCOL_ERROR:

@@ -33,8 +33,9 @@ static bool expire_one(struct calls *calls, uint64_t end_ms, uint64_t now_ms)
         calls_note_late(calls, now_ms);
     }
     (void)snprintf(call->words, sizeof call->words, "%s%s%s",
-                   sent ? "the node did not answer in time" : "no node took the request in time",
-                   trouble != NULL ? "; last trouble: " : "", trouble != NULL ? trouble : "");
+                   sent ? "the node did not respond in time"
+                        : "no node accepted the request in time",
+                   trouble != NULL ? "; last error: " : "", trouble != NULL ? trouble : "");
     calls_finish(calls, call, unknown ? KTH_ERR_UNKNOWN : KTH_ERR_TIMEOUT);
     return true;
 }
@@ -64,7 +65,7 @@ static void note_partial(struct calls *calls, uint64_t now_ms)
 
 static void fail_memory(struct calls *calls, struct call *call)
 {
-    (void)snprintf(call->words, sizeof call->words, "no memory for the request");
+    (void)snprintf(call->words, sizeof call->words, "not enough memory for the request");
     calls_finish(calls, call, call->maybe ? KTH_ERR_UNKNOWN : KTH_ERR_NOMEM);
 }
 
@@ -123,7 +124,7 @@ static void watch(struct calls *calls, uint64_t now_ms)
     if (calls->ping_at_ms != 0 && heard_at_ms >= calls->ping_at_ms) calls->ping_at_ms = 0;
     if (calls->ping_at_ms != 0) {
         if (now_ms >= calls->ping_at_ms + PONG_MS) {
-            calls_lose(calls, now_ms, "it gives no sign of life");
+            calls_lose(calls, now_ms, "the node did not respond to a ping");
         }
     } else if (now_ms >= heard_at_ms + QUIET_MS) {
         protocol_ping(&calls->dial.protocol);

@@ -59,7 +59,7 @@ static bool try_address(struct dial *dial, uint64_t now_ms)
         dial->address_deadline_ms = now_ms + address_share_ms(address, dial->deadline_ms - now_ms);
         int fd = socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
         if (fd < 0) {
-            set_why(dial, "no socket", errno);
+            set_why(dial, "cannot create a socket", errno);
             continue;
         }
         int on = 1;
@@ -102,7 +102,7 @@ static bool take_fd(struct dial *dial)
 {
     dial->fd = dial->open_fd(dial->open_context);
     if (dial->fd < 0) {
-        (void)snprintf(dial->why, sizeof dial->why, "it takes no connection now");
+        (void)snprintf(dial->why, sizeof dial->why, "the node is not accepting connections");
         return false;
     }
     dial->address_deadline_ms = dial->deadline_ms;
@@ -142,12 +142,12 @@ static bool finish_lookup(struct dial *dial, uint64_t now_ms)
     int code = 0;
     if (!lookup_take(dial->lookup, &code, &addresses)) {
         if (now_ms < dial->deadline_ms) return true;
-        (void)snprintf(dial->why, sizeof dial->why, "the host's name is not found in time");
+        (void)snprintf(dial->why, sizeof dial->why, "timed out resolving the host name");
         return false;
     }
     drop_fd(dial);
     if (code == 0) return begin_connect(dial, addresses, now_ms);
-    (void)snprintf(dial->why, sizeof dial->why, "the host's name is not found: %s",
+    (void)snprintf(dial->why, sizeof dial->why, "cannot resolve the host name: %s",
                    gai_strerror(code));
     return false;
 }
@@ -191,7 +191,7 @@ static bool finish_connect(struct dial *dial, uint64_t now_ms, const char *name)
     socklen_t size = sizeof error_number;
     if (poll(&pollfd, 1, 0) <= 0) {
         if (now_ms < dial->address_deadline_ms) return true;
-        (void)snprintf(dial->why, sizeof dial->why, "cannot connect in time");
+        (void)snprintf(dial->why, sizeof dial->why, "cannot connect: timed out");
         return next_address(dial, now_ms);
     }
     if (getsockopt(dial->fd, SOL_SOCKET, SO_ERROR, &error_number, &size) != 0) {
@@ -207,7 +207,7 @@ static bool finish_connect(struct dial *dial, uint64_t now_ms, const char *name)
     if (dial->tls != NULL) {
         dial->secure = tls_socket_new(dial->tls);
         if (dial->secure == NULL) {
-            (void)snprintf(dial->why, sizeof dial->why, "no memory for TLS");
+            (void)snprintf(dial->why, sizeof dial->why, "not enough memory for TLS");
             return false;
         }
     }
@@ -225,7 +225,7 @@ static void set_broken(struct dial *dial)
         (void)snprintf(dial->why, sizeof dial->why, "%.255s", dial->secure->err.text);
         return;
     }
-    set_why(dial, "the connection broke", errno);
+    set_why(dial, "connection lost", errno);
 }
 
 static ssize_t send_bytes(struct dial *dial, struct slice bytes)
@@ -269,7 +269,7 @@ static bool read_some(struct dial *dial, uint64_t now_ms)
     uint8_t *room = protocol_room(&dial->protocol, &size);
     dial->more = false;
     if (room == NULL) {
-        (void)snprintf(dial->why, sizeof dial->why, "no memory for an answer");
+        (void)snprintf(dial->why, sizeof dial->why, "not enough memory for the response");
         return false;
     }
     do {
@@ -306,7 +306,7 @@ static bool greet(struct dial *dial, uint64_t now_ms)
         dial->deadline_ms = now_ms + dial->greeting_ms;
     }
     if (now_ms < dial->deadline_ms || dial->heard_at_ms == now_ms) return true;
-    (void)snprintf(dial->why, sizeof dial->why, "it does not answer the greeting");
+    (void)snprintf(dial->why, sizeof dial->why, "the handshake timed out");
     dial->ignored = true;
     return false;
 }

@@ -58,24 +58,24 @@ static const char *split(struct slice text, struct slice *host_out, struct slice
     bool bracketed = text.size > 0 && text.data[0] == '[';
     size_t end = find_byte(text, bracketed ? ']' : ':');
     if (bracketed) {
-        if (end == text.size) return "the bracket is not closed";
+        if (end == text.size) return "the closing bracket is missing";
         *host_out = slice_of(text.data + 1, end - 1);
         end++;
     } else {
         *host_out = slice_of(text.data, end);
     }
     *rest_out = slice_of(text.data + end, text.size - end);
-    if (rest_out->size > 0 && rest_out->data[0] != ':') return "a port follows after a colon";
+    if (rest_out->size > 0 && rest_out->data[0] != ':') return "expected a colon before the port";
     if (!bracketed && rest_out->size > 0 &&
         find_byte(slice_of(rest_out->data + 1, rest_out->size - 1), ':') < rest_out->size - 1) {
-        return "an IPv6 address stands in brackets: [::1]:7600";
+        return "an IPv6 address must be in brackets, as in [::1]:7600";
     }
     if (host_out->size == 0) return "the host is missing";
     if (host_out->size > ENDPOINT_HOST_MAX) return "the host is longer than 253 bytes";
     for (size_t i = 0; i < host_out->size; i++) {
         uint8_t c = host_out->data[i];
         if (bracketed ? is_v6_byte(c) : is_host_byte(c)) continue;
-        return "a host has only letters, digits, dots, dashes and underscores";
+        return "a host may contain only letters, digits, dots, dashes and underscores";
     }
     return NULL;
 }
@@ -93,13 +93,12 @@ static const char *parse_one(struct slice text, struct endpoint *endpoint_out)
     struct slice rest;
     uint16_t port = ENDPOINT_PORT_DEFAULT;
     if (is_url(text)) {
-        return "this is the URL of an HTTP port; a node's client port is wanted, 7600 unless it "
-               "was set";
+        return "this is an HTTP URL; use the node's client port instead (7600 by default)";
     }
     const char *why = split(text, &host, &rest);
     if (why != NULL) return why;
     if (rest.size > 0 && !read_port(slice_of(rest.data + 1, rest.size - 1), &port)) {
-        return "the port is a number from 1 to 65535";
+        return "the port must be a number from 1 to 65535";
     }
     *endpoint_out = (struct endpoint){.port = port};
     memcpy(endpoint_out->host, host.data, host.size);
@@ -172,7 +171,7 @@ enum kth_status endpoints_parse(const char *text, uint64_t seed, struct endpoint
             char shown[64];
             quote(item, shown);
             (void)snprintf(why, ENDPOINTS_WHY_SIZE,
-                           "node %u of the list, '%s': %s (a list is host:port,host:port,...)",
+                           "node %u of the list, '%s': %s (expected host:port,host:port,...)",
                            number, shown, fault);
             return KTH_ERR_INVALID;
         }

@@ -79,7 +79,7 @@ struct lookup *lookup_start(const char *host, uint16_t port, const char **why_ou
     KTH_ASSERT(strlen(host) <= ENDPOINT_HOST_MAX);
     struct lookup *lookup = calloc(1, sizeof *lookup);
     if (lookup == NULL) {
-        *why_out = "no memory to look the host's name up";
+        *why_out = "cannot resolve the host name: out of memory";
         return NULL;
     }
     atomic_init(&lookup->owners, 2);
@@ -87,15 +87,16 @@ struct lookup *lookup_start(const char *host, uint16_t port, const char **why_ou
     (void)snprintf(lookup->port, sizeof lookup->port, "%u", (unsigned)port);
     lookup->fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     if (lookup->fd < 0) {
-        *why_out = "no descriptor to look the host's name up";
+        *why_out = "cannot resolve the host name: no file descriptor is available";
         free(lookup);
         return NULL;
     }
     if (atomic_fetch_add(&running, 1) < LOOKUPS_MAX) {
         if (start_thread(lookup)) return lookup;
-        *why_out = "no thread to look the host's name up";
+        *why_out = "cannot resolve the host name: cannot start a thread";
     } else {
-        *why_out = "the name servers are slow: 32 look-ups are on their way";
+        *why_out =
+            "cannot resolve the host name: 32 lookups are already waiting for the name servers";
     }
     (void)atomic_fetch_sub(&running, 1);
     (void)close(lookup->fd);

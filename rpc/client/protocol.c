@@ -186,17 +186,19 @@ static bool take_welcome(struct protocol *protocol, const struct frame *frame,
     if (frame->type == FRAME_ERROR || frame->type == FRAME_GOODBYE) {
         event->type = PROTOCOL_ERROR;
         if (wire_error_decode(frame->payload, &event->error) == KTH_OK) return true;
-        return set_broken(protocol, event, KTH_ERR_FORMAT, "its refusal cannot be read");
+        return set_broken(protocol, event, KTH_ERR_FORMAT,
+                          "the node rejected the handshake with a malformed error");
     }
     if (frame->type != FRAME_WELCOME) {
-        return set_broken(protocol, event, KTH_ERR_FORMAT, "its first frame is no welcome");
+        return set_broken(protocol, event, KTH_ERR_FORMAT,
+                          "the server's first frame is not a welcome");
     }
     enum kth_status status = wire_welcome_decode(frame->payload, &event->welcome);
     if (status != KTH_OK) {
         return set_broken(protocol, event, status,
                           status == KTH_ERR_VERSION
-                              ? "it speaks a later version of the protocol than this library"
-                              : "its welcome cannot be read");
+                              ? "the node uses a newer protocol version; upgrade this client"
+                              : "the node sent a malformed welcome");
     }
     protocol->welcomed = true;
     event->type = PROTOCOL_WELCOME;
@@ -222,7 +224,7 @@ static bool take_frame(struct protocol *protocol, const struct frame *frame,
     case FRAME_GOODBYE:
         event->type = frame->type == FRAME_ERROR ? PROTOCOL_ERROR : PROTOCOL_GOODBYE;
         if (wire_error_decode(frame->payload, &event->error) == KTH_OK) return true;
-        return set_broken(protocol, event, KTH_ERR_FORMAT, "its error cannot be read");
+        return set_broken(protocol, event, KTH_ERR_FORMAT, "the node sent a malformed error");
     case FRAME_PONG: event->type = PROTOCOL_PONG; return true;
     case FRAME_PING: {
         struct frame pong = *frame;
@@ -236,7 +238,7 @@ static bool take_frame(struct protocol *protocol, const struct frame *frame,
     case FRAME_REQUEST:
     case FRAME_CANCEL: break;
     }
-    return set_broken(protocol, event, KTH_ERR_FORMAT, "it sent a frame that no node sends");
+    return set_broken(protocol, event, KTH_ERR_FORMAT, "the node sent an unexpected frame type");
 }
 
 static bool is_http(const struct protocol *protocol, struct slice bytes)
@@ -248,14 +250,14 @@ static bool is_http(const struct protocol *protocol, struct slice bytes)
 /* Returns an error message that guesses what sent @bytes, which do not start a valid frame. */
 static const char *stranger(const struct protocol *protocol, struct slice bytes)
 {
-    if (protocol->welcomed) return "it sent a frame over the limit";
+    if (protocol->welcomed) return "the node sent a frame that exceeds the size limit";
     if (is_http(protocol, bytes)) {
-        return "this is an HTTP port; a node's client port is wanted, 7600 unless it was set";
+        return "this is an HTTP port; use the node's client port instead (7600 by default)";
     }
     if (bytes.data[0] == 0x15 && bytes.data[1] == 3) { /* A TLS alert (RFC 8446). */
-        return "it speaks TLS alone: tls_ca (KATHIKON_TLS_CA) is wanted";
+        return "the node requires TLS; set tls_ca (KATHIKON_TLS_CA)";
     }
-    return "it is no node of Kathikon";
+    return "the server is not a Kathikon node";
 }
 
 bool protocol_next(struct protocol *protocol, struct protocol_event *event_out)
@@ -277,7 +279,7 @@ bool protocol_next(struct protocol *protocol, struct protocol_event *event_out)
         if (size == 0 || size > rest.size) return false;
         if (frame_decode(slice_of(rest.data, size), &frame) != KTH_OK) {
             return set_broken(protocol, event_out, KTH_ERR_FORMAT,
-                              "it sent a damaged frame, or is no node of Kathikon");
+                              "the server sent a damaged frame or is not a Kathikon node");
         }
         protocol->in_used += size;
         if (take_frame(protocol, &frame, event_out)) return true;

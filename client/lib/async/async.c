@@ -172,7 +172,7 @@ enum kth_status kth_async_open(uv_loop_t *loop, const struct kth_async_options *
     struct kth_async *async = calloc(1, sizeof *async);
     if (async == NULL) {
         kth_client_close(model, 0);
-        if (error_out != NULL) *error_out = "no memory for a handle";
+        if (error_out != NULL) *error_out = "not enough memory for a handle";
         return KTH_ERR_NOMEM;
     }
     ring_init(&async->open);
@@ -201,7 +201,7 @@ enum kth_status kth_async_open(uv_loop_t *loop, const struct kth_async_options *
 
 const char *kth_async_error(const struct kth_async *async)
 {
-    return async == NULL ? "no handle: NULL was given" : async->why;
+    return async == NULL ? "the handle is NULL" : async->why;
 }
 
 size_t kth_async_open_count(const struct kth_async *async)

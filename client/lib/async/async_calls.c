@@ -19,8 +19,8 @@ enum kth_status async_refuse(struct kth_async *async, enum kth_status status, co
 static void set_format_error(struct kth_async_result *result, enum kth_status status)
 {
     result->status = status;
-    result->words =
-        status == KTH_ERR_NOMEM ? "no memory for the answer" : "the node's answer cannot be read";
+    result->words = status == KTH_ERR_NOMEM ? "not enough memory for the response"
+                                            : "cannot decode the node's response";
 }
 
 static void end_items(struct operation *operation, struct kth_async_result *result)
@@ -201,7 +201,7 @@ static bool take_opened(struct operation *operation)
     struct client_session *session = &operation->async->session;
     if (client_session_opened(session, call->body, operation->asked_ms)) return true;
     call->status = KTH_ERR_SESSION;
-    (void)snprintf(call->words, sizeof call->words, "the session had ended");
+    (void)snprintf(call->words, sizeof call->words, "the session has ended");
     return false;
 }
 
@@ -254,12 +254,12 @@ static struct operation *begin(struct kth_async *async, const struct kth_async_c
         (void)async_refuse(async, KTH_ERR_CLOSED, "the handle was closed");
     } else if (async->tickets.count >= async->open_max) {
         (void)async_refuse(async, KTH_ERR_OVERLOADED,
-                           "in_flight_max calls are open: wait for a callback");
+                           "in_flight_max calls are already in flight; retry from a callback");
     }
     if (async->refused != KTH_OK) return NULL;
     struct operation *operation = calloc(1, sizeof *operation);
     if (operation == NULL) {
-        (void)async_refuse(async, KTH_ERR_NOMEM, "no memory for the request");
+        (void)async_refuse(async, KTH_ERR_NOMEM, "not enough memory for the request");
         return NULL;
     }
     ring_init(&operation->in_open);
@@ -297,7 +297,7 @@ static bool list_open(struct operation *operation, struct kth_async_call *call)
 static enum kth_status submit(struct operation *operation, struct kth_async_call *call)
 {
     if (operation->call.command.failed || !list_open(operation, call)) {
-        return drop(operation, KTH_ERR_NOMEM, "no memory for the request");
+        return drop(operation, KTH_ERR_NOMEM, "not enough memory for the request");
     }
     calls_submit(&operation->async->calls, &operation->call);
     return KTH_OK;
@@ -309,11 +309,11 @@ static enum kth_status submit_items(struct operation *operation, struct kth_asyn
     const struct bulk_call *many = &operation->many;
     size_t bytes = 0;
     if (many->count > many->request_count_max) {
-        return drop(operation, KTH_ERR_TOO_LARGE, "more than 1000 items");
+        return drop(operation, KTH_ERR_TOO_LARGE, "the request exceeds the limit of 1000 items");
     }
     operation->indexes = calloc(many->count + 1, sizeof *operation->indexes);
     if (operation->indexes == NULL) {
-        return drop(operation, KTH_ERR_NOMEM, "no memory for the request");
+        return drop(operation, KTH_ERR_NOMEM, "not enough memory for the request");
     }
     for (size_t i = 0; i < many->count; i++) {
         size_t item = many->bytes(many, i);
@@ -324,16 +324,16 @@ static enum kth_status submit_items(struct operation *operation, struct kth_asyn
     if (operation->index_count == 0) {
         /* Every item failed validation, so there is nothing to send. */
         if (!list_open(operation, call)) {
-            return drop(operation, KTH_ERR_NOMEM, "no memory for the request");
+            return drop(operation, KTH_ERR_NOMEM, "not enough memory for the request");
         }
         ring_add(&operation->async->settled, &operation->in_settled);
         return KTH_OK;
     }
     if (bytes > KTH_COMMAND_BYTES_MAX - 64) {
-        return drop(operation, KTH_ERR_TOO_LARGE, "more than 4 MiB in one request");
+        return drop(operation, KTH_ERR_TOO_LARGE, "the request exceeds the limit of 4 MiB");
     }
     if (!many->encode(many, operation->indexes, operation->index_count, &operation->call.command)) {
-        return drop(operation, KTH_ERR_NOMEM, "no memory for the request");
+        return drop(operation, KTH_ERR_NOMEM, "not enough memory for the request");
     }
     return submit(operation, call);
 }
@@ -382,19 +382,19 @@ enum kth_status kth_async_claim(struct kth_async *async, const struct kth_claim_
     const char *why = NULL;
     struct operation *operation = begin(async, call, OPERATION_CLAIM);
     if (operation == NULL) return refusal(async);
-    if (async->claiming) return drop(operation, KTH_ERR_BUSY, "another claim is open");
+    if (async->claiming) return drop(operation, KTH_ERR_BUSY, "another claim is in flight");
     kth_claim_options_init(&defaults);
     if (options == NULL) options = &defaults;
     operation->claim = calloc(1, sizeof *operation->claim);
     if (operation->claim == NULL) {
-        return drop(operation, KTH_ERR_NOMEM, "no memory for the request");
+        return drop(operation, KTH_ERR_NOMEM, "not enough memory for the request");
     }
     enum kth_status status = client_claim_read(options, operation->claim, &why);
     if (status != KTH_OK) return drop(operation, status, why);
     operation->wait_until_ms = os_now_ms() + options->wait_ms;
     operation->call.deadline_ms += options->wait_ms;
     if (!keep_names(operation) || !list_open(operation, call)) {
-        return drop(operation, KTH_ERR_NOMEM, "no memory for the request");
+        return drop(operation, KTH_ERR_NOMEM, "not enough memory for the request");
     }
     async->claiming = true;
     begin_claim(operation);
@@ -433,7 +433,8 @@ enum kth_status kth_async_fail(struct kth_async *async, const struct kth_id *id,
     kth_fail_options_init(&defaults);
     if (options == NULL) options = &defaults;
     if (options->size != sizeof *options) {
-        return drop(operation, KTH_ERR_MISUSE, "options.size: call kth_fail_options_init()");
+        return drop(operation, KTH_ERR_MISUSE,
+                    "options.size is wrong: call kth_fail_options_init() first");
     }
     client_fail_read(options, id, token, &fail);
     command_encode_fail(&operation->call.command, &fail);
@@ -509,9 +510,9 @@ enum kth_status kth_async_abandon(struct kth_async *async, uint64_t ticket)
     if (!home_enter(&async->home)) return async_refuse(async, KTH_ERR_MISUSE, HOME_WORDS);
     struct operation *operation = request_ids_find(&async->tickets, ticket);
     if (operation == NULL) {
-        return async_refuse(async, KTH_ERR_NOT_FOUND, "no open call has this ticket");
+        return async_refuse(async, KTH_ERR_NOT_FOUND, "no call in flight has this ticket");
     }
-    operation_settle(operation, "abandoned by its caller");
+    operation_settle(operation, "the caller abandoned the call");
     loop_driver_soon(&async->pump);
     return KTH_OK;
 }

@@ -9,16 +9,16 @@
 #include "rpc/client/os.h"
 
 _Static_assert(KTH_BATCH_FAILURES == KTH_BATCH_FAILED_MAX,
-               "kathikon.h is installed, limits.h is not");
+               "the public constant must match limits.h");
 _Static_assert((int)KTH_BATCH_OPEN == (int)BATCH_OPEN &&
                    (int)KTH_BATCH_CLOSED == (int)BATCH_CLOSED &&
                    (int)KTH_BATCH_SUCCEEDED == (int)BATCH_SUCCEEDED &&
                    (int)KTH_BATCH_FAILED == (int)BATCH_FAILED,
-               "the same numbers");
+               "public and internal values must match");
 _Static_assert((int)KTH_BATCH_WHEN_ENDED == (int)BATCH_WHEN_ENDED &&
                    (int)KTH_BATCH_WHEN_SUCCEEDED == (int)BATCH_WHEN_SUCCEEDED &&
                    (int)KTH_BATCH_WHEN_FAILED == (int)BATCH_WHEN_FAILED,
-               "the same numbers");
+               "public and internal values must match");
 
 void kth_new_batch_init(struct kth_new_batch *batch)
 {
@@ -265,7 +265,8 @@ enum kth_status kth_batch_wait(struct kth_client *client, const struct kth_id *i
         }
         kth_batch_list_free(list);
         if (os_now_ms() >= wait.until_ms) {
-            return client_fail(client, KTH_ERR_TIMEOUT, "the batch has not ended");
+            return client_fail(client, KTH_ERR_TIMEOUT,
+                               "timed out waiting for the batch to finish");
         }
     }
 }

@@ -67,7 +67,7 @@ static bool take_claimed(struct reader *reader, void *to, char **texts)
 
 const struct list_kind list_claimed = {LIST_ALL,     sizeof(struct kth_claimed),
                                        take_claimed, more_for_args,
-                                       "a claim",    "the jobs; the next claim gets them"};
+                                       "a claim",    "the jobs; the next claim will return them"};
 
 void kth_claimed_list_free(struct kth_claimed_list *list)
 {
@@ -136,26 +136,27 @@ enum kth_status client_claim_read(const struct kth_claim_options *options,
     }
     if (options->lease_ms != 0 &&
         (options->lease_ms < KTH_LEASE_MS_MIN || options->lease_ms > KTH_LEASE_MS_MAX)) {
-        return refuse(KTH_ERR_INVALID, "lease_ms is neither 0 nor 1000 to 86400000", why_out);
+        return refuse(KTH_ERR_INVALID, "lease_ms must be 0 or between 1000 and 86400000", why_out);
     }
     if (options->wait_ms > KTH_WAIT_MS_MAX) {
         return refuse(KTH_ERR_INVALID, "wait_ms is over the limit of 600000", why_out);
     }
     if (options->queues == NULL) return KTH_OK;
     if (options->queue_count < 1 || options->queue_count > KTH_CLAIM_QUEUES_MAX) {
-        return refuse(KTH_ERR_INVALID, "queue_count is not 1 to 64", why_out);
+        return refuse(KTH_ERR_INVALID, "queue_count must be between 1 and 64", why_out);
     }
     command->queue_count = (uint16_t)options->queue_count;
     for (size_t i = 0; i < options->queue_count; i++) {
         command->queues[i] = slice_text(options->queues[i] == NULL ? "" : options->queues[i]);
         if (!text_is_queue_name(command->queues[i])) {
-            return refuse(KTH_ERR_INVALID,
-                          "one of queues is no queue name: 1 to 128 bytes of [A-Za-z0-9._:/-]",
-                          why_out);
+            return refuse(
+                KTH_ERR_INVALID,
+                "invalid queue name in queues: expected 1 to 128 bytes of [A-Za-z0-9._:/-]",
+                why_out);
         }
         if (options->weights == NULL) continue;
         if (options->weights[i] > KTH_WEIGHT_MAX) {
-            return refuse(KTH_ERR_INVALID, "one of weights is over the limit of 1000", why_out);
+            return refuse(KTH_ERR_INVALID, "a weight is over the limit of 1000", why_out);
         }
         command->weights[i] = options->weights[i];
     }
@@ -203,7 +204,8 @@ enum kth_status kth_claim(struct kth_client *client, const struct kth_claim_opti
     uint64_t wait_until_ms = os_now_ms() + options->wait_ms;
     struct client_session *session = client_lane_take(client, deadline_ms);
     if (session == NULL) {
-        return client_fail(client, KTH_ERR_TIMEOUT, "64 other threads claim with this handle");
+        return client_fail(client, KTH_ERR_TIMEOUT,
+                           "timed out because 64 other threads are claiming with this handle");
     }
     /* Split a long wait into intervals with keepalives between them, so the session does not
      * expire. */

@@ -14,7 +14,7 @@ static enum kth_status ask(struct kth_client *client, enum cluster_action action
     command_encode_query_change(&call.command, &query);
     enum kth_status status = client_ask(client, &call);
     if (status == KTH_OK && change_result_decode(call.body, outcome_out) != KTH_OK) {
-        status = client_fail_format(client, "a change of the cluster");
+        status = client_fail_format(client, "a cluster change");
     }
     call_release(&call);
     return status;
@@ -30,7 +30,8 @@ static enum kth_status change(struct kth_client *client, enum cluster_action act
     enum kth_status status = ask(client, action, id, address, &outcome);
     while (status == KTH_OK && outcome == CHANGE_UNDER_WAY) {
         if (os_now_ms() >= end_ms) {
-            return client_fail(client, KTH_ERR_TIMEOUT, "the leader took no snapshot in an hour");
+            return client_fail(client, KTH_ERR_TIMEOUT,
+                               "the leader did not finish its snapshot within an hour");
         }
         status = ask(client, action, id, address, &outcome);
     }

@@ -37,14 +37,14 @@ static const char *options_fault(const struct kth_new_job *job)
     for (size_t i = 0; i < job->tag_count; i++) {
         if (job->tags == NULL || job->tags[i] == NULL) return "a tag is NULL";
         size_t size = strlen(job->tags[i]);
-        if (size < 1 || size > KTH_TAG_MAX) return "a tag is not 1 to 64 bytes long";
+        if (size < 1 || size > KTH_TAG_MAX) return "each tag must be 1 to 64 bytes long";
     }
     if (job->meta == NULL && job->meta_size > 0) return "meta is NULL, but meta_size is not 0";
     if (job->meta_size > KTH_META_MAX) return "meta is larger than the limit of 4096 bytes";
     if (job->unique_key == NULL) return NULL;
     if (strlen(job->unique_key) > KTH_KEY_MAX) return "unique_key is longer than 255 bytes";
     if (job->unique_until < KTH_UNIQUE_START || job->unique_until > KTH_UNIQUE_SPAN) {
-        return "unique_until is none of enum kth_unique_until";
+        return "unique_until is not a valid enum kth_unique_until";
     }
     return NULL;
 }
@@ -66,7 +66,7 @@ static bool check(struct kth_new_job *job)
     } else if (job->after == NULL && job->after_count > 0) {
         refuse(job, KTH_ERR_MISUSE, "after is NULL, but after_count is not 0");
     } else if (job->after_count > KTH_AFTER_MAX) {
-        refuse(job, KTH_ERR_INVALID, "a job can wait for at most 64 others");
+        refuse(job, KTH_ERR_INVALID, "a job can have at most 64 dependencies");
     } else if (job->args == NULL && job->args_size > 0) {
         refuse(job, KTH_ERR_MISUSE, "args is NULL, but args_size is not 0");
     } else if (job->args_size > KTH_ARGS_MAX) {
@@ -155,7 +155,7 @@ enum kth_status enqueue_later(struct kth_client *client, struct kth_new_job job,
     if (!check(&job)) return client_fail(client, job.status, "%s", job.error);
     buffer_init(&memory, enqueue_memory(&job));
     if (!buffer_reserve(&memory, enqueue_memory(&job))) {
-        return client_fail(client, KTH_ERR_NOMEM, "no memory for the request");
+        return client_fail(client, KTH_ERR_NOMEM, "not enough memory for the request");
     }
     struct job_spec spec = enqueue_spec(&job, &memory);
     schedule_job_encode(to, &spec);

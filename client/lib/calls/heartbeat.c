@@ -57,7 +57,8 @@ static void note_beat(struct kth_client *client, const struct beat *beat)
 static struct beats *beats_new(struct kth_client *client)
 {
     struct beats *beats = calloc(1, sizeof *beats);
-    if (beats == NULL) (void)client_fail(client, KTH_ERR_NOMEM, "no memory for the request");
+    if (beats == NULL)
+        (void)client_fail(client, KTH_ERR_NOMEM, "not enough memory for the request");
     return beats;
 }
 
@@ -136,7 +137,7 @@ static enum kth_status join_lists(struct kth_client *client, struct beats *beats
         if (beats->of[i].list != NULL) held += beats->of[i].list->count;
     }
     struct kth_held_list *list = malloc(sizeof *list + held * sizeof(struct kth_held));
-    if (list == NULL) return client_fail(client, KTH_ERR_NOMEM, "no memory for the leases");
+    if (list == NULL) return client_fail(client, KTH_ERR_NOMEM, "not enough memory for the leases");
     list->count = 0;
     list->leases = (struct kth_held *)(list + 1);
     for (size_t i = 0; i < beats->count; i++) {
@@ -157,7 +158,8 @@ static enum kth_status begin_heartbeats(struct kth_client *client, struct beats 
     if (beats->count > 0) return KTH_OK;
     struct client_session *session = client_lane_take(client, deadline_ms);
     if (session == NULL) {
-        return client_fail(client, KTH_ERR_TIMEOUT, "64 other threads claim with this handle");
+        return client_fail(client, KTH_ERR_TIMEOUT,
+                           "timed out because 64 other threads are claiming with this handle");
     }
     enum kth_status status = client_session_open(client, session, deadline_ms);
     client_lane_put(client, session);
@@ -189,8 +191,10 @@ enum kth_status kth_heartbeat(struct kth_client *client, struct kth_held_list **
 
 /* ---- Control requests ---- */
 
-_Static_assert((int)KTH_WISH_QUIET == (int)SESSION_WISH_QUIET, "users have the same numbers");
-_Static_assert((int)KTH_WISH_STOP == (int)SESSION_WISH_STOP, "likewise");
+_Static_assert((int)KTH_WISH_QUIET == (int)SESSION_WISH_QUIET,
+               "public and internal values must match");
+_Static_assert((int)KTH_WISH_STOP == (int)SESSION_WISH_STOP,
+               "public and internal values must match");
 
 static void encode_opening(const struct kth_client *client, const struct kth_id *session,
                            struct buffer *to)
@@ -212,11 +216,11 @@ static enum kth_status take_wish(struct kth_client *client, const struct beat *b
         return client_fail(client, beat->call->status, "%s", beat->call->words);
     }
     if (session_opened_decode(beat->call->body, SESSION_OPEN_VERSION, &opened) != KTH_OK) {
-        return client_fail_format(client, "an opening");
+        return client_fail_format(client, "a session open");
     }
     if (opened.number != beat->number) {
         client_session_ended(client, beat->session, &beat->id);
-        return client_fail(client, KTH_ERR_SESSION, "the session had ended");
+        return client_fail(client, KTH_ERR_SESSION, "the session has ended");
     }
     note_beat(client, beat);
     if (opened.wish > *wish) *wish = opened.wish;

@@ -8,11 +8,11 @@
 #include "raft_fsm/command/job_options.h"
 #include "rpc/client/values/payload.h"
 
-_Static_assert(KTH_AFTER == KTH_AFTER_MAX, "kathikon.h is installed, limits.h is not");
+_Static_assert(KTH_AFTER == KTH_AFTER_MAX, "the public constant must match limits.h");
 _Static_assert((int)KTH_IF_FAILED_CANCEL == (int)JOB_AFTER_CANCEL &&
                    (int)KTH_IF_FAILED_RUN == (int)JOB_AFTER_RUN &&
                    (int)KTH_IF_FAILED_WAIT == (int)JOB_AFTER_WAIT,
-               "the same numbers");
+               "public and internal values must match");
 
 /* ---- One job ---- */
 
@@ -133,7 +133,7 @@ enum kth_status kth_find(struct kth_client *client, const struct kth_job_filter 
         return client_fail(client, KTH_ERR_INVALID, "queue is longer than 128 bytes");
     }
     if (state <= 0 || state >= KTH_JOB_STATE_COUNT) {
-        return client_fail(client, KTH_ERR_INVALID, "state is not one of enum kth_job_state");
+        return client_fail(client, KTH_ERR_INVALID, "state is not a valid enum kth_job_state");
     }
     query.queue = slice_text(queue);
     query.state = (uint8_t)state;
@@ -214,13 +214,13 @@ enum kth_status kth_before(struct kth_client *client, const struct kth_id *id, u
     enum kth_status status = list_cursor_read(client, cursor, cursor_bytes, &query.cursor);
     if (status != KTH_OK) return status;
     struct kth_before *before = calloc(1, sizeof *before);
-    if (before == NULL) return client_fail(client, KTH_ERR_NOMEM, "no memory for the jobs");
+    if (before == NULL) return client_fail(client, KTH_ERR_NOMEM, "not enough memory for the jobs");
     client_query(client, &call);
     command_encode_batch_members(&call.command, QUERY_BEFORE, &query);
     status = client_ask(client, &call);
     if (status == KTH_OK) {
         status = read_before(call.body, before);
-        status = client_unread(client, status, "what came before", "the jobs");
+        status = client_unread(client, status, "a query for upstream results", "the jobs");
     }
     call_release(&call);
     if (status == KTH_OK) {

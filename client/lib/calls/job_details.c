@@ -93,7 +93,7 @@ enum kth_status job_details_get(struct kth_client *client, const struct kth_id *
     if (!client_begin(client)) return KTH_ERR_MISUSE;
     if (count == 0) return KTH_OK;
     struct wholes *wholes = calloc(1, sizeof *wholes);
-    if (wholes == NULL) return client_fail(client, KTH_ERR_NOMEM, "no memory for the jobs");
+    if (wholes == NULL) return client_fail(client, KTH_ERR_NOMEM, "not enough memory for the jobs");
     wholes->client = client;
     wholes->width = LANES_LARGE;
     waiter_init(&wholes->waiter);

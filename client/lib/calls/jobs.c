@@ -71,15 +71,16 @@ enum kth_status kth_change_job(struct kth_client *client, const struct kth_id *i
     struct call call;
     if (!client_begin(client)) return KTH_ERR_MISUSE;
     if (change == NULL || change->size != sizeof *change) {
-        return client_fail(client, KTH_ERR_MISUSE, "change was not set by kth_change_init()");
+        return client_fail(client, KTH_ERR_MISUSE,
+                           "change is not initialized: call kth_change_init() first");
     }
     if (!change->priority_set && !change->schedule_set && change->queue == NULL) {
-        return client_fail(client, KTH_ERR_INVALID, "nothing is to be changed");
+        return client_fail(client, KTH_ERR_INVALID,
+                           "nothing to change: set a priority, a time or a queue");
     }
     if (change->queue != NULL && !text_is_queue_name(slice_text(change->queue))) {
         return client_fail(client, KTH_ERR_INVALID,
-                           "queue is no queue name; it must be 1 to 128 bytes of "
-                           "[A-Za-z0-9._:/-]");
+                           "invalid queue name: expected 1 to 128 bytes of [A-Za-z0-9._:/-]");
     }
     if (!client_begin_job(client, id, &call)) return KTH_ERR_MISUSE;
     struct command_change command = {
@@ -126,7 +127,8 @@ enum kth_status kth_dead_run(struct kth_client *client, struct kth_dead_run *run
     struct call call;
     if (!client_begin(client)) return KTH_ERR_MISUSE;
     if (run == NULL || run->size != sizeof *run || run->cursor_size > sizeof run->cursor) {
-        return client_fail(client, KTH_ERR_MISUSE, "run was not set by kth_dead_run_init()");
+        return client_fail(client, KTH_ERR_MISUSE,
+                           "run is not initialized: call kth_dead_run_init() first");
     }
     struct command_dead dead = {
         .action = (uint8_t)(run->action == KTH_DEAD_RETRY    ? DEAD_RETRY
@@ -143,7 +145,7 @@ enum kth_status kth_dead_run(struct kth_client *client, struct kth_dead_run *run
     enum kth_status status = client_ask(client, &call);
     if (status == KTH_OK && (dead_result_decode(call.body, &result) != KTH_OK ||
                              result.cursor.size > sizeof run->cursor)) {
-        status = client_fail_format(client, "a run over dead jobs");
+        status = client_fail_format(client, "a dead-letter command");
     }
     if (status == KTH_OK) {
         run->mark = result.order_max;

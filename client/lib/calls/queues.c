@@ -15,9 +15,8 @@ static enum kth_status begin_named(struct kth_client *client, const char *queue,
     if (!text_is_queue_name(name)) {
         bool has_blank = strchr(queue, ' ') != NULL; /* A trailing space is easy to miss. */
         return client_fail(client, KTH_ERR_INVALID,
-                           "queue is no queue name; it must be 1 to 128 bytes of "
-                           "[A-Za-z0-9._:/-]%s",
-                           has_blank ? ", and this one has a blank" : "");
+                           "invalid queue name: expected 1 to 128 bytes of [A-Za-z0-9._:/-]%s",
+                           has_blank ? ", but the name contains a space" : "");
     }
     *name_out = name;
     return KTH_OK;
@@ -38,7 +37,8 @@ static enum kth_status decode_info(struct kth_client *client, struct slice body,
         return client_fail_format(client, "a queue");
     }
     struct queue_holder *holder = calloc(1, sizeof *holder);
-    if (holder == NULL) return client_fail(client, KTH_ERR_NOMEM, "no memory for the queue");
+    if (holder == NULL)
+        return client_fail(client, KTH_ERR_NOMEM, "not enough memory for the queue");
     memcpy(holder->name, found.row.name.data, found.row.name.size);
     holder->info.queue.name = holder->name;
     holder->info.queue.oldest_available_ms = found.row.oldest_available_ms;
@@ -128,7 +128,7 @@ enum kth_status kth_queue_paused(struct kth_client *client, const char *queue,
 
 _Static_assert(sizeof(((struct kth_queue_note *)0)->by) == KTH_USER_NAME_MAX + 1 &&
                    sizeof(((struct kth_queue_note *)0)->reason) == KTH_PAUSE_REASON_MAX + 1,
-               "pause_result_decode() refuses what is longer");
+               "the fields must hold the longest strings that pause_result_decode() accepts");
 
 void kth_queue_info_free(struct kth_queue_info *info)
 {
@@ -160,10 +160,11 @@ enum kth_status kth_queue_purge(struct kth_client *client, const char *queue,
     enum kth_status status = begin_named(client, queue, &command.queue);
     if (status != KTH_OK) return status;
     if (purge == NULL || purge->size != sizeof *purge) {
-        return client_fail(client, KTH_ERR_MISUSE, "purge was not set by kth_purge_init()");
+        return client_fail(client, KTH_ERR_MISUSE,
+                           "purge is not initialized: call kth_purge_init() first");
     }
     if (purge->state <= 0 || purge->state >= KTH_JOB_STATE_COUNT) {
-        return client_fail(client, KTH_ERR_INVALID, "state is not one of enum kth_job_state");
+        return client_fail(client, KTH_ERR_INVALID, "state is not a valid enum kth_job_state");
     }
     command.state = (uint8_t)purge->state;
     command.limit = purge->limit;

@@ -8,11 +8,11 @@
 #include "rpc/client/values/payload.h"
 
 _Static_assert(KTH_SCHEDULE_PAST == KTH_SCHEDULE_PAST_MAX,
-               "kathikon.h is installed, limits.h is not");
+               "the public constant must match limits.h");
 _Static_assert((int)KTH_MISSED_SKIP == (int)SCHEDULE_MISSED_SKIP &&
                    (int)KTH_MISSED_ONCE == (int)SCHEDULE_MISSED_ONCE &&
                    (int)KTH_MISSED_ALL == (int)SCHEDULE_MISSED_ALL,
-               "the same numbers");
+               "public and internal values must match");
 
 void kth_new_schedule_init(struct kth_new_schedule *schedule)
 {
@@ -35,8 +35,7 @@ static enum kth_status begin_named(struct kth_client *client, const char *name,
     struct slice slice = slice_text(name);
     if (!text_is_queue_name(slice)) {
         return client_fail(client, KTH_ERR_INVALID,
-                           "name is no name of a schedule; it must be 1 to 128 bytes of "
-                           "[A-Za-z0-9._:/-]");
+                           "invalid schedule name: expected 1 to 128 bytes of [A-Za-z0-9._:/-]");
     }
     *name_out = slice;
     return KTH_OK;
@@ -213,7 +212,8 @@ enum kth_status kth_schedules(struct kth_client *client, uint32_t limit, const c
     if (!client_begin(client)) return KTH_ERR_MISUSE;
     if (list_out == NULL) return client_fail(client, KTH_ERR_MISUSE, "list_out is NULL");
     if (query.cursor.size > KTH_QUEUE_NAME_MAX) {
-        return client_fail(client, KTH_ERR_INVALID, "cursor is not one that a list has given");
+        return client_fail(client, KTH_ERR_INVALID,
+                           "invalid cursor: pass the cursor of the previous page");
     }
     client_query(client, &call);
     command_encode_query_page(&call.command, QUERY_SCHEDULES, &query);

@@ -73,7 +73,7 @@ enum kth_status kth_session_steer(struct kth_client *client, const struct kth_id
     if (!client_begin(client)) return KTH_ERR_MISUSE;
     if (session == NULL) return client_fail(client, KTH_ERR_MISUSE, "session is NULL");
     if (wish < KTH_WISH_NONE || wish > KTH_WISH_STOP) {
-        return client_fail(client, KTH_ERR_INVALID, "wish is none of enum kth_wish");
+        return client_fail(client, KTH_ERR_INVALID, "wish is not a valid enum kth_wish");
     }
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     command_encode_session_wish(
@@ -83,7 +83,7 @@ enum kth_status kth_session_steer(struct kth_client *client, const struct kth_id
         status = client_fail(client, KTH_ERR_VERSION, SESSION_WISH_TOO_EARLY);
     }
     if (status == KTH_OK && session_wish_result_decode(call.body, &found) != KTH_OK) {
-        status = client_fail_format(client, "a wish");
+        status = client_fail_format(client, "a control request");
     }
     call_release(&call);
     if (status == KTH_OK && wish_out != NULL) *wish_out = found;

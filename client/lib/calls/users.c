@@ -12,7 +12,7 @@
 #include "rpc/net/secret.h"
 
 _Static_assert(KTH_TOKEN_SIZE == SECRET_TOKEN_SIZE && KTH_USER_TOKENS == KTH_TOKENS_MAX,
-               "kathikon.h is installed, the others are not");
+               "the public constants must match the internal ones");
 
 static enum kth_status run(struct kth_client *client, struct call *call)
 {
@@ -20,7 +20,7 @@ static enum kth_status run(struct kth_client *client, struct call *call)
     if (status != KTH_ERR_FORMAT) return status;
     /* A 0.1.0 leader cannot decode the command. Return the error that a later leader would send. */
     return client_fail(client, KTH_ERR_VERSION,
-                       "the cluster works at feature level 1, which has no users");
+                       "the cluster is at feature level 1, which has no users");
 }
 
 /* ---- Listing ---- */
@@ -119,7 +119,7 @@ static enum kth_status read_rights(struct kth_client *client, const char *text,
         if (text[0] == '\0' && set->right_count > 0) break;
         size_t size = strcspn(text, " ");
         if (set->right_count == KTH_RIGHTS_MAX) {
-            return client_fail(client, KTH_ERR_INVALID, "a user has at most 32 rights");
+            return client_fail(client, KTH_ERR_INVALID, "a user can have at most 32 permissions");
         }
         enum kth_status status = user_right_read(slice_of(text, size), rights, &err);
         if (status != KTH_OK) return client_fail(client, status, "%s", err.text);
@@ -141,9 +141,9 @@ static enum kth_status read_change(struct kth_client *client, const char *name,
     set->what |= USER_ADD_TOKEN;
     set->expires_ms = change->expires_at_ms;
     if (secret_hash(slice_text(change->token), set->hash)) return KTH_OK;
-    return client_fail(client, KTH_ERR_INVALID,
-                       "token is none: it must be kth_ and 64 hex digits, as kth_token_new() "
-                       "makes them");
+    return client_fail(
+        client, KTH_ERR_INVALID,
+        "invalid access token: expected kth_ followed by 64 hex digits, as from kth_token_new()");
 }
 
 enum kth_status kth_user_set(struct kth_client *client, const char *name,
@@ -166,7 +166,7 @@ enum kth_status kth_user_set(struct kth_client *client, const char *name,
         status = run(client, &call);
     }
     if (status == KTH_OK && user_set_result_decode(call.body, &outcome) != KTH_OK) {
-        status = client_fail_format(client, "a change of a user");
+        status = client_fail_format(client, "a user change");
     }
     call_release(&call);
     buffer_release(&rights);

@@ -64,7 +64,7 @@ enum kth_status kth_wait(struct kth_client *client, const struct kth_id *id, uin
         }
         kth_job_free(job);
         if (os_now_ms() >= follow.until_ms) {
-            return client_fail(client, KTH_ERR_TIMEOUT, "the job has not ended");
+            return client_fail(client, KTH_ERR_TIMEOUT, "timed out waiting for the job to finish");
         }
     }
 }
@@ -113,7 +113,7 @@ static enum kth_status events_check(struct kth_client *client,
                            "options->size is wrong: call kth_events_options_init() first");
     }
     if (options->state < 0 || options->state >= KTH_JOB_STATE_COUNT) {
-        return client_fail(client, KTH_ERR_INVALID, "state is not one of enum kth_job_state");
+        return client_fail(client, KTH_ERR_INVALID, "state is not a valid enum kth_job_state");
     }
     if (options->queue != NULL && strlen(options->queue) > KTH_QUEUE_NAME_MAX) {
         return client_fail(client, KTH_ERR_INVALID, "queue is longer than 128 bytes");
@@ -153,9 +153,10 @@ enum kth_status kth_events(struct kth_client *client, struct kth_events_options 
     if (result.behind) {
         free(list);
         options->cursor = result.cursor;
-        return client_fail(client, KTH_ERR_BEHIND,
-                           "events after the cursor are gone; the oldest that is kept is %llu",
-                           (unsigned long long)result.cursor + 1);
+        return client_fail(
+            client, KTH_ERR_BEHIND,
+            "the events after the cursor are no longer retained; the oldest retained event is %llu",
+            (unsigned long long)result.cursor + 1);
     }
     *list_out = list;
     return KTH_OK;

@@ -76,7 +76,7 @@ static void take_answer(struct run *run, struct part *part)
         return;
     }
     if (bulk_call_take_body(run->many, part->indexes, part->count, part->call.body)) return;
-    (void)snprintf(words, sizeof words, "the node's answer to %s cannot be read", run->many->what);
+    (void)snprintf(words, sizeof words, "cannot decode the node's response to %s", run->many->what);
     fail_part(run, part, KTH_ERR_UNKNOWN, words);
 }
 
@@ -98,7 +98,7 @@ static void begin_part(struct run *run, struct part *part)
     if (!buffer_reserve(&part->call.command, bytes + COMMAND_HEADER_BYTES + 8) ||
         !many->encode(many, part->indexes, part->count, &part->call.command) ||
         part->call.command.failed) {
-        fail_part(run, part, KTH_ERR_NOMEM, "no memory for the request");
+        fail_part(run, part, KTH_ERR_NOMEM, "not enough memory for the request");
         return;
     }
     part->call.deadline_ms = run->deadline_ms;
@@ -135,7 +135,7 @@ static void fail_rest(struct run *run)
     for (; run->next < run->many->count; run->next++) {
         if (run->many->bytes(run->many, run->next) == 0) continue;
         run->many->leave(run->many, run->next, KTH_ERR_UNKNOWN,
-                         "not tried: a request before it failed");
+                         "not sent because an earlier request failed");
     }
 }
 
@@ -145,7 +145,7 @@ enum kth_status bulk_call_run(struct kth_client *client, const struct bulk_call 
     size_t per_request =
         many->count < many->request_count_max ? many->count : many->request_count_max;
     size_t part_count = 0;
-    if (run == NULL) return client_fail(client, KTH_ERR_NOMEM, "no memory for the request");
+    if (run == NULL) return client_fail(client, KTH_ERR_NOMEM, "not enough memory for the request");
     run->client = client;
     run->many = many;
     waiter_init(&run->waiter);
@@ -159,7 +159,7 @@ enum kth_status bulk_call_run(struct kth_client *client, const struct bulk_call 
         if (part->indexes == NULL) break;
     }
     if (part_count < wanted && per_request > 0) {
-        note_failure(run, KTH_ERR_NOMEM, "no memory for the request");
+        note_failure(run, KTH_ERR_NOMEM, "not enough memory for the request");
     }
     while (begin_parts(run, part_count) > 0) {
         end_part(run, part_count);

@@ -85,7 +85,8 @@ static enum kth_status open_tls(const struct kth_client_options *options, struct
     };
     if (files.ca == NULL && files.cert == NULL && files.key == NULL) return KTH_OK;
     if (files.ca == NULL || (files.cert == NULL) != (files.key == NULL)) {
-        return open_fail(KTH_ERR_INVALID, "tls_cert and tls_key belong together, and want tls_ca");
+        return open_fail(KTH_ERR_INVALID,
+                         "tls_cert and tls_key must be set together, and require tls_ca");
     }
     enum kth_status status = tls_new(&files, tls_out, &err);
     return status == KTH_OK ? KTH_OK : open_fail(status, "%s", err.text);
@@ -108,7 +109,7 @@ enum kth_status kth_client_open(const struct kth_client_options *options,
                          options->size);
     }
     struct kth_client *client = calloc(1, sizeof *client);
-    if (client == NULL) return open_fail(KTH_ERR_NOMEM, "no memory for a client");
+    if (client == NULL) return open_fail(KTH_ERR_NOMEM, "not enough memory for a client");
     const char *nodes = option_or(options->nodes, NODES_VARIABLE);
     if (nodes == NULL) nodes = NODES_DEFAULT;
     os_random_fill(&seed, sizeof seed);
@@ -185,7 +186,7 @@ void kth_client_close(struct kth_client *client, uint32_t timeout_ms)
 
 const char *kth_client_error(const struct kth_client *client)
 {
-    if (client == NULL) return "no client: NULL was given";
+    if (client == NULL) return "the client is NULL";
     return last_error.client == client->number ? last_error.words : "";
 }
 
@@ -289,14 +290,15 @@ void client_query(const struct kth_client *client, struct call *call)
 
 enum kth_status client_fail_format(struct kth_client *client, const char *what)
 {
-    return client_fail(client, KTH_ERR_FORMAT, "the node's answer to %s cannot be read", what);
+    return client_fail(client, KTH_ERR_FORMAT, "cannot decode the node's response to %s", what);
 }
 
 enum kth_status client_unread(struct kth_client *client, enum kth_status status, const char *what,
                               const char *lack)
 {
     if (status == KTH_ERR_FORMAT) return client_fail_format(client, what);
-    if (status == KTH_ERR_NOMEM) return client_fail(client, status, "no memory for %s", lack);
+    if (status == KTH_ERR_NOMEM)
+        return client_fail(client, status, "not enough memory for %s", lack);
     return status;
 }
 
@@ -436,7 +438,7 @@ enum kth_status client_session_open(struct kth_client *client, struct client_ses
         bool same = client_session_opened(session, call.body, now_ms);
         shared_engine_unlock(&client->share);
         if (!same) {
-            status = client_fail(client, KTH_ERR_SESSION, "the session had ended");
+            status = client_fail(client, KTH_ERR_SESSION, "the session has ended");
             client_session_forget(client, session);
         }
     } else {

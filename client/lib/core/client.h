@@ -41,7 +41,7 @@ struct client_session {
     struct claimed_set given;
 };
 
-#define HOME_WORDS "the handle was used before fork(): a child opens its own"
+#define HOME_WORDS "the handle was used before fork(); the child must open its own handle"
 
 /* Fork guard: records the process that first used a handle.
  *

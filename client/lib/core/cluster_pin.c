@@ -34,7 +34,8 @@ enum kth_status pin_survey(struct kth_client *client, enum pin_purpose purpose,
         purpose == PIN_FOR_BACKUP ? BACKUP_WAIT_MS_MAX : calls->connect_timeout_ms;
     if (wait_ms > wait_ms_max) wait_ms = wait_ms_max;
     if (!survey_run(&endpoints, &model, os_now_ms() + wait_ms, survey_out)) {
-        return client_fail(client, KTH_ERR_NOMEM, "no memory to connect to the listed nodes");
+        return client_fail(client, KTH_ERR_NOMEM,
+                           "not enough memory to connect to the listed nodes");
     }
     shared_engine_lock(&client->share);
     for (uint32_t i = 0; i < survey_out->count; i++) {

@@ -42,7 +42,7 @@ enum kth_status credential_set(struct credential *credential, const char *token,
 {
     struct token taken = {0};
     if (token != NULL) {
-        enum kth_status status = token_parse(slice_text(token), "what was given", &taken, err);
+        enum kth_status status = token_parse(slice_text(token), "the given string", &taken, err);
         if (status != KTH_OK) return status;
     }
     credential_release(credential);
@@ -60,7 +60,7 @@ enum kth_status credential_set_file(struct credential *credential, const char *p
     token_wipe(&token);
     if (status != KTH_OK) return status;
     char *file = strdup(path);
-    if (file == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory for a path");
+    if (file == NULL) return error_set(err, KTH_ERR_NOMEM, "not enough memory for a path");
     credential_release(credential);
     credential->file = file;
     return KTH_OK;

@@ -83,7 +83,8 @@ enum kth_status list_cursor_read(struct kth_client *client, const char *text,
                                  uint8_t bytes[CURSOR_BYTES_MAX], struct slice *cursor_out)
 {
     if (cursor_read(slice_text(text == NULL ? "" : text), bytes, cursor_out)) return KTH_OK;
-    return client_fail(client, KTH_ERR_INVALID, "cursor is not one that a list has given");
+    return client_fail(client, KTH_ERR_INVALID,
+                       "invalid cursor: pass the cursor of the previous page");
 }
 
 enum kth_status list_begin_page(struct kth_client *client, const struct page_ask *ask,

@@ -81,7 +81,7 @@ enum kth_status spool_fallback_enqueue(struct kth_client *client, struct kth_new
         if (status == KTH_OK) return KTH_OK; /* Each job has its own status. */
         char words[CLIENT_ERROR_SIZE];
         (void)snprintf(words, sizeof words, "%s", kth_client_error(client));
-        return client_fail(client, status, "%s; nor is it spooled: %s", words, err.text);
+        return client_fail(client, status, "%s; spooling also failed: %s", words, err.text);
     }
     return all_answered(jobs, many->count) ? KTH_OK : status;
 }

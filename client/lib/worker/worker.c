@@ -35,7 +35,8 @@ static const char *fault_of(const struct kth_worker_options *options)
     struct kth_claim_options claim;
     struct command_claim command;
     const char *why = NULL;
-    if (options->concurrency > WORKER_CONCURRENCY_MAX) return "concurrency is over 256";
+    if (options->concurrency > WORKER_CONCURRENCY_MAX)
+        return "concurrency is over the limit of 256";
     kth_claim_options_init(&claim);
     claim.queues = options->queues;
     claim.queue_count = options->queue_count;
@@ -93,7 +94,7 @@ enum kth_status kth_worker_open(const struct kth_worker_options *options,
     }
     struct kth_worker *worker = calloc(1, sizeof *worker);
     if (worker == NULL) {
-        *error_out = "no memory for a worker";
+        *error_out = "not enough memory for a worker";
         return KTH_ERR_NOMEM;
     }
     keep_options(worker, options);
@@ -134,17 +135,17 @@ enum kth_status kth_worker_handle(struct kth_worker *worker, const char *name, k
     worker->error[0] = '\0';
     if (name == NULL || handler == NULL || worker->started) {
         return worker_fail(worker, KTH_ERR_MISUSE,
-                           "name or handler is NULL, or kth_worker_run() was called");
+                           "name or handler is NULL, or kth_worker_run() was already called");
     }
     if (name[0] == '\0' || strlen(name) > KTH_WORKER_NAME_MAX) {
-        return worker_fail(worker, KTH_ERR_INVALID, "name is not 1 to 255 bytes long");
+        return worker_fail(worker, KTH_ERR_INVALID, "name must be 1 to 255 bytes long");
     }
     const struct worker_handler *known = worker_handler_find(worker, name);
     if (known != NULL && known != &worker->others) {
-        return worker_fail(worker, KTH_ERR_EXISTS, "'%s' has a handler already", name);
+        return worker_fail(worker, KTH_ERR_EXISTS, "'%s' already has a handler", name);
     }
     if (worker->handler_count == WORKER_HANDLERS_MAX) {
-        return worker_fail(worker, KTH_ERR_LIMIT, "there are 64 handlers, which is the most");
+        return worker_fail(worker, KTH_ERR_LIMIT, "the limit of 64 handlers has been reached");
     }
     struct worker_handler *at = &worker->handlers[worker->handler_count++];
     (void)snprintf(at->name, sizeof at->name, "%s", name);
@@ -162,10 +163,10 @@ enum kth_status kth_worker_handle_others(struct kth_worker *worker, kth_handler 
     worker->error[0] = '\0';
     if (handler == NULL || worker->started) {
         return worker_fail(worker, KTH_ERR_MISUSE,
-                           "handler is NULL, or kth_worker_run() was called");
+                           "handler is NULL, or kth_worker_run() was already called");
     }
     if (worker->others.run != NULL) {
-        return worker_fail(worker, KTH_ERR_EXISTS, "all other names have a handler already");
+        return worker_fail(worker, KTH_ERR_EXISTS, "a fallback handler is already registered");
     }
     worker->others =
         (struct worker_handler){.run = handler, .data = data, .time_limit_ms = time_limit_ms};
@@ -198,9 +199,9 @@ static enum kth_status start_threads(struct kth_worker *worker)
         good = worker_add_thread(worker);
     }
     (void)pthread_mutex_unlock(&worker->lock);
-    if (!good) return worker_fail(worker, KTH_ERR_NOMEM, "no thread for a handler");
+    if (!good) return worker_fail(worker, KTH_ERR_NOMEM, "cannot start a handler thread");
     if (pthread_create(&worker->beat_thread, NULL, worker_beat, worker) != 0) {
-        return worker_fail(worker, KTH_ERR_NOMEM, "no thread for heartbeats");
+        return worker_fail(worker, KTH_ERR_NOMEM, "cannot start the heartbeat thread");
     }
     worker->beats = true;
     return KTH_OK;
@@ -247,7 +248,8 @@ enum kth_status kth_worker_run(struct kth_worker *worker)
     if (worker == NULL) return KTH_ERR_MISUSE;
     worker->error[0] = '\0';
     if (!home_enter(&worker->home)) return worker_fail(worker, KTH_ERR_MISUSE, HOME_WORDS);
-    if (worker->started) return worker_fail(worker, KTH_ERR_MISUSE, "a worker runs once");
+    if (worker->started)
+        return worker_fail(worker, KTH_ERR_MISUSE, "kth_worker_run() can be called only once");
     worker->started = true;
     worker_keeper_start(worker);
     enum kth_status status = start_threads(worker);
@@ -259,7 +261,7 @@ enum kth_status kth_worker_run(struct kth_worker *worker)
     (void)pthread_mutex_unlock(&worker->lock);
     worker_keeper_dismiss(&worker->keeper);
     if (status != KTH_OK || !busy) return status;
-    return worker_fail(worker, KTH_ERR_BUSY, "handlers still ran after grace_ms");
+    return worker_fail(worker, KTH_ERR_BUSY, "some handlers were still running after grace_ms");
 }
 
 void kth_worker_close(struct kth_worker *worker)

@@ -202,7 +202,7 @@ enum kth_status worker_claim(struct kth_worker *worker)
         options.count_max = wait_free(worker, &stuck);
         if (stuck) {
             return worker_fail(worker, KTH_ERR_TIMEOUT,
-                               "all handlers have exceeded their time limit, and do not return");
+                               "all handlers have exceeded their time limit and have not returned");
         }
         if (options.count_max == 0) return KTH_OK;
         /* Keep the original time for a retried claim, because the first attempt may have leased its

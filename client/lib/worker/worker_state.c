@@ -23,7 +23,7 @@ enum kth_status worker_fail(struct kth_worker *worker, enum kth_status status, c
 
 const char *kth_worker_error(const struct kth_worker *worker)
 {
-    return worker == NULL ? "no worker: NULL was given" : worker->error;
+    return worker == NULL ? "the worker is NULL" : worker->error;
 }
 
 void worker_tell(struct kth_worker *worker, const char *format, ...)

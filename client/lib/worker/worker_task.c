@@ -378,7 +378,7 @@ static uint32_t waits_for(struct kth_worker *worker, const char *name)
     (void)pthread_mutex_unlock(&worker->lock);
     if (tells) {
         worker_tell(worker, "this worker has no handler for '%s': such jobs %s", name,
-                    fails ? "fail" : "go back for 10 s");
+                    fails ? "fail" : "are requeued with a 10 s delay");
     }
     return fails ? 0 : AGAIN_MS;
 }

@@ -55,7 +55,9 @@ enum kth_status token_parse(struct slice text, const char *where, struct token *
         token_out->size = text.size;
     }
     explicit_bzero(narrowed, sizeof narrowed);
-    return good ? KTH_OK : error_set(err, KTH_ERR_INVALID, "%.160s holds no token", where);
+    return good ? KTH_OK
+                : error_set(err, KTH_ERR_INVALID, "%.160s does not contain a valid access token",
+                            where);
 }
 
 /* Reads until the end of the input or until @bytes is full. Returns the number of bytes, or
@@ -91,7 +93,7 @@ enum kth_status token_read(const char *path, struct token *token_out, struct err
     /* Errors would print the token. */
     if (strncmp(path, "kth_", 4) == 0 || strncmp(path, "kthn_", 5) == 0) {
         return error_set(err, KTH_ERR_INVALID,
-                         "the name of a file is wanted here, and not the token itself");
+                         "expected the path of a token file, not the access token itself");
     }
     /* Without O_NONBLOCK, opening a pipe that has no writer would hang. */
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
@@ -101,7 +103,9 @@ enum kth_status token_read(const char *path, struct token *token_out, struct err
         status = token_read_once(fd, path, token_out, err);
     } else {
         (void)error_set(err, status,
-                        "'%.160s' is no file: a token is read anew for each connection", path);
+                        "'%.160s' must be a regular file, because the access token is reread for "
+                        "each connection",
+                        path);
     }
     (void)close(fd);
     return status;

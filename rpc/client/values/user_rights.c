@@ -36,7 +36,9 @@ static enum kth_status refuse_verb(struct slice name, struct error *err)
     char shown[SHOWN];
     struct suggest nearest;
     if (slice_equal(name, slice_text(USER_RIGHTS_CLUSTER))) {
-        return error_set(err, KTH_ERR_INVALID, "cluster is for everything, and stands alone");
+        return error_set(
+            err, KTH_ERR_INVALID,
+            "cluster grants every permission and cannot be combined with other verbs or a queue");
     }
     suggest_init(&nearest, name);
     for (size_t i = 0; i < VERBS; i++) {
@@ -45,7 +47,7 @@ static enum kth_status refuse_verb(struct slice name, struct error *err)
     suggest_consider(&nearest, USER_RIGHTS_CLUSTER);
     safe_text_set(shown, sizeof(shown), name, "");
     return error_set(err, KTH_ERR_INVALID,
-                     "'%s' is none of the verbs inspect, enqueue, claim, manage and cluster%s%s%s",
+                     "unknown verb '%s': expected inspect, enqueue, claim, manage or cluster%s%s%s",
                      shown, nearest.name == NULL ? "" : "; did you mean ",
                      nearest.name == NULL ? "" : nearest.name, nearest.name == NULL ? "" : "?");
 }
@@ -81,13 +83,13 @@ enum kth_status user_right_read(struct slice text, struct buffer *rights, struct
         if (status != KTH_OK) return status;
         if (rest.size == 0) {
             return error_set(err, KTH_ERR_INVALID,
-                             "'%s' says for no queue; write %s:mail.* or, for all of them, %s:*",
+                             "'%s' does not name a queue; write %s:mail.* or, for all queues, %s:*",
                              shown, shown, shown);
         }
         right.pattern = rest;
     }
     user_right_put(rights, &right);
-    const char *fault = "there is no memory for it";
+    const char *fault = "out of memory";
     if (!rights->failed) {
         fault = user_rights_error(slice_of(rights->data + begin, rights->size - begin), 1);
     }

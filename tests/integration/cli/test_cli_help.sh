@@ -76,7 +76,7 @@ secured_pid=$!
 KATHIKON_TLS_CA=$ca "$kathikon" --nodes "$secured" stats >/dev/null || fail "the one with TLS does not answer: $(tail -n 3 "$scratch/log2")"
 
 # Waiting is of no use: with an hour to wait, the answer is there all the same.
-says 4 "an HTTP port; a node's client port is wanted, 7600" --nodes "$page" --timeout 1h stats
+says 4 "an HTTP port; use the node's client port instead (7600" --nodes "$page" --timeout 1h stats
 KATHIKON_TLS_CA=$ca says 4 "stats: $page is an HTTP port" --nodes "$page" --timeout 1h stats
 says 4 "stats: $secured requires TLS; set KATHIKON_TLS_CA" --nodes "$secured" --timeout 1h stats
 KATHIKON_TLS_CA=$ca says 4 "stats: $client does not use TLS, but KATHIKON_TLS_CA is set" --nodes "$client" --timeout 1h stats

@@ -42,7 +42,7 @@ start_node
 
 enqueue c84
 "$kathikon" queues pause 'c84 ' 2>"$scratch/said" && fail 'a name with a blank was taken'
-expect_text "$scratch/said" 'this one has a blank'
+expect_text "$scratch/said" 'the name contains a space'
 "$kathikon" queues pause c84 early >/dev/null || fail 'pause'
 enqueue c84
 has c84 .counts.available 2 || fail 'a count changed with the pause'

@@ -58,7 +58,7 @@ refused() { # WORDS SETTING...
 }
 timeout=1s refused '' KATHIKON_COLOR=never
 refused 'NOT trusted' KATHIKON_TLS_CA="$scratch/other/ca.crt"
-refused 'belong together' KATHIKON_TLS_CA="$certs/ca.crt" KATHIKON_TLS_CERT="$certs/mailer.crt"
+refused 'must be set together' KATHIKON_TLS_CA="$certs/ca.crt" KATHIKON_TLS_CERT="$certs/mailer.crt"
 refused '/nowhere' KATHIKON_TLS_CA=/nowhere
 passed 'clients without TLS or with another authority are refused'
 

@@ -113,7 +113,7 @@ passed 'tokens come from a store, are exchanged, and go'
 # ---- What is mistyped ----
 refused 2 'did you mean claim?' user set x clam:a
 refused 2 "did you mean 'user set'?" user sett x
-refused 2 "none of the verbs" user set x none "claim:$(printf %0200d 0)"
+refused 2 "unknown verb" user set x none "claim:$(printf %0200d 0)"
 refused 2 "a * behind it" user set x "$(printf 'claim,%.0s' {1..90})claim:a b"
 refused 2 'write enqueue:mail.* or' user set x enqueue
 refused 2 '--no-token and --token-from cannot be used together' user set x none --no-token --token-from "$scratch/store"

@@ -416,7 +416,7 @@ TEST(a_handle_takes_its_certificates_from_its_options)
         const char *why = "";
         options.size = sizeof options;
         assert_int_equal(kth_async_open(&loop, &options, &async, &why), KTH_ERR_INVALID);
-        assert_non_null(strstr(why, i == 0 ? "/nowhere/ca.pem" : "want tls_ca"));
+        assert_non_null(strstr(why, i == 0 ? "/nowhere/ca.pem" : "require tls_ca"));
     }
 }
 

@@ -78,7 +78,7 @@ TEST(a_port_that_speaks_tls_gets_no_token)
     (void)setenv("KATHIKON_TOKEN", FIRST, 1);
     struct kth_client *client = client_of(server->address, 2000);
     assert_int_not_equal(kth_stats(client, &stats), KTH_OK);
-    assert_non_null(strstr(kth_client_error(client), "speaks TLS alone"));
+    assert_non_null(strstr(kth_client_error(client), "requires TLS"));
     assert_string_equal(server->token, "");
     kth_client_close(client, 0);
     buffer_release(&alert);
@@ -117,7 +117,7 @@ TEST(a_token_that_is_none_is_told_when_the_handle_is_opened)
     const char *why = "";
     (void)setenv("KATHIKON_TOKEN", "hunter2", 1);
     assert_int_equal(kth_client_open(NULL, &client, &why), KTH_ERR_INVALID);
-    assert_string_equal(why, "KATHIKON_TOKEN holds no token");
+    assert_string_equal(why, "KATHIKON_TOKEN does not contain a valid access token");
     (void)unsetenv("KATHIKON_TOKEN");
     (void)setenv("KATHIKON_TOKEN_FILE", "/nowhere/token", 1);
     assert_int_equal(kth_client_open(NULL, &client, &why), KTH_ERR_IO);
@@ -131,7 +131,8 @@ TEST(what_the_program_says_wins_and_can_be_taken_back)
     struct kth_client *client = client_of(server->address, 0);
     assert_int_equal(kth_client_set_token(client, FIRST), KTH_OK);
     assert_int_equal(kth_client_set_token(client, "hunter2"), KTH_ERR_INVALID);
-    assert_string_equal(kth_client_error(client), "what was given holds no token");
+    assert_string_equal(kth_client_error(client),
+                        "the given string does not contain a valid access token");
     assert_int_equal(enqueue_one(client), KTH_OK);
     assert_string_equal(server->token, FIRST);
     assert_int_equal(kth_client_set_token(client, NULL), KTH_OK);
@@ -167,7 +168,8 @@ TEST(who_is_refused_hears_it_from_the_first_node)
     (void)snprintf(nodes, sizeof nodes, "%s,%s", server->address, other->address);
     struct kth_client *client = client_of(nodes, 0);
     assert_int_equal(kth_stats(client, &stats), KTH_ERR_REFUSED);
-    assert_non_null(strstr(kth_client_error(client), " refused: there is no such token"));
+    assert_non_null(
+        strstr(kth_client_error(client), " rejected the connection: there is no such token"));
     assert_int_equal(server->connection_count + other->connection_count, 1);
     kth_client_close(client, 0);
     fake_server_free(other);
@@ -183,7 +185,8 @@ TEST(a_worker_shows_its_token_and_ends_if_it_is_refused)
     options.nodes = server->address;
     assert_int_equal(kth_worker_open(&options, &worker, NULL), KTH_OK);
     assert_int_equal(kth_worker_set_token(worker, "hunter2"), KTH_ERR_INVALID);
-    assert_string_equal(kth_worker_error(worker), "what was given holds no token");
+    assert_string_equal(kth_worker_error(worker),
+                        "the given string does not contain a valid access token");
     assert_int_equal(kth_worker_set_token(worker, SECOND), KTH_OK);
     assert_int_equal(kth_worker_set_token_file(worker, path), KTH_OK);
     assert_int_equal(kth_worker_run(worker), KTH_ERR_REFUSED);

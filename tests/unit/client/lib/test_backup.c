@@ -207,7 +207,7 @@ TEST(a_pinned_handle_fails_if_all_nodes_belong_to_other_clusters)
 {
     struct kth_client *client = client_for(3);
     pin_set(client, FORCED);
-    expect_backup(client, KTH_ERR_CONFLICT, "it belongs to cluster 00000000000003e8");
+    expect_backup(client, KTH_ERR_CONFLICT, "the node belongs to cluster 00000000000003e8");
     for (size_t i = 0; i < 3; i++) {
         fake_server_stop(nodes[i].server);
         assert_int_equal(nodes[i].server->request_count, 0);
@@ -283,7 +283,7 @@ TEST(an_unanswered_request_is_not_blamed_on_replication)
     nodes[0].applied = 5;
     nodes[0].writing = 3;
     nodes[0].freezes = true;
-    expect_backup(client_for(1), KTH_ERR_TIMEOUT, "no node took the request in time");
+    expect_backup(client_for(1), KTH_ERR_TIMEOUT, "no node accepted the request in time");
 }
 
 /* ---- Slow progress ---- */

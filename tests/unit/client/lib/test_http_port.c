@@ -38,7 +38,8 @@ TEST(http_ports_alone_are_not_waited_for)
     char words[512];
     (void)snprintf(nodes, sizeof nodes, "%s,%s", first->address, second->address);
     assert_int_equal(ask(nodes, HOUR_MS, words), KTH_ERR_TIMEOUT);
-    assert_non_null(strstr(words, "this is an HTTP port; a node's client port is wanted, 7600"));
+    assert_non_null(
+        strstr(words, "this is an HTTP port; use the node's client port instead (7600"));
     fake_server_free(first);
     fake_server_free(second);
 }
@@ -53,7 +54,7 @@ TEST(beside_a_node_that_is_away_it_is_told_at_the_deadline)
         (void)snprintf(nodes, sizeof nodes, "%s%s%s", first ? "127.0.0.1:1," : "", server->address,
                        first ? "" : ",127.0.0.1:1");
         assert_int_equal(ask(nodes, 300, words), KTH_ERR_TIMEOUT);
-        assert_non_null(strstr(words, "no node took the request in time"));
+        assert_non_null(strstr(words, "no node accepted the request in time"));
         assert_non_null(strstr(words, "this is an HTTP port"));
     }
     fake_server_free(server);
@@ -85,5 +86,5 @@ TEST(the_url_of_one_is_refused_in_words)
     options.nodes = "127.0.0.1:7600,http://127.0.0.1:7680";
     assert_int_equal(kth_client_open(&options, &client, &why), KTH_ERR_INVALID);
     assert_non_null(strstr(why, "node 2 of the list, 'http://127.0.0.1:7680': "));
-    assert_non_null(strstr(why, "client port is wanted, 7600"));
+    assert_non_null(strstr(why, "client port instead (7600"));
 }

@@ -120,7 +120,7 @@ TEST(what_is_wrong_is_told_and_not_sent)
     kth_user_change_init(&change);
     change.token = "hunter2";
     assert_int_equal(kth_user_set(client, "mailer", &change, NULL), KTH_ERR_INVALID);
-    assert_non_null(strstr(kth_client_error(client), "token is none"));
+    assert_non_null(strstr(kth_client_error(client), "invalid access token"));
     assert_null(strstr(kth_client_error(client), "hunter2"));
     change.rights = "enqueue:a  inspct:b";
     assert_int_equal(kth_user_set(client, "mailer", &change, NULL), KTH_ERR_INVALID);

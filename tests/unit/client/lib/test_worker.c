@@ -377,8 +377,8 @@ TEST(a_job_without_a_handler_goes_back)
     kth_worker_end_after(bench.worker, 1, 0); /* what goes back does not count */
     kth_worker_listen(bench.worker, keep_words, words);
     run_until(quick, &bench.node.snoozed, 3);
-    assert_string_equal(words,
-                        "this worker has no handler for 'other': such jobs go back for 10 s");
+    assert_string_equal(
+        words, "this worker has no handler for 'other': such jobs are requeued with a 10 s delay");
 }
 
 TEST(it_fails_when_its_name_is_known_for_long)
@@ -559,7 +559,7 @@ TEST(a_worker_whose_places_all_hang_ends_with_an_error)
     }
     (void)pthread_join(bench.thread, NULL);
     assert_string_equal(kth_worker_error(bench.worker),
-                        "all handlers have exceeded their time limit, and do not return");
+                        "all handlers have exceeded their time limit and have not returned");
     close_worker(KTH_ERR_TIMEOUT);
 }
 
@@ -595,8 +595,12 @@ TEST(wrong_options_are_told)
         {.tls_cert = "/nowhere/cert.pem"},
         {.tls_key = "/nowhere/key.pem"},
     };
-    static const char *const words[] = {"concurrency is over 256", "lease_ms",    "queue",
-                                        "/nowhere/ca.pem",         "want tls_ca", "want tls_ca"};
+    static const char *const words[] = {"concurrency is over the limit of 256",
+                                        "lease_ms",
+                                        "queue",
+                                        "/nowhere/ca.pem",
+                                        "require tls_ca",
+                                        "require tls_ca"};
     struct kth_worker_options options;
     struct kth_worker *worker = NULL;
     const char *why = "";
@@ -612,7 +616,7 @@ TEST(wrong_options_are_told)
     assert_int_equal(kth_worker_handle(worker, "w", quick, NULL, 0), KTH_OK);
     assert_string_equal(kth_worker_error(worker), "");
     assert_int_equal(kth_worker_handle(worker, "w", quick, NULL, 0), KTH_ERR_EXISTS);
-    assert_string_equal(kth_worker_error(worker), "'w' has a handler already");
+    assert_string_equal(kth_worker_error(worker), "'w' already has a handler");
     kth_worker_close(worker); /* one that never ran */
 }
 

@@ -65,7 +65,7 @@ static void what_is_no_token_is_not_taken_and_not_shown(void **state)
         write_file(texts[i]);
         assert_int_equal(token_read(path, &token, &err), KTH_ERR_INVALID);
         assert_int_equal(token.size, 0);
-        (void)snprintf(words, sizeof words, "%s holds no token", path);
+        (void)snprintf(words, sizeof words, "%s does not contain a valid access token", path);
         assert_string_equal(err.text, words);
     }
 }
@@ -79,7 +79,7 @@ static void a_file_that_cannot_be_read_again_is_refused(void **state)
     assert_int_equal(token_read(path, &token, &err), KTH_ERR_IO);
     assert_int_equal(mkfifo(path, 0600), 0);
     assert_int_equal(token_read(path, &token, &err), KTH_ERR_INVALID);
-    assert_non_null(strstr(err.text, "is no file"));
+    assert_non_null(strstr(err.text, "must be a regular file"));
 }
 
 static void the_hello_has_the_token_until_it_was_sent(void **state)

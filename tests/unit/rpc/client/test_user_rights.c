@@ -43,13 +43,13 @@ TEST(what_is_no_right_is_told_and_changes_nothing)
         const char *words;
     } wrong[] = {
         {"clam:mail", "did you mean claim?"},
-        {"mail.*", "'mail.*' is none of the verbs inspect, enqueue, claim, manage and cluster"},
-        {"", "'' is none of the verbs"},
-        {"claim,:mail", "'' is none of the verbs"},
-        {"enqueue,claim", "write enqueue,claim:mail.* or, for all of them, enqueue,claim:*"},
-        {"claim:", "says for no queue"},
-        {"cluster:*", "cluster is for everything, and stands alone"},
-        {"cluster,claim:*", "cluster is for everything, and stands alone"},
+        {"mail.*", "unknown verb 'mail.*': expected inspect, enqueue, claim, manage or cluster"},
+        {"", "unknown verb ''"},
+        {"claim,:mail", "unknown verb ''"},
+        {"enqueue,claim", "write enqueue,claim:mail.* or, for all queues, enqueue,claim:*"},
+        {"claim:", "does not name a queue"},
+        {"cluster:*", "cluster grants every permission and cannot be combined"},
+        {"cluster,claim:*", "cluster grants every permission and cannot be combined"},
         {"claim:a*b", "a * behind it"},
         {"claim:a b", "a * behind it"},
     };
