@@ -165,7 +165,7 @@ static enum kth_status start_api(struct http_thread *http, const struct http_thr
         .hosts = http->hosts,
         .open_fd = open_fd,
         .context = http,
-        .names_each = config->audit_log[0] != '\0',
+        .always_send_from = config->audit_log[0] != '\0',
         .limits = {.connections = given->connections, .idle_ms = (uint32_t)config->http_idle},
         .hsts_s = (uint32_t)config->http_hsts * 86400,
     };

@@ -71,8 +71,8 @@ static void print_waiting(const struct calls *calls)
     diagnosis.printed = true;
     if (diagnosis.found[0] != '\0') {
         tool_message("waiting for a node: %s", diagnosis.found);
-    } else if (calls->trouble[0] != '\0') {
-        tool_message("waiting for a node: %s", calls->trouble);
+    } else if (calls->node_error[0] != '\0') {
+        tool_message("waiting for a node: %s", calls->node_error);
     } else {
         tool_message("waiting for a node: %s has not responded yet", address);
     }
@@ -117,7 +117,7 @@ static uint64_t watch(void *context, uint64_t now_ms, uint64_t due_ms)
     bool on_terminal = isatty(STDERR_FILENO) == 1;
     bool taken = calls->dial.state == DIAL_OPEN && open->sent.count > 0;
     bool long_call = taken && open->sent.count == open->sent_slow_count; /* Expected to block. */
-    if (taken && calls->trouble[0] == '\0') diagnosis.found[0] = '\0';
+    if (taken && calls->node_error[0] == '\0') diagnosis.found[0] = '\0';
     if (long_call || diagnosis.call != open->number) {
         diagnosis.call = open->number;
         diagnosis.since_ms = now_ms;
@@ -140,8 +140,8 @@ void diagnose_begin(const struct tool *tool)
         return;
     }
     diagnosis.client = tool->client;
-    tool->client->share.watch_context = &tool->client->share.calls;
-    tool->client->share.watch = watch;
+    tool->client->engine.watch_context = &tool->client->engine.calls;
+    tool->client->engine.watch = watch;
 }
 
 const char *diagnose_reason(void)
@@ -151,14 +151,14 @@ const char *diagnose_reason(void)
 
 bool diagnose_is_hopeless(const struct tool *tool)
 {
-    return diagnosis.hopeless || endpoints_are_http(&tool->client->share.calls.endpoints);
+    return diagnosis.hopeless || endpoints_are_http(&tool->client->engine.calls.endpoints);
 }
 
 bool diagnose_no_local_node(const struct tool *tool)
 {
-    const struct calls *calls = &tool->client->share.calls;
-    return tool->nodes == NULL && calls->trouble[0] != '\0' &&
-           calls->trouble_tells == TROUBLE_AWAY && calls->dial.state != DIAL_OPEN;
+    const struct calls *calls = &tool->client->engine.calls;
+    return tool->nodes == NULL && calls->node_error[0] != '\0' &&
+           calls->node_error_rank == NODE_ERROR_UNREACHABLE && calls->dial.state != DIAL_OPEN;
 }
 
 bool leader_check(const struct kth_member_list *list)
@@ -192,8 +192,8 @@ bool leader_check(const struct kth_member_list *list)
 void diagnose_leader(const struct tool *tool)
 {
     struct kth_member_list *list = NULL;
-    const struct calls *calls = &tool->client->share.calls;
-    if (calls->trouble[0] != '\0' && calls->trouble_tells == TROUBLE_AWAY) return;
+    const struct calls *calls = &tool->client->engine.calls;
+    if (calls->node_error[0] != '\0' && calls->node_error_rank == NODE_ERROR_UNREACHABLE) return;
     kth_client_set_timeout(tool->client, PROBE_DELAY_MS);
     if (kth_cluster(tool->client, &list) != KTH_OK) return;
     (void)leader_check(list);

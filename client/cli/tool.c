@@ -66,7 +66,7 @@ static void warn_of_silent_nodes(const struct tool *tool, const struct survey *s
     if (survey_rival(survey, 0) == 0) return; /* No node responded, so the command will fail. */
     for (uint32_t i = 0; i < survey->count; i++) {
         if (survey->cluster_ids[i] != 0) continue;
-        endpoint_show(&tool->client->share.calls.endpoints.nodes[i], address);
+        endpoint_show(&tool->client->engine.calls.endpoints.nodes[i], address);
         tool_message("warning: %s did not report its cluster id. If --force-new-cluster was run on "
                      "that node, "
                      "this backup may come from the old cluster",

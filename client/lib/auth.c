@@ -6,9 +6,9 @@ enum kth_status kth_client_set_token(struct kth_client *client, const char *toke
 {
     struct error err = {.status = KTH_OK};
     if (client == NULL) return KTH_ERR_MISUSE;
-    shared_engine_lock(&client->share);
+    shared_engine_lock(&client->engine);
     enum kth_status status = credential_set(&client->credential, token, &err);
-    shared_engine_unlock(&client->share);
+    shared_engine_unlock(&client->engine);
     return client_fail(client, status, "%s", err.text);
 }
 
@@ -17,9 +17,9 @@ enum kth_status kth_client_set_token_file(struct kth_client *client, const char 
     struct error err = {.status = KTH_OK};
     if (client == NULL) return KTH_ERR_MISUSE;
     if (path == NULL) return client_fail(client, KTH_ERR_MISUSE, "path is NULL");
-    shared_engine_lock(&client->share);
+    shared_engine_lock(&client->engine);
     enum kth_status status = credential_set_file(&client->credential, path, &err);
-    shared_engine_unlock(&client->share);
+    shared_engine_unlock(&client->engine);
     return client_fail(client, status, "%s", err.text);
 }
 
@@ -42,14 +42,14 @@ enum kth_status kth_async_set_token(struct kth_async *async, const char *token)
     if (async == NULL) return KTH_ERR_MISUSE;
     async->err.text[0] = '\0';
     enum kth_status status = credential_set(&async->credential, token, &async->err);
-    return async_refuse(async, status, async->err.text);
+    return async_set_status(async, status, async->err.text);
 }
 
 enum kth_status kth_async_set_token_file(struct kth_async *async, const char *path)
 {
     if (async == NULL) return KTH_ERR_MISUSE;
-    if (path == NULL) return async_refuse(async, KTH_ERR_MISUSE, "path is NULL");
+    if (path == NULL) return async_set_status(async, KTH_ERR_MISUSE, "path is NULL");
     async->err.text[0] = '\0';
     enum kth_status status = credential_set_file(&async->credential, path, &async->err);
-    return async_refuse(async, status, async->err.text);
+    return async_set_status(async, status, async->err.text);
 }

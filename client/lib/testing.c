@@ -16,14 +16,14 @@
 #include "rpc/client/os.h"
 
 #define TIMEOUT_MS_DEFAULT 30000u
-#define LOOK_MS            2
+#define POLL_MS            2
 #define PATH_BYTES         512u
 #define LOG_BYTES          8192u /* Far more than a node logs at startup. */
 
 struct kth_testing_node {
     pid_t shell;
     int pipe; /* Closing this pipe stops the node. */
-    char folder[PATH_BYTES];
+    char directory[PATH_BYTES];
     char address[32];
 };
 
@@ -33,8 +33,8 @@ static void note(const char *what, int error_number)
 {
     char text[128];
     /* The GNU strerror_r() returns the message. */
-    const char *words = strerror_r(error_number, text, sizeof text);
-    (void)snprintf(error, sizeof error, "%s: %s", what, words);
+    const char *message = strerror_r(error_number, text, sizeof text);
+    (void)snprintf(error, sizeof error, "%s: %s", what, message);
 }
 
 /* The supervisor script. $0 is the program, $1 is the directory, and standard input is the pipe. */
@@ -64,7 +64,7 @@ void kth_testing_options_init(struct kth_testing_options *options)
 static FILE *open_in(const struct kth_testing_node *node, const char *name, const char *mode)
 {
     char path[PATH_BYTES + 16];
-    (void)snprintf(path, sizeof path, "%s/%s", node->folder, name);
+    (void)snprintf(path, sizeof path, "%s/%s", node->directory, name);
     return fopen(path, mode);
 }
 
@@ -78,12 +78,12 @@ static void read_file(const struct kth_testing_node *node, const char *name, cha
     if (file != NULL) (void)fclose(file);
 }
 
-static bool make_folder(struct kth_testing_node *node, const char *settings)
+static bool create_directory(struct kth_testing_node *node, const char *settings)
 {
     const char *base = getenv("TMPDIR"); /* NOLINT(concurrency-mt-unsafe): read only */
-    int size = snprintf(node->folder, sizeof node->folder, "%s/kathikon-node-XXXXXX",
+    int size = snprintf(node->directory, sizeof node->directory, "%s/kathikon-node-XXXXXX",
                         base == NULL || base[0] == '\0' ? "/tmp" : base);
-    if (size < 0 || (size_t)size >= sizeof node->folder || mkdtemp(node->folder) == NULL) {
+    if (size < 0 || (size_t)size >= sizeof node->directory || mkdtemp(node->directory) == NULL) {
         note("cannot create the node's directory", errno);
         return false;
     }
@@ -118,9 +118,9 @@ static int start_shell(struct kth_testing_node *node, char *program, int pipe_en
     char text[sizeof script];
     char shell[] = "/bin/sh";
     char option[] = "-c";
-    char *argv[] = {shell, option, text, program, node->folder, NULL};
+    char *argv[] = {shell, option, text, program, node->directory, NULL};
     memcpy(text, script, sizeof script);
-    return program_start(shell, argv, environment, pipe_end, &node->shell);
+    return spawn_program(shell, argv, environment, pipe_end, &node->shell);
 }
 
 static bool start_process(struct kth_testing_node *node, const char *program)
@@ -174,7 +174,7 @@ static enum kth_status wait_ready(struct kth_testing_node *node, uint32_t timeou
         }
         if (ended[0] != '\0') return why_ended(ended, log);
         if (os_now_ms() >= until_ms) break;
-        (void)poll(NULL, 0, LOOK_MS);
+        (void)poll(NULL, 0, POLL_MS);
     }
     (void)snprintf(error, sizeof error, "kathikond is not ready after %u ms", (unsigned)timeout_ms);
     return KTH_ERR_TIMEOUT;
@@ -201,7 +201,7 @@ enum kth_status kth_testing_node_start(const struct kth_testing_options *options
         return KTH_ERR_NOMEM;
     }
     enum kth_status status = KTH_ERR_IO;
-    if (make_folder(node, options->settings) && start_process(node, options->program)) {
+    if (create_directory(node, options->settings) && start_process(node, options->program)) {
         status = wait_ready(node, options->timeout_ms);
     }
     if (status != KTH_OK) {
@@ -218,12 +218,12 @@ const char *kth_testing_node_address(const struct kth_testing_node *node)
 }
 
 /* Removes the directory if startup failed before the shell ran. */
-static void remove_folder(const struct kth_testing_node *node)
+static void remove_directory(const struct kth_testing_node *node)
 {
     char path[PATH_BYTES + 16];
-    (void)snprintf(path, sizeof path, "%s/conf", node->folder);
+    (void)snprintf(path, sizeof path, "%s/conf", node->directory);
     (void)unlink(path);
-    (void)rmdir(node->folder);
+    (void)rmdir(node->directory);
 }
 
 void kth_testing_node_stop(struct kth_testing_node *node)
@@ -235,7 +235,7 @@ void kth_testing_node_stop(struct kth_testing_node *node)
             /* Retry. If the application reaps children itself, waitpid() fails with ECHILD. */
         }
     } else {
-        remove_folder(node);
+        remove_directory(node);
     }
     free(node);
 }

@@ -283,7 +283,7 @@ enum kth_status api_start(const struct api_options *options, struct api **api_ou
     }
     api_clients_init(&api->api_clients, options->loop, options->open_fd, options->context,
                      clients_max);
-    api->api_clients.names_each = options->names_each;
+    api->api_clients.always_send_from = options->always_send_from;
     *api_out = api;
     return KTH_OK;
 }

@@ -81,7 +81,7 @@ static void reject(struct claim *claim)
     const struct call *call = &claim->upstream.call;
     struct api_request *request = claim->request;
     if (request != NULL) {
-        api_reject(request, call->status, NULL, call->words);
+        api_reject(request, call->status, NULL, call->message);
         request->handler_state = NULL;
         claim->request = NULL;
     }

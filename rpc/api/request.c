@@ -94,7 +94,7 @@ bool api_reject_if_call_failed(struct api_request *request)
 {
     const struct call *call = &request->upstream.call;
     if (call->status == KTH_OK) return false;
-    api_reject(request, call->status, NULL, call->words);
+    api_reject(request, call->status, NULL, call->message);
     return true;
 }
 
@@ -150,7 +150,7 @@ static void finish_call(struct api_request *request)
     if (call->status == KTH_OK || request->handles_errors) {
         request->then(request);
     } else {
-        api_reject(request, call->status, NULL, call->words);
+        api_reject(request, call->status, NULL, call->message);
     }
 }
 
@@ -170,7 +170,7 @@ static void submit(struct api_request *request, bool held)
         request->stale && command_is_query(command_type_peek(buffer_slice(&call->command)));
     if (node_conn_submit(&request->api_client->node_conn, &request->upstream, held)) return;
     call->status = KTH_ERR_OVERLOADED;
-    (void)snprintf(call->words, sizeof call->words, "too many requests wait at this node");
+    (void)snprintf(call->message, sizeof call->message, "too many requests wait at this node");
     finish_call(request);
 }
 

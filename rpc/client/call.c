@@ -28,10 +28,10 @@ void call_release(struct call *call)
 void call_reset(struct call *call)
 {
     drop_answer(call);
-    call->words[0] = '\0';
+    call->message[0] = '\0';
     call->attempts = 0;
     call->arrived_max = 0;
-    call->maybe = false;
+    call->maybe_applied = false;
 }
 
 bool call_is_write(const struct call *call)

@@ -10,7 +10,7 @@
 #include "raft_fsm/base/status.h"
 #include "rpc/client/ordered_set.h"
 
-#define CALL_WORDS_SIZE 384u
+#define CALL_ERROR_SIZE 384u
 
 enum call_state {
     CALL_NEW,
@@ -43,19 +43,19 @@ struct call {
     enum kth_status status;
     struct slice body;    /* Body of a successful result. Owned by the call. */
     uint64_t answered_by; /* Id of the responding node's cluster, or 0 if it has none. */
-    char words[CALL_WORDS_SIZE];
+    char message[CALL_ERROR_SIZE];
 
     /* Private to the engine. */
     enum call_state state;
     uint16_t type;
-    bool maybe; /* An earlier attempt may have taken effect. */
+    bool maybe_applied; /* An earlier attempt may have taken effect. */
     uint32_t attempts;
     uint8_t *answer;
     size_t arrived_max;                  /* Size of the longest partial response so far. */
     uint64_t number;                     /* Submission order. */
     uint64_t request_id;                 /* Valid in CALL_SENT. */
     struct ordered_set_node by_deadline; /* Used while the call is open. */
-    struct ordered_set_node in_line;     /* Used in CALL_QUEUED and CALL_PAUSED. */
+    struct ordered_set_node queue_node;  /* Used in CALL_QUEUED and CALL_PAUSED. */
     struct call *next;                   /* Links finished calls in a struct call_list. */
     struct call *previous;
 };

@@ -12,7 +12,7 @@
 
 #define REDIRECTS_MAX 3u   /* After this many redirects, stay with the node and let it forward. */
 #define OVERLOADS_MAX 2u   /* Overload errors per call before trying another node. */
-#define LEAVE_MS      250u /* How long a draining connection waits for outstanding responses. */
+#define DRAIN_MS      250u /* How long a draining connection waits for outstanding responses. */
 #define LATE_MS       900u /* Switch away from a node that has answered no call for this long. */
 
 /* ---- Finishing calls ---- */
@@ -28,13 +28,13 @@ void calls_finish(struct calls *calls, struct call *call, enum kth_status status
 
 /* Fails a rejected call. The status becomes KTH_ERR_UNKNOWN if an earlier attempt may have taken
  * effect, unless every node would have rejected the call in the same way. */
-static void finish_refused(struct calls *calls, struct call *call, enum kth_status status,
-                           struct slice text)
+static void finish_rejected(struct calls *calls, struct call *call, enum kth_status status,
+                            struct slice text)
 {
-    safe_text_set(call->words, sizeof call->words, text, kth_status_text(status));
+    safe_text_set(call->message, sizeof call->message, text, kth_status_text(status));
     bool same_at_each_node = status == KTH_ERR_INVALID || status == KTH_ERR_FORMAT ||
                              status == KTH_ERR_TOO_LARGE || status == KTH_ERR_VERSION;
-    if (call->maybe && call_is_write(call) && !same_at_each_node) status = KTH_ERR_UNKNOWN;
+    if (call->maybe_applied && call_is_write(call) && !same_at_each_node) status = KTH_ERR_UNKNOWN;
     calls_finish(calls, call, status);
 }
 
@@ -42,69 +42,71 @@ static void finish_refused(struct calls *calls, struct call *call, enum kth_stat
 
 /* Records the node error "HOST:PORT" + @verb + @why, using @otherwise if @why is empty. Keeps the
  * existing error if it came from another node and is more informative. */
-static void set_trouble(struct calls *calls, enum trouble tells, const char *verb, struct slice why,
-                        const char *otherwise)
+static void set_node_error(struct calls *calls, enum node_error_rank rank, const char *verb,
+                           struct slice why, const char *otherwise)
 {
     char node[ENDPOINT_TEXT_SIZE];
-    bool elsewhere = calls->trouble[0] != '\0' && calls->trouble_node != calls->node;
-    if (elsewhere && (uint8_t)tells < calls->trouble_tells) return;
-    calls->trouble_node = calls->node;
-    calls->trouble_tells = (uint8_t)tells;
+    bool elsewhere = calls->node_error[0] != '\0' && calls->node_error_source != calls->node;
+    if (elsewhere && (uint8_t)rank < calls->node_error_rank) return;
+    calls->node_error_source = calls->node;
+    calls->node_error_rank = (uint8_t)rank;
     endpoint_show(&calls->endpoints.nodes[calls->node], node);
-    int size = snprintf(calls->trouble, sizeof calls->trouble, "%s%.32s", node, verb);
+    int size = snprintf(calls->node_error, sizeof calls->node_error, "%s%.32s", node, verb);
     KTH_ASSERT(size > 0);
-    KTH_ASSERT((size_t)size < sizeof calls->trouble);
-    safe_text_set(calls->trouble + size, sizeof calls->trouble - (size_t)size, why, otherwise);
+    KTH_ASSERT((size_t)size < sizeof calls->node_error);
+    safe_text_set(calls->node_error + size, sizeof calls->node_error - (size_t)size, why,
+                  otherwise);
 }
 
-void calls_hang_up(struct calls *calls, uint64_t now_ms, bool failed)
+void calls_disconnect(struct calls *calls, uint64_t now_ms, bool failed)
 {
     dial_close(&calls->dial);
     open_calls_return_all(&calls->open);
-    calls->leaving = false;
+    calls->draining = false;
     calls->ping_at_ms = 0;
-    calls->owes_since_ms = 0;
+    calls->unanswered_since_ms = 0;
     calls->resume_at_ms = now_ms;
     if (failed) {
-        calls->dial.is_node = false;
+        calls->dial.skip_ping = false;
         endpoints_failed(&calls->endpoints, calls->node, now_ms);
         calls->resume_at_ms = now_ms + endpoints_pause_ms(&calls->endpoints);
     }
 }
 
-void calls_lose(struct calls *calls, uint64_t now_ms, const char *why)
+void calls_connection_lost(struct calls *calls, uint64_t now_ms, const char *why)
 {
     /* Nodes may close idle connections, so that is not a failure. */
     bool idle = calls->dial.state == DIAL_OPEN && calls->open.sent.count == 0;
-    enum trouble tells = calls->dial.misfit ? TROUBLE_SETTINGS : TROUBLE_AWAY;
-    if (!idle) set_trouble(calls, tells, ": ", slice_text(why), "lost");
-    calls_hang_up(calls, now_ms, !idle);
+    enum node_error_rank rank =
+        calls->dial.misconfigured ? NODE_ERROR_SETTINGS : NODE_ERROR_UNREACHABLE;
+    if (!idle) set_node_error(calls, rank, ": ", slice_text(why), "lost");
+    calls_disconnect(calls, now_ms, !idle);
 }
 
-/* Starts draining the connection. It closes after the last response or after LEAVE_MS. */
-static void leave(struct calls *calls, uint64_t now_ms)
+/* Starts draining the connection. It closes after the last response or after DRAIN_MS. */
+static void start_draining(struct calls *calls, uint64_t now_ms)
 {
-    if (calls->leaving) return;
-    calls->leaving = true;
-    calls->leave_at_ms = now_ms + LEAVE_MS;
+    if (calls->draining) return;
+    calls->draining = true;
+    calls->drain_until_ms = now_ms + DRAIN_MS;
 }
 
-void calls_note_late(struct calls *calls, uint64_t now_ms)
+void calls_record_timeout(struct calls *calls, uint64_t now_ms)
 {
-    if (calls->owes_since_ms == 0 || now_ms - calls->owes_since_ms < LATE_MS) return;
-    if (calls->leaving || calls->endpoints.count == 1) return;
-    set_trouble(calls, TROUBLE_NODE, ": ", slice_of(NULL, 0),
-                "the node is not responding to requests");
+    if (calls->unanswered_since_ms == 0 || now_ms - calls->unanswered_since_ms < LATE_MS) return;
+    if (calls->draining || calls->endpoints.count == 1) return;
+    set_node_error(calls, NODE_ERROR_REPORTED, ": ", slice_of(NULL, 0),
+                   "the node is not responding to requests");
     endpoints_failed(&calls->endpoints, calls->node, now_ms);
-    leave(calls, now_ms);
+    start_draining(calls, now_ms);
 }
 
 bool calls_try_another(struct calls *calls, uint64_t now_ms)
 {
     if (calls->endpoints.count == 1) return false;
-    if (calls->dial.state != DIAL_OPEN || calls->leaving) return true;
+    if (calls->dial.state != DIAL_OPEN || calls->draining) return true;
     endpoints_failed(&calls->endpoints, calls->node, now_ms);
-    leave(calls, now_ms);
+    start_draining(calls, now_ms);
     return true;
 }
 
@@ -122,13 +124,14 @@ bool calls_check_cluster(struct calls *calls, struct call *call, uint64_t now_ms
                        "the node belongs to cluster %016" PRIx64 ", not to cluster %016" PRIx64,
                        calls->cluster_id, wanted);
     }
-    set_trouble(calls, wanted != 0 ? TROUBLE_AWAY : TROUBLE_NODE, ": ", slice_text(why), "");
+    set_node_error(calls, wanted != 0 ? NODE_ERROR_UNREACHABLE : NODE_ERROR_REPORTED, ": ",
+                   slice_text(why), "");
     if (wanted != 0 && endpoints_are_foreign(&calls->endpoints, wanted)) {
-        finish_refused(calls, call, KTH_ERR_CONFLICT, slice_text(calls->trouble));
+        finish_rejected(calls, call, KTH_ERR_CONFLICT, slice_text(calls->node_error));
     }
     endpoints_failed(&calls->endpoints, calls->node, now_ms);
-    leave(calls, now_ms);
-    if (calls->open.sent.count == 0) calls->leave_at_ms = now_ms;
+    start_draining(calls, now_ms);
+    if (calls->open.sent.count == 0) calls->drain_until_ms = now_ms;
     return false;
 }
 
@@ -139,7 +142,7 @@ static void on_welcome(struct calls *calls, const struct wire_welcome *welcome, 
     bool elsewhere = welcome->leader_id != 0 && welcome->leader_id != welcome->node_id;
     dial_welcomed(&calls->dial);
     calls->cluster_id = calls->endpoints.nodes[calls->node].cluster_id = welcome->cluster_id;
-    calls->refusals = calls->ignored = 0;
+    calls->rejections = calls->handshake_timeouts = 0;
     calls->sent_max = welcome->in_flight_max;
     if (calls->sent_max > calls->sent_limit) calls->sent_max = calls->sent_limit;
     if (calls->sent_max == 0) calls->sent_max = 1;
@@ -147,7 +150,7 @@ static void on_welcome(struct calls *calls, const struct wire_welcome *welcome, 
     if (elsewhere && calls->redirects < REDIRECTS_MAX && calls->open.leader_count > 0 &&
         endpoints_hint(&calls->endpoints, welcome->leader_address, now_ms)) {
         calls->redirects++;
-        calls_hang_up(calls, now_ms, false);
+        calls_disconnect(calls, now_ms, false);
     }
 }
 
@@ -156,7 +159,7 @@ static void finish_all(struct calls *calls, enum kth_status status)
 {
     struct call *call = open_calls_next(&calls->open, SIZE_MAX, UINT64_MAX);
     while (call != NULL) {
-        finish_refused(calls, call, status, slice_text(calls->trouble));
+        finish_rejected(calls, call, status, slice_text(calls->node_error));
         call = open_calls_next(&calls->open, SIZE_MAX, UINT64_MAX);
     }
 }
@@ -168,12 +171,12 @@ static void finish_all(struct calls *calls, enum kth_status status)
 static void give_up_if_hopeless(struct calls *calls, enum kth_status status)
 {
     if (status != KTH_ERR_VERSION && status != KTH_ERR_REFUSED) {
-        calls->refusals = 0;
+        calls->rejections = 0;
         return;
     }
-    calls->refusals++;
-    if (status == KTH_ERR_VERSION && calls->refusals < calls->endpoints.count) return;
-    calls->refusals = 0;
+    calls->rejections++;
+    if (status == KTH_ERR_VERSION && calls->rejections < calls->endpoints.count) return;
+    calls->rejections = 0;
     finish_all(calls, status);
 }
 
@@ -181,12 +184,12 @@ static void give_up_if_hopeless(struct calls *calls, enum kth_status status)
 static void on_connection_error(struct calls *calls, const struct wire_error *error,
                                 uint64_t now_ms)
 {
-    bool greeting = calls->dial.state == DIAL_GREETING;
+    bool greeting = calls->dial.state == DIAL_HANDSHAKE;
     bool never = error->status == KTH_ERR_VERSION || error->status == KTH_ERR_REFUSED;
     if (!never) (void)endpoints_hint(&calls->endpoints, error->leader_address, now_ms);
-    set_trouble(calls, never ? TROUBLE_SETTINGS : TROUBLE_NODE,
-                " rejected the connection: ", error->text, kth_status_text(error->status));
-    calls_hang_up(calls, now_ms, true);
+    set_node_error(calls, never ? NODE_ERROR_SETTINGS : NODE_ERROR_REPORTED,
+                   " rejected the connection: ", error->text, kth_status_text(error->status));
+    calls_disconnect(calls, now_ms, true);
     if (greeting) give_up_if_hopeless(calls, error->status);
 }
 
@@ -194,20 +197,20 @@ static void on_goodbye(struct calls *calls, const struct wire_error *error, uint
 {
     /* An idle timeout is not a node failure. */
     if (error->status != KTH_ERR_TIMEOUT) {
-        set_trouble(calls, TROUBLE_AWAY, " is closing the connection: ", error->text,
-                    kth_status_text(error->status));
+        set_node_error(calls, NODE_ERROR_UNREACHABLE, " is closing the connection: ", error->text,
+                       kth_status_text(error->status));
         endpoints_failed(&calls->endpoints, calls->node, now_ms);
         (void)endpoints_hint(&calls->endpoints, error->leader_address, now_ms);
     }
-    leave(calls, now_ms);
+    start_draining(calls, now_ms);
 }
 
 /* Returns true if a retried delete found nothing to delete. The earlier attempt, whose response was
  * lost, is then assumed to have succeeded. */
-static bool is_done_before(const struct call *call, enum kth_status status)
+static bool is_already_deleted(const struct call *call, enum kth_status status)
 {
     bool deletes = command_info(call->type)->kind == COMMAND_KIND_DELETES;
-    return call->maybe && deletes && status == KTH_ERR_NOT_FOUND;
+    return call->maybe_applied && deletes && status == KTH_ERR_NOT_FOUND;
 }
 
 /* Finishes @call with @result. Returns false if the result does not match the command. */
@@ -217,9 +220,10 @@ static bool on_result(struct calls *calls, struct call *call, struct slice resul
     if (result_decode(result, &header) != KTH_OK || header.type != call->type) return false;
     call->answered_by = calls->cluster_id;
     if (calls->pins && calls->pinned_id == 0) calls->pinned_id = calls->cluster_id;
-    if (is_done_before(call, header.status)) header.status = KTH_OK;
+    if (is_already_deleted(call, header.status)) header.status = KTH_OK;
     if (header.status != KTH_OK) {
-        safe_text_set(call->words, sizeof call->words, header.text, kth_status_text(header.status));
+        safe_text_set(call->message, sizeof call->message, header.text,
+                      kth_status_text(header.status));
         calls_finish(calls, call, header.status);
         return true;
     }
@@ -227,21 +231,22 @@ static bool on_result(struct calls *calls, struct call *call, struct slice resul
         call->answer = malloc(header.body.size);
         if (call->answer == NULL) {
             /* The command took effect, and a retry will return the same result. */
-            (void)snprintf(call->words, sizeof call->words, "not enough memory for the response");
+            (void)snprintf(call->message, sizeof call->message,
+                           "not enough memory for the response");
             calls_finish(calls, call, call_is_write(call) ? KTH_ERR_UNKNOWN : KTH_ERR_NOMEM);
             return true;
         }
         memcpy(call->answer, header.body.data, header.body.size);
     }
     call->body = slice_of(call->answer, header.body.size);
-    call->words[0] = '\0';
+    call->message[0] = '\0';
     calls_finish(calls, call, KTH_OK);
     return true;
 }
 
 /* Returns true if the only permitted node is permanently unavailable. A node that merely has no
  * leader sends the default text for the status, so any other text means a permanent error. */
-static bool is_for_good(const struct calls *calls, const struct wire_error *error)
+static bool is_permanent_error(const struct calls *calls, const struct wire_error *error)
 {
     return calls->endpoints.alone && error->status == KTH_ERR_UNAVAILABLE &&
            !slice_equal(error->text, slice_text(kth_status_text(error->status)));
@@ -251,8 +256,8 @@ static bool is_for_good(const struct calls *calls, const struct wire_error *erro
 static void on_call_error(struct calls *calls, struct call *call, const struct wire_error *error,
                           uint64_t now_ms)
 {
-    bool move = false;  /* Try another node. */
-    bool maybe = false; /* The call may have taken effect. */
+    bool move = false;          /* Try another node. */
+    bool maybe_applied = false; /* The call may have taken effect. */
     bool pause = true;
     switch (error->status) {
     case KTH_ERR_NOT_LEADER:
@@ -276,11 +281,11 @@ static void on_call_error(struct calls *calls, struct call *call, const struct w
     case KTH_ERR_IO:
     case KTH_ERR_CLOSED:
         move = true;
-        maybe = true;
+        maybe_applied = true;
         break;
-    case KTH_ERR_TIMEOUT: calls_note_late(calls, now_ms); break;
+    case KTH_ERR_TIMEOUT: calls_record_timeout(calls, now_ms); break;
     case KTH_ERR_UNKNOWN:
-        maybe = true;
+        maybe_applied = true;
         move = error->leader_id == 0 && calls->endpoints.count > 1; /* The node is partitioned. */
         break;
     case KTH_OK:
@@ -310,25 +315,26 @@ static void on_call_error(struct calls *calls, struct call *call, const struct w
     case KTH_ERR_SESSIONS:
     case KTH_ERR_LEASES:
     case KTH_ERR_MEMORY:
-    case KTH_ERR_DUPLICATE: finish_refused(calls, call, error->status, error->text); return;
+    case KTH_ERR_DUPLICATE: finish_rejected(calls, call, error->status, error->text); return;
     }
-    set_trouble(calls, TROUBLE_NODE, " responded: ", error->text, kth_status_text(error->status));
+    set_node_error(calls, NODE_ERROR_REPORTED, " responded: ", error->text,
+                   kth_status_text(error->status));
     call->attempts++;
-    if (maybe) call->maybe = true;
+    if (maybe_applied) call->maybe_applied = true;
     uint32_t pause_ms = pause ? endpoints_backoff_ms(&calls->endpoints, call->attempts) : 0;
     open_calls_return(&calls->open, call, now_ms + pause_ms);
-    if (move && !calls->leaving) {
+    if (move && !calls->draining) {
         endpoints_failed(&calls->endpoints, calls->node, now_ms);
-        leave(calls, now_ms);
+        start_draining(calls, now_ms);
     }
 }
 
 /* Marks the node as healthy after a result. */
-static void note_answer(struct calls *calls)
+static void record_success(struct calls *calls)
 {
     endpoints_succeeded(&calls->endpoints, calls->node);
     calls->redirects = 0;
-    calls->trouble[0] = '\0';
+    calls->node_error[0] = '\0';
 }
 
 /* Returns true if @event is a response. A timeout error does not count. */
@@ -341,10 +347,10 @@ static bool is_answer(const struct protocol_event *event)
 /* Handles input that is malformed or did not come from a Kathikon node. */
 static void on_broken(struct calls *calls, const struct protocol_event *event, uint64_t now_ms)
 {
-    bool greeting = calls->dial.state == DIAL_GREETING;
-    set_trouble(calls, greeting ? TROUBLE_SETTINGS : TROUBLE_NODE, ": ", slice_text(event->why),
-                "lost");
-    calls_hang_up(calls, now_ms, true);
+    bool greeting = calls->dial.state == DIAL_HANDSHAKE;
+    set_node_error(calls, greeting ? NODE_ERROR_SETTINGS : NODE_ERROR_REPORTED, ": ",
+                   slice_text(event->why), "lost");
+    calls_disconnect(calls, now_ms, true);
     if (greeting) give_up_if_hopeless(calls, event->status);
     if (event->status == KTH_ERR_MISUSE) endpoints_note_http(&calls->endpoints, calls->node);
     if (endpoints_are_http(&calls->endpoints)) finish_all(calls, KTH_ERR_TIMEOUT);
@@ -354,7 +360,7 @@ static void handle_event(struct calls *calls, const struct protocol_event *event
 {
     struct call *call = NULL;
     /* Restart the timer for the remaining calls in flight. */
-    if (is_answer(event)) calls->owes_since_ms = calls->open.sent.count > 1 ? now_ms : 0;
+    if (is_answer(event)) calls->unanswered_since_ms = calls->open.sent.count > 1 ? now_ms : 0;
     switch (event->type) {
     case PROTOCOL_WELCOME: on_welcome(calls, &event->welcome, now_ms); break;
     case PROTOCOL_GOODBYE: on_goodbye(calls, &event->error, now_ms); break;
@@ -363,15 +369,15 @@ static void handle_event(struct calls *calls, const struct protocol_event *event
         /* An unknown request id belongs to a call that has already finished. */
         call = open_calls_find(&calls->open, event->request_id);
         if (call == NULL) break;
-        if (!calls->leaving) note_answer(calls);
+        if (!calls->draining) record_success(calls);
         if (!on_result(calls, call, event->result)) {
-            calls_lose(calls, now_ms, "the node sent a malformed response");
+            calls_connection_lost(calls, now_ms, "the node sent a malformed response");
         }
         break;
     case PROTOCOL_ERROR:
         if (calls->dial.protocol.held && event->error.status == KTH_ERR_FORMAT) {
-            calls_hang_up(calls, now_ms, false);
-            calls->dial.is_node = true;
+            calls_disconnect(calls, now_ms, false);
+            calls->dial.skip_ping = true;
             break;
         }
         if (event->request_id == 0) {
@@ -380,8 +386,8 @@ static void handle_event(struct calls *calls, const struct protocol_event *event
         }
         call = open_calls_find(&calls->open, event->request_id);
         if (call == NULL) break;
-        if (is_for_good(calls, &event->error)) {
-            finish_refused(calls, call, event->error.status, event->error.text);
+        if (is_permanent_error(calls, &event->error)) {
+            finish_rejected(calls, call, event->error.status, event->error.text);
         } else {
             on_call_error(calls, call, &event->error, now_ms);
         }
@@ -393,7 +399,7 @@ static void handle_event(struct calls *calls, const struct protocol_event *event
 void calls_handle_events(struct calls *calls, uint64_t now_ms)
 {
     struct protocol_event event;
-    while (calls->dial.state >= DIAL_GREETING && protocol_next(&calls->dial.protocol, &event)) {
+    while (calls->dial.state >= DIAL_HANDSHAKE && protocol_next(&calls->dial.protocol, &event)) {
         handle_event(calls, &event, now_ms);
     }
 }

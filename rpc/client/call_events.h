@@ -10,14 +10,14 @@ void calls_finish(struct calls *calls, struct call *call, enum kth_status status
 
 /* Closes the connection and requeues the calls in flight. If @failed, the node moves to the end of
  * the rotation, and the next connection may be delayed by a backoff. */
-void calls_hang_up(struct calls *calls, uint64_t now_ms, bool failed);
+void calls_disconnect(struct calls *calls, uint64_t now_ms, bool failed);
 
 /* Handles a lost connection. Losing an idle connection does not count as a node failure. */
-void calls_lose(struct calls *calls, uint64_t now_ms, const char *why);
+void calls_connection_lost(struct calls *calls, uint64_t now_ms, const char *why);
 
 /* Records that a call timed out. If the node has answered no call for a while, switches to another
  * node. Pings cannot detect this case, because a partitioned node still answers them. */
-void calls_note_late(struct calls *calls, uint64_t now_ms);
+void calls_record_timeout(struct calls *calls, uint64_t now_ms);
 
 /* Switches to another node. Returns false if only one node is listed. */
 bool calls_try_another(struct calls *calls, uint64_t now_ms);

@@ -6,12 +6,12 @@
 #include "rpc/client/call_events.h"
 #include "rpc/client/os.h"
 
-#define QUIET_MS        2000u /* Ping a node that is silent for this long with calls in flight. */
-#define PONG_MS         2000u /* Disconnect if the ping gets no reply within this time. */
-#define DOUBLED_MAX     3u    /* Maximum doublings of the handshake timeout. */
-#define PATIENCE_MS_MIN 100u  /* Lower bound of the connect timeout. */
-#define STEPS_MAX       256   /* Iterations per calls_step(), to bound a flood of responses. */
-#define PENDING_MAX     (4u * 1024 * 1024) /* Stop adding requests above this many unsent bytes. */
+#define QUIET_MS       2000u /* Ping a node that is silent for this long with calls in flight. */
+#define PONG_MS        2000u /* Disconnect if the ping gets no reply within this time. */
+#define DOUBLED_MAX    3u    /* Maximum doublings of the handshake timeout. */
+#define CONNECT_MS_MIN 100u  /* Lower bound of the connect timeout. */
+#define STEPS_MAX      256   /* Iterations per calls_step(), to bound a flood of responses. */
+#define PENDING_MAX    (4u * 1024 * 1024) /* Stop adding requests above this many unsent bytes. */
 
 /* ---- Deadlines ---- */
 
@@ -26,16 +26,16 @@ static bool expire_one(struct calls *calls, uint64_t end_ms, uint64_t now_ms)
     struct call *call = open_calls_overdue(&calls->open, end_ms);
     if (call == NULL) return false;
     bool sent = call->state == CALL_SENT;
-    bool unknown = call_is_write(call) && (sent || call->maybe);
-    const char *trouble = calls->trouble[0] != '\0' ? calls->trouble : NULL;
+    bool unknown = call_is_write(call) && (sent || call->maybe_applied);
+    const char *node_error = calls->node_error[0] != '\0' ? calls->node_error : NULL;
     if (sent) {
         protocol_forget(&calls->dial.protocol, call->request_id);
-        calls_note_late(calls, now_ms);
+        calls_record_timeout(calls, now_ms);
     }
-    (void)snprintf(call->words, sizeof call->words, "%s%s%s",
-                   sent ? "the node did not respond in time"
-                        : "no node accepted the request in time",
-                   trouble != NULL ? "; last error: " : "", trouble != NULL ? trouble : "");
+    (void)snprintf(
+        call->message, sizeof call->message, "%s%s%s",
+        sent ? "the node did not respond in time" : "no node accepted the request in time",
+        node_error != NULL ? "; last error: " : "", node_error != NULL ? node_error : "");
     calls_finish(calls, call, unknown ? KTH_ERR_UNKNOWN : KTH_ERR_TIMEOUT);
     return true;
 }
@@ -50,7 +50,7 @@ void calls_give_up(struct calls *calls)
 /* Extends the deadline of a call with stall_ms while its response arrives. Bytes that an earlier
  * attempt also received do not count, so a connection that keeps breaking cannot keep the call open
  * forever. */
-static void note_partial(struct calls *calls, uint64_t now_ms)
+static void extend_stall_deadline(struct calls *calls, uint64_t now_ms)
 {
     uint64_t request_id = 0;
     if (calls->dial.state != DIAL_OPEN) return;
@@ -65,8 +65,8 @@ static void note_partial(struct calls *calls, uint64_t now_ms)
 
 static void fail_memory(struct calls *calls, struct call *call)
 {
-    (void)snprintf(call->words, sizeof call->words, "not enough memory for the request");
-    calls_finish(calls, call, call->maybe ? KTH_ERR_UNKNOWN : KTH_ERR_NOMEM);
+    (void)snprintf(call->message, sizeof call->message, "not enough memory for the request");
+    calls_finish(calls, call, call->maybe_applied ? KTH_ERR_UNKNOWN : KTH_ERR_NOMEM);
 }
 
 /* Writes @call to the output buffer. Returns false if nothing more can be sent for now. */
@@ -87,8 +87,8 @@ static bool send_call(struct calls *calls, struct call *call, uint64_t now_ms)
         .deadline_ms = left < UINT32_MAX ? (uint32_t)left : UINT32_MAX,
         .payload = buffer_slice(&call->command),
     };
-    if (call->from != NULL && (calls->names_each || command_is_audited(call->type))) {
-        protocol_speak_for(&calls->dial.protocol, call->from);
+    if (call->from != NULL && (calls->always_send_from || command_is_audited(call->type))) {
+        protocol_on_behalf_of(&calls->dial.protocol, call->from);
     }
     if (!protocol_request(&calls->dial.protocol, &frame)) {
         open_calls_return(&calls->open, call, 0);
@@ -96,10 +96,10 @@ static bool send_call(struct calls *calls, struct call *call, uint64_t now_ms)
         fail_memory(calls, call);
         return true;
     }
-    if (calls->owes_since_ms == 0) calls->owes_since_ms = now_ms;
+    if (calls->unanswered_since_ms == 0) calls->unanswered_since_ms = now_ms;
     /* Measure silence from this request, not from the last bytes received. */
     if (first) {
-        calls->dial.heard_at_ms = now_ms;
+        calls->dial.received_at_ms = now_ms;
         calls->ping_at_ms = 0;
     }
     return true;
@@ -107,7 +107,7 @@ static bool send_call(struct calls *calls, struct call *call, uint64_t now_ms)
 
 static void send_calls(struct calls *calls, uint64_t now_ms)
 {
-    if (calls->dial.state != DIAL_OPEN || calls->leaving) return;
+    if (calls->dial.state != DIAL_OPEN || calls->draining) return;
     for (;;) {
         struct call *call = open_calls_next(&calls->open, calls->sent_max, now_ms);
         if (call == NULL || !calls_check_cluster(calls, call, now_ms)) break;
@@ -117,30 +117,30 @@ static void send_calls(struct calls *calls, uint64_t now_ms)
 }
 
 /* Pings a node that is silent with calls in flight, and disconnects if the ping goes unanswered. */
-static void watch(struct calls *calls, uint64_t now_ms)
+static void check_liveness(struct calls *calls, uint64_t now_ms)
 {
     if (calls->dial.state != DIAL_OPEN || calls->open.sent.count == 0) return;
-    uint64_t heard_at_ms = calls->dial.heard_at_ms;
-    if (calls->ping_at_ms != 0 && heard_at_ms >= calls->ping_at_ms) calls->ping_at_ms = 0;
+    uint64_t received_at_ms = calls->dial.received_at_ms;
+    if (calls->ping_at_ms != 0 && received_at_ms >= calls->ping_at_ms) calls->ping_at_ms = 0;
     if (calls->ping_at_ms != 0) {
         if (now_ms >= calls->ping_at_ms + PONG_MS) {
-            calls_lose(calls, now_ms, "the node did not respond to a ping");
+            calls_connection_lost(calls, now_ms, "the node did not respond to a ping");
         }
-    } else if (now_ms >= heard_at_ms + QUIET_MS) {
+    } else if (now_ms >= received_at_ms + QUIET_MS) {
         protocol_ping(&calls->dial.protocol);
         calls->ping_at_ms = now_ms;
-        if (!dial_flush(&calls->dial)) calls_lose(calls, now_ms, calls->dial.why);
+        if (!dial_flush(&calls->dial)) calls_connection_lost(calls, now_ms, calls->dial.why);
     }
 }
 
 /* Returns the connect timeout for the next node. With several nodes, it is at most half the time
  * until the latest deadline, so that one unresponsive node cannot use up all of that time. */
-static uint32_t patience_ms(const struct calls *calls, uint64_t now_ms)
+static uint32_t connect_timeout_for_next(const struct calls *calls, uint64_t now_ms)
 {
     uint64_t most_ms = calls->connect_timeout_ms;
     if (calls->endpoints.count == 1) return calls->connect_timeout_ms;
     uint64_t share_ms = open_calls_left_ms(&calls->open, now_ms, 2 * most_ms) / 2;
-    if (share_ms < PATIENCE_MS_MIN) share_ms = PATIENCE_MS_MIN;
+    if (share_ms < CONNECT_MS_MIN) share_ms = CONNECT_MS_MIN;
     return (uint32_t)(share_ms < most_ms ? share_ms : most_ms);
 }
 
@@ -148,14 +148,15 @@ static uint32_t patience_ms(const struct calls *calls, uint64_t now_ms)
 static bool connect_next(struct calls *calls, uint64_t now_ms)
 {
     /* If an older node rejected the initial ping, reconnect to the same node without it. */
-    if (!calls->dial.is_node) calls->node = endpoints_take(&calls->endpoints);
+    if (!calls->dial.skip_ping) calls->node = endpoints_take(&calls->endpoints);
     const struct endpoint *endpoint = &calls->endpoints.nodes[calls->node];
     /* When thousands of clients connect at once, as after a failover, handshakes are slow.
      * Reconnecting would add to the load, so the timeout doubles instead. */
-    uint32_t doubled = calls->ignored < DOUBLED_MAX ? calls->ignored : DOUBLED_MAX;
-    uint32_t timeout_ms = patience_ms(calls, now_ms);
+    uint32_t doubled =
+        calls->handshake_timeouts < DOUBLED_MAX ? calls->handshake_timeouts : DOUBLED_MAX;
+    uint32_t timeout_ms = connect_timeout_for_next(calls, now_ms);
     if (!dial_start(&calls->dial, endpoint, now_ms, timeout_ms, timeout_ms << doubled)) {
-        calls_lose(calls, now_ms, calls->dial.why);
+        calls_connection_lost(calls, now_ms, calls->dial.why);
         return false;
     }
     return true;
@@ -212,7 +213,7 @@ void calls_withdraw(struct calls *calls, struct call *call)
     open_calls_remove(&calls->open, call);
 }
 
-static void tell_over(struct calls *calls)
+static void run_done_callbacks(struct calls *calls)
 {
     while (calls->over.first != NULL) {
         struct call *call = calls->over.first;
@@ -222,24 +223,25 @@ static void tell_over(struct calls *calls)
     }
 }
 
-static void hear(struct calls *calls, uint64_t now_ms)
+static void receive(struct calls *calls, uint64_t now_ms)
 {
     struct dial *dial = &calls->dial;
     if (dial->state == DIAL_CLOSED) return;
     if (dial_step(dial, now_ms, calls->name)) {
         calls_handle_events(calls, now_ms);
-        note_partial(calls, now_ms);
+        extend_stall_deadline(calls, now_ms);
         return;
     }
-    if (dial->ignored && calls->ignored < DOUBLED_MAX) calls->ignored++;
-    calls_lose(calls, now_ms, dial->why);
+    if (dial->handshake_timed_out && calls->handshake_timeouts < DOUBLED_MAX)
+        calls->handshake_timeouts++;
+    calls_connection_lost(calls, now_ms, dial->why);
 }
 
-static void turn(struct calls *calls, uint64_t now_ms)
+static void step_once(struct calls *calls, uint64_t now_ms)
 {
     struct dial *dial = &calls->dial;
     /* Read before checking deadlines, because this process may have been the slow one. */
-    hear(calls, now_ms);
+    receive(calls, now_ms);
     while (expire_one(calls, now_ms, now_ms)) {
     }
     if (dial->state == DIAL_CLOSED) {
@@ -248,17 +250,17 @@ static void turn(struct calls *calls, uint64_t now_ms)
         }
         return;
     }
-    if (calls->leaving && (calls->open.sent.count == 0 || now_ms >= calls->leave_at_ms)) {
-        calls_hang_up(calls, now_ms, false);
+    if (calls->draining && (calls->open.sent.count == 0 || now_ms >= calls->drain_until_ms)) {
+        calls_disconnect(calls, now_ms, false);
         calls->resume_at_ms = now_ms + endpoints_pause_ms(&calls->endpoints);
         return;
     }
     send_calls(calls, now_ms);
     if (dial->state == DIAL_OPEN && !dial_flush(dial)) {
-        calls_lose(calls, now_ms, dial->why);
+        calls_connection_lost(calls, now_ms, dial->why);
         return;
     }
-    watch(calls, now_ms);
+    check_liveness(calls, now_ms);
 }
 
 void calls_step(struct calls *calls)
@@ -268,19 +270,19 @@ void calls_step(struct calls *calls)
         enum dial_state before = calls->dial.state;
         uint32_t node_before = calls->node;
         uint64_t now_ms = os_now_ms();
-        turn(calls, now_ms);
+        step_once(calls, now_ms);
         bool again = calls->dial.more || calls->dial.state != before || calls->node != node_before;
         if (calls->dial.state == DIAL_CLOSED) {
             again = open_calls_count(&calls->open) > 0 && now_ms >= calls->resume_at_ms;
         }
         if (!again) break;
     }
-    tell_over(calls);
+    run_done_callbacks(calls);
 }
 
 void calls_push(struct calls *calls)
 {
-    if (calls->dial.state != DIAL_OPEN || calls->leaving) return;
+    if (calls->dial.state != DIAL_OPEN || calls->draining) return;
     send_calls(calls, os_now_ms());
     calls->fresh = false;
     /* The polling thread will notice a failed connection. */
@@ -296,7 +298,7 @@ int calls_wait_fd(const struct calls *calls, short *events_out)
 /* Returns when the next paused call can be sent, or UINT64_MAX if sending is blocked. */
 static uint64_t pause_over_ms(const struct calls *calls)
 {
-    if (calls->dial.state != DIAL_OPEN || calls->leaving) return UINT64_MAX;
+    if (calls->dial.state != DIAL_OPEN || calls->draining) return UINT64_MAX;
     if (calls->open.sent.count >= calls->sent_max) return UINT64_MAX;
     return open_calls_pause_ms(&calls->open);
 }
@@ -310,14 +312,14 @@ uint64_t calls_due_ms(const struct calls *calls)
     case DIAL_CLOSED:
         if (open_calls_count(&calls->open) > 0) due = earlier(due, calls->resume_at_ms);
         break;
-    case DIAL_LOOKING: due = earlier(due, dial->deadline_ms); break;
+    case DIAL_RESOLVING: due = earlier(due, dial->deadline_ms); break;
     case DIAL_CONNECTING: due = earlier(due, dial->address_deadline_ms); break;
-    case DIAL_GREETING: due = earlier(due, dial->deadline_ms); break;
+    case DIAL_HANDSHAKE: due = earlier(due, dial->deadline_ms); break;
     case DIAL_OPEN:
-        if (calls->leaving) due = earlier(due, calls->leave_at_ms);
+        if (calls->draining) due = earlier(due, calls->drain_until_ms);
         if (calls->open.sent.count > 0) {
             due = earlier(due, calls->ping_at_ms != 0 ? calls->ping_at_ms + PONG_MS
-                                                      : dial->heard_at_ms + QUIET_MS);
+                                                      : dial->received_at_ms + QUIET_MS);
         }
         break;
     }

@@ -19,12 +19,12 @@
 #include "rpc/client/endpoints.h"
 #include "rpc/client/open_calls.h"
 
-#define CALLS_SENT_MAX    256u /* Maximum calls in flight. Further calls are queued. */
-#define CALL_TROUBLE_SIZE 320u /* Small enough to fit in a call's error message. */
+#define CALLS_SENT_MAX       256u /* Maximum calls in flight. Further calls are queued. */
+#define CALL_NODE_ERROR_SIZE 320u /* Small enough to fit in a call's error message. */
 
 /* How informative a node's error is, from least to most. When several nodes fail, timeout messages
  * quote the most informative error, until the same node produces a newer one. */
-enum trouble { TROUBLE_AWAY, TROUBLE_NODE, TROUBLE_SETTINGS };
+enum node_error_rank { NODE_ERROR_UNREACHABLE, NODE_ERROR_REPORTED, NODE_ERROR_SETTINGS };
 
 struct calls {
     const char *name;            /* The program's name. Not owned. */
@@ -35,25 +35,25 @@ struct calls {
     struct call_list over; /* Calls in CALL_OVER. */
     /* Current limit on calls in flight: sent_limit, or the node's limit if that is lower. */
     uint32_t sent_max;
-    uint32_t sent_limit;   /* CALLS_SENT_MAX unless the owner changes it. */
-    uint32_t node;         /* Index of the connected endpoint. */
-    uint64_t cluster_id;   /* From the last welcome. 0: that node is not in a cluster yet. */
-    uint64_t pinned_id;    /* Send calls only to nodes of this cluster. 0: any node. */
-    bool pins;             /* If true, the first result sets pinned_id. */
-    uint32_t redirects;    /* Redirects followed since the last response. */
-    uint32_t refusals;     /* Consecutive nodes that permanently rejected this client. */
-    uint32_t ignored;      /* Consecutive handshake timeouts. */
-    uint64_t resume_at_ms; /* Earliest time for the next connection. */
-    bool fresh;            /* A call was submitted since the last step. */
-    bool names_each;       /* Send call->from with every call, not only with audited commands. */
-    bool leaving;          /* The connection is draining and takes no new calls. */
-    uint64_t leave_at_ms;
+    uint32_t sent_limit;         /* CALLS_SENT_MAX unless the owner changes it. */
+    uint32_t node;               /* Index of the connected endpoint. */
+    uint64_t cluster_id;         /* From the last welcome. 0: that node is not in a cluster yet. */
+    uint64_t pinned_id;          /* Send calls only to nodes of this cluster. 0: any node. */
+    bool pins;                   /* If true, the first result sets pinned_id. */
+    uint32_t redirects;          /* Redirects followed since the last response. */
+    uint32_t rejections;         /* Consecutive nodes that permanently rejected this client. */
+    uint32_t handshake_timeouts; /* Consecutive handshake timeouts. */
+    uint64_t resume_at_ms;       /* Earliest time for the next connection. */
+    bool fresh;                  /* A call was submitted since the last step. */
+    bool always_send_from; /* Send call->from with every call, not only with audited commands. */
+    bool draining;         /* The connection is draining and takes no new calls. */
+    uint64_t drain_until_ms;
     uint64_t ping_at_ms; /* When the outstanding ping was sent. 0: none. */
     /* Since when the node has left all calls unanswered. 0: none are outstanding. */
-    uint64_t owes_since_ms;
-    char trouble[CALL_TROUBLE_SIZE]; /* The last node error. Cleared by a response. */
-    uint32_t trouble_node;           /* The endpoint that caused that error. */
-    uint8_t trouble_tells;           /* enum trouble. */
+    uint64_t unanswered_since_ms;
+    char node_error[CALL_NODE_ERROR_SIZE]; /* The last node error. Cleared by a response. */
+    uint32_t node_error_source;            /* The endpoint that caused that error. */
+    uint8_t node_error_rank;               /* enum node_error_rank. */
 };
 
 /* Initializes the engine. calls->endpoints must already be parsed. */

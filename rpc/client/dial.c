@@ -16,8 +16,8 @@ static void set_why(struct dial *dial, const char *what, int error_number)
 {
     char text[128];
     /* The GNU strerror_r() returns the message. */
-    const char *words = strerror_r(error_number, text, sizeof text);
-    (void)snprintf(dial->why, sizeof dial->why, "%s: %s", what, words);
+    const char *message = strerror_r(error_number, text, sizeof text);
+    (void)snprintf(dial->why, sizeof dial->why, "%s: %s", what, message);
 }
 
 void dial_init(struct dial *dial)
@@ -111,15 +111,15 @@ static bool take_fd(struct dial *dial)
 }
 
 bool dial_start(struct dial *dial, const struct endpoint *endpoint, uint64_t now_ms,
-                uint32_t connect_ms, uint32_t greeting_ms)
+                uint32_t connect_ms, uint32_t handshake_ms)
 {
     KTH_ASSERT(dial->state == DIAL_CLOSED);
     struct addrinfo *addresses = NULL;
     const char *why = NULL;
     dial->deadline_ms = now_ms + connect_ms;
-    dial->greeting_ms = greeting_ms;
+    dial->handshake_ms = handshake_ms;
     dial->why[0] = '\0';
-    dial->more = dial->ignored = dial->misfit = false;
+    dial->more = dial->handshake_timed_out = dial->misconfigured = false;
     if (dial->open_fd != NULL) return take_fd(dial);
     if (read_number(endpoint, &addresses)) {
         if (begin_connect(dial, addresses, now_ms)) return true;
@@ -131,7 +131,7 @@ bool dial_start(struct dial *dial, const struct endpoint *endpoint, uint64_t now
         (void)snprintf(dial->why, sizeof dial->why, "%s", why);
         return false;
     }
-    dial->state = DIAL_LOOKING;
+    dial->state = DIAL_RESOLVING;
     return true;
 }
 
@@ -162,23 +162,23 @@ static bool next_address(struct dial *dial, uint64_t now_ms)
 }
 
 /* Queues the hello. Returns false if the access token cannot be read. */
-static bool say_hello(struct dial *dial, const char *name)
+static bool queue_hello(struct dial *dial, const char *name)
 {
     struct token token = {0};
     struct error err = {.status = KTH_OK};
     if (dial->get_token != NULL && !dial->get_token(dial->token_context, &token, &err)) {
-        dial->misfit = true;
+        dial->misconfigured = true;
         (void)snprintf(dial->why, sizeof dial->why, "%.255s", err.text);
         return false;
     }
     /* The connection can be eavesdropped on. */
     bool is_open = dial->tls == NULL && dial->open_fd == NULL;
-    if (is_open && token.size > 0 && !dial->is_node) {
+    if (is_open && token.size > 0 && !dial->skip_ping) {
         protocol_hello_held(&dial->protocol, dial->program, name, token_slice(&token));
     } else {
         protocol_hello(&dial->protocol, dial->program, name, token_slice(&token));
     }
-    dial->is_node = false;
+    dial->skip_ping = false;
     token_wipe(&token);
     return true;
 }
@@ -211,17 +211,17 @@ static bool finish_connect(struct dial *dial, uint64_t now_ms, const char *name)
             return false;
         }
     }
-    dial->state = DIAL_GREETING;
-    dial->deadline_ms = now_ms + dial->greeting_ms;
-    dial->heard_at_ms = now_ms;
-    return say_hello(dial, name);
+    dial->state = DIAL_HANDSHAKE;
+    dial->deadline_ms = now_ms + dial->handshake_ms;
+    dial->received_at_ms = now_ms;
+    return queue_hello(dial, name);
 }
 
 /* Records the socket error or TLS error in dial->why. */
 static void set_broken(struct dial *dial)
 {
     if (errno == EPROTO && dial->secure != NULL) {
-        dial->misfit = true;
+        dial->misconfigured = true;
         (void)snprintf(dial->why, sizeof dial->why, "%.255s", dial->secure->err.text);
         return;
     }
@@ -266,7 +266,7 @@ static bool read_some(struct dial *dial, uint64_t now_ms)
 {
     size_t size = 0;
     ssize_t got = -1;
-    uint8_t *room = protocol_room(&dial->protocol, &size);
+    uint8_t *room = protocol_read_buffer(&dial->protocol, &size);
     dial->more = false;
     if (room == NULL) {
         (void)snprintf(dial->why, sizeof dial->why, "not enough memory for the response");
@@ -277,7 +277,7 @@ static bool read_some(struct dial *dial, uint64_t now_ms)
     } while (got < 0 && errno == EINTR);
     if (got > 0) {
         protocol_received(&dial->protocol, (size_t)got);
-        dial->heard_at_ms = now_ms;
+        dial->received_at_ms = now_ms;
         dial->more =
             (size_t)got == size || (dial->secure != NULL && tls_socket_has_plain(dial->secure));
         return true;
@@ -298,29 +298,30 @@ static bool is_secured(const struct dial *dial)
 
 /* Advances the handshake. Reads before checking the deadline, because this process may have been
  * the slow one. */
-static bool greet(struct dial *dial, uint64_t now_ms)
+static bool step_handshake(struct dial *dial, uint64_t now_ms)
 {
     bool was_secured = is_secured(dial);
     if (!read_some(dial, now_ms)) return false;
     if (!was_secured && is_secured(dial)) {
-        dial->deadline_ms = now_ms + dial->greeting_ms;
+        dial->deadline_ms = now_ms + dial->handshake_ms;
     }
-    if (now_ms < dial->deadline_ms || dial->heard_at_ms == now_ms) return true;
+    if (now_ms < dial->deadline_ms || dial->received_at_ms == now_ms) return true;
     (void)snprintf(dial->why, sizeof dial->why, "the handshake timed out");
-    dial->ignored = true;
+    dial->handshake_timed_out = true;
     return false;
 }
 
 bool dial_step(struct dial *dial, uint64_t now_ms, const char *name)
 {
-    if (dial->state == DIAL_LOOKING && !finish_lookup(dial, now_ms)) return false;
+    if (dial->state == DIAL_RESOLVING && !finish_lookup(dial, now_ms)) return false;
     if (dial->state == DIAL_CONNECTING && !finish_connect(dial, now_ms, name)) {
         return false;
     }
-    if (dial->state < DIAL_GREETING) return true;
+    if (dial->state < DIAL_HANDSHAKE) return true;
     /* Read before writing, so that a write error does not hide the goodbye of a departing node. */
-    bool sound = dial->state == DIAL_GREETING ? greet(dial, now_ms) : read_some(dial, now_ms);
-    return sound && dial_flush(dial);
+    bool alive =
+        dial->state == DIAL_HANDSHAKE ? step_handshake(dial, now_ms) : read_some(dial, now_ms);
+    return alive && dial_flush(dial);
 }
 
 int dial_fd(const struct dial *dial)
@@ -330,7 +331,7 @@ int dial_fd(const struct dial *dial)
 
 short dial_events(const struct dial *dial)
 {
-    if (dial->state == DIAL_LOOKING) return POLLIN;
+    if (dial->state == DIAL_RESOLVING) return POLLIN;
     if (dial->state == DIAL_CONNECTING) return POLLOUT;
     if (dial->state == DIAL_CLOSED) return 0;
     bool waits = protocol_pending(&dial->protocol).size > 0;
@@ -344,6 +345,6 @@ short dial_events(const struct dial *dial)
 
 void dial_welcomed(struct dial *dial)
 {
-    KTH_ASSERT(dial->state == DIAL_GREETING);
+    KTH_ASSERT(dial->state == DIAL_HANDSHAKE);
     dial->state = DIAL_OPEN;
 }

@@ -18,9 +18,9 @@
 
 enum dial_state {
     DIAL_CLOSED,
-    DIAL_LOOKING,
+    DIAL_RESOLVING,
     DIAL_CONNECTING,
-    DIAL_GREETING,
+    DIAL_HANDSHAKE,
     DIAL_OPEN,
 };
 
@@ -34,12 +34,12 @@ struct dial {
     const struct addrinfo *address; /* The address being tried. */
     uint64_t address_deadline_ms;   /* Deadline for that address. */
     uint64_t deadline_ms;           /* Deadline for connecting, and later for the handshake. */
-    uint32_t greeting_ms;
-    uint64_t heard_at_ms; /* When bytes were last received. */
-    bool more;            /* The last read filled the buffer, so more may be available. */
-    bool ignored;         /* The connection failed because the handshake timed out. */
-    bool misfit;  /* The connection failed because of the TLS settings or the access token. */
-    bool is_node; /* The node runs an older release that rejected the initial ping. */
+    uint32_t handshake_ms;
+    uint64_t received_at_ms;  /* When bytes were last received. */
+    bool more;                /* The last read filled the buffer, so more may be available. */
+    bool handshake_timed_out; /* The connection failed because the handshake timed out. */
+    bool misconfigured; /* The connection failed because of the TLS settings or the access token. */
+    bool skip_ping;     /* The node runs an older release that rejected the initial ping. */
     char why[DIAL_WHY_SIZE]; /* Why the connection failed. */
     struct tls_socket *secure;
     struct protocol protocol;
@@ -62,10 +62,10 @@ struct dial {
 void dial_init(struct dial *dial);
 
 /* Starts connecting to @endpoint. The connection must be CLOSED. Connecting may take @connect_ms.
- * The handshake may then take @greeting_ms, and that time restarts once TLS is established. Returns
+ * The handshake may then take @handshake_ms, and that time restarts once TLS is established. Returns
  * false and sets dial->why on immediate failure. */
 bool dial_start(struct dial *dial, const struct endpoint *endpoint, uint64_t now_ms,
-                uint32_t connect_ms, uint32_t greeting_ms);
+                uint32_t connect_ms, uint32_t handshake_ms);
 
 /* Advances the connection: sends the hello once connected, reads once, and writes pending bytes.
  * The caller must then consume all protocol events, and call again immediately if dial->more is

@@ -178,7 +178,7 @@ enum kth_status endpoints_parse(const char *text, uint64_t seed, struct endpoint
         if (find_node(&found, &endpoint) == ENDPOINTS_NONE) found.nodes[found.count++] = endpoint;
     }
     KTH_ASSERT(found.count > 0);
-    found.turn = (uint32_t)(next_random(&found) % found.count);
+    found.rotation = (uint32_t)(next_random(&found) % found.count);
     *endpoints_out = found;
     return KTH_OK;
 }
@@ -200,12 +200,12 @@ uint32_t endpoints_take(struct endpoints *endpoints)
     uint32_t best = endpoints->hinted;
     endpoints->hinted = ENDPOINTS_NONE;
     if (best != ENDPOINTS_NONE) return best;
-    best = endpoints->turn;
+    best = endpoints->rotation;
     for (uint32_t i = 1; i < endpoints->count; i++) {
-        uint32_t node = (endpoints->turn + i) % endpoints->count;
+        uint32_t node = (endpoints->rotation + i) % endpoints->count;
         if (endpoints->nodes[node].failed_no < endpoints->nodes[best].failed_no) best = node;
     }
-    endpoints->turn = (best + 1) % endpoints->count;
+    endpoints->rotation = (best + 1) % endpoints->count;
     return best;
 }
 
@@ -219,7 +219,7 @@ bool endpoints_hint(struct endpoints *endpoints, struct slice address, uint64_t 
         if (!same_node(&endpoints->nodes[node], &wanted)) endpoints->nodes[node] = wanted;
     }
     const struct endpoint *endpoint = &endpoints->nodes[node];
-    if (endpoint->failed_at_ms != 0 && now_ms - endpoint->failed_at_ms < ENDPOINT_SHUN_MS) {
+    if (endpoint->failed_at_ms != 0 && now_ms - endpoint->failed_at_ms < ENDPOINT_HINT_IGNORE_MS) {
         return false;
     }
     endpoints->hinted = node;

@@ -2,7 +2,7 @@
  *
  * Nodes are tried in rotation, with the most recently failed node last. The rotation starts at a
  * random node to spread the load of many clients. A hinted leader is tried first, once, even if it
- * is not in the list. If it fails, hints for it are ignored for ENDPOINT_SHUN_MS. After every node
+ * is not in the list. If it fails, hints for it are ignored for ENDPOINT_HINT_IGNORE_MS. After every node
  * has failed once, the client pauses with a jittered backoff that doubles up to
  * ENDPOINTS_PAUSE_MS_MAX.
  *
@@ -16,14 +16,14 @@
 #include "raft_fsm/base/bytes.h"
 #include "raft_fsm/base/status.h"
 
-#define ENDPOINTS_MAX          32u
-#define ENDPOINT_HOST_MAX      253u /* The longest DNS name. */
-#define ENDPOINT_TEXT_SIZE     272u /* "[host]:port" and a NUL. */
-#define ENDPOINT_PORT_DEFAULT  7600u
-#define ENDPOINT_SHUN_MS       5000u
-#define ENDPOINTS_PAUSE_MS_MIN 20u
-#define ENDPOINTS_PAUSE_MS_MAX 1000u
-#define ENDPOINTS_WHY_SIZE     384u
+#define ENDPOINTS_MAX           32u
+#define ENDPOINT_HOST_MAX       253u /* The longest DNS name. */
+#define ENDPOINT_TEXT_SIZE      272u /* "[host]:port" and a NUL. */
+#define ENDPOINT_PORT_DEFAULT   7600u
+#define ENDPOINT_HINT_IGNORE_MS 5000u
+#define ENDPOINTS_PAUSE_MS_MIN  20u
+#define ENDPOINTS_PAUSE_MS_MAX  1000u
+#define ENDPOINTS_WHY_SIZE      384u
 
 struct endpoint {
     char host[ENDPOINT_HOST_MAX + 1]; /* Host name or IP address, without brackets. */
@@ -36,10 +36,10 @@ struct endpoint {
 
 struct endpoints {
     uint32_t count;
-    bool alone;      /* Ignore leader hints and never use another node. */
-    uint32_t turn;   /* Where the rotation continues. */
-    uint32_t hinted; /* The node to try first, or ENDPOINTS_NONE. */
-    uint32_t streak; /* Failures since the last success. */
+    bool alone;        /* Ignore leader hints and never use another node. */
+    uint32_t rotation; /* Where the rotation continues. */
+    uint32_t hinted;   /* The node to try first, or ENDPOINTS_NONE. */
+    uint32_t streak;   /* Failures since the last success. */
     uint64_t failure_no;
     uint64_t random;
     /* The extra slot holds a hinted leader that is not in the list. */

@@ -29,7 +29,7 @@ struct lookup {
 
 static atomic_uint running;
 
-static void let_go(struct lookup *lookup)
+static void lookup_unref(struct lookup *lookup)
 {
     if (atomic_fetch_sub(&lookup->owners, 1) != 1) return;
     if (lookup->addresses != NULL) freeaddrinfo(lookup->addresses);
@@ -51,7 +51,7 @@ static void *run(void *argument)
     atomic_store(&lookup->over, true);
     (void)eventfd_write(lookup->fd, 1);
     (void)atomic_fetch_sub(&running, 1);
-    let_go(lookup);
+    lookup_unref(lookup);
     return NULL;
 }
 
@@ -120,5 +120,5 @@ bool lookup_take(struct lookup *lookup, int *code_out, struct addrinfo **address
 
 void lookup_drop(struct lookup *lookup)
 {
-    if (lookup != NULL) let_go(lookup);
+    if (lookup != NULL) lookup_unref(lookup);
 }

@@ -12,8 +12,8 @@
 
 struct loop_driver {
     struct calls *calls;
-    void (*step)(struct loop_driver *pump); /* Called from the loop. May close the driver. */
-    void (*closed)(struct loop_driver *pump);
+    void (*step)(struct loop_driver *driver); /* Called from the loop. May close the driver. */
+    void (*closed)(struct loop_driver *driver);
     uv_loop_t *loop;
     uv_timer_t timer;
     uv_poll_t *poll; /* NULL if there is no descriptor to poll. */
@@ -22,21 +22,21 @@ struct loop_driver {
 
 /* Initializes the driver, after calls_init(). The driver does not keep the loop alive until the
  * first loop_driver_soon(). */
-void loop_driver_init(struct loop_driver *pump, uv_loop_t *loop, struct calls *calls,
-                      void (*step)(struct loop_driver *pump));
+void loop_driver_init(struct loop_driver *driver, uv_loop_t *loop, struct calls *calls,
+                      void (*step)(struct loop_driver *driver));
 
 /* Schedules the next step for when the engine needs it, but no later than @due_ms (os_now_ms()
  * clock, UINT64_MAX for no limit). If @keeps_loop, the wait keeps the loop alive. */
-void loop_driver_rearm(struct loop_driver *pump, uint64_t due_ms, bool keeps_loop);
+void loop_driver_rearm(struct loop_driver *driver, uint64_t due_ms, bool keeps_loop);
 
 /* Schedules a step for the next event-loop iteration. */
-void loop_driver_soon(struct loop_driver *pump);
+void loop_driver_soon(struct loop_driver *driver);
 
 /* Stops polling and stops the timer until loop_driver_soon(), so the loop may exit. */
-void loop_driver_rest(struct loop_driver *pump);
+void loop_driver_suspend(struct loop_driver *driver);
 
 /* Closes the driver, after calls_release() or calls_drop(). The loop later calls @closed, which may
  * free the driver. */
-void loop_driver_close(struct loop_driver *pump, void (*closed)(struct loop_driver *pump));
+void loop_driver_close(struct loop_driver *driver, void (*closed)(struct loop_driver *driver));
 
 #endif

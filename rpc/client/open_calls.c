@@ -6,8 +6,8 @@
 void open_calls_init(struct open_calls *open)
 {
     *open = (struct open_calls){0};
-    ordered_set_init(&open->line);
-    ordered_set_init(&open->line_slow);
+    ordered_set_init(&open->queued);
+    ordered_set_init(&open->queued_slow);
     ordered_set_init(&open->paused);
     ordered_set_init(&open->deadlines);
     request_ids_init(&open->sent);
@@ -15,8 +15,8 @@ void open_calls_init(struct open_calls *open)
 
 void open_calls_release(struct open_calls *open)
 {
-    ordered_set_release(&open->line);
-    ordered_set_release(&open->line_slow);
+    ordered_set_release(&open->queued);
+    ordered_set_release(&open->queued_slow);
     ordered_set_release(&open->paused);
     ordered_set_release(&open->deadlines);
     request_ids_release(&open->sent);
@@ -30,8 +30,8 @@ static void forget(struct ordered_set *order)
 
 void open_calls_drop(struct open_calls *open)
 {
-    forget(&open->line);
-    forget(&open->line_slow);
+    forget(&open->queued);
+    forget(&open->queued_slow);
     forget(&open->paused);
     forget(&open->deadlines);
     open->sent.count = 0;
@@ -43,21 +43,21 @@ static bool is_slow(const struct call *call)
     return call->prepare != NULL;
 }
 
-static struct ordered_set *line_of(struct open_calls *open, const struct call *call)
+static struct ordered_set *queue_of(struct open_calls *open, const struct call *call)
 {
-    return is_slow(call) ? &open->line_slow : &open->line;
+    return is_slow(call) ? &open->queued_slow : &open->queued;
 }
 
 static struct call *first_in(const struct ordered_set *order)
 {
     struct ordered_set_node *node = ordered_set_first(order);
-    return node == NULL ? NULL : RING_OWNER(node, struct call, in_line);
+    return node == NULL ? NULL : RING_OWNER(node, struct call, queue_node);
 }
 
-static void queue(struct open_calls *open, struct call *call)
+static void enqueue(struct open_calls *open, struct call *call)
 {
     call->state = CALL_QUEUED;
-    ordered_set_add(line_of(open, call), &call->in_line, call->number, 0);
+    ordered_set_add(queue_of(open, call), &call->queue_node, call->number, 0);
 }
 
 bool open_calls_add(struct open_calls *open, struct call *call)
@@ -67,23 +67,23 @@ bool open_calls_add(struct open_calls *open, struct call *call)
     /* Reserve a paused slot too, because requeuing a call must not fail. */
     if (!ordered_set_reserve(&open->deadlines, count) ||
         !ordered_set_reserve(&open->paused, count) ||
-        !ordered_set_reserve(line_of(open, call), count)) {
+        !ordered_set_reserve(queue_of(open, call), count)) {
         return false;
     }
     call->number = ++open->number;
     if (!call->any_node) open->leader_count++;
     ordered_set_add(&open->deadlines, &call->by_deadline, call->deadline_ms, call->number);
-    queue(open, call);
+    enqueue(open, call);
     return true;
 }
 
 /* Unlinks @call from the container for its state. The call remains open. */
-static void leave_place(struct open_calls *open, struct call *call)
+static void unlink_call(struct open_calls *open, struct call *call)
 {
     if (call->state == CALL_QUEUED) {
-        ordered_set_remove(line_of(open, call), &call->in_line);
+        ordered_set_remove(queue_of(open, call), &call->queue_node);
     } else if (call->state == CALL_PAUSED) {
-        ordered_set_remove(&open->paused, &call->in_line);
+        ordered_set_remove(&open->paused, &call->queue_node);
     } else {
         KTH_ASSERT(call->state == CALL_SENT);
         request_ids_remove(&open->sent, call->request_id);
@@ -93,7 +93,7 @@ static void leave_place(struct open_calls *open, struct call *call)
 
 void open_calls_remove(struct open_calls *open, struct call *call)
 {
-    leave_place(open, call);
+    unlink_call(open, call);
     ordered_set_remove(&open->deadlines, &call->by_deadline);
     if (!call->any_node) open->leader_count--;
     call->state = CALL_NEW;
@@ -104,8 +104,8 @@ static void end_pauses(struct open_calls *open, uint64_t now_ms)
 {
     struct call *call = first_in(&open->paused);
     while (call != NULL && open_calls_pause_ms(open) <= now_ms) {
-        ordered_set_remove(&open->paused, &call->in_line);
-        queue(open, call);
+        ordered_set_remove(&open->paused, &call->queue_node);
+        enqueue(open, call);
         call = first_in(&open->paused);
     }
 }
@@ -114,8 +114,8 @@ struct call *open_calls_next(struct open_calls *open, size_t sent_max, uint64_t 
 {
     if (open->sent.count >= sent_max) return NULL;
     end_pauses(open, now_ms);
-    struct call *call = first_in(&open->line);
-    struct call *slow = first_in(&open->line_slow);
+    struct call *call = first_in(&open->queued);
+    struct call *slow = first_in(&open->queued_slow);
     if (open->sent_slow_count >= sent_max - sent_max / 4) slow = NULL;
     if (call == NULL || slow == NULL) return call != NULL ? call : slow;
     return call->number < slow->number ? call : slow;
@@ -126,7 +126,7 @@ bool open_calls_send(struct open_calls *open, struct call *call)
     uint64_t request_id = 0;
     KTH_ASSERT(call->state == CALL_QUEUED);
     if (!request_ids_assign(&open->sent, call, &request_id)) return false;
-    leave_place(open, call);
+    unlink_call(open, call);
     call->state = CALL_SENT;
     call->request_id = request_id;
     if (is_slow(call)) open->sent_slow_count++;
@@ -141,21 +141,21 @@ struct call *open_calls_find(const struct open_calls *open, uint64_t request_id)
 void open_calls_return(struct open_calls *open, struct call *call, uint64_t not_before_ms)
 {
     KTH_ASSERT(call->state == CALL_SENT);
-    leave_place(open, call);
+    unlink_call(open, call);
     if (not_before_ms == 0) {
-        queue(open, call);
+        enqueue(open, call);
         return;
     }
     call->state = CALL_PAUSED;
-    ordered_set_add(&open->paused, &call->in_line, not_before_ms, call->number);
+    ordered_set_add(&open->paused, &call->queue_node, not_before_ms, call->number);
 }
 
 void open_calls_return_all(struct open_calls *open)
 {
     for (size_t i = 0; i < open->sent.capacity && open->sent.count > 0; i++) {
-        struct call *call = open->sent.places[i].thing;
+        struct call *call = open->sent.slots[i].value;
         if (call == NULL) continue;
-        call->maybe = true;
+        call->maybe_applied = true;
         open_calls_return(open, call, 0);
     }
 }

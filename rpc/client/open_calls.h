@@ -12,11 +12,11 @@
 #include "rpc/client/request_ids.h"
 
 struct open_calls {
-    struct ordered_set line;      /* Queued calls, in submission order. */
-    struct ordered_set line_slow; /* Queued slow calls, in submission order. */
-    struct ordered_set paused;    /* Paused calls, by the end of their backoff. */
-    struct ordered_set deadlines; /* All calls, by deadline. */
-    struct request_ids sent;      /* Calls in flight, by request id. */
+    struct ordered_set queued;      /* Queued calls, in submission order. */
+    struct ordered_set queued_slow; /* Queued slow calls, in submission order. */
+    struct ordered_set paused;      /* Paused calls, by the end of their backoff. */
+    struct ordered_set deadlines;   /* All calls, by deadline. */
+    struct request_ids sent;        /* Calls in flight, by request id. */
     size_t sent_slow_count;
     size_t leader_count; /* Number of calls that need the leader. */
     uint64_t number;     /* Number of the most recently added call. */

@@ -17,7 +17,7 @@ struct ordered_set_node {
     uint64_t key;
     uint64_t number;
     struct ring in_ring;
-    size_t place; /* Heap index plus 1, or 0 if the node is not in the heap. */
+    size_t heap_position; /* Heap index plus 1, or 0 if the node is not in the heap. */
 };
 
 /* A heap entry. It copies the sort keys so that comparisons avoid a cache miss on the node. */
@@ -35,25 +35,25 @@ struct ordered_set {
     size_t count; /* Nodes in the list and the heap together. */
 };
 
-void ordered_set_init(struct ordered_set *order);
-void ordered_set_release(struct ordered_set *order); /* The set must be empty. */
+void ordered_set_init(struct ordered_set *set);
+void ordered_set_release(struct ordered_set *set); /* The set must be empty. */
 
 /* Reserves capacity for @count nodes in total. Returns false if memory runs out. */
-bool ordered_set_reserve(struct ordered_set *order, size_t count);
+bool ordered_set_reserve(struct ordered_set *set, size_t count);
 
 /* Adds @node. Capacity must have been reserved. */
-void ordered_set_add(struct ordered_set *order, struct ordered_set_node *node, uint64_t key,
+void ordered_set_add(struct ordered_set *set, struct ordered_set_node *node, uint64_t key,
                      uint64_t number);
 
 /* Removes @node, which must be in this set. */
-void ordered_set_remove(struct ordered_set *order, struct ordered_set_node *node);
+void ordered_set_remove(struct ordered_set *set, struct ordered_set_node *node);
 
 /* Return the first node and its key, or NULL and UINT64_MAX if the set is empty. */
-struct ordered_set_node *ordered_set_first(const struct ordered_set *order);
-uint64_t ordered_set_first_key(const struct ordered_set *order);
+struct ordered_set_node *ordered_set_first(const struct ordered_set *set);
+uint64_t ordered_set_first_key(const struct ordered_set *set);
 
 /* Returns the highest key, or 0 if the set is empty. Stops early at any key of at least @enough.
  * This usually takes one or two steps, but scans the whole heap if no key is that high. */
-uint64_t ordered_set_last_key(const struct ordered_set *order, uint64_t enough);
+uint64_t ordered_set_last_key(const struct ordered_set *set, uint64_t enough);
 
 #endif

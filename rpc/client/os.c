@@ -62,43 +62,43 @@ static void fill_from_kernel(uint8_t *to, size_t size)
 /* Per-thread pool of random bytes, because a system call for each job id would cost as much as
  * sending the job. A child of fork() must not reuse its parent's pool. */
 static _Thread_local struct {
-    uint64_t family;
+    uint64_t generation;
     size_t left;
     uint8_t bytes[512];
 } pool;
 
-static atomic_uint_fast64_t family; /* 0 if forks cannot be detected. */
-static pthread_once_t family_once = PTHREAD_ONCE_INIT;
+static atomic_uint_fast64_t generation; /* 0 if forks cannot be detected. */
+static pthread_once_t generation_once = PTHREAD_ONCE_INIT;
 
 static void on_fork(void)
 {
-    (void)atomic_fetch_add(&family, 1);
+    (void)atomic_fetch_add(&generation, 1);
 }
 
-static void family_begin(void)
+static void generation_init(void)
 {
-    if (pthread_atfork(NULL, NULL, on_fork) == 0) atomic_store(&family, 1);
+    if (pthread_atfork(NULL, NULL, on_fork) == 0) atomic_store(&generation, 1);
 }
 
-uint64_t os_family(void)
+uint64_t os_fork_generation(void)
 {
-    (void)pthread_once(&family_once, family_begin);
-    uint64_t now = atomic_load_explicit(&family, memory_order_relaxed);
+    (void)pthread_once(&generation_once, generation_init);
+    uint64_t now = atomic_load_explicit(&generation, memory_order_relaxed);
     return now != 0 ? now : (uint64_t)getpid() << 32;
 }
 
 void os_random_fill(void *to, size_t size)
 {
-    (void)pthread_once(&family_once, family_begin);
-    uint64_t now = atomic_load_explicit(&family, memory_order_relaxed);
+    (void)pthread_once(&generation_once, generation_init);
+    uint64_t now = atomic_load_explicit(&generation, memory_order_relaxed);
     if (now == 0 || size > sizeof pool.bytes) {
         fill_from_kernel(to, size);
         return;
     }
-    if (pool.family != now || pool.left < size) {
+    if (pool.generation != now || pool.left < size) {
         fill_from_kernel(pool.bytes, sizeof pool.bytes);
         pool.left = sizeof pool.bytes;
-        pool.family = now;
+        pool.generation = now;
     }
     pool.left -= size;
     memcpy(to, pool.bytes + pool.left, size);

@@ -17,7 +17,7 @@ uint64_t os_wall_ms(void);
 
 /* Returns a number that distinguishes this process from its ancestors. The number changes in each
  * child of fork(), but not after clone() or _Fork(). */
-uint64_t os_family(void);
+uint64_t os_fork_generation(void);
 
 /* Fills @to with random bytes from the kernel. If that fails, derives the bytes from the clocks and
  * the process id, so that they still differ between processes. */

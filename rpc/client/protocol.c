@@ -38,7 +38,7 @@ void protocol_release(struct protocol *protocol)
 }
 
 /* Rolls back a partially encoded frame. Returns false if encoding failed. */
-static bool settle(struct protocol *protocol, size_t size_before)
+static bool rollback_if_failed(struct protocol *protocol, size_t size_before)
 {
     if (!protocol->out.failed) return true;
     protocol->out.size = size_before;
@@ -50,7 +50,7 @@ static bool put_frame(struct protocol *protocol, const struct frame *frame)
 {
     size_t before = protocol->out.size;
     frame_encode(&protocol->out, frame);
-    return settle(protocol, before);
+    return rollback_if_failed(protocol, before);
 }
 
 void protocol_hello(struct protocol *protocol, const char *program, const char *name,
@@ -74,7 +74,7 @@ void protocol_hello(struct protocol *protocol, const char *program, const char *
     wire_hello_encode(&protocol->out, &hello);
     frame_end(&protocol->out, begin,
               &(struct frame){.type = FRAME_HELLO, .request_id = HELLO_REQUEST_ID});
-    if (!settle(protocol, before)) protocol->broken = true;
+    if (!rollback_if_failed(protocol, before)) protocol->broken = true;
 }
 
 void protocol_hello_held(struct protocol *protocol, const char *program, const char *name,
@@ -105,7 +105,7 @@ void protocol_ping(struct protocol *protocol)
     (void)put_frame(protocol, &(struct frame){.type = FRAME_PING});
 }
 
-void protocol_speak_for(struct protocol *protocol, const char *address)
+void protocol_on_behalf_of(struct protocol *protocol, const char *address)
 {
     const struct frame frame = {.type = FRAME_PING, .payload = slice_text(address)};
     KTH_ASSERT(frame.payload.size <= FRAME_PING_BYTES_MAX);
@@ -145,7 +145,7 @@ void protocol_sent(struct protocol *protocol, size_t size)
     }
 }
 
-uint8_t *protocol_room(struct protocol *protocol, size_t *size_out)
+uint8_t *protocol_read_buffer(struct protocol *protocol, size_t *size_out)
 {
     struct buffer *in = &protocol->in;
     KTH_ASSERT(protocol->in_used <= in->size);
@@ -248,7 +248,7 @@ static bool is_http(const struct protocol *protocol, struct slice bytes)
 }
 
 /* Returns an error message that guesses what sent @bytes, which do not start a valid frame. */
-static const char *stranger(const struct protocol *protocol, struct slice bytes)
+static const char *describe_bad_frame(const struct protocol *protocol, struct slice bytes)
 {
     if (protocol->welcomed) return "the node sent a frame that exceeds the size limit";
     if (is_http(protocol, bytes)) {
@@ -274,7 +274,7 @@ bool protocol_next(struct protocol *protocol, struct protocol_event *event_out)
         if (size == SIZE_MAX) {
             return set_broken(protocol, event_out,
                               is_http(protocol, rest) ? KTH_ERR_MISUSE : KTH_ERR_FORMAT,
-                              stranger(protocol, rest));
+                              describe_bad_frame(protocol, rest));
         }
         if (size == 0 || size > rest.size) return false;
         if (frame_decode(slice_of(rest.data, size), &frame) != KTH_OK) {

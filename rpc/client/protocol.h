@@ -77,7 +77,7 @@ void protocol_forget(struct protocol *protocol, uint64_t request_id);
 void protocol_ping(struct protocol *protocol);
 
 /* Attributes the following requests to the client at @address. See rpc/README.md. */
-void protocol_speak_for(struct protocol *protocol, const char *address);
+void protocol_on_behalf_of(struct protocol *protocol, const char *address);
 
 /* protocol_pending() returns the bytes to write, and protocol_sent() consumes @size of them. */
 struct slice protocol_pending(const struct protocol *protocol);
@@ -85,7 +85,7 @@ void protocol_sent(struct protocol *protocol, size_t size);
 
 /* Returns buffer space for at least one received byte, or NULL if memory runs out. Report the
  * number of bytes read with protocol_received(). Invalidates the slices in earlier events. */
-uint8_t *protocol_room(struct protocol *protocol, size_t *size_out);
+uint8_t *protocol_read_buffer(struct protocol *protocol, size_t *size_out);
 void protocol_received(struct protocol *protocol, size_t size);
 
 /* Decodes the next event. Returns false if more bytes are needed. */

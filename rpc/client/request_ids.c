@@ -6,67 +6,67 @@
 
 #define CAPACITY_MIN 16u
 
-void request_ids_init(struct request_ids *tickets)
+void request_ids_init(struct request_ids *ids)
 {
-    *tickets = (struct request_ids){0};
+    *ids = (struct request_ids){0};
 }
 
-void request_ids_release(struct request_ids *tickets)
+void request_ids_release(struct request_ids *ids)
 {
-    KTH_ASSERT(tickets->count == 0);
-    free(tickets->places);
-    request_ids_init(tickets);
+    KTH_ASSERT(ids->count == 0);
+    free(ids->slots);
+    request_ids_init(ids);
 }
 
-static struct request_id_slot *place_of(const struct request_ids *tickets, uint64_t number)
+static struct request_id_slot *slot_of(const struct request_ids *ids, uint64_t number)
 {
-    return &tickets->places[number & (tickets->capacity - 1)];
+    return &ids->slots[number & (ids->capacity - 1)];
 }
 
 /* Doubles the capacity. Ids in distinct slots stay in distinct slots, so there are no
  * collisions. */
-static bool grow(struct request_ids *tickets)
+static bool grow(struct request_ids *ids)
 {
-    size_t capacity = tickets->capacity == 0 ? CAPACITY_MIN : tickets->capacity * 2;
-    struct request_id_slot *places = calloc(capacity, sizeof *places);
-    if (places == NULL) return false;
-    struct request_ids grown = {places, capacity, tickets->count, tickets->last};
-    for (size_t i = 0; i < tickets->capacity; i++) {
-        struct request_id_slot ticket = tickets->places[i];
-        if (ticket.thing != NULL) *place_of(&grown, ticket.number) = ticket;
+    size_t capacity = ids->capacity == 0 ? CAPACITY_MIN : ids->capacity * 2;
+    struct request_id_slot *slots = calloc(capacity, sizeof *slots);
+    if (slots == NULL) return false;
+    struct request_ids grown = {slots, capacity, ids->count, ids->last};
+    for (size_t i = 0; i < ids->capacity; i++) {
+        struct request_id_slot entry = ids->slots[i];
+        if (entry.value != NULL) *slot_of(&grown, entry.number) = entry;
     }
-    free(tickets->places);
-    *tickets = grown;
+    free(ids->slots);
+    *ids = grown;
     return true;
 }
 
-bool request_ids_assign(struct request_ids *tickets, void *thing, uint64_t *number_out)
+bool request_ids_assign(struct request_ids *ids, void *value, uint64_t *number_out)
 {
-    KTH_ASSERT(thing != NULL);
-    if (tickets->count >= tickets->capacity / 2 && !grow(tickets)) return false;
-    uint64_t number = tickets->last + 1;
-    while (place_of(tickets, number)->thing != NULL) {
+    KTH_ASSERT(value != NULL);
+    if (ids->count >= ids->capacity / 2 && !grow(ids)) return false;
+    uint64_t number = ids->last + 1;
+    while (slot_of(ids, number)->value != NULL) {
         number++;
     }
-    *place_of(tickets, number) = (struct request_id_slot){number, thing};
-    tickets->last = number;
-    tickets->count++;
+    *slot_of(ids, number) = (struct request_id_slot){number, value};
+    ids->last = number;
+    ids->count++;
     *number_out = number;
     return true;
 }
 
-void *request_ids_find(const struct request_ids *tickets, uint64_t number)
+void *request_ids_find(const struct request_ids *ids, uint64_t number)
 {
-    if (tickets->count == 0) return NULL;
-    const struct request_id_slot *place = place_of(tickets, number);
-    return place->number == number ? place->thing : NULL;
+    if (ids->count == 0) return NULL;
+    const struct request_id_slot *slot = slot_of(ids, number);
+    return slot->number == number ? slot->value : NULL;
 }
 
-void request_ids_remove(struct request_ids *tickets, uint64_t number)
+void request_ids_remove(struct request_ids *ids, uint64_t number)
 {
-    struct request_id_slot *place = place_of(tickets, number);
-    KTH_ASSERT(place->number == number);
-    KTH_ASSERT(place->thing != NULL);
-    place->thing = NULL;
-    tickets->count--;
+    struct request_id_slot *slot = slot_of(ids, number);
+    KTH_ASSERT(slot->number == number);
+    KTH_ASSERT(slot->value != NULL);
+    slot->value = NULL;
+    ids->count--;
 }

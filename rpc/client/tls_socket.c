@@ -64,7 +64,7 @@ bool tls_socket_flush(struct tls_socket *secure, int fd)
 static ssize_t fill(struct tls_socket *secure, int fd)
 {
     /* Kept small because this runs on an application thread's stack. */
-    uint8_t bytes[SECURE_READ_BYTES / 4];
+    uint8_t bytes[TLS_SOCKET_READ_BYTES / 4];
     ssize_t got = recv(fd, bytes, sizeof bytes, 0);
     if (got == 0 || (got < 0 && errno != EAGAIN)) return got;
     struct slice data = slice_of(bytes, got > 0 ? (size_t)got : 0);

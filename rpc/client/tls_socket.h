@@ -6,7 +6,7 @@
 
 #include "rpc/net/tls.h"
 
-#define SECURE_READ_BYTES (32u * 1024)
+#define TLS_SOCKET_READ_BYTES (32u * 1024)
 
 struct tls_socket {
     struct tls_session *session;
@@ -15,7 +15,7 @@ struct tls_socket {
     size_t out_sent;
     size_t plain_size; /* Decrypted bytes in `plain`. */
     size_t plain_taken;
-    uint8_t plain[SECURE_READ_BYTES + TLS_PLAIN_EXTRA];
+    uint8_t plain[TLS_SOCKET_READ_BYTES + TLS_PLAIN_EXTRA];
     struct error err; /* The TLS error, after a call fails with EPROTO. */
 };
 

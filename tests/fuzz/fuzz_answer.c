@@ -129,8 +129,8 @@ static void ask_jobs(struct kth_client *client)
 
 static void open_session(struct kth_client *client)
 {
-    client_session_clear(&client->lanes[0]);
-    client->lanes[0] = (struct client_session){.id = {{1}}, .open = true, .claim_no = 1};
+    client_session_clear(&client->sessions[0]);
+    client->sessions[0] = (struct client_session){.id = {{1}}, .open = true, .claim_no = 1};
 }
 
 static void ask_claim(struct kth_client *client)
@@ -324,7 +324,7 @@ static void feed(struct slice bytes, size_t piece)
     protocol_hello(&protocol, "fuzz", "", slice_of(NULL, 0));
     for (size_t at = 0; at < bytes.size && !protocol.broken;) {
         size_t room = 0;
-        uint8_t *to = protocol_room(&protocol, &room);
+        uint8_t *to = protocol_read_buffer(&protocol, &room);
         if (to == NULL) abort();
         size_t part = bytes.size - at < piece ? bytes.size - at : piece;
         if (part > room) part = room;

@@ -53,7 +53,7 @@ static int queues_run(struct tool *tool)
     enum kth_status status = kth_queues(tool->client, page.limit, page.cursor, &list);
     if (status != KTH_OK) return tool_failed(tool, "queues", status);
     bool *paused = output_check_alloc(calloc(list->count + 1, sizeof(*paused)));
-    status = paused_find(tool->client, list->queues, list->count, paused);
+    status = paused_queues_fetch(tool->client, list->queues, list->count, paused);
     int code =
         status == KTH_OK ? queues_print(tool, list, paused) : tool_failed(tool, "queues", status);
     free(paused);
@@ -191,7 +191,7 @@ static int status_run(struct tool *tool)
     enum kth_status status = kth_cluster(tool->client, &list);
     if (status != KTH_OK) return tool_failed(tool, "cluster status", status);
     uint64_t *lag_ms = output_check_alloc(calloc(list->count + 1, sizeof(*lag_ms)));
-    lags_find(tool->client, list, lag_ms);
+    member_lag_fetch(tool->client, list, lag_ms);
     levels_find(tool, list, &level, &possible);
     if (leader_check(list)) possible = level; /* A new cluster's first leader raises it. */
     if (tool->json) {

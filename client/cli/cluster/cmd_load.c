@@ -219,7 +219,7 @@ static enum kth_status group_send(struct load *load)
 {
     enum kth_status status = KTH_OK;
     if (load->count > 0) {
-        status = traced_enqueue(load->tool->client, load->jobs, load->traces, load->count);
+        status = enqueue_traced(load->tool->client, load->jobs, load->traces, load->count);
     }
     if (status != KTH_OK) (void)failed(load, status);
     for (size_t i = 0; i < load->count; i++) {

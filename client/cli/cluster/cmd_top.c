@@ -78,7 +78,8 @@ static void top_fetch(struct top *top)
         top->status = kth_queues(client, QUEUES_MAX, NULL, &top->queues);
     }
     if (top->status == KTH_OK) {
-        top->status = paused_find(client, top->queues->queues, top->queues->count, top->paused);
+        top->status =
+            paused_queues_fetch(client, top->queues->queues, top->queues->count, top->paused);
     }
     if (top->status == KTH_OK) top->status = kth_cluster(client, &top->members);
     const char *error = kth_client_error(client);

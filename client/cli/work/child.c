@@ -98,7 +98,7 @@ static bool start(struct child *child, const char *command, char *const *crash_r
     for (int i = 0; i < SETTINGS; i++) {
         list[i] = settings[i];
     }
-    char **environment = program_environment(list, SETTINGS);
+    char **environment = spawn_environment(list, SETTINGS);
     bool good = environment != NULL && open_ends(ends);
     if (good) {
         good = start_watchdog(&(struct watchdog_options){

@@ -261,7 +261,7 @@ static int work_run(struct work *work)
     options.grace_ms = (uint32_t)work->grace_ms + ENDING_MS;
     enum kth_status status = kth_worker_open(&options, &mine, &why);
     if (status == KTH_OK) {
-        mine->keeper.needless = true; /* Each command has its own watchdog. */
+        mine->watchdog.disabled = true; /* Each command has its own watchdog. */
         kth_worker_listen(mine, on_message, work);
         kth_worker_end_after(mine, work->jobs_max, work->idle_ms);
         status = kth_worker_handle_others(mine, run_job, work, 0);

@@ -31,12 +31,12 @@ static int report_for_command(struct tool *tool)
     return status == KTH_OK ? TOOL_OK : tool_failed(tool, "work", status);
 }
 
-/* ---- Watchdog for a program that uses the library's worker (see struct worker_keeper) ---- */
+/* ---- Watchdog for a program that uses the library's worker (see struct worker_watchdog) ---- */
 
 /* The session ids that the program sent most recently. */
 struct sessions {
     size_t count;
-    struct kth_id ids[CLIENT_LANES_MAX];
+    struct kth_id ids[CLIENT_SESSIONS_MAX];
 };
 
 /* Takes over the dead program's sessions and fails their jobs. A heartbeat lists the jobs, and
@@ -51,7 +51,7 @@ static int report_for_program(struct tool *tool, const struct sessions *sessions
     for (size_t i = 0; i < sessions->count; i++) {
         /* Mark the session busy. Otherwise the heartbeat would release its jobs, because this
          * client did not claim them. */
-        tool->client->lanes[i] =
+        tool->client->sessions[i] =
             (struct client_session){.id = sessions->ids[i], .open = true, .busy = true};
     }
     enum kth_status status = kth_heartbeat(tool->client, &held);
@@ -113,7 +113,7 @@ bool crash_report(struct tool *tool, int *code_out)
         *code_out = report_for_command(tool);
         return true;
     }
-    if (strcmp(tool->argv[0], WORKER_KEEPER_FLAG) != 0 ||
+    if (strcmp(tool->argv[0], WORKER_WATCHDOG_FLAG) != 0 ||
         getsockopt(SOCKET, SOL_SOCKET, SO_PEERCRED, &host, &size) != 0) {
         return false;
     }

@@ -26,9 +26,9 @@ void kth_async_options_init(struct kth_async_options *options)
 
 /* ---- Closing ---- */
 
-static void on_pump_closed(struct loop_driver *pump)
+static void on_driver_closed(struct loop_driver *driver)
 {
-    struct kth_async *async = RING_OWNER(pump, struct kth_async, pump);
+    struct kth_async *async = RING_OWNER(driver, struct kth_async, driver);
     void (*closed)(void *data) = async->closed;
     void *data = async->closed_data;
     client_session_clear(&async->session);
@@ -69,7 +69,7 @@ static void end(struct kth_async *async)
     call_release(&async->goodbye);
     calls_release(&async->calls);
     request_ids_release(&async->tickets);
-    loop_driver_close(&async->pump, on_pump_closed);
+    loop_driver_close(&async->driver, on_driver_closed);
 }
 
 void kth_async_close(struct kth_async *async, void (*closed)(void *data), void *data)
@@ -78,7 +78,7 @@ void kth_async_close(struct kth_async *async, void (*closed)(void *data), void *
     async->closing = true;
     async->closed = closed;
     async->closed_data = data;
-    loop_driver_soon(&async->pump);
+    loop_driver_soon(&async->driver);
 }
 
 /* ---- Stepping ---- */
@@ -106,28 +106,28 @@ static void step(struct kth_async *async)
 
 /* Steps a forked child's copy of a handle that the parent uses. The connection, session and calls
  * belong to the parent, so no callbacks run in the child. */
-static void step_elsewhere(struct kth_async *async)
+static void step_in_child(struct kth_async *async)
 {
     if (!async->closing) {
-        loop_driver_rest(&async->pump);
+        loop_driver_suspend(&async->driver);
         return;
     }
     while (!ring_is_empty(&async->open)) {
         struct operation *newest = RING_OWNER(async->open.previous, struct operation, in_open);
         newest->done = NULL;
-        operation_settle(newest, HOME_WORDS);
+        operation_settle(newest, FORK_GUARD_ERROR);
         operation_end(newest);
     }
     calls_drop(&async->calls);
     request_ids_release(&async->tickets);
-    loop_driver_close(&async->pump, on_pump_closed);
+    loop_driver_close(&async->driver, on_driver_closed);
 }
 
-static void on_step(struct loop_driver *pump)
+static void on_step(struct loop_driver *driver)
 {
-    struct kth_async *async = RING_OWNER(pump, struct kth_async, pump);
-    if (home_is_elsewhere(&async->home)) {
-        step_elsewhere(async);
+    struct kth_async *async = RING_OWNER(driver, struct kth_async, driver);
+    if (fork_guard_is_foreign(&async->fork_guard)) {
+        step_in_child(async);
     } else {
         step(async);
     }
@@ -137,7 +137,7 @@ static void rearm(struct kth_async *async)
 {
     uint64_t due_ms = ring_is_empty(&async->settled) ? UINT64_MAX : 0;
     /* An idle connection does not keep the loop alive. */
-    loop_driver_rearm(&async->pump, due_ms, async->tickets.count > 0 || async->ending);
+    loop_driver_rearm(&async->driver, due_ms, async->tickets.count > 0 || async->ending);
 }
 
 /* ---- Opening ---- */
@@ -183,8 +183,8 @@ enum kth_status kth_async_open(uv_loop_t *loop, const struct kth_async_options *
     async->session_ttl_ms = model->session_ttl_ms;
     async->open_max = options->in_flight_max == 0 ? IN_FLIGHT_DEFAULT : options->in_flight_max;
     (void)snprintf(async->name, sizeof async->name, "%s", model->name);
-    async->calls.endpoints = model->share.calls.endpoints;
-    calls_init(&async->calls, async->name, model->share.calls.connect_timeout_ms);
+    async->calls.endpoints = model->engine.calls.endpoints;
+    calls_init(&async->calls, async->name, model->engine.calls.connect_timeout_ms);
     async->calls.dial.program = CLIENT_PROGRAM;
     async->tls = model->tls; /* Take ownership. */
     async->calls.dial.tls = async->tls;
@@ -194,7 +194,7 @@ enum kth_status kth_async_open(uv_loop_t *loop, const struct kth_async_options *
     async->calls.dial.get_token = credential_get;
     async->calls.dial.token_context = &async->credential;
     kth_client_close(model, 0);
-    loop_driver_init(&async->pump, loop, &async->calls, on_step);
+    loop_driver_init(&async->driver, loop, &async->calls, on_step);
     *async_out = async;
     return KTH_OK;
 }

@@ -7,7 +7,7 @@
 #include "client/lib/core/lists.h"
 #include "rpc/client/os.h"
 
-enum kth_status async_refuse(struct kth_async *async, enum kth_status status, const char *why)
+enum kth_status async_set_status(struct kth_async *async, enum kth_status status, const char *why)
 {
     async->why = why;
     async->refused = status;
@@ -25,16 +25,16 @@ static void set_format_error(struct kth_async_result *result, enum kth_status st
 
 static void end_items(struct operation *operation, struct kth_async_result *result)
 {
-    const struct bulk_call *many = &operation->many;
+    const struct bulk_call *bulk = &operation->bulk;
     if (operation->index_count == 0) return;
     if (result->status == KTH_OK &&
-        !bulk_call_take_body(many, operation->indexes, operation->index_count,
+        !bulk_call_take_body(bulk, operation->indexes, operation->index_count,
                              operation->call.body)) {
         set_format_error(result, KTH_ERR_UNKNOWN);
     }
     if (result->status == KTH_OK) return;
     for (size_t i = 0; i < operation->index_count; i++) {
-        many->leave(many, operation->indexes[i], result->status, result->words);
+        bulk->leave(bulk, operation->indexes[i], result->status, result->words);
     }
 }
 
@@ -63,7 +63,7 @@ static void end_heartbeat(const struct operation *operation, struct kth_held_lis
     struct kth_async *async = operation->async;
     struct client_session *session = &async->session;
     if (!kth_id_equal(&session->id, &operation->session)) return;
-    size_t known = claimed_set_find(&session->given, held, operation->asked_ms);
+    size_t known = claimed_set_reconcile(&session->claimed_jobs, held, operation->sent_ms);
     if (async->claiming) return;
     for (size_t i = known; i < held->count; i++) {
         struct kth_async_call call = {.done = NULL};
@@ -86,8 +86,8 @@ static void read_answer(struct operation *operation, struct kth_async_result *re
             session_ended(operation->async, &operation->session);
         }
         if (result->status == KTH_OK) {
-            client_session_beaten(&operation->async->session, &operation->session,
-                                  operation->asked_ms);
+            client_session_record_keepalive(&operation->async->session, &operation->session,
+                                            operation->sent_ms);
             status = list_read(body, &list_held, &result->held);
         }
         if (result->held != NULL) end_heartbeat(operation, result->held);
@@ -118,7 +118,7 @@ void operation_end(struct operation *operation)
     struct kth_async *async = operation->async;
     struct kth_async_result result = {
         .status = operation->call.status,
-        .words = operation->call.words,
+        .words = operation->call.message,
     };
     request_ids_remove(&async->tickets, operation->ticket);
     ring_remove(&operation->in_open);
@@ -131,7 +131,7 @@ void operation_end(struct operation *operation)
     operation_free(operation);
 }
 
-void operation_settle(struct operation *operation, const char *words)
+void operation_settle(struct operation *operation, const char *message)
 {
     struct call *call = &operation->call;
     if (!ring_is_empty(&operation->in_settled)) return;
@@ -141,17 +141,17 @@ void operation_settle(struct operation *operation, const char *words)
         return;
     }
     bool sent = call->state == CALL_SENT;
-    bool unknown = call_is_write(call) && (sent || call->maybe);
+    bool unknown = call_is_write(call) && (sent || call->maybe_applied);
     calls_withdraw(&operation->async->calls, call);
     call->status = unknown ? KTH_ERR_UNKNOWN : KTH_ERR_CLOSED;
-    (void)snprintf(call->words, sizeof call->words, "%s", words);
+    (void)snprintf(call->message, sizeof call->message, "%s", message);
 }
 
 /* Encodes the claim with its remaining wait time before each attempt. */
 static bool prepare_claim(struct call *call, uint64_t now_ms)
 {
     struct operation *operation = call->context;
-    operation->claim->wait_ms = call_wait_left_ms(operation->piece_until_ms, now_ms);
+    operation->claim->wait_ms = call_wait_left_ms(operation->interval_until_ms, now_ms);
     buffer_clear(&call->command);
     command_encode_claim(&call->command, operation->claim);
     return !call->command.failed;
@@ -161,8 +161,8 @@ static void submit_claim(struct operation *operation)
 {
     struct kth_async *async = operation->async;
     operation->kind = OPERATION_CLAIM;
-    operation->piece_until_ms =
-        client_piece_ms(async->session_ttl_ms, os_now_ms(), operation->wait_until_ms);
+    operation->interval_until_ms =
+        client_wait_interval_end_ms(async->session_ttl_ms, os_now_ms(), operation->wait_until_ms);
     operation->claim->session = async->session.id;
     operation->claim->claim_no = async->session.claim_no;
     operation->call.context = operation;
@@ -174,7 +174,7 @@ static void submit_open(struct operation *operation)
 {
     struct kth_async *async = operation->async;
     operation->kind = OPERATION_OPEN;
-    operation->asked_ms = os_now_ms();
+    operation->sent_ms = os_now_ms();
     operation->call.prepare = NULL;
     buffer_clear(&operation->call.command);
     client_session_encode(async->name, async->session_ttl_ms, &async->session,
@@ -199,20 +199,20 @@ static bool take_opened(struct operation *operation)
 {
     struct call *call = &operation->call;
     struct client_session *session = &operation->async->session;
-    if (client_session_opened(session, call->body, operation->asked_ms)) return true;
+    if (client_session_opened(session, call->body, operation->sent_ms)) return true;
     call->status = KTH_ERR_SESSION;
-    (void)snprintf(call->words, sizeof call->words, "the session has ended");
+    (void)snprintf(call->message, sizeof call->message, "the session has ended");
     return false;
 }
 
 /* Returns true if the claim came back empty and should be repeated. See kth_claim(). */
-static bool waits_on(struct operation *operation)
+static bool should_wait_again(struct operation *operation)
 {
     const struct call *call = &operation->call;
     struct client_session *session = &operation->async->session;
     bool empty = call->body.size >= 2 && get_u16(call->body.data) == 0;
-    if (!empty || !client_waits_on(session->in_doubt, operation->piece_until_ms, os_now_ms(),
-                                   operation->wait_until_ms)) {
+    if (!empty || !client_should_wait_again(session->in_doubt, operation->interval_until_ms,
+                                            os_now_ms(), operation->wait_until_ms)) {
         return false;
     }
     client_session_claimed(session, KTH_OK, &(struct kth_claimed_list){.count = 0});
@@ -225,7 +225,7 @@ static void on_done(struct call *call)
     if (operation->kind == OPERATION_OPEN && call->status == KTH_OK && take_opened(operation)) {
         submit_claim(operation);
     } else if (operation->kind == OPERATION_CLAIM && call->status == KTH_OK &&
-               waits_on(operation)) {
+               should_wait_again(operation)) {
         begin_claim(operation);
     } else {
         operation_end(operation);
@@ -245,21 +245,21 @@ static struct operation *begin(struct kth_async *async, const struct kth_async_c
                                enum operation_kind kind)
 {
     if (async == NULL) return NULL;
-    (void)async_refuse(async, KTH_OK, "");
-    if (!home_enter(&async->home)) {
-        (void)async_refuse(async, KTH_ERR_MISUSE, HOME_WORDS);
+    (void)async_set_status(async, KTH_OK, "");
+    if (!fork_guard_enter(&async->fork_guard)) {
+        (void)async_set_status(async, KTH_ERR_MISUSE, FORK_GUARD_ERROR);
     } else if (call == NULL) {
-        (void)async_refuse(async, KTH_ERR_MISUSE, "call is NULL");
+        (void)async_set_status(async, KTH_ERR_MISUSE, "call is NULL");
     } else if (async->closing) {
-        (void)async_refuse(async, KTH_ERR_CLOSED, "the handle was closed");
+        (void)async_set_status(async, KTH_ERR_CLOSED, "the handle was closed");
     } else if (async->tickets.count >= async->open_max) {
-        (void)async_refuse(async, KTH_ERR_OVERLOADED,
-                           "in_flight_max calls are already in flight; retry from a callback");
+        (void)async_set_status(async, KTH_ERR_OVERLOADED,
+                               "in_flight_max calls are already in flight; retry from a callback");
     }
     if (async->refused != KTH_OK) return NULL;
     struct operation *operation = calloc(1, sizeof *operation);
     if (operation == NULL) {
-        (void)async_refuse(async, KTH_ERR_NOMEM, "not enough memory for the request");
+        (void)async_set_status(async, KTH_ERR_NOMEM, "not enough memory for the request");
         return NULL;
     }
     ring_init(&operation->in_open);
@@ -280,7 +280,7 @@ static enum kth_status drop(struct operation *operation, enum kth_status status,
 {
     struct kth_async *async = operation->async;
     operation_free(operation);
-    return async_refuse(async, status, why);
+    return async_set_status(async, status, why);
 }
 
 /* Assigns a ticket and adds the operation to the open list. Returns false if memory runs out. */
@@ -290,7 +290,7 @@ static bool list_open(struct operation *operation, struct kth_async_call *call)
     if (!request_ids_assign(&async->tickets, operation, &operation->ticket)) return false;
     call->ticket = operation->ticket;
     ring_add(&async->open, &operation->in_open);
-    loop_driver_soon(&async->pump);
+    loop_driver_soon(&async->driver);
     return true;
 }
 
@@ -306,17 +306,17 @@ static enum kth_status submit(struct operation *operation, struct kth_async_call
 /* Submits the operation's bulk call, whose items have been validated. */
 static enum kth_status submit_items(struct operation *operation, struct kth_async_call *call)
 {
-    const struct bulk_call *many = &operation->many;
+    const struct bulk_call *bulk = &operation->bulk;
     size_t bytes = 0;
-    if (many->count > many->request_count_max) {
+    if (bulk->count > bulk->request_count_max) {
         return drop(operation, KTH_ERR_TOO_LARGE, "the request exceeds the limit of 1000 items");
     }
-    operation->indexes = calloc(many->count + 1, sizeof *operation->indexes);
+    operation->indexes = calloc(bulk->count + 1, sizeof *operation->indexes);
     if (operation->indexes == NULL) {
         return drop(operation, KTH_ERR_NOMEM, "not enough memory for the request");
     }
-    for (size_t i = 0; i < many->count; i++) {
-        size_t item = many->bytes(many, i);
+    for (size_t i = 0; i < bulk->count; i++) {
+        size_t item = bulk->bytes(bulk, i);
         if (item == 0) continue;
         bytes += item;
         operation->indexes[operation->index_count++] = i;
@@ -332,7 +332,7 @@ static enum kth_status submit_items(struct operation *operation, struct kth_asyn
     if (bytes > KTH_COMMAND_BYTES_MAX - 64) {
         return drop(operation, KTH_ERR_TOO_LARGE, "the request exceeds the limit of 4 MiB");
     }
-    if (!many->encode(many, operation->indexes, operation->index_count, &operation->call.command)) {
+    if (!bulk->encode(bulk, operation->indexes, operation->index_count, &operation->call.command)) {
         return drop(operation, KTH_ERR_NOMEM, "not enough memory for the request");
     }
     return submit(operation, call);
@@ -345,7 +345,7 @@ enum kth_status kth_async_enqueue(struct kth_async *async, struct kth_new_job *j
     struct operation *operation = begin(async, call, OPERATION_ITEMS);
     if (operation == NULL) return refusal(async);
     if (jobs == NULL && count > 0) return drop(operation, KTH_ERR_MISUSE, "jobs is NULL");
-    if (!bulk_call_jobs(jobs, count, &operation->many, &wrong)) {
+    if (!bulk_call_jobs(jobs, count, &operation->bulk, &wrong)) {
         return drop(operation, KTH_ERR_MISUSE, "a job's size is wrong: call kth_new_job_init()");
     }
     return submit_items(operation, call);
@@ -357,7 +357,7 @@ enum kth_status kth_async_complete(struct kth_async *async, struct kth_done *don
     struct operation *operation = begin(async, call, OPERATION_ITEMS);
     if (operation == NULL) return refusal(async);
     if (done == NULL && count > 0) return drop(operation, KTH_ERR_MISUSE, "done is NULL");
-    bulk_call_completions(done, count, &operation->many);
+    bulk_call_completions(done, count, &operation->bulk);
     return submit_items(operation, call);
 }
 
@@ -407,7 +407,7 @@ enum kth_status kth_async_heartbeat(struct kth_async *async, struct kth_async_ca
     if (operation == NULL) return refusal(async);
     if (!async->session.open) return drop(operation, KTH_ERR_SESSION, "there is no session");
     operation->session = async->session.id;
-    operation->asked_ms = os_now_ms();
+    operation->sent_ms = os_now_ms();
     struct command_heartbeat heartbeat = {.session = async->session.id};
     command_encode_heartbeat(&operation->call.command, &heartbeat);
     return submit(operation, call);
@@ -507,12 +507,13 @@ enum kth_status kth_async_abandon(struct kth_async *async, uint64_t ticket)
 {
     if (async == NULL) return KTH_ERR_MISUSE;
     async->why = "";
-    if (!home_enter(&async->home)) return async_refuse(async, KTH_ERR_MISUSE, HOME_WORDS);
+    if (!fork_guard_enter(&async->fork_guard))
+        return async_set_status(async, KTH_ERR_MISUSE, FORK_GUARD_ERROR);
     struct operation *operation = request_ids_find(&async->tickets, ticket);
     if (operation == NULL) {
-        return async_refuse(async, KTH_ERR_NOT_FOUND, "no call in flight has this ticket");
+        return async_set_status(async, KTH_ERR_NOT_FOUND, "no call in flight has this ticket");
     }
     operation_settle(operation, "the caller abandoned the call");
-    loop_driver_soon(&async->pump);
+    loop_driver_soon(&async->driver);
     return KTH_OK;
 }

@@ -29,20 +29,20 @@ struct operation {
     uint64_t ticket;
     kth_async_done *done;
     void *data;
-    struct bulk_call many; /* For OPERATION_ITEMS. */
+    struct bulk_call bulk; /* For OPERATION_ITEMS. */
     size_t *indexes;
     size_t index_count;
     struct command_claim *claim; /* For OPERATION_OPEN and OPERATION_CLAIM. */
     char *queue_names;           /* Storage for the claim's queue names. */
     uint64_t wait_until_ms;
-    uint64_t piece_until_ms; /* End of the current wait interval. See kth_claim(). */
-    uint64_t asked_ms;       /* When the session open or heartbeat was submitted. */
-    struct kth_id session;   /* For OPERATION_HEARTBEAT. */
+    uint64_t interval_until_ms; /* End of the current wait interval. See kth_claim(). */
+    uint64_t sent_ms;           /* When the session open or heartbeat was submitted. */
+    struct kth_id session;      /* For OPERATION_HEARTBEAT. */
 };
 
 struct kth_async {
     struct calls calls;
-    struct home home;
+    struct fork_guard fork_guard;
     struct client_session session;
     struct ring open;    /* All operations, oldest first. */
     struct ring settled; /* Finished operations that are waiting for their callback. */
@@ -59,7 +59,7 @@ struct kth_async {
     struct call goodbye;
     void (*closed)(void *data);
     void *closed_data;
-    struct loop_driver pump;
+    struct loop_driver driver;
     struct tls *tls; /* NULL: plain TCP. */
     struct credential credential;
     struct error err; /* Storage for `why` after a credential error. */
@@ -67,12 +67,12 @@ struct kth_async {
 };
 
 /* Records the immediate result of a call for kth_async_error(), and returns @status. */
-enum kth_status async_refuse(struct kth_async *async, enum kth_status status, const char *why);
+enum kth_status async_set_status(struct kth_async *async, enum kth_status status, const char *why);
 
 /* Runs the callback of @operation and frees the operation. */
 void operation_end(struct operation *operation);
 
 /* Withdraws @operation from the engine and sets its status, unless it already has one. */
-void operation_settle(struct operation *operation, const char *words);
+void operation_settle(struct operation *operation, const char *message);
 
 #endif

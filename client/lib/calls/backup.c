@@ -38,9 +38,9 @@ static enum kth_status cluster_choose(struct kth_client *client, uint64_t index,
     enum kth_status status = pin_survey(client, PIN_FOR_BACKUP, &survey);
     if (status != KTH_OK) return status;
     uint64_t successor = survey_successor(&survey);
-    shared_engine_lock(&client->share);
+    shared_engine_lock(&client->engine);
     uint64_t source = index != 0 && index == client->stats_index ? client->stats_cluster_id : 0;
-    shared_engine_unlock(&client->share);
+    shared_engine_unlock(&client->engine);
     if (source != 0 && successor != 0 && source != successor) {
         return client_fail(client, KTH_ERR_CONFLICT,
                            "index %" PRIu64 " came from cluster %016" PRIx64
@@ -79,7 +79,8 @@ static enum kth_status piece_get(struct download *download)
         download->stale = false;
         status = piece_request(download);
     }
-    if (status != KTH_OK) return client_fail(download->client, status, "%s", download->call.words);
+    if (status != KTH_OK)
+        return client_fail(download->client, status, "%s", download->call.message);
     download->cluster_id = download->call.answered_by;
     if (backup_result_decode(download->call.body, &download->result)) return KTH_OK;
     return client_fail_format(download->client, "a backup");
@@ -93,7 +94,7 @@ static enum kth_status applied_get(const struct download *download, uint64_t *ap
     struct stats_result stats = {.applied_index = 0};
     call_begin(download, &call, true);
     command_encode_query_plain(&call.command, QUERY_STATS);
-    enum kth_status status = client_ask(download->client, &call);
+    enum kth_status status = client_request(download->client, &call);
     if (status == KTH_OK && stats_result_decode(call.body, &stats) != KTH_OK) {
         status = client_fail_format(download->client, "stats");
     }
@@ -126,9 +127,9 @@ static enum kth_status progress_check(const struct download *download, struct wa
         wait->deadline_ms = client_deadline_ms(client, 0);
     } else if (wait->behind && now_ms - wait->since_ms >= client->timeout_ms / 8) {
         wait->since_ms = now_ms;
-        shared_engine_lock(&client->share);
-        if (calls_try_another(&client->share.calls, now_ms)) wait->counter = 0;
-        shared_engine_unlock(&client->share);
+        shared_engine_lock(&client->engine);
+        if (calls_try_another(&client->engine.calls, now_ms)) wait->counter = 0;
+        shared_engine_unlock(&client->engine);
     }
     return KTH_OK;
 }
@@ -190,7 +191,7 @@ static enum kth_status next_piece_get(struct download *download, uint64_t file_b
     if (status != KTH_ERR_TIMEOUT) return status;
     return client_fail(client, status,
                        "the transfer stalled after %" PRIu64 " of %" PRIu64 " bytes: %s",
-                       download->query.offset, file_bytes, download->call.words);
+                       download->query.offset, file_bytes, download->call.message);
 }
 
 static enum kth_status transfer(struct download *download, kth_backup_sink *sink, void *context)

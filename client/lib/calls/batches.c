@@ -58,7 +58,7 @@ static enum kth_status open_batch(struct kth_client *client, struct kth_new_batc
     if (batch->job.worker != NULL) {
         struct kth_new_job last = batch->job;
         last.batch = batch->outer;
-        status = enqueue_later(client, last, &job);
+        status = enqueue_encode_template(client, last, &job);
     }
     if (status == KTH_OK) {
         if (kth_id_is_zero(&batch->id)) kth_id_new(&batch->id);
@@ -74,7 +74,7 @@ static enum kth_status open_batch(struct kth_client *client, struct kth_new_batc
         call_init(&call, KTH_COMMAND_BYTES_MAX);
         encode(&call.command, &open);
         if (job.failed) call.command.failed = true;
-        status = client_tell(client, &call);
+        status = client_request_and_release(client, &call);
     }
     buffer_release(&job);
     return status;
@@ -95,7 +95,7 @@ static enum kth_status run_id(struct kth_client *client, uint16_t type, const st
     struct call call;
     if (!client_begin_job(client, id, &call)) return KTH_ERR_MISUSE;
     command_encode_batch_id(&call.command, type, id);
-    return client_tell(client, &call);
+    return client_request_and_release(client, &call);
 }
 
 enum kth_status kth_batch_close(struct kth_client *client, const struct kth_id *id)
@@ -135,7 +135,7 @@ enum kth_status kth_batch_cancel(struct kth_client *client, const struct kth_id 
     do {
         call_init(&call, KTH_COMMAND_BYTES_MAX);
         command_encode_batch_members(&call.command, COMMAND_BATCH_CANCEL, &cancel);
-        status = client_ask(client, &call);
+        status = client_request(client, &call);
         if (status == KTH_OK && !cancel_read(call.body, bytes, &cancel.cursor)) {
             status = client_fail_format(client, "a cancel");
         }
@@ -202,7 +202,8 @@ const struct list_kind list_batch = {
 enum kth_status kth_batches(struct kth_client *client, uint32_t limit, const char *cursor,
                             struct kth_batch_list **list_out)
 {
-    return list_page(client, &(struct page_ask){QUERY_BATCHES, limit, cursor}, &batches, list_out);
+    return list_page(client, &(struct page_request){QUERY_BATCHES, limit, cursor}, &batches,
+                     list_out);
 }
 
 /* ---- Waiting: a long-poll query, retried for the remaining time after a failover ---- */
@@ -221,8 +222,8 @@ static bool prepare_wait(struct call *call, uint64_t now_ms)
     return !call->command.failed;
 }
 
-static enum kth_status ask(struct kth_client *client, struct batch_wait *wait, uint64_t deadline_ms,
-                           struct kth_batch_list **list_out)
+static enum kth_status request_batch(struct kth_client *client, struct batch_wait *wait,
+                                     uint64_t deadline_ms, struct kth_batch_list **list_out)
 {
     struct call call;
     call_init(&call, KTH_COMMAND_BYTES_MAX);
@@ -241,7 +242,7 @@ enum kth_status kth_batch(struct kth_client *client, const struct kth_id *id,
         return client_fail(client, KTH_ERR_MISUSE, "id or list_out is NULL");
     }
     wait.query.id = *id;
-    return ask(client, &wait, client_deadline_ms(client, 0), list_out);
+    return request_batch(client, &wait, client_deadline_ms(client, 0), list_out);
 }
 
 enum kth_status kth_batch_wait(struct kth_client *client, const struct kth_id *id, uint32_t wait_ms,
@@ -256,7 +257,7 @@ enum kth_status kth_batch_wait(struct kth_client *client, const struct kth_id *i
     uint64_t deadline_ms = client_deadline_ms(client, wait_ms);
     for (;;) {
         struct kth_batch_list *list = NULL;
-        enum kth_status status = ask(client, &wait, deadline_ms, &list);
+        enum kth_status status = request_batch(client, &wait, deadline_ms, &list);
         if (status != KTH_OK) return status;
         KTH_ASSERT(list != NULL);
         if (list->batches[0].state >= KTH_BATCH_SUCCEEDED) {

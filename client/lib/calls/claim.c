@@ -112,7 +112,7 @@ static bool prepare(struct call *call, uint64_t now_ms)
     return !call->command.failed;
 }
 
-static enum kth_status refuse(enum kth_status status, const char *why, const char **why_out)
+static enum kth_status reject(enum kth_status status, const char *why, const char **why_out)
 {
     *why_out = why;
     return status;
@@ -128,35 +128,35 @@ enum kth_status client_claim_read(const struct kth_claim_options *options,
         .queues = {slice_text("default")},
     };
     if (options->size != sizeof *options) {
-        return refuse(KTH_ERR_MISUSE, "options.size is wrong: call kth_claim_options_init() first",
+        return reject(KTH_ERR_MISUSE, "options.size is wrong: call kth_claim_options_init() first",
                       why_out);
     }
     if (command->count_max > KTH_CLAIM_COUNT_MAX) {
-        return refuse(KTH_ERR_INVALID, "count_max is over the limit of 1000", why_out);
+        return reject(KTH_ERR_INVALID, "count_max is over the limit of 1000", why_out);
     }
     if (options->lease_ms != 0 &&
         (options->lease_ms < KTH_LEASE_MS_MIN || options->lease_ms > KTH_LEASE_MS_MAX)) {
-        return refuse(KTH_ERR_INVALID, "lease_ms must be 0 or between 1000 and 86400000", why_out);
+        return reject(KTH_ERR_INVALID, "lease_ms must be 0 or between 1000 and 86400000", why_out);
     }
     if (options->wait_ms > KTH_WAIT_MS_MAX) {
-        return refuse(KTH_ERR_INVALID, "wait_ms is over the limit of 600000", why_out);
+        return reject(KTH_ERR_INVALID, "wait_ms is over the limit of 600000", why_out);
     }
     if (options->queues == NULL) return KTH_OK;
     if (options->queue_count < 1 || options->queue_count > KTH_CLAIM_QUEUES_MAX) {
-        return refuse(KTH_ERR_INVALID, "queue_count must be between 1 and 64", why_out);
+        return reject(KTH_ERR_INVALID, "queue_count must be between 1 and 64", why_out);
     }
     command->queue_count = (uint16_t)options->queue_count;
     for (size_t i = 0; i < options->queue_count; i++) {
         command->queues[i] = slice_text(options->queues[i] == NULL ? "" : options->queues[i]);
         if (!text_is_queue_name(command->queues[i])) {
-            return refuse(
+            return reject(
                 KTH_ERR_INVALID,
                 "invalid queue name in queues: expected 1 to 128 bytes of [A-Za-z0-9._:/-]",
                 why_out);
         }
         if (options->weights == NULL) continue;
         if (options->weights[i] > KTH_WEIGHT_MAX) {
-            return refuse(KTH_ERR_INVALID, "a weight is over the limit of 1000", why_out);
+            return reject(KTH_ERR_INVALID, "a weight is over the limit of 1000", why_out);
         }
         command->weights[i] = options->weights[i];
     }
@@ -176,12 +176,12 @@ static enum kth_status run_claim(struct kth_client *client, struct client_sessio
     call.context = claim;
     enum kth_status status = client_run(client, &call, deadline_ms);
     if (status == KTH_OK) {
-        status = client_unread(client, list_read(call.body, &list_claimed, list_out),
-                               list_claimed.what, list_claimed.lack);
+        status = client_decode_status(client, list_read(call.body, &list_claimed, list_out),
+                                      list_claimed.what, list_claimed.allocation);
     }
-    shared_engine_lock(&client->share);
+    shared_engine_lock(&client->engine);
     client_session_claimed(session, status, *list_out);
-    shared_engine_unlock(&client->share);
+    shared_engine_unlock(&client->engine);
     if (status == KTH_ERR_SESSION) client_session_forget(client, session);
     call_release(&call);
     return status;
@@ -202,7 +202,7 @@ enum kth_status kth_claim(struct kth_client *client, const struct kth_claim_opti
 
     uint64_t deadline_ms = client_deadline_ms(client, options->wait_ms);
     uint64_t wait_until_ms = os_now_ms() + options->wait_ms;
-    struct client_session *session = client_lane_take(client, deadline_ms);
+    struct client_session *session = client_session_acquire(client, deadline_ms);
     if (session == NULL) {
         return client_fail(client, KTH_ERR_TIMEOUT,
                            "timed out because 64 other threads are claiming with this handle");
@@ -213,16 +213,17 @@ enum kth_status kth_claim(struct kth_client *client, const struct kth_claim_opti
         struct kth_claimed_list *list = NULL;
         bool repeated = session->in_doubt;
         status = client_session_open(client, session, deadline_ms);
-        claim.wait_until_ms = client_piece_ms(client->session_ttl_ms, os_now_ms(), wait_until_ms);
+        claim.wait_until_ms =
+            client_wait_interval_end_ms(client->session_ttl_ms, os_now_ms(), wait_until_ms);
         if (status == KTH_OK) status = run_claim(client, session, &claim, deadline_ms, &list);
         again = status == KTH_OK && list->count == 0 &&
-                client_waits_on(repeated, claim.wait_until_ms, os_now_ms(), wait_until_ms);
+                client_should_wait_again(repeated, claim.wait_until_ms, os_now_ms(), wait_until_ms);
         if (again) {
             kth_claimed_list_free(list);
         } else if (status == KTH_OK) {
             *list_out = list;
         }
     }
-    client_lane_put(client, session);
+    client_session_release(client, session);
     return status;
 }

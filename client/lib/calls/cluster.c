@@ -4,15 +4,16 @@
 #include "client/lib/core/client.h"
 #include "rpc/client/os.h"
 
-static enum kth_status ask(struct kth_client *client, enum cluster_action action, uint64_t id,
-                           const char *address, enum change_outcome *outcome_out)
+static enum kth_status request_change(struct kth_client *client, enum cluster_action action,
+                                      uint64_t id, const char *address,
+                                      enum change_outcome *outcome_out)
 {
     struct query_change query = {
         .action = (uint8_t)action, .id = id, .address = slice_text(address)};
     struct call call;
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     command_encode_query_change(&call.command, &query);
-    enum kth_status status = client_ask(client, &call);
+    enum kth_status status = client_request(client, &call);
     if (status == KTH_OK && change_result_decode(call.body, outcome_out) != KTH_OK) {
         status = client_fail_format(client, "a cluster change");
     }
@@ -27,13 +28,13 @@ static enum kth_status change(struct kth_client *client, enum cluster_action act
     enum change_outcome outcome = CHANGE_NONE;
     if (!client_begin(client)) return KTH_ERR_MISUSE;
     uint64_t end_ms = os_now_ms() + CLIENT_SNAPSHOT_MS_MAX;
-    enum kth_status status = ask(client, action, id, address, &outcome);
+    enum kth_status status = request_change(client, action, id, address, &outcome);
     while (status == KTH_OK && outcome == CHANGE_UNDER_WAY) {
         if (os_now_ms() >= end_ms) {
             return client_fail(client, KTH_ERR_TIMEOUT,
                                "the leader did not finish its snapshot within an hour");
         }
-        status = ask(client, action, id, address, &outcome);
+        status = request_change(client, action, id, address, &outcome);
     }
     if (status == KTH_OK && changed_out != NULL) *changed_out = outcome == CHANGE_MADE;
     return status;

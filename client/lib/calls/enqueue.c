@@ -22,7 +22,7 @@ void kth_new_job_init(struct kth_new_job *job)
     *job = (struct kth_new_job){.size = sizeof *job, .unique_until = KTH_UNIQUE_DONE};
 }
 
-static void refuse(struct kth_new_job *job, enum kth_status status, const char *why)
+static void reject(struct kth_new_job *job, enum kth_status status, const char *why)
 {
     job->status = status;
     job->state = 0;
@@ -58,21 +58,21 @@ static bool check(struct kth_new_job *job)
     job->state = 0;
     job->status = KTH_ERR_UNKNOWN;
     if (job->worker == NULL) {
-        refuse(job, KTH_ERR_INVALID, "worker is missing");
+        reject(job, KTH_ERR_INVALID, "worker is missing");
     } else if (strlen(job->worker) > KTH_WORKER_NAME_MAX) {
-        refuse(job, KTH_ERR_INVALID, "worker is longer than 255 bytes");
+        reject(job, KTH_ERR_INVALID, "worker is longer than 255 bytes");
     } else if (job->queue != NULL && strlen(job->queue) > KTH_QUEUE_NAME_MAX) {
-        refuse(job, KTH_ERR_INVALID, "queue is longer than 128 bytes");
+        reject(job, KTH_ERR_INVALID, "queue is longer than 128 bytes");
     } else if (job->after == NULL && job->after_count > 0) {
-        refuse(job, KTH_ERR_MISUSE, "after is NULL, but after_count is not 0");
+        reject(job, KTH_ERR_MISUSE, "after is NULL, but after_count is not 0");
     } else if (job->after_count > KTH_AFTER_MAX) {
-        refuse(job, KTH_ERR_INVALID, "a job can have at most 64 dependencies");
+        reject(job, KTH_ERR_INVALID, "a job can have at most 64 dependencies");
     } else if (job->args == NULL && job->args_size > 0) {
-        refuse(job, KTH_ERR_MISUSE, "args is NULL, but args_size is not 0");
+        reject(job, KTH_ERR_MISUSE, "args is NULL, but args_size is not 0");
     } else if (job->args_size > KTH_ARGS_MAX) {
-        refuse(job, KTH_ERR_TOO_LARGE, "args is larger than the limit of 1048576 bytes");
+        reject(job, KTH_ERR_TOO_LARGE, "args is larger than the limit of 1048576 bytes");
     } else if (fault != NULL) {
-        refuse(job, KTH_ERR_INVALID, fault);
+        reject(job, KTH_ERR_INVALID, fault);
     }
     return job->error[0] == '\0';
 }
@@ -148,7 +148,8 @@ struct job_spec enqueue_spec(const struct kth_new_job *job, struct buffer *memor
     return spec;
 }
 
-enum kth_status enqueue_later(struct kth_client *client, struct kth_new_job job, struct buffer *to)
+enum kth_status enqueue_encode_template(struct kth_client *client, struct kth_new_job job,
+                                        struct buffer *to)
 {
     struct buffer memory;
     job.schedule_at_ms = job.schedule_in_ms = 0;
@@ -184,16 +185,16 @@ size_t enqueue_fits(const struct kth_new_job *jobs, size_t count)
     return fit;
 }
 
-static const char *trace_of(const struct bulk_call *many, size_t index)
+static const char *trace_of(const struct bulk_call *bulk, size_t index)
 {
-    return many->traces == NULL ? NULL : many->traces[index];
+    return bulk->traces == NULL ? NULL : bulk->traces[index];
 }
 
-static size_t item_bytes(const struct bulk_call *many, size_t index)
+static size_t item_bytes(const struct bulk_call *bulk, size_t index)
 {
-    const struct kth_new_job *job = &((const struct kth_new_job *)many->items)[index];
+    const struct kth_new_job *job = &((const struct kth_new_job *)bulk->items)[index];
     if (job->status != KTH_ERR_UNKNOWN) return 0;
-    return request_bytes(job) + (trace_of(many, index) == NULL ? 0 : TRACE_OPTION_MAX);
+    return request_bytes(job) + (trace_of(bulk, index) == NULL ? 0 : TRACE_OPTION_MAX);
 }
 
 /* Copies the job's options to @memory and appends the trace. */
@@ -206,21 +207,21 @@ static void trace_add(struct job_spec *spec, const char *trace, struct buffer *m
     spec->traced = true;
 }
 
-static bool encode_items(const struct bulk_call *many, const size_t *indexes, size_t count,
+static bool encode_items(const struct bulk_call *bulk, const size_t *indexes, size_t count,
                          struct buffer *to)
 {
-    const struct kth_new_job *jobs = many->items;
+    const struct kth_new_job *jobs = bulk->items;
     struct buffer memory;
     size_t bytes = 0;
     struct job_spec *specs = calloc(count, sizeof *specs);
     for (size_t i = 0; i < count; i++) {
         size_t one = enqueue_memory(&jobs[indexes[i]]);
-        bytes += trace_of(many, indexes[i]) == NULL ? one : 2 * one + TRACE_OPTION_MAX;
+        bytes += trace_of(bulk, indexes[i]) == NULL ? one : 2 * one + TRACE_OPTION_MAX;
     }
     buffer_init(&memory, bytes);
     bool good = specs != NULL && buffer_reserve(&memory, bytes);
     for (size_t i = 0; good && i < count; i++) {
-        const char *trace = trace_of(many, indexes[i]);
+        const char *trace = trace_of(bulk, indexes[i]);
         specs[i] = enqueue_spec(&jobs[indexes[i]], &memory);
         if (trace != NULL) trace_add(&specs[i], trace, &memory);
     }
@@ -236,9 +237,9 @@ static bool encode_items(const struct bulk_call *many, const size_t *indexes, si
     return good;
 }
 
-static void take_item(const struct bulk_call *many, size_t index, const struct item_result *result)
+static void take_item(const struct bulk_call *bulk, size_t index, const struct item_result *result)
 {
-    struct kth_new_job *job = &((struct kth_new_job *)many->items)[index];
+    struct kth_new_job *job = &((struct kth_new_job *)bulk->items)[index];
     job->status = result->status;
     job->state = result->state;
     job->holder = result->holder;
@@ -255,15 +256,16 @@ static void take_item(const struct bulk_call *many, size_t index, const struct i
 
 /* Fails a job whose request failed. Capacity and permission errors reject every job in the request.
  * After any other error, the job's outcome is unknown. */
-static void leave_item(const struct bulk_call *many, size_t index, enum kth_status status,
-                       const char *words)
+static void leave_item(const struct bulk_call *bulk, size_t index, enum kth_status status,
+                       const char *message)
 {
     bool refused =
         status == KTH_ERR_MEMORY || status == KTH_ERR_NOSPACE || status == KTH_ERR_REFUSED;
-    refuse(&((struct kth_new_job *)many->items)[index], refused ? status : KTH_ERR_UNKNOWN, words);
+    reject(&((struct kth_new_job *)bulk->items)[index], refused ? status : KTH_ERR_UNKNOWN,
+           message);
 }
 
-bool bulk_call_jobs(struct kth_new_job *jobs, size_t count, struct bulk_call *many_out,
+bool bulk_call_jobs(struct kth_new_job *jobs, size_t count, struct bulk_call *bulk_out,
                     size_t *wrong_out)
 {
     for (size_t i = 0; i < count; i++) {
@@ -276,10 +278,10 @@ bool bulk_call_jobs(struct kth_new_job *jobs, size_t count, struct bulk_call *ma
         if (kth_id_is_zero(&jobs[i].id)) kth_id_new(&jobs[i].id);
         if (!kth_id_equal(&jobs[i].member, &jobs[0].member) ||
             jobs[i].member_token != jobs[0].member_token) {
-            refuse(&jobs[i], KTH_ERR_MISUSE, "the jobs of one call must have the same member");
+            reject(&jobs[i], KTH_ERR_MISUSE, "the jobs of one call must have the same member");
         }
     }
-    *many_out = (struct bulk_call){
+    *bulk_out = (struct bulk_call){
         .items = jobs,
         .count = count,
         .request_count_max = KTH_ENQUEUE_COUNT_MAX,
@@ -294,18 +296,18 @@ bool bulk_call_jobs(struct kth_new_job *jobs, size_t count, struct bulk_call *ma
 
 enum kth_status kth_enqueue_many(struct kth_client *client, struct kth_new_job *jobs, size_t count)
 {
-    struct bulk_call many;
+    struct bulk_call bulk;
     size_t wrong = 0;
     if (!client_begin(client)) return KTH_ERR_MISUSE;
     if (jobs == NULL && count > 0) {
         return client_fail(client, KTH_ERR_MISUSE, "jobs is NULL, but count is not 0");
     }
-    if (!bulk_call_jobs(jobs, count, &many, &wrong)) {
+    if (!bulk_call_jobs(jobs, count, &bulk, &wrong)) {
         return client_fail(client, KTH_ERR_MISUSE,
                            "jobs[%zu].size is wrong: call kth_new_job_init() first", wrong);
     }
-    return client->spare.is_set ? spool_fallback_enqueue(client, jobs, &many)
-                                : bulk_call_run(client, &many);
+    return client->spool_fallback.is_set ? spool_fallback_enqueue(client, jobs, &bulk)
+                                         : bulk_call_run(client, &bulk);
 }
 
 enum kth_status kth_enqueue(struct kth_client *client, struct kth_new_job *job)

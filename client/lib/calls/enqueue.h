@@ -16,7 +16,8 @@ size_t enqueue_fits(const struct kth_new_job *jobs, size_t count);
 
 /* Encodes the job template of a schedule or callback job, ignoring its scheduled time. On failure,
  * sets the error message and returns its status. */
-enum kth_status enqueue_later(struct kth_client *client, struct kth_new_job job, struct buffer *to);
+enum kth_status enqueue_encode_template(struct kth_client *client, struct kth_new_job job,
+                                        struct buffer *to);
 
 /* Converts @job to the command format. The result points into @job and @memory, which needs
  * enqueue_memory(job) free bytes. Reserve memory for all jobs first, so that the buffer never

@@ -7,7 +7,7 @@
 
 /* Like kth_enqueue_many(), but stores traces[i] (1 to KTH_TRACE_MAX bytes, or NULL) with jobs[i].
  * No job may set `member`. A cluster that does not support traces stores the jobs without them. */
-enum kth_status traced_enqueue(struct kth_client *client, struct kth_new_job *jobs,
+enum kth_status enqueue_traced(struct kth_client *client, struct kth_new_job *jobs,
                                const char *const *traces, size_t count);
 
 #endif

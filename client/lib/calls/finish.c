@@ -17,16 +17,16 @@ static bool check(struct kth_done *done)
     return done->status == KTH_ERR_UNKNOWN;
 }
 
-static size_t item_bytes(const struct bulk_call *many, size_t index)
+static size_t item_bytes(const struct bulk_call *bulk, size_t index)
 {
-    const struct kth_done *done = &((const struct kth_done *)many->items)[index];
+    const struct kth_done *done = &((const struct kth_done *)bulk->items)[index];
     return done->status == KTH_ERR_UNKNOWN ? 32 + done->result_size : 0;
 }
 
-static bool encode_items(const struct bulk_call *many, const size_t *indexes, size_t count,
+static bool encode_items(const struct bulk_call *bulk, const size_t *indexes, size_t count,
                          struct buffer *to)
 {
-    const struct kth_done *done = many->items;
+    const struct kth_done *done = bulk->items;
     struct finish_item *finished = calloc(count, sizeof *finished);
     if (finished == NULL) return false;
     for (size_t i = 0; i < count; i++) {
@@ -43,25 +43,25 @@ static bool encode_items(const struct bulk_call *many, const size_t *indexes, si
 }
 
 /* Keeps only the status, because struct kth_done has no field for a message. */
-static void take_item(const struct bulk_call *many, size_t index, const struct item_result *result)
+static void take_item(const struct bulk_call *bulk, size_t index, const struct item_result *result)
 {
-    ((struct kth_done *)many->items)[index].status = result->status;
+    ((struct kth_done *)bulk->items)[index].status = result->status;
 }
 
-static void leave_item(const struct bulk_call *many, size_t index, enum kth_status status,
-                       const char *words)
+static void leave_item(const struct bulk_call *bulk, size_t index, enum kth_status status,
+                       const char *message)
 {
     (void)status;
-    (void)words;
-    ((struct kth_done *)many->items)[index].status = KTH_ERR_UNKNOWN;
+    (void)message;
+    ((struct kth_done *)bulk->items)[index].status = KTH_ERR_UNKNOWN;
 }
 
-void bulk_call_completions(struct kth_done *done, size_t count, struct bulk_call *many_out)
+void bulk_call_completions(struct kth_done *done, size_t count, struct bulk_call *bulk_out)
 {
     for (size_t i = 0; i < count; i++) {
         (void)check(&done[i]);
     }
-    *many_out = (struct bulk_call){
+    *bulk_out = (struct bulk_call){
         .items = done,
         .count = count,
         .request_count_max = KTH_COMPLETE_COUNT_MAX,
@@ -75,13 +75,13 @@ void bulk_call_completions(struct kth_done *done, size_t count, struct bulk_call
 
 enum kth_status kth_complete_many(struct kth_client *client, struct kth_done *done, size_t count)
 {
-    struct bulk_call many;
+    struct bulk_call bulk;
     if (!client_begin(client)) return KTH_ERR_MISUSE;
     if (done == NULL && count > 0) {
         return client_fail(client, KTH_ERR_MISUSE, "done is NULL, but count is not 0");
     }
-    bulk_call_completions(done, count, &many);
-    return bulk_call_run(client, &many);
+    bulk_call_completions(done, count, &bulk);
+    return bulk_call_run(client, &bulk);
 }
 
 enum kth_status kth_complete(struct kth_client *client, const struct kth_id *id, uint64_t token,
@@ -150,7 +150,7 @@ enum kth_status kth_fail(struct kth_client *client, const struct kth_id *id, uin
     struct command_fail fail;
     client_fail_read(options, id, token, &fail);
     command_encode_fail(&call.command, &fail);
-    return client_move(client, &call, "a fail", state_out);
+    return client_request_state(client, &call, "a fail", state_out);
 }
 
 enum kth_status kth_snooze(struct kth_client *client, const struct kth_id *id, uint64_t token,
@@ -159,7 +159,7 @@ enum kth_status kth_snooze(struct kth_client *client, const struct kth_id *id, u
     struct call call;
     if (!client_begin_job(client, id, &call)) return KTH_ERR_MISUSE;
     command_encode_snooze(&call.command, &(struct command_snooze){*id, token, delay_ms});
-    return client_move(client, &call, "a snooze", NULL);
+    return client_request_state(client, &call, "a snooze", NULL);
 }
 
 enum kth_status kth_release(struct kth_client *client, const struct kth_id *id, uint64_t token)
@@ -167,7 +167,7 @@ enum kth_status kth_release(struct kth_client *client, const struct kth_id *id, 
     struct call call;
     if (!client_begin_job(client, id, &call)) return KTH_ERR_MISUSE;
     command_encode_release(&call.command, &(struct command_release){*id, token});
-    return client_move(client, &call, "a release", NULL);
+    return client_request_state(client, &call, "a release", NULL);
 }
 
 /* Encodes a fail command, or a release command if @reason is NULL. */
@@ -204,7 +204,7 @@ enum kth_status kth_extend(struct kth_client *client, const struct kth_id *id, u
     struct call call;
     if (!client_begin_job(client, id, &call)) return KTH_ERR_MISUSE;
     command_encode_extend(&call.command, &(struct command_extend){*id, token, lease_ms});
-    return client_move(client, &call, "an extend", NULL);
+    return client_request_state(client, &call, "an extend", NULL);
 }
 
 enum kth_status kth_progress(struct kth_client *client, const struct kth_id *id, uint64_t token,
@@ -219,7 +219,7 @@ enum kth_status kth_progress(struct kth_client *client, const struct kth_id *id,
         .note = slice_text(note == NULL ? "" : note),
     };
     command_encode_progress(&call.command, &progress);
-    return client_move(client, &call, "progress", NULL);
+    return client_request_state(client, &call, "progress", NULL);
 }
 
 enum kth_status kth_cancel(struct kth_client *client, const struct kth_id *id, bool request,
@@ -230,5 +230,5 @@ enum kth_status kth_cancel(struct kth_client *client, const struct kth_id *id, b
     if (!client_begin_job(client, id, &call)) return KTH_ERR_MISUSE;
     cancel.id = *id;
     command_encode_cancel(&call.command, &cancel);
-    return client_move(client, &call, "a cancel", state_out);
+    return client_request_state(client, &call, "a cancel", state_out);
 }

@@ -9,15 +9,15 @@ struct beat {
     struct client_session *session;
     struct kth_id id; /* The session's id when the request was made. */
     uint64_t number;  /* The session's number when the request was made. */
-    uint64_t asked_ms;
+    uint64_t sent_ms;
     const struct call *call;
     struct kth_held_list *list;
 };
 
 struct beats {
     size_t count;
-    struct beat of[CLIENT_LANES_MAX];
-    struct call calls[CLIENT_LANES_MAX];
+    struct beat of[CLIENT_SESSIONS_MAX];
+    struct call calls[CLIENT_SESSIONS_MAX];
 };
 
 /* Encodes the request for one session. */
@@ -28,30 +28,30 @@ typedef void encode_beat(const struct kth_client *client, const struct kth_id *s
  * and number do not change while they are open. */
 static void begin_beats(struct kth_client *client, struct beats *beats, encode_beat *encode)
 {
-    shared_engine_lock(&client->share);
-    for (size_t i = 0; i < CLIENT_LANES_MAX; i++) {
-        struct client_session *session = &client->lanes[i];
+    shared_engine_lock(&client->engine);
+    for (size_t i = 0; i < CLIENT_SESSIONS_MAX; i++) {
+        struct client_session *session = &client->sessions[i];
         struct call *call = &beats->calls[beats->count];
         if (!session->open) continue;
         beats->of[beats->count++] = (struct beat){
             .session = session,
             .id = session->id,
             .number = session->number,
-            .asked_ms = os_now_ms(),
+            .sent_ms = os_now_ms(),
             .call = call,
         };
         call_init(call, KTH_COMMAND_BYTES_MAX);
         encode(client, &session->id, &call->command);
     }
-    shared_engine_unlock(&client->share);
+    shared_engine_unlock(&client->engine);
 }
 
 /* Records the request as the session's latest keepalive. */
 static void note_beat(struct kth_client *client, const struct beat *beat)
 {
-    shared_engine_lock(&client->share);
-    client_session_beaten(beat->session, &beat->id, beat->asked_ms);
-    shared_engine_unlock(&client->share);
+    shared_engine_lock(&client->engine);
+    client_session_record_keepalive(beat->session, &beat->id, beat->sent_ms);
+    shared_engine_unlock(&client->engine);
 }
 
 static struct beats *beats_new(struct kth_client *client)
@@ -82,22 +82,22 @@ static void encode_heartbeat(const struct kth_client *client, const struct kth_i
 
 /* Releases orphaned leases (see claimed_set.h), which this heartbeat has just renewed. Skips a busy
  * session, because its claim in flight may still return those jobs. */
-static void drop_unheard(struct kth_client *client, struct beat *beat, uint64_t deadline_ms)
+static void release_orphans(struct kth_client *client, struct beat *beat, uint64_t deadline_ms)
 {
     struct client_session *session = beat->session;
     size_t known = beat->list->count;
-    shared_engine_lock(&client->share);
+    shared_engine_lock(&client->engine);
     if (kth_id_equal(&session->id, &beat->id)) {
-        known = claimed_set_find(&session->given, beat->list, beat->asked_ms);
+        known = claimed_set_reconcile(&session->claimed_jobs, beat->list, beat->sent_ms);
     }
     bool mine = !session->busy && known < beat->list->count;
     if (mine) session->busy = true;
-    shared_engine_unlock(&client->share);
+    shared_engine_unlock(&client->engine);
     if (!mine) return;
     client_end_leases(client, beat->list->leases + known, beat->list->count - known, NULL,
                       deadline_ms);
     beat->list->count = known;
-    client_lane_put(client, session);
+    client_session_release(client, session);
 }
 
 /* Processes the heartbeat responses and resets the sessions that have ended. Returns true if all
@@ -113,11 +113,12 @@ static bool take_beats(struct kth_client *client, struct beats *beats, enum kth_
         } else if (*status != KTH_OK) {
             continue;
         } else if (beat->call->status != KTH_OK) {
-            *status = client_fail(client, beat->call->status, "%s", beat->call->words);
+            *status = client_fail(client, beat->call->status, "%s", beat->call->message);
         } else {
             note_beat(client, beat);
-            *status = client_unread(client, list_read(beat->call->body, &list_held, &beat->list),
-                                    list_held.what, list_held.lack);
+            *status =
+                client_decode_status(client, list_read(beat->call->body, &list_held, &beat->list),
+                                     list_held.what, list_held.allocation);
         }
     }
     return ended == beats->count;
@@ -156,13 +157,13 @@ static enum kth_status begin_heartbeats(struct kth_client *client, struct beats 
 {
     begin_beats(client, beats, encode_heartbeat);
     if (beats->count > 0) return KTH_OK;
-    struct client_session *session = client_lane_take(client, deadline_ms);
+    struct client_session *session = client_session_acquire(client, deadline_ms);
     if (session == NULL) {
         return client_fail(client, KTH_ERR_TIMEOUT,
                            "timed out because 64 other threads are claiming with this handle");
     }
     enum kth_status status = client_session_open(client, session, deadline_ms);
-    client_lane_put(client, session);
+    client_session_release(client, session);
     if (status != KTH_OK) return status;
     begin_beats(client, beats, encode_heartbeat);
     if (beats->count > 0) return KTH_OK;
@@ -179,10 +180,10 @@ enum kth_status kth_heartbeat(struct kth_client *client, struct kth_held_list **
     enum kth_status status = begin_heartbeats(client, beats, deadline_ms);
     client_run_all(client, beats->calls, beats->count, deadline_ms);
     if (status == KTH_OK && take_beats(client, beats, &status)) {
-        status = client_fail(client, KTH_ERR_SESSION, "%s", beats->calls[0].words);
+        status = client_fail(client, KTH_ERR_SESSION, "%s", beats->calls[0].message);
     }
     for (size_t i = 0; i < beats->count; i++) {
-        if (beats->of[i].list != NULL) drop_unheard(client, &beats->of[i], deadline_ms);
+        if (beats->of[i].list != NULL) release_orphans(client, &beats->of[i], deadline_ms);
     }
     if (status == KTH_OK) status = join_lists(client, beats, list_out);
     beats_free(beats);
@@ -213,7 +214,7 @@ static enum kth_status take_wish(struct kth_client *client, const struct beat *b
         return KTH_OK;
     }
     if (beat->call->status != KTH_OK) {
-        return client_fail(client, beat->call->status, "%s", beat->call->words);
+        return client_fail(client, beat->call->status, "%s", beat->call->message);
     }
     if (session_opened_decode(beat->call->body, SESSION_OPEN_VERSION, &opened) != KTH_OK) {
         return client_fail_format(client, "a session open");

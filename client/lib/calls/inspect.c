@@ -45,7 +45,7 @@ enum kth_status client_job_read(struct slice body, struct kth_job **job_out)
 enum kth_status client_job_decode(struct kth_client *client, struct slice body, const char *what,
                                   struct kth_job **job_out)
 {
-    return client_unread(client, client_job_read(body, job_out), what, "the job");
+    return client_decode_status(client, client_job_read(body, job_out), what, "the job");
 }
 
 enum kth_status kth_get(struct kth_client *client, const struct kth_id *id,
@@ -58,7 +58,7 @@ enum kth_status kth_get(struct kth_client *client, const struct kth_id *id,
     }
     client_query(client, &call);
     command_encode_query_job(&call.command, &(struct query_job){.id = *id});
-    enum kth_status status = client_ask(client, &call);
+    enum kth_status status = client_request(client, &call);
     if (status == KTH_OK) status = client_job_decode(client, call.body, "a get", job_out);
     call_release(&call);
     return status;
@@ -143,7 +143,7 @@ enum kth_status kth_find(struct kth_client *client, const struct kth_job_filter 
     if (status != KTH_OK) return status;
     client_query(client, &call);
     command_encode_query_jobs(&call.command, &query);
-    return list_take(client, client_ask(client, &call), &call, &list_jobs, list_out);
+    return list_take(client, client_request(client, &call), &call, &list_jobs, list_out);
 }
 
 /* NOLINTNEXTLINE(readability-function-size): the signature is part of the public API */
@@ -162,7 +162,7 @@ enum kth_status kth_batch_jobs(struct kth_client *client, const struct kth_id *i
     if (status != KTH_OK) return status;
     client_query(client, &call);
     command_encode_batch_members(&call.command, QUERY_MEMBERS, &query);
-    return list_take(client, client_ask(client, &call), &call, &list_jobs, list_out);
+    return list_take(client, client_request(client, &call), &call, &list_jobs, list_out);
 }
 
 enum kth_status kth_dead_list(struct kth_client *client, const struct kth_dead_filter *filter,
@@ -178,7 +178,7 @@ enum kth_status kth_dead_list(struct kth_client *client, const struct kth_dead_f
     client_dead_filter(filter, &query.filter);
     client_query(client, &call);
     command_encode_query_dead(&call.command, &query);
-    return list_take(client, client_ask(client, &call), &call, &list_jobs, list_out);
+    return list_take(client, client_request(client, &call), &call, &list_jobs, list_out);
 }
 
 void kth_job_list_free(struct kth_job_list *list)
@@ -217,10 +217,10 @@ enum kth_status kth_before(struct kth_client *client, const struct kth_id *id, u
     if (before == NULL) return client_fail(client, KTH_ERR_NOMEM, "not enough memory for the jobs");
     client_query(client, &call);
     command_encode_batch_members(&call.command, QUERY_BEFORE, &query);
-    status = client_ask(client, &call);
+    status = client_request(client, &call);
     if (status == KTH_OK) {
         status = read_before(call.body, before);
-        status = client_unread(client, status, "a query for upstream results", "the jobs");
+        status = client_decode_status(client, status, "a query for upstream results", "the jobs");
     }
     call_release(&call);
     if (status == KTH_OK) {
@@ -258,7 +258,8 @@ static const struct list_kind queues = {
 enum kth_status kth_queues(struct kth_client *client, uint32_t limit, const char *cursor,
                            struct kth_queue_list **list_out)
 {
-    return list_page(client, &(struct page_ask){QUERY_QUEUES, limit, cursor}, &queues, list_out);
+    return list_page(client, &(struct page_request){QUERY_QUEUES, limit, cursor}, &queues,
+                     list_out);
 }
 
 void kth_queue_list_free(struct kth_queue_list *list)
@@ -276,16 +277,16 @@ enum kth_status kth_stats(struct kth_client *client, struct kth_stats *stats_out
     if (stats_out == NULL) return client_fail(client, KTH_ERR_MISUSE, "stats_out is NULL");
     client_query(client, &call);
     command_encode_query_plain(&call.command, QUERY_STATS);
-    enum kth_status status = client_ask(client, &call);
+    enum kth_status status = client_request(client, &call);
     if (status == KTH_OK && stats_result_decode(call.body, &found) != KTH_OK) {
         status = client_fail_format(client, "stats");
     }
     call_release(&call);
     if (status != KTH_OK) return status;
-    shared_engine_lock(&client->share);
+    shared_engine_lock(&client->engine);
     client->stats_index = found.applied_index;
     client->stats_cluster_id = call.answered_by;
-    shared_engine_unlock(&client->share);
+    shared_engine_unlock(&client->engine);
     *stats_out = (struct kth_stats){
         .queues = found.queues,
         .sessions = found.sessions,
@@ -313,7 +314,7 @@ enum kth_status kth_upgrade(struct kth_client *client, uint32_t level, uint32_t 
     if (!client_begin(client)) return KTH_ERR_MISUSE;
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     command_encode_level(&call.command, &(struct command_level){level});
-    enum kth_status status = client_ask(client, &call);
+    enum kth_status status = client_request(client, &call);
     if (status == KTH_OK && level_result_decode(call.body, &found) != KTH_OK) {
         status = client_fail_format(client, "an upgrade");
     }
@@ -324,7 +325,7 @@ enum kth_status kth_upgrade(struct kth_client *client, uint32_t level, uint32_t 
 
 /* ---- Nodes ---- */
 
-static bool is_sound(const struct member_row *row)
+static bool is_valid(const struct member_row *row)
 {
     return text_is_printable_utf8(row->peer_address) &&
            text_is_printable_utf8(row->client_address) && text_is_printable_utf8(row->state);
@@ -333,7 +334,7 @@ static bool is_sound(const struct member_row *row)
 static bool take_member(struct reader *reader, void *row, char **texts)
 {
     struct member_row found;
-    if (!member_row_next(reader, &found) || !is_sound(&found)) return false;
+    if (!member_row_next(reader, &found) || !is_valid(&found)) return false;
     *(struct kth_member *)row = (struct kth_member){
         .id = found.id,
         .voter = found.role == MEMBER_VOTER,
@@ -362,7 +363,7 @@ enum kth_status kth_cluster(struct kth_client *client, struct kth_member_list **
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     call.any_node = true;
     command_encode_query_plain(&call.command, QUERY_CLUSTER);
-    return list_take(client, client_ask(client, &call), &call, &members, list_out);
+    return list_take(client, client_request(client, &call), &call, &members, list_out);
 }
 
 void kth_member_list_free(struct kth_member_list *list)

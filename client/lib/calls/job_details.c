@@ -2,86 +2,87 @@
 
 #include <stdlib.h>
 
-#define LANES       64u /* Requests in flight while the jobs are small. */
-#define LANES_LARGE 2u  /* Requests in flight after a large job. A job can take 2 MiB. */
-#define LARGE_BYTES (16u * 1024)
+#define WINDOW       64u /* Requests in flight while the jobs are small. */
+#define WINDOW_LARGE 2u  /* Requests in flight after a large job. A job can take 2 MiB. */
+#define LARGE_BYTES  (16u * 1024)
 
-struct wholes {
+struct fetch {
     struct kth_client *client;
     struct waiter waiter;
-    struct call calls[LANES]; /* Job i uses calls[i % LANES]. */
-    bool over[LANES];
+    struct call calls[WINDOW]; /* Job i uses calls[i % LANES]. */
+    bool over[WINDOW];
     bool plain; /* The cluster does not support traces. */
     size_t width;
     size_t open;
 };
 
-static void submit(struct wholes *wholes, struct call *call)
+static void submit(struct fetch *fetch, struct call *call)
 {
-    if (wholes->plain) (void)command_drop_traces(&call->command);
-    wholes->over[call - wholes->calls] = false;
-    wholes->open++;
-    shared_engine_submit(&wholes->client->share, &wholes->waiter, call);
+    if (fetch->plain) (void)command_drop_traces(&call->command);
+    fetch->over[call - fetch->calls] = false;
+    fetch->open++;
+    shared_engine_submit(&fetch->client->engine, &fetch->waiter, call);
 }
 
-static void ask(struct wholes *wholes, size_t index, const struct kth_id *id)
+static void request_job(struct fetch *fetch, size_t index, const struct kth_id *id)
 {
-    struct call *call = &wholes->calls[index % LANES];
+    struct call *call = &fetch->calls[index % WINDOW];
     call_reset(call);
     buffer_clear(&call->command);
     command_encode_query_job(&call->command, &(struct query_job){.id = *id});
     command_request_traces(&call->command);
-    call->stale = wholes->client->stale;
-    call->deadline_ms = client_deadline_ms(wholes->client, 0);
-    submit(wholes, call);
+    call->stale = fetch->client->stale;
+    call->deadline_ms = client_deadline_ms(fetch->client, 0);
+    submit(fetch, call);
 }
 
 /* Waits for one response. Resubmits the request without traces if the cluster rejects them. */
-static void hear(struct wholes *wholes)
+static void await_response(struct fetch *fetch)
 {
-    struct call *call = shared_engine_take(&wholes->client->share, &wholes->waiter);
-    wholes->open--;
+    struct call *call = shared_engine_take(&fetch->client->engine, &fetch->waiter);
+    fetch->open--;
     if (call->status == KTH_ERR_VERSION && command_drop_traces(&call->command)) {
-        wholes->plain = true;
+        fetch->plain = true;
         call_reset(call);
-        submit(wholes, call);
+        submit(fetch, call);
         return;
     }
-    wholes->over[call - wholes->calls] = true;
+    fetch->over[call - fetch->calls] = true;
 }
 
-static enum kth_status give(struct wholes *wholes, const struct call *call,
-                            enum kth_status (*take)(void *context, const struct kth_job *job),
-                            void *context)
+static enum kth_status deliver(struct fetch *fetch, const struct call *call,
+                               enum kth_status (*take)(void *context, const struct kth_job *job),
+                               void *context)
 {
     struct kth_job *job = NULL;
     if (call->status == KTH_ERR_NOT_FOUND) return KTH_OK;
-    if (call->status != KTH_OK) return client_fail(wholes->client, call->status, "%s", call->words);
-    wholes->width = call->body.size > LARGE_BYTES ? LANES_LARGE : LANES;
-    enum kth_status status = client_job_decode(wholes->client, call->body, "a get", &job);
+    if (call->status != KTH_OK)
+        return client_fail(fetch->client, call->status, "%s", call->message);
+    fetch->width = call->body.size > LARGE_BYTES ? WINDOW_LARGE : WINDOW;
+    enum kth_status status = client_job_decode(fetch->client, call->body, "a get", &job);
     if (status == KTH_OK) status = take(context, job);
     kth_job_free(job);
     return status;
 }
 
-static enum kth_status run(struct wholes *wholes, const struct kth_id *ids, size_t count,
+static enum kth_status run(struct fetch *fetch, const struct kth_id *ids, size_t count,
                            enum kth_status (*take)(void *context, const struct kth_job *job),
                            void *context)
 {
     enum kth_status status = KTH_OK;
     size_t asked = 0;
     for (size_t taken = 0; taken < count && status == KTH_OK; taken++) {
-        while (asked < count && asked < taken + wholes->width) {
-            ask(wholes, asked, &ids[asked]);
+        while (asked < count && asked < taken + fetch->width) {
+            request_job(fetch, asked, &ids[asked]);
             asked++;
         }
-        while (!wholes->over[taken % LANES]) {
-            hear(wholes);
+        while (!fetch->over[taken % WINDOW]) {
+            await_response(fetch);
         }
-        status = give(wholes, &wholes->calls[taken % LANES], take, context);
+        status = deliver(fetch, &fetch->calls[taken % WINDOW], take, context);
     }
-    while (wholes->open > 0) {
-        hear(wholes);
+    while (fetch->open > 0) {
+        await_response(fetch);
     }
     return status;
 }
@@ -92,19 +93,19 @@ enum kth_status job_details_get(struct kth_client *client, const struct kth_id *
 {
     if (!client_begin(client)) return KTH_ERR_MISUSE;
     if (count == 0) return KTH_OK;
-    struct wholes *wholes = calloc(1, sizeof *wholes);
-    if (wholes == NULL) return client_fail(client, KTH_ERR_NOMEM, "not enough memory for the jobs");
-    wholes->client = client;
-    wholes->width = LANES_LARGE;
-    waiter_init(&wholes->waiter);
-    for (size_t i = 0; i < LANES; i++) {
-        call_init(&wholes->calls[i], KTH_COMMAND_BYTES_MAX);
+    struct fetch *fetch = calloc(1, sizeof *fetch);
+    if (fetch == NULL) return client_fail(client, KTH_ERR_NOMEM, "not enough memory for the jobs");
+    fetch->client = client;
+    fetch->width = WINDOW_LARGE;
+    waiter_init(&fetch->waiter);
+    for (size_t i = 0; i < WINDOW; i++) {
+        call_init(&fetch->calls[i], KTH_COMMAND_BYTES_MAX);
     }
-    enum kth_status status = run(wholes, ids, count, take, context);
-    waiter_release(&wholes->waiter);
-    for (size_t i = 0; i < LANES; i++) {
-        call_release(&wholes->calls[i]);
+    enum kth_status status = run(fetch, ids, count, take, context);
+    waiter_release(&fetch->waiter);
+    for (size_t i = 0; i < WINDOW; i++) {
+        call_release(&fetch->calls[i]);
     }
-    free(wholes);
+    free(fetch);
     return status;
 }

@@ -15,11 +15,11 @@ bool client_begin_job(struct kth_client *client, const struct kth_id *id, struct
     return true;
 }
 
-enum kth_status client_move(struct kth_client *client, struct call *call, const char *what,
-                            uint8_t *state_out)
+enum kth_status client_request_state(struct kth_client *client, struct call *call, const char *what,
+                                     uint8_t *state_out)
 {
     struct moved_result moved;
-    enum kth_status status = client_ask(client, call);
+    enum kth_status status = client_request(client, call);
     if (status == KTH_OK && moved_result_decode(call->body, &moved) != KTH_OK) {
         status = client_fail_format(client, what);
     }
@@ -35,7 +35,7 @@ enum kth_status kth_retry(struct kth_client *client, const struct kth_id *id, bo
     if (!client_begin_job(client, id, &call)) return KTH_ERR_MISUSE;
     struct command_retry retry = {.id = *id, .flags = keep_attempts ? RETRY_KEEP_ATTEMPTS : 0};
     command_encode_retry(&call.command, &retry);
-    return client_move(client, &call, "a retry", state_out);
+    return client_request_state(client, &call, "a retry", state_out);
 }
 
 enum kth_status kth_rerun(struct kth_client *client, const struct kth_id *of,
@@ -49,7 +49,7 @@ enum kth_status kth_rerun(struct kth_client *client, const struct kth_id *of,
     }
     if (kth_id_is_zero(id_inout)) kth_id_new(id_inout);
     command_encode_rerun(&call.command, &(struct command_rerun){.of = *of, .id = *id_inout});
-    return client_move(client, &call, "a rerun", state_out);
+    return client_request_state(client, &call, "a rerun", state_out);
 }
 
 enum kth_status kth_delete(struct kth_client *client, const struct kth_id *id)
@@ -57,7 +57,7 @@ enum kth_status kth_delete(struct kth_client *client, const struct kth_id *id)
     struct call call;
     if (!client_begin_job(client, id, &call)) return KTH_ERR_MISUSE;
     command_encode_delete(&call.command, &(struct command_delete){*id});
-    return client_tell(client, &call);
+    return client_request_and_release(client, &call);
 }
 
 void kth_change_init(struct kth_change *change)
@@ -95,7 +95,7 @@ enum kth_status kth_change_job(struct kth_client *client, const struct kth_id *i
         command.queue = slice_text(change->queue);
     }
     command_encode_change(&call.command, &command);
-    return client_move(client, &call, "a change", state_out);
+    return client_request_state(client, &call, "a change", state_out);
 }
 
 /* ---- The dead-letter set ---- */
@@ -142,7 +142,7 @@ enum kth_status kth_dead_run(struct kth_client *client, struct kth_dead_run *run
     client_dead_filter(&run->filter, &dead.filter);
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     command_encode_dead(&call.command, &dead);
-    enum kth_status status = client_ask(client, &call);
+    enum kth_status status = client_request(client, &call);
     if (status == KTH_OK && (dead_result_decode(call.body, &result) != KTH_OK ||
                              result.cursor.size > sizeof run->cursor)) {
         status = client_fail_format(client, "a dead-letter command");

@@ -2,7 +2,8 @@
 
 #include "raft_fsm/command/types/history_queries.h"
 
-void lags_find(struct kth_client *client, const struct kth_member_list *list, uint64_t *lag_ms_out)
+void member_lag_fetch(struct kth_client *client, const struct kth_member_list *list,
+                      uint64_t *lag_ms_out)
 {
     struct call call;
     struct reader reader;
@@ -11,7 +12,7 @@ void lags_find(struct kth_client *client, const struct kth_member_list *list, ui
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     call.any_node = true;
     command_encode_query_plain(&call.command, QUERY_VITALS);
-    if (client_ask(client, &call) == KTH_OK) {
+    if (client_request(client, &call) == KTH_OK) {
         reader_init(&reader, call.body);
         uint16_t left = read_u16(&reader);
         for (; left > 0 && vitals_row_next(&reader, &row); left--) {

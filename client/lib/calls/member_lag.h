@@ -8,6 +8,7 @@
 
 /* Sets @lag_ms_out[i] to the lag that the leader recently reported for member i of @list. If the
  * node runs an older release, every follower gets LAG_UNKNOWN. */
-void lags_find(struct kth_client *client, const struct kth_member_list *list, uint64_t *lag_ms_out);
+void member_lag_fetch(struct kth_client *client, const struct kth_member_list *list,
+                      uint64_t *lag_ms_out);
 
 #endif

@@ -14,8 +14,8 @@ static enum kth_status take(const struct call *call, bool *paused_out)
     return KTH_OK;
 }
 
-enum kth_status paused_find(struct kth_client *client, const struct kth_queue *queues, size_t count,
-                            bool *paused_out)
+enum kth_status paused_queues_fetch(struct kth_client *client, const struct kth_queue *queues,
+                                    size_t count, bool *paused_out)
 {
     enum kth_status status = KTH_OK;
     if (count == 0) return KTH_OK;
@@ -30,7 +30,7 @@ enum kth_status paused_find(struct kth_client *client, const struct kth_queue *q
     client_run_all(client, calls, count, client_deadline_ms(client, 0));
     for (size_t i = 0; i < count; i++) {
         enum kth_status one = take(&calls[i], &paused_out[i]);
-        if (one != KTH_OK) status = client_fail(client, one, "%s", calls[i].words);
+        if (one != KTH_OK) status = client_fail(client, one, "%s", calls[i].message);
         call_release(&calls[i]);
     }
     free(calls);

@@ -6,7 +6,7 @@
 
 /* Queries all @queues concurrently and sets @paused_out[i]. A deleted queue counts as not
  * paused. */
-enum kth_status paused_find(struct kth_client *client, const struct kth_queue *queues, size_t count,
-                            bool *paused_out);
+enum kth_status paused_queues_fetch(struct kth_client *client, const struct kth_queue *queues,
+                                    size_t count, bool *paused_out);
 
 #endif

@@ -13,10 +13,10 @@ static enum kth_status begin_named(struct kth_client *client, const char *queue,
     if (queue == NULL) return client_fail(client, KTH_ERR_MISUSE, "queue is NULL");
     struct slice name = slice_text(queue);
     if (!text_is_queue_name(name)) {
-        bool has_blank = strchr(queue, ' ') != NULL; /* A trailing space is easy to miss. */
+        bool has_space = strchr(queue, ' ') != NULL; /* A trailing space is easy to miss. */
         return client_fail(client, KTH_ERR_INVALID,
                            "invalid queue name: expected 1 to 128 bytes of [A-Za-z0-9._:/-]%s",
-                           has_blank ? ", but the name contains a space" : "");
+                           has_space ? ", but the name contains a space" : "");
     }
     *name_out = name;
     return KTH_OK;
@@ -50,10 +50,10 @@ static enum kth_status decode_info(struct kth_client *client, struct slice body,
 }
 
 /* Runs and releases @call, whose result is a queue. @info_out may be NULL. */
-static enum kth_status ask_info(struct kth_client *client, struct call *call,
-                                struct kth_queue_info **info_out)
+static enum kth_status request_info(struct kth_client *client, struct call *call,
+                                    struct kth_queue_info **info_out)
 {
-    enum kth_status status = client_ask(client, call);
+    enum kth_status status = client_request(client, call);
     if (status == KTH_OK && info_out != NULL) status = decode_info(client, call->body, info_out);
     call_release(call);
     return status;
@@ -69,7 +69,7 @@ enum kth_status kth_queue(struct kth_client *client, const char *queue,
     if (info_out == NULL) return client_fail(client, KTH_ERR_MISUSE, "info_out is NULL");
     client_query(client, &call);
     command_encode_queue_name(&call.command, QUERY_QUEUE, &query);
-    return ask_info(client, &call, info_out);
+    return request_info(client, &call, info_out);
 }
 
 enum kth_status kth_queue_set(struct kth_client *client, const char *queue, uint32_t mask,
@@ -84,7 +84,7 @@ enum kth_status kth_queue_set(struct kth_client *client, const char *queue, uint
     set.settings = *settings;
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     command_encode_queue_set(&call.command, &set);
-    return ask_info(client, &call, info_out);
+    return request_info(client, &call, info_out);
 }
 
 enum kth_status kth_queue_pause(struct kth_client *client, const char *queue, const char *reason,
@@ -97,7 +97,7 @@ enum kth_status kth_queue_pause(struct kth_client *client, const char *queue, co
     if (status != KTH_OK) return status;
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     command_encode_queue_pause(&call.command, &pause);
-    status = ask_info(client, &call, info_out);
+    status = request_info(client, &call, info_out);
     if (status != KTH_ERR_VERSION && status != KTH_ERR_FORMAT) return status;
     return kth_queue_set(client, queue, KTH_QUEUE_PAUSED, &paused, info_out);
 }
@@ -113,7 +113,7 @@ enum kth_status kth_queue_paused(struct kth_client *client, const char *queue,
     if (note_out == NULL) return client_fail(client, KTH_ERR_MISUSE, "note_out is NULL");
     client_query(client, &call);
     command_encode_queue_name(&call.command, QUERY_PAUSE, &query);
-    status = client_ask(client, &call);
+    status = client_request(client, &call);
     if (status == KTH_OK && pause_result_decode(call.body, &pause) != KTH_OK) {
         status = client_fail_format(client, "a pause");
     }
@@ -143,7 +143,7 @@ enum kth_status kth_queue_delete(struct kth_client *client, const char *queue)
     if (status != KTH_OK) return status;
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     command_encode_queue_name(&call.command, COMMAND_QUEUE_DELETE, &name);
-    return client_tell(client, &call);
+    return client_request_and_release(client, &call);
 }
 
 void kth_purge_init(struct kth_purge *purge)
@@ -172,7 +172,7 @@ enum kth_status kth_queue_purge(struct kth_client *client, const char *queue,
     command.order_max = purge->mark;
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     command_encode_queue_purge(&call.command, &command);
-    status = client_ask(client, &call);
+    status = client_request(client, &call);
     if (status == KTH_OK && purge_result_decode(call.body, &result) != KTH_OK) {
         status = client_fail_format(client, "a purge");
     }

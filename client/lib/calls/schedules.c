@@ -82,7 +82,7 @@ enum kth_status kth_schedule_set(struct kth_client *client, const struct kth_new
     if (status == KTH_OK) status = set_check(client, schedule);
     if (status != KTH_OK) return status;
     buffer_init(&bytes, KTH_COMMAND_BYTES_MAX);
-    status = enqueue_later(client, schedule->job, &bytes);
+    status = enqueue_encode_template(client, schedule->job, &bytes);
     if (status != KTH_OK) return status;
     set.cron = slice_text(schedule->cron);
     set.zone = slice_text(schedule->zone == NULL ? "" : schedule->zone);
@@ -92,7 +92,7 @@ enum kth_status kth_schedule_set(struct kth_client *client, const struct kth_new
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     command_encode_schedule_set(&call.command, &set);
     if (bytes.failed) call.command.failed = true;
-    status = client_ask(client, &call);
+    status = client_request(client, &call);
     if (status == KTH_OK) status = set_result(client, call.body, changed_out);
     call_release(&call);
     buffer_release(&bytes);
@@ -107,7 +107,7 @@ static enum kth_status run_name(struct kth_client *client, uint16_t type, const 
     if (status != KTH_OK) return status;
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     command_encode_schedule_name(&call.command, type, slice);
-    return client_tell(client, &call);
+    return client_request_and_release(client, &call);
 }
 
 enum kth_status kth_schedule_delete(struct kth_client *client, const char *name)
@@ -132,7 +132,7 @@ enum kth_status kth_schedule_run(struct kth_client *client, const char *name,
     command.id = *id_inout;
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     command_encode_schedule_run(&call.command, &command);
-    return client_move(client, &call, "a run", state_out);
+    return client_request_state(client, &call, "a run", state_out);
 }
 
 /* ---- Queries ---- */
@@ -217,7 +217,7 @@ enum kth_status kth_schedules(struct kth_client *client, uint32_t limit, const c
     }
     client_query(client, &call);
     command_encode_query_page(&call.command, QUERY_SCHEDULES, &query);
-    return list_take(client, client_ask(client, &call), &call, &schedules, list_out);
+    return list_take(client, client_request(client, &call), &call, &schedules, list_out);
 }
 
 enum kth_status kth_schedule(struct kth_client *client, const char *name,
@@ -230,7 +230,7 @@ enum kth_status kth_schedule(struct kth_client *client, const char *name,
     if (list_out == NULL) return client_fail(client, KTH_ERR_MISUSE, "list_out is NULL");
     client_query(client, &call);
     command_encode_schedule_name(&call.command, QUERY_SCHEDULE, slice);
-    return list_take(client, client_ask(client, &call), &call, &one_schedule, list_out);
+    return list_take(client, client_request(client, &call), &call, &one_schedule, list_out);
 }
 
 void kth_schedule_list_free(struct kth_schedule_list *list)

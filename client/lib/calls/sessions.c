@@ -48,10 +48,10 @@ enum kth_status kth_sessions(struct kth_client *client, uint32_t limit, const ch
                              struct kth_session_list **list_out)
 {
     enum kth_status status =
-        list_page(client, &(struct page_ask){QUERY_WORKERS, limit, cursor}, &workers, list_out);
+        list_page(client, &(struct page_request){QUERY_WORKERS, limit, cursor}, &workers, list_out);
     if (status != KTH_ERR_FORMAT) return status;
     /* A 0.1.0 leader does not support QUERY_WORKERS. */
-    return list_page(client, &(struct page_ask){QUERY_SESSIONS, limit, cursor}, &sessions,
+    return list_page(client, &(struct page_request){QUERY_SESSIONS, limit, cursor}, &sessions,
                      list_out);
 }
 
@@ -78,7 +78,7 @@ enum kth_status kth_session_steer(struct kth_client *client, const struct kth_id
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     command_encode_session_wish(
         &call.command, &(struct command_session_wish){.session = *session, .wish = (uint8_t)wish});
-    enum kth_status status = client_ask(client, &call);
+    enum kth_status status = client_request(client, &call);
     if (status == KTH_ERR_FORMAT) {
         status = client_fail(client, KTH_ERR_VERSION, SESSION_WISH_TOO_EARLY);
     }

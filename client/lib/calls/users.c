@@ -16,7 +16,7 @@ _Static_assert(KTH_TOKEN_SIZE == SECRET_TOKEN_SIZE && KTH_USER_TOKENS == KTH_TOK
 
 static enum kth_status run(struct kth_client *client, struct call *call)
 {
-    enum kth_status status = client_ask(client, call);
+    enum kth_status status = client_request(client, call);
     if (status != KTH_ERR_FORMAT) return status;
     /* A 0.1.0 leader cannot decode the command. Return the error that a later leader would send. */
     return client_fail(client, KTH_ERR_VERSION,
@@ -83,8 +83,8 @@ enum kth_status kth_users(struct kth_client *client, uint32_t limit, const char 
                           struct kth_user_list **list_out)
 {
     struct call call;
-    enum kth_status status =
-        list_begin_page(client, &(struct page_ask){QUERY_USERS, limit, cursor}, list_out, &call);
+    enum kth_status status = list_begin_page(
+        client, &(struct page_request){QUERY_USERS, limit, cursor}, list_out, &call);
     if (status != KTH_OK) return status;
     call.stale = false;
     return list_take(client, run(client, &call), &call, &users, list_out);

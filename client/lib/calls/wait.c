@@ -146,7 +146,7 @@ enum kth_status kth_events(struct kth_client *client, struct kth_events_options 
     status = client_run(client, &call, client_deadline_ms(client, options->wait_ms));
     if (status == KTH_OK) {
         status = read_events(call.body, &result, &list);
-        status = client_unread(client, status, "events", "the events");
+        status = client_decode_status(client, status, "events", "the events");
     }
     call_release(&call);
     if (status != KTH_OK) return status;

@@ -16,31 +16,32 @@ struct part {
 struct run {
     struct kth_client *client;
     struct waiter waiter;
-    const struct bulk_call *many;
+    const struct bulk_call *bulk;
     struct part parts[BULK_CALL_REQUESTS];
     size_t next; /* Index of the next unsent item. */
     uint64_t deadline_ms;
     enum kth_status status;
-    char words[CALL_WORDS_SIZE];
+    char message[CALL_ERROR_SIZE];
 };
 
-static void note_failure(struct run *run, enum kth_status status, const char *words)
+static void note_failure(struct run *run, enum kth_status status, const char *message)
 {
     if (run->status != KTH_OK) return;
     run->status = status;
-    (void)snprintf(run->words, sizeof run->words, "%s", words);
+    (void)snprintf(run->message, sizeof run->message, "%s", message);
 }
 
-static void fail_part(struct run *run, struct part *part, enum kth_status status, const char *words)
+static void fail_part(struct run *run, struct part *part, enum kth_status status,
+                      const char *message)
 {
-    note_failure(run, status, words);
+    note_failure(run, status, message);
     for (size_t i = 0; i < part->count; i++) {
-        run->many->leave(run->many, part->indexes[i], status, words);
+        run->bulk->leave(run->bulk, part->indexes[i], status, message);
     }
 }
 
 /* Returns true if @body has exactly @count valid results. */
-static bool is_whole(struct slice body, size_t count)
+static bool is_complete(struct slice body, size_t count)
 {
     struct reader reader;
     struct item_result result;
@@ -52,42 +53,43 @@ static bool is_whole(struct slice body, size_t count)
     return reader_done(&reader);
 }
 
-bool bulk_call_take_body(const struct bulk_call *many, const size_t *indexes, size_t count,
+bool bulk_call_take_body(const struct bulk_call *bulk, const size_t *indexes, size_t count,
                          struct slice body)
 {
     struct reader reader;
     struct item_result result;
-    if (!is_whole(body, count)) return false;
+    if (!is_complete(body, count)) return false;
     reader_init(&reader, body);
     (void)read_u16(&reader);
     for (size_t i = 0; i < count; i++) {
         bool there = item_result_next(&reader, &result);
         KTH_ASSERT(there);
-        many->take(many, indexes[i], &result);
+        bulk->take(bulk, indexes[i], &result);
     }
     return true;
 }
 
 static void take_answer(struct run *run, struct part *part)
 {
-    char words[96];
+    char message[96];
     if (part->call.status != KTH_OK) {
-        fail_part(run, part, part->call.status, part->call.words);
+        fail_part(run, part, part->call.status, part->call.message);
         return;
     }
-    if (bulk_call_take_body(run->many, part->indexes, part->count, part->call.body)) return;
-    (void)snprintf(words, sizeof words, "cannot decode the node's response to %s", run->many->what);
-    fail_part(run, part, KTH_ERR_UNKNOWN, words);
+    if (bulk_call_take_body(run->bulk, part->indexes, part->count, part->call.body)) return;
+    (void)snprintf(message, sizeof message, "cannot decode the node's response to %s",
+                   run->bulk->what);
+    fail_part(run, part, KTH_ERR_UNKNOWN, message);
 }
 
 /* Submits a request for the next items, if any remain. */
 static void begin_part(struct run *run, struct part *part)
 {
-    const struct bulk_call *many = run->many;
+    const struct bulk_call *bulk = run->bulk;
     size_t bytes = 0;
     part->count = 0;
-    for (; run->next < many->count && part->count < many->request_count_max; run->next++) {
-        size_t item = many->bytes(many, run->next);
+    for (; run->next < bulk->count && part->count < bulk->request_count_max; run->next++) {
+        size_t item = bulk->bytes(bulk, run->next);
         if (item == 0) continue;
         if (part->count > 0 && bytes + item > BULK_CALL_REQUEST_BYTES) break;
         bytes += item;
@@ -96,14 +98,14 @@ static void begin_part(struct run *run, struct part *part)
     if (part->count == 0) return;
     buffer_clear(&part->call.command);
     if (!buffer_reserve(&part->call.command, bytes + COMMAND_HEADER_BYTES + 8) ||
-        !many->encode(many, part->indexes, part->count, &part->call.command) ||
+        !bulk->encode(bulk, part->indexes, part->count, &part->call.command) ||
         part->call.command.failed) {
         fail_part(run, part, KTH_ERR_NOMEM, "not enough memory for the request");
         return;
     }
     part->call.deadline_ms = run->deadline_ms;
     part->busy = true;
-    shared_engine_submit(&run->client->share, &run->waiter, &part->call);
+    shared_engine_submit(&run->client->engine, &run->waiter, &part->call);
 }
 
 /* Starts requests in all idle parts. Returns the number of requests in flight. */
@@ -121,7 +123,7 @@ static size_t begin_parts(struct run *run, size_t part_count)
 /* Waits for one request to finish and processes its response. */
 static void end_part(struct run *run, size_t part_count)
 {
-    const struct call *call = shared_engine_take(&run->client->share, &run->waiter);
+    const struct call *call = shared_engine_take(&run->client->engine, &run->waiter);
     for (size_t i = 0; i < part_count; i++) {
         struct part *part = &run->parts[i];
         if (call != &part->call) continue;
@@ -132,26 +134,26 @@ static void end_part(struct run *run, size_t part_count)
 
 static void fail_rest(struct run *run)
 {
-    for (; run->next < run->many->count; run->next++) {
-        if (run->many->bytes(run->many, run->next) == 0) continue;
-        run->many->leave(run->many, run->next, KTH_ERR_UNKNOWN,
+    for (; run->next < run->bulk->count; run->next++) {
+        if (run->bulk->bytes(run->bulk, run->next) == 0) continue;
+        run->bulk->leave(run->bulk, run->next, KTH_ERR_UNKNOWN,
                          "not sent because an earlier request failed");
     }
 }
 
-enum kth_status bulk_call_run(struct kth_client *client, const struct bulk_call *many)
+enum kth_status bulk_call_run(struct kth_client *client, const struct bulk_call *bulk)
 {
     struct run *run = calloc(1, sizeof *run);
     size_t per_request =
-        many->count < many->request_count_max ? many->count : many->request_count_max;
+        bulk->count < bulk->request_count_max ? bulk->count : bulk->request_count_max;
     size_t part_count = 0;
     if (run == NULL) return client_fail(client, KTH_ERR_NOMEM, "not enough memory for the request");
     run->client = client;
-    run->many = many;
+    run->bulk = bulk;
     waiter_init(&run->waiter);
     run->deadline_ms =
-        many->timeout_ms > 0 ? os_now_ms() + many->timeout_ms : client_deadline_ms(client, 0);
-    size_t wanted = many->count == 1 ? 1 : BULK_CALL_REQUESTS;
+        bulk->timeout_ms > 0 ? os_now_ms() + bulk->timeout_ms : client_deadline_ms(client, 0);
+    size_t wanted = bulk->count == 1 ? 1 : BULK_CALL_REQUESTS;
     for (; part_count < wanted && per_request > 0; part_count++) {
         struct part *part = &run->parts[part_count];
         call_init(&part->call, KTH_COMMAND_BYTES_MAX);
@@ -171,7 +173,7 @@ enum kth_status bulk_call_run(struct kth_client *client, const struct bulk_call 
         free(run->parts[i].indexes);
     }
     enum kth_status status = run->status;
-    if (status != KTH_OK) (void)client_fail(client, status, "%s", run->words);
+    if (status != KTH_OK) (void)client_fail(client, status, "%s", run->message);
     free(run);
     return status;
 }

@@ -24,79 +24,76 @@ static int compare(const void *a, const void *b)
     return (one > other) - (one < other);
 }
 
-void claimed_set_release(struct claimed_set *given)
+void claimed_set_release(struct claimed_set *set)
 {
-    free(given->jobs);
-    *given = (struct claimed_set){0};
+    free(set->jobs);
+    *set = (struct claimed_set){0};
 }
 
-static bool reserve(struct claimed_set *given, size_t count)
+static bool reserve(struct claimed_set *set, size_t count)
 {
-    size_t capacity = given->capacity == 0 ? CAPACITY_MIN : given->capacity;
-    if (count <= given->capacity) return true;
-    if (count > GIVEN_MAX) return false;
+    size_t capacity = set->capacity == 0 ? CAPACITY_MIN : set->capacity;
+    if (count <= set->capacity) return true;
+    if (count > CLAIMED_SET_MAX) return false;
     while (capacity < count) {
         capacity *= 2;
     }
-    struct claimed_set_job *jobs = realloc(given->jobs, capacity * sizeof *jobs);
+    struct claimed_set_job *jobs = realloc(set->jobs, capacity * sizeof *jobs);
     if (jobs == NULL) return false;
-    given->jobs = jobs;
-    given->capacity = capacity;
+    set->jobs = jobs;
+    set->capacity = capacity;
     return true;
 }
 
-void claimed_set_add(struct claimed_set *given, const struct kth_claimed_list *list,
-                     uint64_t now_ms)
+void claimed_set_add(struct claimed_set *set, const struct kth_claimed_list *list, uint64_t now_ms)
 {
-    if (list->count == 0 || given->unsure) return;
-    if (!reserve(given, given->count + list->count)) {
-        claimed_set_release(given);
-        given->unsure = true;
+    if (list->count == 0 || set->incomplete) return;
+    if (!reserve(set, set->count + list->count)) {
+        claimed_set_release(set);
+        set->incomplete = true;
         return;
     }
     for (size_t i = 0; i < list->count; i++) {
         const struct kth_claimed *job = &list->jobs[i];
-        given->jobs[given->count++] =
-            (struct claimed_set_job){hash_of(&job->id, job->token), now_ms};
+        set->jobs[set->count++] = (struct claimed_set_job){hash_of(&job->id, job->token), now_ms};
     }
 }
 
 /* Rebuilds an incomplete set from the leases in @held. */
-static size_t take_all(struct claimed_set *given, const struct kth_held_list *held)
+static size_t take_all(struct claimed_set *set, const struct kth_held_list *held)
 {
-    given->unsure = !reserve(given, held->count);
-    for (size_t i = 0; i < held->count && !given->unsure; i++) {
+    set->incomplete = !reserve(set, held->count);
+    for (size_t i = 0; i < held->count && !set->incomplete; i++) {
         const struct kth_held *lease = &held->leases[i];
-        given->jobs[given->count++] =
-            (struct claimed_set_job){hash_of(&lease->id, lease->token), 0};
+        set->jobs[set->count++] = (struct claimed_set_job){hash_of(&lease->id, lease->token), 0};
     }
     return held->count;
 }
 
-size_t claimed_set_find(struct claimed_set *given, struct kth_held_list *held, uint64_t asked_ms)
+size_t claimed_set_reconcile(struct claimed_set *set, struct kth_held_list *held, uint64_t sent_ms)
 {
     size_t known = 0;
     size_t kept = 0;
-    if (given->unsure) return take_all(given, held);
-    if (given->count > 0) qsort(given->jobs, given->count, sizeof *given->jobs, compare);
+    if (set->incomplete) return take_all(set, held);
+    if (set->count > 0) qsort(set->jobs, set->count, sizeof *set->jobs, compare);
     for (size_t i = 0; i < held->count; i++) {
         struct kth_held lease = held->leases[i];
         const struct claimed_set_job wanted = {.hash = hash_of(&lease.id, lease.token)};
         struct claimed_set_job *job = NULL;
-        if (given->count > 0) {
-            job = bsearch(&wanted, given->jobs, given->count, sizeof wanted, compare);
+        if (set->count > 0) {
+            job = bsearch(&wanted, set->jobs, set->count, sizeof wanted, compare);
         }
         if (job == NULL) continue;
         job->at_ms = HELD;
         held->leases[i] = held->leases[known];
         held->leases[known++] = lease;
     }
-    for (size_t i = 0; i < given->count; i++) {
-        struct claimed_set_job job = given->jobs[i];
-        if (job.at_ms < asked_ms) continue;
+    for (size_t i = 0; i < set->count; i++) {
+        struct claimed_set_job job = set->jobs[i];
+        if (job.at_ms < sent_ms) continue;
         if (job.at_ms == HELD) job.at_ms = 0;
-        given->jobs[kept++] = job;
+        set->jobs[kept++] = job;
     }
-    given->count = kept;
+    set->count = kept;
     return known;
 }

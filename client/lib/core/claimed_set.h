@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 /* Maximum jobs tracked between two heartbeats. After an overflow, no lease counts as orphaned. */
-#define GIVEN_MAX 32768u
+#define CLAIMED_SET_MAX 32768u
 
 struct claimed_set_job {
     uint64_t hash; /* Hash of the job id and lease token. */
@@ -24,18 +24,17 @@ struct claimed_set {
     struct claimed_set_job *jobs;
     size_t count;
     size_t capacity;
-    bool unsure; /* The set is incomplete. */
+    bool incomplete; /* The set is incomplete. */
 };
 
-void claimed_set_release(struct claimed_set *given);
+void claimed_set_release(struct claimed_set *set);
 
 /* Adds the jobs that a claim has just returned. */
-void claimed_set_add(struct claimed_set *given, const struct kth_claimed_list *list,
-                     uint64_t now_ms);
+void claimed_set_add(struct claimed_set *set, const struct kth_claimed_list *list, uint64_t now_ms);
 
-/* Reconciles the set with @held, the result of a heartbeat sent at @asked_ms. Moves orphaned leases
+/* Reconciles the set with @held, the result of a heartbeat sent at @sent_ms. Moves orphaned leases
  * to the end of @held and returns the number of other leases. Forgets jobs that were claimed before
  * the heartbeat and are no longer held. */
-size_t claimed_set_find(struct claimed_set *given, struct kth_held_list *held, uint64_t asked_ms);
+size_t claimed_set_reconcile(struct claimed_set *set, struct kth_held_list *held, uint64_t sent_ms);
 
 #endif

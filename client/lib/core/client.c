@@ -28,7 +28,7 @@ static _Thread_local char open_error[ENDPOINTS_WHY_SIZE + 64];
 /* This thread's last error message, and the number of the handle that it belongs to. */
 static _Thread_local struct {
     uint64_t client;
-    char words[CLIENT_ERROR_SIZE];
+    char message[CLIENT_ERROR_SIZE];
 } last_error;
 
 static atomic_uint_fast64_t client_count;
@@ -113,7 +113,7 @@ enum kth_status kth_client_open(const struct kth_client_options *options,
     const char *nodes = option_or(options->nodes, NODES_VARIABLE);
     if (nodes == NULL) nodes = NODES_DEFAULT;
     os_random_fill(&seed, sizeof seed);
-    enum kth_status status = endpoints_parse(nodes, seed, &client->share.calls.endpoints, why);
+    enum kth_status status = endpoints_parse(nodes, seed, &client->engine.calls.endpoints, why);
     if (status != KTH_OK) {
         free(client);
         return open_fail(status, "%s%s", why,
@@ -134,14 +134,14 @@ enum kth_status kth_client_open(const struct kth_client_options *options,
     client->timeout_ms = client->timeout_ms_default;
     client->session_ttl_ms = options->session_ttl_ms;
     set_name(client, options->name);
-    calls_init(&client->share.calls, client->name,
+    calls_init(&client->engine.calls, client->name,
                value_or(options->connect_timeout_ms, CONNECT_TIMEOUT_MS_DEFAULT, TIMEOUT_MS_MAX));
-    client->share.calls.dial.program = CLIENT_PROGRAM;
-    client->share.calls.dial.tls = client->tls;
-    client->share.calls.dial.get_token = credential_get;
-    client->share.calls.dial.token_context = &client->credential;
+    client->engine.calls.dial.program = CLIENT_PROGRAM;
+    client->engine.calls.dial.tls = client->tls;
+    client->engine.calls.dial.get_token = credential_get;
+    client->engine.calls.dial.token_context = &client->credential;
     client->number = atomic_fetch_add(&client_count, 1) + 1;
-    shared_engine_init(&client->share);
+    shared_engine_init(&client->engine);
     *client_out = client;
     return KTH_OK;
 }
@@ -150,11 +150,11 @@ enum kth_status kth_client_open(const struct kth_client_options *options,
 static void end_sessions(struct kth_client *client, uint32_t timeout_ms)
 {
     size_t count = 0;
-    struct call *calls = timeout_ms > 0 ? calloc(CLIENT_LANES_MAX, sizeof *calls) : NULL;
+    struct call *calls = timeout_ms > 0 ? calloc(CLIENT_SESSIONS_MAX, sizeof *calls) : NULL;
     if (calls == NULL) return;
-    for (size_t i = 0; i < CLIENT_LANES_MAX; i++) {
-        struct command_session_end end = {.session = client->lanes[i].id};
-        if (!client_session_is_known(&client->lanes[i])) continue;
+    for (size_t i = 0; i < CLIENT_SESSIONS_MAX; i++) {
+        struct command_session_end end = {.session = client->sessions[i].id};
+        if (!client_session_is_known(&client->sessions[i])) continue;
         call_init(&calls[count], KTH_COMMAND_BYTES_MAX);
         command_encode_session_end(&calls[count++].command, &end);
     }
@@ -168,26 +168,26 @@ static void end_sessions(struct kth_client *client, uint32_t timeout_ms)
 void kth_client_close(struct kth_client *client, uint32_t timeout_ms)
 {
     if (client == NULL) return;
-    if (home_is_elsewhere(&client->home)) {
+    if (fork_guard_is_foreign(&client->fork_guard)) {
         /* If a parent thread held the lock at the fork, the state may be inconsistent. Leak it. */
-        if (!shared_engine_drop(&client->share)) return;
+        if (!shared_engine_drop(&client->engine)) return;
     } else {
         end_sessions(client, timeout_ms);
-        shared_engine_release(&client->share);
+        shared_engine_release(&client->engine);
     }
-    for (size_t i = 0; i < CLIENT_LANES_MAX; i++) {
-        client_session_clear(&client->lanes[i]);
+    for (size_t i = 0; i < CLIENT_SESSIONS_MAX; i++) {
+        client_session_clear(&client->sessions[i]);
     }
     tls_free(client->tls);
     credential_release(&client->credential);
-    if (client->spare.is_set) (void)close(client->spare.folder);
+    if (client->spool_fallback.is_set) (void)close(client->spool_fallback.folder);
     free(client);
 }
 
 const char *kth_client_error(const struct kth_client *client)
 {
     if (client == NULL) return "the client is NULL";
-    return last_error.client == client->number ? last_error.words : "";
+    return last_error.client == client->number ? last_error.message : "";
 }
 
 void kth_client_set_timeout(struct kth_client *client, uint32_t timeout_ms)
@@ -208,18 +208,19 @@ void kth_id_new(struct kth_id *id_out)
 
 /* ---- Shared by the public calls ---- */
 
-bool home_enter(struct home *home)
+bool fork_guard_enter(struct fork_guard *fork_guard)
 {
-    uint_fast64_t now = os_family();
-    uint_fast64_t before = atomic_load_explicit(&home->family, memory_order_relaxed);
-    if (before == 0 && atomic_compare_exchange_strong(&home->family, &before, now)) return true;
+    uint_fast64_t now = os_fork_generation();
+    uint_fast64_t before = atomic_load_explicit(&fork_guard->generation, memory_order_relaxed);
+    if (before == 0 && atomic_compare_exchange_strong(&fork_guard->generation, &before, now))
+        return true;
     return before == now;
 }
 
-bool home_is_elsewhere(const struct home *home)
+bool fork_guard_is_foreign(const struct fork_guard *fork_guard)
 {
-    uint_fast64_t family = atomic_load(&home->family);
-    return family != 0 && family != os_family();
+    uint_fast64_t generation = atomic_load(&fork_guard->generation);
+    return generation != 0 && generation != os_fork_generation();
 }
 
 uint64_t client_deadline_ms(const struct kth_client *client, uint32_t wait_ms)
@@ -231,9 +232,9 @@ bool client_begin(struct kth_client *client)
 {
     if (client == NULL) return false;
     last_error.client = client->number;
-    last_error.words[0] = '\0';
-    if (home_enter(&client->home)) return true;
-    (void)client_fail(client, KTH_ERR_MISUSE, HOME_WORDS);
+    last_error.message[0] = '\0';
+    if (fork_guard_enter(&client->fork_guard)) return true;
+    (void)client_fail(client, KTH_ERR_MISUSE, FORK_GUARD_ERROR);
     return false;
 }
 
@@ -243,7 +244,7 @@ enum kth_status client_fail(struct kth_client *client, enum kth_status status, c
     va_list arguments;
     va_start(arguments, format);
     last_error.client = client->number;
-    (void)vsnprintf(last_error.words, sizeof last_error.words, format, arguments);
+    (void)vsnprintf(last_error.message, sizeof last_error.message, format, arguments);
     va_end(arguments);
     return status;
 }
@@ -255,10 +256,10 @@ void client_run_all(struct kth_client *client, struct call *calls, size_t count,
     waiter_init(&waiter);
     for (size_t i = 0; i < count; i++) {
         calls[i].deadline_ms = deadline_ms;
-        shared_engine_submit(&client->share, &waiter, &calls[i]);
+        shared_engine_submit(&client->engine, &waiter, &calls[i]);
     }
     for (size_t i = 0; i < count; i++) {
-        (void)shared_engine_take(&client->share, &waiter);
+        (void)shared_engine_take(&client->engine, &waiter);
     }
     waiter_release(&waiter);
 }
@@ -267,17 +268,17 @@ enum kth_status client_run(struct kth_client *client, struct call *call, uint64_
 {
     client_run_all(client, call, 1, deadline_ms);
     if (call->status == KTH_OK) return KTH_OK;
-    return client_fail(client, call->status, "%s", call->words);
+    return client_fail(client, call->status, "%s", call->message);
 }
 
-enum kth_status client_ask(struct kth_client *client, struct call *call)
+enum kth_status client_request(struct kth_client *client, struct call *call)
 {
     return client_run(client, call, client_deadline_ms(client, 0));
 }
 
-enum kth_status client_tell(struct kth_client *client, struct call *call)
+enum kth_status client_request_and_release(struct kth_client *client, struct call *call)
 {
-    enum kth_status status = client_ask(client, call);
+    enum kth_status status = client_request(client, call);
     call_release(call);
     return status;
 }
@@ -293,12 +294,12 @@ enum kth_status client_fail_format(struct kth_client *client, const char *what)
     return client_fail(client, KTH_ERR_FORMAT, "cannot decode the node's response to %s", what);
 }
 
-enum kth_status client_unread(struct kth_client *client, enum kth_status status, const char *what,
-                              const char *lack)
+enum kth_status client_decode_status(struct kth_client *client, enum kth_status status,
+                                     const char *what, const char *allocation)
 {
     if (status == KTH_ERR_FORMAT) return client_fail_format(client, what);
     if (status == KTH_ERR_NOMEM)
-        return client_fail(client, status, "not enough memory for %s", lack);
+        return client_fail(client, status, "not enough memory for %s", allocation);
     return status;
 }
 
@@ -334,53 +335,53 @@ void client_session_encode(const char *name, uint32_t ttl_ms, struct client_sess
 }
 
 /* Returns a free session, or NULL if all are busy. The caller holds the lock. */
-static struct client_session *lane_find(struct kth_client *client)
+static struct client_session *find_free_session(struct kth_client *client)
 {
     struct client_session *found = NULL;
-    for (size_t i = 0; i < CLIENT_LANES_MAX; i++) {
-        struct client_session *lane = &client->lanes[i];
-        if (lane->busy) continue;
-        if (lane->in_doubt) return lane;
-        if (found == NULL) found = lane;
+    for (size_t i = 0; i < CLIENT_SESSIONS_MAX; i++) {
+        struct client_session *session = &client->sessions[i];
+        if (session->busy) continue;
+        if (session->in_doubt) return session;
+        if (found == NULL) found = session;
     }
     return found;
 }
 
-struct client_session *client_lane_take(struct kth_client *client, uint64_t deadline_ms)
+struct client_session *client_session_acquire(struct kth_client *client, uint64_t deadline_ms)
 {
     struct client_session *found = NULL;
     int cancel = 0;
     (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel); /* See shared_engine.c. */
-    shared_engine_lock(&client->share);
+    shared_engine_lock(&client->engine);
     while (found == NULL) {
-        found = lane_find(client);
+        found = find_free_session(client);
         if (found != NULL || os_now_ms() >= deadline_ms) break;
         const struct timespec until = os_time_of(deadline_ms);
-        (void)pthread_cond_clockwait(&client->share.lanes_changed, &client->share.lock,
+        (void)pthread_cond_clockwait(&client->engine.session_freed, &client->engine.lock,
                                      CLOCK_MONOTONIC, &until);
     }
     if (found != NULL) found->busy = true;
-    shared_engine_unlock(&client->share);
+    shared_engine_unlock(&client->engine);
     (void)pthread_setcancelstate(cancel, NULL);
     return found;
 }
 
-void client_lane_put(struct kth_client *client, struct client_session *session)
+void client_session_release(struct kth_client *client, struct client_session *session)
 {
-    shared_engine_lock(&client->share);
+    shared_engine_lock(&client->engine);
     session->busy = false;
-    (void)pthread_cond_signal(&client->share.lanes_changed);
-    shared_engine_unlock(&client->share);
+    (void)pthread_cond_signal(&client->engine.session_freed);
+    shared_engine_unlock(&client->engine);
 }
 
-uint32_t client_sign_ms(uint32_t ttl_ms)
+uint32_t client_keepalive_ms(uint32_t ttl_ms)
 {
     return (ttl_ms == 0 ? KTH_SESSION_TTL_MS_DEFAULT : ttl_ms) / 3;
 }
 
 bool client_session_is_fresh(const struct client_session *session, uint32_t ttl_ms, uint64_t now_ms)
 {
-    return session->open && now_ms < session->sign_ms + client_sign_ms(ttl_ms);
+    return session->open && now_ms < session->keepalive_ms + client_keepalive_ms(ttl_ms);
 }
 
 void client_session_claimed(struct client_session *session, enum kth_status status,
@@ -392,33 +393,33 @@ void client_session_claimed(struct client_session *session, enum kth_status stat
     if (status != KTH_OK || list == NULL) return;
     session->claim_no++;
     session->in_doubt = false;
-    claimed_set_add(&session->given, list, os_now_ms());
+    claimed_set_add(&session->claimed_jobs, list, os_now_ms());
 }
 
-bool client_session_opened(struct client_session *session, struct slice answer, uint64_t asked_ms)
+bool client_session_opened(struct client_session *session, struct slice answer, uint64_t sent_ms)
 {
     uint64_t number = answer.size >= 8 ? get_u64(answer.data) : 0;
     bool had_ended = session->open && number != session->number;
     session->open = true;
     session->number = number;
-    session->sign_ms = asked_ms;
+    session->keepalive_ms = sent_ms;
     return !had_ended;
 }
 
-void client_session_beaten(struct client_session *session, const struct kth_id *id,
-                           uint64_t asked_ms)
+void client_session_record_keepalive(struct client_session *session, const struct kth_id *id,
+                                     uint64_t sent_ms)
 {
-    if (session->open && kth_id_equal(&session->id, id)) session->sign_ms = asked_ms;
+    if (session->open && kth_id_equal(&session->id, id)) session->keepalive_ms = sent_ms;
 }
 
-uint64_t client_piece_ms(uint32_t ttl_ms, uint64_t now_ms, uint64_t until_ms)
+uint64_t client_wait_interval_end_ms(uint32_t ttl_ms, uint64_t now_ms, uint64_t until_ms)
 {
-    uint64_t piece_ms = now_ms + client_sign_ms(ttl_ms);
+    uint64_t piece_ms = now_ms + client_keepalive_ms(ttl_ms);
     return piece_ms < until_ms ? piece_ms : until_ms;
 }
 
 /* An early response ends the wait, to avoid a busy loop against a node that does not wait. */
-bool client_waits_on(bool repeated, uint64_t piece_ms, uint64_t now_ms, uint64_t until_ms)
+bool client_should_wait_again(bool repeated, uint64_t piece_ms, uint64_t now_ms, uint64_t until_ms)
 {
     if (repeated) return now_ms < until_ms;
     return piece_ms < until_ms && now_ms + WAIT_SLACK_MS >= piece_ms;
@@ -434,17 +435,17 @@ enum kth_status client_session_open(struct kth_client *client, struct client_ses
     client_session_encode(client->name, client->session_ttl_ms, session, &call.command);
     enum kth_status status = client_run(client, &call, deadline_ms);
     if (status == KTH_OK) {
-        shared_engine_lock(&client->share);
+        shared_engine_lock(&client->engine);
         bool same = client_session_opened(session, call.body, now_ms);
-        shared_engine_unlock(&client->share);
+        shared_engine_unlock(&client->engine);
         if (!same) {
             status = client_fail(client, KTH_ERR_SESSION, "the session has ended");
             client_session_forget(client, session);
         }
     } else {
-        shared_engine_lock(&client->share);
+        shared_engine_lock(&client->engine);
         client_session_claimed(session, status, NULL);
-        shared_engine_unlock(&client->share);
+        shared_engine_unlock(&client->engine);
     }
     call_release(&call);
     return status;
@@ -452,7 +453,7 @@ enum kth_status client_session_open(struct kth_client *client, struct client_ses
 
 void client_session_clear(struct client_session *session)
 {
-    claimed_set_release(&session->given);
+    claimed_set_release(&session->claimed_jobs);
     *session = (struct client_session){0};
 }
 
@@ -463,16 +464,16 @@ bool client_session_is_known(const struct client_session *session)
 
 void client_session_forget(struct kth_client *client, struct client_session *session)
 {
-    shared_engine_lock(&client->share);
+    shared_engine_lock(&client->engine);
     client_session_clear(session);
     session->busy = true;
-    shared_engine_unlock(&client->share);
+    shared_engine_unlock(&client->engine);
 }
 
 void client_session_ended(struct kth_client *client, struct client_session *session,
                           const struct kth_id *id)
 {
-    shared_engine_lock(&client->share);
+    shared_engine_lock(&client->engine);
     if (!session->busy && kth_id_equal(&session->id, id)) client_session_clear(session);
-    shared_engine_unlock(&client->share);
+    shared_engine_unlock(&client->engine);
 }

@@ -22,7 +22,7 @@
 #define CLIENT_SNAPSHOT_MS_MAX 3600000u /* How long a node may take to write a snapshot. */
 
 /* Maximum concurrent claims per handle. Further claims wait. */
-#define CLIENT_LANES_MAX 64u
+#define CLIENT_SESSIONS_MAX 64u
 
 /* A session gets a random id and is opened by the first claim. If the outcome of the open is
  * unknown, it is retried with the same id. A session has at most one claim in flight, because a
@@ -35,13 +35,13 @@ struct client_session {
     /* Assigned by the cluster. A different number means that the session had expired. */
     uint64_t number;
     /* Time of the last keepalive, which is a session open or a heartbeat. */
-    _Atomic uint64_t sign_ms;
+    _Atomic uint64_t keepalive_ms;
     uint64_t claim_no; /* Number of the next claim, or of the claim whose outcome is unknown. */
     bool in_doubt;     /* The outcome of the last claim or open is unknown. */
-    struct claimed_set given;
+    struct claimed_set claimed_jobs;
 };
 
-#define HOME_WORDS "the handle was used before fork(); the child must open its own handle"
+#define FORK_GUARD_ERROR "the handle was used before fork(); the child must open its own handle"
 
 /* Fork guard: records the process that first used a handle.
  *
@@ -50,25 +50,26 @@ struct client_session {
  * A handle that was opened but not used before the fork works in both processes.
  *
  * The guard is lock-free, because a lock that is held during fork() stays locked in the child. */
-struct home {
-    atomic_uint_fast64_t family; /* os_family() of the owning process. 0: not used yet. */
+struct fork_guard {
+    atomic_uint_fast64_t
+        generation; /* os_fork_generation() of the owning process. 0: not used yet. */
 };
 
 /* Claims the handle for this process. Returns false if another process has already used it, in
- * which case the caller fails with HOME_WORDS. */
-bool home_enter(struct home *home);
+ * which case the caller fails with FORK_GUARD_ERROR. */
+bool fork_guard_enter(struct fork_guard *fork_guard);
 
 /* Returns true if another process has used the handle. This process may then only free its copy. */
-bool home_is_elsewhere(const struct home *home);
+bool fork_guard_is_foreign(const struct fork_guard *fork_guard);
 
 #define CLIENT_PROGRAM "libkathikon " KTH_VERSION /* Identifies the client in node logs. */
 
 struct kth_client {
-    struct shared_engine share;
-    struct home home;
+    struct shared_engine engine;
+    struct fork_guard fork_guard;
     uint64_t number; /* Unique within the process. */
-    /* Protected by share.lock, or owned by the thread that acquired the session. */
-    struct client_session lanes[CLIENT_LANES_MAX];
+    /* Protected by engine.lock, or owned by the thread that acquired the session. */
+    struct client_session sessions[CLIENT_SESSIONS_MAX];
     uint64_t stats_index;      /* applied_index from the last kth_stats(). */
     uint64_t stats_cluster_id; /* The cluster that reported that index, for kth_backup(). */
     uint32_t timeout_ms_default;
@@ -77,7 +78,7 @@ struct kth_client {
     struct tls *tls; /* NULL: plain TCP. */
     struct credential credential;
     _Atomic bool stale;
-    struct spool_fallback spare;
+    struct spool_fallback spool_fallback;
     char name[KTH_SESSION_NAME_MAX + 1];
 };
 
@@ -97,10 +98,10 @@ enum kth_status client_fail(struct kth_client *client, enum kth_status status, c
  * failure. */
 enum kth_status client_run(struct kth_client *client, struct call *call, uint64_t deadline_ms);
 
-/* Run @call with the handle's timeout. client_tell() also releases @call, and is meant for commands
+/* Run @call with the handle's timeout. client_request_and_release() also releases @call, and is meant for commands
  * without a result. */
-enum kth_status client_ask(struct kth_client *client, struct call *call);
-enum kth_status client_tell(struct kth_client *client, struct call *call);
+enum kth_status client_request(struct kth_client *client, struct call *call);
+enum kth_status client_request_and_release(struct kth_client *client, struct call *call);
 
 /* Runs @count calls concurrently and waits for all of them. */
 void client_run_all(struct kth_client *client, struct call *calls, size_t count,
@@ -114,16 +115,16 @@ enum kth_status client_fail_format(struct kth_client *client, const char *what);
 
 /* Sets the error message for a @status from decoding the response to @what, and returns @status.
  * @lack names what could not be allocated. */
-enum kth_status client_unread(struct kth_client *client, enum kth_status status, const char *what,
-                              const char *lack);
+enum kth_status client_decode_status(struct kth_client *client, enum kth_status status,
+                                     const char *what, const char *allocation);
 
 /* Starts a public call on job @id and initializes @call. Returns false on misuse, in which case
  * there is nothing to release. */
 bool client_begin_job(struct kth_client *client, const struct kth_id *id, struct call *call);
 
 /* Runs and releases @call, whose result is a job's new state. @state_out may be NULL. */
-enum kth_status client_move(struct kth_client *client, struct call *call, const char *what,
-                            uint8_t *state_out);
+enum kth_status client_request_state(struct kth_client *client, struct call *call, const char *what,
+                                     uint8_t *state_out);
 
 /* Encodes the command that opens @session under @name. For @version, see struct
  * command_session_open. */
@@ -134,37 +135,37 @@ void client_open_encode(const char *name, uint32_t ttl_ms, const struct kth_id *
 void client_session_encode(const char *name, uint32_t ttl_ms, struct client_session *session,
                            struct buffer *to);
 
-/* Acquires a session for one claim, until client_lane_put(). Prefers a session whose last claim has
+/* Acquires a session for one claim, until client_session_release(). Prefers a session whose last claim has
  * an unknown outcome, to recover its jobs. Otherwise takes the first free session, so that few are
  * opened. Returns NULL if none becomes free before @deadline_ms. */
-struct client_session *client_lane_take(struct kth_client *client, uint64_t deadline_ms);
-void client_lane_put(struct kth_client *client, struct client_session *session);
+struct client_session *client_session_acquire(struct kth_client *client, uint64_t deadline_ms);
+void client_session_release(struct kth_client *client, struct client_session *session);
 
 /* Returns the keepalive interval for a session with @ttl_ms (0 for the default). A waiting claim
  * does not count as a keepalive. */
-uint32_t client_sign_ms(uint32_t ttl_ms);
+uint32_t client_keepalive_ms(uint32_t ttl_ms);
 
 /* Returns true if @session is open and needs no keepalive yet. */
 bool client_session_is_fresh(const struct client_session *session, uint32_t ttl_ms,
                              uint64_t now_ms);
 
-/* Records the response to a session open sent at @asked_ms. Returns false if the session had
+/* Records the response to a session open sent at @sent_ms. Returns false if the session had
  * expired and lost its leases. */
-bool client_session_opened(struct client_session *session, struct slice answer, uint64_t asked_ms);
+bool client_session_opened(struct client_session *session, struct slice answer, uint64_t sent_ms);
 
-/* Counts a heartbeat sent at @asked_ms as a keepalive, if the session still has the id @id. This
+/* Counts a heartbeat sent at @sent_ms as a keepalive, if the session still has the id @id. This
  * avoids separate keepalives, each of which would add a log entry to an otherwise idle cluster. */
-void client_session_beaten(struct client_session *session, const struct kth_id *id,
-                           uint64_t asked_ms);
+void client_session_record_keepalive(struct client_session *session, const struct kth_id *id,
+                                     uint64_t sent_ms);
 
 /* Returns the end of the next interval of a wait until @until_ms. The session sends a keepalive
  * between intervals. */
-uint64_t client_piece_ms(uint32_t ttl_ms, uint64_t now_ms, uint64_t until_ms);
+uint64_t client_wait_interval_end_ms(uint32_t ttl_ms, uint64_t now_ms, uint64_t until_ms);
 
 /* Returns true if an empty claim that waited until @piece_ms should be repeated for the remaining
  * time. @repeated marks a retry of an earlier claim. Such a retry returns immediately if the
  * earlier claim's jobs have been requeued. */
-bool client_waits_on(bool repeated, uint64_t piece_ms, uint64_t now_ms, uint64_t until_ms);
+bool client_should_wait_again(bool repeated, uint64_t piece_ms, uint64_t now_ms, uint64_t until_ms);
 
 /* Opens the acquired @session, unless it needs no keepalive yet. Reopening does not renew leases,
  * which need heartbeats. If the session had expired, resets it and returns KTH_ERR_SESSION. */
@@ -196,12 +197,12 @@ void client_fail_read(const struct kth_fail_options *options, const struct kth_i
  * KTH_ERR_NOMEM. */
 enum kth_status client_job_read(struct slice body, struct kth_job **job_out);
 
-/* Clears all state of @session. On a blocking handle, the caller holds share.lock. */
+/* Clears all state of @session. On a blocking handle, the caller holds engine.lock. */
 void client_session_clear(struct client_session *session);
 
 /* Records the @status of a claim or of a failed session open. @list is the result of a successful
  * claim. The claim number advances only if there is a list, so a retry returns the same jobs. On a
- * blocking handle, the caller holds share.lock. */
+ * blocking handle, the caller holds engine.lock. */
 void client_session_claimed(struct client_session *session, enum kth_status status,
                             const struct kth_claimed_list *list);
 

@@ -9,23 +9,23 @@
 static bool token_get(void *context, struct token *token_out, struct error *err)
 {
     struct kth_client *client = context;
-    shared_engine_lock(&client->share);
+    shared_engine_lock(&client->engine);
     bool found = credential_get(&client->credential, token_out, err);
-    shared_engine_unlock(&client->share);
+    shared_engine_unlock(&client->engine);
     return found;
 }
 
 enum kth_status pin_survey(struct kth_client *client, enum pin_purpose purpose,
                            struct survey *survey_out)
 {
-    struct calls *calls = &client->share.calls;
+    struct calls *calls = &client->engine.calls;
     const struct dial model = {.program = CLIENT_PROGRAM,
                                .tls = client->tls,
                                .get_token = token_get,
                                .token_context = client};
-    shared_engine_lock(&client->share);
+    shared_engine_lock(&client->engine);
     const struct endpoints endpoints = calls->endpoints;
-    shared_engine_unlock(&client->share);
+    shared_engine_unlock(&client->engine);
     *survey_out = (struct survey){.count = 0};
     if (endpoints.count == 1) return KTH_OK;
 
@@ -37,26 +37,26 @@ enum kth_status pin_survey(struct kth_client *client, enum pin_purpose purpose,
         return client_fail(client, KTH_ERR_NOMEM,
                            "not enough memory to connect to the listed nodes");
     }
-    shared_engine_lock(&client->share);
+    shared_engine_lock(&client->engine);
     for (uint32_t i = 0; i < survey_out->count; i++) {
         if (survey_out->cluster_ids[i] == 0) endpoints_defer(&calls->endpoints, i);
     }
-    shared_engine_unlock(&client->share);
+    shared_engine_unlock(&client->engine);
     return KTH_OK;
 }
 
 void pin_set(struct kth_client *client, uint64_t cluster_id)
 {
-    shared_engine_lock(&client->share);
-    client->share.calls.pins = true;
-    client->share.calls.pinned_id = cluster_id;
-    shared_engine_unlock(&client->share);
+    shared_engine_lock(&client->engine);
+    client->engine.calls.pins = true;
+    client->engine.calls.pinned_id = cluster_id;
+    shared_engine_unlock(&client->engine);
 }
 
 uint64_t pin_get(struct kth_client *client)
 {
-    shared_engine_lock(&client->share);
-    uint64_t cluster_id = client->share.calls.pinned_id;
-    shared_engine_unlock(&client->share);
+    shared_engine_lock(&client->engine);
+    uint64_t cluster_id = client->engine.calls.pinned_id;
+    shared_engine_unlock(&client->engine);
     return cluster_id;
 }

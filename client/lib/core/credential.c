@@ -10,7 +10,7 @@
 /* Returns true if @token is a lease token. `kathikon work` passes its commands the job's lease
  * token in TOKEN_VARIABLE and the worker's access token in USER_VARIABLE. USER_VARIABLE is read
  * last, so that a command can override it. */
-static bool is_of_job(const char *token)
+static bool is_lease_token(const char *token)
 {
     return strspn(token, "0123456789") == strlen(token);
 }
@@ -23,7 +23,7 @@ enum kth_status credential_init(struct credential *credential, struct error *err
     const char *file = getenv(FILE_VARIABLE);
     const char *user = getenv(USER_VARIABLE);
     /* NOLINTEND(concurrency-mt-unsafe) */
-    if (token != NULL && !is_of_job(token)) {
+    if (token != NULL && !is_lease_token(token)) {
         return token_parse(slice_text(token), TOKEN_VARIABLE, &credential->token, err);
     }
     if (file != NULL && file[0] != '\0') return credential_set_file(credential, file, err);

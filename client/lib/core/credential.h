@@ -1,6 +1,6 @@
 /* credential.h - A handle's access token, set by the program or taken from the environment.
  *
- * Protected by share.lock on a blocking handle, and confined to the loop's thread otherwise. */
+ * Protected by engine.lock on a blocking handle, and confined to the loop's thread otherwise. */
 #ifndef KTH_CLIENT_LIB_CORE_CREDENTIAL_H
 #define KTH_CLIENT_LIB_CORE_CREDENTIAL_H
 

@@ -72,8 +72,8 @@ enum kth_status list_take(struct kth_client *client, enum kth_status status, str
                           const struct list_kind *kind, void *list_out)
 {
     if (status == KTH_OK) {
-        status =
-            client_unread(client, list_read(call->body, kind, list_out), kind->what, kind->lack);
+        status = client_decode_status(client, list_read(call->body, kind, list_out), kind->what,
+                                      kind->allocation);
     }
     call_release(call);
     return status;
@@ -87,25 +87,25 @@ enum kth_status list_cursor_read(struct kth_client *client, const char *text,
                        "invalid cursor: pass the cursor of the previous page");
 }
 
-enum kth_status list_begin_page(struct kth_client *client, const struct page_ask *ask,
+enum kth_status list_begin_page(struct kth_client *client, const struct page_request *page,
                                 const void *list_out, struct call *call)
 {
     uint8_t bytes[CURSOR_BYTES_MAX];
-    struct query_page query = {.limit = ask->limit};
+    struct query_page query = {.limit = page->limit};
     if (!client_begin(client)) return KTH_ERR_MISUSE;
     if (list_out == NULL) return client_fail(client, KTH_ERR_MISUSE, "list_out is NULL");
-    enum kth_status status = list_cursor_read(client, ask->cursor, bytes, &query.cursor);
+    enum kth_status status = list_cursor_read(client, page->cursor, bytes, &query.cursor);
     if (status != KTH_OK) return status;
     client_query(client, call);
-    command_encode_query_page(&call->command, ask->type, &query);
+    command_encode_query_page(&call->command, page->type, &query);
     return KTH_OK;
 }
 
-enum kth_status list_page(struct kth_client *client, const struct page_ask *ask,
+enum kth_status list_page(struct kth_client *client, const struct page_request *page,
                           const struct list_kind *kind, void *list_out)
 {
     struct call call;
-    enum kth_status status = list_begin_page(client, ask, list_out, &call);
+    enum kth_status status = list_begin_page(client, page, list_out, &call);
     if (status != KTH_OK) return status;
-    return list_take(client, client_ask(client, &call), &call, kind, list_out);
+    return list_take(client, client_request(client, &call), &call, kind, list_out);
 }

@@ -22,8 +22,8 @@ struct list_kind {
     bool (*take)(struct reader *reader, void *row, char **texts);
     /* Returns the extra bytes that the next row's strings need. May be NULL. */
     size_t (*more)(struct reader *reader);
-    const char *what; /* Names the request in decoding errors, such as "queues". */
-    const char *lack; /* Names the allocation in out-of-memory errors, such as "the list". */
+    const char *what;       /* Names the request in decoding errors, such as "queues". */
+    const char *allocation; /* Names the allocation in out-of-memory errors, such as "the list". */
 };
 
 extern const struct list_kind list_jobs;
@@ -47,7 +47,7 @@ enum kth_status list_cursor_read(struct kth_client *client, const char *text,
                                  uint8_t bytes[CURSOR_BYTES_MAX], struct slice *cursor_out);
 
 /* The parameters of a request for one page. */
-struct page_ask {
+struct page_request {
     uint16_t type; /* A query type that takes a struct query_page. */
     uint32_t limit;
     const char *cursor;
@@ -55,11 +55,11 @@ struct page_ask {
 
 /* Starts a public call and encodes the page request into @call. On error, there is nothing to
  * release. */
-enum kth_status list_begin_page(struct kth_client *client, const struct page_ask *ask,
+enum kth_status list_begin_page(struct kth_client *client, const struct page_request *page,
                                 const void *list_out, struct call *call);
 
 /* Fetches and decodes one page. */
-enum kth_status list_page(struct kth_client *client, const struct page_ask *ask,
+enum kth_status list_page(struct kth_client *client, const struct page_request *page,
                           const struct list_kind *kind, void *list_out);
 
 #endif

@@ -10,42 +10,42 @@
 
 #define AGAIN_MS 10 /* Poll timeout if there is no wake_fd to interrupt the poll. */
 
-void shared_engine_init(struct shared_engine *share)
+void shared_engine_init(struct shared_engine *engine)
 {
-    share->wake_fd = -1;
-    (void)pthread_mutex_init(&share->lock, NULL);
-    (void)pthread_cond_init(&share->lanes_changed, NULL);
+    engine->wake_fd = -1;
+    (void)pthread_mutex_init(&engine->lock, NULL);
+    (void)pthread_cond_init(&engine->session_freed, NULL);
 }
 
-void shared_engine_release(struct shared_engine *share)
+void shared_engine_release(struct shared_engine *engine)
 {
-    KTH_ASSERT(share->driver == NULL);
-    KTH_ASSERT(share->asleep == NULL);
-    calls_release(&share->calls);
-    if (share->wake_fd >= 0) (void)close(share->wake_fd);
-    (void)pthread_cond_destroy(&share->lanes_changed);
-    (void)pthread_mutex_destroy(&share->lock);
+    KTH_ASSERT(engine->driver == NULL);
+    KTH_ASSERT(engine->asleep == NULL);
+    calls_release(&engine->calls);
+    if (engine->wake_fd >= 0) (void)close(engine->wake_fd);
+    (void)pthread_cond_destroy(&engine->session_freed);
+    (void)pthread_mutex_destroy(&engine->lock);
 }
 
 /* The mutex and condition variable are not destroyed, because that could block on waiters that
  * exist only in the parent. */
-bool shared_engine_drop(struct shared_engine *share)
+bool shared_engine_drop(struct shared_engine *engine)
 {
-    if (pthread_mutex_trylock(&share->lock) != 0) return false;
-    calls_drop(&share->calls);
-    if (share->wake_fd >= 0) (void)close(share->wake_fd);
+    if (pthread_mutex_trylock(&engine->lock) != 0) return false;
+    calls_drop(&engine->calls);
+    if (engine->wake_fd >= 0) (void)close(engine->wake_fd);
     return true;
 }
 
-void shared_engine_lock(struct shared_engine *share)
+void shared_engine_lock(struct shared_engine *engine)
 {
-    int failed = pthread_mutex_lock(&share->lock);
+    int failed = pthread_mutex_lock(&engine->lock);
     KTH_ASSERT(failed == 0);
 }
 
-void shared_engine_unlock(struct shared_engine *share)
+void shared_engine_unlock(struct shared_engine *engine)
 {
-    int failed = pthread_mutex_unlock(&share->lock);
+    int failed = pthread_mutex_unlock(&engine->lock);
     KTH_ASSERT(failed == 0);
 }
 
@@ -69,106 +69,107 @@ static void note_over(struct call *call)
     (void)pthread_cond_signal(&waiter->changed);
 }
 
-static void wake_driver(struct shared_engine *share)
+static void wake_driver(struct shared_engine *engine)
 {
-    if (share->wake_fd >= 0) (void)eventfd_write(share->wake_fd, 1);
+    if (engine->wake_fd >= 0) (void)eventfd_write(engine->wake_fd, 1);
 }
 
 /* Disables thread cancellation and returns the previous state. A thread that was cancelled inside
  * the engine would never release the lock or the driver role. */
-static int cancel_put_off(void)
+static int disable_cancellation(void)
 {
     int before = 0;
     (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
     return before;
 }
 
-void shared_engine_submit(struct shared_engine *share, struct waiter *waiter, struct call *call)
+void shared_engine_submit(struct shared_engine *engine, struct waiter *waiter, struct call *call)
 {
     short events = 0;
-    int cancel = cancel_put_off();
+    int cancel = disable_cancellation();
     call->owner = waiter;
     call->done = note_over;
-    shared_engine_lock(share);
-    calls_submit(&share->calls, call);
-    if (share->driver != NULL) {
-        calls_push(&share->calls);
-        (void)calls_wait_fd(&share->calls, &events);
-        if (events != share->polled_events || calls_due_ms(&share->calls) < share->polled_due_ms) {
-            wake_driver(share);
+    shared_engine_lock(engine);
+    calls_submit(&engine->calls, call);
+    if (engine->driver != NULL) {
+        calls_push(&engine->calls);
+        (void)calls_wait_fd(&engine->calls, &events);
+        if (events != engine->polled_events ||
+            calls_due_ms(&engine->calls) < engine->polled_due_ms) {
+            wake_driver(engine);
         }
     }
-    shared_engine_unlock(share);
+    shared_engine_unlock(engine);
     (void)pthread_setcancelstate(cancel, NULL);
 }
 
 /* Drives the engine until one of @waiter's calls finishes. Releases the lock while polling. */
-static void drive(struct shared_engine *share, const struct waiter *waiter)
+static void drive(struct shared_engine *engine, const struct waiter *waiter)
 {
     /* Created on first use, so that a handle opened before fork() does not share it with the
      * child. */
-    if (share->wake_fd < 0) share->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-    calls_step(&share->calls);
+    if (engine->wake_fd < 0) engine->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    calls_step(&engine->calls);
     while (waiter->over.first == NULL) {
-        struct pollfd polled[2] = {{0}, {.fd = share->wake_fd, .events = POLLIN}};
+        struct pollfd polled[2] = {{0}, {.fd = engine->wake_fd, .events = POLLIN}};
         uint64_t now_ms = os_now_ms();
-        uint64_t due_ms = calls_due_ms(&share->calls);
-        if (share->watch != NULL) due_ms = share->watch(share->watch_context, now_ms, due_ms);
+        uint64_t due_ms = calls_due_ms(&engine->calls);
+        if (engine->watch != NULL) due_ms = engine->watch(engine->watch_context, now_ms, due_ms);
         int timeout = -1;
         if (due_ms != UINT64_MAX) {
             uint64_t left = due_ms > now_ms ? due_ms - now_ms : 0;
             timeout = left > INT_MAX ? INT_MAX : (int)left;
         }
-        if (share->wake_fd < 0 && (timeout < 0 || timeout > AGAIN_MS)) timeout = AGAIN_MS;
-        polled[0].fd = calls_wait_fd(&share->calls, &polled[0].events);
-        share->polled_events = polled[0].events;
-        share->polled_due_ms = due_ms;
-        shared_engine_unlock(share);
+        if (engine->wake_fd < 0 && (timeout < 0 || timeout > AGAIN_MS)) timeout = AGAIN_MS;
+        polled[0].fd = calls_wait_fd(&engine->calls, &polled[0].events);
+        engine->polled_events = polled[0].events;
+        engine->polled_due_ms = due_ms;
+        shared_engine_unlock(engine);
         (void)poll(polled, 2, timeout);
-        shared_engine_lock(share);
+        shared_engine_lock(engine);
         if (polled[1].revents != 0) {
             eventfd_t count = 0;
-            (void)eventfd_read(share->wake_fd, &count);
+            (void)eventfd_read(engine->wake_fd, &count);
         }
-        calls_step(&share->calls);
+        calls_step(&engine->calls);
     }
 }
 
-static void sleep_until_called(struct shared_engine *share, struct waiter *waiter)
+static void sleep_until_called(struct shared_engine *engine, struct waiter *waiter)
 {
     waiter->previous = NULL;
-    waiter->next = share->asleep;
+    waiter->next = engine->asleep;
     if (waiter->next != NULL) waiter->next->previous = waiter;
-    share->asleep = waiter;
-    (void)pthread_cond_wait(&waiter->changed, &share->lock);
+    engine->asleep = waiter;
+    (void)pthread_cond_wait(&waiter->changed, &engine->lock);
     if (waiter->next != NULL) waiter->next->previous = waiter->previous;
     if (waiter->previous != NULL) {
         waiter->previous->next = waiter->next;
     } else {
-        share->asleep = waiter->next;
+        engine->asleep = waiter->next;
     }
 }
 
-struct call *shared_engine_take(struct shared_engine *share, struct waiter *waiter)
+struct call *shared_engine_take(struct shared_engine *engine, struct waiter *waiter)
 {
-    int cancel = cancel_put_off();
-    shared_engine_lock(share);
+    int cancel = disable_cancellation();
+    shared_engine_lock(engine);
     while (waiter->over.first == NULL) {
-        if (share->driver != NULL) {
-            sleep_until_called(share, waiter);
+        if (engine->driver != NULL) {
+            sleep_until_called(engine, waiter);
             continue;
         }
-        share->driver = waiter;
-        drive(share, waiter);
-        share->driver = NULL;
+        engine->driver = waiter;
+        drive(engine, waiter);
+        engine->driver = NULL;
     }
     /* Wake a sleeping thread to take over as the driver. */
-    if (share->driver == NULL && share->asleep != NULL) {
-        (void)pthread_cond_signal(&share->asleep->changed);
+    if (engine->driver == NULL && engine->asleep != NULL) {
+        (void)pthread_cond_signal(&engine->asleep->changed);
     }
     struct call *call = waiter->over.first;
     call_list_remove(&waiter->over, call);
-    shared_engine_unlock(share);
+    shared_engine_unlock(engine);
     (void)pthread_setcancelstate(cancel, NULL);
     return call;
 }

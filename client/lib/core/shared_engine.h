@@ -21,7 +21,7 @@ struct waiter {
 
 struct shared_engine {
     pthread_mutex_t lock; /* Protects the fields below and the handle's sessions. */
-    pthread_cond_t lanes_changed;
+    pthread_cond_t session_freed;
     struct calls calls;
     struct waiter *driver; /* The polling thread, or NULL. */
     struct waiter *asleep; /* The other waiting threads. */
@@ -35,27 +35,27 @@ struct shared_engine {
 };
 
 /* Initializes the shared state. Call this after parsing the endpoints and calling calls_init(). */
-void shared_engine_init(struct shared_engine *share);
+void shared_engine_init(struct shared_engine *engine);
 
 /* Frees the engine. No call may be open, and no other thread may be using the engine. */
-void shared_engine_release(struct shared_engine *share);
+void shared_engine_release(struct shared_engine *engine);
 
 /* Frees a forked child's copy of an engine that the parent uses, without sending anything. Returns
  * false and does nothing if a parent thread held the lock during the fork. */
-bool shared_engine_drop(struct shared_engine *share) __attribute__((warn_unused_result));
+bool shared_engine_drop(struct shared_engine *engine) __attribute__((warn_unused_result));
 
-void shared_engine_lock(struct shared_engine *share);
-void shared_engine_unlock(struct shared_engine *share);
+void shared_engine_lock(struct shared_engine *engine);
+void shared_engine_unlock(struct shared_engine *engine);
 
 void waiter_init(struct waiter *waiter);
 void waiter_release(struct waiter *waiter); /* Every submitted call must have been taken. */
 
 /* Submits @call and overwrites its `owner` and `done`. The engine owns the call until
  * shared_engine_take() returns it. */
-void shared_engine_submit(struct shared_engine *share, struct waiter *waiter, struct call *call);
+void shared_engine_submit(struct shared_engine *engine, struct waiter *waiter, struct call *call);
 
 /* Blocks until one of @waiter's calls has finished, and returns that call. At least one submitted
  * call must not have been taken yet. */
-struct call *shared_engine_take(struct shared_engine *share, struct waiter *waiter);
+struct call *shared_engine_take(struct shared_engine *engine, struct waiter *waiter);
 
 #endif

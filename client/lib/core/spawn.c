@@ -17,7 +17,7 @@ static bool is_set(const char *variable, char *const *settings, size_t count)
     return false;
 }
 
-char **program_environment(char *const *settings, size_t count)
+char **spawn_environment(char *const *settings, size_t count)
 {
     size_t present = 0;
     size_t used = 0;
@@ -46,7 +46,7 @@ static int set_descriptors(posix_spawn_file_actions_t *actions, int input)
     return code;
 }
 
-int program_start(const char *name, char *const *argv, char **environment, int input,
+int spawn_program(const char *name, char *const *argv, char **environment, int input,
                   pid_t *pid_out)
 {
     posix_spawn_file_actions_t actions;

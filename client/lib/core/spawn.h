@@ -7,13 +7,13 @@
 
 /* Returns a copy of the environment in which @settings ("NAME=value") override existing variables,
  * or NULL if memory runs out. Free only the array. */
-char **program_environment(char *const *settings, size_t count);
+char **spawn_environment(char *const *settings, size_t count);
 
 /* Starts the program @name, searching PATH unless the name contains a slash. The process gets its
  * own session, so terminal signals do not reach it, and default signal handling. Its standard input
  * is @input, its output goes to /dev/null, and it inherits no other descriptors. Returns 0 or an
  * errno value. */
-int program_start(const char *name, char *const *argv, char **environment, int input,
+int spawn_program(const char *name, char *const *argv, char **environment, int input,
                   pid_t *pid_out);
 
 #endif

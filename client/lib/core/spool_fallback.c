@@ -19,9 +19,9 @@ enum kth_status kth_client_set_spool(struct kth_client *client, const char *fold
     if (folder == NULL) return client_fail(client, KTH_ERR_MISUSE, "folder is NULL");
     enum kth_status status = spool_open(folder, &opened, &err);
     if (status != KTH_OK) return client_fail(client, status, "%s", err.text);
-    if (client->spare.is_set) (void)close(client->spare.folder);
-    client->spare.folder = opened;
-    client->spare.is_set = true;
+    if (client->spool_fallback.is_set) (void)close(client->spool_fallback.folder);
+    client->spool_fallback.folder = opened;
+    client->spool_fallback.is_set = true;
     return KTH_OK;
 }
 
@@ -46,42 +46,42 @@ static bool all_answered(const struct kth_new_job *jobs, size_t count)
     return true;
 }
 
-static bool is_away(enum kth_status status)
+static bool is_unreachable(enum kth_status status)
 {
     return status == KTH_ERR_UNKNOWN || status == KTH_ERR_TIMEOUT ||
            status == KTH_ERR_UNAVAILABLE || status == KTH_ERR_CLOSED;
 }
 
-static bool has_no_room(enum kth_status status)
+static bool is_full(enum kth_status status)
 {
     return status == KTH_ERR_MEMORY || status == KTH_ERR_NOSPACE;
 }
 
 enum kth_status spool_fallback_enqueue(struct kth_client *client, struct kth_new_job *jobs,
-                                       struct bulk_call *many)
+                                       struct bulk_call *bulk)
 {
     struct error err;
-    struct spool_fallback *spare = &client->spare;
+    struct spool_fallback *spool_fallback = &client->spool_fallback;
     uint64_t now_ms = os_now_ms();
-    uint64_t try_ms = atomic_load(&spare->try_ms);
-    times_fix(jobs, many->count);
-    if (now_ms < try_ms && spool_jobs(spare->folder, jobs, many->count, &err) == KTH_OK &&
-        all_answered(jobs, many->count)) {
+    uint64_t try_ms = atomic_load(&spool_fallback->try_ms);
+    times_fix(jobs, bulk->count);
+    if (now_ms < try_ms && spool_jobs(spool_fallback->folder, jobs, bulk->count, &err) == KTH_OK &&
+        all_answered(jobs, bulk->count)) {
         return KTH_OK;
     }
     if (try_ms != 0 && now_ms >= try_ms) {
         /* Other threads keep spooling during the probe. */
-        atomic_store(&spare->try_ms, now_ms + 2 * TRY_MS);
-        many->timeout_ms = TRY_MS;
+        atomic_store(&spool_fallback->try_ms, now_ms + 2 * TRY_MS);
+        bulk->timeout_ms = TRY_MS;
     }
-    enum kth_status status = bulk_call_run(client, many);
-    atomic_store(&spare->try_ms, is_away(status) ? os_now_ms() + TRY_MS : 0);
-    if (status != KTH_OK && !is_away(status) && !has_no_room(status)) return status;
-    if (spool_jobs(spare->folder, jobs, many->count, &err) != KTH_OK) {
+    enum kth_status status = bulk_call_run(client, bulk);
+    atomic_store(&spool_fallback->try_ms, is_unreachable(status) ? os_now_ms() + TRY_MS : 0);
+    if (status != KTH_OK && !is_unreachable(status) && !is_full(status)) return status;
+    if (spool_jobs(spool_fallback->folder, jobs, bulk->count, &err) != KTH_OK) {
         if (status == KTH_OK) return KTH_OK; /* Each job has its own status. */
-        char words[CLIENT_ERROR_SIZE];
-        (void)snprintf(words, sizeof words, "%s", kth_client_error(client));
-        return client_fail(client, status, "%s; spooling also failed: %s", words, err.text);
+        char message[CLIENT_ERROR_SIZE];
+        (void)snprintf(message, sizeof message, "%s", kth_client_error(client));
+        return client_fail(client, status, "%s; spooling also failed: %s", message, err.text);
     }
-    return all_answered(jobs, many->count) ? KTH_OK : status;
+    return all_answered(jobs, bulk->count) ? KTH_OK : status;
 }

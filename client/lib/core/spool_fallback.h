@@ -16,6 +16,6 @@ struct spool_fallback {
 /* Like bulk_call_run(), but spools the jobs that get no response. @jobs are the bulk call's
  * items. */
 enum kth_status spool_fallback_enqueue(struct kth_client *client, struct kth_new_job *jobs,
-                                       struct bulk_call *many);
+                                       struct bulk_call *bulk);
 
 #endif

@@ -110,7 +110,7 @@ enum kth_status kth_worker_open(const struct kth_worker_options *options,
         free(worker);
         return status;
     }
-    worker_keeper_init(&worker->keeper, options);
+    worker_watchdog_init(&worker->watchdog, options);
     init_lock(worker);
     ring_init(&worker->tasks_free);
     ring_init(&worker->tasks_ready);
@@ -200,10 +200,10 @@ static enum kth_status start_threads(struct kth_worker *worker)
     }
     (void)pthread_mutex_unlock(&worker->lock);
     if (!good) return worker_fail(worker, KTH_ERR_NOMEM, "cannot start a handler thread");
-    if (pthread_create(&worker->beat_thread, NULL, worker_beat, worker) != 0) {
+    if (pthread_create(&worker->heartbeat_thread, NULL, worker_heartbeat_thread, worker) != 0) {
         return worker_fail(worker, KTH_ERR_NOMEM, "cannot start the heartbeat thread");
     }
-    worker->beats = true;
+    worker->heartbeat_started = true;
     return KTH_OK;
 }
 
@@ -218,24 +218,24 @@ static void drain(struct kth_worker *worker)
         uint64_t until_ms = atomic_load(&worker->stop_by_ms);
         if (now_ms >= until_ms) break;
         uint64_t left = until_ms - now_ms;
-        worker_wait(worker, left < WORKER_AGAIN_MS ? (uint32_t)left : WORKER_AGAIN_MS);
+        worker_wait(worker, left < WORKER_RETRY_MS ? (uint32_t)left : WORKER_RETRY_MS);
     }
 }
 
 /* Releases the jobs that are still running, and waits briefly for pending reports. Returns true if
  * any handler was still running. The caller holds the lock. */
-static bool give_back(struct kth_worker *worker)
+static bool release_running(struct kth_worker *worker)
 {
-    uint64_t until_ms = os_now_ms() + WORKER_LAST_MS;
+    uint64_t until_ms = os_now_ms() + WORKER_FINAL_REPORT_MS;
     bool any = worker->busy + worker->hung > 0;
     for (uint32_t i = 0; i < 2 * worker->concurrency; i++) {
         struct kth_task *task = &worker->tasks[i];
         if (task->state == TASK_FREE || task->state == TASK_ENDED) continue;
-        if (!atomic_exchange(&task->lost, true)) worker_give_back(worker, task->job);
+        if (!atomic_exchange(&task->lost, true)) worker_queue_release(worker, task->job);
     }
-    while ((worker->back.count > 0 || worker->open > worker->busy + worker->hung) &&
+    while ((worker->releases.count > 0 || worker->open > worker->busy + worker->hung) &&
            os_now_ms() < until_ms) {
-        worker_wait(worker, WORKER_AGAIN_MS);
+        worker_wait(worker, WORKER_RETRY_MS);
     }
     for (uint32_t i = 0; i < 2 * worker->concurrency; i++) {
         if (worker->tasks[i].state == TASK_ENDED) atomic_store(&worker->tasks[i].lost, true);
@@ -247,19 +247,20 @@ enum kth_status kth_worker_run(struct kth_worker *worker)
 {
     if (worker == NULL) return KTH_ERR_MISUSE;
     worker->error[0] = '\0';
-    if (!home_enter(&worker->home)) return worker_fail(worker, KTH_ERR_MISUSE, HOME_WORDS);
+    if (!fork_guard_enter(&worker->fork_guard))
+        return worker_fail(worker, KTH_ERR_MISUSE, FORK_GUARD_ERROR);
     if (worker->started)
         return worker_fail(worker, KTH_ERR_MISUSE, "kth_worker_run() can be called only once");
     worker->started = true;
-    worker_keeper_start(worker);
+    worker_watchdog_start(worker);
     enum kth_status status = start_threads(worker);
     if (status == KTH_OK) status = worker_claim(worker);
     kth_worker_stop(worker);
     (void)pthread_mutex_lock(&worker->lock);
     drain(worker);
-    bool busy = give_back(worker);
+    bool busy = release_running(worker);
     (void)pthread_mutex_unlock(&worker->lock);
-    worker_keeper_dismiss(&worker->keeper);
+    worker_watchdog_dismiss(&worker->watchdog);
     if (status != KTH_OK || !busy) return status;
     return worker_fail(worker, KTH_ERR_BUSY, "some handlers were still running after grace_ms");
 }
@@ -267,8 +268,8 @@ enum kth_status kth_worker_run(struct kth_worker *worker)
 void kth_worker_close(struct kth_worker *worker)
 {
     if (worker == NULL) return;
-    if (home_is_elsewhere(&worker->home)) {
-        worker_keeper_release(&worker->keeper, false);
+    if (fork_guard_is_foreign(&worker->fork_guard)) {
+        worker_watchdog_release(&worker->watchdog, false);
         kth_client_close(worker->client, 0); /* The threads and jobs belong to the parent. */
         free(worker);
         return;
@@ -284,11 +285,11 @@ void kth_worker_close(struct kth_worker *worker)
     /* Free any task that is left because its handler exited the last thread. Its job was already
      * released when the grace period ended. */
     for (uint32_t i = 0; i < 2 * worker->concurrency; i++) {
-        if (worker->tasks[i].state != TASK_FREE) worker_let_go(worker, &worker->tasks[i]);
+        if (worker->tasks[i].state != TASK_FREE) worker_free_task(worker, &worker->tasks[i]);
     }
-    if (worker->beats) (void)pthread_join(worker->beat_thread, NULL);
-    worker_keeper_release(&worker->keeper, true);
-    kth_client_close(worker->client, WORKER_LAST_MS);
+    if (worker->heartbeat_started) (void)pthread_join(worker->heartbeat_thread, NULL);
+    worker_watchdog_release(&worker->watchdog, true);
+    kth_client_close(worker->client, WORKER_FINAL_REPORT_MS);
     (void)pthread_cond_destroy(&worker->ready);
     (void)pthread_cond_destroy(&worker->changed);
     (void)pthread_mutex_destroy(&worker->lock);

@@ -7,16 +7,16 @@
 #define WAIT_MS 1000u /* Wait time of one claim, which bounds how late a stop is noticed. */
 
 /* Returns how many jobs the worker may claim now. The caller holds the lock. */
-static uint32_t places_free(const struct kth_worker *worker)
+static uint32_t claimable_count(const struct kth_worker *worker)
 {
-    const struct worker_end *end = &worker->end;
+    const struct worker_limits *end = &worker->end;
     uint32_t room = 2 * worker->concurrency - worker->open;
     uint32_t count = worker->concurrency - worker->busy;
-    if (atomic_load(&worker->quiet) || worker->back.count > 0) return 0;
+    if (atomic_load(&worker->quiet) || worker->releases.count > 0) return 0;
     if (worker->hung >= worker->concurrency) return 0;
-    if (os_now_ms() < worker->trouble.until_ms) return 0;
+    if (os_now_ms() < worker->backoff.until_ms) return 0;
     if (count > room) count = room;
-    if (count > 1 && worker->trouble.pause_ms > 0) count = 1; /* A single probe job. */
+    if (count > 1 && worker->backoff.pause_ms > 0) count = 1; /* A single probe job. */
     if (end->jobs_max != 0 && end->jobs_max - end->begun < count) {
         count = (uint32_t)(end->jobs_max - end->begun);
     }
@@ -26,12 +26,12 @@ static uint32_t places_free(const struct kth_worker *worker)
 /* Frees the slots of handlers that are still running after their attempt timed out. A hung handler
  * keeps its thread, so a new thread takes over the slot. No thread is added once `concurrency`
  * handlers have hung, because the worker then stops claiming. The caller holds the lock. */
-static void free_places(struct kth_worker *worker)
+static void free_hung_slots(struct kth_worker *worker)
 {
     for (uint32_t i = 0; i < 2 * worker->concurrency; i++) {
         struct kth_task *task = &worker->tasks[i];
         uint32_t hung = worker->hung + 1;
-        if (task->state != TASK_RUNNING || !task->overdue_told) continue;
+        if (task->state != TASK_RUNNING || !task->overdue_reported) continue;
         bool wanted =
             hung < worker->concurrency && worker->thread_count - hung < worker->concurrency;
         if (wanted && !worker_add_thread(worker)) break; /* Retry later. */
@@ -43,22 +43,22 @@ static void free_places(struct kth_worker *worker)
     }
 }
 
-/* Returns true if all slots have been hung for WORKER_PATIENCE_MS. The caller holds the lock. */
+/* Returns true if all slots have been hung for WORKER_GIVE_UP_MS. The caller holds the lock. */
 static bool is_stuck(const struct kth_worker *worker)
 {
     return worker->hung >= worker->concurrency && worker->open == worker->hung &&
-           os_now_ms() >= worker->hung_at_ms + WORKER_PATIENCE_MS;
+           os_now_ms() >= worker->hung_at_ms + WORKER_GIVE_UP_MS;
 }
 
 /* Returns true if the worker has reached its job limit or idle limit. The caller holds the lock. */
 static bool is_finished(const struct kth_worker *worker)
 {
-    const struct worker_end *end = &worker->end;
-    if (worker->open > 0 || worker->back.count > 0) return false;
+    const struct worker_limits *end = &worker->end;
+    if (worker->open > 0 || worker->releases.count > 0) return false;
     if (end->jobs_max != 0 && end->begun >= end->jobs_max) return true;
     uint64_t since_ms = end->idle_since_ms;
     if (end->idle_ms == 0 || since_ms == 0) return false;
-    if (since_ms < worker->trouble.until_ms) since_ms = worker->trouble.until_ms;
+    if (since_ms < worker->backoff.until_ms) since_ms = worker->backoff.until_ms;
     return os_now_ms() >= since_ms + end->idle_ms;
 }
 
@@ -70,10 +70,10 @@ static uint32_t wait_free(struct kth_worker *worker, bool *stuck_out)
     bool stuck = false;
     (void)pthread_mutex_lock(&worker->lock);
     while (count == 0 && !stuck && !worker_is_stopping(worker) && !is_finished(worker)) {
-        free_places(worker);
-        count = places_free(worker);
+        free_hung_slots(worker);
+        count = claimable_count(worker);
         stuck = is_stuck(worker);
-        if (count == 0 && !stuck) worker_wait(worker, WORKER_AGAIN_MS);
+        if (count == 0 && !stuck) worker_wait(worker, WORKER_RETRY_MS);
     }
     (void)pthread_mutex_unlock(&worker->lock);
     *stuck_out = stuck;
@@ -82,11 +82,11 @@ static uint32_t wait_free(struct kth_worker *worker, bool *stuck_out)
 
 /* Assigns a claimed job to a free task and wakes a handler thread. The caller holds the lock. */
 static void begin_task(struct kth_worker *worker, struct worker_jobs *jobs, size_t index,
-                       uint64_t asked_at_ms)
+                       uint64_t sent_at_ms)
 {
     struct kth_task *task = RING_OWNER(worker->tasks_free.next, struct kth_task, in_state);
     const struct kth_claimed *job = &jobs->list->jobs[index];
-    struct worker_trouble *trouble = &worker->trouble;
+    struct worker_backoff *backoff = &worker->backoff;
     jobs->users++;
     task->number = ++worker->task_number;
     task->jobs = jobs;
@@ -96,19 +96,19 @@ static void begin_task(struct kth_worker *worker, struct worker_jobs *jobs, size
     task->outcome = OUTCOME_COMPLETE;
     task->backs_off = false;
     task->overdue = false;
-    task->overdue_told = false;
+    task->overdue_reported = false;
     task->hangs = false;
     task->progress_new = false;
     atomic_store(&task->cancelled, false);
     atomic_store(&task->lost, false);
-    atomic_store(&task->lease_until_ms, asked_at_ms + job->lease_ms);
+    atomic_store(&task->lease_until_ms, sent_at_ms + job->lease_ms);
     task->state = TASK_READY;
     ring_remove(&task->in_state);
     ring_add(&worker->tasks_ready, &task->in_state);
     worker->busy++;
     worker->open++;
     worker->end.begun++;
-    if (trouble->pause_ms > 0) trouble->until_ms = task->begun_at_ms + trouble->pause_ms;
+    if (backoff->pause_ms > 0) backoff->until_ms = task->begun_at_ms + backoff->pause_ms;
     if (job->lease_ms < worker->lease_shortest_ms || worker->open == 1) {
         worker->lease_shortest_ms = job->lease_ms;
     }
@@ -117,28 +117,27 @@ static void begin_task(struct kth_worker *worker, struct worker_jobs *jobs, size
 
 /* Starts a job, or releases it if no slot is free. A slot can be missing because a retried claim
  * returns all jobs of the lost response. */
-static void begin_or_give_back(struct kth_worker *worker, struct worker_jobs *jobs, size_t index,
-                               uint64_t asked_at_ms)
+static void begin_or_release(struct kth_worker *worker, struct worker_jobs *jobs, size_t index,
+                             uint64_t sent_at_ms)
 {
     (void)pthread_mutex_lock(&worker->lock);
     if (!ring_is_empty(&worker->tasks_free) && worker->busy < worker->concurrency &&
         !worker_is_stopping(worker) && !atomic_load(&worker->quiet)) {
-        begin_task(worker, jobs, index, asked_at_ms);
+        begin_task(worker, jobs, index, sent_at_ms);
     } else {
-        worker_give_back(worker, &jobs->list->jobs[index]);
+        worker_queue_release(worker, &jobs->list->jobs[index]);
     }
     (void)pthread_mutex_unlock(&worker->lock);
 }
 
-static void take_jobs(struct kth_worker *worker, struct kth_claimed_list *list,
-                      uint64_t asked_at_ms)
+static void take_jobs(struct kth_worker *worker, struct kth_claimed_list *list, uint64_t sent_at_ms)
 {
     struct worker_jobs *jobs = calloc(1, sizeof *jobs);
-    worker_keeper_tell(worker);
+    worker_watchdog_update(worker);
     if (jobs == NULL) {
         (void)pthread_mutex_lock(&worker->lock);
         for (size_t i = 0; i < list->count; i++) {
-            worker_give_back(worker, &list->jobs[i]);
+            worker_queue_release(worker, &list->jobs[i]);
         }
         (void)pthread_mutex_unlock(&worker->lock);
         kth_claimed_list_free(list);
@@ -146,20 +145,20 @@ static void take_jobs(struct kth_worker *worker, struct kth_claimed_list *list,
     }
     *jobs = (struct worker_jobs){.list = list, .users = 1};
     for (size_t i = 0; i < list->count; i++) {
-        begin_or_give_back(worker, jobs, i, asked_at_ms);
+        begin_or_release(worker, jobs, i, sent_at_ms);
     }
-    worker_leave_jobs(worker, jobs);
+    worker_jobs_unref(worker, jobs);
 }
 
 /* Starts the idle timer at the first claim. */
-static void begin_idle(struct kth_worker *worker, uint64_t asked_at_ms)
+static void begin_idle(struct kth_worker *worker, uint64_t sent_at_ms)
 {
     (void)pthread_mutex_lock(&worker->lock);
-    if (worker->end.idle_since_ms == 0) worker->end.idle_since_ms = asked_at_ms;
+    if (worker->end.idle_since_ms == 0) worker->end.idle_since_ms = sent_at_ms;
     (void)pthread_mutex_unlock(&worker->lock);
 }
 
-static bool is_refusal(enum kth_status status)
+static bool is_rejection(enum kth_status status)
 {
     return status == KTH_ERR_VERSION || status == KTH_ERR_REFUSED || status == KTH_ERR_INVALID ||
            status == KTH_ERR_MISUSE;
@@ -168,15 +167,15 @@ static bool is_refusal(enum kth_status status)
 /* Waits after a rejected claim and returns true if the worker should retry. A worker that was
  * served before retries for a while, because its access token may be rotated or its permission
  * restored. */
-static bool bears_refusal(struct kth_worker *worker, bool served, uint64_t *refused_at_ms)
+static bool wait_after_rejection(struct kth_worker *worker, bool served, uint64_t *rejected_at_ms)
 {
     uint64_t now_ms = os_now_ms();
-    if (*refused_at_ms == 0) *refused_at_ms = now_ms;
-    if (!served || now_ms >= *refused_at_ms + WORKER_PATIENCE_MS) return false;
-    worker_tell_away(worker, "claim", kth_client_error(worker->client));
-    uint64_t until_ms = now_ms + WORKER_REFUSED_MS;
+    if (*rejected_at_ms == 0) *rejected_at_ms = now_ms;
+    if (!served || now_ms >= *rejected_at_ms + WORKER_GIVE_UP_MS) return false;
+    worker_log_throttled(worker, "claim", kth_client_error(worker->client));
+    uint64_t until_ms = now_ms + WORKER_REJECTED_RETRY_MS;
     while (os_now_ms() < until_ms && !worker_is_stopping(worker)) {
-        worker_pause(worker, WORKER_AGAIN_MS);
+        worker_pause(worker, WORKER_RETRY_MS);
     }
     return true;
 }
@@ -184,8 +183,8 @@ static bool bears_refusal(struct kth_worker *worker, bool served, uint64_t *refu
 enum kth_status worker_claim(struct kth_worker *worker)
 {
     struct kth_claim_options options;
-    uint64_t asked_at_ms = 0;   /* Leases from this claim cannot start earlier than this. */
-    uint64_t refused_at_ms = 0; /* Start of the current run of rejections. 0: none. */
+    uint64_t sent_at_ms = 0;     /* Leases from this claim cannot start earlier than this. */
+    uint64_t rejected_at_ms = 0; /* Start of the current run of rejections. 0: none. */
     bool served = false;
     bool stuck = false;
     kth_claim_options_init(&options);
@@ -207,23 +206,23 @@ enum kth_status worker_claim(struct kth_worker *worker)
         if (options.count_max == 0) return KTH_OK;
         /* Keep the original time for a retried claim, because the first attempt may have leased its
          * jobs. */
-        if (asked_at_ms == 0) asked_at_ms = os_now_ms();
+        if (sent_at_ms == 0) sent_at_ms = os_now_ms();
         enum kth_status status = kth_claim(worker->client, &options, &list);
-        begin_idle(worker, asked_at_ms);
+        begin_idle(worker, sent_at_ms);
         if (status == KTH_OK) {
-            take_jobs(worker, list, asked_at_ms);
+            take_jobs(worker, list, sent_at_ms);
         } else if (status == KTH_ERR_SESSION) {
-            worker_lose(worker, os_now_ms(), NULL);
-        } else if (is_refusal(status)) {
-            if (bears_refusal(worker, served, &refused_at_ms)) continue;
+            worker_update_leases(worker, os_now_ms(), NULL);
+        } else if (is_rejection(status)) {
+            if (wait_after_rejection(worker, served, &rejected_at_ms)) continue;
             return worker_fail(worker, status, "%s", kth_client_error(worker->client));
         } else {
-            worker_tell_away(worker, "claim", kth_client_error(worker->client));
-            worker_pause(worker, WORKER_AGAIN_MS);
+            worker_log_throttled(worker, "claim", kth_client_error(worker->client));
+            worker_pause(worker, WORKER_RETRY_MS);
             continue;
         }
-        asked_at_ms = 0;
-        refused_at_ms = 0;
+        sent_at_ms = 0;
+        rejected_at_ms = 0;
         served = true;
     }
 }

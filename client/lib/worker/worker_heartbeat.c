@@ -29,19 +29,20 @@ static const struct kth_held *held_find(const struct kth_held_list *list,
     return bsearch(&wanted, list->leases, list->count, sizeof wanted, compare_held);
 }
 
-void worker_lose(struct kth_worker *worker, uint64_t asked_at_ms, struct kth_held_list *held)
+void worker_update_leases(struct kth_worker *worker, uint64_t sent_at_ms,
+                          struct kth_held_list *held)
 {
     if (held != NULL) qsort(held->leases, held->count, sizeof *held->leases, compare_held);
     (void)pthread_mutex_lock(&worker->lock);
     for (uint32_t i = 0; i < 2 * worker->concurrency; i++) {
         struct kth_task *task = &worker->tasks[i];
-        if (task->state == TASK_FREE || task->begun_at_ms >= asked_at_ms) continue;
+        if (task->state == TASK_FREE || task->begun_at_ms >= sent_at_ms) continue;
         const struct kth_held *lease = held_find(held, task->job);
         if (lease == NULL) {
             atomic_store(&task->lost, true);
             continue;
         }
-        atomic_store(&task->lease_until_ms, asked_at_ms + task->job->lease_ms);
+        atomic_store(&task->lease_until_ms, sent_at_ms + task->job->lease_ms);
         if (lease->cancel_requested) atomic_store(&task->cancelled, true);
     }
     (void)pthread_mutex_unlock(&worker->lock);
@@ -70,7 +71,7 @@ static bool find_overdue(struct kth_worker *worker, uint32_t *at, struct overdue
             task->due_at_ms = 0;
             task->overdue = !atomic_exchange(&task->lost, true);
         }
-        if (task->state == TASK_FREE || !task->overdue || task->overdue_told) continue;
+        if (task->state == TASK_FREE || !task->overdue || task->overdue_reported) continue;
         *overdue_out = (struct overdue){task, task->number, task->job->id, task->job->token,
                                         task->time_limit_ms};
         found = true;
@@ -93,9 +94,9 @@ static void end_overdue(struct kth_worker *worker)
         enum kth_status status =
             kth_fail(worker->client, &overdue.id, overdue.token, &options, NULL);
         /* Retry at the next tick, so heartbeats are not delayed. */
-        if (worker_is_open(status)) return;
+        if (worker_is_retryable(status)) return;
         (void)pthread_mutex_lock(&worker->lock);
-        if (overdue.task->number == overdue.number) overdue.task->overdue_told = true;
+        if (overdue.task->number == overdue.number) overdue.task->overdue_reported = true;
         (void)pthread_cond_broadcast(&worker->changed);
         (void)pthread_mutex_unlock(&worker->lock);
     }
@@ -134,14 +135,14 @@ static bool take_progress(struct kth_worker *worker, uint32_t *at, struct progre
 /* Sends progress reports. A report without a response is retried a second later, unless a newer
  * report replaces it. Rejections are ignored, because they mean either an unprintable note or a
  * lost lease, which heartbeats detect. */
-static void tell_progress(struct kth_worker *worker)
+static void send_progress(struct kth_worker *worker)
 {
     struct progress progress;
     uint32_t at = 0;
     while (take_progress(worker, &at, &progress)) {
         enum kth_status status = kth_progress(worker->client, &progress.id, progress.token,
                                               progress.percent, progress.note);
-        if (!worker_is_open(status)) continue;
+        if (!worker_is_retryable(status)) continue;
         (void)pthread_mutex_lock(&worker->lock);
         if (progress.task->number == progress.number) progress.task->progress_new = true;
         (void)pthread_mutex_unlock(&worker->lock);
@@ -151,48 +152,48 @@ static void tell_progress(struct kth_worker *worker)
 
 /* ---- Releasing jobs ---- */
 
-void worker_give_back(struct kth_worker *worker, const struct kth_claimed *job)
+void worker_queue_release(struct kth_worker *worker, const struct kth_claimed *job)
 {
-    struct worker_back *back = &worker->back;
-    KTH_ASSERT(back->count < sizeof back->leases / sizeof *back->leases);
-    back->leases[back->count++] = (struct kth_held){.id = job->id, .token = job->token};
-    back->fresh = true;
+    struct worker_releases *releases = &worker->releases;
+    KTH_ASSERT(releases->count < sizeof releases->leases / sizeof *releases->leases);
+    releases->leases[releases->count++] = (struct kth_held){.id = job->id, .token = job->token};
+    releases->fresh = true;
     (void)pthread_cond_broadcast(&worker->changed);
 }
 
 /* Removes the first @count pending releases, except those that must be retried. */
-static void keep_open(struct kth_worker *worker, const struct call *calls, size_t count)
+static void keep_unacknowledged(struct kth_worker *worker, const struct call *calls, size_t count)
 {
-    struct worker_back *back = &worker->back;
+    struct worker_releases *releases = &worker->releases;
     size_t kept = 0;
     (void)pthread_mutex_lock(&worker->lock);
-    for (size_t i = 0; i < back->count; i++) {
-        if (i < count && !worker_is_open(calls[i].status)) continue;
-        back->leases[kept++] = back->leases[i];
+    for (size_t i = 0; i < releases->count; i++) {
+        if (i < count && !worker_is_retryable(calls[i].status)) continue;
+        releases->leases[kept++] = releases->leases[i];
     }
-    back->count = kept;
+    releases->count = kept;
     (void)pthread_cond_broadcast(&worker->changed);
     (void)pthread_mutex_unlock(&worker->lock);
 }
 
 /* Sends the pending releases. Those without a response are kept for the next attempt. */
-static void send_back(struct kth_worker *worker)
+static void send_releases(struct kth_worker *worker)
 {
     (void)pthread_mutex_lock(&worker->lock);
     /* These entries are stable, because other threads only append. */
-    size_t count = worker->back.count;
-    worker->back.fresh = false;
+    size_t count = worker->releases.count;
+    worker->releases.fresh = false;
     (void)pthread_mutex_unlock(&worker->lock);
     struct call *calls = count > 0 ? calloc(count, sizeof *calls) : NULL;
     if (calls == NULL) return;
     for (size_t i = 0; i < count; i++) {
-        const struct kth_held *lease = &worker->back.leases[i];
+        const struct kth_held *lease = &worker->releases.leases[i];
         call_init(&calls[i], KTH_COMMAND_BYTES_MAX);
         command_encode_release(&calls[i].command,
                                &(struct command_release){lease->id, lease->token});
     }
-    client_run_all(worker->client, calls, count, os_now_ms() + WORKER_LAST_MS);
-    keep_open(worker, calls, count);
+    client_run_all(worker->client, calls, count, os_now_ms() + WORKER_FINAL_REPORT_MS);
+    keep_unacknowledged(worker, calls, count);
     for (size_t i = 0; i < count; i++) {
         call_release(&calls[i]);
     }
@@ -203,14 +204,16 @@ static void send_back(struct kth_worker *worker)
 
 /* Periodically fetches and follows the operator's control request. Returns true if that request
  * served as a keepalive and no heartbeat is needed as well. */
-static bool hear(struct kth_worker *worker)
+static bool poll_control_request(struct kth_worker *worker)
 {
     int wish = KTH_WISH_NONE;
     bool heard = false;
     uint64_t now_ms = os_now_ms();
-    if (worker->wish_at_ms == 0) worker->wish_at_ms = now_ms; /* The worker has just started. */
-    if (now_ms < worker->wish_at_ms + client_sign_ms(worker->client->session_ttl_ms)) return false;
-    worker->wish_at_ms = now_ms;
+    if (worker->control_polled_ms == 0)
+        worker->control_polled_ms = now_ms; /* The worker has just started. */
+    if (now_ms < worker->control_polled_ms + client_keepalive_ms(worker->client->session_ttl_ms))
+        return false;
+    worker->control_polled_ms = now_ms;
     if (client_wish(worker->client, &wish, &heard) != KTH_OK) return false;
     if (wish >= KTH_WISH_QUIET) worker_quiet(worker);
     if (wish >= KTH_WISH_STOP) kth_worker_stop(worker);
@@ -223,7 +226,7 @@ static bool hear(struct kth_worker *worker)
 
 /* ---- The thread ---- */
 
-uint32_t worker_beat_every_ms(uint32_t open, uint32_t lease_shortest_ms)
+uint32_t worker_heartbeat_interval_ms(uint32_t open, uint32_t lease_shortest_ms)
 {
     uint32_t every_ms = open > 0 ? lease_shortest_ms / 3 : BEAT_MS_MAX;
     return every_ms < BEAT_MS_MAX ? every_ms : BEAT_MS_MAX;
@@ -235,13 +238,13 @@ static void wait_tick(struct kth_worker *worker)
     uint64_t until_ms = os_now_ms() + TICK_MS;
     (void)pthread_mutex_lock(&worker->lock);
     for (uint64_t now = os_now_ms(); now < until_ms; now = os_now_ms()) {
-        if ((worker->over && worker->open == 0) || worker->back.fresh) break;
+        if ((worker->over && worker->open == 0) || worker->releases.fresh) break;
         worker_wait(worker, (uint32_t)(until_ms - now));
     }
     (void)pthread_mutex_unlock(&worker->lock);
 }
 
-void *worker_beat(void *argument)
+void *worker_heartbeat_thread(void *argument)
 {
     struct kth_worker *worker = argument;
     uint64_t beat_at_ms = os_now_ms();
@@ -249,28 +252,28 @@ void *worker_beat(void *argument)
     bool over = false;
     while (!over) {
         wait_tick(worker);
-        (void)worker_keeper_reap(&worker->keeper);
-        send_back(worker); /* Release jobs before a heartbeat renews their leases. */
+        (void)worker_watchdog_reap(&worker->watchdog);
+        send_releases(worker); /* Release jobs before a heartbeat renews their leases. */
         end_overdue(worker);
-        if (hear(worker)) beat_at_ms = os_now_ms();
+        if (poll_control_request(worker)) beat_at_ms = os_now_ms();
         (void)pthread_mutex_lock(&worker->lock);
-        uint32_t every_ms = worker_beat_every_ms(worker->open, worker->lease_shortest_ms);
+        uint32_t every_ms = worker_heartbeat_interval_ms(worker->open, worker->lease_shortest_ms);
         over = worker->over && worker->open == 0;
         bool due = os_now_ms() - beat_at_ms >= every_ms;
         (void)pthread_mutex_unlock(&worker->lock);
         if (!over && !due && os_now_ms() - progress_at_ms >= PROGRESS_MS) {
-            tell_progress(worker);
+            send_progress(worker);
             progress_at_ms = os_now_ms();
         }
         if (over || !due) continue;
         struct kth_held_list *held = NULL;
-        uint64_t asked_at_ms = os_now_ms();
+        uint64_t sent_at_ms = os_now_ms();
         enum kth_status status = kth_heartbeat(worker->client, &held);
         if (status == KTH_OK || status == KTH_ERR_SESSION) {
-            beat_at_ms = asked_at_ms;
-            worker_lose(worker, asked_at_ms, held);
+            beat_at_ms = sent_at_ms;
+            worker_update_leases(worker, sent_at_ms, held);
         } else {
-            worker_tell_away(worker, "heartbeat", kth_client_error(worker->client));
+            worker_log_throttled(worker, "heartbeat", kth_client_error(worker->client));
         }
         kth_held_list_free(held);
     }

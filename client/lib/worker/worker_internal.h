@@ -4,7 +4,7 @@
  * - worker_claim.c claims jobs.
  * - worker_task.c runs handlers and reports their outcomes.
  * - worker_heartbeat.c renews leases, releases jobs and follows control requests.
- * - worker_keeper.c starts the watchdog process.
+ * - worker_watchdog.c starts the watchdog process.
  * - worker_state.c has the shared helpers for errors, logging and waiting.
  *
  * In this directory a "task" is a struct kth_task, which tracks one job from the claim response
@@ -29,13 +29,13 @@
 #define WORKER_CONCURRENCY_MAX 256u
 #define WORKER_HANDLERS_MAX    64u
 /* Per slot, one task runs while another is being reported. */
-#define WORKER_TASKS_MAX (2 * WORKER_CONCURRENCY_MAX)
-#define WORKER_AGAIN_MS  200u  /* Retry delay while the cluster is unreachable. */
-#define WORKER_LAST_MS   2000u /* Time for final reports after the grace period. */
+#define WORKER_TASKS_MAX       (2 * WORKER_CONCURRENCY_MAX)
+#define WORKER_RETRY_MS        200u  /* Retry delay while the cluster is unreachable. */
+#define WORKER_FINAL_REPORT_MS 2000u /* Time for final reports after the grace period. */
 /* How long to tolerate rejections, or all slots being hung. */
-#define WORKER_PATIENCE_MS 60000u
-#define WORKER_REFUSED_MS  5000u /* Retry delay after a rejection. */
-#define WORKER_UNKNOWN_MAX 64u
+#define WORKER_GIVE_UP_MS        60000u
+#define WORKER_REJECTED_RETRY_MS 5000u /* Retry delay after a rejection. */
+#define WORKER_UNKNOWN_MAX       64u
 
 /* One claim response, shared by the tasks of its jobs. */
 struct worker_jobs {
@@ -69,7 +69,7 @@ struct kth_task {
     uint64_t due_at_ms;     /* The handler's deadline. 0: none. Locked. */
     uint32_t time_limit_ms; /* The handler's time limit. */
     bool overdue;           /* The handler exceeded its limit, so the attempt fails. Locked. */
-    bool overdue_told;      /* The cluster has acknowledged that failure. Locked. */
+    bool overdue_reported;  /* The cluster has acknowledged that failure. Locked. */
     bool hangs;             /* The handler has lost its slot but has not returned. Locked. */
     bool progress_new;      /* There is unsent progress. Locked, like the next two fields. */
     uint8_t percent;
@@ -107,14 +107,14 @@ struct worker_thread {
 /* Jobs that the worker must release, kept until the cluster acknowledges each release. Heartbeats
  * renew all of the session's leases, so a forgotten lease would never expire. The worker does not
  * claim while this list is nonempty, which bounds it to all tasks plus one claim. */
-struct worker_back {
+struct worker_releases {
     size_t count;
     bool fresh; /* A job was added since the last attempt to send. */
     struct kth_held leases[WORKER_TASKS_MAX + KTH_CLAIM_COUNT_MAX];
 };
 
 /* Backoff state of a worker that cannot run jobs. See kth_task_back_off(). */
-struct worker_trouble {
+struct worker_backoff {
     uint32_t pause_ms; /* 0: not backing off. */
     uint64_t since_ms; /* When the pause was last increased. */
     uint64_t until_ms; /* Do not claim before this time. */
@@ -122,13 +122,13 @@ struct worker_trouble {
 
 /* A task name for which this worker has no handler. */
 struct worker_unknown {
-    uint64_t met_at_ms;
-    uint64_t told_at_ms;
+    uint64_t first_seen_ms;
+    uint64_t logged_at_ms;
     char name[KTH_WORKER_NAME_MAX + 1];
 };
 
 /* Limits at which the worker stops by itself. See kth_worker_end_after(). */
-struct worker_end {
+struct worker_limits {
     uint64_t jobs_max;
     uint64_t idle_ms;
     uint64_t begun;         /* Number of jobs started. */
@@ -139,9 +139,9 @@ struct worker_end {
  * is a packet socket, and each packet lists the ids of the worker's current sessions. A zero id
  * dismisses the watchdog. If the worker process exits without dismissing it, the watchdog fails the
  * jobs of those sessions. The watchdog finds the cluster through its environment. */
-#define WORKER_KEEPER_FLAG "--keeper"
-struct worker_keeper {
-    bool needless;
+#define WORKER_WATCHDOG_FLAG "--keeper"
+struct worker_watchdog {
+    bool disabled;
     int socket; /* -1: there is no watchdog. */
     /* Pid of the spawned process, which exits immediately and leaves the watchdog in its process
      * group. The watchdog becomes a child of this process only if this process adopts orphans. 0:
@@ -149,14 +149,14 @@ struct worker_keeper {
     pid_t group;
     size_t setting_count;
     char *settings[8]; /* Environment variables for the watchdog. */
-    size_t told_count;
-    struct kth_id told[CLIENT_LANES_MAX];
+    size_t sent_count;
+    struct kth_id sent_ids[CLIENT_SESSIONS_MAX];
 };
 
 struct kth_worker {
     struct kth_client *client;
-    struct worker_keeper keeper;
-    struct home home; /* The process that runs the worker's threads. */
+    struct worker_watchdog watchdog;
+    struct fork_guard fork_guard; /* The process that runs the worker's threads. */
     pthread_mutex_t lock;
     pthread_cond_t ready;   /* Signaled when a task is ready for a thread. */
     pthread_cond_t changed; /* Signaled on any other change. */
@@ -166,7 +166,7 @@ struct kth_worker {
     atomic_bool quiet;               /* See worker_quiet(). */
     bool over;                       /* Tells the threads to exit. Locked. */
     bool started;
-    bool beats; /* beat_thread is running. */
+    bool heartbeat_started; /* heartbeat_thread is running. */
     bool weighted;
     uint32_t busy;       /* Slots in use. Locked. */
     uint32_t open;       /* Tasks that are not in TASK_FREE. Locked. */
@@ -176,18 +176,18 @@ struct kth_worker {
     uint32_t thread_count; /* Exceeds `concurrency` after handlers have hung. Locked. */
     uint32_t lease_ms;
     uint32_t grace_ms;
-    uint32_t lease_shortest_ms; /* Shortest lease time among the tasks. Locked. */
-    uint64_t task_number;       /* The last assigned task number. Locked. */
-    struct worker_back back;    /* Locked, like the next two fields. */
-    struct worker_trouble trouble;
-    struct worker_end end;
+    uint32_t lease_shortest_ms;      /* Shortest lease time among the tasks. Locked. */
+    uint64_t task_number;            /* The last assigned task number. Locked. */
+    struct worker_releases releases; /* Locked, like the next two fields. */
+    struct worker_backoff backoff;
+    struct worker_limits end;
     kth_worker_listener *listener; /* May be NULL. */
     void *listener_data;
-    atomic_uint_fast64_t told_at_ms; /* When an unreachable cluster was last logged. */
-    uint64_t wish_at_ms; /* When control requests were last polled. Heartbeat thread only. */
+    atomic_uint_fast64_t logged_at_ms; /* When an unreachable cluster was last logged. */
+    uint64_t control_polled_ms; /* When control requests were last polled. Heartbeat thread only. */
     size_t handler_count;
     size_t queue_count;
-    pthread_t beat_thread;
+    pthread_t heartbeat_thread;
     uint16_t weights[KTH_CLAIM_QUEUES_MAX];
     const char *queues[KTH_CLAIM_QUEUES_MAX];
     char queue_names[KTH_CLAIM_QUEUES_MAX][KTH_QUEUE_NAME_MAX + 1];
@@ -205,11 +205,11 @@ enum kth_status worker_fail(struct kth_worker *worker, enum kth_status status, c
                             ...) __attribute__((format(printf, 3, 4)));
 
 /* Sends a log message to the listener, if there is one. */
-void worker_tell(struct kth_worker *worker, const char *format, ...)
+void worker_log(struct kth_worker *worker, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 /* Logs that @call failed, at most once every 5 s across all calls. */
-void worker_tell_away(struct kth_worker *worker, const char *call, const char *words);
+void worker_log_throttled(struct kth_worker *worker, const char *call, const char *message);
 
 bool worker_is_stopping(const struct kth_worker *worker);
 
@@ -227,49 +227,51 @@ enum kth_status worker_claim(struct kth_worker *worker);
 void worker_quiet(struct kth_worker *worker);
 
 /* Drops a reference to @jobs, and frees them with the last one. */
-void worker_leave_jobs(struct kth_worker *worker, struct worker_jobs *jobs);
+void worker_jobs_unref(struct kth_worker *worker, struct worker_jobs *jobs);
 
 /* Frees @task for another job. */
-void worker_let_go(struct kth_worker *worker, struct kth_task *task);
+void worker_free_task(struct kth_worker *worker, struct kth_task *task);
 
-/* Applies a heartbeat result to the tasks that started before @asked_at_ms. Renews those in @held
+/* Applies a heartbeat result to the tasks that started before @sent_at_ms. Renews those in @held
  * and marks the others as lost. A NULL @held means that all are lost. Sorts @held. */
-void worker_lose(struct kth_worker *worker, uint64_t asked_at_ms, struct kth_held_list *held);
+void worker_update_leases(struct kth_worker *worker, uint64_t sent_at_ms,
+                          struct kth_held_list *held);
 
 /* Returns the heartbeat interval for @open tasks whose shortest lease is @lease_shortest_ms. */
-uint32_t worker_beat_every_ms(uint32_t open, uint32_t lease_shortest_ms);
+uint32_t worker_heartbeat_interval_ms(uint32_t open, uint32_t lease_shortest_ms);
 
 /* Runs the heartbeat thread, which renews leases and enforces time limits. */
-void *worker_beat(void *argument);
+void *worker_heartbeat_thread(void *argument);
 
 /* Returns true if a report that ended with @status should be retried. The lease token ensures that
  * the report counts only once. */
-bool worker_is_open(enum kth_status status);
+bool worker_is_retryable(enum kth_status status);
 
 /* Queues @job for release, so that another worker can run it. The caller holds the lock. */
-void worker_give_back(struct kth_worker *worker, const struct kth_claimed *job);
+void worker_queue_release(struct kth_worker *worker, const struct kth_claimed *job);
 
 /* Prepares the watchdog's environment from the worker's @options. */
-void worker_keeper_init(struct worker_keeper *keeper, const struct kth_worker_options *options);
+void worker_watchdog_init(struct worker_watchdog *watchdog,
+                          const struct kth_worker_options *options);
 
 /* Starts the watchdog if the CLI is installed and can be spawned. Without a watchdog, a dead
  * worker's jobs wait until their leases expire. */
-void worker_keeper_start(struct kth_worker *worker);
+void worker_watchdog_start(struct kth_worker *worker);
 
 /* Sends the current session ids to the watchdog. Call this before handlers receive a claim's
  * jobs. */
-void worker_keeper_tell(struct kth_worker *worker);
+void worker_watchdog_update(struct kth_worker *worker);
 
 /* Tells the watchdog to exit without failing any job. */
-void worker_keeper_dismiss(struct worker_keeper *keeper);
+void worker_watchdog_dismiss(struct worker_watchdog *watchdog);
 
 /* Reaps exited children, and returns true if none is left. Called by the heartbeat thread, and
  * later by the thread that closes the worker. */
-bool worker_keeper_reap(struct worker_keeper *keeper);
+bool worker_watchdog_reap(struct worker_watchdog *watchdog);
 
 /* Closes the socket and reaps all children. Pass false for @mine in a child of fork(), because the
  * watchdog belongs to the parent. */
-void worker_keeper_release(struct worker_keeper *keeper, bool mine);
+void worker_watchdog_release(struct worker_watchdog *watchdog, bool mine);
 
 /* Waits up to @ms for worker->changed. The caller holds the lock. */
 void worker_wait(struct kth_worker *worker, uint32_t ms);

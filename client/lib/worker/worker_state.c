@@ -7,7 +7,7 @@
 #include "client/lib/worker/worker_internal.h"
 #include "rpc/client/os.h"
 
-#define AWAY_AGAIN_MS 5000u /* Minimum interval between messages about an unreachable cluster. */
+#define LOG_INTERVAL_MS 5000u /* Minimum interval between messages about an unreachable cluster. */
 
 /* ---- Errors and logging ---- */
 
@@ -26,24 +26,24 @@ const char *kth_worker_error(const struct kth_worker *worker)
     return worker == NULL ? "the worker is NULL" : worker->error;
 }
 
-void worker_tell(struct kth_worker *worker, const char *format, ...)
+void worker_log(struct kth_worker *worker, const char *format, ...)
 {
-    char words[CLIENT_ERROR_SIZE + 128];
+    char message[CLIENT_ERROR_SIZE + 128];
     va_list arguments;
     if (worker->listener == NULL) return;
     va_start(arguments, format);
-    (void)vsnprintf(words, sizeof words, format, arguments);
+    (void)vsnprintf(message, sizeof message, format, arguments);
     va_end(arguments);
-    worker->listener(worker->listener_data, words);
+    worker->listener(worker->listener_data, message);
 }
 
-void worker_tell_away(struct kth_worker *worker, const char *call, const char *words)
+void worker_log_throttled(struct kth_worker *worker, const char *call, const char *message)
 {
     uint64_t now_ms = os_now_ms();
-    uint64_t told_ms = atomic_load(&worker->told_at_ms);
-    if (told_ms != 0 && now_ms < told_ms + AWAY_AGAIN_MS) return;
-    if (!atomic_compare_exchange_strong(&worker->told_at_ms, &told_ms, now_ms)) return;
-    worker_tell(worker, "%s: %s", call, words);
+    uint64_t told_ms = atomic_load(&worker->logged_at_ms);
+    if (told_ms != 0 && now_ms < told_ms + LOG_INTERVAL_MS) return;
+    if (!atomic_compare_exchange_strong(&worker->logged_at_ms, &told_ms, now_ms)) return;
+    worker_log(worker, "%s: %s", call, message);
 }
 
 /* ---- Handlers ---- */
@@ -111,7 +111,7 @@ void worker_pause(struct kth_worker *worker, uint32_t ms)
     (void)pthread_mutex_unlock(&worker->lock);
 }
 
-bool worker_is_open(enum kth_status status)
+bool worker_is_retryable(enum kth_status status)
 {
     return status == KTH_ERR_UNKNOWN || status == KTH_ERR_TIMEOUT || status == KTH_ERR_NOMEM ||
            status == KTH_ERR_UNAVAILABLE || status == KTH_ERR_OVERLOADED;

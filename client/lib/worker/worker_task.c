@@ -14,9 +14,9 @@
 
 /* A job without a handler is snoozed for AGAIN_MS. Such jobs fail once UNKNOWN_MS have passed since
  * the worker first saw their task name. */
-#define AGAIN_MS   10000u
-#define UNKNOWN_MS 600000u
-#define TELL_MS    60000u
+#define AGAIN_MS       10000u
+#define UNKNOWN_MS     600000u
+#define UNKNOWN_LOG_MS 60000u
 
 /* ---- Functions for handlers ---- */
 
@@ -39,7 +39,7 @@ bool kth_task_lost(const struct kth_task *task)
     struct kth_worker *worker = task->worker;
     (void)pthread_mutex_lock(&worker->lock);
     if (!atomic_exchange(&worker->tasks[task - worker->tasks].lost, true)) {
-        worker_give_back(worker, task->job);
+        worker_queue_release(worker, task->job);
     }
     (void)pthread_mutex_unlock(&worker->lock);
     return true;
@@ -112,7 +112,7 @@ void kth_task_back_off(struct kth_task *task)
 
 /* ---- One job ---- */
 
-void worker_leave_jobs(struct kth_worker *worker, struct worker_jobs *jobs)
+void worker_jobs_unref(struct kth_worker *worker, struct worker_jobs *jobs)
 {
     (void)pthread_mutex_lock(&worker->lock);
     bool last = --jobs->users == 0;
@@ -122,7 +122,7 @@ void worker_leave_jobs(struct kth_worker *worker, struct worker_jobs *jobs)
     free(jobs);
 }
 
-void worker_let_go(struct kth_worker *worker, struct kth_task *task)
+void worker_free_task(struct kth_worker *worker, struct kth_task *task)
 {
     struct worker_jobs *jobs = task->jobs;
     free(task->result);
@@ -138,11 +138,11 @@ void worker_let_go(struct kth_worker *worker, struct kth_task *task)
     worker->end.idle_since_ms = os_now_ms();
     (void)pthread_cond_broadcast(&worker->changed);
     (void)pthread_mutex_unlock(&worker->lock);
-    worker_leave_jobs(worker, jobs);
+    worker_jobs_unref(worker, jobs);
 }
 
 /* Frees the task's handler slot, so that the next job can be claimed. */
-static void leave_place(struct kth_task *task)
+static void free_slot(struct kth_task *task)
 {
     struct kth_worker *worker = task->worker;
     (void)pthread_mutex_lock(&worker->lock);
@@ -186,27 +186,27 @@ static enum kth_status report_once(struct kth_task *task, char *reason, size_t r
 {
     struct waiter waiter;
     struct call call;
-    struct shared_engine *share = &task->worker->client->share;
+    struct shared_engine *share = &task->worker->client->engine;
     waiter_init(&waiter);
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     encode_report(task, &call.command);
     call.deadline_ms = os_now_ms() + REPORT_MS;
     shared_engine_submit(share, &waiter, &call);
-    leave_place(task); /* Lets the next claim follow without waiting for the response. */
+    free_slot(task); /* Lets the next claim follow without waiting for the response. */
     (void)shared_engine_take(share, &waiter);
     enum kth_status status = call.status;
-    (void)snprintf(reason, reason_size, "its outcome was refused: %.200s", call.words);
-    if (worker_is_open(status)) worker_tell_away(task->worker, "report", call.words);
+    (void)snprintf(reason, reason_size, "its outcome was refused: %.200s", call.message);
+    if (worker_is_retryable(status)) worker_log_throttled(task->worker, "report", call.message);
     call_release(&call);
     waiter_release(&waiter);
     return status;
 }
 
-static void tell_refusal(struct kth_task *task, const char *reason)
+static void log_rejection(struct kth_task *task, const char *reason)
 {
     char id[KTH_ID_TEXT_SIZE];
     kth_id_format(&task->job->id, id);
-    worker_tell(task->worker, "job %s: %s", id, reason);
+    worker_log(task->worker, "job %s: %s", id, reason);
 }
 
 /* Reports the outcome, retrying until a node responds. Retries continue even if the lease has
@@ -220,18 +220,18 @@ static bool report(struct kth_task *task)
     for (bool refused = false; !atomic_load(&task->lost);) {
         char reason[256];
         enum kth_status status = report_once(task, reason, sizeof reason);
-        if (worker_is_open(status)) {
-            worker_pause(task->worker, WORKER_AGAIN_MS);
+        if (worker_is_retryable(status)) {
+            worker_pause(task->worker, WORKER_RETRY_MS);
             continue;
         }
         /* An expired access token may be rotated soon, so wait for that. */
-        if (status == KTH_ERR_REFUSED && os_now_ms() < begun_ms + WORKER_PATIENCE_MS) {
-            worker_tell_away(task->worker, "report", reason);
-            worker_pause(task->worker, WORKER_REFUSED_MS);
+        if (status == KTH_ERR_REFUSED && os_now_ms() < begun_ms + WORKER_GIVE_UP_MS) {
+            worker_log_throttled(task->worker, "report", reason);
+            worker_pause(task->worker, WORKER_REJECTED_RETRY_MS);
             continue;
         }
         taken = status == KTH_OK;
-        if (!taken) tell_refusal(task, reason);
+        if (!taken) log_rejection(task, reason);
         if (refused || (status != KTH_ERR_INVALID && status != KTH_ERR_TOO_LARGE)) break;
         refused = true;
         struct kth_fail_options options;
@@ -239,42 +239,42 @@ static bool report(struct kth_task *task)
         options.permanent = true; /* Another attempt would produce the same outcome. */
         kth_task_fail(task, reason, &options);
     }
-    leave_place(task);
+    free_slot(task);
     return taken;
 }
 
 /* Waits until the heartbeat thread has reported that the task exceeded its time limit, if it did.
  * Returns false if the lease expires first by the local clock. */
-static bool wait_for_word(struct kth_task *task)
+static bool wait_for_overdue_report(struct kth_task *task)
 {
     struct kth_worker *worker = task->worker;
     (void)pthread_mutex_lock(&worker->lock);
-    while (task->overdue && !task->overdue_told &&
+    while (task->overdue && !task->overdue_reported &&
            os_now_ms() < atomic_load(&task->lease_until_ms)) {
-        worker_wait(worker, WORKER_AGAIN_MS);
+        worker_wait(worker, WORKER_RETRY_MS);
     }
-    bool told = !task->overdue || task->overdue_told;
+    bool sent_ids = !task->overdue || task->overdue_reported;
     (void)pthread_mutex_unlock(&worker->lock);
-    return told;
+    return sent_ids;
 }
 
 /* Updates the worker's backoff after a job. Ignores jobs that started before the backoff was last
  * increased. The caller holds the lock. */
-static void learn(struct kth_worker *worker, const struct kth_task *task)
+static void update_backoff(struct kth_worker *worker, const struct kth_task *task)
 {
-    struct worker_trouble *trouble = &worker->trouble;
+    struct worker_backoff *backoff = &worker->backoff;
     /* A released job does not count as run. */
     if (task->outcome == OUTCOME_RELEASE) worker->end.begun--;
-    if (task->begun_at_ms <= trouble->since_ms || atomic_load(&task->lost)) return;
+    if (task->begun_at_ms <= backoff->since_ms || atomic_load(&task->lost)) return;
     if (!task->backs_off) {
-        trouble->pause_ms = 0;
-        trouble->until_ms = 0;
+        backoff->pause_ms = 0;
+        backoff->until_ms = 0;
         return;
     }
-    trouble->pause_ms = trouble->pause_ms == 0 ? PAUSE_MS : 2 * trouble->pause_ms;
-    if (trouble->pause_ms > PAUSE_MS_MAX) trouble->pause_ms = PAUSE_MS_MAX;
-    trouble->since_ms = os_now_ms();
-    trouble->until_ms = trouble->since_ms + trouble->pause_ms;
+    backoff->pause_ms = backoff->pause_ms == 0 ? PAUSE_MS : 2 * backoff->pause_ms;
+    if (backoff->pause_ms > PAUSE_MS_MAX) backoff->pause_ms = PAUSE_MS_MAX;
+    backoff->since_ms = os_now_ms();
+    backoff->until_ms = backoff->since_ms + backoff->pause_ms;
 }
 
 /* Reports the outcome and frees the task, after the handler has returned or exited its thread. */
@@ -283,17 +283,17 @@ static void finish(struct kth_task *task)
     struct kth_worker *worker = task->worker;
     (void)pthread_mutex_lock(&worker->lock);
     task->due_at_ms = 0;
-    learn(worker, task);
+    update_backoff(worker, task);
     (void)pthread_mutex_unlock(&worker->lock);
-    bool taken = report(task) && wait_for_word(task);
+    bool taken = report(task) && wait_for_overdue_report(task);
     if (!taken) {
         /* Release the job, or heartbeats would renew its lease forever. The release has no effect
          * if another worker has the job. */
         (void)pthread_mutex_lock(&worker->lock);
-        worker_give_back(worker, task->job);
+        worker_queue_release(worker, task->job);
         (void)pthread_mutex_unlock(&worker->lock);
     }
-    worker_let_go(worker, task);
+    worker_free_task(worker, task);
 }
 
 /* ---- Threads ---- */
@@ -325,7 +325,7 @@ static void on_thread_end(void *argument)
             if (followed) thread->id = next;
         }
         (void)pthread_mutex_unlock(&worker->lock);
-        if (!followed) worker_pause(worker, WORKER_AGAIN_MS);
+        if (!followed) worker_pause(worker, WORKER_RETRY_MS);
     }
 }
 
@@ -350,7 +350,8 @@ static void run_handler(struct worker_thread *thread, struct kth_task *task,
 
 /* Finds or adds the record for a task name without a handler. If the table is full, further names
  * share the last record. The caller holds the lock. */
-static struct worker_unknown *meet(struct kth_worker *worker, const char *name, uint64_t now_ms)
+static struct worker_unknown *find_or_add_unknown(struct kth_worker *worker, const char *name,
+                                                  uint64_t now_ms)
 {
     for (size_t i = 0; i < worker->unknown_count; i++) {
         if (strcmp(worker->unknown[i].name, name) == 0) return &worker->unknown[i];
@@ -359,26 +360,26 @@ static struct worker_unknown *meet(struct kth_worker *worker, const char *name, 
         return &worker->unknown[WORKER_UNKNOWN_MAX - 1];
     }
     struct worker_unknown *unknown = &worker->unknown[worker->unknown_count++];
-    unknown->met_at_ms = now_ms;
+    unknown->first_seen_ms = now_ms;
     (void)snprintf(unknown->name, sizeof unknown->name, "%s", name);
     return unknown;
 }
 
 /* Returns how long to snooze a job that has no handler, or 0 if the job should fail. Snoozing lets
  * another worker, or a newer deployment of this worker, run the job. */
-static uint32_t waits_for(struct kth_worker *worker, const char *name)
+static uint32_t unknown_snooze_ms(struct kth_worker *worker, const char *name)
 {
     uint64_t now_ms = os_now_ms();
     (void)pthread_mutex_lock(&worker->lock);
-    struct worker_unknown *unknown = meet(worker, name, now_ms);
-    bool fails = now_ms - unknown->met_at_ms >= UNKNOWN_MS;
-    bool tells = unknown->told_at_ms == 0 || now_ms - unknown->told_at_ms >= TELL_MS;
-    if (tells) unknown->told_at_ms = now_ms;
+    struct worker_unknown *unknown = find_or_add_unknown(worker, name, now_ms);
+    bool fails = now_ms - unknown->first_seen_ms >= UNKNOWN_MS;
+    bool logs = unknown->logged_at_ms == 0 || now_ms - unknown->logged_at_ms >= UNKNOWN_LOG_MS;
+    if (logs) unknown->logged_at_ms = now_ms;
     if (!fails) worker->end.begun--; /* The job does not count as run. */
     (void)pthread_mutex_unlock(&worker->lock);
-    if (tells) {
-        worker_tell(worker, "this worker has no handler for '%s': such jobs %s", name,
-                    fails ? "fail" : "are requeued with a 10 s delay");
+    if (logs) {
+        worker_log(worker, "this worker has no handler for '%s': such jobs %s", name,
+                   fails ? "fail" : "are requeued with a 10 s delay");
     }
     return fails ? 0 : AGAIN_MS;
 }
@@ -386,7 +387,7 @@ static uint32_t waits_for(struct kth_worker *worker, const char *name)
 static void wait_for_handler(struct kth_task *task)
 {
     char reason[KTH_WORKER_NAME_MAX + 64];
-    uint32_t delay_ms = waits_for(task->worker, task->job->worker);
+    uint32_t delay_ms = unknown_snooze_ms(task->worker, task->job->worker);
     if (delay_ms > 0) {
         kth_task_snooze(task, delay_ms);
         return;

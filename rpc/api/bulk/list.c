@@ -147,7 +147,7 @@ static void fail(struct list *list, const struct call *call)
         list->failed = true;
         exchange_resume(list->request->exchange);
     } else if (call->status != KTH_OK) {
-        api_reject(list->request, call->status, NULL, call->words);
+        api_reject(list->request, call->status, NULL, call->message);
     } else {
         api_reject_bad_result(list->request);
     }

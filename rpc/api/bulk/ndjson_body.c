@@ -103,7 +103,7 @@ static void respond(struct ndjson_body *lines)
 /* Aborts the whole request, because the cluster could not process a command or memory ran out. */
 static void abort_request(struct ndjson_body *lines, enum kth_status status, const char *words)
 {
-    char text[CALL_WORDS_SIZE + 160];
+    char text[CALL_ERROR_SIZE + 160];
     unsigned long long done = lines->new_count + lines->exists_count + lines->refused_count;
     lines->responded = true;
     (void)snprintf(text, sizeof text,
@@ -148,7 +148,7 @@ static bool record_results(struct ndjson_group *group)
 {
     struct ndjson_body *lines = group->lines;
     const struct call *call = &group->upstream.call;
-    const struct problem problem = {.status = call->status, .detail = slice_text(call->words)};
+    const struct problem problem = {.status = call->status, .detail = slice_text(call->message)};
     if (call->status == KTH_OK && lines->kind->take != NULL) return lines->kind->take(lines, group);
     for (uint32_t i = 0; i < group->count; i++) {
         if (call->status == KTH_OK) {
@@ -189,7 +189,7 @@ static void on_group(struct call *call)
     lines->sent--;
     if (lines->responded) return;
     if (call->status != KTH_OK && !is_line_error(call->status)) {
-        abort_request(lines, call->status, call->words);
+        abort_request(lines, call->status, call->message);
         return;
     }
     if (record_results(group)) {

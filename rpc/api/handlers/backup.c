@@ -80,7 +80,7 @@ static void on_piece(struct api_request *request)
     bool good = call->status == KTH_OK && backup_result_decode(call->body, &result);
     if (!good && !stream->started) {
         api_reject(request, call->status == KTH_OK ? KTH_ERR_CORRUPT : call->status, NULL,
-                   call->words);
+                   call->message);
         return;
     }
     if (good && result.file_bytes == 0) { /* The snapshot is not ready yet. */

@@ -153,7 +153,7 @@ static void take_events(struct event_stream *stream, struct slice body)
 /* Ends the stream with a permanent error, such as a revoked access token. */
 static void put_error_event(struct event_stream *stream, const struct call *call)
 {
-    const struct problem problem = {.status = call->status, .detail = slice_text(call->words)};
+    const struct problem problem = {.status = call->status, .detail = slice_text(call->message)};
     stream->refused = true;
     put_line(&stream->body, "event: ", "refused");
     buffer_put(&stream->body, "data: ", 6);
@@ -186,7 +186,7 @@ static void on_events(struct api_request *request)
     if (call->status == KTH_OK) {
         take_events(stream, call->body);
     } else if (!stream->started) {
-        api_reject(request, call->status, NULL, call->words);
+        api_reject(request, call->status, NULL, call->message);
         return;
     } else if (call->status == KTH_ERR_OVERLOADED) {
         stream->failed = true; /* The query could not be sent. */

@@ -186,9 +186,9 @@ static void count(struct filter_run *run, unsigned code, const struct call *call
     if (code == 200) {
         run->done++;
     } else if (code == 503 || code == 504) {
-        record_failure(run, call->status, call->words);
+        record_failure(run, call->status, call->message);
     } else if (run->refused++ == 0) {
-        record_message(run, call->words);
+        record_message(run, call->message);
     }
 }
 
@@ -272,7 +272,7 @@ static void on_page(struct list *list, bool good)
     }
     if (!good) {
         run->count = 0;
-        record_failure(run, call->status, call->words);
+        record_failure(run, call->status, call->message);
     }
     if (run->dry) {
         run->done += run->count;

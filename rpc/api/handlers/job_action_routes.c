@@ -22,7 +22,7 @@ static void on_one(struct api_request *request)
     const struct call *call = &request->upstream.call;
     unsigned code = job_action_write_result(call, request->handler_state, api_out(request)->to);
     if (auth_is_required(request, call->status)) {
-        auth_challenge(request, slice_text(call->words));
+        auth_challenge(request, slice_text(call->message));
     } else if (code == 200) {
         api_respond(request, code);
     } else {

@@ -180,7 +180,7 @@ static void put_state(const struct kth_id *shown, const struct moved_result *mov
 unsigned job_action_write_result(const struct call *call, const struct kth_id *shown,
                                  struct buffer *to)
 {
-    struct problem problem = {.status = call->status, .detail = slice_text(call->words)};
+    struct problem problem = {.status = call->status, .detail = slice_text(call->message)};
     struct moved_result moved = {.state = 0};
     struct item_result item = {.status = KTH_OK};
     struct reader reader;

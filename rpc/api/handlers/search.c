@@ -197,7 +197,7 @@ static void on_found(struct api_request *request)
     if (call->status == KTH_ERR_NOT_FOUND) {
         search->state = KTH_JOB_STATE_COUNT; /* The queue was just deleted. */
     } else if (call->status != KTH_OK) {
-        api_reject(request, call->status, NULL, call->words);
+        api_reject(request, call->status, NULL, call->message);
         return;
     } else if (!read_found(search, call->body)) {
         api_reject_bad_result(request);

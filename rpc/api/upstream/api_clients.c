@@ -120,7 +120,7 @@ static struct api_client *client_new(struct api_clients *api_clients, const stru
     api_client->token = *token;
     node_conn_init(&api_client->node_conn, api_clients->loop, api_clients->open_fd,
                    api_clients->context, &api_client->token);
-    api_client->node_conn.names_each = api_clients->names_each;
+    api_client->node_conn.always_send_from = api_clients->always_send_from;
     session_pool_init(&api_client->leases, &api_client->node_conn);
     ring_init(&api_client->link);
     api_clients->count++;

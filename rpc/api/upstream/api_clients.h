@@ -29,7 +29,7 @@
 struct api_clients {
     uv_loop_t *loop;
     int (*open_fd)(void *context); /* See node_conn.h. */
-    bool names_each;
+    bool always_send_from;
     void *context;
     struct ring all; /* Least recently used first. */
     uint32_t count;

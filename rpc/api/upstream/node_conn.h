@@ -26,7 +26,7 @@ struct node_conn {
     int (*open_fd)(void *context); /* Returns a non-blocking socket connected to the node, or -1. */
     void *context;
     const struct token *token;
-    bool names_each;                                            /* See calls.h. */
+    bool always_send_from;                                      /* See calls.h. */
     struct node_conn_channel *channels[NODE_CONN_CHANNELS_MAX]; /* NULL until opened. */
     uint64_t
         no_traces_until_ms; /* Omit traces until this time, because the cluster rejected them. */

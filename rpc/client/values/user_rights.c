@@ -31,7 +31,7 @@ static struct slice take_until(struct slice *text, char mark)
     return taken;
 }
 
-static enum kth_status refuse_verb(struct slice name, struct error *err)
+static enum kth_status reject_verb(struct slice name, struct error *err)
 {
     char shown[SHOWN];
     struct suggest nearest;
@@ -56,14 +56,14 @@ static enum kth_status read_verbs(struct slice names, uint8_t *verbs_out, struct
 {
     uint8_t found = 0;
     bool ends_open = names.size > 0 && names.data[names.size - 1] == ',';
-    if (ends_open) return refuse_verb(slice_of(NULL, 0), err);
+    if (ends_open) return reject_verb(slice_of(NULL, 0), err);
     do {
         size_t i = 0;
         struct slice name = take_until(&names, ',');
         while (i < VERBS && !slice_equal(name, slice_text(verbs[i].name))) {
             i++;
         }
-        if (i == VERBS) return refuse_verb(name, err);
+        if (i == VERBS) return reject_verb(name, err);
         found |= verbs[i].bit;
     } while (names.size > 0);
     *verbs_out = found;

@@ -185,7 +185,7 @@ static struct kth_client *client_with_index(void)
 {
     struct kth_stats stats;
     struct kth_client *client = client_for(3);
-    client->share.calls.endpoints.turn = 0;
+    client->engine.calls.endpoints.rotation = 0;
     assert_int_equal(kth_stats(client, &stats), KTH_OK);
     fake_server_drop_all(nodes[0].server);
     return client;
@@ -221,7 +221,7 @@ TEST(a_pinned_handle_stays_with_the_first_cluster_that_answers)
     nodes[0].server->cluster_id = 0; /* not in a cluster yet */
     nodes[1].server->cluster_id = UNRELATED;
     nodes[1].applied = 7;
-    client->share.calls.endpoints.turn = 0;
+    client->engine.calls.endpoints.rotation = 0;
     pin_set(client, 0);
     for (unsigned i = 0; i < 3; i++) {
         assert_int_equal(kth_stats(client, &stats), KTH_OK);
@@ -292,7 +292,7 @@ TEST(a_node_that_is_stuck_before_the_index_is_left_for_another)
 {
     struct kth_client *client = client_for(2);
     nodes[0].applied = 5;
-    client->share.calls.endpoints.turn = 0;
+    client->engine.calls.endpoints.rotation = 0;
     expect_backup(client, KTH_OK, "bbbb");
 }
 

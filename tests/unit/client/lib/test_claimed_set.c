@@ -31,7 +31,7 @@ static size_t find(struct claimed_set *given, uint64_t asked_ms, const uint64_t 
         uint64_t number = numbers[held.count];
         leases[held.count] = (struct kth_held){.id = id_of(number), .token = number};
     }
-    return claimed_set_find(given, &held, asked_ms);
+    return claimed_set_reconcile(given, &held, asked_ms);
 }
 
 TEST(a_job_is_known_by_its_id_and_token)
@@ -59,12 +59,12 @@ TEST(what_is_held_no_more_is_forgotten)
 TEST(too_many_jobs_make_all_known)
 {
     struct claimed_set given = {0};
-    for (uint64_t i = 1; i <= GIVEN_MAX + 1; i++) {
+    for (uint64_t i = 1; i <= CLAIMED_SET_MAX + 1; i++) {
         add(&given, i, i, 10);
     }
-    assert_true(given.unsure);
+    assert_true(given.incomplete);
     assert_int_equal(given.capacity, 0);
-    assert_int_equal(find(&given, 20, (const uint64_t[]){1, GIVEN_MAX + 2, 0}), 2);
+    assert_int_equal(find(&given, 20, (const uint64_t[]){1, CLAIMED_SET_MAX + 2, 0}), 2);
     assert_int_equal(find(&given, 30, (const uint64_t[]){1, 5, 0}), 1); /* sure again */
     claimed_set_release(&given);
 }

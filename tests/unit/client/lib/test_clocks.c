@@ -33,7 +33,7 @@ static void expect_wait(struct kth_client *client, time_t ahead)
     ahead_s = ahead;
     wall_asked = 0;
     uint64_t until_ms = os_now_ms() + WAIT_MS;
-    assert_null(client_lane_take(client, until_ms));
+    assert_null(client_session_acquire(client, until_ms));
     assert_true(os_now_ms() >= until_ms);
     assert_int_equal(wall_asked, 0);
 }
@@ -42,16 +42,16 @@ TEST(a_claim_waits_for_its_turn_whatever_the_wall_clock_says)
 {
     struct fake_server *server = fake_server_start(fake_good, NULL);
     struct kth_client *client = client_of(server->address, 0);
-    struct client_session *lanes[CLIENT_LANES_MAX];
+    struct client_session *lanes[CLIENT_SESSIONS_MAX];
     (void)alarm(hang_ms() / 1000);
-    for (unsigned i = 0; i < CLIENT_LANES_MAX; i++) {
-        lanes[i] = client_lane_take(client, os_now_ms() + WAIT_MS);
+    for (unsigned i = 0; i < CLIENT_SESSIONS_MAX; i++) {
+        lanes[i] = client_session_acquire(client, os_now_ms() + WAIT_MS);
         assert_non_null(lanes[i]);
     }
     expect_wait(client, HOUR_S);
     expect_wait(client, -HOUR_S);
-    for (unsigned i = 0; i < CLIENT_LANES_MAX; i++) {
-        client_lane_put(client, lanes[i]);
+    for (unsigned i = 0; i < CLIENT_SESSIONS_MAX; i++) {
+        client_session_release(client, lanes[i]);
     }
     kth_client_close(client, 0);
     fake_server_free(server);

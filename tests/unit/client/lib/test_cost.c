@@ -31,7 +31,7 @@ struct timespec os_time_of(uint64_t now_ms)
     return (struct timespec){.tv_sec = (time_t)(now_ms / 1000)};
 }
 
-uint64_t os_family(void)
+uint64_t os_fork_generation(void)
 {
     return 1;
 }

@@ -108,10 +108,10 @@ TEST(a_lock_that_was_held_hangs_no_child)
     const struct fake_server *server = *state;
     struct kth_client *client = client_of(server->address, 5000);
     assert_int_equal(claim_once(client), KTH_OK);
-    shared_engine_lock(&client->share);
+    shared_engine_lock(&client->engine);
     assert_int_equal(in_child(is_refused, client), 0);
     assert_int_equal(in_child(closes, client), 0);
-    shared_engine_unlock(&client->share);
+    shared_engine_unlock(&client->engine);
     kth_client_close(client, 0);
 }
 

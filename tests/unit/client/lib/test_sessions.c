@@ -364,7 +364,7 @@ TEST(a_heartbeat_spares_the_session_another_sign_of_life)
     client->session_ttl_ms = KTH_SESSION_TTL_MS_DEFAULT;
     (void)claim(client);
     for (unsigned beats = 0; beats < 2; beats++) {
-        client->lanes[0].sign_ms = 0; /* long ago */
+        client->sessions[0].keepalive_ms = 0; /* long ago */
         if (beats > 0) (void)beat(client);
         (void)claim(client);
     }
@@ -451,9 +451,9 @@ TEST(one_that_may_have_opened_a_session_ends_it)
 /* However long the leases are: a session of 60 s ends without a sign of life. */
 TEST_ALONE(a_worker_renews_long_leases_as_well)
 {
-    assert_int_equal(worker_beat_every_ms(1, 3000), 1000);
-    assert_int_equal(worker_beat_every_ms(1, 600000), 20000);
-    assert_int_equal(worker_beat_every_ms(0, 3000), 20000);
+    assert_int_equal(worker_heartbeat_interval_ms(1, 3000), 1000);
+    assert_int_equal(worker_heartbeat_interval_ms(1, 600000), 20000);
+    assert_int_equal(worker_heartbeat_interval_ms(0, 3000), 20000);
 }
 
 EACH_TEST_WITH(setup, teardown)

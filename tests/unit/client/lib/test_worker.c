@@ -387,7 +387,7 @@ TEST(it_fails_when_its_name_is_known_for_long)
     begin(1, 1);
     bench.worker->unknown_count = 1;
     bench.worker->unknown[0] =
-        (struct worker_unknown){.met_at_ms = os_now_ms() - 600000, .name = "other"};
+        (struct worker_unknown){.first_seen_ms = os_now_ms() - 600000, .name = "other"};
     run_until(quick, &bench.node.failed, 1);
     assert_string_equal(bench.node.reason, "this worker has no handler for 'other'");
 }
@@ -412,7 +412,7 @@ TEST(a_worker_that_cannot_run_jobs_gives_them_back_and_pauses_longer_each_time)
     assert_in_range(os_now_ms() - begun_ms, 1000 - SLACK_MS, 1000 + SLACK_MS);
     kth_worker_stop(bench.worker);
     (void)pthread_join(bench.thread, NULL);
-    assert_true(bench.worker->trouble.pause_ms >= 2000);
+    assert_true(bench.worker->backoff.pause_ms >= 2000);
     close_worker(KTH_OK);
     assert_int_equal(bench.node.failed, 0);
     assert_int_equal(bench.node.given, 5); /* after the pause it tried a single job */
@@ -554,7 +554,7 @@ TEST(a_worker_whose_places_all_hang_ends_with_an_error)
         (void)usleep(LOOK_US);
         (void)pthread_mutex_lock(&bench.worker->lock);
         all = bench.worker->hung == 2;
-        if (all) bench.worker->hung_at_ms -= WORKER_PATIENCE_MS;
+        if (all) bench.worker->hung_at_ms -= WORKER_GIVE_UP_MS;
         (void)pthread_mutex_unlock(&bench.worker->lock);
     }
     (void)pthread_join(bench.thread, NULL);

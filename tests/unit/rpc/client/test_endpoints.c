@@ -115,8 +115,8 @@ TEST(a_hint_goes_first_once_and_is_not_believed_after_it_failed)
     assert_string_equal(endpoints.nodes[hinted].host, "c");
     assert_true(endpoints_take(&endpoints) < endpoints.count);
     endpoints_failed(&endpoints, hinted, 1000);
-    assert_false(endpoints_hint(&endpoints, slice_text("c:9"), 1000 + ENDPOINT_SHUN_MS - 1));
-    assert_true(endpoints_hint(&endpoints, slice_text("c:9"), 1000 + ENDPOINT_SHUN_MS));
+    assert_false(endpoints_hint(&endpoints, slice_text("c:9"), 1000 + ENDPOINT_HINT_IGNORE_MS - 1));
+    assert_true(endpoints_hint(&endpoints, slice_text("c:9"), 1000 + ENDPOINT_HINT_IGNORE_MS));
     assert_false(endpoints_hint(&endpoints, slice_text("not an address"), 9000));
     assert_false(endpoints_hint(&endpoints, slice_text(""), 9000));
 }

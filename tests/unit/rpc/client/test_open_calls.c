@@ -66,9 +66,9 @@ TEST(calls_that_come_back_have_their_old_places_in_line)
         assert_int_equal(send_next(COUNT, 1), i);
     }
     open_calls_return(&open, &calls[2], 0);
-    assert_false(calls[2].maybe);
+    assert_false(calls[2].maybe_applied);
     open_calls_return_all(&open); /* the connection is lost */
-    assert_true(calls[0].maybe && calls[1].maybe && calls[3].maybe);
+    assert_true(calls[0].maybe_applied && calls[1].maybe_applied && calls[3].maybe_applied);
     for (unsigned i = 0; i < COUNT; i++) {
         assert_int_equal(send_next(COUNT, 1), i);
     }

@@ -26,7 +26,7 @@ static void empty(struct ordered_set *order)
             assert_true(last->key < thing->key || last->number < thing->number);
         }
         ordered_set_remove(order, &thing->node);
-        assert_int_equal(thing->node.place, 0);
+        assert_int_equal(thing->node.heap_position, 0);
         last = thing;
     }
     assert_null(ordered_set_first(order));
