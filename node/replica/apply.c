@@ -58,10 +58,11 @@ static void level_check(struct replica *r)
     unsigned long long level = fsm_level(r->fsm);
     unsigned long long known = fsm_level_known(r->fsm);
     if (level <= known) return;
-    (void)error_set(&err, KTH_ERR_VERSION,
-                    "the cluster works at feature level %llu, and this kathikond knows only %llu: "
-                    "run the release that the other nodes run, or a later one",
-                    level, known);
+    (void)error_set(
+        &err, KTH_ERR_VERSION,
+        "the cluster is at feature level %llu, but this kathikond supports only level %llu: "
+        "run the same release as the other nodes, or a later one",
+        level, known);
     replica_fail(r, &err);
 }
 
@@ -96,7 +97,7 @@ static void apply_change(struct replica *r, uint64_t index, struct slice payload
     if (payload.size > SNAPSHOT_CONFIGURATION_MAX ||
         peer_configuration_decode(payload, &event.configuration.conf) != KTH_OK) {
         struct error err;
-        (void)error_set(&err, KTH_ERR_CORRUPT, "the configuration in entry %llu cannot be read",
+        (void)error_set(&err, KTH_ERR_CORRUPT, "the configuration in log entry %llu is corrupt",
                         (unsigned long long)index);
         replica_fail(r, &err);
         return;

@@ -78,7 +78,7 @@ bool driver_step(struct replica *r, struct raft_event *event)
     if (rv != 0) {
         if (submit) return false;
         struct error err;
-        (void)error_set(&err, KTH_ERR_STATE, "raft cannot go on after event %d: %s",
+        (void)error_set(&err, KTH_ERR_STATE, "libraft failed to process event %d: %s",
                         (int)event->type, raft_strerror(rv));
         replica_fail(r, &err);
         return false;
@@ -175,7 +175,7 @@ bool driver_start(struct replica *r)
     if (!term_renew(r)) return false;
     if (raft_init(&r->raft, NULL, NULL, r->options.id, r->own_address) != 0) {
         struct error err;
-        (void)error_set(&err, KTH_ERR_NOMEM, "no memory to start raft");
+        (void)error_set(&err, KTH_ERR_NOMEM, "out of memory while starting Raft");
         replica_fail(r, &err);
         return false;
     }
@@ -202,7 +202,7 @@ bool driver_start(struct replica *r)
         struct slice bytes = slice_of(r->snapshot.configuration, r->snapshot.configuration_size);
         if (peer_configuration_decode(bytes, &metadata.configuration) != KTH_OK) {
             struct error err;
-            (void)error_set(&err, KTH_ERR_CORRUPT, "the snapshot's configuration is damaged");
+            (void)error_set(&err, KTH_ERR_CORRUPT, "the snapshot's configuration is corrupt");
             replica_fail(r, &err);
             return false;
         }
@@ -277,8 +277,8 @@ static void update_readiness(struct replica *r)
     if (fsm_wall_ms(r->fsm) > wall_ms + CLOCK_AHEAD_MS) {
         replica_log_event(
             r, 1,
-            "event=log_clock_ahead ms=%llu text=\"an earlier leader's clock was ahead: "
-            "scheduled jobs come due by the log's clock until real time has caught up\"",
+            "event=log_clock_ahead ms=%llu text=\"an earlier leader's clock was ahead, so "
+            "scheduled jobs follow the time in the log until real time catches up\"",
             (unsigned long long)(fsm_wall_ms(r->fsm) - wall_ms));
     }
     replica_log_event(r, 2, "event=leader_ready term=%llu applied=%llu",

@@ -25,30 +25,31 @@ enum kth_status options_check(const struct replica_options *options, struct erro
 {
     if (raft_version_number() != RAFT_VERSION_TESTED) {
         return error_set(err, KTH_ERR_VERSION,
-                         "libraft %d is linked, only %d is known to be safe here",
+                         "libraft %d is linked, but only version %d is supported",
                          raft_version_number(), RAFT_VERSION_TESTED);
     }
     if (options->id == 0) return error_set(err, KTH_ERR_INVALID, "node id 0 is not allowed");
     if (options->member_count > REPLICA_MEMBERS_MAX) {
-        return error_set(err, KTH_ERR_INVALID, "%u members: it must be at most %u",
+        return error_set(err, KTH_ERR_INVALID, "too many members: %u (the limit is %u)",
                          options->member_count, REPLICA_MEMBERS_MAX);
     }
     if (options->address != NULL && strlen(options->address) > KTH_MEMBER_ADDRESS_MAX) {
-        return error_set(err, KTH_ERR_INVALID, "address for other nodes longer than %u bytes",
+        return error_set(err, KTH_ERR_INVALID, "the peer address is longer than %u bytes",
                          KTH_MEMBER_ADDRESS_MAX);
     }
     if (options->client_address.size > PEER_ADDRESS_MAX) {
-        return error_set(err, KTH_ERR_INVALID, "client address longer than %u bytes",
+        return error_set(err, KTH_ERR_INVALID, "the client address is longer than %u bytes",
                          PEER_ADDRESS_MAX);
     }
     if (options->heartbeat_ms == 0 || options->heartbeat_ms >= options->election_timeout_ms) {
         return error_set(err, KTH_ERR_INVALID,
-                         "heartbeat (%u ms) must be above 0 and below the election timeout (%u ms)",
+                         "the heartbeat interval (%u ms) must be greater than 0 and less than the "
+                         "election timeout (%u ms)",
                          options->heartbeat_ms, options->election_timeout_ms);
     }
     if (options->unapplied_entries_max == 0 || options->inflight_entries_max == 0) {
         return error_set(err, KTH_ERR_INVALID,
-                         "inflight_batches_max and inflight_entries_max must be above 0");
+                         "unapplied_entries_max and inflight_entries_max must be greater than 0");
     }
     return KTH_OK;
 }
@@ -61,7 +62,8 @@ static enum kth_status take_member(struct members *members, const struct replica
     unsigned long long id = from->id;
     if (id == 0) return error_set(err, KTH_ERR_INVALID, "member id 0 is not allowed");
     if (length == 0 || length > KTH_MEMBER_ADDRESS_MAX) {
-        return error_set(err, KTH_ERR_INVALID, "address of member %llu: 1 to %u bytes", id,
+        return error_set(err, KTH_ERR_INVALID,
+                         "the address of member %llu must be 1 to %u bytes long", id,
                          KTH_MEMBER_ADDRESS_MAX);
     }
     if (members_find_const(members, id) != NULL) {
@@ -88,7 +90,7 @@ enum kth_status options_load(struct replica *r, struct error *err)
     }
     const struct member *self = members_find_const(&r->members, r->options.id);
     if (self == NULL && r->members.count > 0) {
-        return error_set(err, KTH_ERR_INVALID, "node %llu is not among the members",
+        return error_set(err, KTH_ERR_INVALID, "node %llu is not in the list of members",
                          (unsigned long long)r->options.id);
     }
     const char *address = r->options.address;

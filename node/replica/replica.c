@@ -61,7 +61,7 @@ enum kth_status replica_new(const struct replica_options *options, struct replic
     enum kth_status status = options_check(options, err);
     if (status != KTH_OK) return status;
     struct replica *r = calloc(1, sizeof(*r));
-    if (r == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory for a replica");
+    if (r == NULL) return error_set(err, KTH_ERR_NOMEM, "out of memory while creating the replica");
     r->options = *options;
     r->random = options->seed;
     r->phase = PHASE_BOOTSTRAP;

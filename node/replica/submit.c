@@ -79,7 +79,7 @@ void replica_query_stale(struct replica *r, struct slice query,
 {
     if (r->fsm == NULL) {
         result_encode_status(result, command_type_peek(query), KTH_ERR_UNAVAILABLE,
-                             "this node belongs to no cluster yet");
+                             "this node has not joined a cluster yet");
         return;
     }
     uint64_t before = fsm_steps(r->fsm);

@@ -102,10 +102,11 @@ static void on_transferred(void *context, enum kth_status status)
         r->admin.current.changed = true;
         finish(r, KTH_OK, "done");
     } else if (status == KTH_OK) {
-        finish(r, KTH_ERR_STATE, "node %llu leads now, not node %llu: ask again",
+        finish(r, KTH_ERR_STATE, "node %llu became the leader instead of node %llu: try again",
                (unsigned long long)leader, id);
     } else {
-        finish(r, KTH_ERR_TIMEOUT, "node %llu did not take the lead within %u ms: node %llu has it",
+        finish(r, KTH_ERR_TIMEOUT,
+               "node %llu did not become the leader within %u ms: node %llu is still the leader",
                id, r->options.election_timeout_ms, (unsigned long long)r->options.id);
     }
 }
@@ -117,18 +118,19 @@ static void transfer(struct replica *r)
     if (r->leader_transfer.done == on_transferred)
         return; /* The transfer is already in progress. */
     if (r->leader_transfer.done != NULL) {
-        finish(r, KTH_ERR_SHUTDOWN, "the node that leads is stopping: ask again");
+        finish(r, KTH_ERR_SHUTDOWN, "the leader is shutting down: try again");
     } else if (id == r->options.id) {
-        finish(r, KTH_OK, "it leads already");
+        finish(r, KTH_OK, "the node is already the leader");
     } else if (id != 0 && member == NULL) {
-        finish(r, KTH_ERR_NOT_FOUND, "node %llu is no member of the cluster",
+        finish(r, KTH_ERR_NOT_FOUND, "node %llu is not a member of the cluster",
                (unsigned long long)id);
     } else if (id != 0 && !member->voter) {
-        finish(r, KTH_ERR_STATE,
-               "node %llu has no vote, and cannot lead: see kathikon cluster role",
-               (unsigned long long)id);
+        finish(
+            r, KTH_ERR_STATE,
+            "node %llu is not a voter, so it cannot become the leader: see kathikon cluster role",
+            (unsigned long long)id);
     } else if (r->peer_count == 0) {
-        finish(r, KTH_ERR_STATE, "there is no other node to lead");
+        finish(r, KTH_ERR_STATE, "there is no other node to transfer leadership to");
     } else {
         leader_transfer_start(r, id, on_transferred, r);
     }
@@ -142,9 +144,10 @@ static void submit(struct replica *r, struct members *next)
     if (status == KTH_OK) {
         r->admin.current.changed = true;
     } else if (status == KTH_ERR_EXISTS) {
-        finish(r, status, "another member has the address %s", r->admin.current.address);
+        finish(r, status, "another member already has the address %s", r->admin.current.address);
     } else if (status == KTH_ERR_TOO_LARGE) {
-        finish(r, status, "the addresses of all members are too long together");
+        finish(r, status,
+               "the combined length of all member addresses is too large: use shorter addresses");
     } /* After any other error, the next iteration retries. */
 }
 
@@ -154,8 +157,7 @@ static void on_stepped_down(void *context, enum kth_status status)
     /* On success, the client is redirected to the new leader, which removes or demotes this
      * node. */
     if (r->admin.current.action == 0 || status == KTH_OK) return;
-    finish(r, KTH_ERR_TIMEOUT,
-           "node %llu leads, and no other node could take the lead within %u ms",
+    finish(r, KTH_ERR_TIMEOUT, "node %llu is the leader, and no other node took over within %u ms",
            (unsigned long long)r->options.id, r->options.election_timeout_ms);
 }
 
@@ -166,7 +168,7 @@ static bool remove_member(struct replica *r)
     const struct member *member = members_find_const(&r->members, change->id);
     if (member == NULL) return r->raft.configuration_uncommitted_index == 0;
     if (member->voter && members_voters(&r->members) == 1) {
-        finish(r, KTH_ERR_STATE, "node %llu is the only voter: add another one first",
+        finish(r, KTH_ERR_STATE, "node %llu is the only voter: add another voter first",
                (unsigned long long)change->id);
     } else if (change->id == r->options.id) {
         if (r->leader_transfer.done == NULL) leader_transfer_start(r, 0, on_stepped_down, r);
@@ -185,7 +187,7 @@ static const struct peer *connected_candidate(struct replica *r)
     const struct peer *peer = replica_peer(r, change->id);
     if (!r->has_port) {
         finish(r, KTH_ERR_REFUSED,
-               "node %llu has no port for other nodes: start it again with listen_peer = HOST:PORT",
+               "node %llu has no peer port: restart it with listen_peer = HOST:PORT",
                (unsigned long long)r->options.id);
         return NULL;
     }
@@ -194,7 +196,7 @@ static const struct peer *connected_candidate(struct replica *r)
     }
     if (change->why.status == KTH_OK) {
         (void)error_set(&change->why, KTH_ERR_TIMEOUT,
-                        "node %llu does not answer at %s: start it there with join = yes",
+                        "node %llu does not respond at %s: start it there with join = yes",
                         (unsigned long long)change->id, change->address);
     }
     return NULL;
@@ -223,7 +225,8 @@ static void add_member(struct replica *r)
     const struct peer *peer = connected_candidate(r);
     if (peer == NULL) return;
     if (r->members.count == REPLICA_MEMBERS_MAX) {
-        finish(r, KTH_ERR_LIMIT, "there are %u members, which is the most", REPLICA_MEMBERS_MAX);
+        finish(r, KTH_ERR_LIMIT, "the cluster already has the maximum of %u members",
+               REPLICA_MEMBERS_MAX);
     } else if (membership_can_change(r, 0, &change->why)) {
         struct members next = r->members;
         struct member member = {.id = change->id,
@@ -243,7 +246,7 @@ static void add(struct replica *r)
     if (member == NULL) {
         add_member(r);
     } else if (strcmp(member->address, change->address) != 0) {
-        finish(r, KTH_ERR_EXISTS, "node %llu is a member already, at %s",
+        finish(r, KTH_ERR_EXISTS, "node %llu is already a member, at %s",
                (unsigned long long)change->id, member->address);
     } else if (r->raft.configuration_uncommitted_index == 0) {
         finish(r, KTH_OK, "done");
@@ -258,7 +261,7 @@ static void replace(struct replica *r)
     struct admin_request *change = &r->admin.current;
     const struct member *member = members_find_const(&r->members, change->id);
     if (change->address[0] == '\0') {
-        finish(r, KTH_ERR_NOT_FOUND, "node %llu is no member: to add it, its address is needed",
+        finish(r, KTH_ERR_NOT_FOUND, "node %llu is not a member: give its address to add it",
                (unsigned long long)change->id);
         return;
     }
@@ -268,7 +271,7 @@ static void replace(struct replica *r)
     }
     if (r->raft.configuration_uncommitted_index != 0) return;
     if (change->id == r->options.id) {
-        finish(r, KTH_OK, "it leads, and has all there is");
+        finish(r, KTH_OK, "the node is the leader and has the whole log");
         return;
     }
     const struct peer *peer = connected_candidate(r);
@@ -331,7 +334,7 @@ static void set_role(struct replica *r, bool voter)
     struct admin_request *change = &r->admin.current;
     const struct member *member = members_find_const(&r->members, change->id);
     if (member == NULL) {
-        finish(r, KTH_ERR_NOT_FOUND, "node %llu is no member of the cluster",
+        finish(r, KTH_ERR_NOT_FOUND, "node %llu is not a member of the cluster",
                (unsigned long long)change->id);
     } else if (member->permanent == !voter && (voter || !member->voter)) {
         if (r->raft.configuration_uncommitted_index == 0) finish(r, KTH_OK, "done");
@@ -385,7 +388,7 @@ static void snapshot(struct replica *r)
     }
     change->changed = true;
     r->snapshot_task.wanted = true;
-    (void)error_set(&change->why, KTH_ERR_TIMEOUT, "the leader could not begin with it");
+    (void)error_set(&change->why, KTH_ERR_TIMEOUT, "the leader could not start the snapshot");
 }
 
 /* ---- Dispatch ---- */
@@ -393,13 +396,13 @@ static void snapshot(struct replica *r)
 static const char *action_text(uint8_t action)
 {
     switch ((enum cluster_action)action) {
-    case CLUSTER_ADD: return "the adding of";
+    case CLUSTER_ADD: return "the addition of";
     case CLUSTER_REMOVE: return "the removal of";
     case CLUSTER_REPLACE: return "the replacement of";
-    case CLUSTER_TRANSFER: return "a transfer of the lead to";
+    case CLUSTER_TRANSFER: return "a leadership transfer to";
     case CLUSTER_SNAPSHOT: return "a snapshot by";
     case CLUSTER_STANDBY:
-    case CLUSTER_VOTER: return "another role for";
+    case CLUSTER_VOTER: return "a role change for";
     }
     return "";
 }
@@ -419,7 +422,8 @@ static void begin(struct replica *r, struct proposal *proposal)
      * only by the rejoining node. */
     if (change->action != 0 && change->client.first != NULL) {
         char text[MESSAGE_SIZE];
-        (void)snprintf(text, sizeof(text), "%s node %llu is under way: ask again when it is done",
+        (void)snprintf(text, sizeof(text),
+                       "%s node %llu is in progress: try again when it has finished",
                        action_text(change->action), (unsigned long long)change->id);
         respond(r, proposal, KTH_ERR_BUSY, text);
         return;
@@ -464,7 +468,7 @@ static void advance(struct replica *r)
     case CLUSTER_VOTER: set_role(r, true); break;
     }
     if (r->admin.current.action != 0 && r->now.mono_ms >= r->admin.current.deadline_ms) {
-        finish(r, KTH_ERR_TIMEOUT, "not done within %u ms: %s", CHANGE_MS,
+        finish(r, KTH_ERR_TIMEOUT, "the request did not finish within %u ms: %s", CHANGE_MS,
                r->admin.current.why.text);
     }
 }

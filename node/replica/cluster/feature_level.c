@@ -77,7 +77,7 @@ void feature_level_check(struct replica *r)
     r->feature_level.logged = level;
     replica_log_event(
         r, 2,
-        "event=upgrade_possible level=%u text=\"all nodes know feature level %u, and the "
-        "cluster works at %llu: kathikon cluster upgrade switches on what is new\"",
+        "event=upgrade_possible level=%u text=\"all nodes support feature level %u, but the "
+        "cluster is at level %llu: run kathikon cluster upgrade to enable the new features\"",
         level, level, (unsigned long long)fsm_level(r->fsm));
 }

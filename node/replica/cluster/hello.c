@@ -70,8 +70,8 @@ static void check_removal(struct replica *r, const struct peer_hello *hello)
     r->members_stale = true; /* Disconnect from the former peers. */
     replica_log_event(
         r, 1,
-        "event=removed text=\"this node is no member of its cluster any more: stop it; "
-        "to bring it back, run kathikon cluster add\"");
+        "event=removed text=\"this node is no longer a member of its cluster, so you can stop it. "
+        "To add it again, run kathikon cluster add\"");
     if (r->options.on_role != NULL) r->options.on_role(r->options.context);
 }
 
@@ -92,13 +92,13 @@ static enum kth_status check_cluster(const struct replica *r, const struct peer_
                                      struct error *why)
 {
     if (hello->to != r->options.id) {
-        return error_set(why, KTH_ERR_REFUSED, "it wants node %llu, and this is node %llu",
+        return error_set(why, KTH_ERR_REFUSED, "the peer expected node %llu, but this is node %llu",
                          (unsigned long long)hello->to, (unsigned long long)r->options.id);
     }
     if (hello->cluster_id == 0 || r->bootstrap.state == BOOTSTRAP_NEW) return KTH_OK;
     if (hello->cluster_id == r->bootstrap.cluster_id) return KTH_OK;
     return error_set(why, KTH_ERR_REFUSED,
-                     "node %llu belongs to cluster %016llx, and this is cluster %016llx",
+                     "node %llu belongs to cluster %016llx, but this is cluster %016llx",
                      (unsigned long long)hello->from, (unsigned long long)hello->cluster_id,
                      (unsigned long long)r->bootstrap.cluster_id);
 }
@@ -115,7 +115,7 @@ static enum kth_status check_member(const struct replica *r, const struct peer *
     }
     if (peer == NULL || newer || peer->guest || hello->instance == peer->instance) return KTH_OK;
     return error_set(why, KTH_ERR_REFUSED,
-                     "node %llu has another data folder than the one that this cluster took in: "
+                     "node %llu has a different data directory than when it joined this cluster: "
                      "start it with --rejoin",
                      (unsigned long long)hello->from);
 }
@@ -149,10 +149,10 @@ bool replica_hello_check(struct replica *r, const struct peer_hello *hello, stru
         check_removal(r, hello);
         if (check_member(r, peer, hello, why) != KTH_OK) return false;
     } else if (peer == NULL && (hello->flags & PEER_HELLO_REJOIN) == 0) {
-        (void)error_set(why, KTH_ERR_REFUSED,
-                        "node %llu is not a member of this cluster: kathikon cluster add makes it "
-                        "one",
-                        (unsigned long long)hello->from);
+        (void)error_set(
+            why, KTH_ERR_REFUSED,
+            "node %llu is not a member of this cluster: add it with kathikon cluster add",
+            (unsigned long long)hello->from);
         return false;
     }
     if (peer == NULL) peer = peer_table_add_guest(r, hello);

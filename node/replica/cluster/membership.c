@@ -81,16 +81,15 @@ static bool voters_have_configuration(struct replica *r, uint64_t leaving, struc
         if (has_configuration(r, member)) {
             if (is_up(r, member)) ready++;
         } else if (leaving == 0 || (is_up(r, member) && !is_wiped(r, member))) {
-            (void)error_set(
-                why, KTH_ERR_TIMEOUT,
-                "node %llu does not have the log up to the last change: bring it up, or "
-                "remove or replace it first",
-                (unsigned long long)member->id);
+            (void)error_set(why, KTH_ERR_TIMEOUT,
+                            "node %llu has not received the last membership change: start it, or "
+                            "remove or replace it first",
+                            (unsigned long long)member->id);
             return false;
         }
     }
     (void)error_set(why, KTH_ERR_TIMEOUT,
-                    "too few of the other voters are up: the cluster would stand still");
+                    "too few of the other voters are up: the cluster would lose its majority");
     return ready > voters / 2;
 }
 
@@ -100,9 +99,9 @@ bool membership_can_change(struct replica *r, uint64_t leaving, struct error *wh
     if (!r->ready || leader_transfer_is_active(r) || raft_transferee(&r->raft) != 0) {
         text = "the leader is not ready";
     } else if (r->raft.configuration_uncommitted_index != 0) {
-        text = "the last change of the members is not committed yet: too few voters are up";
+        text = "the last membership change is not committed yet: too few voters are up";
     } else if (r->applied_term != raft_current_term(&r->raft)) {
-        text = "the leader is new, and too few voters are up";
+        text = "the new leader has not committed an entry yet: too few voters are up";
         barrier_submit(r);
     }
     if (text == NULL) return voters_have_configuration(r, leaving, why);

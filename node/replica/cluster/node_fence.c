@@ -48,9 +48,10 @@ bool node_fence_on_hello(struct replica *r, const struct peer_hello *hello, stru
     bool is_old_peer = hello->cluster_id == r->bootstrap.cluster_id &&
                        members_find_const(&r->committed, hello->from) != NULL;
     fence->old_peer = is_old_peer ? hello->from : 0;
-    (void)error_set(why, KTH_ERR_REFUSED,
-                    "this node was left behind: cluster %016llx was forced out of its own",
-                    (unsigned long long)fence->by);
+    (void)error_set(
+        why, KTH_ERR_REFUSED,
+        "this node is fenced off: a forced recovery replaced its cluster with cluster %016llx",
+        (unsigned long long)fence->by);
     return true;
 }
 
@@ -81,10 +82,11 @@ static void activate(struct replica *r)
     r->fence.active = true;
     replica_log_event(
         r, 1,
-        "event=left_behind cluster=%016llx by=%016llx text=\"another node was made a new "
-        "cluster, and this one is over: this node neither votes nor serves. Bring its "
-        "jobs over with kathikon cluster dump --stale, with only this node in --nodes, then "
-        "start it with --rejoin\"",
+        "event=left_behind cluster=%016llx by=%016llx text=\"a forced recovery on another node "
+        "replaced this cluster, so this node is fenced off and neither votes nor serves. Export "
+        "its "
+        "jobs with kathikon cluster dump --stale, with only this node in --nodes, then "
+        "restart it with --rejoin\"",
         (unsigned long long)r->bootstrap.cluster_id, (unsigned long long)r->fence.by);
     /* The other nodes may still commit the entries in flight, but clients cannot rely on that. */
     apply_fail_unknown(r, UINT64_MAX);

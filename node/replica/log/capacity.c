@@ -61,7 +61,9 @@ void capacity_update(struct replica *r)
     if (is_short == r->capacity.is_short) return;
     r->capacity.is_short = is_short;
     if (is_short) {
-        replica_log_event(r, 1, "event=space_short room=%llu text=\"new jobs are refused for now\"",
+        replica_log_event(r, 1,
+                          "event=space_short room=%llu text=\"disk space is low, so new jobs are "
+                          "rejected until space is freed\"",
                           (unsigned long long)log_space_left(r));
     } else {
         replica_log_event(r, 2, "event=space_back room=%llu",

@@ -56,8 +56,8 @@ void lost_tail_detect(struct replica *r, struct peer *peer,
     log_retention_note_progress(r, peer);
     replica_log_event(
         r, 1,
-        "event=log_end_lost peer=%llu acknowledged=%llu has=%llu text=\"that node's disk lost "
-        "what it had synced: it gets it again from here; have a look at the disk\"",
+        "event=log_end_lost peer=%llu acknowledged=%llu has=%llu text=\"the peer's disk lost "
+        "entries that it had synced. The leader is resending them. Check that disk\"",
         (unsigned long long)peer->id, (unsigned long long)match,
         (unsigned long long)result->last_log_index);
 }
@@ -93,8 +93,8 @@ bool lost_tail_may_vote(struct replica *r, const struct raft_request_vote *reque
         known->log_ms = r->now.mono_ms;
         replica_log_event(
             r, 1,
-            "event=vote_withheld peer=%llu committed=%llu text=\"neither that node nor this "
-            "one has all that was acknowledged: start the one that has it\"",
+            "event=vote_withheld peer=%llu committed=%llu text=\"neither the candidate nor this "
+            "node has all committed entries: start a node that has them\"",
             (unsigned long long)request->candidate_id, (unsigned long long)known->index);
     }
     return false;

@@ -98,8 +98,8 @@ static void warn_if_low(struct replica *r)
     if (is_short) {
         replica_log_event(
             r, 1,
-            "event=room_short bytes=%llu most=%llu text=\"jobs have nearly filled the memory "
-            "that they may take (state_max): new ones are refused once they have\"",
+            "event=room_short bytes=%llu most=%llu text=\"jobs have nearly reached the memory "
+            "limit (state_max). New jobs will be rejected at the limit\"",
             (unsigned long long)fsm_state_bytes(r->fsm), (unsigned long long)limit);
     } else {
         replica_log_event(r, 2, "event=room_back bytes=%llu most=%llu",

@@ -47,7 +47,7 @@ static void on_rejected(struct replica *r, struct peer *peer, enum kth_status st
     if (damaged) r->snapshot_task.damaged = true;
     replica_log_event(r, 1, "event=snapshot_refused peer=%llu index=%llu why=\"%s\"%s",
                       (unsigned long long)peer->id, (unsigned long long)r->snapshot.index,
-                      kth_status_text(status), damaged ? " next=\"a new one is taken\"" : "");
+                      kth_status_text(status), damaged ? " next=\"taking a new snapshot\"" : "");
 }
 
 static bool send_begin(struct replica *r, struct peer *peer)

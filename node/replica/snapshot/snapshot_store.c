@@ -50,10 +50,11 @@ static enum kth_status state_restore(struct snapshot_store *store, struct fsm **
     enum kth_status status = snapshot_receiver_verify(store->receiver, meta, err);
     if (status != KTH_OK) return status;
     if (meta->index != store->last_index || meta->term != store->last_term) {
-        return error_set(err, KTH_ERR_CORRUPT, "the snapshot is not the one that was announced");
+        return error_set(err, KTH_ERR_CORRUPT,
+                         "the snapshot's index or term differs from what the leader announced");
     }
     if (!has_members(meta)) {
-        return error_set(err, KTH_ERR_CORRUPT, "the snapshot has no sound configuration");
+        return error_set(err, KTH_ERR_CORRUPT, "the snapshot has no valid configuration");
     }
     status = snapshot_receiver_read(store->receiver, &reader, err);
     if (status != KTH_OK) return status;

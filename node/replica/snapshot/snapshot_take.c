@@ -52,7 +52,7 @@ static void take_run(struct disk_work *work)
     const struct sink sink = {.err = &task->err, .pieces = &task->pieces};
     task->status = write_to(sink, r->options.disk, &task->meta, task->snapshot, &task->file_bytes);
     if (task->status != KTH_OK && task->err.text[0] == '\0') {
-        (void)error_set(&task->err, task->status, "no memory for writing a snapshot");
+        (void)error_set(&task->err, task->status, "out of memory while writing a snapshot");
     }
 }
 
@@ -209,7 +209,8 @@ void snapshot_take_consider(struct replica *r)
     if (r->configuration_index == 0 || !is_snapshot_due(r)) return;
     task->snapshot = fsm_snapshot_begin(r->fsm);
     if (task->snapshot == NULL) {
-        task->status = error_set(&task->err, KTH_ERR_NOMEM, "no memory for a snapshot");
+        task->status =
+            error_set(&task->err, KTH_ERR_NOMEM, "out of memory while starting a snapshot");
         back_off(r);
         return;
     }

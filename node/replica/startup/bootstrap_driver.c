@@ -76,8 +76,8 @@ static enum kth_status enter(struct replica *r, struct error *err)
     if (r->backup_digest != 0) {
         return error_set(
             err, KTH_ERR_REFUSED,
-            "the data folder holds a restored backup, which begins a new cluster: empty "
-            "the folder to have this node join the running one");
+            "the data directory holds a restored backup, which can only start a new cluster: empty "
+            "the directory to let this node join the running cluster");
     }
     r->bootstrap.cluster_id = cluster_id;
     r->joining = true;
@@ -122,16 +122,16 @@ static void warn_wiped(struct replica *r)
     if (!r->bootstrap.emptied) {
         replica_log_event(
             r, 1,
-            "event=cluster_without_us text=\"another of the members has a cluster already, "
-            "which does not have this node: it ran alone before. Run kathikon cluster add "
-            "there, or empty that one's data folder to found a cluster of all\"");
+            "event=cluster_without_us text=\"another member previously ran alone and already has a "
+            "cluster without this node. Run kathikon cluster add "
+            "there, or empty that member's data directory to bootstrap a cluster of all members\"");
         return;
     }
     replica_log_event(
         r, 1,
-        "event=folder_empty text=\"this node's data folder is empty while the cluster has "
-        "data; it will not vote and takes no part: bring its own folder back, or have it "
-        "rebuilt from the others: kathikon cluster replace %llu\"",
+        "event=folder_empty text=\"this node's data directory is empty but the cluster has "
+        "data, so the node will not vote or serve. Put its original directory back, or "
+        "rebuild it from the other nodes with kathikon cluster replace %llu\"",
         (unsigned long long)r->options.id);
 }
 
@@ -144,8 +144,9 @@ static enum kth_status run_action(struct replica *r, enum bootstrap_action actio
     case BOOTSTRAP_JOIN:
         if ((cluster_id & 0xffff) == members_hash(r)) return join(r, cluster_id, err);
         return error_set(err, KTH_ERR_REFUSED,
-                         "node %llu founds the cluster with another list of members than this "
-                         "node's configuration has, or did not restore the same backup",
+                         "node %llu is bootstrapping the cluster with a different list of members "
+                         "or a different backup than this "
+                         "node: use the same on all nodes",
                          (unsigned long long)r->bootstrap.members[0].id);
     case BOOTSTRAP_COMPLETE: return complete(r, err);
     case BOOTSTRAP_ENTER: return enter(r, err);
@@ -163,8 +164,8 @@ static void warn_no_space(struct replica *r)
     r->capacity.is_awaited = true;
     replica_log_event(
         r, 1,
-        "event=space_awaited needs=%llu text=\"the disk has no room for this node's log; "
-        "the node begins as soon as it has\"",
+        "event=space_awaited needs=%llu text=\"there is not enough disk space for the log. "
+        "The node will start as soon as space is freed\"",
         (unsigned long long)capacity_to_begin_bytes(r));
 }
 
@@ -199,9 +200,10 @@ static void warn_members_ignored(struct replica *r)
 {
     replica_log_event(
         r, 1,
-        "event=members_ignored text=\"this data folder holds a cluster of this node alone, "
-        "and members are read only when a cluster is founded. Run kathikon cluster add for "
-        "each of the others, or empty the folder, with its jobs, to found a new one\"");
+        "event=members_ignored text=\"this data directory holds a one-node cluster, "
+        "and the members setting applies only at bootstrap. Run kathikon cluster add for "
+        "each other node, or empty the directory, which deletes its jobs, to bootstrap a new "
+        "cluster\"");
 }
 
 /* Opens a data directory that was restored from a backup and does not belong to a cluster yet. */
@@ -220,9 +222,10 @@ static enum kth_status open_restored(struct replica *r, struct error *err)
         r->instance = replica_random(r);
     }
     if (same) return KTH_OK;
-    return error_set(err, KTH_ERR_REFUSED,
-                     "the backup was restored for other members than the configuration names: "
-                     "empty the folder and restore it again");
+    return error_set(
+        err, KTH_ERR_REFUSED,
+        "the backup was restored with a different list of members than is configured now: "
+        "empty the data directory and restore the backup again");
 }
 
 /* Opens a data directory that does not belong to a cluster yet, and assigns it an instance id. */
@@ -258,8 +261,10 @@ static enum kth_status open_forced(struct replica *r, struct error *err)
     bootstrap_init(&r->bootstrap, self.id, &self.id, 1);
     r->bootstrap.cluster_id = r->forced_cluster;
     r->joining = false;
-    replica_log_event(r, 1, "event=cluster_forced cluster=%016llx text=\"this node goes on alone\"",
-                      (unsigned long long)r->forced_cluster);
+    replica_log_event(
+        r, 1,
+        "event=cluster_forced cluster=%016llx text=\"this node continues as a one-node cluster\"",
+        (unsigned long long)r->forced_cluster);
     return recovery_append_members(r, err);
 }
 
@@ -272,7 +277,7 @@ enum kth_status bootstrap_driver_open(struct replica *r, struct error *err)
     if (identity.cluster_id == 0 && !restored) return open_new(r, &identity, err);
     if (identity.node_id != r->options.id) {
         return error_set(err, KTH_ERR_REFUSED,
-                         "the data folder belongs to node %llu, and this is node %llu",
+                         "the data directory belongs to node %llu, but this is node %llu",
                          (unsigned long long)identity.node_id, (unsigned long long)r->options.id);
     }
     if (restored) return open_restored(r, err);

@@ -91,8 +91,8 @@ static enum kth_status restore_pieces(struct snapshot_reader *reader, struct fsm
         if (status == KTH_ERR_VERSION) {
             return error_set(
                 err, status,
-                "the snapshot is of a later release, or of a higher feature level than "
-                "this kathikond knows: run the release that wrote it, or a later one");
+                "the snapshot is from a later release or a higher feature level than "
+                "this kathikond supports: run the release that wrote it, or a later one");
         }
         if (status != KTH_OK) {
             return error_set(err, status, "the snapshot cannot be restored: %s",
@@ -105,7 +105,8 @@ enum kth_status recovery_restore(const struct fsm_options *options, struct resto
                                  struct fsm **fsm_out, struct error *err)
 {
     struct fsm_restore *restore = fsm_restore_begin(options);
-    if (restore == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory to restore a snapshot");
+    if (restore == NULL)
+        return error_set(err, KTH_ERR_NOMEM, "out of memory while restoring a snapshot");
     enum kth_status status = restore_pieces(from.reader, restore, from.pieces, err);
     if (status != KTH_OK) {
         fsm_restore_abort(restore);
@@ -114,11 +115,11 @@ enum kth_status recovery_restore(const struct fsm_options *options, struct resto
     struct fsm *fsm = NULL;
     status = fsm_restore_end(restore, &fsm);
     if (status != KTH_OK) {
-        return error_set(err, status, "the snapshot is not sound: %s", kth_status_text(status));
+        return error_set(err, status, "the snapshot is invalid: %s", kth_status_text(status));
     }
     if (fsm_digest(fsm) != from.digest) {
         fsm_free(fsm);
-        return error_set(err, KTH_ERR_CORRUPT, "the snapshot's digest is not that of its content");
+        return error_set(err, KTH_ERR_CORRUPT, "the snapshot's digest does not match its contents");
     }
     *fsm_out = fsm;
     return KTH_OK;
@@ -131,7 +132,7 @@ static enum kth_status snapshot_load(struct replica *r, struct error *err)
         r->snapshot.index = 0;
         r->fsm = fsm_new(&r->options.fsm);
         if (r->fsm != NULL) return KTH_OK;
-        return error_set(err, KTH_ERR_NOMEM, "no memory for the state machine");
+        return error_set(err, KTH_ERR_NOMEM, "out of memory while creating the state machine");
     }
     if (status != KTH_OK) return status;
     struct snapshot_reader *reader;
@@ -179,7 +180,7 @@ static enum kth_status log_check(struct replica *r, struct error *err)
     if (first > index + 1) {
         return error_set(
             err, KTH_ERR_CORRUPT,
-            "the log begins at entry %llu, and there is no snapshot up to there: " STORAGE_ADVICE,
+            "the log begins at entry %llu, but no snapshot precedes it: " STORAGE_ADVICE,
             (unsigned long long)first);
     }
     if (index == 0) {
@@ -264,7 +265,8 @@ enum kth_status recovery_members(const struct replica *r, struct raft_buffer *to
         return error_set(err, KTH_ERR_INVALID, "two members have the same address");
     }
     if (status != KTH_OK) {
-        return error_set(err, status, "the members cannot be stored: %s", kth_status_text(status));
+        return error_set(err, status, "the list of members cannot be stored: %s",
+                         kth_status_text(status));
     }
     return KTH_OK;
 }
@@ -284,7 +286,7 @@ static enum kth_status members_append(struct replica *r, uint64_t index, uint64_
         r->bootstrap_op = wal_append(r->wal, &entry, 1);
         entry_found(r, &entry);
     } else {
-        status = error_set(err, KTH_ERR_NOSPACE, "no disk space for the log");
+        status = error_set(err, KTH_ERR_NOSPACE, "not enough disk space for the log");
     }
     raft_free(bytes.base);
     return status;
@@ -295,7 +297,7 @@ enum kth_status recovery_bootstrap(struct replica *r, struct error *err)
     if (r->recovered.count > 0 || r->snapshot.index > 0) return KTH_OK;
     if (r->meta.term > 1 || r->meta.voted_for != 0) {
         return error_set(err, KTH_ERR_CORRUPT,
-                         "the log is empty, but this node has voted already: " STORAGE_ADVICE);
+                         "the log is empty, but this node has already voted: " STORAGE_ADVICE);
     }
     enum kth_status status = KTH_OK;
     if (r->meta.term == 0) status = meta_write(&r->meta, 1, 0, err);

@@ -14,8 +14,8 @@ static enum kth_status directory_check(struct disk *disk, struct error *err)
     if (status == KTH_ERR_NOT_FOUND) return KTH_OK;
     if (status != KTH_OK && status != KTH_ERR_CORRUPT) return status;
     return error_set(err, KTH_ERR_REFUSED,
-                     "the data folder is not empty: a backup is restored into a new one, so that "
-                     "nothing is lost; move this one away first");
+                     "the data directory is not empty, and a restore never overwrites data: "
+                     "move the directory away first");
 }
 
 /* NOLINTNEXTLINE(readability-function-size): the six parameters form no natural group. */
@@ -54,8 +54,9 @@ static enum kth_status snapshot_create(const struct replica_options *options, st
 {
     uint64_t bytes;
     struct fsm_snapshot *snapshot = fsm_snapshot_begin(fsm);
-    if (snapshot == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory to write a snapshot");
-    (void)error_set(err, KTH_ERR_NOMEM, "no memory to write a snapshot");
+    if (snapshot == NULL)
+        return error_set(err, KTH_ERR_NOMEM, "out of memory while writing a snapshot");
+    (void)error_set(err, KTH_ERR_NOMEM, "out of memory while writing a snapshot");
     enum kth_status status = snapshot_write(options->disk, meta, snapshot, &bytes, err);
     fsm_snapshot_end(fsm, snapshot);
     return status;

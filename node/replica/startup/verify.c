@@ -9,7 +9,7 @@ static enum kth_status check_invariants(const struct fsm *fsm, struct error *err
 {
     const char *why = NULL;
     if (fsm_check(fsm, &why)) return KTH_OK;
-    return error_set(err, KTH_ERR_CORRUPT, "the state contradicts itself: %s", why);
+    return error_set(err, KTH_ERR_CORRUPT, "the state is inconsistent: %s", why);
 }
 
 static enum kth_status entries_apply(struct replica *r, struct error *err)
@@ -49,7 +49,8 @@ enum kth_status verify_directory(const struct replica_options *options, struct d
     enum kth_status status = identity_read(disk, &identity, err);
     if (status != KTH_OK) return status;
     struct disk_view *view = disk_view_new(disk);
-    if (view == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory to look at the folder");
+    if (view == NULL)
+        return error_set(err, KTH_ERR_NOMEM, "out of memory while opening the data directory");
 
     /* Verification does not read the settings, so use a placeholder member list. */
     const struct replica_member self = {.id = identity.node_id, .address = "self"};

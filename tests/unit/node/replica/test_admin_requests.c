@@ -44,7 +44,7 @@ TEST(a_transfer_that_cannot_be_says_why_and_changes_nothing)
     struct ask ask;
     change(&ask, CLUSTER_TRANSFER, 9);
     assert_int_equal(ask.result, KTH_ERR_NOT_FOUND);
-    assert_non_null(strstr(ask.text, "node 9 is no member"));
+    assert_non_null(strstr(ask.text, "node 9 is not a member"));
     cluster_cut(cluster, leader, other_than(leader), true);
     change(&ask, CLUSTER_TRANSFER, other_than(leader));
     assert_int_equal(ask.result, KTH_ERR_TIMEOUT);

@@ -310,7 +310,7 @@ TEST(options_that_cannot_work_are_refused_with_words)
     struct replica_options options = sound;
     options.id = 3;
     assert_int_equal(replica_start(&options, now, &replica, &err), KTH_ERR_INVALID);
-    assert_non_null(strstr(err.text, "not among the members"));
+    assert_non_null(strstr(err.text, "not in the list of members"));
     options = sound;
     members[1].id = 1;
     assert_int_equal(replica_start(&options, now, &replica, &err), KTH_ERR_INVALID);

@@ -69,7 +69,7 @@ TEST(an_older_release_among_its_founders_ends_in_words)
     cluster_run(cluster, 3000);
     assert_false(cluster_is_up(cluster, 1));
     char words[64];
-    (void)snprintf(words, sizeof words, "and this kathikond knows only %u", FSM_LEVEL - 1);
+    (void)snprintf(words, sizeof words, "this kathikond supports only level %u", FSM_LEVEL - 1);
     assert_non_null(cluster_note(cluster, 1, words));
     assert_int_equal(level(), FSM_LEVEL);
 }

@@ -89,10 +89,10 @@ TEST(a_second_change_is_refused_while_one_is_under_way)
     ask_change(&second, cluster, leader, CLUSTER_REMOVE, 2, NULL);
     assert_true(ask_wait(&second, 1000));
     assert_int_equal(second.result, KTH_ERR_BUSY);
-    assert_non_null(strstr(second.text, "the adding of node 4 is under way"));
+    assert_non_null(strstr(second.text, "the addition of node 4 is in progress"));
     assert_true(ask_wait(&first, 20000));
     assert_int_equal(first.result, KTH_ERR_TIMEOUT);
-    assert_non_null(strstr(first.text, "node 4 does not answer"));
+    assert_non_null(strstr(first.text, "node 4 does not respond"));
     assert_int_equal(members()->count, 3);
 }
 
@@ -121,7 +121,7 @@ TEST(what_would_stop_the_cluster_is_refused)
     uint64_t up = other_than(other_than(leader));
     ask = done_change(CLUSTER_REMOVE, up);
     assert_int_equal(ask.result, KTH_ERR_TIMEOUT);
-    assert_non_null(strstr(ask.text, "would stand still"));
+    assert_non_null(strstr(ask.text, "would lose its majority"));
     assert_int_equal(done_change(CLUSTER_REMOVE, other_than(leader)).result,
                      KTH_OK); /* the dead one may go */
     assert_voters(2);
@@ -179,7 +179,7 @@ TEST(c65_an_emptied_node_votes_again_only_after_it_was_replaced)
                              .configuration = 1};
     struct error why;
     assert_false(replica_hello_check(replica, &old, &why));
-    assert_non_null(strstr(why.text, "another data folder"));
+    assert_non_null(strstr(why.text, "different data directory"));
     ask_all_there(cluster, 1, 2);
 }
 

@@ -132,7 +132,7 @@ TEST(a_leader_that_hears_of_it_acknowledges_nothing_any_more)
     ask_job(&before, cluster, leader, 1);
     assert_int_equal(before.refused, KTH_OK);
     assert_false(replica_hello_check(replica, &hello, &why));
-    assert_non_null(strstr(why.text, "left behind"));
+    assert_non_null(strstr(why.text, "fenced off"));
     cluster_touch(cluster, leader);
     assert_int_equal(way.answers, 1);
     assert_int_equal(way.status, KTH_ERR_UNKNOWN);

@@ -240,7 +240,7 @@ TEST(founding_is_not_repeated_by_a_node_that_has_voted)
     log_write(1, 0, 0);
     term_write(2);
     assert_int_equal(start(), KTH_ERR_CORRUPT);
-    assert_non_null(strstr(err.text, "has voted already"));
+    assert_non_null(strstr(err.text, "has already voted"));
 }
 
 EACH_TEST_WITH(setup, teardown)

@@ -130,7 +130,7 @@ TEST(a_node_that_did_not_restore_does_not_join_those_that_did)
     cluster_start_all(fresh);
     cluster_run(fresh, 5000); /* until node 3 ends itself */
     assert_int_equal(cluster_leader(fresh), 0);
-    assert_non_null(strstr(cluster_fault(fresh), "did not restore the same backup"));
+    assert_non_null(strstr(cluster_fault(fresh), "a different backup"));
     cluster_free(old);
     cluster_free(fresh);
 }
