@@ -5,14 +5,15 @@ const char *access_check(const struct http_access *access, enum route_body body,
 {
     if (body == ROUTE_PROBE) return NULL;
     if (access->clients_only && access->encrypted && !is_client) {
-        return "tls_clients = yes: show a client's certificate of the cluster's authority";
+        return "tls_clients = yes, so you must present a client certificate signed by the "
+               "cluster's CA";
     }
     if (body <= ROUTE_METRICS) return NULL;
     if (access->clients_only && !access->encrypted) {
-        return "tls_clients = yes, and this port is not encrypted: it answers metrics and probes "
-               "alone, unless http_tls = yes";
+        return "tls_clients = yes, but this port does not use TLS, so it serves only metrics and "
+               "probes. Set http_tls = yes to enable the API";
     }
     if (!access->local_only || is_local) return NULL;
-    return "listen_client is on the node's own machine alone, so other machines get metrics and "
-           "probes and nothing else";
+    return "listen_client is a loopback address, so remote clients can access only metrics and "
+           "probes";
 }

@@ -38,11 +38,11 @@ static void reject(struct exchange *exchange, unsigned code, const char *type, c
 static void reject_path(struct exchange *exchange, const struct route_match *match)
 {
     if (match->allow[0] == '\0') {
-        reject(exchange, 404, "not_found", "no such address", "GET /v1 lists all that there are");
+        reject(exchange, 404, "not_found", "no such route", "GET /v1 lists all routes");
         return;
     }
     exchange_add_header(exchange, "Allow", match->allow);
-    reject(exchange, 405, "method", "this address does not take the method", match->allow);
+    reject(exchange, 405, "method", "method not allowed", match->allow);
 }
 
 /* ---- Requests ---- */
@@ -57,7 +57,8 @@ static void on_body(struct exchange *exchange, struct slice body)
         return;
     }
     if (body.size == 0 && request->route->body == ROUTE_JSON) {
-        api_reject(request, KTH_ERR_FORMAT, NULL, "a JSON object is wanted as the body");
+        api_reject(request, KTH_ERR_FORMAT, NULL,
+                   "the request body is empty: expected a JSON object");
         return;
     }
     if (!buffer_reserve(&request->texts, body.size + 1)) {
@@ -135,7 +136,7 @@ static bool reject_bad_params(struct api_request *request)
     while (exchange_next_query_param(request->exchange, &at, &name, &value)) {
         if (route_accepts_param(request->route, name)) continue;
         field_error_set(&fault, KTH_ERR_INVALID, NULL,
-                        "the argument %.*s is not known here; known are: timeout_ms %s",
+                        "unknown query parameter %.*s; valid parameters: timeout_ms %s",
                         (int)(name.size < 64 ? name.size : 64), (const char *)name.data,
                         request->route->arguments);
     }
@@ -162,7 +163,7 @@ static bool check_access(struct api *api, struct exchange *exchange, const struc
     const char *why = access_check(&access, route->body, exchange_client_is_trusted(exchange),
                                    address_is_loopback(exchange_address(exchange)));
     if (why == NULL) return true;
-    reject(exchange, 403, "refused", "only clients of the cluster may ask", why);
+    reject(exchange, 403, "refused", "this client may not use the API", why);
     return false;
 }
 
@@ -175,9 +176,9 @@ static bool check_origin(struct api *api, struct exchange *exchange, const struc
     unsigned code = origin_check(&origin, api->options.hosts, why);
     if (code == 0) return true;
     if (code == 421) {
-        reject(exchange, 421, "host", "this node does not answer under that name", why);
+        reject(exchange, 421, "host", "unknown host name", why);
     } else {
-        reject(exchange, 403, "origin", "a page of another site may not ask", why);
+        reject(exchange, 403, "origin", "cross-site request rejected", why);
     }
     return false;
 }
@@ -191,8 +192,8 @@ static void dispatch(struct api_request *request)
     if (body == ROUTE_LINES || body < ROUTE_JSON) {
         request->route->handler(request);
     } else if (type != NULL && !type_is(type, "application/json")) {
-        reject(exchange, 415, "media_type", "the body is not of a type that is taken here",
-               "application/json is wanted");
+        reject(exchange, 415, "media_type", "unsupported content type",
+               "expected Content-Type: application/json");
     } else {
         exchange_read_body(exchange, REQUEST_BODY_MAX, on_body);
     }
@@ -212,7 +213,7 @@ static void on_request(void *context, struct exchange *exchange)
         return;
     struct api_request *request = request_new(api, exchange, &match);
     if (request == NULL) {
-        reject(exchange, 503, "nomem", "no memory for the request", "");
+        reject(exchange, 503, "nomem", "out of memory", "");
         return;
     }
     exchange_set_data(exchange, request);
@@ -241,7 +242,8 @@ static const char *format_error(void *context, unsigned status, const char *why,
                                 struct buffer *body)
 {
     (void)context;
-    problem_write_http(status, "http", "the request is not taken", slice_text(why), body);
+    problem_write_http(status, "http", "the HTTP server rejected the request", slice_text(why),
+                       body);
     return PROBLEM_TYPE;
 }
 
@@ -256,7 +258,8 @@ enum kth_status api_start(const struct api_options *options, struct api **api_ou
                           struct error *err)
 {
     struct api *api = calloc(1, sizeof *api);
-    if (api == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory for the HTTP port");
+    if (api == NULL)
+        return error_set(err, KTH_ERR_NOMEM, "cannot open the HTTP port: out of memory");
     api->options = *options;
     const struct http_options http = {
         .loop = options->loop,

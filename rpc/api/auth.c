@@ -31,7 +31,7 @@ bool auth_session_begin(struct api_request *request)
 {
     struct credentials_halves halves;
     if (!credentials_split(&request->api_client->token, &halves)) {
-        api_reject(request, KTH_ERR_IO, NULL, "the system has no random bytes for a session");
+        api_reject(request, KTH_ERR_IO, NULL, "cannot create a session: no random bytes available");
         return false;
     }
     set_cookie(request, slice_text(halves.cookie));
@@ -57,7 +57,8 @@ void auth_session_end(struct api_request *request)
 
 void auth_challenge(struct api_request *request, struct slice words)
 {
-    problem_write_http(401, "not_signed_in", "a token is wanted", words, api_out(request)->to);
+    problem_write_http(401, "not_signed_in", "authentication required", words,
+                       api_out(request)->to);
     /* Basic is accepted but not advertised, because browsers would show a password dialog. */
     exchange_add_header(request->exchange, "WWW-Authenticate", "Bearer realm=\"kathikon\"");
     if (request->by_cookie) auth_session_end(request);
@@ -95,7 +96,8 @@ void auth_with_token(struct api_request *request, const struct token *token,
     request->api_client =
         api_clients_acquire(&request->api->api_clients, token, route_is_urgent(request->route));
     if (request->api_client == NULL) {
-        api_reject(request, KTH_ERR_OVERLOADED, NULL, "too many users ask this node at once");
+        api_reject(request, KTH_ERR_OVERLOADED, NULL,
+                   "too many users are connected to this node; retry later");
         return;
     }
     /* A metrics request is a single query, whose result also shows whether the token is valid. */
@@ -178,9 +180,8 @@ void auth_request(struct api_request *request, void (*then)(struct api_request *
     const struct credentials_head head = head_of(exchange);
     enum credentials shown = credentials_read(&head, &token);
     if (shown == CREDENTIALS_BAD) {
-        auth_challenge(request,
-                       slice_text("what the request shows is no token: Authorization: Bearer "
-                                  "kth_... is wanted"));
+        auth_challenge(request, slice_text("invalid Authorization header: expected Bearer followed "
+                                           "by an access token (kth_...)"));
         return;
     }
     request->by_cookie = shown == CREDENTIALS_COOKIE;

@@ -114,7 +114,7 @@ void api_respond_deleted(struct api_request *request)
 
 void api_reject_bad_result(struct api_request *request)
 {
-    api_reject(request, KTH_ERR_CORRUPT, NULL, "the node's answer cannot be read");
+    api_reject(request, KTH_ERR_CORRUPT, NULL, "cannot decode the response from the node");
 }
 
 /* ---- Calling the node ---- */
@@ -170,7 +170,8 @@ static void submit(struct api_request *request, bool held)
         request->stale && command_is_query(command_type_peek(buffer_slice(&call->command)));
     if (node_conn_submit(&request->api_client->node_conn, &request->upstream, held)) return;
     call->status = KTH_ERR_OVERLOADED;
-    (void)snprintf(call->message, sizeof call->message, "too many requests wait at this node");
+    (void)snprintf(call->message, sizeof call->message,
+                   "too many requests are waiting on this node");
     finish_call(request);
 }
 
@@ -220,7 +221,7 @@ uint64_t api_run_until(const struct api_request *request, uint64_t run_ms)
 bool api_reserve_wait_slot(struct api_request *request)
 {
     if (exchange_reserve_wait_slot(request->exchange)) return true;
-    api_reject(request, KTH_ERR_OVERLOADED, NULL, "too many requests wait at this node");
+    api_reject(request, KTH_ERR_OVERLOADED, NULL, "too many requests are waiting on this node");
     return false;
 }
 
@@ -259,7 +260,7 @@ uint64_t api_number(const struct api_request *request, const char *name, uint64_
     uint64_t number = 0;
     if (value.size == 0) return otherwise;
     if (json_u64(value, &number) && number <= most) return number;
-    field_error_set(fault, KTH_ERR_INVALID, name, "%s: a whole number up to %" PRIu64 " is wanted",
+    field_error_set(fault, KTH_ERR_INVALID, name, "%s: expected an integer from 0 to %" PRIu64,
                     name, most);
     return otherwise;
 }
@@ -269,7 +270,7 @@ bool api_flag(const struct api_request *request, const char *name, struct field_
     struct slice value = api_text(request, name);
     bool yes = slice_equal(value, slice_text("true"));
     if (value.size > 0 && !yes && !slice_equal(value, slice_text("false"))) {
-        field_error_set(fault, KTH_ERR_INVALID, name, "%s: true or false is wanted", name);
+        field_error_set(fault, KTH_ERR_INVALID, name, "%s: expected true or false", name);
     }
     return yes;
 }
@@ -279,7 +280,7 @@ struct kth_id api_id(const struct api_request *request, unsigned name, struct fi
     struct kth_id id = {{0}};
     if (id_read(request->names[name], &id)) return id;
     field_error_set(fault, KTH_ERR_INVALID, "id",
-                    "the path has no id of 32 hex digits, and no UUID, where one is wanted");
+                    "invalid id in the path: expected 32 hex digits or a UUID");
     return id;
 }
 
@@ -293,8 +294,8 @@ uint8_t api_job_state(const struct api_request *request, struct field_error *fau
     if (state == 0) {
         field_error_set(
             fault, KTH_ERR_INVALID, "state",
-            "state: scheduled, available, executing, retryable, completed, cancelled or "
-            "discarded is wanted");
+            "state: expected scheduled, available, executing, retryable, completed, cancelled or "
+            "discarded");
     }
     return (uint8_t)state;
 }
@@ -307,7 +308,7 @@ bool api_wants_text(const struct api_request *request)
 void api_payloads(const struct api_request *request, struct field_error *fault)
 {
     if (api_text(request, "payloads").size == 0 || api_wants_text(request)) return;
-    field_error_set(fault, KTH_ERR_INVALID, "payloads", "payloads: text is wanted, or nothing");
+    field_error_set(fault, KTH_ERR_INVALID, "payloads", "payloads: the only valid value is text");
 }
 
 void api_page(struct api_request *request, uint32_t *limit_out, struct slice *cursor_out,
@@ -315,12 +316,12 @@ void api_page(struct api_request *request, uint32_t *limit_out, struct slice *cu
 {
     struct slice cursor = api_text(request, "cursor");
     uint64_t limit = api_number(request, "limit", KTH_PAGE_MAX, LIMIT_DEFAULT, fault);
-    if (limit == 0) field_error_set(fault, KTH_ERR_INVALID, "limit", "limit: at least 1 is wanted");
+    if (limit == 0) field_error_set(fault, KTH_ERR_INVALID, "limit", "limit: must be at least 1");
     *limit_out = (uint32_t)limit;
     *cursor_out = slice_of(NULL, 0);
     if (!cursor_read(cursor, request->cursor, cursor_out)) {
         field_error_set(fault, KTH_ERR_INVALID, "cursor",
-                        "cursor is not one that a list has given");
+                        "cursor: expected the cursor of the previous page");
     }
 }
 
@@ -345,7 +346,7 @@ struct kth_id api_new_id(const struct api_request *request, uint64_t row, struct
     if (key.size > 0 && key.size <= IDEMPOTENCY_KEY_BYTES_MAX) return idempotency_key_id(key, row);
     if (key.size > 0) {
         field_error_set(fault, KTH_ERR_INVALID, "Idempotency-Key",
-                        "Idempotency-Key: at most %u bytes are taken", IDEMPOTENCY_KEY_BYTES_MAX);
+                        "Idempotency-Key: must be at most %u bytes", IDEMPOTENCY_KEY_BYTES_MAX);
     }
     new_id(&id);
     return id;

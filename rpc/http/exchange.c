@@ -239,11 +239,12 @@ void exchange_read_body(struct exchange *exchange, size_t bytes_max,
     KTH_ASSERT(exchange->body.use == BODY_UNUSED || exchange->is_rejected);
     if (exchange->is_rejected) return;
     if (size != BODY_UNKNOWN && size > bytes_max) {
-        exchange_reject(exchange, 413, "the body is too long");
+        exchange_reject(exchange, 413, "the request body is too large");
         return;
     }
     if (size != BODY_UNKNOWN && !exchange_has_memory(exchange, size)) {
-        exchange_reject(exchange, 503, "other requests have all the memory");
+        exchange_reject(exchange, 503,
+                        "the server has no memory left for request bodies; retry later");
         return;
     }
     buffer_init(&exchange->body.bytes, bytes_max);
@@ -319,7 +320,7 @@ void exchange_respond(struct exchange *exchange, unsigned status, const char *ty
     }
     if (body != NULL && body->failed) {
         buffer_release(body);
-        exchange_reject(exchange, 500, "there is no memory for the answer, or it is too long");
+        exchange_reject(exchange, 500, "the response is too large, or the server is out of memory");
         return;
     }
     if (body != NULL) exchange_move_buffer(&exchange->response.bytes, body);

@@ -54,17 +54,17 @@ static enum MHD_Result on_header(void *context, enum MHD_ValueKind kind, const c
     (void)kind;
     if (value == NULL) value = "";
     if (!is_token(name)) {
-        scan->why = "the name of a header has a character that it may not have";
+        scan->why = "a header name contains an invalid character";
     } else if (has_control(value)) {
-        scan->why = "a header has a control character";
+        scan->why = "a header value contains a control character";
     } else if (scan->next != NULL && name != scan->next) {
-        scan->why =
-            "a line of the head holds a zero byte, ends without CR, or goes on in the next one";
+        scan->why = "a header line contains a zero byte, does not end with CRLF, or is folded";
     }
     if (scan->next != NULL) scan->next = next_line(value);
     for (size_t i = 0; i < SINGLE_COUNT; i++) {
         if (strcasecmp(name, single[i]) != 0) continue;
-        if (scan->values[i] != NULL) scan->why = "a header stands there twice that may not";
+        if (scan->values[i] != NULL)
+            scan->why = "the request repeats a header that may appear only once";
         scan->values[i] = value;
     }
     return scan->why == NULL ? MHD_YES : MHD_NO;
@@ -93,22 +93,21 @@ static size_t head_size(struct MHD_Connection *base)
 static const char *find_error(struct MHD_Connection *base, const struct head *head,
                               struct header_scan *scan)
 {
-    if (!is_token(head->method)) return "the method is no word";
+    if (!is_token(head->method)) return "the method contains an invalid character";
     if (!target_is_valid(&head->target)) {
-        return "the path has a blank, a control character or a % without two hex digits";
+        return "the path contains a space, a control character or invalid percent-encoding";
     }
     if (is_read_in_place()) {
         const char *target = head->method + strlen(head->method) + 1;
         if (target != head->target_address || target + head->target_size + 1 != head->version) {
-            return "the first line holds a zero byte, or more than one blank in a row";
+            return "the request line contains a zero byte or consecutive spaces";
         }
         scan->next = next_line(head->version);
     }
     (void)MHD_get_connection_values(base, MHD_HEADER_KIND, on_header, scan);
     if (scan->why == NULL && scan->next != NULL &&
         scan->next + 2 != head->method + head_size(base)) {
-        return "the last line of the head holds a zero byte, ends without CR, or goes on in the "
-               "next one";
+        return "the last header line contains a zero byte, does not end with CRLF, or is folded";
     }
     return scan->why;
 }
@@ -138,7 +137,7 @@ struct head_result head_validate(struct MHD_Connection *base, const struct head 
     struct head_result result = {.status = 400};
     if (head_size(base) > head->bytes_max) {
         result.status = 431;
-        result.why = "the head of the request is too long";
+        result.why = "the request headers are too large";
         return result;
     }
     result.why = find_error(base, head, &scan);
@@ -148,14 +147,14 @@ struct head_result head_validate(struct MHD_Connection *base, const struct head 
     const char *length = scan.values[1];
     const char *coding = scan.values[2];
     if (host == NULL && !is_old) {
-        result.why = "there is no Host";
+        result.why = "the Host header is missing";
     } else if (!authority_is(&head->target, host)) {
-        result.why = "the host in the address and the Host are not the same";
+        result.why = "the host in the request target does not match the Host header";
     } else if (coding != NULL && (length != NULL || is_old)) {
-        result.why = "it is not clear where the body ends: chunks do not go with a "
-                     "Content-Length, nor with HTTP/1.0";
+        result.why = "the body length is ambiguous: Transfer-Encoding cannot be combined with "
+                     "Content-Length or HTTP/1.0";
     } else if (coding != NULL && strcasecmp(coding, "chunked") != 0) {
-        result.why = "Transfer-Encoding may only be chunked";
+        result.why = "unsupported Transfer-Encoding: only chunked is supported";
     } else {
         result.status = 0;
         if (coding != NULL) result.body_size = UINT64_MAX;
@@ -165,7 +164,7 @@ struct head_result head_validate(struct MHD_Connection *base, const struct head 
     /* Some larger values mean "chunked" internally. */
     if (length != NULL && result.body_size > INT64_MAX) {
         result.status = 413;
-        result.why = "the body is too long";
+        result.why = "the request body is too large";
     }
     return result;
 }

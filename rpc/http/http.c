@@ -158,7 +158,8 @@ enum kth_status http_start(const struct http_options *options, struct http **htt
     enum kth_status status = address_resolve(options->listen, &addresses, err);
     if (status != KTH_OK) return status;
     struct http *http = calloc(1, sizeof(*http));
-    if (http == NULL) return error_set(err, KTH_ERR_NOMEM, "no memory for the HTTP server");
+    if (http == NULL)
+        return error_set(err, KTH_ERR_NOMEM, "cannot start the HTTP server: out of memory");
     http->options = *options;
     fill_limits(&http->options.limits);
     ring_init(&http->idle);
@@ -168,7 +169,8 @@ enum kth_status http_start(const struct http_options *options, struct http **htt
     if (status == KTH_OK) status = daemon_start(http, err);
     if (status == KTH_OK && !watcher_open(&http->watcher, options->loop)) {
         MHD_stop_daemon(http->daemon);
-        status = error_set(err, KTH_ERR_IO, "no descriptor is left for the HTTP server");
+        status =
+            error_set(err, KTH_ERR_IO, "cannot start the HTTP server: out of file descriptors");
     }
     if (status != KTH_OK) {
         listeners_close(&listeners);

@@ -130,14 +130,15 @@ unsigned origin_check(const struct origin *origin, const char *hosts, char why[O
 {
     struct authority host;
     if (origin->host == NULL || !authority_parse(origin->host, &host)) {
-        (void)snprintf(why, ORIGIN_MESSAGE_SIZE, "there is no Host, or it is no name with a port");
+        (void)snprintf(why, ORIGIN_MESSAGE_SIZE, "the Host header is missing or invalid");
         return 421;
     }
     if (!is_ours(origin, &host, hosts)) {
-        (void)snprintf(why, ORIGIN_MESSAGE_SIZE,
-                       "this node does not know itself as '%.120s'. If it should, add that to "
-                       "http_hosts in its settings",
-                       host.host);
+        (void)snprintf(
+            why, ORIGIN_MESSAGE_SIZE,
+            "'%.120s' is not a known host name of this node. To accept it, add it to the "
+            "http_hosts setting",
+            host.host);
         return 421;
     }
     if (strcmp(origin->method, "GET") == 0 || strcmp(origin->method, "HEAD") == 0) return 0;
@@ -149,10 +150,10 @@ unsigned origin_check(const struct origin *origin, const char *hosts, char why[O
     }
     if (is_allowed) return 0;
     const char *from = strstr(origin->origin == NULL ? "" : origin->origin, "://");
-    (void)snprintf(why, ORIGIN_MESSAGE_SIZE, "a page of another site asked for this%s%.120s%s",
+    (void)snprintf(why, ORIGIN_MESSAGE_SIZE, "the request came from another site%s%.120s%s",
                    from == NULL ? "" : ": ", from == NULL ? "" : from + 3,
                    from == NULL ? ""
-                                : ". If a proxy shows this node's pages there, add that name to "
-                                  "http_hosts in the node's settings");
+                                : ". If that site is a proxy for this node, add its name to the "
+                                  "http_hosts setting");
     return 403;
 }

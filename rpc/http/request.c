@@ -66,7 +66,7 @@ static void validate_head(struct exchange *exchange, const char *version)
     struct http_connection *connection = exchange->connection;
     char *text = (char *)connection->target.data;
     if (connection->target.failed || text == NULL) {
-        exchange_reject(exchange, 431, "the path is too long");
+        exchange_reject(exchange, 431, "the request URL is too long");
         return;
     }
     struct head head = {
@@ -90,7 +90,8 @@ static void validate_head(struct exchange *exchange, const char *version)
     if (head.target.query != NULL) {
         query_decode(slice_text(head.target.query), &exchange->arguments);
     }
-    if (exchange->arguments.failed) exchange_reject(exchange, 503, "there is no memory");
+    if (exchange->arguments.failed)
+        exchange_reject(exchange, 503, "the server is out of memory; retry later");
 }
 
 /* ---- The body ---- */
@@ -99,13 +100,14 @@ static void put_piece(struct exchange *exchange, struct slice piece)
 {
     struct buffer *bytes = &exchange->body.bytes;
     if (piece.size > bytes->size_max - bytes->size) {
-        exchange_reject(exchange, 413, "the body is too long");
+        exchange_reject(exchange, 413, "the request body is too large");
         return;
     }
     buffer_put(bytes, piece.data, piece.size);
     exchange_count_memory(exchange);
     if (bytes->failed || !exchange_has_memory(exchange, 0)) {
-        exchange_reject(exchange, 503, "other requests have all the memory");
+        exchange_reject(exchange, 503,
+                        "the server has no memory left for request bodies; retry later");
     }
     if (exchange->response.status != 0) buffer_release(bytes);
 }
@@ -150,7 +152,7 @@ static void dispatch(struct exchange *exchange)
     uint32_t most = http->options.limits.connections;
     exchange->stage = STAGE_DISPATCHED;
     if (http->busy_count > most - most / HTTP_RESERVE_DIVISOR && !exchange_is_urgent(exchange)) {
-        exchange_reject(exchange, 503, "too many requests are open");
+        exchange_reject(exchange, 503, "too many concurrent requests; retry later");
         return;
     }
     exchange->is_dispatched = true;

@@ -107,8 +107,8 @@ static void abort_request(struct ndjson_body *lines, enum kth_status status, con
     unsigned long long done = lines->new_count + lines->exists_count + lines->refused_count;
     lines->responded = true;
     (void)snprintf(text, sizeof text,
-                   "%s; %llu lines were dealt with: send all of them again, with the same ids or "
-                   "under the same Idempotency-Key",
+                   "%s; %llu lines were processed. Resend the whole body with the same ids or "
+                   "the same Idempotency-Key",
                    words, done);
     api_reject(lines->line.request, status, NULL, text);
 }
@@ -118,8 +118,7 @@ static void check_memory(struct ndjson_body *lines)
 {
     bool is_short = lines->partial.failed || lines->waiting.failed || lines->errors.failed ||
                     lines->cancelled.failed;
-    if (is_short && !lines->responded)
-        abort_request(lines, KTH_ERR_NOMEM, "there is no memory for the lines");
+    if (is_short && !lines->responded) abort_request(lines, KTH_ERR_NOMEM, "out of memory");
 }
 
 /* ---- Groups ---- */
@@ -178,7 +177,7 @@ static void submit(struct ndjson_group *group)
     if (node_conn_submit(&lines->line.request->api_client->node_conn, &group->upstream, false))
         return;
     lines->sent--;
-    abort_request(lines, KTH_ERR_OVERLOADED, "too many requests wait at this node");
+    abort_request(lines, KTH_ERR_OVERLOADED, "too many requests are waiting on this node");
 }
 
 static void on_group(struct call *call)
@@ -228,7 +227,7 @@ static void take_line(struct ndjson_body *lines, struct slice line)
     bool good = buffer_reserve(&lines->line.texts, line.size + 1) &&
                 buffer_reserve(&lines->line.memory, line.size + NEW_JOB_MEMORY);
     if (!good) {
-        field_error_set(&fault, KTH_ERR_NOMEM, NULL, "no memory for the line");
+        field_error_set(&fault, KTH_ERR_NOMEM, NULL, "out of memory");
     } else if (json_check(user_input_bare(line), JSON_DEPTH, &value, &err) != KTH_OK) {
         field_error_set(&fault, KTH_ERR_FORMAT, NULL, "%s", err.text);
     } else if (lines->kind->add(&lines->line, value, command, &fault)) {
@@ -260,7 +259,7 @@ static void end_line(struct ndjson_body *lines, struct slice line)
     lines->line.number++;
     if (lines->skipping) {
         const struct problem problem = {.status = KTH_ERR_TOO_LARGE,
-                                        .detail = slice_text("a line has at most 4 MiB")};
+                                        .detail = slice_text("the line is longer than 4 MiB")};
         ndjson_reject_line(lines, lines->line.number, &problem);
         lines->skipping = false;
     } else if (!is_blank(line)) {

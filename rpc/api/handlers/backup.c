@@ -68,7 +68,7 @@ static void snapshot_wait(struct api_request *request, uint64_t progress)
         return;
     }
     api_reject(request, KTH_ERR_TIMEOUT, NULL,
-               "the backup makes no progress: check this node's disk and its connection to the "
+               "the backup is making no progress: check this node's disk and its connection to the "
                "leader, or use another node");
 }
 

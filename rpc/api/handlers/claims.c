@@ -26,12 +26,12 @@ static void read_queue(struct fields *fields, struct slice text, struct claim *c
     if (equals != NULL && (!json_u64(slice_of(equals + 1, text.size - size - 1), &weight) ||
                            weight > KTH_WEIGHT_MAX)) {
         field_error_set(&fields->fault, KTH_ERR_INVALID, "queues",
-                        "queues: a weight is a whole number up to %u, as in \"mail=5\"",
+                        "queues: a weight must be an integer up to %u, as in \"mail=5\"",
                         KTH_WEIGHT_MAX);
     }
     if (command->queue_count == KTH_CLAIM_QUEUES_MAX) {
-        field_error_set(&fields->fault, KTH_ERR_INVALID, "queues", "queues: at most %u are taken",
-                        KTH_CLAIM_QUEUES_MAX);
+        field_error_set(&fields->fault, KTH_ERR_INVALID, "queues",
+                        "queues: at most %u queues are allowed", KTH_CLAIM_QUEUES_MAX);
         return;
     }
     size_t begin = claim->names.size;
@@ -48,7 +48,7 @@ static void read_queues(struct fields *fields, struct claim *claim)
         read_queue(fields, slice_text("default"), claim);
         return;
     }
-    const char *wanted = "an array of names is wanted, such as [\"critical=5\", \"default=2\"]";
+    const char *wanted = "expected an array of names, such as [\"critical=5\", \"default=2\"]";
     if (!field_items(fields, QUEUES, wanted, &cursor)) return;
     while (fields->fault.status == KTH_OK && json_next_item(&cursor, &item)) {
         read_queue(fields, field_item_text(fields, QUEUES, item), claim);
@@ -111,7 +111,8 @@ void jobs_claim(struct api_request *request)
     if (kth_id_is_zero(&claim->command.session)) {
         claim->session = session_pool_take(&request->api_client->leases);
         if (claim->session == NULL) {
-            api_reject(request, KTH_ERR_OVERLOADED, NULL, "too many claims wait at this node");
+            api_reject(request, KTH_ERR_OVERLOADED, NULL,
+                       "too many claims are waiting on this node");
             claim_drop(claim);
             return;
         }

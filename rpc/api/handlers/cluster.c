@@ -298,7 +298,8 @@ static uint64_t node_of(struct api_request *request)
 {
     uint64_t id = 0;
     if (json_u64(request->names[0], &id) && id > 0 && id <= INT64_MAX) return id;
-    api_reject(request, KTH_ERR_INVALID, "id", "the path has no node's number where one is wanted");
+    api_reject(request, KTH_ERR_INVALID, "id",
+               "invalid node id in the path: expected a positive integer");
     return 0;
 }
 

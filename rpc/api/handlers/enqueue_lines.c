@@ -20,7 +20,8 @@ static bool add_new(struct ndjson_line *line, struct slice value, struct buffer 
     struct new_job job;
     if (!new_job_read(value, &line->texts, &line->memory, &job, fault)) return false;
     if (!kth_id_is_zero(&job.member_lease.member)) {
-        field_error_set(fault, KTH_ERR_INVALID, "member", "member is for single jobs");
+        field_error_set(fault, KTH_ERR_INVALID, "member",
+                        "member: not supported in a bulk request");
         return false;
     }
     if (kth_id_is_zero(&job.spec.id)) {

@@ -240,21 +240,21 @@ static bool read_query(struct api_request *request, struct event_stream *stream,
     struct slice job = api_text(request, "job");
     query->limit = (uint32_t)api_number(request, "limit", KTH_PAGE_MAX, PAGE, &fault);
     if (query->limit == 0) {
-        field_error_set(&fault, KTH_ERR_INVALID, "limit", "limit: at least 1 is wanted");
+        field_error_set(&fault, KTH_ERR_INVALID, "limit", "limit: must be at least 1");
     }
     *wait_ms_out = (uint32_t)api_number(request, "wait_ms", KTH_WAIT_MS_MAX, 0, &fault);
     query->state = api_job_state(request, &fault);
     if (!read_cursor(cursor, &query->cursor)) {
         field_error_set(&fault, KTH_ERR_INVALID, "cursor",
-                        "cursor: now, or what a page gave, is wanted");
+                        "cursor: expected now, or the cursor of the previous page");
     }
     if (job.size > 0 && !id_read(job, &query->job)) {
-        field_error_set(&fault, KTH_ERR_INVALID, "job", "job: an id of 32 hex digits is wanted");
+        field_error_set(&fault, KTH_ERR_INVALID, "job", "job: expected an id of 32 hex digits");
     }
     buffer_init(&stream->queue, KTH_QUEUE_NAME_MAX);
     buffer_put(&stream->queue, queue.data, queue.size);
     if (stream->queue.failed) {
-        field_error_set(&fault, KTH_ERR_INVALID, "queue", "queue: at most %u bytes are taken",
+        field_error_set(&fault, KTH_ERR_INVALID, "queue", "queue: must be at most %u bytes",
                         KTH_QUEUE_NAME_MAX);
     }
     query->queue = buffer_slice(&stream->queue);

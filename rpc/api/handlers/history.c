@@ -164,8 +164,7 @@ void history_show(struct api_request *request)
         .name = queue.size > 0 ? queue : worker,
     };
     if (queue.size > 0 && worker.size > 0) {
-        field_error_set(&fault, KTH_ERR_INVALID, "worker",
-                        "worker: only one of it and queue may be given");
+        field_error_set(&fault, KTH_ERR_INVALID, "worker", "worker: cannot be combined with queue");
     }
     if (api_reject_if_invalid(request, &fault)) return;
     uint16_t type = queue.size > 0 ? QUERY_QUEUE_HISTORY : QUERY_HISTORY;

@@ -176,7 +176,7 @@ static void slot_send(struct call_slot *slot)
     if (api_call_parallel(run->request, &slot->upstream, slot, on_done)) {
         run->open++;
     } else {
-        record_failure(run, KTH_ERR_OVERLOADED, "no memory for the request");
+        record_failure(run, KTH_ERR_OVERLOADED, "out of memory");
     }
 }
 
@@ -315,7 +315,8 @@ static void read_where(struct filter_run *run, struct slice where, struct field_
     run->purges =
         strcmp(run->action->name, "delete") == 0 && !any && filter.by.state <= KTH_JOB_RETRYABLE;
     if (fields.fault.status == KTH_OK && !job_list_set(&run->list, &filter)) {
-        field_error_set(&fields.fault, KTH_ERR_INVALID, "next", "next is not what an answer gave");
+        field_error_set(&fields.fault, KTH_ERR_INVALID, "next",
+                        "next: expected the value from the previous response");
     }
     *fault = fields.fault;
 }
@@ -349,7 +350,8 @@ static void read_first_body(struct filter_run *run, struct field_error *fault)
     struct buffer command;
     struct job_action_row row = {.request = run->request, .job = {{1}}};
     if (json_check(buffer_slice(&run->first_body), JSON_DEPTH, &body, &err) != KTH_OK) {
-        field_error_set(fault, KTH_ERR_INVALID, "next", "next is not what an answer gave");
+        field_error_set(fault, KTH_ERR_INVALID, "next",
+                        "next: expected the value from the previous response");
         return;
     }
     for (size_t i = 1; run->action->keys[i] != NULL; i++) {
@@ -359,7 +361,7 @@ static void read_first_body(struct filter_run *run, struct field_error *fault)
     field_need(&fields, WHERE);
     if (field_is_given(&fields, JOBS)) {
         field_error_set(&fields.fault, KTH_ERR_INVALID, "where",
-                        "where: only one of jobs and where may be given");
+                        "where: cannot be combined with jobs");
     }
     run->dry = field_bool(&fields, DRY, false);
     put_action_fields(&fields, &run->action_fields);
@@ -384,9 +386,10 @@ static void read_next(struct filter_run *run, struct slice text, struct field_er
     struct slice first_body = good ? read_slice32(&reader) : slice_of(NULL, 0);
     struct slice cursor = good ? read_slice(&reader, reader_left(&reader)) : first_body;
     if (first_body.size == 0 || cursor.size > CURSOR_BYTES_MAX) {
-        field_error_set(fault, KTH_ERR_INVALID, "next", "next is not what an answer gave");
+        field_error_set(fault, KTH_ERR_INVALID, "next",
+                        "next: expected the value from the previous response");
     } else if (!slice_equal(action, slice_text(run->action->name))) {
-        field_error_set(fault, KTH_ERR_INVALID, "next", "next was given by /v1/jobs/%.*s, not here",
+        field_error_set(fault, KTH_ERR_INVALID, "next", "next: this value belongs to /v1/jobs/%.*s",
                         (int)(action.size < 16 ? action.size : 16), (const char *)action.data);
     } else {
         buffer_put(&run->first_body, first_body.data, first_body.size);
@@ -461,10 +464,11 @@ static void read_body(struct filter_run *run, bool is_continuation, struct field
     } else {
         buffer_put(&run->first_body, request->body.data, request->body.size);
         if (run->first_body.failed)
-            field_error_set(fault, KTH_ERR_TOO_LARGE, NULL, "the request is too long");
+            field_error_set(fault, KTH_ERR_TOO_LARGE, NULL,
+                            "the request body is too large for a filter");
     }
     if (fault->status == KTH_OK && !buffer_reserve(&run->texts, run->first_body.size)) {
-        field_error_set(fault, KTH_ERR_NOMEM, NULL, "no memory for the request");
+        field_error_set(fault, KTH_ERR_NOMEM, NULL, "out of memory");
     }
     if (fault->status == KTH_OK) read_first_body(run, fault);
 }
@@ -477,8 +481,8 @@ void job_action_filter_begin(struct api_request *request, const struct job_actio
     struct error err;
     if (states_of(action) == 0) {
         api_reject(request, KTH_ERR_INVALID, "where",
-                   "where: cancel, retry, change and delete are done to all that match; others "
-                   "want \"jobs\"");
+                   "where: only cancel, retry, change and delete accept a filter; list the jobs "
+                   "in \"jobs\" instead");
         return;
     }
     struct filter_run *run = run_new(request, action, &fault);

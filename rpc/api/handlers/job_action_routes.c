@@ -135,7 +135,7 @@ static void slot_next(struct call_slot *slot)
             api_call_parallel(request, &slot->upstream, slot, on_slot_done)) {
             return;
         }
-        if (fault.status == KTH_OK) field_error_set(&fault, KTH_ERR_NOMEM, NULL, "no memory");
+        if (fault.status == KTH_OK) field_error_set(&fault, KTH_ERR_NOMEM, NULL, "out of memory");
         const struct problem problem = {.status = fault.status,
                                         .field = fault.field,
                                         .detail = slice_text(fault.text),
@@ -155,7 +155,7 @@ static bool read_rows(struct api_request *request, struct bulk_action *bulk)
     struct json_cursor cursor;
     fields_init(&fields, request->body, keys, 1, &request->texts);
     field_need(&fields, 0);
-    if (field_items(&fields, 0, "an array of objects is wanted", &bulk->rows)) {
+    if (field_items(&fields, 0, "expected an array of objects", &bulk->rows)) {
         cursor = bulk->rows;
         while (json_next_item(&cursor, &item)) {
             bulk->count++;
@@ -164,7 +164,7 @@ static bool read_rows(struct api_request *request, struct bulk_action *bulk)
     if (bulk->count > ROWS_MAX) {
         bulk->count = 0;
         field_error_set(&fields.fault, KTH_ERR_TOO_LARGE, "jobs",
-                        "jobs: at most %u are taken at once", ROWS_MAX);
+                        "jobs: at most %u jobs are allowed per request", ROWS_MAX);
     }
     return !api_reject_if_invalid(request, &fields.fault);
 }

@@ -106,7 +106,7 @@ static void change(struct fields *fields, struct job_action_row *row, struct buf
     if (command.mask == 0) {
         field_error_set(
             &fields->fault, KTH_ERR_INVALID, NULL,
-            "nothing is to change: priority, queue, schedule_at_ms or schedule_in_ms is wanted");
+            "nothing to change: give priority, queue, schedule_at_ms or schedule_in_ms");
     }
     command_encode_change(to, &command);
 }
@@ -153,7 +153,8 @@ void job_action_encode(const struct job_action *action, struct slice object,
         row->job = field_id(&fields, 0);
     } else if (fields.values[0].size > 0) {
         field_error_set(&fields.fault, KTH_ERR_INVALID, action->keys[0],
-                        "%s: the path names the job already", action->keys[0]);
+                        "%s: not allowed, because the path already identifies the job",
+                        action->keys[0]);
     }
     row->shown = row->job;
     if (fields.fault.status == KTH_OK) action->encode(&fields, row, to);

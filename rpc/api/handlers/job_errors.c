@@ -151,6 +151,6 @@ void errors_list(struct api_request *request)
         list_run(list);
     } else {
         api_reject(request, KTH_ERR_INVALID, "cursor",
-                   "cursor is not one that this list has given");
+                   "cursor: expected the cursor of the previous page of this list");
     }
 }

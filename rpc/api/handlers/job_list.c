@@ -286,7 +286,7 @@ void job_filter_check(const struct job_filter *filter, struct field_error *fault
     if (kth_id_is_zero(&filter->batch)) return;
     if (searches || filter->by.since_ms > 0 || filter->by.until_ms > 0) {
         field_error_set(fault, KTH_ERR_INVALID, "batch",
-                        "batch goes with state, queue, worker and tag, not with a text or a time");
+                        "batch: can be combined only with state, queue, worker and tag");
     }
 }
 
@@ -307,7 +307,7 @@ void job_filter_read(const struct api_request *request, struct job_filter *filte
     struct slice session = api_text(request, "session");
     if (session.size > 0 && !id_read(session, &filter_out->by.session)) {
         field_error_set(fault, KTH_ERR_INVALID, "session",
-                        "session: an id of 32 hex digits is wanted");
+                        "session: expected an id of 32 hex digits");
     }
 }
 
@@ -317,10 +317,9 @@ bool job_list_filter(struct api_request *request, struct job_filter *filter_out)
     job_filter_read(request, filter_out, &fault);
     struct slice batch = api_text(request, "batch");
     if (batch.size > 0 && !id_read(batch, &filter_out->batch)) {
-        field_error_set(&fault, KTH_ERR_INVALID, "batch",
-                        "batch: an id of 32 hex digits is wanted");
+        field_error_set(&fault, KTH_ERR_INVALID, "batch", "batch: expected an id of 32 hex digits");
     } else if (batch.size == 0 && filter_out->by.state == 0) {
-        field_error_set(&fault, KTH_ERR_INVALID, "state", "state: a list wants one, or a batch");
+        field_error_set(&fault, KTH_ERR_INVALID, "state", "state: required unless batch is given");
     }
     job_filter_check(filter_out, &fault);
     return !api_reject_if_invalid(request, &fault);
@@ -336,6 +335,6 @@ void jobs_list(struct api_request *request)
         list_run(list);
     } else {
         api_reject(request, KTH_ERR_INVALID, "cursor",
-                   "cursor is not one that this list has given");
+                   "cursor: expected the cursor of the previous page of this list");
     }
 }

@@ -90,7 +90,8 @@ static void on_users(struct api_request *request)
     } else if (self.token == 0 && self.name.size == 0) {
         respond_admin(request, "node");
     } else {
-        api_reject(request, KTH_ERR_UNAVAILABLE, NULL, "the users are changing");
+        api_reject(request, KTH_ERR_UNAVAILABLE, NULL,
+                   "the users changed during the request; retry it");
     }
 }
 
@@ -132,7 +133,7 @@ void login_begin(struct api_request *request)
     field_need(&fields, 0);
     if (fields.fault.status == KTH_OK && token_parse(text, "token", &token, &err) != KTH_OK) {
         field_error_set(&fields.fault, KTH_ERR_INVALID, "token",
-                        "token: kth_ and 64 digits are wanted");
+                        "token: expected kth_ followed by 64 hex digits");
     }
     if (api_reject_if_invalid(request, &fields.fault)) return;
     request->stale = true; /* Signing in must work even if there is no leader. */

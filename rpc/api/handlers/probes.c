@@ -27,7 +27,7 @@ static void on_result(struct api_request *request)
     bool is_refusal = call->status == KTH_ERR_REFUSED && request->route->body == ROUTE_METRICS;
     if (is_refusal && api_reject_if_call_failed(request)) return;
     if (call->status != KTH_OK || !node_result_decode(call->body, &result)) {
-        respond(request, 503, TEXT, slice_text("the node does not answer"));
+        respond(request, 503, TEXT, slice_text("the node is not responding"));
         return;
     }
     const char *type = request->route->body == ROUTE_METRICS ? METRICS : TEXT;

@@ -65,8 +65,8 @@ static void reject(const struct bulk_pause *bulk)
     const struct call *call = bulk->failure;
     bool is_late = bulk->done > 0 && problem_code(call->status) >= 500;
     (void)snprintf(words, sizeof words,
-                   "%s; %u queues are %s: send the same again, with a longer timeout_ms if there "
-                   "are many",
+                   "%s; %u queues were %s. Retry the request, with a longer timeout_ms if there "
+                   "are many queues",
                    call->message, bulk->done, bulk->paused ? "paused" : "resumed");
     api_reject(bulk->request, is_late ? KTH_ERR_UNKNOWN : call->status, NULL,
                is_late ? words : call->message);
@@ -210,7 +210,7 @@ static bool validate_names(struct api_request *request, struct json_cursor left)
         struct slice name = field_item_text(&fields, 0, item);
         if (!text_is_queue_name(name)) {
             field_error_set(&fields.fault, KTH_ERR_INVALID, "queues",
-                            "queues: '%.*s' is no name of a queue",
+                            "queues: '%.*s' is not a valid queue name",
                             name.size > 128 ? 128 : (int)name.size, (const char *)name.data);
         }
         buffer_clear(&request->texts);
@@ -251,10 +251,10 @@ static void pause_many(struct api_request *request, bool paused)
     if (!bulk->all) field_need(&fields, QUEUES);
     if (bulk->all && field_is_given(&fields, QUEUES)) {
         field_error_set(&fields.fault, KTH_ERR_INVALID, "where",
-                        "where: only one of queues and where may be given");
+                        "where: cannot be combined with queues");
     }
     if (!bulk->all) {
-        (void)field_items(&fields, QUEUES, "an array of names is wanted", &bulk->left);
+        (void)field_items(&fields, QUEUES, "expected an array of names", &bulk->left);
     }
     if (api_reject_if_invalid(request, &fields.fault) ||
         api_reject_if_invalid(request, &nothing.fault))

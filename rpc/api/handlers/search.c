@@ -319,12 +319,12 @@ static void read_order(struct search *search, struct slice cursor, struct field_
     struct slice order = api_text(search->request, "order");
     search->newest = !slice_equal(order, slice_text("oldest"));
     if (order.size > 0 && search->newest && !slice_equal(order, slice_text("newest"))) {
-        field_error_set(fault, KTH_ERR_INVALID, "order", "order: newest or oldest is wanted");
+        field_error_set(fault, KTH_ERR_INVALID, "order", "order: expected newest or oldest");
     }
     if (cursor.size == 0) return;
     if (cursor.size != MARK_BYTES || cursor.data[0] != (search->newest ? 1 : 0)) {
         field_error_set(fault, KTH_ERR_INVALID, "cursor",
-                        "cursor is not one that this search has given");
+                        "cursor: expected the cursor of the previous page of this search");
         return;
     }
     search->has_mark = true;

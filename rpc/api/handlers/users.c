@@ -33,7 +33,8 @@ static void on_user(struct api_request *request)
 {
     struct user_row row;
     if (!user_find(request->upstream.call.body, request->names[0], &row)) {
-        api_reject(request, KTH_ERR_NOT_FOUND, NULL, "there is no such user, or not for you");
+        api_reject(request, KTH_ERR_NOT_FOUND, NULL,
+                   "the user does not exist or is not visible to you");
         return;
     }
     struct json_out *out = api_out(request);
@@ -44,7 +45,7 @@ static void on_user(struct api_request *request)
 void user_show(struct api_request *request)
 {
     if (!user_name_is_valid(request->names[0])) {
-        api_reject(request, KTH_ERR_NOT_FOUND, NULL, "this is no name of a user");
+        api_reject(request, KTH_ERR_NOT_FOUND, NULL, "invalid user name");
         return;
     }
     user_encode_find(request->names[0], api_command(request));
@@ -72,7 +73,7 @@ static uint8_t read_rights(struct fields *fields, size_t key, struct buffer *rig
     struct slice item;
     uint8_t count = 0;
     field_need(fields, key);
-    const char *wanted = "an array is wanted, such as [\"enqueue,claim:mail.*\"]";
+    const char *wanted = "expected an array, such as [\"enqueue,claim:mail.*\"]";
     if (!field_items(fields, key, wanted, &cursor)) return 0;
     while (fields->fault.status == KTH_OK && json_next_item(&cursor, &item)) {
         struct error err;
@@ -80,7 +81,7 @@ static uint8_t read_rights(struct fields *fields, size_t key, struct buffer *rig
         if (fields->fault.status != KTH_OK) break;
         if (count++ == KTH_RIGHTS_MAX) {
             field_error_set(&fields->fault, KTH_ERR_INVALID, "rights",
-                            "rights: at most %u are taken", KTH_RIGHTS_MAX);
+                            "rights: at most %u permissions are allowed", KTH_RIGHTS_MAX);
         } else if (user_right_read(text, rights, &err) != KTH_OK) {
             field_error_set(&fields->fault, KTH_ERR_INVALID, "rights", "rights: %.240s", err.text);
         }
@@ -139,7 +140,7 @@ static void read_hash(struct fields *fields, size_t key, uint8_t hash[KTH_TOKEN_
     if (fields->fault.status != KTH_OK) return;
     if (text.size == HASH_DIGITS && cursor_read_into(text, hash)) return;
     field_error_set(&fields->fault, KTH_ERR_INVALID, "hash",
-                    "hash: %u hex digits are wanted, which the token's owner makes of it",
+                    "hash: expected the access token's hash as %u hex digits",
                     (unsigned)HASH_DIGITS);
 }
 
@@ -156,7 +157,7 @@ void token_add(struct api_request *request)
     uint64_t in_ms = field_number(&fields, EXPIRES_IN, 1, KTH_DELAY_MS_MAX, 0);
     if (in_ms > 0 && set.expires_ms > 0) {
         field_error_set(&fields.fault, KTH_ERR_INVALID, "expires_in_ms",
-                        "expires_in_ms: expires_at_ms is there already");
+                        "expires_in_ms: cannot be combined with expires_at_ms");
     }
     if (in_ms > 0) set.expires_ms = os_wall_ms() + in_ms;
     uint32_t id = user_token_id(set.hash);
@@ -171,8 +172,9 @@ void token_delete(struct api_request *request)
     uint8_t bytes[KTH_TOKEN_HASH_BYTES] = {0}; /* Only the first four bytes are used. */
     struct slice text = request->names[1];
     if (text.size != ID_DIGITS || !cursor_read_into(text, bytes)) {
-        api_reject(request, KTH_ERR_INVALID, "id",
-                   "the path has no id of 8 hex digits, as lists of users show it");
+        api_reject(
+            request, KTH_ERR_INVALID, "id",
+            "invalid token id in the path: expected 8 hex digits, as shown by GET /v1/users");
         return;
     }
     const struct command_user_delete delete = {

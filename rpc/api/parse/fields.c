@@ -22,7 +22,7 @@ void field_error_set(struct field_error *fault, enum kth_status status, const ch
 static void set_type_error(struct fields *fields, size_t key, const char *expected)
 {
     const char *name = fields->keys[key];
-    field_error_set(&fields->fault, KTH_ERR_INVALID, name, "%s: %s is wanted", name, expected);
+    field_error_set(&fields->fault, KTH_ERR_INVALID, name, "%s: expected %s", name, expected);
 }
 
 static void init(struct fields *fields, struct slice object, const char *const *keys, size_t count,
@@ -31,7 +31,7 @@ static void init(struct fields *fields, struct slice object, const char *const *
     KTH_ASSERT(count <= FIELDS_MAX);
     *fields = (struct fields){.keys = keys, .count = count, .texts = texts};
     if (object.size > 0 && json_type(object) != JSON_OBJECT) {
-        field_error_set(&fields->fault, KTH_ERR_INVALID, NULL, "a JSON object is wanted");
+        field_error_set(&fields->fault, KTH_ERR_INVALID, NULL, "expected a JSON object");
     }
 }
 
@@ -81,8 +81,8 @@ uint64_t field_number(struct fields *fields, size_t key, uint64_t least, uint64_
         return number;
     }
     field_error_set(&fields->fault, KTH_ERR_INVALID, fields->keys[key],
-                    "%s: a whole number from %" PRIu64 " to %" PRIu64 " is wanted",
-                    fields->keys[key], least, most);
+                    "%s: expected an integer from %" PRIu64 " to %" PRIu64, fields->keys[key],
+                    least, most);
     return otherwise;
 }
 
@@ -98,7 +98,7 @@ static bool text_of(struct fields *fields, struct slice value, struct slice *tex
     }
     size_t begin = fields->texts->size;
     if (!json_text(value, fields->texts)) {
-        field_error_set(&fields->fault, KTH_ERR_NOMEM, NULL, "no memory for the request");
+        field_error_set(&fields->fault, KTH_ERR_NOMEM, NULL, "out of memory");
         return false;
     }
     *text_out = slice_of(fields->texts->data + begin, fields->texts->size - begin);
@@ -115,7 +115,7 @@ uint64_t field_token(struct fields *fields, size_t key)
     if (text_of(fields, fields->values[key], &text) && text.size > 0 && json_u64(text, &number)) {
         return number;
     }
-    set_type_error(fields, key, "the token of the lease, as the claim gave it");
+    set_type_error(fields, key, "the lease token that the claim returned");
     return 0;
 }
 
@@ -135,7 +135,7 @@ struct slice field_text(struct fields *fields, size_t key, size_t bytes_max)
         set_type_error(fields, key, "a string");
     } else if (text.size > bytes_max) {
         field_error_set(&fields->fault, KTH_ERR_INVALID, fields->keys[key],
-                        "%s: at most %zu bytes are taken", fields->keys[key], bytes_max);
+                        "%s: must be at most %zu bytes", fields->keys[key], bytes_max);
         text.size = 0;
     }
     return text;
@@ -161,7 +161,7 @@ struct kth_id field_item_id(struct fields *fields, size_t key, struct slice item
     struct slice text;
     struct kth_id id = {{0}};
     if (text_of(fields, item, &text) && id_read(text, &id)) return id;
-    set_type_error(fields, key, "an id of 32 hex digits, or a UUID,");
+    set_type_error(fields, key, "an id of 32 hex digits or a UUID");
     return id;
 }
 
@@ -195,7 +195,7 @@ size_t field_word(struct fields *fields, size_t key, const char *const *words, s
         size_t used = strlen(list);
         (void)snprintf(list + used, sizeof list - used, "%s\"%s\"", i > 0 ? ", " : "", words[i]);
     }
-    field_error_set(&fields->fault, KTH_ERR_INVALID, fields->keys[key], "%s: one of %s is wanted",
+    field_error_set(&fields->fault, KTH_ERR_INVALID, fields->keys[key], "%s: expected one of %s",
                     fields->keys[key], list);
     return otherwise;
 }
@@ -224,12 +224,11 @@ bool field_payload(struct fields *fields, size_t json, size_t bytes_max, struct 
                json_base64(fields->values[base64], fields->texts)) {
         bytes = slice_of(fields->texts->data + begin, fields->texts->size - begin);
     } else {
-        set_type_error(fields, base64,
-                       "a string in base64 (A-Z, a-z, 0-9, + and /, padded with =)");
+        set_type_error(fields, base64, "a base64 string (A-Z, a-z, 0-9, + and /, padded with =)");
     }
     if (bytes.size > bytes_max) {
         field_error_set(&fields->fault, KTH_ERR_TOO_LARGE, fields->keys[json],
-                        "%s: at most %zu bytes are taken", fields->keys[json], bytes_max);
+                        "%s: must be at most %zu bytes", fields->keys[json], bytes_max);
         bytes.size = 0;
     }
     *bytes_out = bytes;

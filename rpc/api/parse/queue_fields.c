@@ -54,7 +54,7 @@ uint32_t queue_settings_read(struct slice object, struct buffer *texts,
     uint32_t mask = take_settings(&fields, settings);
     if (mask == 0) {
         field_error_set(&fields.fault, KTH_ERR_INVALID, NULL,
-                        "nothing is to change: any setting that GET shows is taken");
+                        "nothing to change: give at least one of the settings that GET returns");
     }
     *fault = fields.fault;
     return mask;

@@ -78,7 +78,7 @@ def memory():
         resource.prlimit(PID, resource.RLIMIT_DATA, before)
     short = [problem for status, problem in told if status == 503]
     check(short, "no memory was short")
-    check(all("send all of them again" in problem["detail"] for problem in short), f"it does not say what to do: {short[0]}")
+    check(all("Resend the whole body" in problem["detail"] for problem in short), f"it does not say what to do: {short[0]}")
     for status, answer in told:  # each other one has looked at all three lines, of which the long one is refused
         if status != 503:
             refused = [row["type"].rpartition(":")[2] for row in answer["errors"]]

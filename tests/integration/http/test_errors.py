@@ -6,11 +6,11 @@ from api import ADDRESS, HANG_S, JSON, LINES, ApiTest, get, post, send
 # A key, a value that it may not have, and words that say so.
 WRONG = (
     ("priority", 65536, "from 0 to 65535"),
-    ("priority", "high", "a whole number"),
-    ("priority", 1.5, "a whole number"),
+    ("priority", "high", "an integer"),
+    ("priority", 1.5, "an integer"),
     ("max_attempts", 0, "from 1 to"),
     ("lease_ms", 999, "from 1000 to 86400000"),
-    ("schedule_in_ms", -1, "a whole number"),
+    ("schedule_in_ms", -1, "an integer"),
     ("worker", 5, "a string"),
     ("worker", "w" * 256, "255 bytes"),
     ("queue", "q" * 129, "128 bytes"),

@@ -83,7 +83,7 @@ class QueuesTest(ApiTest):
         endless = ["p"] * 800000  # each is a write of its own, so no machine gets through them
         answer = post(f"/v1/queues/pause?timeout_ms={750 * FACTOR}", {"queues": endless})
         words = self.refused(answer, 504, "unknown", done="maybe")
-        self.assertRegex(words, r"; [1-9]\d* queues are paused: send the same again")
+        self.assertRegex(words, r"; [1-9]\d* queues were paused\. Retry the request")
         all_of_them = self.good(post("/v1/queues/resume", {"where": {}}))["done"]
         self.assertGreaterEqual(all_of_them, 100)
         self.assertFalse(self.good(get(self.path + "%2F99"))["paused"])

@@ -44,10 +44,8 @@ TEST(cells_of_a_table_are_what_they_mean)
         {"{\"worker\":\"w\",\"queue\":\"q\",\"schedule_at_ms\":1}", "q 0 1"},
         {"{\"worker\":\"w\",\"schedule_at_ms\":4102444800}",
          "schedule_at_ms: this time is in seconds, and ms are wanted: add three zeros"},
-        {"{\"worker\":\"w\",\"priority\":5.5}",
-         "priority: a whole number from 0 to 65535 is wanted"},
-        {"{\"worker\":\"w\",\"priority\":\"\"}",
-         "priority: a whole number from 0 to 65535 is wanted"},
+        {"{\"worker\":\"w\",\"priority\":5.5}", "priority: expected an integer from 0 to 65535"},
+        {"{\"worker\":\"w\",\"priority\":\"\"}", "priority: expected an integer from 0 to 65535"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         assert_string_equal(read_job(cases[i][0]), cases[i][1]);

@@ -110,7 +110,7 @@ TEST(a_part_is_kept_for_urgent_requests)
         guest_say(guests[i], "GET /wait" HEAD "\r\n");
     }
     owner_until_waiting(30);
-    expect(guest_ask("GET /now" HEAD "\r\n"), 503, "too many requests are open\n");
+    expect(guest_ask("GET /now" HEAD "\r\n"), 503, "too many concurrent requests; retry later\n");
     expect(guest_ask("GET /urgent" HEAD "\r\n"), 200, "now");
     owner_answer_one();
     expect(guest_hear(guests[0]), 200, "at last");
@@ -128,7 +128,7 @@ TEST(bodies_share_a_limit)
         guest_say(guest, "x");
     }
     expect(guest_ask("POST /take" HEAD "Expect: 100-continue\r\nContent-Length: 2049\r\n\r\n"), 503,
-           "other requests have all the memory\n");
+           "the server has no memory left for request bodies; retry later\n");
     expect(guest_ask("POST /take" HEAD "Content-Length: 5\r\n\r\nhello"), 200, "hello");
     guest_say(guest, "x");
     assert_int_equal(guest_hear(guest)->body_size, 2048);
@@ -287,7 +287,8 @@ TEST(a_request_that_nobody_answers_gets_an_answer)
 {
     const struct http_limits limits = {.wait_ms = SHORT_MS};
     owner_start(&limits, NULL);
-    expect(guest_ask("GET /wait" HEAD "\r\n"), 504, "it was not answered in time\n");
+    expect(guest_ask("GET /wait" HEAD "\r\n"), 504,
+           "the server timed out before it could respond; retry the request\n");
 }
 
 /* ---- All at once ---- */

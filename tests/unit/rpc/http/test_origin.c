@@ -201,7 +201,7 @@ TEST(a_page_under_a_listed_name_is_the_nodes_own)
     assert_int_equal(origin_check(&origin, list, why), 403);
     origin.site = NULL;
     assert_int_equal(origin_check(&origin, NULL, why), 403);
-    assert_non_null(strstr(why, "jobs.lan. If a proxy"));
+    assert_non_null(strstr(why, "jobs.lan. If that site is a proxy"));
     assert_non_null(strstr(why, "http_hosts"));
 }
 
