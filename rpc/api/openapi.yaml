@@ -1,63 +1,69 @@
-# What the HTTP port of a node answers, for people and programs. Each node serves it at /openapi.yaml. Tests hold it to the
-# table in routes.h, check every answer that they get against it, and run its examples with curl: a request's example
-# and the answer's belong together by their names.
+# The HTTP API of Kathikon. Every node serves this document at /openapi.yaml. Tests compare it with the route table in routes.h,
+# validate every response against it, and run its examples with curl. A request example and a response example with the same name
+# belong together.
 openapi: 3.1.0
 info:
   title: Kathikon
   version: "1"
   license: {name: Apache-2.0, identifier: Apache-2.0}
   description: |
-    Kathikon is a replicated job queue. Producers make jobs; workers claim them under a lease and report the outcome. Any node takes
-    any request. The whole life of a job:
+    Kathikon is a replicated job queue. Producers enqueue jobs. Workers claim jobs under a lease and report the outcome.
+    Any node accepts any request. These three requests enqueue a job, claim it and complete it:
 
         curl --json '{"worker":"mail.send","args":{"to":"you@example.org"}}' -H 'Idempotency-Key: welcome-4711' localhost:7680/v1/jobs
         curl --json '{"wait_ms":30000}' localhost:7680/v1/jobs/claim
         curl --json '{"token":"48211","result":"sent"}' localhost:7680/v1/jobs/7f2c4acf5e77819aa5e025f250779b6a/complete
 
-    **Repeat a request that failed.** If you get no answer, 503 or 504, wait a little and send the same request again. This is safe for
-    every request here, provided that a request that makes a job has an `id` or an `Idempotency-Key`. The node itself repeats a request
-    until `timeout_ms` is over, so an election causes a slow answer and no error.
+    **Terms.** A task is a kind of job, and a worker is a process that runs jobs. The key `worker` holds the task name. The key
+    `token` holds a lease token in requests about jobs, and an access token in requests about users.
 
-    **Errors** are `application/problem+json`: `type` is for programs, `detail` for people, and `field` names the wrong key.
+    **Retries.** If you get no response, a 503 or a 504, wait briefly and send the same request again. Every request is safe to
+    retry, provided that a request that creates a job has an `id` or an `Idempotency-Key`. The node also retries internally until
+    `timeout_ms` has passed, so a leader election causes a slow response instead of an error.
 
-    | status | means | do |
+    **Errors** have the content type `application/problem+json`. `type` is a stable error code, `detail` is a human-readable
+    message, and `field` names the invalid key.
+
+    | Status | Meaning | What to do |
     |---|---|---|
-    | 400, 413, 415 | the request is wrong | correct it |
-    | 401 | the token is not valid; or there is none, and `anonymous` may not do this | send a valid token: `Authorization: Bearer kth_...` |
-    | 403 | this user, or this client, may not do this | ask for the right; show a client certificate |
-    | 404, 405 | there is no such thing, or it does not support the method | |
-    | 409 | the state does not allow it | look at `type`; if you repeat the request, the answer is the same |
-    | 421 | the `Host` header does not name this node | use a name or address of the node |
-    | 503 | nothing was done | repeat it after `Retry-After` seconds |
-    | 504 | the request may have been carried out | repeat it to find out |
-    | 507 | the cluster is full and takes no new jobs; present jobs can be finished | repeat it later |
+    | 400, 413, 415 | The request is invalid. | Correct the request. |
+    | 401 | The access token is invalid, or it is missing and `anonymous` lacks permission. | Send a valid access token: `Authorization: Bearer kth_...`. |
+    | 403 | The user or client lacks permission. | Get the permission, or present a client certificate. |
+    | 404, 405 | The resource does not exist, or does not support the method. | Check the path and method. |
+    | 409 | The request conflicts with the current state. | Check `type`; a retry returns the same error. |
+    | 421 | The `Host` header does not name this node. | Use one of the node's names or addresses. |
+    | 503 | The request had no effect. | Retry after `Retry-After` seconds. |
+    | 504 | The outcome is unknown. | Retry to learn the outcome. |
+    | 507 | The cluster is full, but existing jobs can still finish. | Retry later. |
 
-    **Payloads** (`args`, `result`, `meta`) are any bytes. In requests and answers they have one of three keys: `args` is a JSON value,
-    and keeps its bytes, with the order of keys, blanks and each digit; `args_text` is a string; `args_base64` is for everything else.
-    An answer uses the first that fits. With `payloads=text` it does not use the first one: that is for languages that turn numbers
-    above 2^53 into doubles, as JavaScript does.
+    **Payloads** (`args`, `result`, `meta`) are arbitrary bytes, and each has three possible keys. `args` holds a JSON value, which
+    is stored byte for byte, including key order, whitespace and digits. `args_text` holds a string. `args_base64` holds anything
+    else. A response uses the first form that can represent the payload. With `payloads=text`, responses never use the JSON form.
+    Use that option in languages such as JavaScript, which round numbers above 2^53.
 
-    **Times** are ms since 1970 and end in `_at_ms`; durations end in `_ms`. **Ids** have 32 hex digits; a UUID with dashes works, too.
-    Names in a path are percent-encoded: the queue `mail/eu` is `/v1/queues/mail%2Feu`.
+    **Times** are milliseconds since the Unix epoch, and their keys end in `_at_ms`. Keys of durations end in `_ms`. **Ids** are
+    32 hex digits, and requests may also use a UUID with dashes. Names in a path are percent-encoded, so the path of the queue
+    `mail/eu` is `/v1/queues/mail%2Feu`.
 
-    **Unknown keys** in a request are refused, and the error lists the known ones. Later releases may add keys to answers: ignore those
-    that you do not know. `null` in a request means the same as no key, except for `args`, `result` and `meta`.
+    **Unknown keys** in a request are rejected, and the error lists the valid keys. Later releases may add keys to responses, so
+    ignore the keys that you do not recognize. In a request, `null` is the same as omitting the key, except for `args`, `result`,
+    `meta` and queue settings.
 
-    **All jobs that match.** `POST /v1/jobs/cancel` with `{"where": {"state": "available", "queue": "mail"}}` cancels all these jobs.
-    `retry`, `change` and `delete` work in the same way. Each request works for two seconds. While the answer has `more`, send its
-    `next`.
+    **Acting on all matching jobs.** `POST /v1/jobs/cancel` with `{"where": {"state": "available", "queue": "mail"}}` cancels all
+    jobs that match the filter. `retry`, `change` and `delete` accept a filter too. Each request works for up to two seconds. While
+    `more` is true in the response, send the response's `next` value to continue.
 servers:
-  - {url: /, description: the node that serves this page}
+  - {url: /, description: The node that serves this document}
 tags:
-  - {name: jobs, description: Make jobs and look at them}
+  - {name: jobs, description: Enqueue and inspect jobs}
   - {name: work, description: Claim jobs and report their outcome}
   - {name: operate, description: 'Cancel, retry, change and delete jobs'}
-  - {name: queues, description: Counts and settings}
-  - {name: sessions, description: Workers that live longer than one job}
-  - {name: schedules, description: Make jobs by the calendar}
-  - {name: batches, description: 'Groups of jobs, with a job that is made when all have ended'}
-  - {name: users, description: 'Users, their rights and their tokens'}
-  - {name: cluster, description: 'Events, counts and nodes'}
+  - {name: queues, description: Job counts and queue settings}
+  - {name: sessions, description: Sessions of long-running workers}
+  - {name: schedules, description: Recurring jobs (cron)}
+  - {name: batches, description: 'Groups of jobs, with a callback job that runs when all members have finished'}
+  - {name: users, description: 'Users, their permissions and their access tokens'}
+  - {name: cluster, description: 'Events, statistics and cluster membership'}
   - {name: node, description: 'Monitoring, the dashboard and this document'}
 
 paths:
@@ -67,10 +73,12 @@ paths:
       tags: [jobs]
       summary: List jobs in one state
       description: |
-        Available jobs come in the order in which they will be claimed, other jobs in the order in which they came into the state.
-        Without `queue`, jobs come queue by queue; discarded jobs are one list, unless you give `tag`, `text` or `error`. Rows have no
-        payloads except `meta`, and only the last error. For one page the cluster looks at a limited number of jobs, so that other
-        requests need not wait. So a page may be short or even empty and still have a cursor.
+        Available jobs are listed in claim order. Other jobs are listed in the order in which they entered the state. Without
+        `queue`, jobs are listed one queue at a time. Discarded jobs are the exception: they form one list across all queues, unless
+        you filter by `tag`, `text` or `error`.
+
+        Rows include only the last error, and no payloads except `meta`. The cluster examines a limited number of jobs per page so
+        that it does not delay other requests. A page can therefore be short or empty and still have a cursor.
       parameters:
         - name: state
           in: query
@@ -78,10 +86,10 @@ paths:
           example: available
           schema: {$ref: '#/components/schemas/State'}
         - {name: queue, in: query, example: mail, schema: {type: string}}
-        - {name: worker, in: query, description: Only jobs with this worker name, schema: {type: string}}
+        - {name: worker, in: query, description: Only jobs with this task name, schema: {type: string}}
         - {name: tag, in: query, description: Only jobs with this tag, schema: {type: string}}
-        - {name: session, in: query, description: Only jobs that this session runs, schema: {$ref: '#/components/schemas/Id'}}
-        - {name: any_case, in: query, description: 'Looks for `text` as `/v1/jobs/search` does', schema: {type: boolean}}
+        - {name: session, in: query, description: Only jobs that this session is running, schema: {$ref: '#/components/schemas/Id'}}
+        - {name: any_case, in: query, description: 'Matches `text` case-insensitively, as `/v1/jobs/search` does', schema: {type: boolean}}
         - {name: batch, in: query, description: Only members of this batch, schema: {$ref: '#/components/schemas/Id'}}
         - {$ref: '#/components/parameters/Text'}
         - {$ref: '#/components/parameters/Error'}
@@ -94,7 +102,7 @@ paths:
         - {$ref: '#/components/parameters/Timeout'}
       responses:
         '200':
-          description: 'A page. With `Accept: application/x-ndjson`: all jobs, one a line'
+          description: 'A page of jobs. With `Accept: application/x-ndjson`, all jobs, one per line'
           content:
             application/json:
               schema:
@@ -116,14 +124,17 @@ paths:
     post:
       operationId: makeJobs
       tags: [jobs]
-      summary: Make a job, or many
+      summary: Enqueue one or more jobs
       description: |
-        The answer comes when the job is on disk on a majority of the nodes. **Give the job an `id` or an `Idempotency-Key`**: then you
-        may repeat the request, and it makes one job, for as long as the job is kept and 10 minutes more. Without either, a second
-        request makes a second job. The same id with other content is refused (409 `conflict`).
+        The node responds after a majority of nodes have written the job to disk.
 
-        With `Content-Type: application/x-ndjson` each line is a job, and there may be any number of lines. Lines without an `id` get
-        one from the `Idempotency-Key` and their line number, so you can send a file under the same key until it succeeds.
+        **Give the job an `id` or an `Idempotency-Key`** to make the request idempotent. A retry then never creates a second job, as
+        long as the job is retained and for 10 minutes afterwards. Without either, a retry creates a second job. Reusing an id with
+        different content returns 409 `conflict`.
+
+        For a bulk enqueue, use `Content-Type: application/x-ndjson` and send any number of jobs, one per line. A line without an
+        `id` gets one derived from the `Idempotency-Key` and the line number. You can therefore resend a file with the same key
+        until the request succeeds.
       parameters:
         - {$ref: '#/components/parameters/IdempotencyKey'}
         - {$ref: '#/components/parameters/Import'}
@@ -145,20 +156,20 @@ paths:
                   {"worker": "mail.send", "priority": -1}
       responses:
         '201':
-          description: The job was made
+          description: The job was created
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Made'}
               examples:
                 one: {value: {id: 7f2c4acf5e77819aa5e025f250779b6a, state: available, outcome: new}}
         '200':
-          description: An earlier request with the same id has made the job; or all lines were stored
+          description: An earlier request with the same id already created the job. For a bulk request, all lines were stored
           content:
             application/json:
               schema:
                 anyOf: [{$ref: '#/components/schemas/Made'}, {$ref: '#/components/schemas/MadeLines'}]
         '207':
-          description: Some lines were refused; the others were stored
+          description: Some lines were rejected, and the others were stored
           content:
             application/json:
               schema: {$ref: '#/components/schemas/MadeLines'}
@@ -171,7 +182,7 @@ paths:
                     ended: 0
                     errors:
                       - {line: 3, type: 'urn:kathikon:invalid', title: a field is missing or out of range, status: 400,
-                         detail: 'priority: a whole number from 0 to 65535 is wanted', field: priority, done: 'no'}
+                         detail: 'priority: expected an integer from 0 to 65535', field: priority, done: 'no'}
         default: {$ref: '#/components/responses/Problem'}
 
   /v1/jobs/{id}:
@@ -179,8 +190,8 @@ paths:
     get:
       operationId: showJob
       tags: [jobs]
-      summary: One job, with its payloads, errors and history
-      description: With `wait_ms` the answer comes when the job has ended, or when that time is over.
+      summary: Get a job with its payloads, errors and history
+      description: With `wait_ms`, the node responds when the job has finished or the wait has elapsed.
       parameters:
         - {$ref: '#/components/parameters/Wait'}
         - {$ref: '#/components/parameters/Payloads'}
@@ -201,7 +212,7 @@ paths:
     patch:
       operationId: changeJob
       tags: [operate]
-      summary: Change the priority, queue or time of a waiting job
+      summary: Change the priority, queue or scheduled time of a waiting job
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -216,11 +227,13 @@ paths:
       operationId: deleteJob
       tags: [operate]
       summary: Delete a finished job
-      description: Cancel the job first if it has not ended. If you repeat this request, it may answer 404, which means the same.
+      description: |
+        To delete an unfinished job, cancel it first. A retry of this request may return 404, which also means that the job was
+        deleted.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       responses:
         '200':
-          description: It was deleted
+          description: The resource was deleted
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Moved'}
@@ -231,18 +244,20 @@ paths:
     get:
       operationId: searchJobs
       tags: [jobs]
-      summary: Find jobs in any state, the latest first
+      summary: Search jobs in any state, newest first
       description: |
-        For people who look for a job. Rows are sorted by `since_at_ms`, when something last happened to the job. Upper and lower case
-        are alike in `text`, which may stand in the arguments, `meta`, the last error, a tag, a key or the name of the worker, or be 8
-        or more digits of the id. Without `queue` all queues are searched that you may inspect. A search ends after two seconds: then
-        `whole` is false, and there may be later jobs than those of the answer.
+        This route is intended for interactive searches. Rows are sorted by `since_at_ms`, the time of the job's last event.
+
+        `text` is matched case-insensitively against the arguments, `meta`, the last error, tags, keys and the task name. It also
+        matches 8 or more digits of a job id. Without `queue`, the search covers all queues that you may inspect.
+
+        A search stops after two seconds. In that case `whole` is false, and the response may omit matching jobs that sort earlier.
       parameters:
         - {name: state, in: query, description: Only jobs in this state, schema: {$ref: '#/components/schemas/State'}}
         - {name: queue, in: query, example: mail, schema: {type: string}}
-        - {name: worker, in: query, description: Only jobs with this worker name, schema: {type: string}}
+        - {name: worker, in: query, description: Only jobs with this task name, schema: {type: string}}
         - {name: tag, in: query, description: Only jobs with this tag, schema: {type: string}}
-        - {name: session, in: query, description: Only jobs that this session runs, schema: {$ref: '#/components/schemas/Id'}}
+        - {name: session, in: query, description: Only jobs that this session is running, schema: {$ref: '#/components/schemas/Id'}}
         - {name: text, in: query, schema: {type: string, maxLength: 255}}
         - {$ref: '#/components/parameters/Error'}
         - {$ref: '#/components/parameters/Since'}
@@ -250,15 +265,17 @@ paths:
         - {name: order, in: query, schema: {type: string, enum: [newest, oldest], default: newest}}
         - name: counts
           in: query
-          description: Also tells how many jobs match in each state, whatever `state` says
+          description: Also returns the number of matching jobs in each state, ignoring `state`
           schema: {type: boolean}
-        - {name: limit, in: query, description: 'At most 100, also if more are asked for', schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+        - {name: limit, in: query,
+          description: Rows per page. Values above 100 are reduced to 100, schema: {type: integer, minimum: 1, maximum: 1000,
+          default: 100}}
         - {$ref: '#/components/parameters/Cursor'}
         - {$ref: '#/components/parameters/Stale'}
         - {$ref: '#/components/parameters/Timeout'}
       responses:
         '200':
-          description: A page
+          description: A page of results
           content:
             application/json:
               schema:
@@ -269,7 +286,7 @@ paths:
                   jobs: {type: array, items: {$ref: '#/components/schemas/JobFound'}}
                   cursor: {$ref: '#/components/schemas/Cursor'}
                   counts: {$ref: '#/components/schemas/Counts'}
-                  whole: {type: boolean, description: Whether all jobs were looked at}
+                  whole: {type: boolean, description: Whether the search examined all jobs}
               example:
                 jobs:
                   - {id: 7f2c4acf5e77819aa5e025f250779b6a, state: available, queue: mail, worker: mail.send, priority: 0, attempts: 0,
@@ -283,12 +300,13 @@ paths:
     get:
       operationId: listErrors
       tags: [jobs]
-      summary: Failures by worker and error
+      summary: List failures grouped by task and error
       description: |
-        The last errors of all matching jobs, in groups. Two errors are in the same group if their first lines differ only in numbers,
-        hex strings and UUIDs. The most frequent ones come first. Use `error` and `worker` of a row as a filter for the list of jobs,
-        and for requests to all jobs that match. A request works for at most two seconds: if the answer has a cursor, add the counts of
-        the next page.
+        Groups the matching jobs by their last error, with the largest group first. Two errors are in the same group if their first
+        lines differ only in numbers, hex strings and UUIDs. You can use a row's `error` and `worker` as a filter to list or act on
+        the group's jobs.
+
+        A request works for at most two seconds. If the response has a cursor, fetch the next page and add its counts.
       parameters:
         - name: state
           in: query
@@ -296,7 +314,7 @@ paths:
           example: discarded
           schema: {$ref: '#/components/schemas/State'}
         - {name: queue, in: query, example: mail, schema: {type: string}}
-        - {name: worker, in: query, description: Only jobs with this worker name, schema: {type: string}}
+        - {name: worker, in: query, description: Only jobs with this task name, schema: {type: string}}
         - {name: tag, in: query, description: Only jobs with this tag, schema: {type: string}}
         - {$ref: '#/components/parameters/Text'}
         - {$ref: '#/components/parameters/Error'}
@@ -307,7 +325,7 @@ paths:
         - {$ref: '#/components/parameters/Timeout'}
       responses:
         '200':
-          description: Up to 1000 errors
+          description: Up to 1000 error groups
           content:
             application/json:
               schema:
@@ -323,12 +341,12 @@ paths:
                       required: [worker, error, count, first_at_ms, last_at_ms, job, reason]
                       properties:
                         worker: {type: string}
-                        error: {type: string, description: 'What these errors have in common, with # for numbers and hex strings'}
-                        count: {type: integer, description: Number of jobs with this last error}
+                        error: {type: string, description: 'The group''s error pattern, with # replacing numbers and hex strings'}
+                        count: {type: integer, description: The number of jobs in the group}
                         first_at_ms: {$ref: '#/components/schemas/Time'}
                         last_at_ms: {$ref: '#/components/schemas/Time'}
-                        job: {$ref: '#/components/schemas/Id', description: The job that failed last}
-                        reason: {type: string, description: The first line of the error of that job}
+                        job: {$ref: '#/components/schemas/Id', description: The most recently failed job}
+                        reason: {type: string, description: The first line of that job's error}
                   cursor: {$ref: '#/components/schemas/Cursor'}
               example:
                 errors:
@@ -342,14 +360,15 @@ paths:
       tags: [work]
       summary: Claim jobs
       description: |
-        Each job has a `token` and a lease. Report the outcome, or `extend` the lease, before `lease_ms` are over. Otherwise the
-        attempt has failed, and another worker gets the job. So a job may run more than once; its `id` is the same each time.
+        Each claimed job has a lease and a lease token (`token`). Report the outcome or `extend` the lease within `lease_ms`.
+        Otherwise the attempt fails and another worker can claim the job. A job can therefore run more than once, always with the
+        same `id`.
 
-        With `wait_ms` the node waits for a job. If none comes, the list is empty: ask again. If you close the connection while you
-        wait, no job is lost.
+        With `wait_ms`, the node waits for a job (long polling). If none arrives, the list is empty and you should claim again.
+        Closing the connection during the wait does not lose any job.
 
-        If the answer is lost, its jobs become available again when their leases are over. To get them at once, open a session, give
-        `session` and `number` with each claim, and repeat the claim with the same number.
+        If a response is lost, its jobs become available again when their leases expire. To recover them immediately, open a session
+        and send `session` and `number` with each claim. Retrying a claim with the same number returns the same jobs.
       parameters:
         - {$ref: '#/components/parameters/Payloads'}
         - {$ref: '#/components/parameters/Timeout'}
@@ -362,20 +381,21 @@ paths:
               properties:
                 queues:
                   description: |
-                    Default: `default`. The first queue that has a job is served. With weights, each queue gives its share:
-                    `critical=5` and `mail=1` give five jobs to one.
+                    The queues to claim from; the default is `default`. Without weights, jobs come from the first queue that has
+                    any. With weights, queues are served in proportion: `critical=5` and `mail=1` yield five critical jobs for each
+                    mail job.
                   type: array
                   maxItems: 64
                   items: {type: string}
-                count: {type: integer, minimum: 1, maximum: 1000, default: 1, description: How many jobs at most}
-                lease_ms: {type: integer, minimum: 1000, maximum: 86400000, description: Instead of the lease time of each job}
+                count: {type: integer, minimum: 1, maximum: 1000, default: 1, description: The maximum number of jobs to claim}
+                lease_ms: {type: integer, minimum: 1000, maximum: 86400000, description: Overrides the lease duration of each job}
                 wait_ms: {type: integer, minimum: 0, maximum: 600000, default: 0}
                 session: {$ref: '#/components/schemas/Id'}
-                number: {type: integer, minimum: 1, description: 'The number of this claim in its session: 1, 2, 3, ...'}
+                number: {type: integer, minimum: 1, description: 'The sequence number of this claim in its session: 1, 2, 3, ...'}
             example: {queues: [critical=5, mail=1], count: 10, wait_ms: 30000}
       responses:
         '200':
-          description: The jobs; the list may be empty
+          description: The claimed jobs, possibly none
           content:
             application/json:
               schema:
@@ -396,10 +416,10 @@ paths:
     post:
       operationId: completeJob
       tags: [work]
-      summary: Report that a job is done
+      summary: Complete a job
       description: |
-        If you repeat the request with the same token, the answer is the same. 409 `fenced`: the lease is over, and another worker may
-        have the job.
+        A retry with the same lease token returns the same response. 409 `fenced` means that the lease has ended, and another worker
+        may be running the job.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -415,9 +435,9 @@ paths:
     post:
       operationId: failJob
       tags: [work]
-      summary: Report that an attempt has failed
+      summary: Report a failed attempt
       description: |
-        The job is tried again later (`retryable`). If it has no attempts left, it is `discarded`.
+        The job becomes `retryable` and is retried later. If it has no attempts left, it becomes `discarded` (dead-lettered).
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -438,7 +458,7 @@ paths:
     post:
       operationId: snoozeJob
       tags: [work]
-      summary: Give a job back, to run later
+      summary: Snooze a job so that it runs again later
       description: This does not count as an attempt.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
@@ -460,8 +480,8 @@ paths:
     post:
       operationId: releaseJob
       tags: [work]
-      summary: Give a job back, for another worker
-      description: This does not count as an attempt. Use it when your worker has to stop.
+      summary: Release a job so that another worker can claim it
+      description: This does not count as an attempt. Use this request when your worker is shutting down.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -477,8 +497,8 @@ paths:
     post:
       operationId: extendJob
       tags: [work]
-      summary: Renew the lease of a job
-      description: The lease then ends `lease_ms` from now. Without `lease_ms` it gets its original length again.
+      summary: Extend the lease of a job
+      description: The lease then expires `lease_ms` from now. Without `lease_ms`, the lease is renewed for its original duration.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -495,7 +515,7 @@ paths:
       operationId: progressJob
       tags: [work]
       summary: Report the progress of a job
-      description: This renews the lease, too.
+      description: This also renews the lease.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -511,11 +531,11 @@ paths:
     get:
       operationId: listBefore
       tags: [work]
-      summary: List what came before a job, with the results
+      summary: List the upstream jobs of a job, with their results
       description: |
-        A job that a batch has made when it ended gets the members of that batch, in the order in which they were made; a job with
-        `after` gets the jobs that it waited for. A rerun gets what the job got that it repeats. You need the right to inspect the queues of
-        those jobs.
+        For a batch's callback job, the upstream jobs are the batch's members, in creation order. For a job with `after`, they are
+        its dependencies. A rerun has the same upstream jobs as the original job. You need permission to inspect the queues of the
+        upstream jobs.
       parameters:
         - {$ref: '#/components/parameters/Limit'}
         - {$ref: '#/components/parameters/Cursor'}
@@ -524,7 +544,7 @@ paths:
         - {$ref: '#/components/parameters/Timeout'}
       responses:
         '200':
-          description: A page of the jobs
+          description: A page of upstream jobs
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Before'}
@@ -544,8 +564,8 @@ paths:
       tags: [operate]
       summary: Cancel a job
       description: |
-        A job that does not run is cancelled at once. For a job that runs the answer is 409 `executing`; with `request` its worker is
-        asked to stop, but may still finish the job.
+        A job that is not running is cancelled immediately. For a running job, the response is 409 `executing` unless you set
+        `request`. With `request`, the worker is asked to stop, but may still finish the job.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         content:
@@ -566,8 +586,8 @@ paths:
       operationId: retryJob
       tags: [operate]
       summary: Retry a job now
-      description: For jobs that failed, were discarded or were cancelled. The attempts of a finished job are counted anew, unless
-        `keep_attempts` is true.
+      description: |
+        Applies to retryable, discarded and cancelled jobs. A finished job's attempt count is reset, unless `keep_attempts` is true.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         content:
@@ -582,8 +602,8 @@ paths:
     post:
       operationId: rerunJob
       tags: [operate]
-      summary: Make a new job like a finished one
-      description: The old job stays as it is. Give the new job an `id` or an `Idempotency-Key`, so that you may repeat the request.
+      summary: Rerun a finished job as a new job
+      description: The original job is unchanged. Give the new job an `id` or an `Idempotency-Key` to make the request idempotent.
       parameters:
         - {$ref: '#/components/parameters/IdempotencyKey'}
         - {$ref: '#/components/parameters/Timeout'}
@@ -604,12 +624,12 @@ paths:
               example: {id: 1d9f0c3e5a7b4b6c8d2e4f6a8b0c2d4e, state: available, available_at_ms: 1797740008014}
         default: {$ref: '#/components/responses/Problem'}
 
-  # ---- For many at once: each row of the answer is what the request for that job alone would have got, in the order asked ----
+  # ---- Bulk requests: the response has one row per job, in request order, with the result of the single-job request ----
   /v1/jobs/complete:
     post:
       operationId: completeJobs
       tags: [work]
-      summary: Report that many jobs are done
+      summary: Complete jobs in bulk
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -633,7 +653,7 @@ paths:
     post:
       operationId: failJobs
       tags: [work]
-      summary: Report that many attempts have failed
+      summary: Report failed attempts in bulk
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -657,7 +677,7 @@ paths:
     post:
       operationId: snoozeJobs
       tags: [work]
-      summary: Give many jobs back, to run later
+      summary: Snooze jobs in bulk
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -681,7 +701,7 @@ paths:
     post:
       operationId: releaseJobs
       tags: [work]
-      summary: Give many jobs back
+      summary: Release jobs in bulk
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -705,7 +725,7 @@ paths:
     post:
       operationId: extendJobs
       tags: [work]
-      summary: Renew the leases of many jobs
+      summary: Extend leases in bulk
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -729,7 +749,7 @@ paths:
     post:
       operationId: progressJobs
       tags: [work]
-      summary: Report the progress of many jobs
+      summary: Report progress in bulk
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -753,7 +773,7 @@ paths:
     post:
       operationId: cancelJobs
       tags: [operate]
-      summary: Cancel many jobs
+      summary: Cancel jobs in bulk
       parameters: [{$ref: '#/components/parameters/Run'}, {$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -771,7 +791,7 @@ paths:
             example: {jobs: [{id: 7f2c4acf5e77819aa5e025f250779b6a}]}
       responses:
         '200':
-          description: The new state of each job; or the progress of a run over all jobs that match
+          description: The new state of each job. For a request with a filter, the progress so far
           content:
             application/json:
               schema: {anyOf: [{$ref: '#/components/schemas/MovedMany'}, {$ref: '#/components/schemas/Run'}]}
@@ -782,7 +802,7 @@ paths:
     post:
       operationId: retryJobs
       tags: [operate]
-      summary: Retry many jobs now
+      summary: Retry jobs in bulk
       parameters: [{$ref: '#/components/parameters/Run'}, {$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -800,7 +820,7 @@ paths:
             example: {jobs: [{id: 7f2c4acf5e77819aa5e025f250779b6a}]}
       responses:
         '200':
-          description: The new state of each job; or the progress of a run over all jobs that match
+          description: The new state of each job. For a request with a filter, the progress so far
           content:
             application/json:
               schema: {anyOf: [{$ref: '#/components/schemas/MovedMany'}, {$ref: '#/components/schemas/Run'}]}
@@ -811,7 +831,7 @@ paths:
     post:
       operationId: rerunJobs
       tags: [operate]
-      summary: Make new jobs like many finished ones
+      summary: Rerun finished jobs in bulk
       parameters: [{$ref: '#/components/parameters/IdempotencyKey'}, {$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -835,7 +855,7 @@ paths:
     post:
       operationId: changeJobs
       tags: [operate]
-      summary: Change the priority, queue or time of many waiting jobs
+      summary: Change the priority, queue or scheduled time of waiting jobs in bulk
       parameters: [{$ref: '#/components/parameters/Run'}, {$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -853,7 +873,7 @@ paths:
             example: {jobs: [{id: 7f2c4acf5e77819aa5e025f250779b6a, schedule_in_ms: 3600000}]}
       responses:
         '200':
-          description: The new state of each job; or the progress of a run over all jobs that match
+          description: The new state of each job. For a request with a filter, the progress so far
           content:
             application/json:
               schema: {anyOf: [{$ref: '#/components/schemas/MovedMany'}, {$ref: '#/components/schemas/Run'}]}
@@ -864,7 +884,7 @@ paths:
     post:
       operationId: deleteJobs
       tags: [operate]
-      summary: Delete many finished jobs
+      summary: Delete finished jobs in bulk
       parameters: [{$ref: '#/components/parameters/Run'}, {$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -880,7 +900,7 @@ paths:
             example: {jobs: [{id: 7f2c4acf5e77819aa5e025f250779b6a}]}
       responses:
         '200':
-          description: The new state of each job; or the progress of a run over all jobs that match
+          description: The new state of each job. For a request with a filter, the progress so far
           content:
             application/json:
               schema: {anyOf: [{$ref: '#/components/schemas/MovedMany'}, {$ref: '#/components/schemas/Run'}]}
@@ -892,7 +912,7 @@ paths:
     get:
       operationId: listQueues
       tags: [queues]
-      summary: List queues with their counts
+      summary: List queues with their job counts
       parameters:
         - {$ref: '#/components/parameters/Whole'}
         - {$ref: '#/components/parameters/Limit'}
@@ -901,7 +921,7 @@ paths:
         - {$ref: '#/components/parameters/Timeout'}
       responses:
         '200':
-          description: 'A page, by name. With `Accept: application/x-ndjson`: all, one a line'
+          description: 'A page of results, sorted by name. With `Accept: application/x-ndjson`, all results, one per line'
           content:
             application/json:
               schema:
@@ -924,7 +944,7 @@ paths:
       operationId: importQueues
       tags: [queues]
       summary: Import queues from another cluster
-      description: Existing ones with the same name are changed.
+      description: An existing entry with the same name is updated.
       parameters:
         - {name: import, in: query, required: true, example: 'true', schema: {const: true}}
         - {$ref: '#/components/parameters/Timeout'}
@@ -932,7 +952,7 @@ paths:
         required: true
         content:
           application/x-ndjson:
-            schema: {type: object, required: [name], description: A queue as `GET` shows it; other keys are ignored}
+            schema: {type: object, required: [name], description: A queue in the format that `GET` returns. Unknown keys are ignored}
             example: |
               {"name": "mail", "paused": false, "executing_max": 8}
       responses:
@@ -943,7 +963,7 @@ paths:
               schema: {$ref: '#/components/schemas/MadeLines'}
               example: {new: 1, exists: 0, refused: 0, ended: 0, errors: []}
         '207':
-          description: Some lines were refused; the others were stored
+          description: Some lines were rejected, and the others were stored
           content:
             application/json: {schema: {$ref: '#/components/schemas/MadeLines'}}
         default: {$ref: '#/components/responses/Problem'}
@@ -952,7 +972,9 @@ paths:
       operationId: pauseQueues
       tags: [queues]
       summary: Pause queues
-      description: All of it happens within `timeout_ms`. If that is over, the answer says how many queues are done; send the same again.
+      description: |
+        The whole request must finish within `timeout_ms`. If it times out, the error reports how many queues were changed. Send the
+        same request again to finish.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody: {$ref: '#/components/requestBodies/QueuesToPause'}
       responses:
@@ -963,7 +985,9 @@ paths:
       operationId: resumeQueues
       tags: [queues]
       summary: Resume queues
-      description: All of it happens within `timeout_ms`. If that is over, the answer says how many queues are done; send the same again.
+      description: |
+        The whole request must finish within `timeout_ms`. If it times out, the error reports how many queues were changed. Send the
+        same request again to finish.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody: {$ref: '#/components/requestBodies/QueueNames'}
       responses:
@@ -974,7 +998,7 @@ paths:
     get:
       operationId: showQueue
       tags: [queues]
-      summary: A queue with its counts and settings
+      summary: Get a queue with its job counts and settings
       parameters:
         - {$ref: '#/components/parameters/Stale'}
         - {$ref: '#/components/parameters/Timeout'}
@@ -984,8 +1008,8 @@ paths:
     patch:
       operationId: setQueue
       tags: [queues]
-      summary: Change settings of a queue
-      description: Settings that are not named stay as they are; `null` restores the default. If there is no such queue, it is made.
+      summary: Update the settings of a queue
+      description: Omitted settings are unchanged, and `null` restores a setting's default. The queue is created if it does not exist.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -995,7 +1019,7 @@ paths:
             example: {executing_max: 8, rate_count: 100, rate_period_ms: 1000}
       responses:
         '200':
-          description: The queue as it is now
+          description: The current state of the queue
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Queue'}
@@ -1009,8 +1033,8 @@ paths:
     delete:
       operationId: deleteQueue
       tags: [queues]
-      summary: Delete a queue without jobs, with its settings
-      description: If the queue has jobs, even finished ones, the answer is 409 `not_empty`.
+      summary: Delete an empty queue and its settings
+      description: If the queue has any jobs, including finished ones, the response is 409 `not_empty`.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       responses:
         '200': {$ref: '#/components/responses/Deleted'}
@@ -1021,12 +1045,12 @@ paths:
       operationId: pauseQueue
       tags: [queues]
       summary: Pause a queue
-      description: The cluster hands out no jobs of a paused queue. Jobs that run go on, and new jobs are accepted.
+      description: Workers cannot claim jobs from a paused queue. Running jobs continue, and the queue still accepts new jobs.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody: {$ref: '#/components/requestBodies/Pause'}
       responses:
         '200':
-          description: The queue as it is now
+          description: The current state of the queue
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Queue'}
@@ -1052,9 +1076,9 @@ paths:
     get:
       operationId: listSessions
       tags: [sessions]
-      summary: List the sessions of workers
+      summary: List worker sessions
       description: |
-        Jobs that were claimed over HTTP without a session belong to sessions of the node, which have the name `http`.
+        Jobs claimed over HTTP without a session belong to sessions that the node opens. Those sessions are named `http`.
       parameters:
         - {$ref: '#/components/parameters/Limit'}
         - {$ref: '#/components/parameters/Cursor'}
@@ -1062,7 +1086,7 @@ paths:
         - {$ref: '#/components/parameters/Timeout'}
       responses:
         '200':
-          description: 'A page, the oldest first. With `Accept: application/x-ndjson`: all, one a line'
+          description: 'A page of sessions, oldest first. With `Accept: application/x-ndjson`, all sessions, one per line'
           content:
             application/json:
               schema:
@@ -1087,12 +1111,15 @@ paths:
       tags: [sessions]
       summary: Open a session
       description: |
-        You choose the id. A session is for a worker that runs many jobs. If an answer to a claim is lost, the worker can get its jobs
-        again; one heartbeat renews all leases; and at the end of the session its jobs go back at once. The session ends by itself
-        after `ttl_ms` without a request that names it. Claims then answer 409 `session`: open it again.
+        You choose the session id. A session gives a long-running worker three benefits. The worker can recover the jobs of a lost
+        claim response, one heartbeat renews all its leases, and its jobs are requeued as soon as the session ends.
 
-        Repeat this request every 20 s, busy or not: it keeps the session alive, and its answer has the `wish` of an operator. `quiet`:
-        claim no more jobs. `stop`: end, as after SIGTERM. If the answer has another `number`, the session had ended.
+        The session expires if no request refers to it for `ttl_ms`. Claims then return 409 `session`, and you must open the session
+        again.
+
+        Repeat this request every 20 seconds, even while idle, to keep the session alive. The response's `wish` holds any control
+        request from an operator. `quiet` means stop claiming jobs, and `stop` means shut down gracefully, as on SIGTERM. If the
+        response's `number` changes, the previous session had ended.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         content:
@@ -1101,7 +1128,7 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                name: {type: string, description: 'Shown to operators. At most 64 bytes, like `host`'}
+                name: {type: string, description: A name to show to operators. `name` and `host` are limited to 64 bytes each}
                 host: {type: string}
                 pid: {type: integer, minimum: 0, maximum: 4294967295}
                 ttl_ms: {type: integer, minimum: 2000, maximum: 86400000, default: 60000}
@@ -1116,7 +1143,7 @@ paths:
                 additionalProperties: false
                 required: [number]
                 properties:
-                  number: {type: integer, description: 'The number of the session, by which the history of a job names it'}
+                  number: {type: integer, description: 'The session number, which identifies the session in job histories'}
                   wish: {$ref: '#/components/schemas/Wish'}
               example: {number: 4, wish: null}
         default: {$ref: '#/components/responses/Problem'}
@@ -1124,7 +1151,7 @@ paths:
       operationId: endSession
       tags: [sessions]
       summary: End a session
-      description: Its jobs go back to their queues at once. This does not count as an attempt.
+      description: The session's jobs are requeued immediately. This does not count as an attempt.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       responses:
         '200':
@@ -1135,7 +1162,7 @@ paths:
                 type: object
                 additionalProperties: false
                 required: [released]
-                properties: {released: {type: integer, description: How many jobs went back}}
+                properties: {released: {type: integer, description: The number of requeued jobs}}
               example: {released: 0}
         default: {$ref: '#/components/responses/Problem'}
   /v1/sessions/{id}/heartbeat:
@@ -1145,12 +1172,13 @@ paths:
       tags: [sessions]
       summary: Renew the session and all its leases
       description: |
-        Send this at least three times within the shortest lease. If a job is missing in the answer, you have lost it: drop its work.
+        Send at least three heartbeats per lease duration, based on your shortest lease. If a job is missing from the response, you
+        have lost its lease and should stop working on it.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody: {$ref: '#/components/requestBodies/Nothing'}
       responses:
         '200':
-          description: All jobs of the session
+          description: All jobs that the session holds
           content:
             application/json:
               schema:
@@ -1168,7 +1196,9 @@ paths:
                         id: {$ref: '#/components/schemas/Id'}
                         token: {$ref: '#/components/schemas/Token'}
                         cancel_requested:
-                          {type: boolean, description: 'Somebody asked to cancel the job: `fail` it with `confirm_cancel`, or finish it'}
+                          {type: boolean,
+                            description: 'A user asked to cancel the job. Either `fail` the job with `confirm_cancel`, or finish
+                            it'}
               example: {jobs: [{id: 7f2c4acf5e77819aa5e025f250779b6a, token: '48211', cancel_requested: false}]}
         default: {$ref: '#/components/responses/Problem'}
   /v1/sessions/{id}/quiet:
@@ -1176,15 +1206,15 @@ paths:
     post:
       operationId: quietSession
       tags: [sessions]
-      summary: Tell a worker to claim no more jobs
+      summary: Ask a worker to stop claiming jobs
       description: |
-        The worker finishes the jobs that it has. Workers of `kathikon work` and of the C library hear of it within 20 s; others find
-        it as `wish` in the list of sessions. Needs feature level 2 of the cluster.
+        The worker finishes its running jobs. `kathikon work` and workers built on the C library receive the request within 20
+        seconds. Other workers can read it from `wish` in the session list. Requires cluster feature level 2.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody: {$ref: '#/components/requestBodies/Nothing'}
       responses:
         '200':
-          description: What an operator has asked of the worker. This cannot be taken back
+          description: The worker's control request, which cannot be withdrawn
           content:
             application/json:
               schema:
@@ -1199,15 +1229,15 @@ paths:
     post:
       operationId: stopSession
       tags: [sessions]
-      summary: Tell a worker to end
+      summary: Ask a worker to shut down gracefully
       description: |
-        The worker ends as after SIGTERM: it finishes jobs within its grace time, and gives the others back. It hears of this as with
-        `quiet`.
+        The worker shuts down as it does on SIGTERM. It finishes the jobs that it can within its grace period and releases the rest.
+        The request is delivered in the same way as `quiet`.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody: {$ref: '#/components/requestBodies/Nothing'}
       responses:
         '200':
-          description: What an operator has asked of the worker. This cannot be taken back
+          description: The worker's control request, which cannot be withdrawn
           content:
             application/json:
               schema:
@@ -1231,7 +1261,9 @@ paths:
         - {$ref: '#/components/parameters/Timeout'}
       responses:
         '200':
-          description: 'A page, by name, without the arguments of the jobs. With `Accept: application/x-ndjson`: all, one a line'
+          description: |
+            A page of schedules, sorted by name, without job arguments. With `Accept: application/x-ndjson`, all schedules, one per
+            line
           content:
             application/json:
               schema:
@@ -1253,7 +1285,7 @@ paths:
       operationId: importSchedules
       tags: [schedules]
       summary: Import schedules from another cluster
-      description: Existing ones with the same name are changed.
+      description: An existing entry with the same name is updated.
       parameters:
         - {name: import, in: query, required: true, example: 'true', schema: {const: true}}
         - {$ref: '#/components/parameters/Timeout'}
@@ -1261,7 +1293,8 @@ paths:
         required: true
         content:
           application/x-ndjson:
-            schema: {type: object, required: [name, cron, job], description: A schedule as `GET` shows it; other keys are ignored}
+            schema: {type: object, required: [name, cron, job],
+              description: A schedule in the format that `GET` returns. Unknown keys are ignored}
             example: |
               {"name": "nightly", "cron": "30 2 * * *", "job": {"worker": "report"}}
       responses:
@@ -1272,7 +1305,7 @@ paths:
               schema: {$ref: '#/components/schemas/MadeLines'}
               example: {new: 1, exists: 0, refused: 0, ended: 0, errors: []}
         '207':
-          description: Some lines were refused; the others were stored
+          description: Some lines were rejected, and the others were stored
           content:
             application/json: {schema: {$ref: '#/components/schemas/MadeLines'}}
         default: {$ref: '#/components/responses/Problem'}
@@ -1281,7 +1314,7 @@ paths:
     get:
       operationId: showSchedule
       tags: [schedules]
-      summary: A schedule with its job and the outcome of its last 16 times
+      summary: Get a schedule with its job and its last 16 occurrences
       parameters:
         - {$ref: '#/components/parameters/Payloads'}
         - {$ref: '#/components/parameters/Stale'}
@@ -1300,8 +1333,8 @@ paths:
     put:
       operationId: setSchedule
       tags: [schedules]
-      summary: Create or change a schedule
-      description: The same request again changes nothing. With `dry` nothing is stored, and the answer has the next ten times.
+      summary: Create or update a schedule
+      description: This request is idempotent. With `dry`, nothing is stored, and the response lists the next ten occurrences.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -1312,20 +1345,21 @@ paths:
               additionalProperties: false
               required: [cron]
               properties:
-                cron: {type: string, description: 'Minute, hour, day, month, weekday'}
-                zone: {type: string, description: 'For example `Europe/Berlin`. Default: UTC'}
+                cron: {type: string, description: 'A cron expression: minute, hour, day of month, month, day of week'}
+                zone: {type: string, description: 'A time zone, such as `Europe/Berlin`. Default: UTC'}
                 missed:
-                  description: 'What happens to times that were missed by more than a minute: no job is made for them, one for the
-                    latest, or one for each of the latest 100'
+                  description: |
+                    How to handle occurrences that were missed by more than a minute. `skip` creates no job, `once` creates a job
+                    for the latest occurrence, and `all` creates a job for each of the latest 100
                   enum: [skip, once, all]
                   default: once
-                skip_overlap: {type: boolean, default: false, description: Make no job while the last one has not ended}
+                skip_overlap: {type: boolean, default: false, description: Skip an occurrence if the previous job has not finished}
                 job: {$ref: '#/components/schemas/LaterJob', description: Required unless `dry` is true}
                 dry: {type: boolean, default: false}
             example: {cron: 30 2 * * *, zone: Europe/Berlin, job: {worker: report, queue: reports, args: {of: today}}}
       responses:
         '200':
-          description: The schedule was changed, or was the same; or its next times
+          description: The schedule was updated or already matched. For a dry run, the next occurrences
           content:
             application/json:
               schema:
@@ -1345,7 +1379,7 @@ paths:
       operationId: deleteSchedule
       tags: [schedules]
       summary: Delete a schedule
-      description: The jobs that it made stay.
+      description: Jobs that the schedule has already created are kept.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       responses:
         '200': {$ref: '#/components/responses/Deleted'}
@@ -1356,7 +1390,7 @@ paths:
       operationId: pauseSchedule
       tags: [schedules]
       summary: Pause a schedule
-      description: A paused schedule makes no jobs, and does not make up for them later.
+      description: A paused schedule creates no jobs, and does not catch up when it is resumed.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody: {$ref: '#/components/requestBodies/Nothing'}
       responses:
@@ -1372,7 +1406,7 @@ paths:
       requestBody: {$ref: '#/components/requestBodies/Nothing'}
       responses:
         '200':
-          description: The schedule was changed, or was the same
+          description: The schedule was updated or already matched
           content:
             application/json:
               schema: {$ref: '#/components/schemas/ScheduleSet'}
@@ -1383,8 +1417,10 @@ paths:
     post:
       operationId: runSchedule
       tags: [schedules]
-      summary: Make a job of a schedule now
-      description: This works for a paused schedule, too. Give the job an `id` or an `Idempotency-Key`, so that you may repeat the request.
+      summary: Run a schedule now
+      description: |
+        Creates the schedule's job immediately, even if the schedule is paused. Give the job an `id` or an `Idempotency-Key` to make
+        the request idempotent.
       parameters:
         - {$ref: '#/components/parameters/IdempotencyKey'}
         - {$ref: '#/components/parameters/Timeout'}
@@ -1417,7 +1453,8 @@ paths:
         - {$ref: '#/components/parameters/Timeout'}
       responses:
         '200':
-          description: 'A page, the youngest first, without the arguments of the jobs. With `Accept: application/x-ndjson`: all, one a line'
+          description: |
+            A page of batches, newest first, without job arguments. With `Accept: application/x-ndjson`, all batches, one per line
           content:
             application/json:
               schema:
@@ -1440,8 +1477,9 @@ paths:
       tags: [batches]
       summary: Open a batch
       description: |
-        Jobs join a batch with the key `batch` when they are made. When the batch is closed and all its jobs have ended, its own `job`
-        is made, exactly once. Give the batch an `id` or an `Idempotency-Key`, so that you may repeat the request.
+        To add a job to a batch, set the job's `batch` key when you enqueue it. When the batch is closed and all its members have
+        finished, the cluster creates the callback job (`job`) exactly once. Give the batch an `id` or an `Idempotency-Key` to make
+        the request idempotent.
       parameters:
         - {$ref: '#/components/parameters/IdempotencyKey'}
         - {$ref: '#/components/parameters/Timeout'}
@@ -1453,27 +1491,30 @@ paths:
               additionalProperties: false
               properties:
                 id: {$ref: '#/components/schemas/Id'}
-                note: {type: string, description: 'For people, up to 255 bytes'}
-                need: {type: integer, minimum: 0, default: 0, description: 'How many jobs must be completed for the batch to succeed; 0: all'}
+                note: {type: string, description: A human-readable note of up to 255 bytes}
+                need: {type: integer, minimum: 0, default: 0,
+                  description: The number of members that must complete for the batch to succeed. 0 means all members}
                 when:
                   enum: [ended, succeeded, failed]
                   default: ended
-                  description: 'How the batch must end for its `job` to be made. By default the job is made also when members failed'
+                  description: |
+                    The batch outcome that triggers the callback job. By default, the callback job is created even if members failed
                 if_failed:
                   enum: [end, wait]
                   default: end
                   description: |
-                    What happens when all members have ended and too few are completed: the batch fails (`end`), or stays closed until the others
-                    are retried with success, and fails when they are removed (`wait`; needs feature level 3)
+                    What happens when all members have finished but too few have completed. With `end`, the batch fails. With
+                    `wait`, the batch stays closed until the failed members are retried successfully, and fails if they are removed.
+                    `wait` requires feature level 3
                 job: {$ref: '#/components/schemas/LaterJob'}
-                outer: {$ref: '#/components/schemas/Id', description: 'The batch that this one is a member of, up to 8 deep'}
-                member: {$ref: '#/components/schemas/Id', description: 'If the outer batch is closed: the job of that batch whose worker
-                  opens this one'}
+                outer: {$ref: '#/components/schemas/Id', description: The parent batch. Batches can be nested up to 8 levels deep}
+                member: {$ref: '#/components/schemas/Id',
+                  description: 'If the parent batch is closed, the id of its running member that is opening this batch'}
                 member_token: {$ref: '#/components/schemas/Token'}
             example: {id: 1d9f0c3e5a7b4b6c8d2e4f6a8b0c2d4e, note: import of June}
       responses:
         '201':
-          description: The batch is open. If you repeat the request, it may have changed since
+          description: The batch was opened. A retry returns the batch's current state
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Batch'}
@@ -1486,8 +1527,8 @@ paths:
     get:
       operationId: showBatch
       tags: [batches]
-      summary: A batch with its counts
-      description: With `wait_ms` the answer comes when the batch has ended, or when that time is over.
+      summary: Get a batch with its job counts
+      description: With `wait_ms`, the node responds when the batch has finished or the wait has elapsed.
       parameters:
         - {$ref: '#/components/parameters/Wait'}
         - {$ref: '#/components/parameters/Stale'}
@@ -1506,7 +1547,7 @@ paths:
       operationId: deleteBatch
       tags: [batches]
       summary: Delete a finished batch
-      description: Its jobs stay.
+      description: The batch's jobs are kept.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       responses:
         '200': {$ref: '#/components/responses/Deleted'}
@@ -1517,12 +1558,12 @@ paths:
       operationId: closeBatch
       tags: [batches]
       summary: Close a batch
-      description: It then takes new jobs only from workers of its own jobs.
+      description: After a batch is closed, only its running members can add jobs to it.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody: {$ref: '#/components/requestBodies/Nothing'}
       responses:
         '200':
-          description: The batch as it is now
+          description: The current state of the batch
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Batch'}
@@ -1537,13 +1578,13 @@ paths:
       tags: [batches]
       summary: Cancel a batch
       description: |
-        The batch takes no more jobs and fails, and its own `job` is not made. Jobs of the batch that have not ended are cancelled;
-        workers of those that run are asked to stop. Batches within it go on.
+        The batch stops accepting jobs and fails, and its callback job is not created. Unfinished members are cancelled, and the
+        workers of running members are asked to stop. Nested batches continue.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody: {$ref: '#/components/requestBodies/Nothing'}
       responses:
         '200':
-          description: The batch as it is now
+          description: The current state of the batch
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Batch'}
@@ -1557,21 +1598,23 @@ paths:
     get:
       operationId: listEvents
       tags: [cluster]
-      summary: What happened to jobs
+      summary: List or stream job events
       description: |
-        Continue with the `cursor` of the last page: then you get each event at least once, also after a fail-over. The cluster keeps
-        the last 262,144 events. If the next ones are gone, the answer has `behind`, and begins with the oldest event that is left.
+        Pass the previous page's `cursor` to receive every event at least once, even across a failover. The cluster retains the last
+        262,144 events. If events after your cursor have been dropped, the response sets `behind` and starts with the oldest
+        retained event.
 
-        With `Accept: text/event-stream` events come as they happen (Server-Sent Events). The name of each is its `event` with `_` for
-        blanks. Its id is the cursor after it, so a browser continues by itself after a break. The stream also begins while
-        no node leads. Its last event is `refused`, with a problem as its data, if for example the token was revoked.
+        With `Accept: text/event-stream`, events are streamed as Server-Sent Events. Each event is named after its `event` value,
+        with underscores instead of spaces. Each event's id is a cursor, so a browser resumes automatically after a disconnect. The
+        stream starts even if there is no leader. After a permanent error, such as a revoked access token, the stream ends with a
+        `refused` event whose data describes the problem.
       parameters:
         - name: cursor
           in: query
-          description: 'The cursor of the page before. `now`: only new events. Default: all events that are kept'
+          description: 'The cursor of the previous page, or `now` for new events only. Default: all retained events'
           schema: {type: string}
         - {name: queue, in: query, schema: {type: string}}
-        - {name: state, in: query, description: Only events that bring a job into this state, schema: {$ref: '#/components/schemas/State'}}
+        - {name: state, in: query, description: Only events that move a job into this state, schema: {$ref: '#/components/schemas/State'}}
         - {name: job, in: query, example: 7f2c4acf5e77819aa5e025f250779b6a, schema: {$ref: '#/components/schemas/Id'}}
         - {name: limit, in: query, example: '1', schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
         - {$ref: '#/components/parameters/Wait'}
@@ -1579,7 +1622,7 @@ paths:
         - {$ref: '#/components/parameters/Timeout'}
       responses:
         '200':
-          description: A page, the oldest first
+          description: A page of events, oldest first
           content:
             application/json:
               schema:
@@ -1589,7 +1632,7 @@ paths:
                 properties:
                   events: {type: array, items: {$ref: '#/components/schemas/Event'}}
                   cursor: {type: string}
-                  behind: {type: boolean, description: Some events that you have not seen are no longer kept}
+                  behind: {type: boolean, description: Some events after your cursor are no longer retained}
               example:
                 events:
                   - {seq: '1', at_ms: 1797740008014, job: 7f2c4acf5e77819aa5e025f250779b6a, queue: mail, event: enqueued, to: available}
@@ -1600,9 +1643,10 @@ paths:
     get:
       operationId: listUsers
       tags: [users]
-      summary: All users with their rights and tokens
-      description: Without the right `cluster` you see only yourself. The user `anonymous` always exists, and stands for requests without
-        a token.
+      summary: List users with their permissions and access tokens
+      description: |
+        Without the `cluster` permission, you see only your own user. The user `anonymous` always exists, and represents requests
+        without an access token.
       parameters:
         - {$ref: '#/components/parameters/Limit'}
         - {$ref: '#/components/parameters/Cursor'}
@@ -1610,7 +1654,7 @@ paths:
         - {$ref: '#/components/parameters/Timeout'}
       responses:
         '200':
-          description: 'A page, by name. With `Accept: application/x-ndjson`: all, one a line'
+          description: 'A page of results, sorted by name. With `Accept: application/x-ndjson`, all results, one per line'
           content:
             application/json:
               schema:
@@ -1633,7 +1677,7 @@ paths:
     get:
       operationId: showUser
       tags: [users]
-      summary: A user with rights and tokens
+      summary: Get a user with their permissions and access tokens
       parameters:
         - {$ref: '#/components/parameters/Stale'}
         - {$ref: '#/components/parameters/Timeout'}
@@ -1648,10 +1692,10 @@ paths:
     put:
       operationId: setUser
       tags: [users]
-      summary: Create a user, or replace the rights of one
+      summary: Create a user or replace their permissions
       description: |
-        The rights replace all earlier rights of the user. If they differ, open connections of the user end, with the requests that
-        wait on them.
+        `rights` replaces all of the user's permissions. If the permissions change, the cluster closes the user's connections, which
+        ends any requests waiting on them.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -1665,7 +1709,7 @@ paths:
             example: {rights: ['enqueue,claim:mail.*', 'inspect:*']}
       responses:
         '200':
-          description: The user was changed, or was the same
+          description: The user was updated or already matched
           content:
             application/json:
               schema: {$ref: '#/components/schemas/UserSet'}
@@ -1678,8 +1722,8 @@ paths:
     delete:
       operationId: deleteUser
       tags: [users]
-      summary: Delete a user with all tokens
-      description: Jobs and schedules that the user made stay.
+      summary: Delete a user and their access tokens
+      description: Jobs and schedules that the user created are kept.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       responses:
         '200': {$ref: '#/components/responses/Deleted'}
@@ -1689,17 +1733,17 @@ paths:
     post:
       operationId: addToken
       tags: [users]
-      summary: Add a token to a user
+      summary: Add an access token to a user
       description: |
-        Make the token where you use it, and send only its hash, with which nobody can log in. `kathikon user token` does this; in a
-        shell:
+        Generate the access token where you will use it, and send only its hash. The hash cannot be used to authenticate.
+        `kathikon user token` does this for you. To do the same in a shell:
 
             token=kth_$(openssl rand -hex 32)
             half=$(printf %s6b617468696b6f6e "$token" | sha256sum)
             hash=$(printf %s "${half%% *}" | sha256sum)
             curl --json "{\"hash\":\"${hash%% *}\"}" localhost:7680/v1/users/ci/tokens
 
-        A user may have four tokens; a fifth replaces one that has expired. The same request again changes nothing.
+        A user can have four access tokens. A fifth token is accepted only if it can replace an expired one. This request is idempotent.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -1711,17 +1755,17 @@ paths:
               required: [hash]
               properties:
                 hash: {type: string, pattern: '^[0-9a-f]{64}$'}
-                expires_at_ms: {$ref: '#/components/schemas/Time', description: When the token expires. Without this and `expires_in_ms`
-                  it never does}
-                expires_in_ms: {type: integer, minimum: 1, description: 'The same, from now on'}
+                expires_at_ms: {$ref: '#/components/schemas/Time',
+                  description: 'When the access token expires. Without this key or `expires_in_ms`, the token never expires'}
+                expires_in_ms: {type: integer, minimum: 1, description: 'The access token''s lifetime, counted from now'}
             example: {hash: 3cf2af6792d3f193a23b04f66d59a329f5e1b3aef37f6e2dd9994d94297e7859}
       responses:
         '200':
-          description: The user had this token already
+          description: The user already had this access token
           content:
             application/json: {schema: {$ref: '#/components/schemas/TokenAdded'}}
         '201':
-          description: The token is valid from now on
+          description: The access token was added and is now valid
           content:
             application/json:
               schema: {$ref: '#/components/schemas/TokenAdded'}
@@ -1734,8 +1778,8 @@ paths:
     delete:
       operationId: deleteToken
       tags: [users]
-      summary: Revoke a token
-      description: Connections that use it end at once.
+      summary: Revoke an access token
+      description: Connections that use the access token are closed immediately.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       responses:
         '200': {$ref: '#/components/responses/Deleted'}
@@ -1744,7 +1788,7 @@ paths:
     get:
       operationId: whoami
       tags: [users]
-      summary: The user of your token, with rights
+      summary: Get the current user and their permissions
       parameters:
         - {$ref: '#/components/parameters/Stale'}
         - {$ref: '#/components/parameters/Timeout'}
@@ -1760,11 +1804,13 @@ paths:
     post:
       operationId: login
       tags: [users]
-      summary: Sign a browser in
+      summary: Start a browser session
       description: |
-        The answer sets a cookie, and has a `session`. A page shows both: the browser sends the cookie, and the page the header
-        `Kathikon-Session`. One without the other is worth nothing. The cookie ends half an hour after the last request with the
-        header `Kathikon-Act`, which says that a person did something. Programs do not need this: they send the token with each request.
+        The response sets a cookie and contains a `session` value. Later requests need both. The browser sends the cookie, and the
+        page sends `session` in the `Kathikon-Session` header.
+
+        The cookie expires 30 minutes after the last request with a `Kathikon-Act` header, which marks a user action. Other clients
+        do not need a session, because they send the access token with each request.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -1791,8 +1837,8 @@ paths:
     delete:
       operationId: logout
       tags: [users]
-      summary: Sign a browser out
-      description: This removes the cookie. The token stays valid.
+      summary: End a browser session
+      description: Deletes the session cookie. The access token stays valid.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       responses:
         '200': {$ref: '#/components/responses/Deleted'}
@@ -1802,24 +1848,29 @@ paths:
     get:
       operationId: showHistory
       tags: [cluster]
-      summary: Statistics of the last hour, or of up to two days
+      summary: Get statistics for the last hour or up to two days
       description: |
-        Each node has its own statistics; after a restart they cover what the node reads again from its log. Without `queue` and
-        `worker` they are for all jobs, and the answer also has the 20 queues whose first job has waited longest, and the busiest
-        queues and workers of the last `recent_ms`. For a queue or worker that is not among the busiest the arrays are empty.
-        A user who may not inspect all queues gets the sums of the busiest queues that the user may inspect, and no workers.
+        Each node records statistics separately. After a restart, a node's statistics cover only the entries that it replays from
+        its log.
+
+        Without `queue` or `worker`, the statistics cover all jobs. The response then also lists the 20 queues whose next job has
+        waited longest, and the busiest queues and tasks of the last `recent_ms`. The arrays are empty for a queue or task that is
+        not among the busiest.
+
+        A user who may inspect only some queues gets totals for the busiest of those queues, and no statistics by task.
       parameters:
         - {name: queue, in: query, description: Only this queue, schema: {$ref: '#/components/schemas/QueueName'}}
-        - {name: worker, in: query, description: Only this worker name, schema: {type: string, maxLength: 255}}
+        - {name: worker, in: query, description: Only this task, schema: {type: string, maxLength: 255}}
         - name: span_ms
           in: query
-          description: 'How far back: up to an hour in steps of 10 s, beyond that in steps of 5 min'
+          description: The time span to return. Steps are 10 seconds for spans up to an hour, and 5 minutes for longer spans
           schema: {type: integer, minimum: 1, maximum: 172800000, default: 3600000}
-        - {name: stale, in: query, description: 'Has no effect: the answer is always what this node knows', schema: {type: boolean}}
+        - {name: stale, in: query,
+          description: 'Has no effect, because the response always comes from this node''s local state', schema: {type: boolean}}
         - {$ref: '#/components/parameters/Timeout'}
       responses:
         '200':
-          description: An array for each statistic, with an item for each step, the oldest first
+          description: One array per statistic, with one item per step, oldest first
           content:
             application/json:
               schema: {$ref: '#/components/schemas/History'}
@@ -1837,7 +1888,7 @@ paths:
     get:
       operationId: showCluster
       tags: [cluster]
-      summary: Counts and nodes of the whole cluster
+      summary: Get the job counts and nodes of the cluster
       parameters:
         - {$ref: '#/components/parameters/Stale'}
         - {$ref: '#/components/parameters/Timeout'}
@@ -1862,20 +1913,20 @@ paths:
     get:
       operationId: backup
       tags: [cluster]
-      summary: A backup of the whole state
+      summary: Download a backup of the whole state
       description: |
-        The file has everything that was acknowledged before the request. `kathikond --restore` reads it. If an error happens half-way,
-        the node closes the connection before `Content-Length` bytes are sent, so a transfer without an error is complete.
-        `timeout_ms` limits the time without progress, not the whole transfer.
+        The backup contains every write that was acknowledged before the request. Restore it with `kathikond --restore`. If an error
+        occurs during the transfer, the node closes the connection before sending `Content-Length` bytes. A transfer that ends
+        without an error is therefore complete. `timeout_ms` limits the time without progress, not the whole transfer.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       responses:
-        '200': {description: The file, content: {application/octet-stream: {example: KTHSNAP1}}}
+        '200': {description: The backup file, content: {application/octet-stream: {example: KTHSNAP1}}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/cluster/transfer:
     post:
       operationId: transfer
       tags: [cluster]
-      summary: Hand leadership to another node
+      summary: Transfer leadership to another node
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         content:
@@ -1883,7 +1934,7 @@ paths:
             schema:
               type: object
               additionalProperties: false
-              properties: {node: {type: integer, description: 'Default: any other node'}}
+              properties: {node: {type: integer, description: 'The id of the new leader. Default: any other node'}}
             example: {node: 1}
       responses:
         '200': {$ref: '#/components/responses/Same'}
@@ -1892,7 +1943,7 @@ paths:
     post:
       operationId: snapshot
       tags: [cluster]
-      summary: Make the leader take a snapshot now
+      summary: Take a snapshot on the leader now
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody: {$ref: '#/components/requestBodies/Nothing'}
       responses:
@@ -1902,13 +1953,13 @@ paths:
     post:
       operationId: upgrade
       tags: [cluster]
-      summary: Switch on the features of a new release
-      description: Do this when all nodes run the new release. It cannot be undone.
+      summary: Enable the features of a new release
+      description: Raises the cluster's feature level. Send this request after all nodes run the new release. It cannot be undone.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody: {$ref: '#/components/requestBodies/Nothing'}
       responses:
         '200':
-          description: The feature level, before and now
+          description: The previous and the current feature level
           content:
             application/json:
               schema:
@@ -1924,7 +1975,9 @@ paths:
       operationId: addNode
       tags: [cluster]
       summary: Add a node
-      description: The node gets all data first, and then a vote. With `wait_ms` the answer comes when it votes, or when that time is over.
+      description: |
+        The node first replicates all data and then becomes a voter. With `wait_ms`, the response is sent when the node has become a
+        voter or the wait has elapsed.
       parameters:
         - {$ref: '#/components/parameters/Wait'}
         - {$ref: '#/components/parameters/Timeout'}
@@ -1936,7 +1989,7 @@ paths:
               type: object
               additionalProperties: false
               required: [address]
-              properties: {address: {type: string, description: 'The `listen_peer` of the node, as the other nodes reach it'}}
+              properties: {address: {type: string, description: 'The node''s `listen_peer` address, as reachable from the other nodes'}}
             example: {address: '127.0.0.1:7702'}
       responses:
         '200': {$ref: '#/components/responses/Changed'}
@@ -1944,7 +1997,7 @@ paths:
     patch:
       operationId: changeNode
       tags: [cluster]
-      summary: Give a node a vote, or make it a standby
+      summary: Make a node a voter or a standby
       parameters:
         - {$ref: '#/components/parameters/Wait'}
         - {$ref: '#/components/parameters/Timeout'}
@@ -1974,7 +2027,7 @@ paths:
     post:
       operationId: replaceNode
       tags: [cluster]
-      summary: Take in a node again that has lost its data
+      summary: Rejoin a node that has lost its data
       parameters:
         - {$ref: '#/components/parameters/Wait'}
         - {$ref: '#/components/parameters/Timeout'}
@@ -1994,7 +2047,7 @@ paths:
     get:
       operationId: listRoutes
       tags: [node]
-      summary: All routes of the node
+      summary: List all routes
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       responses:
         '200':
@@ -2015,26 +2068,27 @@ paths:
                       properties:
                         method: {type: string}
                         path: {type: string}
-                        arguments: {type: string, description: 'With blanks between them; without `timeout_ms`, which each route has'}
+                        arguments: {type: string,
+                          description: 'The query parameters, separated by spaces. Every route also accepts `timeout_ms`'}
               example: {routes: [{method: POST, path: /v1/jobs/claim, arguments: payloads}]}
         default: {$ref: '#/components/responses/Problem'}
   /:
     get:
       operationId: showDashboard
       tags: [node]
-      summary: The dashboard, for a browser
+      summary: Open the dashboard in a browser
       responses:
-        '200': {description: The page, content: {text/html: {schema: {type: string}, example: <!doctype html>}}}
+        '200': {description: The dashboard's HTML page, content: {text/html: {schema: {type: string}, example: <!doctype html>}}}
         default: {$ref: '#/components/responses/Problem'}
   /ui/{file}:
     parameters: [{name: file, in: path, required: true, example: icon.svg, schema: {type: string}}]
     get:
       operationId: showDashboardFile
       tags: [node]
-      summary: A file of the dashboard
+      summary: Get a static file of the dashboard
       responses:
         '200':
-          description: The file
+          description: The backup file
           content:
             image/svg+xml: {schema: {type: string}, example: <svg}
             text/css: {schema: {type: string}}
@@ -2045,7 +2099,7 @@ paths:
     get:
       operationId: showDocument
       tags: [node]
-      summary: This document
+      summary: Get this document
       responses:
         '200': {description: OpenAPI 3.1, content: {application/yaml: {schema: {type: string}, example: "openapi: 3.1.0\n"}}}
         default: {$ref: '#/components/responses/Problem'}
@@ -2053,32 +2107,32 @@ paths:
     get:
       operationId: health
       tags: [node]
-      summary: Does the process work?
-      description: If not, restart it.
+      summary: Check liveness
+      description: Restart the process if this check fails.
       responses:
-        '200': {description: 'Yes', content: {text/plain: {schema: {type: string}, example: "ok\n"}}}
-        '503': {description: 'No, and why', content: {text/plain: {schema: {type: string}}}}
+        '200': {description: The check passed, content: {text/plain: {schema: {type: string}, example: "ok\n"}}}
+        '503': {description: 'The check failed, and the body gives the reason', content: {text/plain: {schema: {type: string}}}}
         default: {$ref: '#/components/responses/Problem'}
   /readyz:
     get:
       operationId: ready
       tags: [node]
-      summary: Can the node serve requests?
-      description: If not, use another node for now.
+      summary: Check readiness
+      description: Send requests to another node while this check fails.
       responses:
-        '200': {description: 'Yes', content: {text/plain: {schema: {type: string}, example: "ready\n"}}}
-        '503': {description: 'No, and why', content: {text/plain: {schema: {type: string}}}}
+        '200': {description: The check passed, content: {text/plain: {schema: {type: string}, example: "ready\n"}}}
+        '503': {description: 'The check failed, and the body gives the reason', content: {text/plain: {schema: {type: string}}}}
         default: {$ref: '#/components/responses/Problem'}
   /metrics:
     get:
       operationId: metrics
       tags: [node]
-      summary: Metrics for Prometheus
+      summary: Get Prometheus metrics
       responses:
         '200':
-          description: The text format of Prometheus
+          description: Metrics in the Prometheus text format
           content: {text/plain: {schema: {type: string}, example: "kathikon_is_leader 1\n"}}
-        '503': {description: The node does not answer, content: {text/plain: {schema: {type: string}}}}
+        '503': {description: The node is not responding, content: {text/plain: {schema: {type: string}}}}
         default: {$ref: '#/components/responses/Problem'}
 
 components:
@@ -2097,40 +2151,42 @@ components:
       name: Idempotency-Key
       in: header
       description: |
-        Any text of up to 255 bytes that belongs to this request only, for example the number of an order. The id of the new object is
-        made from it (the first 16 bytes of its SHA-256, as a UUIDv8), so a repeated request finds the object. An `id` in the body
-        wins.
+        A string of up to 255 bytes that is unique to this request, such as an order number. The new object's id is derived from the
+        key, so a retry refers to the same object. The id is the first 16 bytes of the key's SHA-256, formatted as a UUIDv8. An `id`
+        in the body takes precedence.
       example: welcome-4711
       schema: {type: string}
     Timeout:
       name: timeout_ms
       in: query
-      description: How long the node tries, in addition to `wait_ms`, before it answers 503 or 504
+      description: How long the node keeps trying, in addition to `wait_ms`, before it responds with 503 or 504
       schema: {type: integer, minimum: 0, maximum: 600000, default: 30000}
     Run:
       name: run_ms
       in: query
-      description: With `where` or `next`, how long the node works before it answers. It ends the jobs that it has begun with
+      description: |
+        With `where` or `next`, how long the node works before it responds. The node always finishes the jobs that it has started to
+        process
       schema: {type: integer, minimum: 0, maximum: 2000, default: 2000}
     Wait:
       name: wait_ms
       in: query
-      description: How long the node may hold the answer until there is something to report. 30000 suits most proxies
+      description: How long the node may wait for a result before it responds (long polling). 30000 works with most proxies
       schema: {type: integer, minimum: 0, maximum: 600000, default: 0}
     Text:
       name: text
       in: query
-      description: Only jobs with this text in their arguments (as they were sent), in `meta` or in the last error
+      description: Only jobs that contain this text in their arguments (as sent), in `meta` or in the last error
       schema: {type: string, maxLength: 255}
     Error:
       name: error
       in: query
-      description: Only jobs whose last error is of this kind, as `GET /v1/jobs/errors` names it
+      description: Only jobs whose last error matches this `error` value from `GET /v1/jobs/errors`
       schema: {type: string, maxLength: 200}
     Since:
       name: since_ms
       in: query
-      description: Only jobs whose last event was at this time or later
+      description: Only jobs whose last event was at or after this time
       schema: {$ref: '#/components/schemas/Time'}
     Until:
       name: until_ms
@@ -2141,38 +2197,40 @@ components:
       name: whole
       in: query
       description: |
-        `true`: rows are complete, with payloads and settings, as in the answer for a single one. A page then has at most 32 rows
+        If `true`, each row is a full record, including payloads and settings. A page then has at most 32 rows
       schema: {type: boolean, default: false}
     Import:
       name: import
       in: query
       description: |
-        `true`: the lines come from another cluster, which listed them with `whole=true`. Jobs keep their ids, their remaining attempts
-        and their remaining time. An attempt that was running counts as made; if it was the last, the job is stored as a cancelled one,
-        for which it takes the right `manage`, and `retry` runs it again. Finished jobs are left out
+        If `true`, the lines were exported from another cluster with `whole=true`. Jobs keep their ids, remaining attempts and
+        remaining time. Finished jobs are skipped. An attempt that was running counts as used. If it was the job's last attempt, the
+        job is imported as cancelled, which requires the `manage` permission. Use `retry` to run such a job again
       schema: {type: boolean, default: false}
-    Limit: {name: limit, in: query, description: How many rows a page has, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
-    Cursor: {name: cursor, in: query, description: The cursor of the page before, schema: {type: string}}
+    Limit: {name: limit, in: query,
+      description: The maximum number of rows per page, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+    Cursor: {name: cursor, in: query, description: The cursor of the previous page, schema: {type: string}}
     Stale:
       name: stale
       in: query
       description: |
-        `true`: the node answers at once from its own state, even without a leader, and that state may be old. By default the answer
-        includes everything that was done before the request.
+        If `true`, the node responds immediately from its local state, even without a leader. That state may be out of date. By
+        default, the response reflects every write that finished before the request.
       schema: {type: boolean, default: false}
     Payloads:
       name: payloads
       in: query
       description: |
-        `text`: payloads that are JSON come as strings (`args_text` and so on), so that no language changes their numbers
+        With `text`, JSON payloads are returned as strings (`args_text` and so on), so that your JSON parser cannot round their
+        numbers
       schema: {enum: [text]}
 
   requestBodies:
     Nothing:
-      description: The body may be left out
+      description: The body is optional
       content: {application/json: {schema: {type: object}}}
     Pause:
-      description: The body may be left out
+      description: The body is optional
       content:
         application/json:
           schema: {type: object, properties: {reason: {$ref: '#/components/schemas/PauseReason'}}}
@@ -2191,7 +2249,7 @@ components:
               - type: object
                 additionalProperties: false
                 required: [where]
-                properties: {where: {type: object, additionalProperties: false, description: '`{}`: all queues'},
+                properties: {where: {type: object, additionalProperties: false, description: '`{}` selects all queues'},
                   reason: {$ref: '#/components/schemas/PauseReason'}}
           example: {queues: [mail, reports], reason: the mail server moves}
     QueueNames:
@@ -2207,24 +2265,24 @@ components:
               - type: object
                 additionalProperties: false
                 required: [where]
-                properties: {where: {type: object, additionalProperties: false, description: '`{}`: all queues'}}
+                properties: {where: {type: object, additionalProperties: false, description: '`{}` selects all queues'}}
           example: {queues: [mail, reports]}
 
   responses:
     Problem:
-      description: The request was refused, or its outcome is not known. See the table at the beginning
+      description: The request was rejected, or its outcome is unknown. See the table of errors in the introduction
       headers:
-        Retry-After: {description: 'Seconds, with 503, 504 and 507', schema: {type: integer}}
-        Allow: {description: 'With 405: the methods that the path supports', schema: {type: string}}
-        WWW-Authenticate: {description: 'With 401: `Bearer`', schema: {type: string}}
+        Retry-After: {description: 'Seconds to wait before retrying. Sent with 503, 504 and 507', schema: {type: integer}}
+        Allow: {description: The methods that the path supports. Sent with 405, schema: {type: string}}
+        WWW-Authenticate: {description: Always `Bearer`. Sent with 401, schema: {type: string}}
       content:
         application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}
     SomeRefused:
-      description: The same, but some jobs were refused
+      description: The result for each job, where at least one job was rejected
       content:
         application/json: {schema: {$ref: '#/components/schemas/MovedMany'}}
     Completed:
-      description: The job has ended
+      description: The job has finished
       content:
         application/json:
           schema: {$ref: '#/components/schemas/Moved'}
@@ -2236,13 +2294,13 @@ components:
           schema: {$ref: '#/components/schemas/Moved'}
           example: {id: 7f2c4acf5e77819aa5e025f250779b6a, state: available, available_at_ms: 1797740008014}
     Executing:
-      description: The job, which is still yours
+      description: The job, whose lease you still hold
       content:
         application/json:
           schema: {$ref: '#/components/schemas/Moved'}
           example: {id: 7f2c4acf5e77819aa5e025f250779b6a, state: executing, available_at_ms: 1797740008014}
     Queue:
-      description: The queue as it is now
+      description: The current state of the queue
       content:
         application/json:
           schema: {$ref: '#/components/schemas/Queue'}
@@ -2252,7 +2310,7 @@ components:
              lease_ms: 0, max_attempts: 0, backoff: quadratic, backoff_base_ms: 0, backoff_cap_ms: 0, jitter_percent: 0,
              completed_ms: 0, completed_count: 0, cancelled_ms: 0, cancelled_count: 0, discarded_ms: 0, discarded_count: 0}
     Deleted:
-      description: It was deleted
+      description: The resource was deleted
       content:
         application/json:
           schema:
@@ -2262,25 +2320,25 @@ components:
             properties: {deleted: {type: boolean}}
           example: {deleted: true}
     ScheduleSet:
-      description: The schedule was changed, or was the same
+      description: The schedule was updated or already matched
       content:
         application/json:
           schema: {$ref: '#/components/schemas/ScheduleSet'}
           example: {name: nightly, outcome: changed, revision: 2}
     Changed:
-      description: The change was made
+      description: The change was applied
       content:
         application/json:
           schema: {$ref: '#/components/schemas/Changed'}
           example: {changed: true}
     Same:
-      description: The change was made, or had been made before
+      description: The change was applied, either now or by an earlier request
       content:
         application/json:
           schema: {$ref: '#/components/schemas/Changed'}
           example: {changed: false}
     QueuesDone:
-      description: How many queues were changed
+      description: The number of queues that were changed
       content:
         application/json:
           schema:
@@ -2292,71 +2350,77 @@ components:
 
   schemas:
     Id: {type: string, pattern: '^([0-9a-f]{32}|[0-9a-fA-F-]{36})$', description: 32 hex digits. Requests may also use a UUID with dashes}
-    Token: {type: string, pattern: '^[0-9]+$', description: The token of a lease. Each claim of any job gets a higher one}
+    Token: {type: string, pattern: '^[0-9]+$', description: 'A lease token. Tokens increase with every claim, across all jobs'}
     Cursor:
-      {type: [string, 'null'], description: The cursor for the next page; `null` on the last page. A page may be short or even empty and
-        still have a cursor}
-    Time: {type: integer, minimum: 0, maximum: 253402300799999, description: ms since 1970}
+      {type: [string, 'null'],
+        description: 'The cursor for the next page, or `null` on the last page. A page can be short or empty and still have a
+        cursor'}
+    Time: {type: integer, minimum: 0, maximum: 253402300799999, description: Milliseconds since the Unix epoch}
     QueueName: {type: string, pattern: '^[A-Za-z0-9._:/-]{1,128}$'}
     State: {enum: [scheduled, available, executing, retryable, completed, cancelled, discarded]}
     StateOrGone:
       enum: [scheduled, available, executing, retryable, completed, cancelled, discarded, gone]
-      description: '`gone`: the job has ended and was removed'
+      description: '`gone` means that the job has finished and was removed'
 
     Trace:
       description: |
-        A W3C `traceparent`, by which the work belongs to the trace of the program that asked for it; a `tracestate` may follow it after
-        a space. The cluster stores any text of up to 640 bytes and does not read it. A repeated request may bring another trace: the
-        first one stays. A cluster whose feature level is below 3 takes a trace and does not store it
+        A W3C `traceparent` that links the job to the producer's trace, optionally followed by a space and a `tracestate`. The
+        cluster stores any text of up to 640 bytes without parsing it. If a retried request has a different trace, the first trace
+        is kept. Below feature level 3, the cluster accepts the trace but does not store it
       type: string
 
     Options:
-      description: Options that only some jobs have
+      description: Optional job settings
       type: object
       properties:
         tags: {type: array, maxItems: 16, items: {type: string, description: 1 to 64 bytes}}
-        meta: {description: 'A payload of up to 4 KiB that is kept with the job, for your own use'}
+        meta: {description: 'A payload of up to 4 KiB for your own use, stored with the job'}
         meta_text: {type: string}
         meta_base64: {type: string, contentEncoding: base64}
         unique_key:
           type: string
           description: |
-            Up to 255 bytes. While a job holds this key, a new job with the same key is refused: 409 `duplicate`, and `holder` names
-            the job that has the key
+            A key of up to 255 bytes. While a job holds this key, a new job with the same key is rejected with 409 `duplicate`. The
+            error's `holder` is the id of the existing job
         unique_until:
-          description: 'How long the job holds its key: until it is claimed (`start`), until it has ended (`done`), or for this number of ms'
+          description: |
+            How long the job holds its unique key: until it is claimed (`start`), until it finishes (`done`), or for this many
+            milliseconds
           default: done
           anyOf: [{enum: [start, done]}, {type: integer, minimum: 1, maximum: 315360000000}]
         batch: {$ref: '#/components/schemas/Id'}
         after:
-          description: Jobs that must be completed before this one is available
+          description: The job's dependencies, which must complete before the job becomes available
           type: array
           maxItems: 64
           items: {$ref: '#/components/schemas/Id'}
         if_failed:
-          description: 'What happens to this job if one of those is discarded or cancelled: it is cancelled, it runs all the same, or it
-            waits for a retry of the other'
+          description: |
+            What this job does if a dependency is discarded or cancelled. The job can be cancelled, run anyway, or wait for the
+            dependency to be retried
           enum: [cancel, run, wait]
           default: cancel
     NewJob:
       $ref: '#/components/schemas/Options'
       required: [worker]
       properties:
-        worker: {type: string, description: The name by which workers know what to do. Up to 255 bytes}
+        worker: {type: string, description: 'The task name, which workers use to select a handler. Up to 255 bytes'}
         queue: {$ref: '#/components/schemas/QueueName', default: default}
-        args: {description: A payload of up to 1 MiB for the worker}
+        args: {description: 'The job''s arguments, a payload of up to 1 MiB'}
         args_text: {type: string}
         args_base64: {type: string, contentEncoding: base64}
         id: {$ref: '#/components/schemas/Id'}
-        priority: {type: integer, minimum: 0, maximum: 65535, default: 0, description: Jobs with a higher priority go first in their queue}
-        max_attempts: {type: integer, minimum: 1, maximum: 65535, description: 'Default: that of the queue, or 20'}
-        lease_ms: {type: integer, minimum: 1000, maximum: 86400000, description: 'Default: that of the queue, or 30000'}
+        priority: {type: integer, minimum: 0, maximum: 65535, default: 0,
+          description: 'Within a queue, jobs with a higher priority are claimed first'}
+        max_attempts: {type: integer, minimum: 1, maximum: 65535, description: 'Default: the queue''s setting, or 20'}
+        lease_ms: {type: integer, minimum: 1000, maximum: 86400000, description: 'Default: the queue''s setting, or 30000'}
         schedule_at_ms: {$ref: '#/components/schemas/Time'}
         schedule_in_ms: {type: integer, minimum: 0, maximum: 315360000000}
         unique_replace:
-          {type: boolean, default: false, description: 'If the job that holds the key is in the same queue and was never claimed, cancel
-            it and take the key'}
-        member: {$ref: '#/components/schemas/Id', description: 'If `batch` is closed: the job of that batch whose worker adds this one'}
+          {type: boolean, default: false,
+            description: 'If the job that holds the unique key is in the same queue and was never claimed, cancel that job and take
+            over the key'}
+        member: {$ref: '#/components/schemas/Id', description: 'If `batch` is closed, the id of its running member that is adding this job'}
         member_token: {$ref: '#/components/schemas/Token'}
         trace: {$ref: '#/components/schemas/Trace'}
       unevaluatedProperties: false
@@ -2374,16 +2438,16 @@ components:
       required: [new, exists, refused, ended, errors]
       properties:
         new: {type: integer}
-        exists: {type: integer, description: Jobs that an earlier request with the same ids has made}
+        exists: {type: integer, description: The number of jobs that an earlier request had already created with the same ids}
         refused: {type: integer}
-        ended: {type: integer, description: 'Imported jobs that had ended already, and were left out'}
+        ended: {type: integer, description: The number of imported jobs that were skipped because they had already finished}
         cancelled:
-          description: The first 1000 imported jobs whose last attempt was running. They are stored as cancelled ones
+          description: The first 1000 imported jobs whose last attempt was running. These jobs are stored as cancelled
           type: array
           maxItems: 1000
           items: {$ref: '#/components/schemas/Id'}
         errors:
-          description: The errors of the first 1000 refused lines
+          description: The errors of the first 1000 rejected lines
           type: array
           maxItems: 1000
           items: {$ref: '#/components/schemas/Problem'}
@@ -2398,10 +2462,10 @@ components:
         queue: {$ref: '#/components/schemas/QueueName'}
         worker: {type: string}
         priority: {type: integer}
-        attempts: {type: integer, description: Attempts that have ended}
+        attempts: {type: integer, description: The number of finished attempts}
         max_attempts: {type: integer}
         lease_ms: {type: integer}
-        seq: {type: integer, description: 'Place in the order of all jobs of the cluster, from 1'}
+        seq: {type: integer, description: 'The job''s position in the cluster-wide enqueue order, starting at 1'}
         cancel_requested: {type: boolean}
         inserted_at_ms: {$ref: '#/components/schemas/Time'}
         scheduled_at_ms: {$ref: '#/components/schemas/Time'}
@@ -2410,7 +2474,7 @@ components:
         completed_at_ms: {$ref: '#/components/schemas/Time'}
         cancelled_at_ms: {$ref: '#/components/schemas/Time'}
         discarded_at_ms: {$ref: '#/components/schemas/Time'}
-        session: {$ref: '#/components/schemas/Id', description: The session that works on the job}
+        session: {$ref: '#/components/schemas/Id', description: The session that is running the job}
         token: {$ref: '#/components/schemas/Token'}
         progress:
           type: object
@@ -2430,15 +2494,16 @@ components:
               at_ms: {$ref: '#/components/schemas/Time'}
               attempt: {type: integer}
               reason: {type: string}
-        errors_dropped: {type: integer, description: How many earlier errors are no longer kept}
+        errors_dropped: {type: integer, description: The number of earlier errors that are no longer retained}
     JobRow: {$ref: '#/components/schemas/JobFacts', unevaluatedProperties: false}
     JobFound:
       $ref: '#/components/schemas/JobFacts'
       required: [since_at_ms]
       unevaluatedProperties: false
       properties:
-        since_at_ms: {$ref: '#/components/schemas/Time', description: 'When something last happened to the job: since then it has been in its state'}
-        args_start: {type: string, description: 'The first 200 bytes of the arguments, or less; missing if they are no text'}
+        since_at_ms: {$ref: '#/components/schemas/Time',
+          description: 'The time of the job''s last event, when it entered its current state'}
+        args_start: {type: string, description: Up to the first 200 bytes of the arguments. Omitted if the arguments are not text}
     JobInList: {anyOf: [{$ref: '#/components/schemas/JobRow'}, {$ref: '#/components/schemas/Job'}]}
     Job:
       $ref: '#/components/schemas/JobFacts'
@@ -2463,7 +2528,7 @@ components:
               event: {$ref: '#/components/schemas/EventName'}
               from: {$ref: '#/components/schemas/State'}
               to: {$ref: '#/components/schemas/State'}
-              session: {type: integer, description: The number of the session that caused it}
+              session: {type: integer, description: The number of the session that caused the event}
         history_dropped: {type: integer}
       unevaluatedProperties: false
     ClaimedJob:
@@ -2475,9 +2540,9 @@ components:
         token: {$ref: '#/components/schemas/Token'}
         queue: {$ref: '#/components/schemas/QueueName'}
         worker: {type: string}
-        attempt: {type: integer, description: 'The number of this attempt, from 1'}
+        attempt: {type: integer, description: 'The number of this attempt, starting at 1'}
         max_attempts: {type: integer}
-        lease_ms: {type: integer, description: 'How long the lease lasts from now on, unless you renew it'}
+        lease_ms: {type: integer, description: 'The time until the lease expires, unless you renew it'}
         priority: {type: integer}
         inserted_at_ms: {$ref: '#/components/schemas/Time'}
         scheduled_at_ms: {$ref: '#/components/schemas/Time'}
@@ -2491,12 +2556,12 @@ components:
       additionalProperties: false
       required: [kind, gone, jobs, cursor]
       properties:
-        kind: {enum: [nothing, batch, jobs], description: 'Whether the jobs are members of a batch, or those that the job waited for'}
+        kind: {enum: [nothing, batch, jobs], description: Whether the upstream jobs are batch members or dependencies}
         gone:
           type: integer
           description: |
-            How many jobs are missing, because they were removed, or because you may not inspect their queues. The last page has the exact
-            number
+            The number of upstream jobs that are missing because they were removed or you may not inspect their queues. The number
+            is exact only on the last page
         batch: {$ref: '#/components/schemas/Batch'}
         jobs: {type: array, items: {$ref: '#/components/schemas/JobWithResult'}}
         cursor: {$ref: '#/components/schemas/Cursor'}
@@ -2525,7 +2590,8 @@ components:
           items: {anyOf: [{$ref: '#/components/schemas/Moved'}, {$ref: '#/components/schemas/Problem'}]}
 
     Where:
-      description: All jobs in this state that match the other keys. Jobs that come into the state later are left alone
+      description: |
+        Selects all jobs in this state that match the other keys. Jobs that enter the state after the first request are not affected
       type: object
       additionalProperties: false
       anyOf: [{required: [state]}, {required: [batch]}]
@@ -2534,31 +2600,32 @@ components:
         queue: {type: string}
         worker: {type: string}
         tag: {type: string}
-        batch: {$ref: '#/components/schemas/Id', description: 'Members of this batch; without a state, all members to which the request
-          can be applied'}
-        text: {type: string, maxLength: 255, description: 'Text in arguments, `meta` or the last error'}
-        error: {type: string, maxLength: 200, description: 'The kind of the last error, as `GET /v1/jobs/errors` names it'}
-        since_ms: {$ref: '#/components/schemas/Time', description: The last event of the job was at this time or later}
-        until_ms: {$ref: '#/components/schemas/Time', description: The last event of the job was before this time}
-        session: {$ref: '#/components/schemas/Id', description: Only jobs that this session runs}
-        any_case: {type: boolean, default: false, description: 'Looks for `text` as `GET /v1/jobs/search` does'}
-    Dry: {type: boolean, default: false, description: Only count the jobs}
+        batch: {$ref: '#/components/schemas/Id',
+          description: 'Only members of this batch. Without `state`, selects all members that the action applies to'}
+        text: {type: string, maxLength: 255, description: 'Text to find in the arguments, `meta` or the last error'}
+        error: {type: string, maxLength: 200,
+          description: 'The kind of the last error, given as an `error` value from `GET /v1/jobs/errors`'}
+        since_ms: {$ref: '#/components/schemas/Time', description: Only jobs whose last event was at or after this time}
+        until_ms: {$ref: '#/components/schemas/Time', description: Only jobs whose last event was before this time}
+        session: {$ref: '#/components/schemas/Id', description: Only jobs that this session is running}
+        any_case: {type: boolean, default: false, description: 'Matches `text` case-insensitively, as `GET /v1/jobs/search` does'}
+    Dry: {type: boolean, default: false, description: Count the matching jobs without changing them}
     Next:
-      description: Continues a run over all jobs that match
+      description: Continues a request that acts on all matching jobs
       type: object
       additionalProperties: false
       required: [next]
-      properties: {next: {type: string, description: The `next` of the answer before}}
+      properties: {next: {type: string, description: The `next` value of the previous response}}
     Run:
-      description: Progress of a run over all jobs that match
+      description: The progress of a request that acts on all matching jobs
       type: object
       additionalProperties: false
       required: [done, refused, more]
       properties:
         done: {type: integer}
         refused: {type: integer}
-        detail: {type: string, description: Why the first refused job was refused}
-        more: {type: boolean, description: 'There are more jobs: send `next`, to any node'}
+        detail: {type: string, description: The error message of the first rejected job}
+        more: {type: boolean, description: 'Whether jobs remain. To continue, send `next` to any node'}
         next: {type: string}
 
     Complete:
@@ -2566,7 +2633,7 @@ components:
       required: [token]
       properties:
         token: {$ref: '#/components/schemas/Token'}
-        result: {description: A payload of up to 64 KiB that is kept with the job}
+        result: {description: 'A payload of up to 64 KiB, stored with the job'}
         result_text: {type: string}
         result_base64: {type: string, contentEncoding: base64}
     Fail:
@@ -2574,11 +2641,13 @@ components:
       required: [token]
       properties:
         token: {$ref: '#/components/schemas/Token'}
-        reason: {type: string, description: For people. The first 4 KiB are kept}
-        permanent: {type: boolean, default: false, description: 'Do not try again, even if attempts are left'}
-        retry_in_ms: {type: integer, minimum: 0, maximum: 315360000000, description: Instead of the backoff of the queue}
-        confirm_cancel: {type: boolean, default: false, description: 'The job was stopped because somebody asked to cancel it: it is
-          cancelled, not failed'}
+        reason: {type: string, description: A human-readable error message. The first 4 KiB are stored}
+        permanent: {type: boolean, default: false, description: 'Do not retry the job, even if it has attempts left'}
+        retry_in_ms: {type: integer, minimum: 0, maximum: 315360000000,
+          description: 'The delay before the retry, overriding the queue''s backoff'}
+        confirm_cancel: {type: boolean, default: false,
+          description: Confirms that the worker stopped because of a cancellation request. The job is marked as cancelled instead of
+          failed}
     Snooze:
       type: object
       required: [token, delay_ms]
@@ -2605,7 +2674,7 @@ components:
     Cancel:
       type: object
       properties:
-        request: {type: boolean, default: false, description: 'If the job runs, ask its worker to stop'}
+        request: {type: boolean, default: false, description: 'If the job is running, ask its worker to stop'}
     Retry:
       type: object
       properties:
@@ -2620,7 +2689,7 @@ components:
         schedule_in_ms: {type: integer, minimum: 0, maximum: 315360000000}
 
     Counts:
-      description: Jobs by state
+      description: The number of jobs in each state
       type: object
       additionalProperties: false
       required: [scheduled, available, executing, retryable, completed, cancelled, discarded]
@@ -2638,48 +2707,56 @@ components:
       properties:
         name: {$ref: '#/components/schemas/QueueName'}
         counts: {$ref: '#/components/schemas/Counts'}
-        oldest_available_ms: {type: integer, description: 'Since when the first available job waits; 0: none waits'}
+        oldest_available_ms: {type: integer,
+          description: 'The time since which the first available job has been waiting, or 0 if no job is waiting'}
     QueueSettings:
-      description: 0 always stands for the default; `null` sets it, too
+      description: For every setting, 0 and `null` select the default
       type: object
       properties:
-        paused: {type: [boolean, 'null'], description: The cluster hands out no jobs of the queue}
-        executing_max: {type: [integer, 'null'], minimum: 0, description: 'How many jobs may run at once in the whole cluster; 0: any number'}
-        rate_count: {type: [integer, 'null'], minimum: 0, maximum: 1000000, description: 'How many jobs are handed out in each
-          `rate_period_ms`; 0: any number'}
-        rate_period_ms: {type: [integer, 'null'], minimum: 0, maximum: 86400000, description: See `rate_count`; both are 0 or neither is}
-        lease_ms: {type: [integer, 'null'], minimum: 0, maximum: 86400000, description: 'For jobs without their own; 0: 30000'}
-        max_attempts: {type: [integer, 'null'], minimum: 0, maximum: 65535, description: 'For jobs without their own; 0: 20'}
+        paused: {type: [boolean, 'null'], description: 'If true, workers cannot claim jobs from the queue'}
+        executing_max: {type: [integer, 'null'], minimum: 0,
+          description: 'The concurrency limit: how many of the queue''s jobs can run at once across the cluster. 0 means unlimited'}
+        rate_count: {type: [integer, 'null'], minimum: 0, maximum: 1000000,
+          description: 'The rate limit: how many jobs can be claimed per `rate_period_ms`. 0 means unlimited'}
+        rate_period_ms: {type: [integer, 'null'], minimum: 0, maximum: 86400000,
+          description: 'The period of the rate limit. Set this and `rate_count` together, or leave both at 0'}
+        lease_ms: {type: [integer, 'null'], minimum: 0, maximum: 86400000,
+          description: 'The lease duration for jobs that do not set one. Default: 30000'}
+        max_attempts: {type: [integer, 'null'], minimum: 0, maximum: 65535,
+          description: 'The attempt limit for jobs that do not set one. Default: 20'}
         backoff:
           description: |
-            How long a failed job waits after its nth attempt: base * n², base * 2^(n - 1), or base
+            The retry delay after attempt n: base * n² (`quadratic`), base * 2^(n - 1) (`exponential`), or base (`fixed`)
           enum: [quadratic, exponential, fixed, null]
-        backoff_base_ms: {type: [integer, 'null'], minimum: 0, description: 'Base of the backoff; 0: 5000'}
-        backoff_cap_ms: {type: [integer, 'null'], minimum: 0, description: 'Longest delay; 0: a day'}
-        jitter_percent: {type: [integer, 'null'], minimum: 0, maximum: 100, description: Makes each delay shorter by up to this much}
-        completed_ms: {type: [integer, 'null'], minimum: 0, description: 'How long completed jobs are kept; 0: 7 days'}
-        completed_count: {type: [integer, 'null'], minimum: 0, description: 'How many completed jobs are kept; 0: any number'}
+        backoff_base_ms: {type: [integer, 'null'], minimum: 0, description: 'The base delay of the backoff. Default: 5000'}
+        backoff_cap_ms: {type: [integer, 'null'], minimum: 0, description: 'The maximum retry delay. Default: one day'}
+        jitter_percent: {type: [integer, 'null'], minimum: 0, maximum: 100,
+          description: Randomly shortens each retry delay by up to this percentage}
+        completed_ms: {type: [integer, 'null'], minimum: 0, description: 'How long completed jobs are retained. Default: 7 days'}
+        completed_count: {type: [integer, 'null'], minimum: 0, description: How many completed jobs are retained. 0 means unlimited}
         cancelled_ms: {type: [integer, 'null'], minimum: 0}
         cancelled_count: {type: [integer, 'null'], minimum: 0}
         discarded_ms: {type: [integer, 'null'], minimum: 0}
         discarded_count: {type: [integer, 'null'], minimum: 0}
-    PauseReason: {type: string, maxLength: 200, description: 'For people, in one line. It is kept until the queue is resumed, from feature level 3 on'}
+    PauseReason: {type: string, maxLength: 200,
+      description: 'A one-line, human-readable reason. From feature level 3, the reason is stored until the queue is resumed'}
     Queue:
       allOf: [{$ref: '#/components/schemas/QueueRow'}, {$ref: '#/components/schemas/QueueSettings'}]
       required: [paused, executing_max, rate_count, rate_period_ms, rate_left, lease_ms, max_attempts, backoff, backoff_base_ms,
                  backoff_cap_ms, jitter_percent, completed_ms, completed_count, cancelled_ms, cancelled_count, discarded_ms,
                  discarded_count]
       properties:
-        rate_left: {type: [integer, 'null'], description: 'How many jobs the rate limit allows now; `null`: there is no limit'}
+        rate_left: {type: [integer, 'null'],
+          description: 'How many more claims the rate limit currently allows, or `null` if there is no rate limit'}
         pause:
-          description: Of one queue that is paused, and not in lists
+          description: Details of the pause. Returned only for a single paused queue, not in lists
           type: object
           additionalProperties: false
           required: [since_at_ms, reason, by]
           properties:
             since_at_ms: {$ref: '#/components/schemas/Time'}
             reason: {type: string, description: May be empty}
-            by: {type: string, description: 'The user; empty if nobody had signed in'}
+            by: {type: string, description: The user who paused the queue. Empty if the request was not authenticated}
       unevaluatedProperties: false
     QueueInList:
       anyOf:
@@ -2695,22 +2772,23 @@ components:
         name: {type: string}
         host: {type: string}
         pid: {type: integer}
-        ttl_ms: {type: integer, description: The session ends when it was silent for this time}
-        jobs: {type: integer, description: How many jobs the session holds}
+        ttl_ms: {type: integer, description: The session expires after this long without a request}
+        jobs: {type: integer, description: The number of jobs that the session holds}
         opened_at_ms: {$ref: '#/components/schemas/Time'}
         wish: {$ref: '#/components/schemas/Wish'}
-    Wish: {enum: [quiet, stop, null], description: 'What an operator has asked of the worker; `null`: nothing'}
+    Wish: {enum: [quiet, stop, null], description: 'The operator''s control request for the worker, or `null` if there is none'}
 
     LaterJob:
       description: |
-        A job that is made later. It is described like a new job, but without `id`, time, `after`, `member` and `trace`. The job of a batch has
-        no `unique_key` either, and joins the outer batch, if there is one
+        A template for a job that a schedule or batch creates later. It has the keys of a new job, except for `id`, the scheduled
+        time, `after`, `member` and `trace`. A batch's callback job also cannot have a `unique_key`, and joins the parent batch if
+        there is one
       $ref: '#/components/schemas/Options'
       required: [worker]
       properties:
         worker: {type: string}
         queue: {$ref: '#/components/schemas/QueueName', default: default}
-        args: {description: A payload of up to 1 MiB for the worker}
+        args: {description: 'The job''s arguments, a payload of up to 1 MiB'}
         args_text: {type: string}
         args_base64: {type: string, contentEncoding: base64}
         priority: {type: integer, minimum: 0, maximum: 65535, default: 0}
@@ -2725,12 +2803,12 @@ components:
       properties:
         name: {$ref: '#/components/schemas/QueueName'}
         cron: {type: string}
-        zone: {type: string, description: 'Empty: UTC'}
+        zone: {type: string, description: The time zone. Empty means UTC}
         missed: {enum: [skip, once, all]}
         skip_overlap: {type: boolean}
         paused: {type: boolean}
-        due_at_ms: {type: [integer, 'null'], description: 'The next time; `null`: none'}
-        jobs: {type: integer, description: How many jobs the schedule has made}
+        due_at_ms: {type: [integer, 'null'], description: 'The next occurrence, or `null` if there is none'}
+        jobs: {type: integer, description: The number of jobs that the schedule has created}
         job: {$ref: '#/components/schemas/LaterJob'}
         past:
           type: array
@@ -2739,11 +2817,12 @@ components:
             additionalProperties: false
             required: [at_ms, outcome]
             properties:
-              occurrence_ms: {$ref: '#/components/schemas/Time', description: The time that was due; left out if the schedule was run by hand}
+              occurrence_ms: {$ref: '#/components/schemas/Time',
+                description: The time at which the occurrence was due. Omitted for a manual run}
               at_ms: {$ref: '#/components/schemas/Time'}
               outcome:
                 enum: [ran, missed, 'skipped: the last one runs', 'refused: a limit', run by hand, 'deferred: no zone file']
-              missed: {type: integer, description: How many earlier times were missed}
+              missed: {type: integer, description: The number of earlier occurrences that were missed}
               job: {$ref: '#/components/schemas/Id'}
     ScheduleSet:
       type: object
@@ -2766,15 +2845,17 @@ components:
         completed: {type: integer}
         cancelled: {type: integer}
         discarded: {type: integer}
-        need: {type: integer, description: 'See the request that opens a batch. 4294967295: the batch was cancelled'}
+        need: {type: integer,
+          description: 'The number of members that must complete, as given when the batch was opened. 4294967295 means that the
+          batch was cancelled'}
         opened_at_ms: {$ref: '#/components/schemas/Time'}
         closed_at_ms: {$ref: '#/components/schemas/Time'}
         ended_at_ms: {$ref: '#/components/schemas/Time'}
         when: {enum: [ended, succeeded, failed]}
-        job_id: {$ref: '#/components/schemas/Id', description: 'The id of the completion job, which is made or will be'}
+        job_id: {$ref: '#/components/schemas/Id', description: 'The id of the callback job, which may not have been created yet'}
         job: {$ref: '#/components/schemas/LaterJob'}
         failed:
-          description: The last 16 jobs that were cancelled or discarded
+          description: The last 16 members that were cancelled or discarded
           type: array
           items:
             type: object
@@ -2789,7 +2870,7 @@ components:
       additionalProperties: false
       required: [seq, at_ms, job, queue, event, to]
       properties:
-        seq: {type: string, description: The number of the event}
+        seq: {type: string, description: The sequence number of the event}
         at_ms: {$ref: '#/components/schemas/Time'}
         job: {$ref: '#/components/schemas/Id'}
         queue: {type: string, description: Empty if the queue was deleted at a feature level below 3}
@@ -2797,15 +2878,15 @@ components:
         from: {$ref: '#/components/schemas/State'}
         to: {$ref: '#/components/schemas/State'}
     Figures:
-      description: An item for each step
+      description: One item per step
       type: array
       items: {type: integer, minimum: 0}
     Quantiles:
-      description: Approximate values; `null` for a step without attempts
+      description: Approximate values, with `null` for a step that had no attempts
       type: array
       items: {type: [integer, 'null'], minimum: 0}
     Recent:
-      description: 'Counts of the last `recent_ms`: of attempts for `started`, `completed` and `failed`, else of jobs'
+      description: Counts for the last `recent_ms`. `started`, `completed` and `failed` count attempts, and the other keys count jobs
       type: object
       required: [enqueued, started, completed, failed, cancelled, discarded, error]
       properties:
@@ -2816,7 +2897,7 @@ components:
         cancelled: {type: integer}
         discarded: {type: integer}
         error:
-          description: The first line of the last error; `null` if none is known
+          description: The first line of the last error, or `null` if none is known
           type: [object, 'null']
           additionalProperties: false
           required: [at_ms, reason]
@@ -2827,20 +2908,23 @@ components:
       required: [from_ms, step_ms, enqueued, started, completed, failed, cancelled, discarded, available, executing, oldest_ms,
                  waited_p50_ms, waited_p99_ms, took_p50_ms, took_p99_ms, recent_ms, waiting_longest, queues, workers]
       properties:
-        from_ms: {$ref: '#/components/schemas/Time', description: Start of the first step}
+        from_ms: {$ref: '#/components/schemas/Time', description: The start time of the first step}
         step_ms: {type: integer}
         enqueued: {$ref: '#/components/schemas/Figures'}
-        started: {$ref: '#/components/schemas/Figures', description: 'Attempts, like the next two'}
+        started: {$ref: '#/components/schemas/Figures',
+          description: The number of started attempts. `completed` and `failed` also count attempts}
         completed: {$ref: '#/components/schemas/Figures'}
         failed: {$ref: '#/components/schemas/Figures'}
         cancelled: {$ref: '#/components/schemas/Figures'}
         discarded: {$ref: '#/components/schemas/Figures'}
-        available: {$ref: '#/components/schemas/Figures', description: 'Jobs at the end of the step, like `executing`; always 0 with `worker`'}
+        available: {$ref: '#/components/schemas/Figures',
+          description: 'The number of available jobs at the end of each step. Like `executing`, this is always 0 when you filter by
+          `worker`'}
         executing: {$ref: '#/components/schemas/Figures'}
-        oldest_ms: {$ref: '#/components/schemas/Figures', description: How long the first available job had waited}
-        waited_p50_ms: {$ref: '#/components/schemas/Quantiles', description: How long jobs had waited when their attempts began}
+        oldest_ms: {$ref: '#/components/schemas/Figures', description: How long the first available job had been waiting}
+        waited_p50_ms: {$ref: '#/components/schemas/Quantiles', description: The median time that jobs waited before an attempt started}
         waited_p99_ms: {$ref: '#/components/schemas/Quantiles'}
-        took_p50_ms: {$ref: '#/components/schemas/Quantiles', description: How long the attempts took that have ended}
+        took_p50_ms: {$ref: '#/components/schemas/Quantiles', description: The median duration of finished attempts}
         took_p99_ms: {$ref: '#/components/schemas/Quantiles'}
         recent_ms: {type: integer}
         waiting_longest:
@@ -2876,16 +2960,17 @@ components:
         counts: {$ref: '#/components/schemas/Counts'}
         queues: {type: integer}
         sessions: {type: integer}
-        tombstones: {type: integer, description: Ids of removed jobs that are still remembered}
-        enqueued: {type: integer, description: 'Jobs since the cluster began; the three totals count from then, too'}
+        tombstones: {type: integer, description: The number of removed jobs whose ids the cluster still remembers}
+        enqueued: {type: integer,
+          description: The number of jobs enqueued since the cluster was created. The three `_total` counters cover the same period}
         completed_total: {type: integer}
         failed_total: {type: integer}
-        expired_total: {type: integer, description: Leases that ran out}
-        applied_index: {type: integer, description: Index of the last log entry that these counts include}
-        wall_ms: {$ref: '#/components/schemas/Time', description: The clock of the cluster}
+        expired_total: {type: integer, description: The number of leases that have expired}
+        applied_index: {type: integer, description: The index of the last log entry that these counts include}
+        wall_ms: {$ref: '#/components/schemas/Time', description: The cluster's current time}
         state_bytes: {type: integer}
         level: {type: integer, description: The feature level}
-        level_known: {type: integer, description: The highest feature level that this node knows}
+        level_known: {type: integer, description: The highest feature level that this node supports}
         nodes:
           type: array
           items:
@@ -2897,63 +2982,67 @@ components:
               id: {type: integer}
               role: {enum: [joining, voter, standby]}
               leader: {type: boolean}
-              self: {type: boolean, description: This node has answered the request}
+              self: {type: boolean, description: Whether this node served the request}
               connected: {type: boolean}
-              state: {type: string, description: "Of this node: new, follower, candidate, leader, or left behind: another node was made a new cluster. Of others: leader, emptied or nothing"}
+              state: {type: string,
+                description: 'For the node that served the request: `new`, `follower`, `candidate`, `leader`, or `left behind`
+                (fenced off by a forced recovery). For other nodes: `leader`, `emptied`, or an empty string'}
               term: {type: integer}
               last_index: {type: integer}
               applied_index: {type: integer}
               lag_ms:
                 description: |
-                  How long the leader's log has had the first entry that the node lacks, to a second, as the leader said within the last 5 s;
-                  0: the node lacks none; `null`: not known
+                  The replication lag: the age of the oldest log entry that the node is missing, accurate to one second. The leader
+                  reported the value within the last 5 seconds. 0 means that the node is up to date, and `null` means that the lag
+                  is unknown
                 type: [integer, 'null']
               peer_address: {type: string}
               client_address: {type: string}
               vitals:
                 description: |
-                  The last report of the node about itself, which it sends every 5 s; `null` if this node has not received one
+                  The node's latest statistics, which it reports every 5 seconds. `null` if the node that served the request has not
+                  received any
                 type: [object, 'null']
                 additionalProperties: false
                 required: [age_ms, version, start_at_ms, applied_index, disk_free_bytes, disk_bytes, memory_bytes, state_bytes,
                            cpu_percent, log_write_p99_us]
                 properties:
-                  age_ms: {type: integer, description: Age of this report}
+                  age_ms: {type: integer, description: The age of these statistics}
                   version: {type: string}
-                  start_at_ms: {$ref: '#/components/schemas/Time', description: When the process of the node started}
+                  start_at_ms: {$ref: '#/components/schemas/Time', description: When the node's process started}
                   applied_index: {type: integer}
-                  disk_free_bytes: {type: integer, description: Free space on the disk of the data folder}
+                  disk_free_bytes: {type: integer, description: Free space on the disk that holds the data directory}
                   disk_bytes: {type: integer}
-                  memory_bytes: {type: integer, description: Memory of the process}
-                  state_bytes: {type: integer, description: 'Memory of the state in it: jobs and everything else'}
-                  cpu_percent: {type: integer, description: 'Percentage of one processor, over 5 s'}
-                  log_write_p99_us: {type: integer, description: 'Time in microseconds within which 99 % of the writes to the log ended,
-                    approximately; 0: no writes'}
+                  memory_bytes: {type: integer, description: Memory used by the process}
+                  state_bytes: {type: integer, description: 'Memory used by the replicated state, including all jobs'}
+                  cpu_percent: {type: integer, description: 'CPU usage over 5 seconds, as a percentage of one core'}
+                  log_write_p99_us: {type: integer,
+                    description: 'The approximate 99th percentile of log write latency, in microseconds. 0 if there were no writes'}
         groups:
-          description: Groups of nodes that replicate the same jobs. There is one
+          description: The replication groups. There is currently exactly one
           type: array
           items:
             type: object
             additionalProperties: false
             required: [leader]
-            properties: {leader: {type: [integer, 'null'], description: '`null`: no node leads'}}
+            properties: {leader: {type: [integer, 'null'], description: 'The leader''s node id, or `null` if there is no leader'}}
     Changed:
       type: object
       additionalProperties: false
       required: [changed]
       properties:
-        changed: {type: boolean, description: '`false`: the change had been made before'}
-        voter: {type: boolean, description: 'With `wait_ms`: whether the node votes'}
+        changed: {type: boolean, description: '`false` if the change had already been applied'}
+        voter: {type: boolean, description: 'With `wait_ms`, whether the node has become a voter'}
 
     Rights:
       description: |
-        A right is one or more of the verbs `inspect`, `enqueue`, `claim` and `manage`, a colon, and the queue for which they hold; a
-        `*` at the end stands for all queues whose names begin so. `cluster` alone allows everything. Without any rights a user is
-        refused at the log-in.
+        A permission consists of one or more actions (`inspect`, `enqueue`, `claim`, `manage`), a colon, and a queue name. A
+        trailing `*` matches all queues with that prefix. The `cluster` permission allows everything. A user without any permissions
+        cannot authenticate.
       type: array
       maxItems: 32
       items: {type: string}
-    TokenId: {description: The id of a token in lists and logs, type: string, pattern: '^[0-9a-f]{8}$'}
+    TokenId: {description: The id that identifies an access token in lists and logs, type: string, pattern: '^[0-9a-f]{8}$'}
     UserToken:
       type: object
       additionalProperties: false
@@ -2992,18 +3081,19 @@ components:
       properties:
         name: {$ref: '#/components/schemas/UserName'}
         rights: {$ref: '#/components/schemas/Rights'}
-        token: {anyOf: [{$ref: '#/components/schemas/UserToken'}, {type: 'null'}], description: 'The token of the request; `null`: none'}
-        session: {type: string, description: 'Only in the answer of `POST /v1/login`: what the page sends as `Kathikon-Session`'}
+        token: {anyOf: [{$ref: '#/components/schemas/UserToken'}, {type: 'null'}],
+          description: 'The request''s access token, or `null` if there is none'}
+        session: {type: string, description: The value for the `Kathikon-Session` header. Returned only by `POST /v1/login`}
 
     Problem:
-      description: An error (RFC 9457). In a list with other rows only errors have `type`
+      description: An error (RFC 9457). In a list of mixed results, only errors have a `type`
       type: object
       additionalProperties: false
       required: [type, title, status, done]
       properties:
         type:
           enum:
-            # 400: mend it
+            # 400: the request is invalid
             - urn:kathikon:format
             - urn:kathikon:invalid
             - urn:kathikon:version
@@ -3017,7 +3107,7 @@ components:
             - urn:kathikon:media_type
             - urn:kathikon:behind
             - urn:kathikon:too_large
-            # 409: things are not as the request wants them
+            # 409: the request conflicts with the current state
             - urn:kathikon:busy
             - urn:kathikon:exists
             - urn:kathikon:conflict
@@ -3027,13 +3117,13 @@ components:
             - urn:kathikon:executing
             - urn:kathikon:session
             - urn:kathikon:not_empty
-            # 503: nothing was done
+            # 503: the request had no effect
             - urn:kathikon:unavailable
             - urn:kathikon:shutdown
             - urn:kathikon:overloaded
             - urn:kathikon:nomem
             - urn:kathikon:timeout
-            # 504: it may have been done
+            # 504: the outcome is unknown
             - urn:kathikon:unknown
             # 507: the cluster is full
             - urn:kathikon:nospace
@@ -3044,15 +3134,15 @@ components:
             - urn:kathikon:leases
             - urn:kathikon:schedules
             - urn:kathikon:batches
-            # any status: what the HTTP port refuses before it looks at the request, such as a head that is too long
+            # any status: rejected by the HTTP server itself, for example because the headers are too large
             - urn:kathikon:http
-            # 500: a fault of the node
+            # 500: a bug in the node
             - urn:kathikon:internal
         title: {type: string}
         status: {type: integer}
         detail: {type: string}
-        field: {type: string, description: The key or query parameter that is wrong}
-        line: {type: integer, description: 'Line of the request, from 1'}
+        field: {type: string, description: The invalid key or query parameter}
+        line: {type: integer, description: 'The line number in the request, starting at 1'}
         id: {$ref: '#/components/schemas/Id', description: The id of the job}
-        holder: {$ref: '#/components/schemas/Id', description: The job that has the unique key}
-        done: {enum: ['no', maybe], description: '`maybe`: repeat the request to find out'}
+        holder: {$ref: '#/components/schemas/Id', description: The job that holds the unique key}
+        done: {enum: ['no', maybe], description: 'Whether the request took effect. If the value is `maybe`, retry the request to find out'}
