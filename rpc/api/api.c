@@ -97,7 +97,7 @@ static struct api_request *request_new(struct api *api, struct exchange *exchang
     request->route = match->route;
     ring_add(&api->requests, &request->link);
     buffer_init(&request->texts, REQUEST_BODY_MAX + 1);
-    buffer_init(&request->answer, REQUEST_RESPONSE_MAX);
+    buffer_init(&request->response, REQUEST_RESPONSE_MAX);
     buffer_init(&request->unpacked, KTH_ARGS_MAX + 1);
     call_init(&request->upstream.call, KTH_COMMAND_BYTES_MAX);
     request->upstream.call.from = exchange_client(exchange, request->client);
@@ -118,7 +118,7 @@ static void on_end(struct exchange *exchange)
     if (request->api_client != NULL) api_client_unref(request->api_client);
     call_release(&request->upstream.call);
     buffer_release(&request->texts);
-    buffer_release(&request->answer);
+    buffer_release(&request->response);
     buffer_release(&request->unpacked);
     buffer_release(&request->names_memory);
     free(request);

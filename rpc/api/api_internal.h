@@ -24,6 +24,6 @@ struct api {
 /* Tells a Server-Sent Events client to reconnect later, instead of sending an error status. An
  * EventSource never reconnects after an error status (HTML standard, section 9.2.2). Returns false,
  * without responding, if @request is not for an event stream. */
-bool events_retry_later(struct api_request *request, struct slice words);
+bool events_retry_later(struct api_request *request, struct slice message);
 
 #endif

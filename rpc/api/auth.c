@@ -55,9 +55,9 @@ void auth_session_end(struct api_request *request)
 
 /* ---- Unauthenticated requests ---- */
 
-void auth_challenge(struct api_request *request, struct slice words)
+void auth_challenge(struct api_request *request, struct slice message)
 {
-    problem_write_http(401, "not_signed_in", "authentication required", words,
+    problem_write_http(401, "not_signed_in", "authentication required", message,
                        api_out(request)->to);
     /* Basic is accepted but not advertised, because browsers would show a password dialog. */
     exchange_add_header(request->exchange, "WWW-Authenticate", "Bearer realm=\"kathikon\"");

@@ -28,7 +28,7 @@ void auth_session_end(struct api_request *request);
  * token is no longer valid. */
 bool auth_is_required(const struct api_request *request, enum kth_status status);
 
-/* Responds with 401. @words is the human-readable detail. */
-void auth_challenge(struct api_request *request, struct slice words);
+/* Responds with 401. @message is the human-readable detail. */
+void auth_challenge(struct api_request *request, struct slice message);
 
 #endif

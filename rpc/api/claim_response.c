@@ -42,7 +42,7 @@ static void fail(const struct claimed_job *job, struct buffer *back)
     command_encode_fail(back, &command);
 }
 
-bool claim_response_write(struct slice claimed, bool text_only, struct buffer *answer,
+bool claim_response_write(struct slice claimed, bool text_only, struct buffer *response,
                           struct buffer *back)
 {
     uint32_t counts[] = {[DELIVERED] = 0, [NO_SPACE] = 0, [CORRUPT] = 0};
@@ -51,7 +51,7 @@ bool claim_response_write(struct slice claimed, bool text_only, struct buffer *a
     struct reader reader;
     struct claimed_job job;
     buffer_init(&unpacked, KTH_ARGS_MAX + 1);
-    json_out_init(&out, answer);
+    json_out_init(&out, response);
     reader_init(&reader, claimed);
     json_open_object(&out);
     json_add_array(&out, "jobs");
@@ -64,7 +64,7 @@ bool claim_response_write(struct slice claimed, bool text_only, struct buffer *a
     json_close_array(&out);
     json_close_object(&out);
     buffer_release(&unpacked);
-    return !answer->failed && (counts[DELIVERED] > 0 || counts[NO_SPACE] == 0);
+    return !response->failed && (counts[DELIVERED] > 0 || counts[NO_SPACE] == 0);
 }
 
 void claim_response_release_all(struct slice claimed, struct buffer *back)

@@ -7,11 +7,11 @@
 
 #include "raft_fsm/base/buffer.h"
 
-/* Writes the jobs in @claimed, the node's result, to @answer as JSON. Some jobs may not fit,
+/* Writes the jobs in @claimed, the node's result, to @response as JSON. Some jobs may not fit,
  * because their arguments arrive compressed and can be much larger as JSON. Appends commands to
  * @back that release the jobs that do not fit and fail the jobs with corrupt arguments. Returns
  * false if there was not enough memory for any job. */
-bool claim_response_write(struct slice claimed, bool text_only, struct buffer *answer,
+bool claim_response_write(struct slice claimed, bool text_only, struct buffer *response,
                           struct buffer *back);
 
 /* Appends commands to @back that release all the jobs in @claimed. */

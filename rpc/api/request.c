@@ -23,8 +23,8 @@
 
 struct json_out *api_out(struct api_request *request)
 {
-    buffer_release(&request->answer);
-    json_out_init(&request->out, &request->answer);
+    buffer_release(&request->response);
+    json_out_init(&request->out, &request->response);
     return &request->out;
 }
 
@@ -42,8 +42,8 @@ void api_respond_object(struct api_request *request, unsigned code)
 
 void api_respond(struct api_request *request, unsigned code)
 {
-    buffer_put_u8(&request->answer, '\n'); /* For readability in a terminal. */
-    exchange_respond(request->exchange, code, JSON_TYPE, &request->answer);
+    buffer_put_u8(&request->response, '\n'); /* For readability in a terminal. */
+    exchange_respond(request->exchange, code, JSON_TYPE, &request->response);
     if (request->upstream.channel == NULL)
         call_reset(&request->upstream.call); /* Frees a large result. */
 }
@@ -59,9 +59,9 @@ void api_respond_if_valid(struct api_request *request, unsigned code, bool good)
 
 void api_respond_problem(struct api_request *request, unsigned code)
 {
-    buffer_put_u8(&request->answer, '\n');
+    buffer_put_u8(&request->response, '\n');
     if (code > 500) exchange_add_header(request->exchange, "Retry-After", "1");
-    exchange_respond(request->exchange, code, PROBLEM_TYPE, &request->answer);
+    exchange_respond(request->exchange, code, PROBLEM_TYPE, &request->response);
 }
 
 void api_reject_with(struct api_request *request, const struct problem *problem)
@@ -76,10 +76,10 @@ void api_reject_with(struct api_request *request, const struct problem *problem)
 }
 
 void api_reject(struct api_request *request, enum kth_status status, const char *field,
-                const char *words)
+                const char *message)
 {
     const struct problem problem = {
-        .status = status, .field = field, .detail = slice_text(words == NULL ? "" : words)};
+        .status = status, .field = field, .detail = slice_text(message == NULL ? "" : message)};
     api_reject_with(request, &problem);
 }
 

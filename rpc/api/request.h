@@ -47,7 +47,7 @@ struct api_request {
     uint64_t deadline_ms;             /* On the os_now_ms() clock. */
     bool stale;                       /* Queries may read this node's local state. */
 
-    struct buffer answer;   /* The JSON response being built. */
+    struct buffer response; /* The JSON response being built. */
     struct json_out out;    /* Writes to the response buffer. */
     struct buffer unpacked; /* Scratch space for decompressed arguments; see job_json(). */
 
@@ -117,7 +117,7 @@ void api_respond_object(struct api_request *request, unsigned code);
 
 /* Rejects the request with a problem response. @field names the invalid field, or is NULL. */
 void api_reject(struct api_request *request, enum kth_status status, const char *field,
-                const char *words);
+                const char *message);
 
 void api_reject_with(struct api_request *request, const struct problem *problem);
 /* Sends a problem that the caller has already written to api_out(). */

@@ -126,7 +126,7 @@ static void send_page(struct list *list)
     } else if (list->failed) {
         api_reject_bad_result(list->request);
     } else {
-        exchange_move_buffer(&list->request->answer, &list->body);
+        exchange_move_buffer(&list->request->response, &list->body);
         api_respond(list->request, 200);
     }
 }

@@ -101,7 +101,7 @@ static void respond(struct ndjson_body *lines)
 }
 
 /* Aborts the whole request, because the cluster could not process a command or memory ran out. */
-static void abort_request(struct ndjson_body *lines, enum kth_status status, const char *words)
+static void abort_request(struct ndjson_body *lines, enum kth_status status, const char *message)
 {
     char text[CALL_ERROR_SIZE + 160];
     unsigned long long done = lines->new_count + lines->exists_count + lines->refused_count;
@@ -109,7 +109,7 @@ static void abort_request(struct ndjson_body *lines, enum kth_status status, con
     (void)snprintf(text, sizeof text,
                    "%s; %llu lines were processed. Resend the whole body with the same ids or "
                    "the same Idempotency-Key",
-                   words, done);
+                   message, done);
     api_reject(lines->line.request, status, NULL, text);
 }
 

@@ -44,7 +44,7 @@
     PART(table, "table.js", SCRIPT)         \
     PART(time, "time.js", SCRIPT)           \
     PART(users, "users.js", SCRIPT)         \
-    PART(words, "words.js", SCRIPT)         \
+    PART(message, "words.js", SCRIPT)       \
     PART(workers, "workers.js", SCRIPT)
 
 /* The policy allows only resources from this origin. Its last two directives stop scripts from

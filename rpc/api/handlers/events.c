@@ -268,7 +268,7 @@ static bool wants_stream(const struct api_request *request)
            strstr(accept, STREAM) != NULL;
 }
 
-bool events_retry_later(struct api_request *request, struct slice words)
+bool events_retry_later(struct api_request *request, struct slice message)
 {
     struct buffer body;
     char retry[24];
@@ -276,8 +276,8 @@ bool events_retry_later(struct api_request *request, struct slice words)
     (void)snprintf(retry, sizeof retry, "%u", RETRY_MS);
     buffer_init(&body, REQUEST_RESPONSE_MAX);
     buffer_put(&body, ": ", 2);
-    for (size_t i = 0; i < words.size; i++) {
-        buffer_put_u8(&body, words.data[i] < ' ' ? ' ' : words.data[i]);
+    for (size_t i = 0; i < message.size; i++) {
+        buffer_put_u8(&body, message.data[i] < ' ' ? ' ' : message.data[i]);
     }
     put_line(&body, "", "");
     put_line(&body, "retry: ", retry);

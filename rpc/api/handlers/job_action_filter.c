@@ -151,18 +151,18 @@ static void page_done(struct filter_run *run)
     }
 }
 
-static void record_message(struct filter_run *run, const char *words)
+static void record_message(struct filter_run *run, const char *message)
 {
-    (void)snprintf(run->why, sizeof run->why, "%.*s", (int)sizeof run->why - 1, words);
+    (void)snprintf(run->why, sizeof run->why, "%.*s", (int)sizeof run->why - 1, message);
 }
 
 /* Records a temporary error and skips the rest of the page. */
-static void record_failure(struct filter_run *run, enum kth_status status, const char *words)
+static void record_failure(struct filter_run *run, enum kth_status status, const char *message)
 {
     run->next = run->count;
     if (run->failure != KTH_OK) return;
     run->failure = status;
-    record_message(run, words);
+    record_message(run, message);
 }
 
 static void slot_next(struct call_slot *slot);

@@ -61,15 +61,15 @@ static void respond(const struct bulk_pause *bulk)
 
 static void reject(const struct bulk_pause *bulk)
 {
-    char words[CALL_ERROR_SIZE + 128];
+    char message[CALL_ERROR_SIZE + 128];
     const struct call *call = bulk->failure;
     bool is_late = bulk->done > 0 && problem_code(call->status) >= 500;
-    (void)snprintf(words, sizeof words,
+    (void)snprintf(message, sizeof message,
                    "%s; %u queues were %s. Retry the request, with a longer timeout_ms if there "
                    "are many queues",
                    call->message, bulk->done, bulk->paused ? "paused" : "resumed");
     api_reject(bulk->request, is_late ? KTH_ERR_UNKNOWN : call->status, NULL,
-               is_late ? words : call->message);
+               is_late ? message : call->message);
 }
 
 /* ---- Sending commands ---- */

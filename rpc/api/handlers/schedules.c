@@ -130,12 +130,12 @@ static void on_times(struct api_request *request)
         return;
     }
     if (!result.good) {
-        char words[FAULT_TEXT_SIZE];
-        size_t size = result.text.size < sizeof words ? result.text.size : sizeof words - 1;
-        memcpy(words, result.text.data, size);
-        words[size] = '\0';
-        api_reject(request, KTH_ERR_INVALID, strncmp(words, "cron", 4) == 0 ? "cron" : "zone",
-                   words);
+        char message[FAULT_TEXT_SIZE];
+        size_t size = result.text.size < sizeof message ? result.text.size : sizeof message - 1;
+        memcpy(message, result.text.data, size);
+        message[size] = '\0';
+        api_reject(request, KTH_ERR_INVALID, strncmp(message, "cron", 4) == 0 ? "cron" : "zone",
+                   message);
         return;
     }
     struct json_out *out = api_object(request);

@@ -13,9 +13,9 @@
 #define ROOM       (COUNT * 2 * ARGS_BYTES)
 
 static struct buffer claimed;
-static struct buffer answer;
+static struct buffer response;
 static struct buffer back;
-static char words[200];
+static char message[200];
 
 static int begin(void **state)
 {
@@ -29,7 +29,7 @@ static int end(void **state)
 {
     (void)state;
     buffer_release(&claimed);
-    buffer_release(&answer);
+    buffer_release(&response);
     buffer_release(&back);
     return 0;
 }
@@ -54,8 +54,8 @@ static bool write_answer(unsigned damaged, size_t room)
         claimed_job_encode(&claimed, &job);
     }
     assert_false(claimed.failed);
-    buffer_init(&answer, room);
-    return claim_response_write(buffer_slice(&claimed), false, &answer, &back);
+    buffer_init(&response, room);
+    return claim_response_write(buffer_slice(&claimed), false, &response, &back);
 }
 
 /* The tokens of the jobs in the answer, which is sound to its last byte. */
@@ -69,19 +69,19 @@ static const char *given(void)
     struct slice values[2];
     struct json_cursor cursor;
     struct error err;
-    buffer_put_u8(&answer, '\n');
-    assert_false(answer.failed);
-    assert_int_equal(json_check(buffer_slice(&answer), JSON_DEPTH, &body, &err), KTH_OK);
+    buffer_put_u8(&response, '\n');
+    assert_false(response.failed);
+    assert_int_equal(json_check(buffer_slice(&response), JSON_DEPTH, &body, &err), KTH_OK);
     assert_int_equal(json_fields(body, top, 1, &jobs, &err), KTH_OK);
     json_items(jobs, &cursor);
     size_t count = 0;
     while (json_next_item(&cursor, &job)) {
         assert_int_equal(json_pick(job, keys, 2, values, &err), KTH_OK);
         assert_int_equal(values[1].size, ARGS_BYTES);
-        words[count++] = (char)values[0].data[1];
+        message[count++] = (char)values[0].data[1];
     }
-    words[count] = '\0';
-    return words;
+    message[count] = '\0';
+    return message;
 }
 
 /* What the node is told of the others. */
@@ -92,7 +92,7 @@ static const char *told(void)
     struct command command;
     size_t size = 0;
     reader_init(&reader, buffer_slice(&back));
-    words[0] = '\0';
+    message[0] = '\0';
     while (reader_left(&reader) > 0) {
         assert_int_equal(command_split(&reader, &bytes), KTH_OK);
         assert_int_equal(command_decode(bytes, &command, NULL), KTH_OK);
@@ -101,10 +101,10 @@ static const char *told(void)
         uint64_t token = is_release ? command.release.token : command.fail.token;
         const struct kth_id *id = is_release ? &command.release.id : &command.fail.id;
         assert_int_equal(id->bytes[0], token);
-        size += (size_t)snprintf(words + size, sizeof words - size, "%s %u;",
+        size += (size_t)snprintf(message + size, sizeof message - size, "%s %u;",
                                  is_release ? "release" : "fail", (unsigned)token);
     }
-    return words;
+    return message;
 }
 
 TEST(all_are_given_where_there_is_room)
