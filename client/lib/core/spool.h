@@ -1,5 +1,6 @@
-/* spool.h - a folder on this machine with jobs for which no node could be reached: `kathikon relay --spool` hands them over.
- * deploy/spool.md describes the format, for programs in any language. */
+/* spool.h - A local directory that stores jobs while the cluster is unreachable or full. `kathikon
+ * relay --spool` enqueues them later. deploy/spool.md describes the file format for programs in any
+ * language. */
 #ifndef KTH_CLIENT_LIB_CORE_SPOOL_H
 #define KTH_CLIENT_LIB_CORE_SPOOL_H
 
@@ -8,27 +9,29 @@
 #include "raft_fsm/base/buffer.h"
 #include "rpc/net/error.h"
 
-#define SPOOL_JOBS_MAX  1000u              /* of a file */
-#define SPOOL_BYTES_MAX (8u * 1024 * 1024) /* of a file */
+#define SPOOL_JOBS_MAX  1000u              /* Per file. */
+#define SPOOL_BYTES_MAX (8u * 1024 * 1024) /* Per file. */
 #define SPOOL_NAME_SIZE 36u                /* "MS-RANDOM.jobs" */
 #define SPOOL_END       ".jobs"
 
-/* Names that this process makes later are higher, so that its jobs keep their order. Any thread. */
+/* Generates a file name. Names from one process increase, so its jobs keep their order.
+ * Thread-safe. */
 void spool_name(char name_out[SPOOL_NAME_SIZE]);
 
-/* Writes a file that is there as a whole or not at all, also after a loss of power. An older one of that name is replaced.
- * KTH_ERR_IO. */
+/* Writes a file atomically and durably, replacing any file with the same name. Returns KTH_ERR_IO
+ * on failure. */
 enum kth_status spool_write(int folder, const char *name, struct slice text, struct error *err);
 
-/* Appends the line of @job, which has its id, and no schedule_in_ms. False: it is no job for a spool, and nothing was
- * appended. */
+/* Appends the line for @job, which must have an id and no schedule_in_ms. Returns false and appends
+ * nothing if the job cannot be spooled. */
 bool spool_line(const struct kth_new_job *job, struct buffer *to);
 
-/* The folder of a producer. It has to be there, so that a relay that was forgotten shows at the start. */
+/* Opens a producer's spool directory. The directory must already exist, so that a missing relay is
+ * noticed at startup. */
 enum kth_status spool_open(const char *path, int *folder_out, struct error *err);
 
-/* Writes those of @jobs that have no answer, or for which the cluster had no room, and gives them KTH_ERR_SPOOLED. The others
- * stay as they are. */
+/* Spools the @jobs that got no response or were rejected for lack of capacity, and sets their
+ * status to KTH_ERR_SPOOLED. Leaves the other jobs unchanged. */
 enum kth_status spool_jobs(int folder, struct kth_new_job *jobs, size_t count, struct error *err);
 
 #endif
