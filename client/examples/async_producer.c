@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define AT_ONCE 256u
+#define IN_FLIGHT_MAX 256u
 
 struct producer {
     struct kth_async *async;
@@ -18,50 +18,50 @@ struct producer {
     unsigned long left; /* Jobs not yet submitted. */
     unsigned long stored;
     int failed;
-    struct kth_new_job jobs[AT_ONCE];
+    struct kth_new_job jobs[IN_FLIGHT_MAX];
 };
 
 /* One request in flight. The library writes to its job until the callback runs. */
-struct place {
+struct slot {
     struct producer *producer;
     struct kth_new_job *job;
-    int again; /* Set after one retry. Retrying with the same id cannot create a duplicate. */
+    int retried; /* Set after one retry. Retrying with the same id cannot create a duplicate. */
 };
 
-static void begin(struct place *place);
+static void begin(struct slot *slot);
 
 static void stored(struct kth_async *async, struct kth_async_result *result, void *data)
 {
-    struct place *place = data;
-    struct producer *producer = place->producer;
+    struct slot *slot = data;
+    struct producer *producer = slot->producer;
     (void)async;
-    if (result->status == KTH_ERR_UNKNOWN && !place->again) {
-        struct kth_async_call call = {.done = stored, .data = place};
-        place->again = 1;
-        if (kth_async_enqueue(producer->async, place->job, 1, &call) == KTH_OK) return;
+    if (result->status == KTH_ERR_UNKNOWN && !slot->retried) {
+        struct kth_async_call call = {.done = stored, .data = slot};
+        slot->retried = 1;
+        if (kth_async_enqueue(producer->async, slot->job, 1, &call) == KTH_OK) return;
     }
     if (result->status == KTH_OK &&
-        (place->job->status == KTH_OK || place->job->status == KTH_ERR_EXISTS)) {
+        (slot->job->status == KTH_OK || slot->job->status == KTH_ERR_EXISTS)) {
         producer->stored++;
     } else if (!producer->failed) {
         producer->failed = 1;
         (void)fprintf(stderr, "async_producer: %s\n",
-                      result->status == KTH_OK ? place->job->error : result->words);
+                      result->status == KTH_OK ? slot->job->error : result->words);
     }
-    begin(place);
+    begin(slot);
 }
 
 /* Submits the next job, unless none is left or an enqueue has failed. */
-static void begin(struct place *place)
+static void begin(struct slot *slot)
 {
-    struct producer *producer = place->producer;
-    struct kth_async_call call = {.done = stored, .data = place};
+    struct producer *producer = slot->producer;
+    struct kth_async_call call = {.done = stored, .data = slot};
     if (producer->left == 0 || producer->failed) return;
     producer->left--;
-    kth_new_job_init(place->job);
-    place->job->worker = producer->worker;
-    place->again = 0;
-    if (kth_async_enqueue(producer->async, place->job, 1, &call) == KTH_OK) return;
+    kth_new_job_init(slot->job);
+    slot->job->worker = producer->worker;
+    slot->retried = 0;
+    if (kth_async_enqueue(producer->async, slot->job, 1, &call) == KTH_OK) return;
     producer->failed = 1;
     (void)fprintf(stderr, "async_producer: %s\n", kth_async_error(producer->async));
 }
@@ -69,7 +69,7 @@ static void begin(struct place *place)
 int main(int argc, char **argv)
 {
     static struct producer producer;
-    static struct place places[AT_ONCE];
+    static struct slot slots[IN_FLIGHT_MAX];
     const char *why = NULL;
     uv_loop_t loop;
 
@@ -84,9 +84,9 @@ int main(int argc, char **argv)
         (void)fprintf(stderr, "async_producer: %s\n", why);
         return 1;
     }
-    for (unsigned i = 0; i < AT_ONCE; i++) {
-        places[i] = (struct place){.producer = &producer, .job = &producer.jobs[i]};
-        begin(&places[i]);
+    for (unsigned i = 0; i < IN_FLIGHT_MAX; i++) {
+        slots[i] = (struct slot){.producer = &producer, .job = &producer.jobs[i]};
+        begin(&slots[i]);
     }
     (void)uv_run(&loop, UV_RUN_DEFAULT); /* Returns when no call is in flight. */
     (void)printf("%lu\n", producer.stored);

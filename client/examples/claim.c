@@ -27,17 +27,17 @@ static bool take_one(struct kth_client *client, const struct kth_claim_options *
 {
     struct kth_claimed_list *list = NULL;
     enum kth_status status = kth_claim(client, options, &list);
-    bool go_on = status == KTH_ERR_SESSION; /* The next claim opens a new session. */
+    bool keep_going = status == KTH_ERR_SESSION; /* The next claim opens a new session. */
     if (status == KTH_OK && list->count > 0) {
         status = run(client, &list->jobs[0]);
         if (status == KTH_ERR_UNKNOWN) status = run(client, &list->jobs[0]);
         if (status == KTH_OK) (*done)++;
         /* KTH_ERR_FENCED means that the lease expired and another worker has the job. */
-        go_on = status == KTH_OK || status == KTH_ERR_FENCED;
+        keep_going = status == KTH_OK || status == KTH_ERR_FENCED;
     }
     kth_claimed_list_free(list);
     *status_out = status;
-    return go_on;
+    return keep_going;
 }
 
 int main(int argc, char **argv)
