@@ -61,9 +61,9 @@ struct dial {
 
 void dial_init(struct dial *dial);
 
-/* Starts connecting to @endpoint. The connection must be CLOSED. Connecting may take @connect_ms.
- * The handshake may then take @handshake_ms, and that time restarts once TLS is established. Returns
- * false and sets dial->why on immediate failure. */
+/* Starts connecting to @endpoint. The connection must be CLOSED. Connecting may take
+ * @connect_ms. The handshake may then take @handshake_ms, and that time restarts once TLS is
+ * established. Returns false and sets dial->why on immediate failure. */
 bool dial_start(struct dial *dial, const struct endpoint *endpoint, uint64_t now_ms,
                 uint32_t connect_ms, uint32_t handshake_ms);
 

@@ -1,9 +1,10 @@
-/* endpoints.h - The client's list of nodes, with round-robin selection, leader hints and backoff.
+/* endpoints.h - The client's list of nodes, with round-robin selection, leader hints and
+ * backoff.
  *
  * Nodes are tried in rotation, with the most recently failed node last. The rotation starts at a
- * random node to spread the load of many clients. A hinted leader is tried first, once, even if it
- * is not in the list. If it fails, hints for it are ignored for ENDPOINT_HINT_IGNORE_MS. After every node
- * has failed once, the client pauses with a jittered backoff that doubles up to
+ * random node to spread the load of many clients. A hinted leader is tried first, once, even if
+ * it is not in the list. If it fails, hints for it are ignored for ENDPOINT_HINT_IGNORE_MS.
+ * After every node has failed once, the client pauses with a jittered backoff that doubles up to
  * ENDPOINTS_PAUSE_MS_MAX.
  *
  * Does no I/O and reads no clock. Not thread-safe. */

@@ -1,9 +1,9 @@
-/* ordered_set.h - An intrusive priority queue that supports removing any node. Nodes are ordered by
- * key, with a number as the tiebreaker.
+/* ordered_set.h - An intrusive priority queue that supports removing any node. Nodes are ordered
+ * by key, with a number as the tiebreaker.
  *
- * Most nodes arrive in order and are appended to a linked list in O(1). The others go into a heap
- * in O(log n). Heap memory is reserved in advance, so adding a node cannot fail. Use RING_OWNER to
- * get from a node to the struct that contains it. Not thread-safe. */
+ * Nodes usually arrive in order and are appended to a linked list in O(1). The others go into a
+ * heap in O(log n). Heap memory is reserved in advance, so adding a node cannot fail. Use
+ * RING_OWNER to get from a node to the struct that contains it. Not thread-safe. */
 #ifndef KTH_RPC_CLIENT_ORDERED_SET_H
 #define KTH_RPC_CLIENT_ORDERED_SET_H
 

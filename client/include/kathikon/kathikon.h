@@ -533,7 +533,7 @@ KTH_API KTH_MUST enum kth_status kth_queue_set(struct kth_client *client, const 
                                                struct kth_queue_info **info_out);
 KTH_API void kth_queue_info_free(struct kth_queue_info *info);
 
-/* Pauses a queue and records a note of who paused it, when and why. @reason is one line of up to
+/* Pauses a queue and records the user, time and reason in a note. @reason is one line of up to
  * 200 bytes, or NULL. A cluster below feature level 3 records no note. */
 KTH_API KTH_MUST enum kth_status kth_queue_pause(struct kth_client *client, const char *queue,
                                                  const char *reason,

@@ -98,8 +98,8 @@ enum kth_status client_fail(struct kth_client *client, enum kth_status status, c
  * failure. */
 enum kth_status client_run(struct kth_client *client, struct call *call, uint64_t deadline_ms);
 
-/* Run @call with the handle's timeout. client_request_and_release() also releases @call, and is meant for commands
- * without a result. */
+/* Run @call with the handle's timeout. client_request_and_release() also releases @call, and is
+ * meant for commands without a result. */
 enum kth_status client_request(struct kth_client *client, struct call *call);
 enum kth_status client_request_and_release(struct kth_client *client, struct call *call);
 
@@ -135,9 +135,9 @@ void client_open_encode(const char *name, uint32_t ttl_ms, const struct kth_id *
 void client_session_encode(const char *name, uint32_t ttl_ms, struct client_session *session,
                            struct buffer *to);
 
-/* Acquires a session for one claim, until client_session_release(). Prefers a session whose last claim has
- * an unknown outcome, to recover its jobs. Otherwise takes the first free session, so that few are
- * opened. Returns NULL if none becomes free before @deadline_ms. */
+/* Acquires a session for one claim, until client_session_release(). Prefers a session whose last
+ * claim has an unknown outcome, to recover its jobs. Otherwise takes the first free session, so
+ * that few are opened. Returns NULL if none becomes free before @deadline_ms. */
 struct client_session *client_session_acquire(struct kth_client *client, uint64_t deadline_ms);
 void client_session_release(struct kth_client *client, struct client_session *session);
 
