@@ -9,7 +9,8 @@ void (*memory_alloc_hook)(void *memory, size_t size);
 static void *check_allocation(void *memory, size_t size)
 {
     if (memory == NULL) {
-        kth_assert_fail("out of memory: a replica that cannot apply must stop", __FILE__, __LINE__);
+        kth_assert_fail("out of memory: stopping, because a replica must not skip a command",
+                        __FILE__, __LINE__);
     }
     if (memory_alloc_hook != NULL) memory_alloc_hook(memory, size);
     return memory;

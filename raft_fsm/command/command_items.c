@@ -38,7 +38,7 @@ enum kth_status decode_enqueue(struct slice body, struct command *out, const cha
     if (body.size < ITEMS_AT) return malformed(why);
     uint16_t count = get_u16(body.data);
     if (count < 1 || count > KTH_ENQUEUE_COUNT_MAX) {
-        return reject("count of jobs is out of range; it must be 1 to 1000", why);
+        return reject("job count is out of range; it must be 1 to 1000", why);
     }
     size_t offset = ITEMS_AT;
     for (uint16_t i = 0; i < count; i++) {
@@ -59,7 +59,7 @@ enum kth_status decode_complete(struct slice body, struct command *out, const ch
     if (body.size < ITEMS_AT) return malformed(why);
     uint16_t count = get_u16(body.data);
     if (count < 1 || count > KTH_COMPLETE_COUNT_MAX) {
-        return reject("count of jobs is out of range; it must be 1 to 1000", why);
+        return reject("job count is out of range; it must be 1 to 1000", why);
     }
     size_t offset = ITEMS_AT;
     for (uint16_t i = 0; i < count; i++) {
@@ -98,7 +98,7 @@ static const char *spec_error(struct job_spec *spec, bool traces)
         return "args are larger than 1048576 bytes";
     }
     if (spec->args_raw != 0 && spec->args.size >= spec->args_raw) {
-        return "args are compressed, but not smaller than before";
+        return "compressed args must be smaller than the uncompressed args";
     }
     if (!lease_is_valid(spec->lease_ms)) return WHY_LEASE;
     if (spec->schedule_at_ms > KTH_TIME_MS_MAX) {

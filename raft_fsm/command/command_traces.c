@@ -21,11 +21,11 @@ static uint8_t latest_version(uint16_t type)
 enum kth_status command_check_version(const uint8_t *header, const char **why)
 {
     if (header[HEADER_VERSION] > latest_version(get_u16(header + HEADER_TYPE))) {
-        *why = "version of the command is later than this node knows";
+        *why = "the command version is newer than this node supports";
         return KTH_ERR_VERSION;
     }
     if (header[HEADER_VERSION] < COMMAND_VERSION || header[HEADER_ZERO] != 0) {
-        *why = "header of the command is damaged";
+        *why = "the command header is corrupt";
         return KTH_ERR_FORMAT;
     }
     return KTH_OK;

@@ -8,7 +8,7 @@
 
 #define OPTION_HEADER_BYTES 4u
 #define UNIQUE_FIXED_BYTES  10u
-#define WHY_UNKNOWN         "an option of the job is unknown to this release"
+#define WHY_UNKNOWN         "the job has an option that this release does not support"
 
 _Static_assert(KTH_OPTIONS_MAX == 8192 && KTH_AFTER_MAX == 64, "texts");
 _Static_assert(KTH_JOB_TAGS_MAX == KTH_TAGS_MAX, "job.h is installed alone, limits.h is not");
@@ -23,7 +23,7 @@ static const char *tags_error(struct slice tags)
     reader_init(&reader, tags);
     while (reader_left(&reader) > 0) {
         struct slice tag = read_slice(&reader, read_u8(&reader));
-        if (reader.failed) return "the tags are cut";
+        if (reader.failed) return "the tags are truncated";
         if (tag.size < 1 || tag.size > KTH_TAG_MAX || !text_is_printable_utf8(tag)) {
             return "a tag must be 1 to 64 bytes of printable UTF-8";
         }
@@ -34,16 +34,16 @@ static const char *tags_error(struct slice tags)
 
 static const char *unique_error(struct slice value)
 {
-    if (value.size < UNIQUE_FIXED_BYTES) return "the unique key is cut";
+    if (value.size < UNIQUE_FIXED_BYTES) return "the unique key is truncated";
     struct slice key = slice_of(value.data + UNIQUE_FIXED_BYTES, value.size - UNIQUE_FIXED_BYTES);
     uint64_t span_ms = get_u64(value.data + 2);
     if (value.data[0] < KTH_UNIQUE_START || value.data[0] > KTH_UNIQUE_SPAN || value.data[1] > 1) {
-        return "how long the unique key is held is unknown to this release";
+        return "the unique key has an unsupported until or replace value";
     }
     if (value.data[0] != KTH_UNIQUE_SPAN ? span_ms != 0
                                          : span_ms < 1 || span_ms > KTH_DELAY_MS_MAX) {
-        return "span_ms of the unique key is out of range; it must be 1 to 315360000000, and 0 "
-               "without a time span";
+        return "span_ms of the unique key is out of range; it must be 1 to 315360000000 for a "
+               "time span, and 0 otherwise";
     }
     if (key.size < 1 || key.size > KTH_KEY_MAX || !text_is_printable_utf8(key)) {
         return "the unique key must be 1 to 255 bytes of printable UTF-8";
@@ -63,14 +63,15 @@ static const char *after_error(struct slice value)
 {
     if (value.size < 1 + KTH_ID_BYTES || (value.size - 1) % KTH_ID_BYTES != 0 ||
         (value.size - 1) / KTH_ID_BYTES > KTH_AFTER_MAX) {
-        return "a job can wait for 1 to 64 others";
+        return "a job can depend on 1 to 64 other jobs";
     }
     for (size_t at = 1; at < value.size; at += KTH_ID_BYTES) {
         if (!is_id(slice_of(value.data + at, KTH_ID_BYTES))) {
-            return "the id of a job to wait for is zero";
+            return "the id of a dependency must not be zero";
         }
     }
-    return value.data[0] > JOB_AFTER_WAIT ? "if one fails must be 0 cancel, 1 run or 2 wait" : NULL;
+    return value.data[0] > JOB_AFTER_WAIT ? "if_failed must be 0 (cancel), 1 (run) or 2 (wait)"
+                                          : NULL;
 }
 
 static const char *option_error(uint8_t kind, struct slice value)
@@ -86,7 +87,9 @@ static const char *option_error(uint8_t kind, struct slice value)
     case JOB_OPTION_RERUN_OF:
         return is_id(value) ? NULL : "rerun_of must be 16 bytes that are not all zero";
     case JOB_OPTION_NAMESPACE:
-        return user_pattern_is_valid(value) ? NULL : "the space of the unique key is no pattern";
+        return user_pattern_is_valid(value)
+                   ? NULL
+                   : "the namespace of the unique key is not a valid queue pattern";
     case JOB_OPTION_TRACE:
         return value.size >= 1 && value.size <= KTH_TRACE_MAX && text_is_printable_utf8(value)
                    ? NULL
@@ -110,20 +113,20 @@ static bool option_next(struct reader *reader, uint8_t *kind_out, struct slice *
  * NULL if the block is valid. */
 static const char *block_error(struct slice options, unsigned kind_end)
 {
-    if (options.size > KTH_OPTIONS_MAX) return "the options of the job are larger than 8192 bytes";
+    if (options.size > KTH_OPTIONS_MAX) return "the job's options are larger than 8192 bytes";
     struct reader reader;
     struct slice value;
     uint8_t kind = 0;
     uint8_t before = 0;
     reader_init(&reader, options);
     while (option_next(&reader, &kind, &value)) {
-        if (kind <= before) return "the options of the job are not in the order of their kinds";
+        if (kind <= before) return "the job's options are not in ascending order of kind";
         if (kind >= kind_end) return WHY_UNKNOWN;
         const char *fault = option_error(kind, value);
         if (fault != NULL) return fault;
         before = kind;
     }
-    return reader.failed ? "the options of the job are cut" : NULL;
+    return reader.failed ? "the job's options are truncated" : NULL;
 }
 
 const char *job_options_error(struct slice options)

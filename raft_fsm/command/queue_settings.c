@@ -49,7 +49,7 @@ const char *queue_settings_error(const struct kth_queue_settings *settings)
         return "lease_ms is out of range; it must be 1000 to 86400000, or 0 for the default";
     }
     if (settings->backoff > KTH_BACKOFF_FIXED) {
-        return "backoff is unknown; it must be 0 quadratic, 1 exponential or 2 fixed";
+        return "backoff is unknown; it must be 0 (quadratic), 1 (exponential) or 2 (fixed)";
     }
     if (settings->jitter_percent > 100) return "jitter_percent must be 0 to 100";
     if (settings->backoff_base_ms > KTH_DELAY_MS_MAX) {
@@ -60,7 +60,7 @@ const char *queue_settings_error(const struct kth_queue_settings *settings)
     }
     if (settings->completed_ms > KTH_DELAY_MS_MAX || settings->cancelled_ms > KTH_DELAY_MS_MAX ||
         settings->discarded_ms > KTH_DELAY_MS_MAX) {
-        return "a time to keep jobs is out of range; it must be at most 315360000000";
+        return "a retention time is out of range; it must be at most 315360000000 ms";
     }
     return NULL;
 }

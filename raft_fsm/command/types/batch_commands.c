@@ -35,11 +35,12 @@ static enum kth_status job_check(struct slice job, const struct kth_id *outer, c
     (void)job_batch_find(spec.options, &batch);
     struct job_unique unique;
     if (job_unique_find(spec.options, &unique)) {
-        return reject("the completion job cannot have a unique key: nothing may be in its way",
+        return reject("the callback job cannot have a unique key, because a conflict would prevent "
+                      "its creation",
                       why);
     }
     if (kth_id_equal(&batch, outer)) return KTH_OK;
-    return reject("the completion job must be a member of the outer batch, and of no other", why);
+    return reject("the callback job must belong to the outer batch, if any, and to no other", why);
 }
 
 enum kth_status batch_job_check(struct slice job, const struct kth_id *outer, const char **why)
@@ -50,7 +51,8 @@ enum kth_status batch_job_check(struct slice job, const struct kth_id *outer, co
 enum kth_status validate_batch_open(const struct command_batch_open *open, const char **why)
 {
     if (kth_id_is_zero(&open->id)) return reject(WHY_ID, why);
-    if (kth_id_equal(&open->id, &open->outer)) return reject("a batch cannot be in itself", why);
+    if (kth_id_equal(&open->id, &open->outer))
+        return reject("a batch cannot be nested in itself", why);
     if (open->note.size > KTH_BATCH_NOTE_MAX || !text_is_printable_utf8(open->note)) {
         return reject("description must be at most 255 bytes of printable UTF-8", why);
     }
@@ -71,9 +73,10 @@ enum kth_status decode_batch_open_owned(struct slice body, struct command *out, 
     enum kth_status status =
         decode_batch_open(read_slice(&reader, reader_left(&reader)), &plain, why);
     if (status != KTH_OK) return status;
-    if (!user_pattern_is_valid(owner)) return reject("the owner of the batch is no pattern", why);
+    if (!user_pattern_is_valid(owner))
+        return reject("the batch owner is not a valid queue pattern", why);
     if (plain.batch_open.job.size > 0) {
-        return reject("a batch that makes a job is owned by the queue of that", why);
+        return reject("a batch with a callback job cannot have an explicit owner", why);
     }
     out->batch_open = plain.batch_open;
     out->batch_open.owner = owner;
@@ -92,7 +95,7 @@ enum kth_status decode_batch_add(struct slice bytes, struct command *out, const 
     add.jobs = read_slice(&body, reader_left(&body));
     if (!reader_done(&body)) return malformed(why);
     if (kth_id_is_zero(&add.member_lease.member)) {
-        return reject("member is zero; it must be the id of a job that is worked on", why);
+        return reject("member is zero; it must be the id of an executing job", why);
     }
     enum kth_status status = command_decode_enqueue(add.jobs, &jobs, why);
     if (status != KTH_OK) return status;

@@ -21,13 +21,14 @@ static const char *change_error(const struct query_change *query)
     if (query->action < CLUSTER_ADD || query->action > CLUSTER_VOTER) {
         return "action is unknown; it must be 1 to 7";
     }
-    if (of_node && query->id == 0) return "id is 0; it must be a node's number, from 1";
+    if (of_node && query->id == 0) return "id is 0; a node id must be at least 1";
     if (query->id > INT64_MAX) return "id is out of range; it must be below 2^63";
     if (query->action == CLUSTER_SNAPSHOT && query->id != 0) return "id must be 0 for a snapshot";
-    if (query->address.size > KTH_MEMBER_ADDRESS_MAX) return "address is over 238 bytes";
+    if (query->address.size > KTH_MEMBER_ADDRESS_MAX) return "address is longer than 238 bytes";
     if (!is_printable(query->address)) return "address must be host:port, without spaces";
     if (query->action == CLUSTER_ADD && query->address.size == 0) return "address is missing";
-    if (!has_address && query->address.size > 0) return "address is for add and replace only";
+    if (!has_address && query->address.size > 0)
+        return "address is allowed only for add and replace";
     return NULL;
 }
 

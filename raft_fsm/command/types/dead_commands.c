@@ -7,9 +7,9 @@ _Static_assert(KTH_DEAD_TEXT_MAX == 255, "texts");
  * malformed name simply matches no job. */
 static const char *filter_error(const struct dead_filter *filter)
 {
-    if (filter->error.size > KTH_DEAD_TEXT_MAX) return "error to look for is over 255 bytes";
-    if (filter->queue.size > KTH_QUEUE_NAME_MAX) return "queue to look for is over 128 bytes";
-    if (filter->worker.size > KTH_WORKER_NAME_MAX) return "worker to look for is over 255 bytes";
+    if (filter->error.size > KTH_DEAD_TEXT_MAX) return "error filter is longer than 255 bytes";
+    if (filter->queue.size > KTH_QUEUE_NAME_MAX) return "queue filter is longer than 128 bytes";
+    if (filter->worker.size > KTH_WORKER_NAME_MAX) return "worker filter is longer than 255 bytes";
     return NULL;
 }
 
@@ -26,7 +26,7 @@ enum kth_status validate_query_dead(const struct query_dead *query, const char *
 enum kth_status validate_dead(const struct command_dead *dead, const char **why)
 {
     if (dead->action != DEAD_RETRY && dead->action != DEAD_DELETE) {
-        return reject("action is unknown; it must be 1 retry or 2 delete", why);
+        return reject("action is unknown; it must be 1 (retry) or 2 (delete)", why);
     }
     if (dead->keep_attempts > 1) return reject("keep_attempts must be 0 or 1", why);
     if (dead->limit < 1 || dead->limit > KTH_DEAD_MAX) {

@@ -27,7 +27,7 @@ enum kth_status validate_query_events(const struct query_events *events, const c
         return reject("state is unknown; it must be 1 to 7, or 0 for any", why);
     }
     if (events->queue.size > 0 && !text_is_queue_name(events->queue)) {
-        return reject("queue is no queue name; it must be 1 to 128 bytes of [A-Za-z0-9._:/-]", why);
+        return reject("invalid queue name: expected 1 to 128 bytes of [A-Za-z0-9._:/-]", why);
     }
     return KTH_OK;
 }

@@ -6,7 +6,7 @@ _Static_assert(KTH_WORKER_NAME_MAX == 255, "texts");
 enum kth_status validate_history(const struct query_history *query, const char **why)
 {
     if (query->span_ms == 0) return reject("span_ms is 0; it must be at least 1", why);
-    if (query->name.size > KTH_WORKER_NAME_MAX) return reject("name is over 255 bytes", why);
+    if (query->name.size > KTH_WORKER_NAME_MAX) return reject("name is longer than 255 bytes", why);
     return KTH_OK;
 }
 

@@ -7,7 +7,7 @@ _Static_assert(KTH_TIME_MS_MAX == 253402300799999, "texts");
 enum kth_status validate_progress(const struct command_progress *progress, const char **why)
 {
     if (kth_id_is_zero(&progress->id)) return reject(WHY_ID, why);
-    if (progress->percent > 100) return reject("percent is over 100", why);
+    if (progress->percent > 100) return reject("percent must be at most 100", why);
     if (progress->note.size > KTH_NOTE_MAX || !text_is_printable_utf8(progress->note)) {
         return reject("note must be at most 255 bytes of printable UTF-8", why);
     }
@@ -24,7 +24,7 @@ enum kth_status validate_retry(const struct command_retry *retry, const char **w
 {
     if (kth_id_is_zero(&retry->id)) return reject(WHY_ID, why);
     if (retry->flags > RETRY_KEEP_ATTEMPTS) {
-        return reject("flags of retry are unknown; they must be 0 or 1", why);
+        return reject("flags are invalid for retry; they must be 0 or 1", why);
     }
     return KTH_OK;
 }
@@ -39,7 +39,7 @@ enum kth_status validate_change(const struct command_change *change, const char 
 {
     if (kth_id_is_zero(&change->id)) return reject(WHY_ID, why);
     if (change->mask == 0 || change->mask > CHANGE_ALL) {
-        return reject("mask of the change is empty or unknown; it must be 1 to 7", why);
+        return reject("change mask is empty or invalid; it must be 1 to 7", why);
     }
     if ((change->mask & CHANGE_SCHEDULE) != 0 && change->schedule_at_ms > KTH_TIME_MS_MAX) {
         return reject("schedule_at_ms is out of range; it must be at most 253402300799999", why);

@@ -34,7 +34,7 @@ enum kth_status validate_query_node(const struct query_node *query, const char *
         return reject("about must be 1 (health), 2 (readiness), 3 (metrics) or 4 (times)", why);
     }
     if (query->cron.size > KTH_CRON_MAX || query->zone.size > KTH_ZONE_MAX) {
-        return reject("cron has at most 256 bytes, and zone 64", why);
+        return reject("cron must be at most 256 bytes, and zone at most 64 bytes", why);
     }
     return KTH_OK;
 }

@@ -23,7 +23,7 @@ enum kth_status validate_queue_set(const struct command_queue_set *set, const ch
 {
     if (!text_is_queue_name(set->queue)) return reject(WHY_QUEUE, why);
     if (set->mask == 0 || (set->mask & ~KTH_QUEUE_ALL) != 0) {
-        return reject("mask of the settings is empty or unknown; it must be 1 to 1023", why);
+        return reject("settings mask is empty or invalid; it must be 1 to 1023", why);
     }
     struct kth_queue_settings meant = {.paused = 0};
     queue_settings_copy(&meant, &set->settings, set->mask);
@@ -44,10 +44,10 @@ enum kth_status validate_queue_pause(const struct command_queue_pause *pause, co
     const struct slice reason = pause->reason;
     if (reason.size > KTH_PAUSE_REASON_MAX) return reject("reason is longer than 200 bytes", why);
     if (!text_is_printable_utf8(reason)) {
-        return reject("reason has control characters, or is not UTF-8", why);
+        return reject("reason must be UTF-8 without control characters", why);
     }
     if (pause->by.size > KTH_USER_NAME_MAX || !text_is_printable_utf8(pause->by)) {
-        return reject("by is no name of a user", why);
+        return reject("the user name in 'by' must be at most 64 bytes of printable UTF-8", why);
     }
     return KTH_OK;
 }
@@ -70,7 +70,8 @@ enum kth_status validate_queue_purge(const struct command_queue_purge *purge, co
         return reject("limit is out of range; it must be 1 to 1000", why);
     }
     if (purge->before_ms != 0 && purge->state < KTH_JOB_COMPLETED) {
-        return reject("before_ms is for finished jobs; it must be 0 for other states", why);
+        return reject("before_ms applies only to finished jobs; it must be 0 for other states",
+                      why);
     }
     return KTH_OK;
 }

@@ -9,7 +9,7 @@
 _Static_assert(KTH_CRON_MAX == 256 && KTH_ZONE_MAX == 64, "texts");
 _Static_assert(KTH_QUEUE_NAME_MAX == 128, "texts");
 
-#define WHY_NAME "name is no name of a schedule; it must be 1 to 128 bytes of [A-Za-z0-9._:/-]"
+#define WHY_NAME "invalid schedule name: expected 1 to 128 bytes of [A-Za-z0-9._:/-]"
 
 struct kth_id schedule_no_id(void)
 {
@@ -32,25 +32,25 @@ enum kth_status job_template_check(struct slice job, const char **why)
     struct kth_id no_id = schedule_no_id();
     enum kth_status status = command_decode_enqueue(job, &jobs, why);
     if (status != KTH_OK) return status;
-    if (jobs.count != 1) return reject("it makes one job, not several", why);
+    if (jobs.count != 1) return reject("a schedule or batch must specify exactly one job", why);
     (void)enqueue_next(&jobs, &spec, NULL, &status, why);
     if (status != KTH_OK) return status;
     if (!kth_id_equal(&spec.id, &no_id)) {
-        return reject("a job that is made later has no id of its own: all its bits must be set",
+        return reject("a recurring or callback job cannot have its own id; all id bits must be set",
                       why);
     }
     if (spec.schedule_at_ms != 0 || spec.schedule_in_ms != 0) {
-        return reject("a job that is made later must not be scheduled itself", why);
+        return reject("a recurring or callback job cannot have a scheduled time or delay", why);
     }
     struct job_unique unique;
     struct slice trace;
     bool has_space = job_unique_find(spec.options, &unique) && unique.space.size > 0;
     if (jobs.traces && (!has_space || job_option_find(spec.options, JOB_OPTION_TRACE, &trace))) {
-        return reject("a job that is made later has no trace", why);
+        return reject("a recurring or callback job cannot have a trace", why);
     }
     struct job_after after;
     if (job_after_find(spec.options, &after)) {
-        return reject("a job that is made later cannot wait for others", why);
+        return reject("a recurring or callback job cannot depend on other jobs", why);
     }
     return KTH_OK;
 }
@@ -64,7 +64,7 @@ static enum kth_status job_check(struct slice bytes, const char **why)
     if (status != KTH_OK) return status;
     schedule_job_decode(bytes, &spec);
     if (job_batch_find(spec.options, &batch)) {
-        return reject("the job of a schedule cannot be a member of a batch", why);
+        return reject("a recurring job cannot be a member of a batch", why);
     }
     return KTH_OK;
 }
@@ -79,10 +79,10 @@ enum kth_status validate_schedule_set(const struct command_schedule_set *set, co
         return reject("zone must be at most 64 bytes of printable text", why);
     }
     if (set->missed > SCHEDULE_MISSED_ALL) {
-        return reject("missed is unknown; it must be 0 skip, 1 once or 2 all", why);
+        return reject("missed is unknown; it must be 0 (skip), 1 (once) or 2 (all)", why);
     }
     if (set->overlap > SCHEDULE_OVERLAP_SKIP) {
-        return reject("overlap is unknown; it must be 0 allow or 1 skip", why);
+        return reject("overlap is unknown; it must be 0 (allow) or 1 (skip)", why);
     }
     return job_check(set->job, why);
 }
@@ -118,7 +118,8 @@ static bool fire_is_valid(const struct command_schedule_fire *fire)
 enum kth_status validate_schedule_fire(const struct command_schedule_fire *fire, const char **why)
 {
     if (!text_is_queue_name(fire->name)) return reject(WHY_NAME, why);
-    if (!fire_is_valid(fire)) return reject("the times of the fire contradict each other", why);
+    if (!fire_is_valid(fire))
+        return reject("the times in the schedule fire command are inconsistent", why);
     return KTH_OK;
 }
 

@@ -15,9 +15,9 @@
 #define SESSION_OPEN_VERSION 2u /* The newest version. Release 0.1.0 uses version 1. */
 
 /* The error message to show when a 0.1.0 leader rejects the command as unknown. */
-#define SESSION_WISH_TOO_EARLY                                                                   \
-    "the cluster works at feature level 1, which has no wishes for workers: once all nodes run " \
-    "a release that has them, switch them on with kathikon cluster upgrade"
+#define SESSION_WISH_TOO_EARLY                                                            \
+    "the cluster is at feature level 1, which cannot quiet or stop workers; upgrade all " \
+    "nodes, then run kathikon cluster upgrade"
 
 enum session_wish {
     SESSION_WISH_NONE = 0,

@@ -5,9 +5,8 @@
 
 _Static_assert(KTH_USER_NAME_MAX == 64 && KTH_RIGHTS_MAX == 32 && KTH_PATTERN_MAX == 128, "texts");
 
-#define WHY_NAME                                                                                 \
-    "name is no name of a user; it must be 1 to 64 bytes of [A-Za-z0-9._-], and not begin with " \
-    "node-"
+#define WHY_NAME \
+    "invalid user name: expected 1 to 64 bytes of [A-Za-z0-9._-], not starting with node-"
 
 /* --- permissions --- */
 
@@ -44,19 +43,17 @@ bool user_pattern_is_valid(struct slice pattern)
 const char *user_rights_error(struct slice rights, uint8_t count)
 {
     struct user_right right;
-    if (count > KTH_RIGHTS_MAX) return "a user has at most 32 rights";
+    if (count > KTH_RIGHTS_MAX) return "a user can have at most 32 permissions";
     for (uint8_t i = 0; i < count; i++) {
         if (!user_right_next(&rights, &right)) return WHY_CUT;
         if (right.verbs == COMMAND_VERB_CLUSTER && right.pattern.size == 0) continue;
         if (right.verbs == 0 || right.verbs >= COMMAND_VERB_CLUSTER) {
-            return "verbs must be some of 1 inspect, 2 enqueue, 4 claim and 8 manage, or 16 "
-                   "cluster "
-                   "alone and without a pattern";
+            return "verbs must be a combination of 1 (inspect), 2 (enqueue), 4 (claim) and "
+                   "8 (manage), or 16 (cluster) alone and without a pattern";
         }
         if (!user_pattern_is_valid(right.pattern)) {
-            return "pattern must be the name of a queue, or the beginning of one with a * behind "
-                   "it, "
-                   "of at most 128 bytes";
+            return "pattern must be a queue name or a prefix followed by *, and at most "
+                   "128 bytes";
         }
     }
     return rights.size == 0 ? NULL : WHY_CUT;
@@ -90,21 +87,23 @@ static const char *set_error(const struct command_user_set *set)
 {
     static const uint8_t no_hash[KTH_TOKEN_HASH_BYTES] = {0};
     if (set->what == 0 || set->what > (USER_SET_RIGHTS | USER_ADD_TOKEN)) {
-        return "what is unknown; it must be 1 rights, 2 a token, or 3 both";
+        return "the 'what' field must be 1 (permissions), 2 (access token) or 3 (both)";
     }
     if (!user_name_is_valid(set->name)) return WHY_NAME;
     if ((set->what & USER_SET_RIGHTS) == 0 && set->right_count > 0) {
-        return "rights are there, but what does not say so";
+        return "permissions were given, but the 'what' field does not select them";
     }
     if ((set->what & USER_ADD_TOKEN) == 0) {
         bool none = set->expires_ms == 0 && memcmp(set->hash, no_hash, sizeof(no_hash)) == 0;
-        return none ? NULL : "a token is there, but what does not say so";
+        return none ? NULL : "an access token was given, but the 'what' field does not select it";
     }
-    if (is_anonymous(set->name)) return "anonymous has no tokens: it is whoever shows none";
+    if (is_anonymous(set->name)) return "the user 'anonymous' cannot have access tokens";
     if (set->expires_ms > KTH_TIME_MS_MAX) {
         return "expires_ms is out of range; it must be at most 253402300799999";
     }
-    return user_token_id(set->hash) != 0 ? NULL : "the hash begins with zeros: make another token";
+    return user_token_id(set->hash) != 0
+               ? NULL
+               : "the access token's hash starts with four zero bytes; generate another token";
 }
 
 enum kth_status decode_user_set(struct slice body, struct command *out, const char **why)
@@ -130,14 +129,16 @@ enum kth_status decode_user_set(struct slice body, struct command *out, const ch
 enum kth_status validate_user_delete(const struct command_user_delete *delete, const char **why)
 {
     if (delete->what > USER_DELETE_TOKEN) {
-        return reject("what is unknown; it must be 0 the user or 1 a token", why);
+        return reject("the 'what' field must be 0 (user) or 1 (access token)", why);
     }
     if (!user_name_is_valid(delete->name)) return reject(WHY_NAME, why);
     if (is_anonymous(delete->name)) {
-        return reject("anonymous cannot be deleted, and has no tokens: set its rights", why);
+        return reject("the user 'anonymous' cannot be deleted and has no access tokens; change its "
+                      "permissions instead",
+                      why);
     }
     if ((delete->what == USER_DELETE_TOKEN) != (delete->token != 0)) {
-        return reject("token must be the id of one, or 0 for the whole user", why);
+        return reject("token must be an access token id, or 0 to delete the user", why);
     }
     return KTH_OK;
 }

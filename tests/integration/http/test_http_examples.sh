@@ -39,7 +39,7 @@ for language in py mjs; do
   within 20 has_failed "$id" || fail "a job that cannot be done has not failed: $("$kathikon" show "$id")"
   [[ $(field "$id" '.errors[0].reason') = TypeError* ]] || fail "the reason is $(field "$id" .errors)"
   env "$mark=1" "./producer.$language" key 'no queue' count 1 2>"$scratch/out" && fail "producer.$language took a bad name"
-  expect_text "$scratch/out" 'no queue name'
+  expect_text "$scratch/out" 'invalid queue name'
 done
 kill -TERM "${workers[@]}"
 for language in py mjs; do

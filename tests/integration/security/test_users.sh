@@ -114,7 +114,7 @@ passed 'tokens come from a store, are exchanged, and go'
 refused 2 'did you mean claim?' user set x clam:a
 refused 2 "did you mean 'user set'?" user sett x
 refused 2 "unknown verb" user set x none "claim:$(printf %0200d 0)"
-refused 2 "a * behind it" user set x "$(printf 'claim,%.0s' {1..90})claim:a b"
+refused 2 "a prefix followed by *" user set x "$(printf 'claim,%.0s' {1..90})claim:a b"
 refused 2 'write enqueue:mail.* or' user set x enqueue
 refused 2 '--no-token and --token-from cannot be used together' user set x none --no-token --token-from "$scratch/store"
 refused 2 '--expires applies only to a new token' user set mailer none --expires 1d

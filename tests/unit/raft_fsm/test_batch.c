@@ -165,13 +165,13 @@ TEST(what_cannot_be_opened_is_refused_with_a_reason)
     buffer_init(&job, KTH_COMMAND_BYTES_MAX);
     schedule_job_encode(&job, &spec);
     open.job = buffer_slice(&job);
-    refuses(fx, &open, "must not be scheduled");
+    refuses(fx, &open, "cannot have a scheduled time");
     buffer_clear(&job);
     spec.schedule_in_ms = 0;
     schedule_job_encode(&job, &spec);
     open.job = buffer_slice(&job);
     open.outer = fx_id(2);
-    refuses(fx, &open, "must be a member of the outer batch");
+    refuses(fx, &open, "must belong to the outer batch");
     buffer_release(&job);
 }
 

@@ -111,7 +111,7 @@ TEST(a_batch_that_turns_out_to_be_in_itself_is_rejected)
     for (size_t i = 0; i < 2; i++) {
         const char *queue = completion_queues[i];
         assert_int_equal(open_batch(PRODUCER, taken, stand_in(taken), queue), KTH_ERR_INVALID);
-        assert_string_equal(why.text, "a batch cannot be in itself");
+        assert_string_equal(why.text, "a batch cannot be nested in itself");
         assert_int_equal(open_batch(PRODUCER, stand_in(taken), taken, queue), KTH_ERR_INVALID);
     }
 }

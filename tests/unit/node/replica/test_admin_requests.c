@@ -86,7 +86,7 @@ TEST(a_snapshot_without_room_for_it_fails_at_once_and_with_words)
     uint64_t begin_ms = cluster_now_ms(cluster);
     change(&ask, CLUSTER_SNAPSHOT, 0);
     assert_int_equal(ask.result, KTH_ERR_NOSPACE);
-    assert_null(strstr(ask.text, "no new jobs")); /* which is another matter */
+    assert_null(strstr(ask.text, "new jobs")); /* which is another matter */
     assert_true(cluster_now_ms(cluster) - begin_ms < 2000);
     disk_mem_limit(disk, UINT64_MAX);
     change(&ask, CLUSTER_SNAPSHOT, 0); /* without a pause */

@@ -250,7 +250,7 @@ TEST(unknown_types_are_refused_and_neither_write_nor_query)
         put_u16(bytes + 4, (uint16_t)type);
         assert_int_equal(command_decode(slice_of(bytes, sizeof bytes), &command, &why),
                          KTH_ERR_FORMAT);
-        assert_string_equal(why, "type of the command is unknown");
+        assert_string_equal(why, "unknown command type");
     }
 }
 

@@ -30,10 +30,10 @@ TEST(each_fault_is_named)
         size_t size;
         const char *words;
     } faults[] = {
-        {"\1", 1, "cut"},
-        {"\1\0\2\0\1", 5, "cut"},
-        {"\1\1\2\0\1x", 6, "cut"},
-        {"\1\0\2\0\2x", 6, "tags are cut"},
+        {"\1", 1, "truncated"},
+        {"\1\0\2\0\1", 5, "truncated"},
+        {"\1\1\2\0\1x", 6, "truncated"},
+        {"\1\0\2\0\2x", 6, "tags are truncated"},
         {"\1\0\1\0\0", 5, "a tag must be"},
         {"\1\0\2\0\1\n", 6, "a tag must be"},
         {"\1\0\0\0", 4, "1 to 16 tags"},
@@ -41,10 +41,10 @@ TEST(each_fault_is_named)
         {"\2\0\1\0m\1\0\2\0\1x", 11, "order"},
         {"\1\0\2\0\1x\1\0\2\0\1x", 12, "order"},
         {"\3\0\12\0\2\0\0\0\0\0\0\0\0\0", 14, "unique key must be"},
-        {"\3\0\11\0\2\0\0\0\0\0\0\0\0", 13, "key is cut"},
-        {"\3\0\13\0\0\0\0\0\0\0\0\0\0\0k", 15, "how long"},
-        {"\3\0\13\0\4\0\0\0\0\0\0\0\0\0k", 15, "how long"},
-        {"\3\0\13\0\2\2\0\0\0\0\0\0\0\0k", 15, "how long"},
+        {"\3\0\11\0\2\0\0\0\0\0\0\0\0", 13, "key is truncated"},
+        {"\3\0\13\0\0\0\0\0\0\0\0\0\0\0k", 15, "until or replace"},
+        {"\3\0\13\0\4\0\0\0\0\0\0\0\0\0k", 15, "until or replace"},
+        {"\3\0\13\0\2\2\0\0\0\0\0\0\0\0k", 15, "until or replace"},
         {"\3\0\13\0\2\0\1\0\0\0\0\0\0\0k", 15, "span_ms"},
         {"\3\0\13\0\3\0\0\0\0\0\0\0\0\0k", 15, "span_ms"},
         {"\3\0\13\0\3\0\0\0\0\0\0\1\0\0k", 15, "span_ms"},
@@ -53,10 +53,10 @@ TEST(each_fault_is_named)
         {"\4\0\1\0x", 5, "16 bytes"},
         {"\4\0\20\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0", 20, "not all zero"},
         {"\5\0\1\0\0", 5, "1 to 64"},
-        {"\5\0\21\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0", 21, "is zero"},
-        {"\5\0\21\0\3xxxxxxxxxxxxxxxx", 21, "0 cancel"},
-        {"\375\0\0\0", 4, "unknown"},
-        {"\376\0\0\0", 4, "no pattern"},
+        {"\5\0\21\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0", 21, "must not be zero"},
+        {"\5\0\21\0\3xxxxxxxxxxxxxxxx", 21, "0 (cancel)"},
+        {"\375\0\0\0", 4, "does not support"},
+        {"\376\0\0\0", 4, "valid queue pattern"},
         {"\377\0\0\0", 4, "trace must be"},
     };
     for (size_t i = 0; i < sizeof faults / sizeof faults[0]; i++) {
@@ -74,7 +74,7 @@ TEST(a_trace_is_the_last_and_can_be_cut)
     assert_null(job_options_error(options));
     assert_int_equal(untraced.size, 6);
     assert_null(job_options_untraced_error(untraced));
-    assert_non_null(strstr(job_options_untraced_error(options), "unknown"));
+    assert_non_null(strstr(job_options_untraced_error(options), "does not support"));
     assert_int_equal(job_options_untraced(untraced).size, 6);
 }
 

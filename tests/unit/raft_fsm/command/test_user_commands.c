@@ -118,7 +118,7 @@ TEST(there_are_at_most_32_rights_and_their_count_is_true)
         };
         expect_set(set, count <= KTH_RIGHTS_MAX ? KTH_OK : KTH_ERR_INVALID, "32");
         set.right_count = 1;
-        if (count == 0 || count > 1) expect_set(set, KTH_ERR_FORMAT, "shorter or longer");
+        if (count == 0 || count > 1) expect_set(set, KTH_ERR_FORMAT, "length does not match");
         user_right_put(&rights, &(struct user_right){1, slice_text("mail")});
     }
     buffer_release(&rights);
@@ -143,15 +143,15 @@ TEST(a_token_is_there_if_the_command_says_so)
     expect_set(set, KTH_ERR_INVALID, "anonymous");
     set = token;
     set.what = USER_SET_RIGHTS;
-    expect_set(set, KTH_ERR_INVALID, "a token is there");
+    expect_set(set, KTH_ERR_INVALID, "an access token was given");
     set.hash[3] = 0;
     expect_set(set, KTH_OK, NULL);
     set.expires_ms = 1;
-    expect_set(set, KTH_ERR_INVALID, "a token is there");
+    expect_set(set, KTH_ERR_INVALID, "an access token was given");
     set = token;
     set.right_count = 1;
     set.rights = slice_of("\20\0", 2);
-    expect_set(set, KTH_ERR_INVALID, "rights are there");
+    expect_set(set, KTH_ERR_INVALID, "permissions were given");
     for (uint8_t what = 0; what <= 4; what += 4) {
         set = token;
         set.what = what;

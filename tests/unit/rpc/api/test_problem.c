@@ -44,8 +44,8 @@ TEST(a_problem_names_the_field_and_whether_it_was_done)
         &(struct problem){.status = KTH_ERR_DUPLICATE, .holder = &holder},
         "{\"type\":\"urn:kathikon:duplicate\",\"title\":\"another job holds the unique key\","
         "\"status\":409,\"holder\":\"01000000000000000000000000000000\",\"done\":\"no\"}");
-    assert_written(
-        &(struct problem){.status = KTH_ERR_UNKNOWN},
-        "{\"type\":\"urn:kathikon:unknown\",\"title\":\"the outcome is unknown: it may or may "
-        "not have happened\",\"status\":504,\"done\":\"maybe\"}");
+    assert_written(&(struct problem){.status = KTH_ERR_UNKNOWN},
+                   "{\"type\":\"urn:kathikon:unknown\",\"title\":\"the outcome is unknown: the "
+                   "operation may or "
+                   "may not have taken effect\",\"status\":504,\"done\":\"maybe\"}");
 }

@@ -50,8 +50,8 @@ TEST(what_is_no_right_is_told_and_changes_nothing)
         {"claim:", "does not name a queue"},
         {"cluster:*", "cluster grants every permission and cannot be combined"},
         {"cluster,claim:*", "cluster grants every permission and cannot be combined"},
-        {"claim:a*b", "a * behind it"},
-        {"claim:a b", "a * behind it"},
+        {"claim:a*b", "a prefix followed by *"},
+        {"claim:a b", "a prefix followed by *"},
     };
     struct buffer bytes;
     buffer_init(&bytes, USER_RIGHTS_BYTES_MAX);
