@@ -226,8 +226,8 @@ static const struct series *series_of_visible(struct history *history,
                                               const struct fsm_visibility *visible)
 {
     const struct top_names *queues = &history->queues;
-    uint64_t step =
-        0; /* Use the latest step, because the cluster's clock may be ahead of this node's clock. */
+    /* Use the latest step, because the cluster's clock may be ahead of this node's clock. */
+    uint64_t step = 0;
     for (uint32_t i = 0; i < queues->series_count; i++) {
         if (queues->at[i].series->step > step) step = queues->at[i].series->step;
     }

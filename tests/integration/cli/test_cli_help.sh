@@ -131,7 +131,7 @@ printf 'data = "%s"\n' "$scratch/x" >"$scratch/node.conf"
 "$kathikond" --config "$scratch/node.conf" --check-config >/dev/null 2>"$said" || fail "quotes are not understood: $(cat "$said")"
 echo 'data = ~/kathikon' >"$scratch/node.conf"
 HOME=$scratch "$kathikond" --config "$scratch/node.conf" --check-config >/dev/null 2>"$said" && fail '~ is taken for a folder'
-expect_text "$said" 'node.conf:1: data = ~/kathikon: write '
+expect_text "$said" 'node.conf:1: data = ~/kathikon: use an absolute path'
 iconv -t UTF-16 "$scratch/node.conf" >"$scratch/node16.conf"
 "$kathikond" --config "$scratch/node16.conf" --check-config >/dev/null 2>"$said" && fail 'UTF-16 is taken'
 expect_text "$said" 'UTF-16'

@@ -413,11 +413,11 @@ TEST(a_port_may_have_several_addresses)
     assert_string_equal(config.advertise_client, "10.0.0.1:3"); /* others reach no other */
     assert_string_equal(config.listen_http, "[::1]:81,127.0.0.1:7680");
     assert_int_equal(load("--data /d", environment), KTH_ERR_INVALID);
-    expect_words("listen_client = 10.0.0.1:3 lets");
+    expect_words("listen_client = 10.0.0.1:3 accepts");
     refused(KTH_ERR_INVALID, "--data /d --listen_http [::1]:1,0.0.0.0:2",
-            "listen_http = 0.0.0.0:2 lets");
+            "listen_http = 0.0.0.0:2 accepts");
     refused(KTH_ERR_INVALID, "--data /d --listen_peer [::1]:1,10.0.0.1:2",
-            "listen_peer = 10.0.0.1:2 lets");
+            "listen_peer = 10.0.0.1:2 accepts");
     assert_int_equal(load("--data /d --listen_peer [::1]:1,10.0.0.1:2 --insecure yes", ""), KTH_OK);
     assert_string_equal(config.members.at[0].address, "10.0.0.1:2");
     refused(KTH_ERR_INVALID, "--data /d --listen_peer 0.0.0.0:1,[::1]:1 --insecure yes",
@@ -427,7 +427,7 @@ TEST(a_port_may_have_several_addresses)
 TEST(a_list_of_addresses_is_refused_by_the_wrong_one)
 {
     refused(KTH_ERR_MISUSE, "--data /d --listen_client a:1,b:2,c", "address 'c' has no port");
-    refused(KTH_ERR_MISUSE, "--data /d --listen_client ,", "it must be addresses");
+    refused(KTH_ERR_MISUSE, "--data /d --listen_client ,", "it must be up to 8 addresses");
     refused(KTH_ERR_MISUSE, "--data /d --listen_client a:1,a:2,a:3,a:4,a:5,a:6,a:7,a:8,a:9",
             "more than 8 addresses");
 }
