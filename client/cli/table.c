@@ -9,8 +9,9 @@
 #include "client/cli/output.h"
 #include "raft_fsm/base/text.h"
 
-#define COLUMN_MIN 6u /* A truncated column keeps at least this width. */
-#define GAP        2u
+#define COLUMN_MIN  6u /* A truncated column keeps at least this width. */
+#define GAP         2u
+#define ESCAPE_SIZE sizeof("\\u0000")
 
 static bool colored;
 static size_t columns_max; /* Terminal width, or 0 for no limit. */
@@ -115,27 +116,44 @@ static bool is_control(uint32_t point)
            (point >= 0x2066 && point <= 0x2069);
 }
 
+/* Writes the escape sequence for a control character, or for the invalid byte @point if @length is
+ * 0. Returns the length of the sequence. */
+static size_t escape_write(uint32_t point, size_t length, char escape[ESCAPE_SIZE])
+{
+    if (point == '\n') return (size_t)snprintf(escape, ESCAPE_SIZE, "\\n");
+    if (point == '\r') return (size_t)snprintf(escape, ESCAPE_SIZE, "\\r");
+    if (point == '\t') return (size_t)snprintf(escape, ESCAPE_SIZE, "\\t");
+    if (length < 2) return (size_t)snprintf(escape, ESCAPE_SIZE, "\\x%02x", (uint8_t)point);
+    return (size_t)snprintf(escape, ESCAPE_SIZE, "\\u%04x", (uint16_t)point);
+}
+
 const char *sanitize_text(const struct kth_bytes *bytes, size_t width, char *text)
 {
     const uint8_t *in = bytes->data;
     size_t at = 0;
     size_t used = 0;
     while (at < bytes->size) {
+        char escape[ESCAPE_SIZE];
         uint32_t point = 0;
         size_t length = character_read(in + at, bytes->size - at, &point);
-        bool dot = length == 0 || is_control(point);
-        size_t size = dot ? 1 : length;
+        bool escaped = length == 0 || is_control(point);
+        size_t size = escaped ? escape_write(point, length, escape) : length;
         if (used + size > width) break;
-        if (dot) {
-            text[used] = '.';
-        } else {
-            memcpy(text + used, in + at, length);
-        }
+        memcpy(text + used, escaped ? escape : (const char *)in + at, size);
         used += size;
         at += length == 0 ? 1 : length;
     }
     (void)snprintf(text + used, 4, "%s", at < bytes->size ? "..." : "");
     return text;
+}
+
+struct kth_bytes strip_final_newline(struct kth_bytes bytes)
+{
+    const char *text = bytes.data;
+    if (bytes.size == 0 || text[bytes.size - 1] != '\n') return bytes;
+    bytes.size--;
+    if (bytes.size > 0 && text[bytes.size - 1] == '\r') bytes.size--;
+    return bytes;
 }
 
 size_t columns_of(const char *text)

@@ -8,10 +8,17 @@
 
 #include "client/cli/tool.h"
 
-/* Copies at most @width bytes of untrusted text to @text, appends "..." if it was truncated, and
- * returns @text. Control characters and invalid UTF-8 become dots, so that job data cannot control
- * the terminal. @text must hold @width + 4 bytes. */
+/* Writes at most @width bytes of untrusted text to @text, appends "..." if it was truncated, and
+ * returns @text. @text must hold @width + 4 bytes.
+ *
+ * Control characters and invalid UTF-8 become escapes such as \n, \x1b and \u202e, so that job data
+ * cannot control the terminal. Backslashes are not escaped, which keeps JSON text readable. */
 const char *sanitize_text(const struct kth_bytes *bytes, size_t width, char *text);
+
+/* Returns @bytes without one final LF or CRLF. Use this for results, errors and progress notes,
+ * which programs usually end with a newline. Do not use it where the exact bytes matter, as in
+ * arguments, names and keys. */
+struct kth_bytes strip_final_newline(struct kth_bytes bytes);
 
 /* Returns the display width of @text. Combining marks count as 0 columns, wide characters as 2. */
 size_t columns_of(const char *text);

@@ -123,7 +123,7 @@ static int list_print(const struct tool *tool, const struct kth_batch_list *list
         table_cell(&table, "%" PRIu64, left_of(batch));
         table_cell(&table, "%" PRIu64, batch->completed);
         table_cell(&table, "%" PRIu64, batch->cancelled + batch->discarded);
-        table_cell(&table, "%s", batch->note);
+        table_bytes(&table, &(struct kth_bytes){batch->note, strlen(batch->note)}, 255);
     }
     table_print(&table);
     if (list->cursor != NULL) tool_message("more results: use --cursor %s", list->cursor);

@@ -20,7 +20,7 @@ static void print_rows(const struct kth_job_list *jobs)
         char id[KTH_ID_TEXT_SIZE];
         char worker[256 + 4];
         char outcome[1024 + 4];
-        const struct kth_bytes bytes = outcome_of(job);
+        const struct kth_bytes bytes = strip_final_newline(outcome_of(job));
         kth_id_format(&job->id, id);
         (void)printf("%s  %-9s  %s  %s\n", id, kth_job_state_text(job->state),
                      sanitize_text(&job->worker, 256, worker),

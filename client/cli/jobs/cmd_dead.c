@@ -51,7 +51,7 @@ static int list_print(const struct job_pages *found)
     table_init(&table, "!ID,QUEUE,WORKER,DISCARDED,ERROR");
     for (size_t i = 0; i < found->count; i++) {
         const struct kth_job *job = found->jobs[i];
-        struct kth_bytes error = last_error(job);
+        struct kth_bytes error = strip_final_newline(last_error(job));
         table_id(&table, &job->id);
         table_bytes(&table, &job->queue, 32);
         table_bytes(&table, &job->worker, 32);

@@ -165,8 +165,9 @@ static void options_print(const struct kth_job *job)
     if (kth_job_rerun_of(job, &of)) line_id("rerun of", &of);
     if (kth_job_batch(job, &of)) line_id("batch", &of);
     if (job->percent > 0 || job->note.size > 0) {
+        const struct kth_bytes note = strip_final_newline(job->note);
         (void)printf("%-14s%u %% %s\n", "progress", job->percent,
-                     sanitize_text(&job->note, TEXT_WIDTH, key));
+                     sanitize_text(&note, TEXT_WIDTH, key));
     }
 }
 
@@ -175,6 +176,7 @@ static void job_print(const struct kth_job *job)
     char id[KTH_ID_TEXT_SIZE];
     char text[TEXT_WIDTH + 4];
     char at[TIME_TEXT_SIZE];
+    const struct kth_bytes result = strip_final_newline(job->result);
     kth_id_format(&job->id, id);
     (void)printf("%-14s%s\n%-14s%s%s%s%s\n", "id", id, "state",
                  output_paint(output_state_color(job->state)), kth_job_state_text(job->state),
@@ -182,7 +184,7 @@ static void job_print(const struct kth_job *job)
     line_bytes("queue", &job->queue);
     line_bytes("worker", &job->worker);
     line_bytes("args", &job->args);
-    line_bytes("result", &job->result);
+    line_bytes("result", &result);
     options_print(job);
     after_print(job);
     (void)printf("%-14s%u\n%-14s%u of %u\n", "priority", job->priority, "attempts", job->attempts,
@@ -195,9 +197,10 @@ static void job_print(const struct kth_job *job)
     line_time("cancelled", job->cancelled_at_ms);
     line_time("discarded", job->discarded_at_ms);
     for (uint32_t i = 0; i < job->error_count; i++) {
+        const struct kth_bytes reason = strip_final_newline(job->errors[i].reason);
         (void)printf("%-14s%s attempt %u: %s\n", i == 0 ? "errors" : "",
                      time_text(job->errors[i].at_ms, at), job->errors[i].attempt,
-                     sanitize_text(&job->errors[i].reason, TEXT_WIDTH, text));
+                     sanitize_text(&reason, TEXT_WIDTH, text));
     }
     for (uint32_t i = 0; i < job->history_count; i++) {
         const struct kth_job_history *event = &job->history[i];

@@ -55,3 +55,21 @@ expect_text "$scratch/out" 'never existed or was removed'
 "$kathikon" enqueue next --after "$bad" --if-failed maybe >"$scratch/out" 2>&1
 [ $? -eq 2 ] || fail 'an unknown rule'
 passed 'what becomes of a job when one before it fails is chosen with it'
+
+# ---- Control characters in results and errors ----
+sum=$("$kathikon" enqueue sum --queue text --args $'4\t6\n') || fail 'enqueue'
+broken=$("$kathikon" enqueue broken --queue text) || fail 'enqueue'
+report=$("$kathikon" enqueue report --after "$sum,$broken" --if-failed run) || fail 'enqueue'
+unless_hung "$kathikon" work --queue text --max-jobs 1 --exec 'echo 10' 2>"$scratch/out" || fail 'work'
+unless_hung "$kathikon" work --queue text --max-jobs 1 --exec 'printf "one\ntwo\tthree\n" >&2; exit 100' 2>"$scratch/out" || fail 'work'
+"$kathikon" before "$report" >"$scratch/before" || fail 'before'
+grep -qx "$sum  completed  sum  10" "$scratch/before" || fail "a final newline is shown: $(cat "$scratch/before")"
+expect_text "$scratch/before" 'one\ntwo\tthree'
+expect_text "$scratch/out" 'two\tthree'
+"$kathikon" show "$sum" >"$scratch/out" || fail 'show'
+grep -qx 'result  *10' "$scratch/out" || fail "show has: $(cat "$scratch/out")"
+expect_text "$scratch/out" '4\t6\n'
+"$kathikon" dead list --queue text >"$scratch/out" || fail 'dead list'
+expect_text "$scratch/out" 'one\ntwo\tthree'
+"$kathikon" --json before "$report" | jq -es --arg id "$sum" 'any(.id == $id and .result == "10\n")' >/dev/null || fail '--json changes the result'
+passed 'text output drops the final newline of a result and escapes other control characters'

@@ -292,7 +292,26 @@ TEST(text_of_the_outside_cannot_drive_the_terminal)
                               "c\xff\xe2\x80\xae"
                               "d";
     const struct kth_bytes bytes = {.data = bad, .size = sizeof(bad) - 1};
-    assert_string_equal(sanitize_text(&bytes, 60, text), "a.[2Jb.c..d");
+    assert_string_equal(sanitize_text(&bytes, 60, text), "a\\x1b[2Jb\\u009bc\\xff\\u202ed");
+}
+
+TEST(white_space_is_escaped_and_an_escape_is_never_split)
+{
+    char text[64];
+    const struct kth_bytes bytes = {.data = "a\tb\r\n\0", .size = 6};
+    assert_string_equal(sanitize_text(&bytes, 12, text), "a\\tb\\r\\n\\x00");
+    assert_string_equal(sanitize_text(&bytes, 11, text), "a\\tb\\r\\n...");
+    assert_string_equal(sanitize_text(&bytes, 2, text), "a...");
+}
+
+TEST(only_one_final_newline_is_stripped)
+{
+    assert_int_equal(strip_final_newline((struct kth_bytes){"10\n", 3}).size, 2);
+    assert_int_equal(strip_final_newline((struct kth_bytes){"10\r\n", 4}).size, 2);
+    assert_int_equal(strip_final_newline((struct kth_bytes){"10\n\n", 4}).size, 3);
+    assert_int_equal(strip_final_newline((struct kth_bytes){"10\r", 3}).size, 3);
+    assert_int_equal(strip_final_newline((struct kth_bytes){"\n", 1}).size, 0);
+    assert_int_equal(strip_final_newline((struct kth_bytes){NULL, 0}).size, 0);
 }
 
 /* A table printed to a pipe: what of it fits is told by output_set(). */
