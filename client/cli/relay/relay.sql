@@ -1,7 +1,7 @@
--- The outbox of Kathikon, for PostgreSQL 13 and later. It may be run again: what is there stays.
+-- Kathikon's transactional outbox, for PostgreSQL 13 and later. This script is idempotent.
 --
--- The application calls kathikon_enqueue() in its transaction, or inserts a row itself; `kathikon relay` makes it a job
--- once that is committed, and deletes it.
+-- The application calls kathikon_enqueue() in its transaction, or inserts a row directly. Once the
+-- transaction commits, `kathikon relay` enqueues the job and deletes the row.
 CREATE TABLE IF NOT EXISTS kathikon_outbox (
   seq        bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
   id         uuid NOT NULL DEFAULT gen_random_uuid() CHECK (id <> '00000000-0000-0000-0000-000000000000'),
@@ -14,7 +14,7 @@ CREATE TABLE IF NOT EXISTS kathikon_outbox (
   created_at timestamptz NOT NULL DEFAULT now()
 ) WITH (autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 10000, autovacuum_vacuum_cost_delay = 0);
 
--- What the cluster refused, with its reason.
+-- Rows that were rejected permanently, with the reason.
 CREATE TABLE IF NOT EXISTS kathikon_refused (
   LIKE kathikon_outbox,
   refused_at timestamptz NOT NULL DEFAULT now(),
@@ -22,8 +22,8 @@ CREATE TABLE IF NOT EXISTS kathikon_refused (
   PRIMARY KEY (seq, refused_at)
 );
 
--- The function names the schema of its table, so it finds it from any search_path. A SET clause would do that too, but hold for
--- the triggers on the table as well.
+-- The function qualifies the table with its schema, so it works with any search_path. A SET clause
+-- would also achieve that, but would change the search_path of the table's triggers too.
 DO $do$ BEGIN EXECUTE format($sql$
 CREATE OR REPLACE FUNCTION kathikon_enqueue(
   worker text, args jsonb DEFAULT NULL, queue text DEFAULT 'default', priority int DEFAULT 0,

@@ -163,7 +163,7 @@ sql "INSERT INTO billing.kathikon_outbox (worker) VALUES ('bill')"
 expect_text "$scratch/said" 'new=1'
 "$kathikon" relay --from '' --table missing --exit-when-idle 1s 2>"$scratch/said" &
 relay=$!
-within 10 contains "$scratch/said" 'relation "missing" does not exist; kathikon relay --schema makes it' || fail "no word: $(cat "$scratch/said")"
+within 10 contains "$scratch/said" 'relation "missing" does not exist; create it with kathikon relay --schema' || fail "no word: $(cat "$scratch/said")"
 relay_stop "$relay"
 "$kathikon" relay --from 'postgresql://relay:secret@/app' --status >/dev/null 2>"$scratch/said" || fail '--status'
 expect_text "$scratch/said" PGPASSFILE
