@@ -78,7 +78,7 @@ page=$("$kathikon" --json dead list --error refused --limit 2)
 [ "$("$kathikon" --json dead list --error refused --limit 2 --cursor "$(jq -r .cursor <<<"$page")" |
   jq -r '.jobs[].queue')" = bulk3 ] || fail 'dead list --cursor'
 "$kathikon" dead list --queue bulk2 | matches 'refused by bulk2' || fail 'dead list does not show the error'
-refused 1 'at most 3 .*--yes' dead retry --error 'by bulk1'
+refused 1 'up to 3 .*--yes' dead retry --error 'by bulk1'
 [ "$("$kathikon" dead retry --error 'by bulk1' --yes)" = '1 retried' ] || fail 'dead retry'
 [ "$("$kathikon" dead retry --error 'by bulk1' --yes)" = '0 retried' ] || fail 'dead retry, twice'
 work 1 --exec true --queue bulk1
