@@ -18,7 +18,7 @@ struct fixture *fixture_new(const struct fsm_options *options)
     assert_non_null(fx->fsm);
     fx->wall_ms = START_MS;
     fx->lease_ms = 1000;
-    buffer_init(&fx->batch, 64u << 20);
+    buffer_init(&fx->entry, 64u << 20);
     buffer_init(&fx->results, 64u << 20);
     buffer_init(&fx->query, 1u << 16);
     buffer_init(&fx->answer, KTH_RESULT_BYTES_MAX);
@@ -28,7 +28,7 @@ struct fixture *fixture_new(const struct fsm_options *options)
 void fixture_free(struct fixture *fx)
 {
     fsm_free(fx->fsm);
-    buffer_release(&fx->batch);
+    buffer_release(&fx->entry);
     buffer_release(&fx->results);
     buffer_release(&fx->query);
     buffer_release(&fx->answer);
@@ -50,11 +50,11 @@ int fixture_teardown(void **state)
 struct buffer *fx_next(struct fixture *fx)
 {
     if (fx->count == 0) {
-        buffer_clear(&fx->batch);
-        assert_non_null(buffer_grow(&fx->batch, ENTRY_HEADER_BYTES));
+        buffer_clear(&fx->entry);
+        assert_non_null(buffer_grow(&fx->entry, ENTRY_HEADER_BYTES));
     }
     fx->count++;
-    return &fx->batch;
+    return &fx->entry;
 }
 
 void fx_check(struct fixture *fx)
@@ -74,11 +74,11 @@ enum kth_status fx_apply(struct fixture *fx)
         (void)fx_next(fx);
         header.count = 0;
     }
-    entry_encode_header(fx->batch.data, &header);
-    assert_false(fx->batch.failed);
+    entry_encode_header(fx->entry.data, &header);
+    assert_false(fx->entry.failed);
     buffer_clear(&fx->results);
     enum kth_status status =
-        fsm_apply(fx->fsm, ++fx->index, buffer_slice(&fx->batch), &fx->results);
+        fsm_apply(fx->fsm, ++fx->index, buffer_slice(&fx->entry), &fx->results);
     assert_int_equal(status, KTH_OK);
     fx->count = 0;
     if (!fx->unchecked) fx_check(fx);

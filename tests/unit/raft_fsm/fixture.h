@@ -1,6 +1,6 @@
 /* fixture.h - a state machine and short ways to ask it things, for the tests of this folder.
  *
- * After each batch all invariants are recounted, so that every test is a test of fsm_check() too. */
+ * After each entry all invariants are recounted, so that every test is a test of fsm_check() too. */
 #ifndef KTH_TESTS_UNIT_RAFT_FSM_FIXTURE_H
 #define KTH_TESTS_UNIT_RAFT_FSM_FIXTURE_H
 
@@ -21,20 +21,20 @@
 struct fixture {
     struct fsm *fsm;
     uint64_t index;
-    uint64_t wall_ms; /* the next batch is stamped with these */
+    uint64_t wall_ms; /* the next entry is stamped with these */
     uint64_t lease_ms;
-    struct buffer batch; /* commands of the next batch */
+    struct buffer entry; /* commands of the next entry */
     uint32_t count;      /* how many they are */
     struct buffer results;
-    struct result_header result; /* the first one of the last batch */
+    struct result_header result; /* the first one of the last entry */
     struct buffer query;
     struct buffer answer;
-    bool unchecked; /* leave out fsm_check(): for tests with very many batches */
+    bool unchecked; /* leave out fsm_check(): for tests with very many entries */
 };
 
 struct claimed {
     uint32_t count;
-    struct claimed_job job[CLAIMED_MAX]; /* strings are valid until the next batch */
+    struct claimed_job job[CLAIMED_MAX]; /* strings are valid until the next entry */
 };
 
 /* cmocka setup and teardown: *state is a fixture with default options. */
@@ -47,10 +47,10 @@ void fixture_free(struct fixture *fx);
 /* Where the next command is to be encoded. */
 struct buffer *fx_next(struct fixture *fx);
 
-/* Applies the gathered commands as one batch; returns the status of the first result. */
+/* Applies the gathered commands as one entry; returns the status of the first result. */
 enum kth_status fx_apply(struct fixture *fx);
 
-/* Result @index of the last batch. */
+/* Result @index of the last entry. */
 struct result_header fx_result(struct fixture *fx, uint32_t index);
 
 void fx_pass(struct fixture *fx, uint64_t ms); /* time goes by on both clocks */

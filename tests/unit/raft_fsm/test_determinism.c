@@ -1,49 +1,49 @@
-/* The same batches give the same state; bad bytes give answers and nothing else. */
+/* The same entries give the same state; bad bytes give answers and nothing else. */
 #include <stdlib.h>
 
 #include "tests/support/test.h"
 #include "tests/unit/raft_fsm/fixture.h"
-#include "tests/unit/raft_fsm/random_batch.h"
+#include "tests/unit/raft_fsm/random_entry.h"
 
 #define SEEDS   20u
 #define BATCHES 400u
 
-static enum kth_status apply(struct fsm *fsm, uint64_t index, struct random_batch *batch,
+static enum kth_status apply(struct fsm *fsm, uint64_t index, struct random_entry *entry,
                              struct buffer *results)
 {
     buffer_clear(results);
-    return fsm_apply(fsm, index, buffer_slice(&batch->bytes), results);
+    return fsm_apply(fsm, index, buffer_slice(&entry->bytes), results);
 }
 
 static void check(const struct fsm *fsm, uint64_t seed, uint64_t index)
 {
     const char *why = NULL;
     if (fsm_check(fsm, &why)) return;
-    fail_msg("seed %llu, batch %llu: %s", (unsigned long long)seed, (unsigned long long)index, why);
+    fail_msg("seed %llu, entry %llu: %s", (unsigned long long)seed, (unsigned long long)index, why);
 }
 
 TEST_ALONE(random_commands_keep_every_invariant_and_two_machines_agree)
 {
     struct fsm_options options;
-    random_batch_options(&options);
+    random_entry_options(&options);
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct fsm *a = fsm_new(&options);
         struct fsm *b = fsm_new(&options);
         struct buffer results[2];
-        struct random_batch batch;
-        random_batch_init(&batch, seed);
+        struct random_entry entry;
+        random_entry_init(&entry, seed);
         buffer_init(&results[0], 16u << 20);
         buffer_init(&results[1], 16u << 20);
         for (uint64_t index = 1; index <= BATCHES; index++) {
-            random_batch_make(&batch, 12);
-            assert_int_equal(apply(a, index, &batch, &results[0]), KTH_OK);
-            assert_int_equal(apply(b, index, &batch, &results[1]), KTH_OK);
+            random_entry_make(&entry, 12);
+            assert_int_equal(apply(a, index, &entry, &results[0]), KTH_OK);
+            assert_int_equal(apply(b, index, &entry, &results[1]), KTH_OK);
             assert_true(slice_equal(buffer_slice(&results[0]), buffer_slice(&results[1])));
             assert_int_equal(fsm_digest(a), fsm_digest(b));
             check(a, seed, index);
-            random_batch_learn(&batch, buffer_slice(&results[0]));
+            random_entry_learn(&entry, buffer_slice(&results[0]));
         }
-        random_batch_release(&batch);
+        random_entry_release(&entry);
         buffer_release(&results[0]);
         buffer_release(&results[1]);
         fsm_free(a);
@@ -56,41 +56,41 @@ TEST_ALONE(results_that_nobody_asks_for_make_no_difference)
     struct fsm *a = fsm_new(NULL);
     struct fsm *b = fsm_new(NULL);
     struct buffer results;
-    struct random_batch batch;
-    random_batch_init(&batch, 77);
+    struct random_entry entry;
+    random_entry_init(&entry, 77);
     buffer_init(&results, 16u << 20);
     for (uint64_t index = 1; index <= BATCHES; index++) {
-        random_batch_make(&batch, 12);
-        assert_int_equal(apply(a, index, &batch, &results), KTH_OK);
-        assert_int_equal(fsm_apply(b, index, buffer_slice(&batch.bytes), NULL), KTH_OK);
+        random_entry_make(&entry, 12);
+        assert_int_equal(apply(a, index, &entry, &results), KTH_OK);
+        assert_int_equal(fsm_apply(b, index, buffer_slice(&entry.bytes), NULL), KTH_OK);
         assert_int_equal(fsm_digest(a), fsm_digest(b));
-        random_batch_learn(&batch, buffer_slice(&results));
+        random_entry_learn(&entry, buffer_slice(&results));
     }
-    random_batch_release(&batch);
+    random_entry_release(&entry);
     buffer_release(&results);
     fsm_free(a);
     fsm_free(b);
 }
 
-TEST(any_changed_byte_of_a_batch_is_answered_or_refused_as_a_whole)
+TEST(any_changed_byte_of_an_entry_is_answered_or_refused_as_a_whole)
 {
     struct fixture *fx = *state;
-    struct random_batch batch;
+    struct random_entry entry;
     struct buffer results;
     uint32_t refused = 0;
-    random_batch_init(&batch, 5);
+    random_entry_init(&entry, 5);
     buffer_init(&results, 16u << 20);
     for (uint64_t index = 1; index <= 4000; index++) {
-        random_batch_make(&batch, 4);
-        for (uint64_t i = prng_below(&batch.prng, 4); i > 0; i--) {
-            batch.bytes.data[prng_below(&batch.prng, batch.bytes.size)] =
-                (uint8_t)prng_below(&batch.prng, 256);
+        random_entry_make(&entry, 4);
+        for (uint64_t i = prng_below(&entry.prng, 4); i > 0; i--) {
+            entry.bytes.data[prng_below(&entry.prng, entry.bytes.size)] =
+                (uint8_t)prng_below(&entry.prng, 256);
         }
         size_t cut =
-            prng_below(&batch.prng, 10) == 0 ? prng_below(&batch.prng, batch.bytes.size) : 0;
-        batch.bytes.size -= cut;
+            prng_below(&entry.prng, 10) == 0 ? prng_below(&entry.prng, entry.bytes.size) : 0;
+        entry.bytes.size -= cut;
         uint64_t before = fsm_wall_ms(fx->fsm);
-        enum kth_status status = apply(fx->fsm, index, &batch, &results);
+        enum kth_status status = apply(fx->fsm, index, &entry, &results);
         assert_int_equal(fsm_applied_index(fx->fsm), index);
         if (status != KTH_OK) {
             assert_true(status == KTH_ERR_FORMAT || status == KTH_ERR_VERSION);
@@ -99,19 +99,19 @@ TEST(any_changed_byte_of_a_batch_is_answered_or_refused_as_a_whole)
             refused++;
         }
         if (index % 16 == 0) check(fx->fsm, 5, index);
-        random_batch_learn(&batch, buffer_slice(&results));
+        random_entry_learn(&entry, buffer_slice(&results));
     }
     assert_true(refused > 100);
-    random_batch_release(&batch);
+    random_entry_release(&entry);
     buffer_release(&results);
 }
 
 TEST(pure_noise_is_never_applied)
 {
     struct fixture *fx = *state;
-    struct random_batch noise;
+    struct random_entry noise;
     uint8_t bytes[512];
-    random_batch_init(&noise, 9);
+    random_entry_init(&noise, 9);
     uint64_t digest = fsm_digest(fx->fsm);
     for (uint64_t index = 1; index <= 2000; index++) {
         size_t size = prng_below(&noise.prng, sizeof(bytes));
@@ -128,10 +128,10 @@ TEST(pure_noise_is_never_applied)
         buffer_release(&answer);
     }
     assert_int_not_equal(fsm_digest(fx->fsm), digest); /* the index is part of it */
-    random_batch_release(&noise);
+    random_entry_release(&noise);
 }
 
-TEST(a_batch_that_is_cut_changes_nothing_but_the_index)
+TEST(an_entry_that_is_cut_changes_nothing_but_the_index)
 {
     struct fixture *fx = *state;
     struct job_spec spec = fx_spec(1);
@@ -139,8 +139,8 @@ TEST(a_batch_that_is_cut_changes_nothing_but_the_index)
     spec.id = fx_id(2);
     command_encode_enqueue(fx_next(fx), &spec, 1);
     struct entry_header header = {.count = 2, .wall_ms = START_MS + 9, .lease_ms = 99};
-    entry_encode_header(fx->batch.data, &header);
-    struct slice cut = slice_of(fx->batch.data, fx->batch.size - 1);
+    entry_encode_header(fx->entry.data, &header);
+    struct slice cut = slice_of(fx->entry.data, fx->entry.size - 1);
     assert_int_equal(fsm_apply(fx->fsm, 5, cut, NULL), KTH_ERR_FORMAT);
     assert_int_equal(fsm_applied_index(fx->fsm), 5);
     assert_int_equal(fsm_wall_ms(fx->fsm), 0);
@@ -149,19 +149,19 @@ TEST(a_batch_that_is_cut_changes_nothing_but_the_index)
     assert_int_equal(fx_stats(fx).queues, 0);
 }
 
-TEST(bytes_behind_the_last_command_refuse_the_batch)
+TEST(bytes_behind_the_last_command_refuse_the_entry)
 {
     struct fixture *fx = *state;
     struct job_spec spec = fx_spec(1);
     command_encode_enqueue(fx_next(fx), &spec, 1);
     struct entry_header header = {.count = 1, .wall_ms = START_MS};
-    entry_encode_header(fx->batch.data, &header);
-    buffer_put_u8(&fx->batch, 0);
-    assert_int_equal(fsm_apply(fx->fsm, 1, buffer_slice(&fx->batch), NULL), KTH_ERR_FORMAT);
+    entry_encode_header(fx->entry.data, &header);
+    buffer_put_u8(&fx->entry, 0);
+    assert_int_equal(fsm_apply(fx->fsm, 1, buffer_slice(&fx->entry), NULL), KTH_ERR_FORMAT);
     assert_int_equal(fx_state(fx, 1), 0);
 }
 
-TEST(one_bad_command_leaves_the_others_of_its_batch_alone)
+TEST(one_bad_command_leaves_the_others_of_its_entry_alone)
 {
     struct fixture *fx = *state;
     struct job_spec spec = fx_spec(1);
@@ -181,7 +181,7 @@ TEST(one_bad_command_leaves_the_others_of_its_batch_alone)
     assert_int_equal(fx_state(fx, 2), KTH_JOB_AVAILABLE);
 }
 
-TEST(an_empty_batch_moves_the_clocks_only)
+TEST(an_empty_entry_moves_the_clocks_only)
 {
     struct fixture *fx = *state;
     fx->wall_ms = START_MS + 5;
@@ -203,8 +203,8 @@ TEST(clocks_never_go_back_and_end_at_the_horizon)
     assert_int_equal(fsm_lease_ms(fx->fsm), 1000);
     fx->wall_ms = fx->lease_ms = KTH_TIME_MS_MAX;
     assert_int_equal(fx_apply(fx), KTH_OK);
-    put_u64(fx->batch.data + 8, KTH_TIME_MS_MAX + 1);
-    assert_int_equal(fsm_apply(fx->fsm, ++fx->index, buffer_slice(&fx->batch), NULL),
+    put_u64(fx->entry.data + 8, KTH_TIME_MS_MAX + 1);
+    assert_int_equal(fsm_apply(fx->fsm, ++fx->index, buffer_slice(&fx->entry), NULL),
                      KTH_ERR_FORMAT);
     assert_int_equal(fsm_wall_ms(fx->fsm), KTH_TIME_MS_MAX);
     assert_int_equal(fsm_lease_ms(fx->fsm), KTH_TIME_MS_MAX);
@@ -221,7 +221,7 @@ TEST(an_index_that_was_applied_is_a_bug_of_the_caller)
 {
     struct fixture *fx = *state;
     assert_int_equal(fx_apply(fx), KTH_OK);
-    expect_assert_failure(fsm_apply(fx->fsm, fx->index, buffer_slice(&fx->batch), NULL));
+    expect_assert_failure(fsm_apply(fx->fsm, fx->index, buffer_slice(&fx->entry), NULL));
 }
 
 TEST(the_digest_changes_with_each_field_that_can_change)

@@ -284,7 +284,7 @@ TEST_ALONE(users_that_come_and_go_take_no_more_room_than_few)
 static void tick(void *context)
 {
     struct fixture *fx = context;
-    (void)fsm_apply(fx->fsm, fx->index + 1, buffer_slice(&fx->batch), NULL);
+    (void)fsm_apply(fx->fsm, fx->index + 1, buffer_slice(&fx->entry), NULL);
 }
 
 /* What a tick costs that has one queue lapse while @count of them are there. */
@@ -296,9 +296,9 @@ static uint64_t cost_among(uint32_t count, uint64_t count_max)
     fx_pass(fx, DAY);
     come_and_go(fx, 2, count);
     struct entry_header header = {.count = 1, .wall_ms = fx->wall_ms, .lease_ms = fx->lease_ms};
-    buffer_clear(&fx->batch);
-    entry_encode_header(buffer_grow(&fx->batch, ENTRY_HEADER_BYTES), &header);
-    command_encode_tick(&fx->batch);
+    buffer_clear(&fx->entry);
+    entry_encode_header(buffer_grow(&fx->entry, ENTRY_HEADER_BYTES), &header);
+    command_encode_tick(&fx->entry);
     uint64_t cost = instructions_of(tick, fx, count_max);
     uint64_t steps = fsm_steps(fx->fsm);
     tick(fx);

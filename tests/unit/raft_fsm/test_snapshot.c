@@ -8,7 +8,7 @@
 #include "raft_fsm/state/state.h"
 #include "tests/support/test.h"
 #include "tests/unit/raft_fsm/fixture.h"
-#include "tests/unit/raft_fsm/random_batch.h"
+#include "tests/unit/raft_fsm/random_entry.h"
 
 #define SNAPSHOT_MAX (64u << 20)
 
@@ -29,10 +29,10 @@ static void machine_release(struct machine *machine)
     buffer_release(&machine->results);
 }
 
-static void machine_apply(struct machine *machine, uint64_t index, struct random_batch *batch)
+static void machine_apply(struct machine *machine, uint64_t index, struct random_entry *entry)
 {
     buffer_clear(&machine->results);
-    assert_int_equal(fsm_apply(machine->fsm, index, buffer_slice(&batch->bytes), &machine->results),
+    assert_int_equal(fsm_apply(machine->fsm, index, buffer_slice(&entry->bytes), &machine->results),
                      KTH_OK);
 }
 
@@ -48,20 +48,20 @@ static void agree(const struct machine *a, const struct machine *b)
 TEST_ALONE(a_restored_machine_goes_on_exactly_as_the_one_it_was_taken_from)
 {
     struct fsm_options options;
-    random_batch_options(&options);
+    random_entry_options(&options);
     for (uint64_t seed = 100; seed < 110; seed++) {
         struct machine a;
         struct machine b;
-        struct random_batch batch;
+        struct random_entry entry;
         struct buffer bytes;
         machine_init(&a, fsm_new(&options));
-        random_batch_init(&batch, seed);
+        random_entry_init(&entry, seed);
         buffer_init(&bytes, SNAPSHOT_MAX);
         uint64_t index = 0;
         while (index < 200) {
-            random_batch_make(&batch, 12);
-            machine_apply(&a, ++index, &batch);
-            random_batch_learn(&batch, buffer_slice(&a.results));
+            random_entry_make(&entry, 12);
+            machine_apply(&a, ++index, &entry);
+            random_entry_learn(&entry, buffer_slice(&a.results));
         }
         fx_snapshot(a.fsm, &bytes);
         /* Whoever restores it may begin states under other bounds: this one keeps its own. */
@@ -69,18 +69,18 @@ TEST_ALONE(a_restored_machine_goes_on_exactly_as_the_one_it_was_taken_from)
         assert_int_equal(fsm_applied_index(b.fsm), 200);
         assert_int_equal(fsm_digest(a.fsm), fsm_digest(b.fsm));
         while (index < 500) {
-            random_batch_make(&batch, 12);
+            random_entry_make(&entry, 12);
             index++;
-            machine_apply(&a, index, &batch);
-            machine_apply(&b, index, &batch);
+            machine_apply(&a, index, &entry);
+            machine_apply(&b, index, &entry);
             agree(&a, &b);
-            random_batch_learn(&batch, buffer_slice(&a.results));
+            random_entry_learn(&entry, buffer_slice(&a.results));
         }
         const char *why = NULL;
         if (!fsm_check(b.fsm, &why)) fail_msg("seed %u: %s", (unsigned)seed, why);
         machine_release(&a);
         machine_release(&b);
-        random_batch_release(&batch);
+        random_entry_release(&entry);
         buffer_release(&bytes);
     }
 }
@@ -143,17 +143,17 @@ TEST(pieces_may_be_cut_anywhere)
 /* A machine with something of everything in it. */
 static void fill(struct fixture *fx)
 {
-    struct random_batch batch;
-    random_batch_init(&batch, 42);
-    batch.jobs = 60;
+    struct random_entry entry;
+    random_entry_init(&entry, 42);
+    entry.jobs = 60;
     for (uint64_t i = 0; i < 60; i++) {
-        random_batch_make(&batch, 10);
+        random_entry_make(&entry, 10);
         buffer_clear(&fx->results);
-        assert_int_equal(fsm_apply(fx->fsm, ++fx->index, buffer_slice(&batch.bytes), &fx->results),
+        assert_int_equal(fsm_apply(fx->fsm, ++fx->index, buffer_slice(&entry.bytes), &fx->results),
                          KTH_OK);
-        random_batch_learn(&batch, buffer_slice(&fx->results));
+        random_entry_learn(&entry, buffer_slice(&fx->results));
     }
-    random_batch_release(&batch);
+    random_entry_release(&entry);
     struct stats_result stats = fx_stats(fx);
     assert_true(stats.sessions > 0 && stats.counts[KTH_JOB_EXECUTING] > 0);
 }
@@ -370,20 +370,20 @@ static void *writer_run(void *context)
 TEST_ALONE(a_snapshot_written_beside_changes_is_the_state_as_it_was)
 {
     struct fsm_options options;
-    random_batch_options(&options);
+    random_entry_options(&options);
     options.jobs_max = 20000;
     options.state_bytes_max = 100u << 20;
     struct machine a;
-    struct random_batch batch;
+    struct random_entry entry;
     machine_init(&a, fsm_new(&options));
-    random_batch_init(&batch, 4711);
-    batch.jobs = 20000;
+    random_entry_init(&entry, 4711);
+    entry.jobs = 20000;
     uint64_t index = 0;
     for (uint32_t round = 0; round < 12; round++) {
         for (uint32_t i = 0; i < 60; i++) {
-            random_batch_make(&batch, 60);
-            machine_apply(&a, ++index, &batch);
-            random_batch_learn(&batch, buffer_slice(&a.results));
+            random_entry_make(&entry, 60);
+            machine_apply(&a, ++index, &entry);
+            random_entry_learn(&entry, buffer_slice(&a.results));
         }
         struct writer writer = {.snapshot = fsm_snapshot_begin(a.fsm), .status = KTH_OK};
         buffer_init(&writer.bytes, SNAPSHOT_MAX);
@@ -393,9 +393,9 @@ TEST_ALONE(a_snapshot_written_beside_changes_is_the_state_as_it_was)
         pthread_t thread;
         assert_int_equal(pthread_create(&thread, NULL, writer_run, &writer), 0);
         for (uint32_t i = 0; i < 60 || (i < 600 && !atomic_load(&writer.done)); i++) {
-            random_batch_make(&batch, 60);
-            machine_apply(&a, ++index, &batch);
-            random_batch_learn(&batch, buffer_slice(&a.results));
+            random_entry_make(&entry, 60);
+            machine_apply(&a, ++index, &entry);
+            random_entry_learn(&entry, buffer_slice(&a.results));
         }
         assert_int_equal(pthread_join(thread, NULL), 0);
         assert_int_equal(writer.status, KTH_OK);
@@ -409,7 +409,7 @@ TEST_ALONE(a_snapshot_written_beside_changes_is_the_state_as_it_was)
         if (!fsm_check(a.fsm, &why)) fail_msg("round %u: %s", (unsigned)round, why);
     }
     machine_release(&a);
-    random_batch_release(&batch);
+    random_entry_release(&entry);
 }
 
 TEST(a_restored_queue_knows_who_paused_it_and_why)

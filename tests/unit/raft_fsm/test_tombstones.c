@@ -124,7 +124,7 @@ TEST_WITH(they_are_restored_in_the_order_of_their_removal, setup, fixture_teardo
     fx_pass(fx, KTH_DEDUP_WINDOW_MS);
     for (uint32_t left = 600; left > 0; left -= 100) {
         (void)fx_tick(fx);
-        (void)fsm_apply(copy, fx->index, buffer_slice(&fx->batch), NULL);
+        (void)fsm_apply(copy, fx->index, buffer_slice(&fx->entry), NULL);
         assert_int_equal(fsm_digest(copy), fsm_digest(fx->fsm));
     }
     fsm_free(copy);

@@ -347,27 +347,27 @@ TEST(sizes_that_the_encoding_cannot_hold_fail_the_buffer)
     }
 }
 
-TEST(a_batch_header_comes_back_and_its_commands_follow)
+TEST(an_entry_header_comes_back_and_its_commands_follow)
 {
     struct entry_header header = {.count = 1, .wall_ms = 1700000000123, .lease_ms = 456};
     struct entry_header read;
     struct reader stream;
     struct slice command;
-    struct buffer batch;
-    buffer_init(&batch, BUFFER_MAX);
-    entry_encode_header(buffer_grow(&batch, ENTRY_HEADER_BYTES), &header);
-    command_encode_tick(&batch);
-    assert_int_equal(entry_decode(buffer_slice(&batch), &read, &stream), KTH_OK);
+    struct buffer entry;
+    buffer_init(&entry, BUFFER_MAX);
+    entry_encode_header(buffer_grow(&entry, ENTRY_HEADER_BYTES), &header);
+    command_encode_tick(&entry);
+    assert_int_equal(entry_decode(buffer_slice(&entry), &read, &stream), KTH_OK);
     assert_int_equal(read.count, 1);
     assert_true(read.wall_ms == 1700000000123);
     assert_true(read.lease_ms == 456);
     assert_int_equal(command_split(&stream, &command), KTH_OK);
     assert_int_equal(command_type_peek(command), COMMAND_TICK);
     assert_true(reader_done(&stream));
-    buffer_release(&batch);
+    buffer_release(&entry);
 }
 
-TEST(a_batch_header_that_is_cut_later_or_out_of_range_is_refused)
+TEST(an_entry_header_that_is_cut_later_or_out_of_range_is_refused)
 {
     struct entry_header header = {
         .count = KTH_ENTRY_COUNT_MAX,

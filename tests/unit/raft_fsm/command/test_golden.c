@@ -40,19 +40,19 @@ static void put_record(struct buffer *to)
     assert_int_equal(kth_job_encode(&job, buffer_grow(to, size), size, &size), KTH_OK);
 }
 
-static void put_batch(struct buffer *to)
+static void put_entry(struct buffer *to)
 {
     struct entry_header header = {.count = 1, .wall_ms = 1700000000123, .lease_ms = 456};
     entry_encode_header(buffer_grow(to, ENTRY_HEADER_BYTES), &header);
     command_encode_tick(to);
 }
 
-TEST(a_record_and_a_batch_have_the_bytes_of_their_first_release)
+TEST(a_record_and_an_entry_have_the_bytes_of_their_first_release)
 {
     static const struct example record = {"job_record", put_record};
-    static const struct example batch = {"batch", put_batch};
+    static const struct example entry = {"entry", put_entry};
     check(&record);
-    check(&batch);
+    check(&entry);
 }
 
 /* Appends the bytes that a line of a worked example shows: pairs of digits up to a wide gap. */
