@@ -1,6 +1,6 @@
 # A backup of the cluster of kathikon.yaml each night; the last seven are kept: kubectl apply -n NAMESPACE -f
-# deploy/kubernetes/backup.yaml. With certificates the job needs KATHIKON_TLS_CA as well (deploy/tls/README.md), and KATHIKON_TOKEN where the
-# cluster has users (deploy/access.md).
+# deploy/kubernetes/backup.yaml. With certificates the job needs KATHIKON_TLS_CA as well (docs/operations/tls.md), and KATHIKON_TOKEN where the
+# cluster has users (docs/operations/users.md).
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:

@@ -1,6 +1,6 @@
 # Three nodes on Kubernetes: kubectl apply -n NAMESPACE -f deploy/kubernetes/kathikon.yaml. As it stands no port is encrypted or
 # asks who connects: the NetworkPolicy lets in what carries the label kathikon-client, and Prometheus with the label
-# kathikon-monitoring, which could use the HTTP API as well; nothing else. With certificates from a secret (deploy/tls/README.md) set
+# kathikon-monitoring, which could use the HTTP API as well; nothing else. With certificates from a secret (docs/operations/tls.md) set
 # KATHIKON_TLS_CA, _CERT and _KEY in the place of KATHIKON_INSECURE.
 #
 # Five nodes: kubectl scale statefulset kathikon --replicas=5, and then, since members are added one by one,

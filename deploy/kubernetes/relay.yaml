@@ -1,4 +1,4 @@
-# Makes jobs of rows that were committed in PostgreSQL (deploy/outbox.md): two relays, which take turns. The secret has what
+# Makes jobs of rows that were committed in PostgreSQL (docs/guides/outbox.md): two relays, which take turns. The secret has what
 # libpq reads: kubectl create secret generic kathikon-relay --from-literal=PGPASSWORD=...
 apiVersion: apps/v1
 kind: Deployment

@@ -1,4 +1,4 @@
-# A program that enqueues also while no node can be reached (deploy/spool.md), and beside it the relay that hands its jobs over. They
+# A program that enqueues also while no node can be reached (docs/guides/spool.md), and beside it the relay that hands its jobs over. They
 # share a volume, which outlives the pod: so this is a StatefulSet. Put your program in the place of `shop`.
 apiVersion: apps/v1
 kind: StatefulSet

@@ -1,5 +1,5 @@
 /* bars_distance.c - what an enqueue takes when the nodes are far from each other, and what clients and workers lose that are far from
- * all nodes: the figures of deploy/datacentres.md.
+ * all nodes: the figures of docs/operations/regions.md.
  *
  * The leader and its clients' place are what an operator chooses; the second node is the one that makes the
  * majority, and the third may be anywhere. */

@@ -1,5 +1,5 @@
 /* bars_region.c - a region is cut off and then lost, the other one takes over, and the old one comes back with its data: what
- * deploy/runbooks/lost-region.md says, on links with a delay, and again and again.
+ * docs/runbooks/lost-region.md says, on links with a delay, and again and again.
  *
  * Nodes 1 to 3 vote, beside the clients; 4 and 5 are standbys far away. Acknowledged jobs may be gone with the region if they were
  * newer than the last entry that each standby had; merging brings them back. The old nodes do nothing for anybody once they have

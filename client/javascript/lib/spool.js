@@ -1,4 +1,4 @@
-// Jobs on this machine's own disk, for `kathikon relay --spool` to hand over. deploy/spool.md has the format of the files.
+// Jobs on this machine's own disk, for `kathikon relay --spool` to hand over. docs/guides/spool.md has the format of the files.
 import {Buffer} from "node:buffer";
 import {randomBytes} from "node:crypto";
 import fs from "node:fs";

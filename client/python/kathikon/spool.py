@@ -1,4 +1,4 @@
-"""Jobs on this machine's own disk, for `kathikon relay --spool` to hand over. deploy/spool.md has the format of the files."""
+"""Jobs on this machine's own disk, for `kathikon relay --spool` to hand over. docs/guides/spool.md has the format of the files."""
 from __future__ import annotations
 
 import base64

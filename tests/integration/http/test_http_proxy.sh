@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# The dashboard and the API behind nginx, Caddy and HAProxy, with the configurations of deploy/proxy.md; and behind a proxy that nobody
+# The dashboard and the API behind nginx, Caddy and HAProxy, with the configurations of docs/operations/proxy.md; and behind a proxy that nobody
 # has told anything. Each runs as a process of its own, on loopback alone.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 
-page=$root/deploy/proxy.md
+page=$root/docs/operations/proxy.md
 name=jobs.example.org
 pick_port && client=$port
 pick_port && front=$port

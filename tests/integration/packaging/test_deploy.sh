@@ -5,7 +5,7 @@
 . "$(dirname "$0")/../shell/common.sh"
 cd "$root" || exit 1
 readme=deploy/README.md
-events=deploy/events.md
+events=docs/reference/log-events.md
 
 # ---- The configurations ----
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# deploy/three-nodes.md and the runbooks, word for word, on eight "machines": folders with this machine's /usr and the programs of the
+# docs/operations/cluster.md and the runbooks, word for word, on eight "machines": folders with this machine's /usr and the programs of the
 # build. machine/ has what stands in for ssh, sudo and systemctl, and what is typed. `make debcheck` does the same in new systems
 # with the packages.
 
@@ -56,10 +56,10 @@ spaces=(--mount --net --pid --fork --kill-child)
 timeout $((300 * factor)) unshare "${spaces[@]}" "$0" mounted "$desk" "$bin" ||
   fail "$(tail -n 5 "$desk/var/log/desk.log") $(tail -qn 2 "$desk"/machines/*/var/log/kathikond.log)"
 
-for file in deploy/runbooks/*.md; do
+for file in docs/runbooks/*.md; do
   name=$(basename "$file" .md)
   [ "$name" != README ] || continue
-  grep -q "($name.md)" deploy/runbooks/README.md || fail "the list of runbooks has no $name"
+  grep -q "($name.md)" docs/runbooks/README.md || fail "the list of runbooks has no $name"
   grep -q "^page runbooks/$name" tests/integration/machine/desk || fail "nobody tries $name.md"
 done
 passed 'all runbooks are listed, and tried'

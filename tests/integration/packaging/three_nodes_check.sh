@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# deploy/three-nodes.md and the runbooks, word for word, on new systems of Debian: one to type on, and seven that become nodes. They
+# docs/operations/cluster.md and the runbooks, word for word, on new systems of Debian: one to type on, and seven that become nodes. They
 # share a network of the test's own. machine/ has what stands in for ssh, scp, sudo and systemctl, and what is typed.
 # `make debcheck` calls it, as root.
 #

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# deploy/outbox.md: each recipe runs as it stands there, in its own language, and what it says comes true.
+# docs/guides/outbox.md: each recipe runs as it stands there, in its own language, and what it says comes true.
 # shellcheck disable=SC2119 # functions whose arguments may be missing
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
@@ -13,7 +13,7 @@ block() {
     $0 == "```" { on = 0 }
     on
     $0 == open && ++count == wanted { on = found = 1 }
-    END { exit !found }' deploy/outbox.md) || fail "the page has no block $2 of $1"
+    END { exit !found }' docs/guides/outbox.md) || fail "the page has no block $2 of $1"
 }
 psql() {
   "$postgres_bin/psql" -qXAt -v ON_ERROR_STOP=1

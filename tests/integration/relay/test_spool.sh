@@ -147,7 +147,7 @@ passed 'two relays take turns'
 # ---- The page, the service and the manifest ----
 
 block() { # LANGUAGE
-  awk -v open="\`\`\`$1" '$0 == "```" { on = 0 } on; $0 == open { on = found = 1 } END { exit !found }' "$root/deploy/spool.md" ||
+  awk -v open="\`\`\`$1" '$0 == "```" { on = 0 } on; $0 == open { on = found = 1 } END { exit !found }' "$root/docs/guides/spool.md" ||
     fail "the page has no block of $1"
 }
 alert() {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Three nodes and their clients under TLS, with certificates made as deploy/tls/README.md says: who has none, or a wrong one,
+# Three nodes and their clients under TLS, with certificates made as docs/operations/tls.md says: who has none, or a wrong one,
 # is refused, and certificates are replaced while the nodes run.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
@@ -8,11 +8,11 @@ cd "$root" || exit 1
 certs=$scratch/certs
 mkdir "$scratch/page"
 ln -s "$root/deploy" "$scratch/page/deploy"
-awk '/^```sh run/ { on = 1; next } /^```/ { on = 0 } on' deploy/tls/README.md >"$scratch/page/blocks.sh"
-[ "$(wc -l <"$scratch/page/blocks.sh")" -ge 7 ] || fail 'deploy/tls/README.md has lost its blocks'
+awk '/^```sh run/ { on = 1; next } /^```/ { on = 0 } on' docs/operations/tls.md >"$scratch/page/blocks.sh"
+[ "$(wc -l <"$scratch/page/blocks.sh")" -ge 7 ] || fail 'docs/operations/tls.md has lost its blocks'
 (cd "$scratch/page" && bash -e blocks.sh >"$scratch/out" 2>&1) || fail "a block failed: $(tail -n 3 "$scratch/out")"
 mv "$scratch/page/certs" "$certs"
-passed 'the commands of deploy/tls/README.md'
+passed 'the commands of docs/operations/tls.md'
 deploy/tls/make-certs "$scratch/other" ca >/dev/null
 deploy/tls/make-certs "$scratch/other" node 1 >/dev/null
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Users and tokens as who runs a cluster handles them: made, shown, given a second token, taken away; by hand and as
-# deploy/access.md says. And no token is ever found but where it belongs (case C78).
+# docs/operations/users.md says. And no token is ever found but where it belongs (case C78).
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 
@@ -131,13 +131,13 @@ passed 'what is mistyped is told'
 # ---- The page, on a cluster of its own ----
 node page
 mkdir "$scratch/page"
-awk '/^```sh run/ { on = 1; next } /^```/ { on = 0 } on' deploy/access.md >"$scratch/page/blocks"
-[ "$(wc -l <"$scratch/page/blocks")" -ge 11 ] || fail 'deploy/access.md has lost its blocks'
+awk '/^```sh run/ { on = 1; next } /^```/ { on = 0 } on' docs/operations/users.md >"$scratch/page/blocks"
+[ "$(wc -l <"$scratch/page/blocks")" -ge 11 ] || fail 'docs/operations/users.md has lost its blocks'
 (cd "$scratch/page" && PATH=$build:$PATH bash -e blocks) >"$scratch/out" 2>&1 || fail "a block failed: $(tail -n 3 "$scratch/out")"
 export KATHIKON_TOKEN_FILE=$scratch/page/admin.token
 [ "$(row '[.users[] | [.name, (.tokens | length)]]')" = '[["admin",1],["anonymous",0],["ci",1],["mailer",1],["wall",1]]' ] ||
   fail "the page leaves: $(row .)"
-passed 'the commands of deploy/access.md'
+passed 'the commands of docs/operations/users.md'
 
 # ---- Each may what his rights say, and hears at once what to do if he may not ----
 as() { # USER COMMAND...

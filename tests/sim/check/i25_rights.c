@@ -1,7 +1,7 @@
 /* I25: what is carried out for a guest he was allowed to at some moment between his question and its place in the log. A
  * question that comes after an administrator has had his answer finds the rights as they are since then; and a claim that
  * waits does not outlive them: no command stands in the log more than a few entries behind what forbids it. The rule is
- * that of deploy/access.md, written once more. */
+ * that of docs/operations/users.md, written once more. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -139,7 +139,7 @@ TEST(each_metric_is_written_once_and_described_and_nothing_else)
     struct metrics metrics = some();
     metrics.has_state = true;
     write_text(&metrics);
-    char *page = file_load("deploy/monitoring/README.md");
+    char *page = file_load("docs/operations/monitoring.md");
     size_t rows = 0;
     for (const char *at = page; (at = strstr(at, "\n| `")) != NULL; at++) {
         if (at[4] != '/') rows++;
@@ -154,7 +154,7 @@ TEST(each_metric_is_written_once_and_described_and_nothing_else)
         (void)snprintf(head, sizeof(head), "\n| `%s", name);
         const char *row = strstr(page, head);
         if (row == NULL || strchr("`{", row[strlen(head)]) == NULL) {
-            fail_msg("deploy/monitoring/README.md does not describe %s", name);
+            fail_msg("docs/operations/monitoring.md does not describe %s", name);
         }
     }
     free(page);
