@@ -7,107 +7,6 @@
 #include "raft_fsm/base/assert.h"
 #include "rpc/net/status_uv.h"
 
-/* ---- Helpers for inbound and outbound connections ---- */
-
-static struct remote *remote_of(struct ring *link)
-{
-    return RING_OWNER(link, struct remote, link);
-}
-
-static struct remote *remote_find(struct peers *peers, uint64_t id)
-{
-    struct ring *all = &peers->remotes;
-    for (struct ring *link = all->next; link != all; link = link->next) {
-        struct remote *remote = remote_of(link);
-        if (remote->id == id && !remote->removed) return remote;
-    }
-    return NULL;
-}
-
-struct outbound *peers_outbound_find(struct peers *peers, uint64_t member_id,
-                                     enum net_channel channel)
-{
-    struct remote *remote = remote_find(peers, member_id);
-    return remote == NULL ? NULL : &remote->outbound[channel];
-}
-
-void peers_remote_reap(struct remote *remote)
-{
-    const struct peers *peers = remote->outbound[0].peers;
-    if (!remote->removed || peers->stopping) return;
-    for (unsigned i = 0; i < PEERS_CHANNELS; i++) {
-        if (remote->outbound[i].state != OUTBOUND_WAITING) return;
-    }
-    ring_remove(&remote->link);
-    free(remote);
-}
-
-uint8_t *peers_hello_encode(struct peers *peers, uint64_t to, enum net_channel channel,
-                            size_t *size_out)
-{
-    struct peer_hello hello = {.to = to, .channel = (uint8_t)channel};
-    peers->options.hello_fill(peers->options.context, &hello);
-    hello.from = peers->options.self_id;
-    return peer_encode_hello(&hello, size_out);
-}
-
-/* Uses splitmix64, which is good enough for reconnect jitter. */
-uint64_t peers_random(struct peers *peers)
-{
-    uint64_t z = (peers->random += 0x9e3779b97f4a7c15u);
-    z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9u;
-    z = (z ^ (z >> 27)) * 0x94d049bb133111ebu;
-    return z ^ (z >> 31);
-}
-
-const char *peers_channel_name(enum net_channel channel)
-{
-    return channel == NET_CHANNEL_RAFT ? "raft" : "bulk";
-}
-
-/* ---- Shutdown: connections first, then the deadlines, then the stream group ---- */
-
-static void peers_free(struct peers *peers)
-{
-    if (peers == NULL) return;
-    struct ring *next = NULL;
-    for (struct ring *link = peers->remotes.next; link != &peers->remotes; link = next) {
-        next = link->next;
-        free(remote_of(link));
-    }
-    free(peers);
-}
-
-static void on_group_closed(struct stream_group *group)
-{
-    struct peers *peers = RING_OWNER(group, struct peers, group);
-    void (*stopped)(void *context) = peers->stopped;
-    void *context = peers->stopped_context;
-    peers_free(peers);
-    stopped(context);
-}
-
-static void on_deadlines_closed(struct deadlines *deadlines)
-{
-    struct peers *peers = RING_OWNER(deadlines, struct peers, deadlines);
-    stream_group_close(&peers->group, on_group_closed);
-}
-
-void peers_closed_one(struct peers *peers)
-{
-    KTH_ASSERT(peers->open_count > 0);
-    peers->open_count--;
-    if (peers->open_count > 0) return;
-    KTH_ASSERT(peers->stopping); /* The acceptor is counted until shutdown. */
-    KTH_ASSERT(ring_is_empty(&peers->inbound));
-    deadlines_close(&peers->deadlines, on_deadlines_closed);
-}
-
-static void on_port_closed(void *context)
-{
-    peers_closed_one(context);
-}
-
 /* ---- Remote nodes ---- */
 
 static enum kth_status check_address(const struct peers_options *options,
@@ -174,7 +73,7 @@ static bool address_is(const struct remote *remote, const char *text)
 static void net_dial(struct net *net, uint64_t to, const char *address)
 {
     struct peers *peers = (struct peers *)net;
-    struct remote *remote = remote_find(peers, to);
+    struct remote *remote = peers_remote_find(peers, to);
     struct peers_member member = {.id = to, .address = address};
     struct error err;
     if (peers->stopping) return;
@@ -188,7 +87,7 @@ static void net_dial(struct net *net, uint64_t to, const char *address)
                            (unsigned long long)to, err.text);
         return;
     }
-    remote = remote_find(peers, to);
+    remote = peers_remote_find(peers, to);
     for (unsigned i = 0; i < PEERS_CHANNELS; i++) {
         outbound_start(&remote->outbound[i]);
     }
@@ -197,7 +96,7 @@ static void net_dial(struct net *net, uint64_t to, const char *address)
 static void net_hang_up(struct net *net, uint64_t to)
 {
     struct peers *peers = (struct peers *)net;
-    struct remote *remote = remote_find(peers, to);
+    struct remote *remote = peers_remote_find(peers, to);
     if (peers->stopping) return;
     if (remote != NULL) remote_remove(remote);
     for (struct ring *link = peers->inbound.next; link != &peers->inbound; link = link->next) {
@@ -336,6 +235,11 @@ void peers_hello_changed(struct peers *peers)
         struct inbound *inbound = RING_OWNER(link, struct inbound, link);
         if (inbound->channel == NET_CHANNEL_RAFT) inbound_resend_hello(inbound);
     }
+}
+
+static void on_port_closed(void *context)
+{
+    peers_closed_one(context);
 }
 
 void peers_stop(struct peers *peers, void (*stopped)(void *context), void *context)

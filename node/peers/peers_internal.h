@@ -1,7 +1,7 @@
 /* peers_internal.h - Private state of the peer transport.
  *
- * peers.c starts and stops the transport, outbound.c handles outbound connections, and inbound.c
- * handles inbound connections. Loop thread only. */
+ * peers.c starts and stops the transport. inbound.c and outbound.c handle the two kinds of
+ * connection, and peers_state.c has their shared helpers. Loop thread only. */
 #ifndef KTH_NODE_PEERS_PEERS_INTERNAL_H
 #define KTH_NODE_PEERS_PEERS_INTERNAL_H
 
@@ -83,6 +83,19 @@ struct peers {
     void (*stopped)(void *context);
     void *stopped_context;
 };
+
+static inline struct remote *remote_of(struct ring *link)
+{
+    return RING_OWNER(link, struct remote, link);
+}
+
+/* ---- Shared helpers (peers_state.c) ---- */
+
+/* Frees @peers and its remote nodes. No libuv handle may be open. Accepts NULL. */
+void peers_free(struct peers *peers);
+
+/* Returns the remote node with @id, or NULL if the node is unknown or was removed. */
+struct remote *peers_remote_find(struct peers *peers, uint64_t id);
 
 /* Returns the outbound connection to @member_id on @channel, or NULL if the node is unknown. */
 struct outbound *peers_outbound_find(struct peers *peers, uint64_t member_id,

@@ -1,4 +1,4 @@
-/* connection.h - One client connection to the RPC server.
+/* connection.h - The state, output and flow control of one client connection.
  *
  * A connection handles frames as they arrive, and writes its responses once per event-loop
  * iteration. It passes through these states:
@@ -60,14 +60,6 @@ struct connection {
     size_t memory; /* This connection's share of server->memory. */
 };
 
-/* Takes ownership of @fd, a new connection to the client port. If @rejection is not KTH_OK, sends
- * that error and closes the connection. If allocation fails, returns false and the caller keeps
- * @fd. */
-bool connection_accept(struct server *server, int fd, enum kth_status rejection);
-
-/* Implements server_adopt(). If allocation fails, returns false and the caller keeps @fd. */
-bool connection_adopt(struct server *server, int fd);
-
 /* Queues a frame, which is written at the end of the event-loop iteration. */
 void connection_send(struct connection *connection, const struct frame *frame);
 
@@ -107,11 +99,24 @@ const char *connection_client(const struct connection *connection, char *text);
 void connection_flush(struct connection *connection);
 void connection_flushed(struct connection *connection);
 
-/* Handles the buffered input and resumes reading. */
-void connection_resume(struct connection *connection);
-
 /* Returns the number of response bytes that have not been sent yet. */
 size_t connection_unsent(const struct connection *connection);
+
+/* Returns true if the connection has reached its limit of outstanding requests. Pings and
+ * cancellations are still handled at the limit. */
+bool connection_is_full(const struct connection *connection);
+
+/* Returns true if so many responses are unsent that the connection must stop reading. */
+bool connection_must_pause(const struct connection *connection);
+
+/* Updates server->memory with the current size of the connection's buffers. */
+void connection_count_memory(struct connection *connection);
+
+/* Logs @event with the client's address and the reason @why. */
+void connection_log(struct connection *connection, int level, const char *event, const char *why);
+
+/* Ends all requests without a response. The connection must be ENDING or CLOSING. */
+void connection_drop_requests(struct connection *connection);
 
 /* Evicts the connection to free memory for the others. */
 void connection_evict(struct connection *connection);

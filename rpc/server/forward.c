@@ -6,7 +6,6 @@
 
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/command.h"
-#include "rpc/server/handlers.h"
 #include "rpc/server/server_internal.h"
 
 #define BACKOFF_MS 100u /* Delay after a link fails to become ready. */
@@ -64,12 +63,18 @@ static uint8_t *unpark(struct forward *forward, struct request *request)
     return bytes;
 }
 
+static void recall_parked(struct request *request)
+{
+    free(unpark(&request->connection->server->forward, request));
+}
+
 static void park(struct forward *forward, struct request *request, uint8_t *bytes, size_t size)
 {
     KTH_ASSERT(request->state == REQUEST_NEW);
     request->bytes = bytes;
     request->byte_count = size;
     request->state = REQUEST_PARKED;
+    request->recall = recall_parked;
     forward->server->memory += size;
     ring_add(&forward->parked, &request->wait_link);
     if (!deadline_is_armed(&forward->retry)) {
@@ -117,9 +122,52 @@ void forward_pump(struct forward *forward)
 
 /* ---- Links ---- */
 
+static void on_link_ready(struct forward *forward, struct forward_link *link)
+{
+    (void)link;
+    forward_pump(forward);
+}
+
+static void on_link_closed(struct forward *forward, struct forward_link *link)
+{
+    KTH_ASSERT(forward->link_count > 0);
+    ring_remove(&link->link);
+    forward->link_count--;
+    if (!link->was_ready) forward->connect_after_ms = now_ms(forward) + BACKOFF_MS;
+    server_settle(forward->server);
+}
+
+static void on_link_rejected(struct forward *forward, struct forward_link *link, struct slice why)
+{
+    const struct service *service = forward->server->options.service;
+    link->was_ready = true; /* Do not delay the links of other users. */
+    if (!service->ops->is_current(service)) return;
+    (void)snprintf(forward->rejection.user, sizeof(forward->rejection.user), "%.*s",
+                   (int)link->user_size, link->user);
+    (void)snprintf(forward->rejection.why, sizeof(forward->rejection.why), "%.*s", (int)why.size,
+                   (const char *)why.data);
+    forward->rejection.until_ms = now_ms(forward) + BACKOFF_MS;
+    forward_pump(forward);
+}
+
+static void on_link_is_old(struct forward *forward, struct forward_link *link)
+{
+    link->was_ready = true;
+    forward->leader_is_old = true;
+    forward_pump(forward);
+    forward->leader_is_old = false;
+}
+
+static const struct forward_link_events link_events = {
+    .on_ready = on_link_ready,
+    .on_closed = on_link_closed,
+    .on_rejected = on_link_rejected,
+    .on_is_old = on_link_is_old,
+};
+
 void forward_init(struct forward *forward, struct server *server)
 {
-    *forward = (struct forward){.server = server};
+    *forward = (struct forward){.server = server, .link_events = &link_events};
     ring_init(&forward->links);
     ring_init(&forward->parked);
     ring_init(&forward->unparked);
@@ -168,7 +216,9 @@ static bool too_many_blocking(const struct forward *forward, const struct forwar
            forward->waiting_count >= waiting_max * FORWARD_USER_MAX;
 }
 
-bool forward_send(struct forward *forward, struct request *request, struct slice bytes)
+/* Sends @request to the leader, or fails it. Returns false if there is no leader or no link with
+ * free capacity. A new link is then opened if possible. */
+static bool forward_send(struct forward *forward, struct request *request, struct slice bytes)
 {
     const struct service *service = forward->server->options.service;
     struct slice user = service->ops->user(request->connection->caller);
@@ -200,14 +250,44 @@ bool forward_send(struct forward *forward, struct request *request, struct slice
     return false;
 }
 
-void forward_recall(struct forward *forward, struct request *request)
+/* Fails a command that needs a higher feature level than the cluster has. */
+static void reject_feature_level(struct request *request, struct slice command)
 {
-    if (request->state == REQUEST_PARKED) {
-        free(unpark(forward, request));
-    } else {
-        KTH_ASSERT(request->state == REQUEST_FORWARDED);
-        forward_link_recall(request->via, request);
+    char text[192];
+    (void)snprintf(text, sizeof(text),
+                   "%s needs feature level %u: upgrade all nodes to a release that supports it, "
+                   "then run kathikon cluster upgrade",
+                   command_info(request->type)->name, command_min_level(command));
+    request_fail(request, KTH_ERR_VERSION, text);
+}
+
+bool request_route(struct request *request, const struct command *command)
+{
+    struct server *server = request->connection->server;
+    struct service *service = server->options.service;
+    bool stale = (request->flags & FRAME_FLAG_STALE) != 0;
+    struct service_call call = {request->connection->caller, command, stale};
+    struct error err = {.status = KTH_OK};
+    KTH_ASSERT(request->state == REQUEST_NEW);
+    enum kth_status status = request_is_write(request)
+                                 ? service->ops->submit(service, &call, &request->service, &err)
+                                 : service->ops->query(service, &call, &request->service, &err);
+    if (status == KTH_OK) {
+        request->state = REQUEST_SERVICE;
+        return true;
     }
+    if (status == KTH_ERR_UNAVAILABLE && err.status != status) {
+        return false; /* This node is gaining or losing leadership. */
+    }
+    if (status == KTH_ERR_NOT_LEADER && (request->flags & FRAME_FLAG_FORWARDED) == 0) {
+        return forward_send(&server->forward, request, command->bytes);
+    }
+    if (status == KTH_ERR_VERSION) {
+        reject_feature_level(request, command->bytes);
+    } else {
+        request_fail(request, status, err.status == status ? err.text : NULL);
+    }
+    return true;
 }
 
 void forward_leader_changed(struct forward *forward)
@@ -233,40 +313,4 @@ void forward_stop(struct forward *forward)
         next = at->next;
         forward_link_close(RING_OWNER(at, struct forward_link, link), "the node is shutting down");
     }
-}
-
-void forward_link_ready(struct forward *forward, struct forward_link *link)
-{
-    (void)link;
-    forward_pump(forward);
-}
-
-void forward_link_closed(struct forward *forward, struct forward_link *link)
-{
-    KTH_ASSERT(forward->link_count > 0);
-    ring_remove(&link->link);
-    forward->link_count--;
-    if (!link->was_ready) forward->connect_after_ms = now_ms(forward) + BACKOFF_MS;
-    server_settle(forward->server);
-}
-
-void forward_link_rejected(struct forward *forward, struct forward_link *link, struct slice why)
-{
-    const struct service *service = forward->server->options.service;
-    link->was_ready = true; /* Do not delay the links of other users. */
-    if (!service->ops->is_current(service)) return;
-    (void)snprintf(forward->rejection.user, sizeof(forward->rejection.user), "%.*s",
-                   (int)link->user_size, link->user);
-    (void)snprintf(forward->rejection.why, sizeof(forward->rejection.why), "%.*s", (int)why.size,
-                   (const char *)why.data);
-    forward->rejection.until_ms = now_ms(forward) + BACKOFF_MS;
-    forward_pump(forward);
-}
-
-void forward_link_is_old(struct forward *forward, struct forward_link *link)
-{
-    link->was_ready = true;
-    forward->leader_is_old = true;
-    forward_pump(forward);
-    forward->leader_is_old = false;
 }

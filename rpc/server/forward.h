@@ -1,4 +1,4 @@
-/* forward.h - Forwards requests from a follower to the leader.
+/* forward.h - Routes requests to the local service, or forwards them to the leader.
  *
  * Requests travel over links, which are pipelined client connections to the leader. Each request is
  * flagged as forwarded, so it cannot be forwarded again in a loop. A link authenticates as one user
@@ -29,8 +29,11 @@
 #define FORWARD_WAIT_MS  3000u /* An election takes one or two election timeouts. */
 #define FORWARD_RETRY_MS 50u   /* Parked requests are retried at least this often. */
 
+struct command;
+
 struct forward {
     struct server *server;
+    const struct forward_link_events *link_events;
     struct ring links;
     struct ring parked;
     struct ring unparked; /* Parked requests that forward_pump() has yet to retry. */
@@ -52,17 +55,14 @@ struct forward {
 
 void forward_init(struct forward *forward, struct server *server);
 
-/* Sends @request to the leader, or fails it. Returns false if there is no leader or no link with
- * free capacity. A new link is then opened if possible. */
-bool forward_send(struct forward *forward, struct request *request, struct slice bytes);
+/* Routes @request, which must be NEW, to the service or to the leader. Returns true if the request
+ * was passed on or completed. Returns false, leaving the request unchanged, if neither can take it
+ * now. */
+bool request_route(struct request *request, const struct command *command);
 
 /* Copies the bytes of @request, which must be NEW, and holds it until it can be routed. Returns
  * false if allocation fails. */
 bool forward_park(struct forward *forward, struct request *request, struct slice bytes);
-
-/* Removes @request from the parked list, or from its link. A forwarded request is also canceled on
- * the leader. */
-void forward_recall(struct forward *forward, struct request *request);
 
 /* Tries to route all parked requests again. */
 void forward_pump(struct forward *forward);
@@ -73,11 +73,5 @@ void forward_leader_changed(struct forward *forward);
 /* Closes all links. server_settle() is called as each link finishes closing, until forward->links
  * is empty. */
 void forward_stop(struct forward *forward);
-
-/* ---- Link events ---- */
-void forward_link_ready(struct forward *forward, struct forward_link *link);
-void forward_link_closed(struct forward *forward, struct forward_link *link);
-void forward_link_rejected(struct forward *forward, struct forward_link *link, struct slice why);
-void forward_link_is_old(struct forward *forward, struct forward_link *link);
 
 #endif

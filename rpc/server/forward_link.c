@@ -30,7 +30,7 @@ static void release(struct forward_link *link)
     KTH_ASSERT(link->sent.count == 0);
     deadline_cancel(&link->clock);
     ring_remove(&link->dirty);
-    forward_link_closed(link->forward, link);
+    link->forward->link_events->on_closed(link->forward, link);
     id_table_release(&link->sent);
     buffer_release(&link->in);
     buffer_release(&link->out);
@@ -146,6 +146,17 @@ static void send_client_address(struct forward_link *link, const struct request 
     (void)put(link, &frame);
 }
 
+/* Removes @request from its link and cancels it on the leader. */
+static void recall_sent(struct request *request)
+{
+    struct forward_link *link = request->via;
+    struct frame frame = {.request_id = request->by_sent_id.id, .type = FRAME_CANCEL};
+    detach(link, request);
+    /* A lost cancellation is harmless, because a response with an unknown id is ignored. */
+    if (link->state == LINK_READY) (void)put(link, &frame);
+    close_if_done(link);
+}
+
 bool forward_link_send(struct forward_link *link, struct request *request, struct slice bytes)
 {
     KTH_ASSERT(forward_link_has_capacity(link));
@@ -176,16 +187,8 @@ bool forward_link_send(struct forward_link *link, struct request *request, struc
     ring_add(&link->requests, &request->wait_link);
     request->via = link;
     request->state = REQUEST_FORWARDED;
+    request->recall = recall_sent;
     return true;
-}
-
-void forward_link_recall(struct forward_link *link, struct request *request)
-{
-    struct frame frame = {.request_id = request->by_sent_id.id, .type = FRAME_CANCEL};
-    detach(link, request);
-    /* A lost cancellation is harmless, because a response with an unknown id is ignored. */
-    if (link->state == LINK_READY) (void)put(link, &frame);
-    close_if_done(link);
 }
 
 /* ---- Handshake ---- */
@@ -224,9 +227,10 @@ static void handle_welcome(struct forward_link *link, const struct frame *frame)
             status = error.status;
         }
         forward_link_close(link, kth_status_text(status));
-        if (status == KTH_ERR_REFUSED) forward_link_rejected(link->forward, link, error.text);
+        if (status == KTH_ERR_REFUSED)
+            link->forward->link_events->on_rejected(link->forward, link, error.text);
         if (link->probing && frame->type == FRAME_ERROR && status == KTH_ERR_FORMAT) {
-            forward_link_is_old(link->forward, link);
+            link->forward->link_events->on_is_old(link->forward, link);
         }
         return;
     }
@@ -242,7 +246,7 @@ static void handle_welcome(struct forward_link *link, const struct frame *frame)
     if (link->ping_ms > FORWARD_PING_MS) link->ping_ms = FORWARD_PING_MS;
     if (link->retired) return; /* The retirement timeout will close it. */
     deadline_arm(&server->deadlines, &link->clock, link->ping_ms);
-    forward_link_ready(link->forward, link);
+    link->forward->link_events->on_ready(link->forward, link);
 }
 
 /* Returns true if this node's view of the users is up to date. A node that has just started may

@@ -33,6 +33,19 @@ enum forward_link_state {
 };
 
 struct forward;
+struct forward_link;
+
+/* Callbacks from a link to the forwarder that owns it. */
+struct forward_link_events {
+    /* The link can take requests. */
+    void (*on_ready)(struct forward *forward, struct forward_link *link);
+    /* The link has closed, and is freed when the callback returns. */
+    void (*on_closed)(struct forward *forward, struct forward_link *link);
+    /* The leader rejected the login of the link's user. */
+    void (*on_rejected)(struct forward *forward, struct forward_link *link, struct slice why);
+    /* The leader rejected the initial ping, so it predates release 0.3. */
+    void (*on_is_old)(struct forward *forward, struct forward_link *link);
+};
 
 struct forward_link {
     struct stream stream;
@@ -80,16 +93,12 @@ static inline bool forward_link_has_capacity(const struct forward_link *link)
  * write queue is full. */
 bool forward_link_send(struct forward_link *link, struct request *request, struct slice bytes);
 
-/* Removes @request from the link and cancels it on the leader. */
-void forward_link_recall(struct forward_link *link, struct request *request);
-
 void forward_link_retire(struct forward_link *link);
 
 /* Writes the output that was buffered during this event-loop iteration. */
 void forward_link_flush(struct forward_link *link);
 
-/* Fails the requests in flight and closes the link. forward_link_closed() runs later from the event
- * loop. */
+/* Fails the requests in flight and closes the link. on_closed runs later from the event loop. */
 void forward_link_close(struct forward_link *link, const char *why);
 
 #endif

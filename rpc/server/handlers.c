@@ -138,46 +138,6 @@ static void handle_request(struct connection *connection, const struct frame *fr
     }
 }
 
-/* Fails a command that needs a higher feature level than the cluster has. */
-static void reject_feature_level(struct request *request, struct slice command)
-{
-    char text[192];
-    (void)snprintf(text, sizeof(text),
-                   "%s needs feature level %u: upgrade all nodes to a release that supports it, "
-                   "then run kathikon cluster upgrade",
-                   command_info(request->type)->name, command_min_level(command));
-    request_fail(request, KTH_ERR_VERSION, text);
-}
-
-bool request_route(struct request *request, const struct command *command)
-{
-    struct server *server = request->connection->server;
-    struct service *service = server->options.service;
-    bool stale = (request->flags & FRAME_FLAG_STALE) != 0;
-    struct service_call call = {request->connection->caller, command, stale};
-    struct error err = {.status = KTH_OK};
-    KTH_ASSERT(request->state == REQUEST_NEW);
-    enum kth_status status = request_is_write(request)
-                                 ? service->ops->submit(service, &call, &request->service, &err)
-                                 : service->ops->query(service, &call, &request->service, &err);
-    if (status == KTH_OK) {
-        request->state = REQUEST_SERVICE;
-        return true;
-    }
-    if (status == KTH_ERR_UNAVAILABLE && err.status != status) {
-        return false; /* This node is gaining or losing leadership. */
-    }
-    if (status == KTH_ERR_NOT_LEADER && (request->flags & FRAME_FLAG_FORWARDED) == 0) {
-        return forward_send(&server->forward, request, command->bytes);
-    }
-    if (status == KTH_ERR_VERSION) {
-        reject_feature_level(request, command->bytes);
-    } else {
-        request_fail(request, status, err.status == status ? err.text : NULL);
-    }
-    return true;
-}
-
 /* ---- Frame dispatch ---- */
 
 static void handle_cancel(struct connection *connection, const struct frame *frame)

@@ -9,9 +9,4 @@
 /* Handles one decoded frame. This may close the connection. */
 void handle_frame(struct connection *connection, const struct frame *frame);
 
-/* Routes @request, which must be NEW, to the service or to the leader. Returns true if the request
- * was passed on or completed. Returns false, leaving the request unchanged, if neither can take it
- * now. */
-bool request_route(struct request *request, const struct command *command);
-
 #endif

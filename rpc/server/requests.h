@@ -49,6 +49,8 @@ struct request {
     uint16_t flags; /* Flags of the request frame. */
     bool blocks;    /* A claim that may wait for jobs. */
     enum request_state state;
+    /* While PARKED or FORWARDED: makes the holder release the request. */
+    void (*recall)(struct request *request);
 };
 
 /* A bounded free list, which saves one malloc() per request. */
@@ -59,6 +61,13 @@ struct request_pool {
 
 void request_pool_init(struct request_pool *pool);
 void request_pool_release(struct request_pool *pool);
+
+/* Returns an uninitialized request for request_new(), or NULL if allocation fails. */
+struct request *request_pool_get(struct request_pool *pool);
+
+/* Unlinks a request and returns it to the pool. This must happen before the response is sent,
+ * because a failed send closes the connection and drops all requests that are still linked. */
+void request_release(struct request *request);
 
 /* Creates an outstanding request of @connection in the NEW state. No other request of the
  * connection may have @id. Returns NULL if allocation fails. */

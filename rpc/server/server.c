@@ -1,12 +1,11 @@
 #include "rpc/server/server.h"
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "raft_fsm/base/assert.h"
 #include "rpc/net/address.h"
+#include "rpc/server/connection_reader.h"
 #include "rpc/server/handshake.h"
 #include "rpc/server/server_internal.h"
 
@@ -14,17 +13,6 @@
 #define EVICT_BYTES_MIN (1024u * 1024)
 #define TICK_MS         20u
 #define REJECTING_MAX   64u /* Excess connections that may be waiting for their error at once. */
-
-void server_log_event(struct server *server, int level, const char *format, ...)
-{
-    char text[512];
-    if (server->options.on_note == NULL) return;
-    va_list args;
-    va_start(args, format);
-    (void)vsnprintf(text, sizeof(text), format, args);
-    va_end(args);
-    server->options.on_note(server->options.context, level, text);
-}
 
 /* ---- Closing ---- */
 
@@ -90,13 +78,6 @@ static void settle_now(struct server *server)
     }
 }
 
-void server_settle(struct server *server)
-{
-    if (server->state == SERVER_OPEN || server->closing_base) return;
-    server->settle_due = true;
-    server_wake(server);
-}
-
 /* ---- Event-loop hooks ---- */
 
 static void on_idle(uv_idle_t *idle)
@@ -118,11 +99,6 @@ static void on_idle(uv_idle_t *idle)
         server->settle_due = false;
         settle_now(server);
     }
-}
-
-void server_wake(struct server *server)
-{
-    if (!server->closing_base) (void)uv_idle_start(&server->idle, on_idle);
 }
 
 /* Evicts the connection with the most unsent responses if memory is low. Clients that request much
@@ -258,6 +234,7 @@ static void init(struct server *server, const struct server_options *options)
     code = uv_prepare_init(loop, &server->prepare);
     KTH_ASSERT(code == 0);
     server->idle.data = server;
+    server->on_idle = on_idle;
     server->prepare.data = server;
     code = uv_prepare_start(&server->prepare, on_prepare);
     KTH_ASSERT(code == 0);

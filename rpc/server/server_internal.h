@@ -1,4 +1,16 @@
-/* server_internal.h - Private state of the RPC server. */
+/* server_internal.h - Private state of the RPC server.
+ *
+ * Each file calls only files on later lines of this list. Events travel back through callbacks.
+ *
+ * - server.c
+ * - connection_reader.c
+ * - handlers.c
+ * - forward.c
+ * - forward_link.c
+ * - requests.c, handshake.c
+ * - connection.c
+ * - request_pool.c, server_state.c
+ * - id_table.c */
 #ifndef KTH_RPC_SERVER_SERVER_INTERNAL_H
 #define KTH_RPC_SERVER_SERVER_INTERNAL_H
 
@@ -20,6 +32,7 @@ struct server {
     struct acceptor acceptor;
     uv_prepare_t prepare; /* Flushes the output of each event-loop iteration. */
     uv_idle_t idle;       /* Active while deferred work is pending. */
+    uv_idle_cb on_idle;   /* Runs the deferred work. */
     struct stream_group group;
     struct deadlines deadlines;
     struct ring connections;

@@ -317,15 +317,17 @@ symbols() {
   return 1
 }
 
-# There is an order to read the files of the library and of the tool in: no two call each other, also not by way of others. Tables of
-# data, as that of the tool's commands, are no calls.
+# The files of each listed library or directory must not call each other in a cycle. References to data, such as the CLI's command
+# table, do not count. rpc/server is checked by its object files, because libserver.a also holds rpc/http and rpc/api.
 circles() {
-  local archive circle bad=0
-  for archive in "$programs"/lib{client,cli,node}.a; do
-    [ -e "$archive" ] || continue
-    circle=$(nm -A "$archive" 2>/dev/null | awk '
+  local unit objects circle bad=0
+  for unit in lib{client,cli,node,storage,peers}.a rpc/server; do
+    objects=("$programs/$unit")
+    if [ -d "$unit" ]; then mapfile -t objects < <(find "$unit" -name '*.c' | sed "s|^|$programs/|; s/c\$/o/"); fi
+    [ -e "${objects[0]}" ] || continue
+    circle=$(nm -A "${objects[@]}" 2>/dev/null | awk '
       NF < 2 { next }
-      { split($1, place, ":"); file = place[2] }
+      { n = split($1, place, ":"); file = place[n - 1]; sub(/.*\//, "", file) }
       $(NF - 1) ~ /^[TW]$/ { home[$NF] = file }
       $(NF - 1) == "U" { called[file, $NF] }
       END {
@@ -334,7 +336,7 @@ circles() {
           if (part[2] in home && home[part[2]] != part[1]) print part[1], home[part[2]]
         }
       }' | sort -u | tsort 2>&1 >/dev/null) && continue
-    printf '%s: these call each other in a circle: %s\n' "${archive##*/}" "$(sed -n 's/^tsort: \(.*\)\.o$/\1.c/p' <<<"$circle" | xargs)"
+    printf '%s: these call each other in a circle: %s\n' "$unit" "$(sed -n 's/^tsort: \(.*\)\.o$/\1.c/p' <<<"$circle" | xargs)"
     bad=1
   done
   return "$bad"

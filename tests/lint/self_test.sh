@@ -195,6 +195,10 @@ fault symbols 'the state machine prints' \
 fault circles 'two files that call each other' \
   "for f in 'a b' 'b a'; do set -- \$f; echo \"int \$2(void); int \$1(void); int \$1(void) { return \$2(); }\" | cc -xc -c -o \$1.o -; done; \
   ar rc build/release/libcli.a a.o b.o" 'libcli.a: these call each other in a circle: a.c b.c'
+fault circles 'two files of rpc/server that call each other' \
+  "mkdir -p {.,build/release}/rpc/server; for f in 'a b' 'b a'; do set -- \$f; \
+  echo \"int \$2(void); int \$1(void); int \$1(void) { return \$2(); }\" >rpc/server/\$1.c; \
+  cc -c -o build/release/rpc/server/\$1.o rpc/server/\$1.c; done" 'rpc/server: these call each other in a circle: a.c b.c'
 fault binary 'a program at a fixed address' "sed -i 's/-pie /-no-pie /' Makefile" 'DYN'
 fault binary 'lazy binding' "sed -i 's/-Wl,-z,relro,-z,now/-Wl,-z,lazy/' Makefile" 'BIND_NOW'
 fault binary 'no read-only relocations' "sed -i 's/-Wl,-z,relro,-z,now/-Wl,-z,norelro/' Makefile" 'GNU_RELRO'

@@ -1,7 +1,14 @@
 /* wal_internal.h - Private state of the write-ahead log.
  *
- * wal.c opens the log and appends entries, wal_upkeep.c compacts and maintains it, and wal_query.c
- * reads it. Loop thread only. */
+ * Each file calls only the files after it in this list:
+ *
+ * - wal_upkeep.c runs the periodic maintenance.
+ * - wal.c opens the log and appends entries.
+ * - wal_query.c reads entries.
+ * - wal_compact.c removes, recycles and creates segments.
+ * - wal_state.c reports failures and frees the log.
+ *
+ * Loop thread only. */
 #ifndef KTH_NODE_STORAGE_WAL_WAL_INTERNAL_H
 #define KTH_NODE_STORAGE_WAL_WAL_INTERNAL_H
 
