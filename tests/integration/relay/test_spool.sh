@@ -114,7 +114,7 @@ for i in 1 4 5; do has "$i" || fail "job $i is missing"; done
 [ "$(cd "$spool" && echo ./* .[a-z]*)" = './refused .new.jobs' ] || fail "this is left: $(ls -A "$spool")"
 [ "$(cd "$spool/refused" && echo *.jobs)" = 'b.jobs link.jobs long.jobs pipe.jobs' ] || fail "refused: $(ls "$spool/refused")"
 [ "$(sed -n 2p "$spool/refused/b.jobs")" = 'no JSON' ] || fail "refused: $(cat "$spool/refused/b.jobs")"
-expect_text "$spool/refused/b.why" 'id: is missing'
+expect_text "$spool/refused/b.why" 'id: is required'
 expect_text "$spool/refused/long.why" 'more than 1,000 lines'
 [ "$(status .refused)" = 4 ] || fail '--status counts other refused files'
 sed -i 's/-1/1/' "$spool/refused/b.jobs" && mv "$spool/refused/b.jobs" "$spool"

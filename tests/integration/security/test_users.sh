@@ -120,7 +120,7 @@ refused 2 '--no-token and --token-from cannot be used together' user set x none 
 refused 2 '--expires applies only to a new token' user set mailer none --expires 1d
 refused 2 "did you mean --token-file?" whoami --tokn-file x
 refused 2 "cannot read '$scratch/none'" whoami --token-file "$scratch/none"
-refused 2 'holds no token' user set x none --token-from <(echo hunter2)
+refused 2 'does not contain a valid access token' user set x none --token-from <(echo hunter2)
 refused 3 'no user has that name' user token nobody
 refused 1 'pass --yes to confirm' user delete mailer
 refused 3 'no user has that name' user delete nobody --yes
