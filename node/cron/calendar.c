@@ -123,8 +123,9 @@ static enum kth_status next(void *context, struct slice text, struct slice zone_
     if (status == KTH_ERR_NOT_FOUND) return KTH_ERR_IO;
     if (status != KTH_OK) return status;
     status = cron_next(&cron, zone, after_ms, next_ms_out);
-    if (status != KTH_OK)
+    if (status != KTH_OK) {
         return error_set(err, status, "cron: the expression has no future run time");
+    }
     return KTH_OK;
 }
 

@@ -243,8 +243,9 @@ enum kth_status zone_read(const char *directory, struct slice name, struct zone 
         return error_set(err, KTH_ERR_INVALID, "the path of the zone file is too long");
     }
     uint8_t *bytes = malloc(ZONE_FILE_BYTES_MAX + 1);
-    if (bytes == NULL)
+    if (bytes == NULL) {
         return error_set(err, KTH_ERR_NOMEM, "out of memory while reading a zone file");
+    }
     size_t size = 0;
     enum kth_status status = file_read(path, bytes, &size, err);
     if (status == KTH_OK) {

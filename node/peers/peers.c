@@ -189,8 +189,9 @@ enum kth_status peers_start(const struct peers_options *options, struct peers **
     if (peers == NULL) return error_set(err, KTH_ERR_NOMEM, "out of memory");
     peers->net.ops = &net_ops;
     peers->options = *options;
-    if (peers->options.connections_max == 0)
+    if (peers->options.connections_max == 0) {
         peers->options.connections_max = PEERS_UNIDENTIFIED_MAX;
+    }
     if (peers->options.hello_ms == 0) peers->options.hello_ms = PEERS_HELLO_MS;
     peers->random = options->self_id;
     ring_init(&peers->remotes);

@@ -122,8 +122,9 @@ enum kth_status snapshot_writer_open(struct disk *disk, const struct snapshot_me
     KTH_ASSERT(meta->index > 0);
     KTH_ASSERT(meta->configuration_size <= SNAPSHOT_CONFIGURATION_MAX);
     struct snapshot_writer *writer = calloc(1, sizeof(*writer));
-    if (writer == NULL)
+    if (writer == NULL) {
         return error_set(err, KTH_ERR_NOMEM, "out of memory while writing a snapshot");
+    }
     writer->index = meta->index;
     writer->seed = snapshot_seed(meta);
     enum kth_status status = temp_open(&writer->temp, disk, SNAPSHOT_NAME_TMP, err);
@@ -345,8 +346,9 @@ enum kth_status snapshot_receiver_open(struct disk *disk, struct snapshot_receiv
                                        struct error *err)
 {
     struct snapshot_receiver *receiver = calloc(1, sizeof(*receiver));
-    if (receiver == NULL)
+    if (receiver == NULL) {
         return error_set(err, KTH_ERR_NOMEM, "out of memory while receiving a snapshot");
+    }
     enum kth_status status = temp_open(&receiver->temp, disk, SNAPSHOT_NAME_RECEIVE, err);
     if (status != KTH_OK) {
         free(receiver);
@@ -377,8 +379,9 @@ static enum kth_status receiver_check(struct snapshot_receiver *receiver,
         struct slice piece;
         status = snapshot_reader_next(reader, &piece, &end, err);
     }
-    if (status == KTH_OK && meta->index == 0)
+    if (status == KTH_OK && meta->index == 0) {
         status = damaged(reader, "the snapshot index is 0", err);
+    }
     snapshot_reader_close(reader);
     return status;
 }
@@ -387,8 +390,9 @@ enum kth_status snapshot_receiver_verify(struct snapshot_receiver *receiver,
                                          struct snapshot_meta *meta_out, struct error *err)
 {
     struct snapshot_meta *meta = malloc(sizeof(*meta));
-    if (meta == NULL)
+    if (meta == NULL) {
         return error_set(err, KTH_ERR_NOMEM, "out of memory while verifying a snapshot");
+    }
     enum kth_status status = receiver->temp.disk->ops->sync(receiver->temp.file, err);
     if (status == KTH_OK) status = receiver_check(receiver, meta, err);
     if (status == KTH_OK) {

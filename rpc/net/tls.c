@@ -168,8 +168,9 @@ enum kth_status tls_new(const struct tls_files *files, struct tls **tls_out, str
     KTH_ASSERT(files->ca != NULL);
     KTH_ASSERT((files->cert == NULL) == (files->key == NULL));
     struct tls *tls = calloc(1, sizeof *tls);
-    if (tls == NULL)
+    if (tls == NULL) {
         return error_set(err, KTH_ERR_NOMEM, "out of memory while loading certificates");
+    }
     tls->ca = strdup(files->ca);
     if (files->cert != NULL) {
         tls->cert = strdup(files->cert);

@@ -163,8 +163,9 @@ static size_t take_frames(struct connection *connection, struct slice bytes)
         if (size == 0) break;
         used += size;
         handle_frame(connection, &frame);
-        if (takes_frames(connection) && connection_must_pause(connection))
+        if (takes_frames(connection) && connection_must_pause(connection)) {
             connection_pause(connection);
+        }
     }
     return connection->skip_bytes > 0 ? bytes.size : used;
 }

@@ -90,8 +90,9 @@ void forward_link_close(struct forward_link *link, const char *why)
 
 static void close_if_done(struct forward_link *link)
 {
-    if (link->retired && link->sent.count == 0)
+    if (link->retired && link->sent.count == 0) {
         forward_link_close(link, "the connection is no longer needed");
+    }
 }
 
 void forward_link_retire(struct forward_link *link)
@@ -130,8 +131,9 @@ void forward_link_flush(struct forward_link *link)
     size_t size = 0;
     uint8_t *bytes = buffer_take(&link->out, &size);
     link->out_hint = size < STREAM_READ_BYTES ? size : STREAM_READ_BYTES;
-    if (!stream_write(&link->stream, bytes, size))
+    if (!stream_write(&link->stream, bytes, size)) {
         forward_link_close(link, "the write queue is full");
+    }
 }
 
 /* Sends the client's address in a ping, so that the leader logs that address instead of this
@@ -209,8 +211,9 @@ static void send_hello(struct forward_link *link)
     wire_hello_encode(&payload, &hello);
     secret_wipe(token, sizeof(token));
     struct frame frame = {.type = FRAME_HELLO, .payload = buffer_slice(&payload)};
-    if (payload.failed || !put(link, &frame))
+    if (payload.failed || !put(link, &frame)) {
         forward_link_close(link, "out of memory while sending the hello");
+    }
     buffer_release(&payload);
 }
 
@@ -227,8 +230,9 @@ static void handle_welcome(struct forward_link *link, const struct frame *frame)
             status = error.status;
         }
         forward_link_close(link, kth_status_text(status));
-        if (status == KTH_ERR_REFUSED)
+        if (status == KTH_ERR_REFUSED) {
             link->forward->link_events->on_rejected(link->forward, link, error.text);
+        }
         if (link->probing && frame->type == FRAME_ERROR && status == KTH_ERR_FORMAT) {
             link->forward->link_events->on_is_old(link->forward, link);
         }

@@ -250,8 +250,9 @@ enum kth_status server_start(const struct server_options *options, struct server
     struct address_list addresses;
     struct listeners listeners;
     struct server *server = calloc(1, sizeof(*server));
-    if (server == NULL)
+    if (server == NULL) {
         return error_set(err, KTH_ERR_NOMEM, "out of memory while opening the client port");
+    }
     status = address_resolve(options->listen, &addresses, err);
     if (status == KTH_OK) status = listeners_open(&addresses, &listeners, err);
     if (status != KTH_OK) {

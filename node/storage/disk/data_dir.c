@@ -22,8 +22,9 @@
 static enum kth_status parent_sync(const char *path, struct error *err)
 {
     char *copy = strdup(path);
-    if (copy == NULL)
+    if (copy == NULL) {
         return error_set(err, KTH_ERR_NOMEM, "out of memory while creating '%s'", path);
+    }
     const char *parent = dirname(copy); /* NOLINT(concurrency-mt-unsafe) */
     int fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     int failure = fd < 0 || fsync(fd) != 0 ? errno : 0;

@@ -32,8 +32,9 @@ struct direct_file *direct_file_open(int dir_fd, const char *name)
         .staging = aligned_alloc(PAGE_BYTES, STAGING_BYTES + PAGE_BYTES),
         .page_at = NO_PAGE,
     };
-    if (file->fd >= 0 && file->staging != NULL && flock(file->fd, LOCK_SH | LOCK_NB) == 0)
+    if (file->fd >= 0 && file->staging != NULL && flock(file->fd, LOCK_SH | LOCK_NB) == 0) {
         return file;
+    }
     direct_file_close(file);
     return NULL;
 }

@@ -55,8 +55,9 @@ enum kth_status file_open(struct fd_reserve *reserve, const char *name, int flag
     how |= (flags & DISK_OPEN_WRITE) != 0 ? O_RDWR : O_RDONLY;
     if ((flags & DISK_OPEN_CREATE) != 0) how |= O_CREAT | O_EXCL;
     struct disk_file *file = malloc(sizeof(*file));
-    if (file == NULL)
+    if (file == NULL) {
         return error_set(err, KTH_ERR_NOMEM, "out of memory while opening '%s'", name);
+    }
     memcpy(file->name, name, strlen(name) + 1);
     file->reserve = reserve;
     file->fd = fd_reserve_open(reserve, name, how);

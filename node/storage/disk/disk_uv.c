@@ -103,8 +103,9 @@ static enum kth_status names_add(struct names *names, const char *name, struct e
     if (names->count == names->capacity) {
         size_t capacity = names->capacity * 2 + 64;
         void *list = realloc(names->list, capacity * sizeof(names->list[0]));
-        if (list == NULL)
+        if (list == NULL) {
             return error_set(err, KTH_ERR_NOMEM, "out of memory while listing the data directory");
+        }
         names->list = list;
         names->capacity = capacity;
     }
@@ -365,8 +366,9 @@ enum kth_status disk_uv_open(uv_loop_t *loop, const struct data_dir *dir, struct
         .append = append_to_log,
     };
     struct disk_uv *uv = calloc(1, sizeof(*uv));
-    if (uv == NULL)
+    if (uv == NULL) {
         return error_set(err, KTH_ERR_NOMEM, "out of memory while opening the data directory");
+    }
     uv->disk.ops = &ops;
     uv->loop = loop;
     uv->dir_fd = dir->dir_fd;

@@ -74,8 +74,9 @@ static void segment_work_run(struct disk_work *work)
     segment_work->status =
         wal_segment_create(wal->disk, &segment_work->new_header, segment_work->recycle_seq,
                            &segment_work->created, &segment_work->err);
-    if (segment_work->status == KTH_OK && segment_work->recycle_seq != 0)
+    if (segment_work->status == KTH_OK && segment_work->recycle_seq != 0) {
         segment_work->remove_from++;
+    }
 }
 
 static void segment_work_done(struct disk_work *work)
@@ -103,8 +104,9 @@ static void segment_work_done(struct disk_work *work)
             (void)error_set(&err, KTH_ERR_NOMEM, "out of memory for the list of log segments");
             wal_fail(wal, &err);
         }
-        if (wal->space_short)
+        if (wal->space_short) {
             wal_log_event(wal, "log: disk space for the next segment is available again");
+        }
         wal->space_short = false;
     }
     wal_segment_work_schedule(wal);

@@ -71,8 +71,9 @@ enum kth_status wal_read(struct wal *wal, uint64_t index, struct wal_entry *entr
     }
     size_t size = item->payload_bytes;
     uint8_t *payload = malloc(size == 0 ? 1 : size);
-    if (payload == NULL)
+    if (payload == NULL) {
         return error_set(err, KTH_ERR_NOMEM, "out of memory while reading a log entry");
+    }
 
     const uint8_t *queued = wal_group_find(wal->fill, item->pos);
     if (queued == NULL) queued = wal_group_find(wal->flight, item->pos);

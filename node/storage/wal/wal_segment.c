@@ -150,8 +150,9 @@ static enum kth_status read_all(struct disk *disk, struct disk_file *file, uint6
     }
     buffer_clear(bytes);
     uint8_t *to = buffer_grow(bytes, (size_t)size);
-    if (to == NULL)
+    if (to == NULL) {
         return error_set(err, KTH_ERR_NOMEM, "out of memory while reading a log segment");
+    }
     return disk->ops->read(file, 0, to, (size_t)size, err);
 }
 
