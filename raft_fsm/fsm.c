@@ -155,6 +155,11 @@ bool fsm_claim_is_settled(const struct fsm *fsm, const struct kth_id *session, u
     return session_side_at(&fsm->sessions, slot)->job_count >= KTH_SESSION_LEASES_MAX;
 }
 
+bool fsm_has_session(const struct fsm *fsm, const struct kth_id *session)
+{
+    return session_table_find(&fsm->sessions, session) != SLOT_NONE;
+}
+
 uint64_t fsm_digest(const struct fsm *fsm)
 {
     return fsm_state_digest(fsm);

@@ -228,6 +228,9 @@ bool fsm_queue_is_open(const struct fsm *fsm, struct slice queue);
  * session, number too old, or too many leases). */
 bool fsm_claim_is_settled(const struct fsm *fsm, const struct kth_id *session, uint64_t claim_no);
 
+/* Returns true if @session is open. */
+bool fsm_has_session(const struct fsm *fsm, const struct kth_id *session);
+
 /* Returns a hash of the state, which is equal on all nodes that applied the same entries. Each
  * change updates the digest in O(1). */
 uint64_t fsm_digest(const struct fsm *fsm);

@@ -272,6 +272,7 @@ static void update_readiness(struct replica *r)
 {
     if (r->ready || r->role != REPLICA_LEADER || r->applied_index < r->ready_index) return;
     r->ready = true;
+    claimers_reset(&r->claimers, r->now.mono_ms);
     clocks_start(&r->clocks, fsm_wall_ms(r->fsm), fsm_lease_ms(r->fsm), r->now.mono_ms);
     uint64_t wall_ms = replica_wall_ms(r);
     if (fsm_wall_ms(r->fsm) > wall_ms + CLOCK_AHEAD_MS) {

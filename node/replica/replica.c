@@ -76,6 +76,7 @@ enum kth_status replica_new(const struct replica_options *options, struct replic
     r->apply_steps.limit = APPLY_STEPS_PER_ITERATION;
     reads_init(r);
     waiters_init(&r->waiters, options->waiters_max, replica_random(r));
+    claimers_init(&r->claimers);
     if (options->client_address.size > 0) {
         memcpy(r->own_client_address, options->client_address.data, options->client_address.size);
     }
@@ -452,6 +453,7 @@ void replica_free(struct replica *r)
     admin_requests_forget_all(r);
     proposer_release(&r->proposer);
     waiters_release(&r->waiters);
+    claimers_release(&r->claimers);
     watchers_release(&r->reads.watchers);
     buffer_release(&r->results);
     free(r);

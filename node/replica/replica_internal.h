@@ -12,6 +12,7 @@
 
 #include <raft.h>
 
+#include "node/replica/blocking/claimers.h"
 #include "node/replica/blocking/claims.h"
 #include "node/replica/blocking/reads.h"
 #include "node/replica/blocking/waiters.h"
@@ -138,6 +139,7 @@ struct replica {
 
     struct proposer proposer;
     struct waiters waiters;
+    struct claimers claimers;
     uint64_t enqueue_number; /* Sequence number of the latest enqueue command. */
     struct clocks clocks;
     struct budget apply_steps;

@@ -68,6 +68,8 @@ enum kth_status replica_query(struct replica *r, const struct command *query,
     proposal->own.copy_size = bytes.size;
     if (query->type == QUERY_CHANGE) {
         proposal_list_add(&r->admin.queued, proposal);
+    } else if (query->type == QUERY_CLAIMERS) {
+        reads_queue(r, proposal); /* The result is not replicated, so it needs no log entry. */
     } else {
         proposer_read(&r->proposer, proposal);
     }

@@ -1104,6 +1104,50 @@ paths:
             application/x-ndjson:
               schema: {$ref: '#/components/schemas/Session'}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/sessions/queues:
+    get:
+      operationId: listSessionQueues
+      tags: [sessions]
+      summary: List the queues that each session claims from
+      description: |
+        Returns one row for each open session and each queue that the session has claimed from, in no particular order. The leader
+        keeps this list in memory, so the list starts empty after a failover. A busy worker reappears with its next claim. A page may
+        be empty and still have a cursor. Requires the `inspect` permission on all queues.
+      parameters:
+        - {$ref: '#/components/parameters/Limit'}
+        - {$ref: '#/components/parameters/Cursor'}
+        - {$ref: '#/components/parameters/Timeout'}
+      responses:
+        '200':
+          description: One page of rows
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [queues, complete, cursor]
+                properties:
+                  queues:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: false
+                      required: [session, queue, idle_ms]
+                      properties:
+                        session: {$ref: '#/components/schemas/Id'}
+                        queue: {type: string}
+                        idle_ms: {type: integer, description: 'Time since the last claim on this queue ended, or 0 while a claim waits'}
+                  complete:
+                    type: boolean
+                    description: |
+                      False if recent claims may be missing. This happens during a leader's first 5 seconds, when the list reaches its
+                      limit of 65,536 rows, and when the leader runs release 0.3.0 or older.
+                  cursor: {$ref: '#/components/schemas/Cursor'}
+              example:
+                queues: [{session: 0a6a2c6c3f7b4f0e9b1d2c3e4f5a6b7c, queue: mail, idle_ms: 0}]
+                complete: true
+                cursor: null
+        default: {$ref: '#/components/responses/Problem'}
   /v1/sessions/{id}:
     parameters: [{$ref: '#/components/parameters/SessionId'}]
     put:

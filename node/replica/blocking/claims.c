@@ -21,6 +21,10 @@ static struct waiter *waiter_of(const struct proposal *proposal)
 
 static void waiter_end(struct replica *r, struct waiter *waiter)
 {
+    /* A long poll may end minutes before its deadline. Short ones are not worth a second update. */
+    if (waiter->claim.wait_ms > CLAIMERS_WARMUP_MS) {
+        claimers_end_wait(&r->claimers, &waiter->claim, r->now.mono_ms);
+    }
     waiter->proposal->own.state = CLAIM_NONE;
     waiter->proposal->own.copy = NULL;
     waiters_remove(&r->waiters, waiter);
@@ -65,6 +69,7 @@ enum kth_status claims_submit(struct replica *r, const struct command *command,
                               struct proposal *proposal)
 {
     const struct command_claim *claim = &command->claim;
+    claimers_record(&r->claimers, r->fsm, claim, r->now.mono_ms);
     bool now = is_worth_proposing(r, claim);
     if (now && claim->wait_ms == 0) {
         proposer_append(&r->proposer, command->bytes, proposal);

@@ -11,6 +11,7 @@
 
 #include "node/replica/replica_internal.h"
 #include "raft_fsm/command/command.h"
+#include "raft_fsm/command/result.h"
 
 /* The cost of a response, in steps: a fixed overhead for handling the request and the response,
  * plus one step for every STEP_BYTES bytes. */
@@ -50,7 +51,7 @@ static enum read_class class_of(const struct proposal *proposal)
     return command_info(type)->kind == COMMAND_KIND_LONG ? READ_PAGES : READ_SMALL;
 }
 
-static void queue_read(struct replica *r, struct proposal *proposal)
+void reads_queue(struct replica *r, struct proposal *proposal)
 {
     proposal_list_add(&r->reads.due[class_of(proposal)], proposal);
 }
@@ -60,6 +61,23 @@ void reads_charge(struct replica *r, enum read_class read_class, uint64_t examin
     budget_take(&r->reads.steps[read_class], ANSWER_STEPS + examined + bytes / STEP_BYTES);
 }
 
+static void put_claimers(struct replica *r, const struct proposal *proposal, struct buffer *result)
+{
+    const struct fsm_visibility *visible = proposal->visible;
+    struct command query;
+    if (command_decode(query_of(proposal), &query, NULL) != KTH_OK) {
+        result_encode_status(result, QUERY_CLAIMERS, KTH_ERR_FORMAT, NULL);
+    } else if (visible != NULL &&
+               !visible->sees(visible, slice_of(NULL, 0), COMMAND_VERB_INSPECT)) {
+        result_encode_status(result, QUERY_CLAIMERS, KTH_ERR_REFUSED,
+                             "totals and workers require the inspect permission on all queues");
+    } else {
+        budget_take(
+            &r->reads.steps[READ_PAGES],
+            claimers_respond(&r->claimers, r->fsm, &query.query_page, r->now.mono_ms, result));
+    }
+}
+
 static void respond(struct replica *r, struct proposal *proposal, enum kth_status status)
 {
     struct buffer *result = &r->results;
@@ -67,7 +85,11 @@ static void respond(struct replica *r, struct proposal *proposal, enum kth_statu
     uint64_t before = fsm_steps(r->fsm);
     buffer_clear(result);
     if (status == KTH_OK) {
-        fsm_query(r->fsm, query_of(proposal), proposal->visible, result);
+        if (type_of(proposal) == QUERY_CLAIMERS) {
+            put_claimers(r, proposal, result);
+        } else {
+            fsm_query(r->fsm, query_of(proposal), proposal->visible, result);
+        }
         if (result->failed) status = KTH_ERR_NOMEM;
     }
     reads_charge(r, read_class, fsm_steps(r->fsm) - before, result->size);
@@ -141,7 +163,7 @@ static bool try_block(struct replica *r, struct proposal *proposal, enum kth_sta
     if (type == QUERY_EVENTS) query_events_set_cursor(proposal->own.copy, cursor);
     if (type == QUERY_EVENTS && cursor < fsm_event_last(r->fsm)) {
         /* The scan reached its limit, so continue it later. */
-        queue_read(r, proposal);
+        reads_queue(r, proposal);
         return true;
     }
     *status_out = may_block(r);
@@ -161,7 +183,7 @@ static bool unblock(struct replica *r, struct proposal *proposal, uint64_t seq)
     if (type_of(proposal) == QUERY_EVENTS) {
         query_events_set_cursor(proposal->own.copy, seq > 0 ? seq - 1 : fsm_event_last(r->fsm));
     }
-    queue_read(r, proposal);
+    reads_queue(r, proposal);
     return true;
 }
 
@@ -221,7 +243,7 @@ void reads_on_applied(struct replica *r, struct entry *entry)
 {
     struct proposal *proposal;
     while ((proposal = proposal_list_take(&entry->reads)) != NULL) {
-        queue_read(r, proposal);
+        reads_queue(r, proposal);
     }
 }
 

@@ -35,6 +35,8 @@ void reads_listen(struct replica *r);
 /* Queues the reads attached to @entry, which was just applied. They remain linearizable even if
  * they run after later entries. */
 void reads_on_applied(struct replica *r, struct entry *entry);
+/* Queues a query for evaluation without waiting for a log entry. */
+void reads_queue(struct replica *r, struct proposal *proposal);
 void reads_run(struct replica *r); /* Runs as many queries as the budgets allow. */
 /* Refills the budgets for the next event-loop iteration. Returns the number of steps paid off. */
 uint64_t reads_next_iteration(struct replica *r);

@@ -46,6 +46,43 @@ void sessions_list(struct api_request *request)
     list_show(request, &sessions);
 }
 
+/* ---- The queues that sessions claim from ---- */
+
+static void on_claimers(struct api_request *request)
+{
+    const struct call *call = &request->upstream.call;
+    bool is_old_leader = call->status == KTH_ERR_FORMAT; /* It keeps no record of claims. */
+    struct reader reader;
+    struct claimer_row row;
+    if (!is_old_leader && api_reject_if_call_failed(request)) return;
+    reader_init(&reader, is_old_leader ? slice_of(NULL, 0) : call->body);
+    struct json_out *out = api_object(request);
+    json_add_array(out, "queues");
+    for (uint16_t left = read_u16(&reader); left > 0 && claimer_row_next(&reader, &row); left--) {
+        json_open_object(out);
+        json_add_id(out, "session", &row.session);
+        json_add_text(out, "queue", row.queue);
+        json_add_u64(out, "idle_ms", row.idle_ms);
+        json_close_object(out);
+    }
+    json_close_array(out);
+    json_add_bool(out, "complete", read_u8(&reader) != 0);
+    api_put_cursor(out, read_slice16(&reader));
+    json_close_object(out);
+    api_respond_if_valid(request, 200, is_old_leader || reader_done(&reader));
+}
+
+void sessions_list_queues(struct api_request *request)
+{
+    struct field_error fault = {.status = KTH_OK};
+    struct query_page page;
+    api_page(request, &page.limit, &page.cursor, &fault);
+    if (api_reject_if_invalid(request, &fault)) return;
+    command_encode_query_page(api_command(request), QUERY_CLAIMERS, &page);
+    request->handles_errors = true;
+    api_call(request, on_claimers);
+}
+
 /* ---- Single session ---- */
 
 static void respond_number(struct api_request *request, const char *key, uint64_t number)

@@ -89,6 +89,12 @@ trace_is() { # WANTED
   [ "$(curl -sf "$http/$id" | jq -r .trace)" = "$1" ]
 }
 
+# Node 1 lists the queues of sessions even if the leader is too old to know them.
+lists_session_queues() {
+  local client=${nodes_c%%,*}
+  curl -sf "http://127.0.0.1:$((${client##*:} + 80))/v1/sessions/queues" | jq -e '.queues | type == "array"' >/dev/null
+}
+
 head -c 1000000 /dev/urandom >"$scratch/large"
 fill_build "$release" "$version"
 
@@ -116,6 +122,7 @@ for tool in "$release/bin/kathikon" "$kathikon"; do
 done
 runs 1 "$ours"
 upgrade_says ', unchanged' # the others know no more
+within 10 lists_session_queues || fail 'GET /v1/sessions/queues fails in a cluster of two releases'
 if [ "$known" -lt 3 ]; then
   trace_is null || fail 'a trace is stored although the other nodes do not know traces'
 else

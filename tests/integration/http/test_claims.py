@@ -32,6 +32,17 @@ class ClaimTest(ApiTest):
         self.assertEqual((served[0], sorted(served[1])), (["b"] * 4, ["a", "a", "a", "b"]))
         self.refused(post("/v1/jobs/claim", {"queues": ["a=1001"]}), 400, "invalid", field="queues")
 
+    def test_the_queues_of_a_session_are_listed_until_it_ends(self):
+        def listed():
+            return sorted(row["queue"] for row in self.good(get("/v1/sessions/queues?limit=1000"))["queues"] if row["session"] == session)
+        session = uuid.uuid4().hex
+        self.good(send("PUT", "/v1/sessions/" + session, {"ttl_ms": HOUR_MS}))
+        self.assertEqual(self.claim(queues=[self.queue + "/a=3", self.queue + "/b=1"], session=session, number=1), [])
+        self.assertEqual(listed(), [self.queue + "/a", self.queue + "/b"])
+        self.good(send("DELETE", "/v1/sessions/" + session))
+        self.assertEqual(listed(), [])
+        self.refused(get("/v1/sessions/queues?cursor=00"), 400, "invalid")
+
 
 class EndTest(ApiTest):
     def test_an_end_is_answered_alike_when_it_is_sent_again(self):

@@ -68,6 +68,7 @@ DELETE /v1/queues/a                           -xxx.xxxxx..-
 POST   /v1/queues/a/pause                     -xxx.xxxxx..-
 POST   /v1/queues/a/resume                    -xxx.xxxxx..-
 GET    /v1/sessions                           -xxxxxxxx...-
+GET    /v1/sessions/queues                    -xxxxxxxx...-
 PUT    /v1/sessions/{NEW}                     -xx.xxx.xxx.-
 POST   /v1/sessions/{NEW}/heartbeat           -xx.xxx.xxx.-
 POST   /v1/sessions/{SESSION}/quiet           -xxxxxxxxx..-

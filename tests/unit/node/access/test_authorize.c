@@ -80,6 +80,7 @@ static const struct expected {
     {QUERY_HISTORY, "y..y", "y..y", "y..y"},
     {QUERY_QUEUE_HISTORY, "y..y", "y..y", "y..y"},
     {QUERY_VITALS, "yyyy", "yyyy", "yyyy"},
+    {QUERY_CLAIMERS, "y..y", "y..y", "y..y"},
     /* Not even an administrator proposes these. */
     {COMMAND_TICK, "....", "....", "...."},
     {COMMAND_STATE_MAX, "....", "....", "...."},

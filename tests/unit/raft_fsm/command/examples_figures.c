@@ -59,6 +59,23 @@ void example_query_vitals(struct buffer *to)
     command_encode_query_plain(to, QUERY_VITALS);
 }
 
+void example_query_claimers(struct buffer *to)
+{
+    const struct query_page page = {.limit = 100, .cursor = slice_text("next")};
+    command_encode_query_page(to, QUERY_CLAIMERS, &page);
+}
+
+void example_result_claimers(struct buffer *to)
+{
+    const struct claimer_row row = {example_id(0x31), 1200, slice_text("mail")};
+    size_t begin = result_begin(to, QUERY_CLAIMERS);
+    buffer_put_u16(to, 1);
+    claimer_row_encode(to, &row);
+    buffer_put_u8(to, 1);
+    buffer_put_slice16(to, slice_text("next"));
+    result_end(to, begin);
+}
+
 void example_result_errors(struct buffer *to)
 {
     const struct error_row row = {
@@ -146,12 +163,24 @@ static bool history_read(struct reader *body)
     return true;
 }
 
+static bool claimers_read(struct reader *body)
+{
+    struct claimer_row row;
+    for (uint16_t left = read_u16(body); left > 0; left--) {
+        if (!claimer_row_next(body, &row)) return false;
+    }
+    (void)read_u8(body);
+    (void)read_slice16(body);
+    return reader_done(body);
+}
+
 bool figures_result_read(uint16_t type, struct slice bytes)
 {
     struct reader body;
     struct error_row error;
     struct vitals_row vitals;
     reader_init(&body, bytes);
+    if (type == QUERY_CLAIMERS) return claimers_read(&body);
     if (type == QUERY_HISTORY) return history_read(&body) && reader_done(&body);
     for (uint16_t left = read_u16(&body); left > 0; left--) {
         bool good =

@@ -43,6 +43,7 @@
     X(query_history)        \
     X(query_queue_history)  \
     X(query_vitals)         \
+    X(query_claimers)       \
     X(level)                \
     X(room)                 \
     X(delete)               \
@@ -90,6 +91,7 @@
     X(result_queues)       \
     X(result_sessions)     \
     X(result_workers)      \
+    X(result_claimers)     \
     X(result_opened)       \
     X(result_wish)         \
     X(result_stats)        \

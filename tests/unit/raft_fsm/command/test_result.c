@@ -104,6 +104,7 @@ static bool decode_whole(struct slice result)
     case COMMAND_LEVEL: return level_result_decode(header.body, &level) == KTH_OK;
     case QUERY_BACKUP: return backup_result_decode(header.body, &backup);
     case QUERY_NODE: return node_result_decode(header.body, &node);
+    case QUERY_CLAIMERS:
     case QUERY_ERRORS:
     case QUERY_HISTORY:
     case QUERY_VITALS: return figures_result_read(header.type, header.body);
