@@ -240,12 +240,14 @@ $(B)/%.o: %.c $(STAMP) | $(PUBLIC)
 $(B)/rpc/api/handlers/openapi.o: rpc/api/openapi.yaml
 $(B)/client/cli/relay/relay_db.o: client/cli/relay/relay.sql
 
-# The dashboard's files are sent compressed to browsers. The assembler looks for them in $(B).
-PAGES := $(filter-out %.md,$(wildcard client/dashboard/*.*))
-$(B)/client/dashboard/%.gz: client/dashboard/%
+# The dashboard's files are embedded without their comments, both plain and compressed. The assembler looks for them in $(B).
+PAGES := $(filter-out %.md %.sed,$(wildcard client/dashboard/*.*))
+$(PAGES:client/%=$(B)/embedded/%): $(B)/embedded/%: client/% client/dashboard/strip.sed
 	@mkdir -p $(@D)
+	$(Q)sed -f client/dashboard/strip.sed $< > $@
+$(B)/embedded/dashboard/%.gz: $(B)/embedded/dashboard/%
 	$(Q)gzip -9nc $< > $@
-$(B)/rpc/api/handlers/dashboard.o: $(PAGES) $(PAGES:%=$(B)/%.gz)
+$(B)/rpc/api/handlers/dashboard.o: $(PAGES:client/%=$(B)/embedded/%) $(PAGES:client/%=$(B)/embedded/%.gz)
 $(B)/rpc/api/handlers/dashboard.o: private KTH_CFLAGS += -Wa,-I$(B)
 
 # $(1): layer. The list of members is written down, so that a file that goes away leaves the archive too.

@@ -47,12 +47,12 @@ async function request(method, url, body, signal, accept = "application/json") {
     response = await fetch(url, options);
   } catch (error) {
     if (error.name === "AbortError") throw error;
-    throw problem("This node does not answer.", 0);
+    throw problem("This node is not responding.", 0);
   }
   learn_time(response);
   if (response.ok) return response;
   const told = await response.json().catch(() => ({}));
-  const words = told.detail || told.title || "The node answered " + response.status;
+  const words = told.detail || told.title || "The node returned HTTP status " + response.status;
   throw problem(words.charAt(0).toUpperCase() + words.slice(1) + (/[.!?]$/.test(words) ? "" : "."), response.status);
 }
 
@@ -66,10 +66,13 @@ async function read(path, query, signal, accept) {
   return ask({timeout_ms: 2000}).catch(() => ask({stale: true}));
 }
 
+// Reads data that only the leader has.
+export const get_from_leader = async (path, query, signal) => (await request("GET", address(path, {timeout_ms: 2000, ...query}), undefined, signal)).json();
+
 export const get = async (path, query, signal) => (await read(path, query, signal)).json();
 
 // null: it is gone, or not for who asks.
-export const get_known = (path, signal) => get(path, null, signal).catch((error) => {
+export const get_known = (path, signal, query) => get(path, query, signal).catch((error) => {
   if (![403, 404].includes(error.status)) throw error;
   return null;
 });
@@ -84,19 +87,22 @@ export async function get_text(url, signal, accept = "*/*") {
   return (await request("GET", url, undefined, signal, accept)).text();
 }
 
-const LOOKS = 50;
+const MEMBER_REQUESTS_MAX = 200;
 
-// So many jobs of a state that match, if there are. The node looks at a number of jobs for a page, and gives those that match: a few,
-// or none. So it is asked on.
-export async function find(where, most, cursor, signal) {
-  let jobs = [];
-  let page = {cursor};
-  let looks = 0;
-  while (jobs.length < most && page.cursor !== null && looks++ < LOOKS) {
-    page = await get(["jobs"], {...where, limit: most - jobs.length, cursor: page.cursor}, signal);
-    jobs = jobs.concat(page.jobs);
+// Returns {jobs, next}: up to `limit` members of where.batch, and the position of the following page, or null after the last page.
+// The node applies where.state after it has cut a page, so a filtered search requests large pages and may need many of them.
+// A position is {cursor, skip}, because the following page can start in the middle of one of the node's pages.
+export async function find_members(where, limit, {cursor, skip = 0} = {}, signal = undefined) {
+  const jobs = [];
+  for (let i = 0; i < MEMBER_REQUESTS_MAX; i++) {
+    const page = await get(["jobs"], {batch: where.batch, state: where.state, limit: where.state ? 1000 : 100, cursor}, signal);
+    const end = skip + limit - jobs.length;
+    jobs.push(...page.jobs.slice(skip, end));
+    if (page.jobs.length > end) return {jobs, next: {cursor, skip: end}};
+    if (page.cursor === null) return {jobs, next: null};
+    [cursor, skip] = [page.cursor, 0];
   }
-  return {jobs, cursor: page.cursor};
+  return {jobs, next: {cursor, skip: 0}};
 }
 
 // A link cannot say who asks. Where nobody has signed in it serves, and needs no memory for the file.

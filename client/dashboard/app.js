@@ -16,6 +16,7 @@ import queue from "./queue.js";
 import queues, {add_notes, load_queues} from "./queues.js";
 import {run_bar} from "./run.js";
 import {schedule, schedules} from "./schedules.js";
+import {load_serving} from "./serving.js";
 import users from "./users.js";
 import workers from "./workers.js";
 
@@ -69,14 +70,14 @@ function take(rows, history, text) {
   if (!may("inspect", "*")) site.cluster = sum_up(rows);
   site.queues = rows;
   site.history = history;
-  site.problems = judge({now_ms: looked_ms, cluster: site.cluster, queues: rows, history, metrics}, past, began);
+  site.problems = judge({now_ms: looked_ms, cluster: site.cluster, queues: rows, history, metrics, serving: site.serving}, past, began);
   past.push({at_ms: looked_ms, metrics});
   while (looked_ms - past[0].at_ms > PAST_MS) past.shift();
 }
 
 async function sign_in() {
   if (document.querySelector("dialog")) return;
-  const is_in = await ask({title: "Sign in", button: "Sign in", fields: [{name: "token", label: "Your token", props: {type: "password"}}],
+  const is_in = await ask({title: "Sign in", button: "Sign in", fields: [{name: "token", label: "Access token", props: {type: "password"}}],
     submit: async ({token}) => {
       keep((await send("POST", ["login"], {token: token.trim()})).session);
       return true;
@@ -100,14 +101,21 @@ function lose(error) {
   site.redraw();
 }
 
+// Loads the current user, and checks whether the cluster has a user to sign in as. Only a client with full access can tell.
+async function load_identity(signal) {
+  site.me = await get(["whoami"], null, signal);
+  const list = !site.me.token && may("cluster") && await get(["users"], {limit: 2}, signal);
+  site.has_users = !list || list.users.some(({name}) => name !== "anonymous");
+}
+
 async function look(signal) {
   try {
-    if (!looked_ms) site.me = await get(["whoami"], null, signal);
+    if (!looked_ms) await load_identity(signal);
     const sees_all = may("inspect", "*");
     if (sees_all) site.cluster = await get(["cluster"], null, signal);
     if (page === now_page || now() - looked_ms >= SLOW_MS) {
       const [rows, history, metrics] = await Promise.all([load_queues(signal), get(["history"], null, signal), sees_all ? get_text("metrics", signal) : ""]);
-      const [queues_seen] = await Promise.all([add_notes(rows, signal), look_back(history, signal)]);
+      const [queues_seen] = await Promise.all([add_notes(rows, signal), look_back(history, signal), load_serving(signal)]);
       const is_first = !site.history;
       take(queues_seen, history, metrics);
       if (is_first && page === now_page) page_poll.again(); // it goes by the queues
@@ -187,18 +195,18 @@ function side() {
       el("button.plain", {title: "Switch between local time and UTC", onclick: () => {
         clock.turn();
         site.redraw();
-      }}, "Times: ", zone_name()),
+      }}, "Time zone: ", zone_name()),
       el("button.plain", {onclick: () => set_theme(THEMES[(THEMES.indexOf(theme()) + 1) % THEMES.length])},
-        "Colours: ", theme() || "system"),
-      el("button.plain", {onclick: help}, "Keys"),
+        "Theme: ", theme() || "system"),
+      el("button.plain", {onclick: help}, "Shortcuts"),
       (site.me || trouble) && (site.me?.token ? el("button.plain", {onclick: sign_out}, "Sign out ", site.me.name) :
-        el("button.plain", {onclick: sign_in}, "Sign in"))));
+        site.has_users && el("button.plain", {onclick: sign_in}, "Sign in"))));
 }
 
 function banner() {
   const node = site.cluster && site.cluster.nodes.find((one) => one.self);
-  const words = site.lost_ms ? `This node has not answered since ${clock_text(site.lost_ms)}. What you see is from then.` :
-    page !== now_page && held() && `Nobody leads, so nothing can be changed. You see what node ${node.id} knew last.`;
+  const words = site.lost_ms ? `This node has not responded since ${clock_text(site.lost_ms)}. The data on this page may be out of date.` :
+    page !== now_page && held() && `The cluster has no leader, so changes are disabled. This page shows the last known state of node ${node.id}.`;
   return words && el("div.problem.critical", {key: "banner"}, sign("critical"), el("p.words", words));
 }
 
@@ -215,7 +223,7 @@ function redraw() {
     el("a.skip", {href: "#main", onclick: (event) => {
       event.preventDefault();
       document.querySelector("h1").focus();
-    }}, "Skip to the page"),
+    }}, "Skip to content"),
     side(),
     el("main", null,
       banner(),

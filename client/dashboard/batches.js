@@ -1,22 +1,27 @@
-// Batches: how far each is, and which of its jobs failed.
-import {act, ask, bar, button, count, el, facts, find, get, go, headline, lead_in, load_list, many, next_page, section, send, short, span, state,
-  table, to, under, when} from "./kit.js";
+// The Batches page, and the page for one batch with its members and its callback job.
+import {act, ask, bar, button, changed_ms, count, drop, el, facts, find_members, get, get_known, go, headline, lead_in, link, load_list, many,
+  may_change, next_page, note, quiet, section, send, short, span, state, STATES, table, to, under, when} from "./kit.js";
 import {parts} from "./chart.js";
+import {attempts} from "./job.js";
+import {tabs} from "./jobs.js";
+import {load_preview} from "./preview.js";
+import {start_run} from "./run.js";
 
-const CANCELLED = 4294967295; // what such a batch needs
-const WORDS = {open: "Open: takes jobs", closed: "Closed: its jobs are worked on", succeeded: "Succeeded", failed: "Failed"};
+const CANCELLED = 4294967295; // The value of `need` in a cancelled batch.
+const STATUS = {open: "Open", closed: "Closed", succeeded: "Succeeded", failed: "Failed"};
 
-const ended = (batch) => batch.completed + batch.cancelled + batch.discarded;
-const name_of = (batch) => batch.note || short(batch.id);
+const finished = (batch) => batch.completed + batch.cancelled + batch.discarded;
+const name_of = (batch) => batch.note || `Batch of ${many(batch.members, "job")}` + (batch.job ? `, then ${batch.job.worker}` : "");
 
-const progress = (batch) => parts(`${count(ended(batch))} of ${count(batch.members)} have ended`, [["completed", batch.completed],
-  ["discarded", batch.cancelled + batch.discarded], ["rest", batch.members - ended(batch)]]);
+const progress = (batch) => parts(`${count(finished(batch))} of ${count(batch.members)} finished`, [["completed", batch.completed],
+  ["discarded", batch.cancelled + batch.discarded], ["rest", batch.members - finished(batch)]]);
 
 const COLUMNS = [
-  ["Batch", (batch) => [to(name_of(batch), ["batches", batch.id], null, "lead"), under(WORDS[batch.state])]],
-  ["Progress", progress, "low wide"],
-  ["Ended", (batch) => `${count(ended(batch))} of ${count(batch.members)}`, "n"],
-  ["Failed", (batch) => count(batch.discarded + batch.cancelled), "n low"],
+  ["Batch", (batch) => [to(name_of(batch), ["batches", batch.id], null, "lead"), under(STATUS[batch.state], " · ", short(batch.id))]],
+  ["Progress", progress, "low bar"],
+  ["Finished", (batch) => `${count(finished(batch))} of ${count(batch.members)}`, "n"],
+  ["Discarded", (batch) => count(batch.discarded), "n low"],
+  ["Cancelled", (batch) => count(batch.cancelled), "n low"],
   ["Opened", (batch) => when(batch.opened_at_ms), "n low"],
 ];
 
@@ -25,40 +30,102 @@ export const batches = {
   load: load_list("batches"),
   view: (at, answer) => [
     table({label: "Batches", columns: COLUMNS, rows: answer.batches,
-      empty: "There is no batch. One holds jobs that belong together, and makes another job when all of them have ended."}),
+      empty: "There are no batches. A batch groups jobs, and can enqueue a callback job when all of them have finished."}),
     next_page("batches", answer),
   ],
 };
 
-// The jobs that a batch still waits for. They are looked for among all jobs, so only if they are few, and when another one has ended.
-const FEW = 20;
-const left = new Map(); // by what the batch was when they were looked for
-async function load_left(batch, signal) {
-  const number = batch.members - ended(batch);
-  const key = [batch.id, batch.members, number].join();
-  if (!left.has(key)) {
-    const states = number > 0 && number <= FEW ? ["executing", "retryable", "available", "scheduled"] : [];
-    const pages = await Promise.all(states.map((one) => find({batch: batch.id, state: one}, number, undefined, signal)));
-    left.clear();
-    left.set(key, pages.flatMap((page) => page.jobs));
-  }
-  return left.get(key);
+// ---- Members ----
+
+const PAGE = 25;
+const REST_FACTOR = 20; // Filtering a large batch is slow, so the next search waits this many times as long as the last one took.
+let members = {}; // The last page: {key, jobs, next, loaded_ms, stale_ms}.
+
+const state_of = (at) => (Object.hasOwn(STATES, at.query.state) ? at.query.state : "");
+
+async function load_members(at, signal) {
+  const key = link(at.path, at.query);
+  const start_ms = Date.now();
+  if (members.key === key && start_ms < members.stale_ms && changed_ms < members.loaded_ms) return members;
+  const position = {cursor: at.query.cursor, skip: Math.max(0, parseInt(at.query.skip) || 0)};
+  const {jobs, next} = await find_members({batch: at.path[1], state: state_of(at)}, PAGE, position, signal);
+  const stale_ms = start_ms + REST_FACTOR * (Date.now() - start_ms);
+  const rows = await Promise.all(jobs.map(async (job) => ({...job, preview: await load_preview(job, signal)})));
+  members = {key, jobs: rows, next, loaded_ms: start_ms, stale_ms};
+  return members;
 }
 
-const LEFT = [
-  ["Job", (job) => [to(job.worker, ["jobs", job.id], null, "lead"), under(job.errors.length ? headline(job.errors[job.errors.length - 1].reason) : short(job.id))], "wide"],
-  ["Job is", (job) => state(job.state), "n"],
+function outcome(job) {
+  if (job.state === "completed") return job.preview.result ? el("code.outcome", job.preview.result) : quiet("no result");
+  const error = job.errors[job.errors.length - 1];
+  return error ? el("span.outcome", headline(error.reason) || "(no message)") : quiet("–");
+}
+
+const MEMBER_COLUMNS = [
+  ["Job", (job) => [to(job.worker, ["jobs", job.id], null, "lead"), under(job.preview.args || short(job.id))], "wide half"],
+  ["State", (job) => state(job.state)],
+  ["Result or last error", outcome, "wide half"],
+  ["Attempts", attempts, "n low"],
 ];
 
+function members_section(at, one) {
+  const here = state_of(at);
+  const {jobs, next} = one.page;
+  const is_first = !at.query.cursor && !at.query.skip;
+  const is_partial = !here && is_first && !next && jobs.length < one.members;
+  return el("section.members", {key: "members"}, el("h2", "Members"),
+    tabs(null, {}, here, at.path, ["", ...Object.keys(STATES)]),
+    table({label: "Members", columns: MEMBER_COLUMNS, rows: jobs,
+      empty: next ? "No matching members so far. The search continues on the next page." : `No ${here} members${is_first ? "" : " on this page"}.`}),
+    is_partial && note("Nested batches, deleted jobs, and jobs in queues that you cannot inspect are not listed."),
+    (next || !is_first) && el("div.pages",
+      !is_first && to("First page", at.path, {state: here}, "button"),
+      next && to("Next page", at.path, {state: here, ...next}, "button")));
+}
+
+// ---- The callback job ----
+
+const is_callback_due = (one) => Boolean(one.job && one.ended_at_ms) && (one.when === "ended" || one.when === one.state);
+
+function callback_section(one) {
+  const job = one.callback;
+  const condition = {ended: "finishes", succeeded: "succeeds", failed: "fails"}[one.when];
+  if (job) return section("Callback job", table({label: "Callback job", columns: MEMBER_COLUMNS, rows: [job]}));
+  return section("Callback job", el("p", el("b", one.job.worker), " ", quiet(
+    is_callback_due(one) ? "was enqueued, but the job has been deleted or you cannot inspect its queue." :
+      one.need === CANCELLED ? "will not run, because the batch was cancelled." :
+        one.ended_at_ms ? `was not enqueued, because it runs only if the batch ${condition}.` : `will be enqueued when the batch ${condition}.`)));
+}
+
+async function load_callback(one, signal) {
+  const job = is_callback_due(one) && await get_known(["jobs", one.job_id], signal);
+  return job && {...job, preview: await load_preview(job, signal)};
+}
+
+// ---- Actions ----
+
 const cancel = (batch) => ask({
-  title: `Give up ${name_of(batch)}?`, button: "Cancel its jobs", is_danger: true,
-  body: "Those that run are asked to stop. It takes no further ones, and makes none when all have ended.",
+  title: "Cancel this batch?", button: "Cancel the batch", is_danger: true,
+  body: "All unfinished members are cancelled, and workers are asked to cancel the executing ones. The batch accepts no more jobs, " +
+    "and its callback job will not run.",
   submit: () => send("POST", ["batches", batch.id, "cancel"], {}),
-  said: () => "The batch is cancelled.",
+  said: () => "The batch was cancelled.",
 });
 
-async function forget(batch) {
-  if (await act("The batch is forgotten; its jobs stay.", "DELETE", ["batches", batch.id])) go(["batches"]);
+const remove = (batch) => drop("Delete this batch?", "Delete", "Only the batch record is deleted. Its jobs are not affected.", ["batches", batch.id],
+  () => go(["batches"]));
+
+const retry = (batch, job_state) => start_run("retry", {batch: batch.id, state: job_state}, {}, batch.ended_at_ms &&
+  "This batch has already finished. Retrying its jobs does not change its outcome or enqueue its callback job again.");
+
+function buttons(one) {
+  const on = one.job && one.job.queue;
+  return bar(
+    may_change() && ["discarded", "cancelled"].map((name) => one[name] > 0 &&
+      button(`Retry ${name} jobs…`, () => retry(one, name), {class: name === "discarded" && "main"})),
+    one.state === "open" && button("Close", () => act("The batch was closed.", "POST", ["batches", one.id, "close"]), {needs: "enqueue", on}),
+    !one.ended_at_ms && one.need !== CANCELLED && button("Cancel…", () => cancel(one), {class: "careful", on}),
+    one.ended_at_ms && button("Delete…", () => remove(one), {class: "careful", on}));
 }
 
 export const batch = {
@@ -66,29 +133,24 @@ export const batch = {
   kind: "Batch",
   async load(at, signal) {
     const one = await get(["batches", at.path[1]], null, signal);
-    return {...one, left: await load_left(one, signal)};
+    const [page, callback] = await Promise.all([load_members(at, signal), load_callback(one, signal)]);
+    return {...one, page, callback};
   },
-  view(at, one) {
-    const on = one.job && one.job.queue;
-    const rows = [
-      ["Jobs", count(one.members)], ["Completed", count(one.completed)], ["Cancelled", count(one.cancelled)], ["Failed", count(one.discarded)],
-      ["Succeeds with", one.need === CANCELLED ? "nothing: it was cancelled" : one.need ? many(one.need, "completed job") : "all jobs completed"], ["Opened", when(one.opened_at_ms)],
+  view: (at, one) => [
+    lead_in(STATUS[one.state], one.need === CANCELLED && " (cancelled)", `. ${count(finished(one))} of ${many(one.members, "job")} finished`,
+      one.ended_at_ms ? ". The counts are final, even if members are retried." : "."),
+    progress(one),
+    buttons(one),
+    facts([
+      ["Completed", count(one.completed)], ["Discarded", count(one.discarded)], ["Cancelled", count(one.cancelled)],
+      one.need !== CANCELLED && ["Succeeds if", one.need ? `at least ${many(one.need, "job completes", "jobs complete")}` : "all jobs complete"],
+      ["Opened", when(one.opened_at_ms)],
       one.closed_at_ms && ["Closed", when(one.closed_at_ms)],
-      one.ended_at_ms && ["Ended", [when(one.ended_at_ms), ` after ${span(one.ended_at_ms - one.opened_at_ms)}`]],
-      one.outer && ["Part of", to(one.outer, ["batches", one.outer], null, "id")],
-      one.job && ["Then makes a job for", one.ended_at_ms ? to(one.job.worker, ["jobs", one.job_id]) : one.job.worker],
+      one.ended_at_ms && ["Finished", [when(one.ended_at_ms), ` after ${span(one.ended_at_ms - one.opened_at_ms)}`]],
+      one.outer && ["Parent batch", to(one.outer, ["batches", one.outer], null, "id")],
       ["Id", el("span.id", one.id)],
-    ];
-    return [
-      lead_in(WORDS[one.state], `. ${count(ended(one))} of ${many(one.members, "job has", "jobs have")} ended.`),
-      progress(one),
-      bar(one.state === "open" && button("Close", () => act("The batch takes no further jobs.", "POST", ["batches", one.id, "close"]), {needs: "enqueue", on}),
-        !one.ended_at_ms && one.need !== CANCELLED && button("Cancel…", () => cancel(one), {class: "careful", on}),
-        one.ended_at_ms && button("Forget", () => forget(one), {class: "careful", on})),
-      one.left.length > 0 && section("It waits for", table({label: "Jobs that have not ended", columns: LEFT, rows: one.left})),
-      facts(rows),
-      one.failed.length > 0 && section("Jobs that failed", el("ul.plain", one.failed.map((job) => el("li", {key: job.id},
-        state(job.state), " ", to(job.id, ["jobs", job.id], null, "id"))))),
-    ];
-  },
+    ]),
+    one.job && callback_section(one),
+    members_section(at, one),
+  ],
 };

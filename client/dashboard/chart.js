@@ -50,8 +50,8 @@ export function chart(title, {from_ms, step_ms}, lines, show = count) {
     el("figcaption", el("h2", title), lines.map((line, i) => el("span", {class: "legend " + line.kind, key: line.name},
       line.name, " ", el("b", show(last(folded[i]) || 0))))),
     drawing("lines", folded.map((values, i) => el("path", {class: lines[i].kind, d: path(values, most)}))),
-    el("p.axis", when(from_ms), el("span", `up to ${show(most)}`, !lines[0].fold && " in " + span(each_ms)), when(from_ms + steps * step_ms)),
-    el("details", el("summary", "Figures"), table({label: title, rows, key: (i) => i,
+    el("p.axis", when(from_ms), el("span", `peak ${show(most)}`, !lines[0].fold && " per " + span(each_ms)), when(from_ms + steps * step_ms)),
+    el("details", el("summary", "Show as a table"), table({label: title, rows, key: (i) => i,
       columns: [["From", (i) => when(from_ms + i * each_ms)],
         ...lines.map((line, at) => [line.name, (i) => show(folded[at][i]), "n"])]})));
 }

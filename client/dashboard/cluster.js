@@ -4,39 +4,39 @@ import {act, ask, bar, button, bytes, count, done, drop, el, facts, get, lead_in
 import {is_up, start_command} from "./problems.js";
 
 const OLD_MS = 15000; // each node speaks every 5 s
-const ROLES = {voter: "votes", standby: "stands by with a copy", joining: "catches up"};
+const ROLES = {voter: "voter", standby: "standby", joining: "catching up"};
 
 function add() {
   ask({
     title: "Add a node", button: "Add",
-    body: () => el("p", "Start it first, with ", el("code", "join = yes"), ". It catches up, and votes then."),
-    fields: [{name: "id", label: "Its node_id", props: {inputmode: "numeric"}}, {name: "address", label: "Its listen_peer", props: {placeholder: "10.0.0.4:7700"}}],
+    body: () => el("p", "First start the new node with ", el("code", "join = yes"), ". The node becomes a voter once it has caught up."),
+    fields: [{name: "id", label: "Node id (node_id)", props: {inputmode: "numeric"}}, {name: "address", label: "Peer address (listen_peer)", props: {placeholder: "10.0.0.4:7700"}}],
     ready: (values) => /^\d+$/.test(values.id) && values.address !== "",
     submit: (values) => send("PUT", ["nodes", values.id], {address: values.address}),
-    said: () => "The node joins.",
+    said: () => "The node is joining the cluster.",
   });
 }
 
 function replace(node) {
   ask({
     title: `Replace node ${node.id}`, button: "Replace",
-    body: "For a node that lost its disk: an empty one takes its place and gets everything from the others.",
-    fields: [{name: "address", label: "Its listen_peer, if that is another one now", props: {placeholder: node.peer_address}}],
+    body: "Use this if the node has lost its disk. An empty node takes over its id and copies all data from the other nodes.",
+    fields: [{name: "address", label: "New peer address (listen_peer), if it has changed", props: {placeholder: node.peer_address}}],
     submit: (values) => send("POST", ["nodes", node.id, "replace"], values.address ? {address: values.address} : {}),
-    said: () => `Node ${node.id} is replaced.`,
+    said: () => `Node ${node.id} was replaced.`,
   });
 }
 
-const remove = (node) => drop(`Remove node ${node.id}?`, "Remove", "It leaves the cluster for good, and its copy is not used any more.",
-  ["nodes", node.id], () => done(`Node ${node.id} is removed.`));
+const remove = (node) => drop(`Remove node ${node.id}?`, "Remove", "The node leaves the cluster permanently, and its data is no longer used.",
+  ["nodes", node.id], () => done(`Node ${node.id} was removed.`));
 
 // What the node said of itself last.
 function vitals(told) {
   return [
     ["Disk", `${bytes(told.disk_free_bytes)} of ${bytes(told.disk_bytes)} free`], ["Memory", bytes(told.memory_bytes)],
-    ["Log writes", told.log_write_p99_us ? `99 % within ${span(told.log_write_p99_us / 1000)}` : "none lately"],
-    ["Version", told.version], ["Up for", span(now() - told.start_at_ms)],
-    told.age_ms > OLD_MS && ["Heard", span(told.age_ms) + " ago"],
+    ["Log writes", told.log_write_p99_us ? `${span(told.log_write_p99_us / 1000)} (p99)` : "no recent writes"],
+    ["Version", told.version], ["Uptime", span(now() - told.start_at_ms)],
+    told.age_ms > OLD_MS && ["Last seen", span(told.age_ms) + " ago"],
   ];
 }
 
@@ -47,21 +47,21 @@ function card(node, last) {
   const whom = `Node ${node.id}`;
   const verb = (text, onclick, kind = "") => button(text, onclick, {needs: "cluster", class: "small " + kind, whom});
   return el("li.card", {key: node.id},
-    el("h2", sign(answers ? "good" : "critical"), whom, node.leader && tag("leads"),
-      node.self && tag("this one")),
-    note(is_left ? "Was left behind: another node is a new cluster, which serves instead." :
-      answers ? `Answers, and ${ROLES[node.role]}.` : "Does not answer. Start it again on its machine, and read why it ended:"),
+    el("h2", sign(answers ? "good" : "critical"), whom, node.leader && tag("leader"),
+      node.self && tag("this node")),
+    note(is_left ? "Fenced off: a forced recovery created a new cluster without this node." :
+      answers ? `Online, ${ROLES[node.role]}.` : "Unreachable. On its machine, restart the node and check its log:"),
     !answers && !is_left && el("pre", {tabindex: "0", "aria-label": "Commands"}, start_command(node).text, "\njournalctl -u kathikond -n 50"),
     facts([
-      (node.self || node.last_index > 0) && ["Log", behind === 0 ? "has everything" : many(behind, "entry", "entries") + " behind"],
-      node.lag_ms > 0 && ["Behind the leader", span(node.lag_ms)],
-      ["Nodes reach it at", node.peer_address], ["Clients", node.client_address || "–"],
+      (node.self || node.last_index > 0) && ["Log", behind === 0 ? "up to date" : many(behind, "entry", "entries") + " behind"],
+      node.lag_ms > 0 && ["Replication lag", span(node.lag_ms)],
+      ["Peer address", node.peer_address], ["Client address", node.client_address || "–"],
       ...node.vitals ? vitals(node.vitals) : [],
     ]),
     bar(
       node.leader && site.cluster.nodes.length > 1 &&
-        verb("Hand over", () => act("Another node leads.", "POST", ["cluster", "transfer"], {})),
-      !answers && verb("It lost its disk…", () => replace(node)),
+        verb("Transfer leadership", () => act("Leadership was transferred.", "POST", ["cluster", "transfer"], {})),
+      !answers && verb("Replace…", () => replace(node)),
       !node.leader && verb("Remove…", () => remove(node), "careful")));
 }
 
@@ -76,14 +76,14 @@ export default {
     const up = cluster.nodes.filter(is_up).length;
     const {leader} = cluster.groups[0];
     const rows = [
-      ["Jobs take", bytes(cluster.state_bytes)], ["Enqueued so far", count(cluster.enqueued)], ["Completed", count(cluster.completed_total)],
-      ["Attempts that failed", count(cluster.failed_total)], ["Leases that ran out", count(cluster.expired_total)], ["Feature level", `${cluster.level} of ${cluster.level_known}`],
+      ["State size", bytes(cluster.state_bytes)], ["Jobs enqueued", count(cluster.enqueued)], ["Jobs completed", count(cluster.completed_total)],
+      ["Failed attempts", count(cluster.failed_total)], ["Expired leases", count(cluster.expired_total)], ["Feature level", `${cluster.level} of ${cluster.level_known}`],
     ];
     return [
-      lead_in(`${up} of ${many(cluster.nodes.length, "node answers", "nodes answer")}. `, leader === null ? "Nobody leads." : `Node ${leader} leads.`),
-      bar(button("Add a node…", add, {needs: "cluster"}), may("cluster") && el("button", {onclick: back_up}, "Take a backup")),
+      lead_in(`${up} of ${many(cluster.nodes.length, "node is", "nodes are")} online. `, leader === null ? "There is no leader." : `Node ${leader} is the leader.`),
+      bar(button("Add a node…", add, {needs: "cluster"}), may("cluster") && el("button", {onclick: back_up}, "Download a backup")),
       el("ul.cards", cluster.nodes.map((node) => card(node, last))),
-      section("Since it began", facts(rows)),
+      section("Totals", facts(rows)),
     ];
   },
 };

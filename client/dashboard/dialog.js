@@ -19,9 +19,9 @@ export function field({name, label, hint, kind = "text", options = [], props: mo
 // It holds a queue or a schedule, or has it go on. Whoever holds a queue may say why.
 export function pause_button(kind, {name, paused}, props) {
   const path = [kind, name, paused ? "resume" : "pause"];
-  const words = `${name} ${paused ? "goes on" : "is paused"}.`;
-  const why = () => ask({title: `Pause ${name}`, button: "Pause", body: "No job is handed out until somebody resumes it. Those that run go on.",
-    fields: [{name: "reason", label: "Why?", hint: "Others see it, with your name. May stay empty", props: {maxlength: 100}}],
+  const words = `${name} ${paused ? "was resumed" : "was paused"}.`;
+  const why = () => ask({title: `Pause ${name}`, button: "Pause", body: "Workers cannot claim jobs from this queue until you resume it. Executing jobs continue.",
+    fields: [{name: "reason", label: "Reason (optional)", hint: "Shown to other users, along with your name", props: {maxlength: 100}}],
     submit: ({reason}) => send("POST", path, {reason: reason.trim()}), said: () => words});
   return put_button(paused ? "Resume" : kind === "queues" ? "Pause…" : "Pause", () => (paused || kind !== "queues" ? act(words, "POST", path) : why()),
     {key: "pause", on: name, whom: name, ...props});

@@ -13,12 +13,12 @@ function columns(at) {
   const verb = (name, text, row, states, props) => button(text, () => start_run(name, states.map((state) => where_of(at, row, state))),
     {class: "small", whom: `${row.worker}, ${row.reason}`, ...props});
   return [
-    ["Error", (row) => [to(row.reason || "(no words)", ["jobs"], where_of(at, row, states_of(at).find((state) => row[state])), "lead"),
+    ["Error", (row) => [to(row.reason || "(no message)", ["jobs"], where_of(at, row, states_of(at).find((state) => row[state])), "lead"),
       under(row.worker)], "wide"],
     ["Jobs", (row) => count(row.count), "n", (row) => row.count],
     ...states_of(at).length > 1 ? FAILED.map((state) => [STATES[state], (row) => (row[state] ?
       to(count(row[state]), ["jobs"], where_of(at, row, state)) : "–"), "n low"]) : [],
-    ["Last", (row) => [when(row.last_at_ms), under("first ", when(row.first_at_ms))], "n low"],
+    ["Last seen", (row) => [when(row.last_at_ms), under("first seen ", when(row.first_at_ms))], "n low"],
     // Without words there is no filter for these alone.
     ["", (row) => row.error && may_change(at.query.queue) && bar(verb("retry", "Retry…", row, states_of(at)),
       row.discarded > 0 && verb("delete", "Delete…", row, ["discarded"], {class: "small careful low"}))],
@@ -54,10 +54,10 @@ export default {
     const jobs = rows.reduce((all, row) => all + row.count, 0);
     return [
       tabs(null, at.query, states_of(at).length > 1 ? "" : at.query.state, "errors", ["", ...FAILED]),
-      ["worker", "queue"].filter((name) => at.query[name]).map((name) => el("p", {key: name}, `Only ${name} `, el("code", at.query[name]),
+      ["worker", "queue"].filter((name) => at.query[name]).map((name) => el("p", {key: name}, `Only ${name === "worker" ? "task" : name} `, el("code", at.query[name]),
         el("button.plain", {onclick: () => refine({[name]: ""})}, "Show all"))),
-      jobs > 0 && note(`${many(jobs, "job")}, ${many(rows.length, "error")}`, !is_whole && ", of those that were looked at", "."),
-      table({label: "Errors", columns: columns(at), rows, key: (row) => row.key, sort: "-Jobs", empty: "Nothing has failed."}),
+      jobs > 0 && note(`${many(jobs, "job")}, ${many(rows.length, "error")}`, !is_whole && " (partial result: there are too many jobs to scan)", "."),
+      table({label: "Errors", columns: columns(at), rows, key: (row) => row.key, sort: "-Jobs", empty: "No retryable or discarded jobs match."}),
     ];
   },
 };

@@ -11,9 +11,9 @@ let shown = "";
 let held = false;
 
 export const EVENT = [
-  ["At", (event) => when(event.at_ms)],
+  ["Time", (event) => when(event.at_ms)],
   ["Event", (event) => event.event],
-  ["Job is", (event) => state(event.to), "low"],
+  ["State", (event) => state(event.to), "low"],
 ];
 const COLUMNS = [
   ...EVENT,
@@ -45,8 +45,8 @@ export default {
     bar(el("button", {"aria-pressed": String(held), onclick: () => {
       held = !held;
       site.redraw();
-    }}, held ? "Go on" : "Hold"), (at.query.state || at.query.queue) && to("Show all", ["events"], null, "button")),
-    table({label: "Events, the latest first", columns: COLUMNS, rows: events, key: (event) => event.seq,
-      empty: held ? "Held." : "Nothing has happened since you came. Events show up here as they happen."}),
+    }}, held ? "Resume updates" : "Pause updates"), (at.query.state || at.query.queue) && to("Show all", ["events"], null, "button")),
+    table({label: "Events, newest first", columns: COLUMNS, rows: events, key: (event) => event.seq,
+      empty: held ? "Updates are paused." : "No events since you opened this page. New events appear here as they happen."}),
   ],
 };

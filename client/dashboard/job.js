@@ -3,7 +3,8 @@ import {act, ask, bar, button, count, drop, el, facts, get, go, headline, hex, l
   sign, site, span, table, to, until, when} from "./kit.js";
 import {last, parts, sum} from "./chart.js";
 import {EVENT} from "./events.js";
-import {indent} from "./json.js";
+import {active_job_arguments, indent} from "./json.js";
+import {has_no_worker, worker_name} from "./serving.js";
 import {find_worker} from "./workers.js";
 
 const FOLDED_LINES = 24;
@@ -12,22 +13,25 @@ const ENDED = ["completed", "cancelled", "discarded"];
 
 export const is_held = (queue) => site.queues.some(({name, paused}) => name === queue && paused);
 
+// Formats the number of attempts. The API counts only finished attempts, so this adds the one in progress.
+export const attempts = (job) => `${job.attempts + (job.state === "executing" ? 1 : 0)} of ${job.max_attempts}`;
+
 function next(job) {
   const attempt = (number) => `attempt ${number} of ${job.max_attempts}`;
   const due = job.available_at_ms || job.scheduled_at_ms;
   const soon = "in " + until(due);
   switch (job.state) {
-  case "scheduled": return job.after && job.after.length ? `Begins when ${many(job.after.length, "other job is", "other jobs are")} completed.` :
-    ["Begins ", soon, ", at ", when(due), "."];
-  case "available": return ["Waits for a worker since ", when(job.available_at_ms), ": ", span(now() - job.available_at_ms), ".",
-    is_held(job.queue) && ` Queue ${job.queue} is paused.`];
-  case "executing": return ["Runs since ", when(job.started_at_ms), ", ", attempt(job.attempts + 1),
-    job.by && [", by ", to(job.by.name || "a worker", ["workers"]), job.by.host && " on " + job.by.host], ".",
-    job.cancel_requested && " Its worker was asked to stop."];
-  case "retryable": return ["Tried again ", soon, ", at ", when(due), ": ", attempt(job.attempts + 1), "."];
+  case "scheduled": return job.after && job.after.length ? `Scheduled to run after its ${many(job.after.length, "dependency completes", "dependencies complete")}.` :
+    ["Scheduled to run ", soon, ", at ", when(due), "."];
+  case "available": return ["Available since ", when(job.available_at_ms), `. Waiting for a worker for ${span(now() - job.available_at_ms)}.`,
+    is_held(job.queue) && ` Queue ${job.queue} is paused.`, has_no_worker(job.queue) && ` No worker is serving queue ${job.queue}.`];
+  case "executing": return ["Executing since ", when(job.started_at_ms),
+    job.by && [" on worker ", to(worker_name(job.by), ["workers"])], `. This is ${attempt(job.attempts + 1)}.`,
+    job.cancel_requested && " Cancellation was requested."];
+  case "retryable": return [`Retryable. Attempt ${job.attempts + 1} of ${job.max_attempts} is due `, soon, ", at ", when(due), "."];
   case "completed": return ["Completed at ", when(job.completed_at_ms), job.started_at_ms && ` after ${span(job.completed_at_ms - job.started_at_ms)}`, "."];
   case "cancelled": return ["Cancelled at ", when(job.cancelled_at_ms), "."];
-  default: return ["Failed for good at ", when(job.discarded_at_ms), ` after ${many(job.attempts, "attempt")}.`];
+  default: return ["Discarded at ", when(job.discarded_at_ms), ` after ${many(job.attempts, "attempt")}.`];
   }
 }
 
@@ -39,26 +43,34 @@ function payload(job, name, title) {
   if (text === undefined && bytes === undefined) return null;
   const shown = text === undefined ? bytes : indent(text);
   const lines = shown.split("\n").length;
-  const words = title + (text === undefined ? " (bytes, as base64)" : "");
-  const box = el("pre", {tabindex: "0", "aria-label": title}, shown === "" ? "(nothing)" : shown);
+  const words = title + (text === undefined ? " (binary, shown as base64)" : "");
+  const box = el("pre", {tabindex: "0", "aria-label": title}, shown === "" ? "(empty)" : shown);
   return el("section", {key: name}, lines <= FOLDED_LINES ? [el("h2", words), box] :
     el("details", el("summary", el("h2", words), quiet(many(lines, "line"))), box));
+}
+
+// Shows the job's arguments. For a Rails job, the Active Job envelope goes into a collapsed section.
+function args(job) {
+  const inner = active_job_arguments(job.args_text);
+  if (inner === null) return payload(job, "args", "Arguments");
+  return [payload({args_text: inner}, "args", "Arguments"), el("details", {key: "envelope"}, el("summary", "Active Job envelope"),
+    el("pre", {tabindex: "0", "aria-label": "Active Job envelope"}, indent(job.args_text)))];
 }
 
 function errors(job) {
   if (job.errors.length === 0) return null;
   const [latest, ...others] = job.errors.slice().reverse();
   const attempt = (error) => [`attempt ${error.attempt}, `, when(error.at_ms)];
-  const whole = (error) => el("pre", {tabindex: "0", "aria-label": "Error of attempt " + error.attempt}, error.reason || "(no words)");
+  const whole = (error) => el("pre", {tabindex: "0", "aria-label": "Error of attempt " + error.attempt}, error.reason || "(no message)");
   return el("section", {key: "errors"}, el("h2", "Error", el("span.aside", attempt(latest))), whole(latest),
     others.map((error) => el("details.error", {key: error.attempt + " " + error.at_ms},
       el("summary", el("span.reason", headline(error.reason)), el("span.aside", attempt(error))), whole(error))),
-    job.errors_dropped > 0 && note(many(job.errors_dropped, "earlier one is", "earlier ones are") + " not kept."));
+    job.errors_dropped > 0 && note(many(job.errors_dropped, "earlier error was", "earlier errors were") + " not kept."));
 }
 
 // What a row of a list shows when it is opened.
 export function job_texts(job) {
-  return [errors(job), payload(job, "args", "Arguments"), payload(job, "result", "Result")];
+  return [errors(job), args(job), payload(job, "result", "Result")];
 }
 
 // ---- What has happened ----
@@ -68,40 +80,40 @@ function time_line({state: is, history: events}) {
   const end_ms = ENDED.includes(is) ? last(events).at_ms : now();
   const stays = events.map((event, i) => [event.to, (events[i + 1] || {at_ms: end_ms}).at_ms - event.at_ms]);
   const ran_ms = sum(stays.map(([to_state, ms]) => (to_state === "executing" ? ms : 0)));
-  const words = `Ran for ${span(ran_ms)} of ${span(end_ms - events[0].at_ms)}.`;
+  const words = `Execution time: ${span(ran_ms)}. Waiting time: ${span(end_ms - events[0].at_ms - ran_ms)}.`;
   return [parts(words, stays), note(words)];
 }
 
 function history(job) {
   if (job.history.length === 0) return null;
-  return section("What happened", time_line(job),
-    table({label: "What happened", columns: EVENT, rows: job.history.map((event, i) => ({...event, id: i + 1})).reverse()}),
-    job.history_dropped > 0 && note(many(job.history_dropped, "earlier event") + " not kept."));
+  return section("History", time_line(job),
+    table({label: "History", columns: EVENT, rows: job.history.map((event, i) => ({...event, id: i + 1})).reverse()}),
+    job.history_dropped > 0 && note(many(job.history_dropped, "earlier event was", "earlier events were") + " not kept."));
 }
 
 // ---- What can be done ----
 
 function change(job) {
   ask({
-    title: "Change this job", button: "Change",
+    title: "Edit this job", button: "Save",
     fields: [
-      {name: "priority", label: "Priority", value: String(job.priority), hint: "Higher ones go first"},
+      {name: "priority", label: "Priority", value: String(job.priority), hint: "Jobs with a higher priority run first"},
       {name: "queue", label: "Queue", value: job.queue},
-      {name: "wait", label: "Begins in", hint: "Such as 10 min; 0 s is now. Empty: as it is"},
+      {name: "wait", label: "Run in", hint: "For example 10 min, or 0 s to run now. Leave empty to keep the current time"},
     ],
     async submit(values) {
       const body = {};
       if (values.priority !== String(job.priority)) body.priority = read_figure("Priority", values.priority);
       if (values.queue !== job.queue) body.queue = values.queue;
-      if (values.wait.trim()) body.schedule_in_ms = read_figure("Begins in", values.wait, true);
+      if (values.wait.trim()) body.schedule_in_ms = read_figure("Run in", values.wait, true);
       return send("PATCH", ["jobs", job.id], body);
     },
-    said: () => "The job is changed.",
+    said: () => "The job was updated.",
   });
 }
 
 async function rerun(job) {
-  const made = await act("A new job like it is made.", "POST", ["jobs", job.id, "rerun"], {id: new_id()});
+  const made = await act("A copy of the job was enqueued.", "POST", ["jobs", job.id, "rerun"], {id: new_id()});
   if (made) go(["jobs", made.id]);
 }
 
@@ -109,7 +121,7 @@ export function new_id() {
   return hex(crypto.getRandomValues(new Uint8Array(16)));
 }
 
-const remove = (job) => drop("Delete this job?", "Delete", "Its arguments, result and errors are lost.", ["jobs", job.id],
+const remove = (job) => drop("Delete this job?", "Delete", "Its arguments, result and errors are deleted permanently.", ["jobs", job.id],
   () => go(["jobs"], {state: job.state}));
 
 function buttons(job) {
@@ -117,11 +129,11 @@ function buttons(job) {
   const verb = (text, name, words, body, kind) => put(text, () => act(words, "POST", ["jobs", job.id, name], body), kind);
   const has_ended = ENDED.includes(job.state);
   return bar(
-    ["retryable", "cancelled", "discarded"].includes(job.state) && verb("Retry now", "retry", "The job is tried again.", undefined, "main"),
-    job.state === "scheduled" && put("Run now", () => act("The job may begin.", "PATCH", ["jobs", job.id], {schedule_in_ms: 0})),
+    ["retryable", "cancelled", "discarded"].includes(job.state) && verb("Retry now", "retry", "The job will be retried.", undefined, "main"),
+    job.state === "scheduled" && put("Run now", () => act("The job can run now.", "PATCH", ["jobs", job.id], {schedule_in_ms: 0})),
     has_ended && put("Run a copy", () => rerun(job)),
-    job.state === "executing" && !job.cancel_requested && verb("Ask to stop", "cancel", "Its worker is asked to stop.", {request: true}),
-    !has_ended && job.state !== "executing" && [put("Change…", () => change(job)), verb("Cancel", "cancel", "The job is cancelled.")],
+    job.state === "executing" && !job.cancel_requested && verb("Request cancellation", "cancel", "The worker was asked to cancel the job.", {request: true}),
+    !has_ended && job.state !== "executing" && [put("Edit…", () => change(job)), verb("Cancel", "cancel", "The job was cancelled.")],
     has_ended && put("Delete…", () => remove(job), "careful"));
 }
 
@@ -132,13 +144,13 @@ function about(job) {
   return facts([
     ["Queue", to(job.queue, ["queues", job.queue])],
     ["Priority", String(job.priority)],
-    ["Attempts", `${job.attempts} of ${job.max_attempts}`],
+    ["Attempts", attempts(job)],
     ["Lease", span(job.lease_ms)],
     ["Enqueued", when(job.inserted_at_ms)],
     job.tags.length > 0 && ["Tags", job.tags.map((tag) => to(tag, ["jobs"], {state: job.state, tag}, "tag")).flatMap((one) => [one, " "])],
     job.unique_key !== undefined && ["Unique key", job.unique_key],
     job.batch && ["Batch", to(job.batch, ["batches", job.batch], null, "id")],
-    job.after && job.after.length > 0 && ["Waits for", job.after.map(job_link)],
+    job.after && job.after.length > 0 && ["Dependencies", job.after.map(job_link)],
     job.rerun_of && ["Copy of", job_link(job.rerun_of)],
     ["Id", el("span.id", job.id)],
   ]);
@@ -148,7 +160,7 @@ function shell(job) {
   const verb = {scheduled: "cancel", available: "cancel", retryable: "retry", cancelled: "retry", discarded: "retry"}[job.state];
   const lines = [`kathikon show ${job.id}`, `curl ${location.origin}/v1/jobs/${job.id}`];
   if (verb) lines.push(`kathikon ${verb} ${job.id}`, `curl -X POST ${location.origin}/v1/jobs/${job.id}/${verb}`);
-  return el("details", {key: "shell"}, el("summary", "From a shell"),
+  return el("details", {key: "shell"}, el("summary", "Command line"),
     el("pre", {tabindex: "0", "aria-label": "Commands"}, lines.join("\n")));
 }
 
@@ -165,11 +177,11 @@ export default {
       lead_in(sign(job.state), next(job)),
       job.progress && el("div", {key: "progress"},
         el("progress", {max: 100, value: job.progress.percent, "aria-label": "Progress"}),
-        note(`${count(job.progress.percent)} % `, job.progress.note)),
+        note(`${count(job.progress.percent)}% `, job.progress.note)),
       buttons(job),
       errors(job),
       about(job),
-      payload(job, "args", "Arguments"), payload(job, "result", "Result"), payload(job, "meta", "Meta"),
+      args(job), payload(job, "result", "Result"), payload(job, "meta", "Meta"),
       history(job), shell(job),
     ];
   },

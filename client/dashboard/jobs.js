@@ -2,7 +2,8 @@
 // still until somebody looks again: jobs move on too quickly to be read.
 import {ask, brief, button, clock_text, count, el, get, headline, link, many, may, may_change, note, now, refine, say, send, short, sign, site, state,
   STATES, table, to, under, until, when} from "./kit.js";
-import {job_texts} from "./job.js";
+import {attempts, job_texts} from "./job.js";
+import {unwrap_previews} from "./preview.js";
 import {sample, say_outcome, start_run} from "./run.js";
 
 const PAGE = 50;
@@ -12,7 +13,7 @@ const FILTERS = ["queue", "worker", "tag", "text", "error", "session", "since_ms
 const VERBS = {
   scheduled: [["change", "Run * now", {schedule_in_ms: 0}], ["cancel", "Cancel *"]],
   available: [["cancel", "Cancel *"]],
-  executing: [["cancel", "Ask * to stop", {request: true}]],
+  executing: [["cancel", "Request cancellation of *", {request: true}]],
   retryable: [["retry", "Retry * now"], ["cancel", "Cancel *"]],
   completed: [["delete", "Delete *"]],
   cancelled: [["retry", "Retry *"], ["delete", "Delete *"]],
@@ -20,11 +21,11 @@ const VERBS = {
 };
 
 const TIMES = {
-  scheduled: ["Begins in", (job) => until(job.scheduled_at_ms || job.available_at_ms)],
-  retryable: ["Again in", (job) => until(job.available_at_ms)],
+  scheduled: ["Runs in", (job) => until(job.scheduled_at_ms || job.available_at_ms)],
+  retryable: ["Retry in", (job) => until(job.available_at_ms)],
 };
 // Since when a job is in its state, as the state has it.
-const SINCE = {scheduled: "Enqueued", available: "Waits since", executing: "Runs since", retryable: "Failed"};
+const SINCE = {scheduled: "Enqueued", available: "Available since", executing: "Started", retryable: "Last failed"};
 
 const picked = new Set(); // ids
 const opened = new Map(); // id: the whole job, null while it comes
@@ -44,7 +45,7 @@ const is_narrow = (where) => FILTERS.some((name) => name !== "queue" && where[na
 // The states as links to a page with this query, with their counts if these are known. "": all of them.
 export function tabs(counts, query, here, page = "jobs", states = Object.keys(STATES)) {
   return el("nav.tabs", {"aria-label": "States", key: "tabs"}, states.map((name) => el("a", {
-    key: name, href: link([page], {...query, state: name, cursor: null}), "aria-current": name === here && "page",
+    key: name, href: link([page].flat(), {...query, state: name, cursor: null}), "aria-current": name === here && "page",
   }, name && sign(name), STATES[name] || "All", counts && name && el("span.count", count(counts[name])))));
 }
 
@@ -60,7 +61,7 @@ function filter_line(at) {
         typing = setTimeout(() => refine({[name]: value.trim(), cursor: null}), 300);
       }, ...props}));
   return el("div.filters", {role: "search", key: "filters"},
-    input("text", "Id or text", {class: "search"}), input("worker", "Worker"), input("queue", "Queue", {list: "queue-names"}), input("tag", "Tag"),
+    input("text", "Id or text", {class: "search"}), input("worker", "Task"), input("queue", "Queue", {list: "queue-names"}), input("tag", "Tag"),
     el("datalist", {id: "queue-names"}, site.queues.map((queue) => el("option", {value: queue.name, key: queue.name}))),
     ["error", "session"].filter((name) => at.query[name]).map((name) => el("p.only", {key: name}, name === "error" ? "Only this error: " : "Only this worker: ",
       el("code", at.query[name]), el("button.plain", {onclick: () => refine({[name]: "", cursor: null})}, "Show all"))));
@@ -88,7 +89,7 @@ function actions(where, total, rows) {
   if (rows.length === 0 || !where.state || !may_change(where.queue)) return null;
   const verbs = VERBS[where.state];
   const some = picked.size > 0;
-  const whom = some ? count(picked.size) + " selected" : total === null ? "all that match" : (total === 1 ? "" : "all ") + many(total, "job");
+  const whom = some ? count(picked.size) + " selected" : total === null ? "all matching jobs" : (total === 1 ? "" : "all ") + many(total, "job");
   return el("div.buttons", {key: "actions"},
     verbs.map(([verb, label, extra]) => button(label.replace("*", whom) + (some && verb !== "delete" ? "" : "…"),
       () => (some ? do_picked(verb, extra, rows) : start_run(verb, {...where, any_case: Boolean(where.text)}, extra)),
@@ -96,7 +97,7 @@ function actions(where, total, rows) {
     some && el("button.plain", {key: "none", onclick: () => {
       picked.clear();
       site.redraw();
-    }}, "Select none"));
+    }}, "Clear selection"));
 }
 
 async function open(job) {
@@ -121,9 +122,9 @@ function columns(where) {
     ["Job", (job) => [
       to(job.worker, ["jobs", job.id], null, "lead"),
       last(job) && under(headline(last(job).reason)), under(job.args_start || short(job.id))], "wide"],
-    where.state ? TIMES[where.state] && [...TIMES[where.state], "n"] : ["Job is", (job) => state(job.state)],
+    where.state ? TIMES[where.state] && [...TIMES[where.state], "n"] : ["State", (job) => state(job.state)],
     ["Queue", (job) => to(job.queue, ["queues", job.queue]), "low"],
-    where.state && ["Attempts", (job) => `${job.attempts} of ${job.max_attempts}`, "n low"],
+    where.state && ["Attempts", attempts, "n low"],
     [SINCE[where.state] || STATES[where.state] || "Since", (job) => [when(job.since_at_ms), under(brief(now() - job.since_at_ms))], "n", (job) => job.since_at_ms],
     ["", (job) => el("button.unfold", {"aria-expanded": String(opened.has(job.id)),
       "aria-label": "Arguments and errors of " + job.worker, onclick: () => open(job)})],
@@ -145,6 +146,7 @@ export default {
     const where = where_of(at);
     const page = await get(["jobs", "search"], {...where, order: at.query.order, cursor: at.query.cursor, limit: PAGE,
       counts: shown !== JSON.stringify(where) || !at.query.cursor || undefined}, signal);
+    await unwrap_previews(page.jobs, signal);
     show(where, page);
     return {...page, at_ms: now()};
   },
@@ -170,11 +172,11 @@ export default {
           site.redraw();
         },
         below: (job) => opened.has(job.id) && (opened.get(job.id) ? job_texts(opened.get(job.id)) : "…"),
-        empty: is_narrow(where) || where.queue ? "No job matches." : where.state ? `No job is ${STATES[where.state].toLowerCase()}.` : "There is no job.",
+        empty: is_narrow(where) || where.queue ? "No jobs match." : where.state ? `There are no ${where.state} jobs.` : "There are no jobs.",
       }),
       el("div.pages",
-        note("As it was at ", clock_text(at_ms), ".", !whole && " Not all jobs could be looked at in time: name a queue."),
-        el("button", {onclick: site.again}, "Look again"),
+        note("Loaded at ", clock_text(at_ms), ".", !whole && " The search timed out, so the list is incomplete. Filter by queue to narrow it."),
+        el("button", {onclick: site.again}, "Refresh"),
         at.query.cursor && to("First page", ["jobs"], {...at.query, cursor: null}, "button"),
         cursor && to("Next page", ["jobs"], {...at.query, cursor}, "button")),
     ];

@@ -34,3 +34,40 @@ export function indent(text) {
     return text; // it is none, or too deep
   }
 }
+
+// Keys that Active Job adds to a serialized hash for its own use.
+const ACTIVE_JOB_KEYS = /^"_aj_(symbol_keys|ruby2_keywords|hash_with_indifferent_access)"$/;
+
+// Returns the arguments of a Rails job as one line of JSON, or null if `text` is not an Active Job envelope.
+// Drops Active Job's internal keys, and shows a record as its GlobalID.
+export function active_job_arguments(text) {
+  let tokens;
+  let at = 0;
+
+  // Returns the text of the value that starts at the current token. For the envelope, returns the text of its arguments.
+  function value(is_envelope) {
+    const open = tokens[at++];
+    if (open !== "{" && open !== "[") return open;
+    const items = [];
+    while (tokens[at] !== "}" && tokens[at] !== "]") {
+      if (tokens[at] === ",") at++;
+      const key = open === "{" ? tokens[at] : "";
+      if (key) at += 2;
+      const inner = value(false);
+      if (is_envelope && key === '"arguments"') return inner;
+      if (!ACTIVE_JOB_KEYS.test(key)) items.push([key, inner]);
+    }
+    const close = tokens[at++];
+    if (is_envelope) return null;
+    if (items.length === 1 && items[0][0] === '"_aj_globalid"') return items[0][1];
+    return open + items.map(([key, inner]) => (key ? `${key}: ${inner}` : inner)).join(", ") + close;
+  }
+  try {
+    const envelope = JSON.parse(text);
+    if (typeof envelope.job_class !== "string" || !Array.isArray(envelope.arguments)) return null;
+    tokens = text.match(TOKENS);
+    return value(true);
+  } catch (error) {
+    return null; // The text is not a JSON object, or is nested too deeply.
+  }
+}

@@ -3,8 +3,8 @@ import {ask, el, facts, go} from "./kit.js";
 
 const GO = {n: "", q: "queues", j: "jobs", s: "schedules", b: "batches", w: "workers", c: "cluster", e: "errors", v: "events", u: "users"};
 const HELP = [
-  ["/", "search"], ["g n", "go to Now"], ["g q", "to Queues; and so on with the first letter of each page, v for Events"],
-  ["j  k", "next row, row before"], ["Enter", "open it"], ["x", "select it"], ["?", "this list"],
+  ["/", "Search"], ["g n", "Go to Now"], ["g q", "Go to Queues. Other pages use their first letter, and Events uses v"],
+  ["j  k", "Next row, previous row"], ["Enter", "Open the row"], ["x", "Select the row"], ["?", "Show this list"],
 ];
 
 let is_on = localStorage.getItem("keys") !== "off";
@@ -25,9 +25,9 @@ function pick() {
 
 export function help() {
   ask({
-    title: "Keys", button: "Done",
+    title: "Keyboard shortcuts", button: "Done",
     body: () => facts(HELP.map(([key, words]) => [el("kbd", key), words])),
-    fields: [{name: "on", kind: "check", label: "Use these keys", value: is_on}],
+    fields: [{name: "on", kind: "check", label: "Enable keyboard shortcuts", value: is_on}],
     async submit({on}) {
       is_on = on;
       localStorage.setItem("keys", on ? "on" : "off");

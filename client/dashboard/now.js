@@ -3,11 +3,12 @@ import {act, brief, button, count, el, get, link, many, may, note, now, quiet, s
   when} from "./kit.js";
 import {last, points, spark, sum} from "./chart.js";
 import {QUEUE} from "./queues.js";
+import {worker_name} from "./serving.js";
 import {find_worker} from "./workers.js";
 
 function repair(fix) {
   if (fix.queue) {
-    return button(fix.text, () => act(`Queue ${fix.queue} goes on.`, "POST", ["queues", fix.queue, "resume"]),
+    return button(fix.text, () => act(`Queue ${fix.queue} was resumed.`, "POST", ["queues", fix.queue, "resume"]),
       {on: fix.queue});
   }
   return el("a.button", {href: link(fix.path, fix.query)}, fix.text);
@@ -20,12 +21,12 @@ function problem(item) {
       el("p", item.words),
       item.command && note("On ", item.command.host || "its machine", ": ", el("code", item.command.text)),
       note(item.is_older ? "since before " : "since ", when(item.since_ms), item.last_ms && " · " + lately(now() - item.last_ms),
-        item.jobs && [" · ", to("its jobs", ["jobs"], item.jobs)])),
+        item.jobs && [" · ", to("view jobs", ["jobs"], item.jobs)])),
     repair(item.fix));
 }
 
 // Whether it is over.
-const lately = (ms) => (ms < CALM_MS ? "goes on" : "none for " + span(ms));
+const lately = (ms) => (ms < CALM_MS ? "ongoing" : "no failures for " + span(ms));
 
 const list = (key, problems) => el("ul.problems", {key}, problems.map(problem));
 
@@ -34,7 +35,7 @@ function verdict() {
   const held = site.problems.filter((one) => one.is_wanted);
   const wrong = site.problems.filter((one) => !one.is_wanted);
   return [
-    wrong.length > 0 ? list("problems", wrong) : el("p.well", {key: "well"}, sign("good"), "Nothing is wrong."),
+    wrong.length > 0 ? list("problems", wrong) : el("p.well", {key: "well"}, sign("good"), "No problems detected."),
     held.length > 0 && section("Paused", list("held", held)),
   ];
 }
@@ -48,12 +49,12 @@ function figure(title, values, fold, words, state, kind) {
 function figures({counts, sessions}, queues, history) {
   const first = Math.min(...queues.map((queue) => queue.oldest_available_ms || Infinity));
   return el("section.figures", {"aria-label": "Jobs"},
-    figure("Waiting", history.available.concat(counts.available), last, first < Infinity ? "the first for " + brief(now() - first) :
-      "the queues are empty", "available", "waits"),
-    figure("Running", history.executing.concat(counts.executing), last, sessions === 0 ? "no worker is connected" : sessions && "by " + many(sessions, "worker"),
+    figure("Available", history.available.concat(counts.available), last, first < Infinity ? "oldest has waited " + brief(now() - first) :
+      "no jobs are waiting", "available", "waits"),
+    figure("Executing", history.executing.concat(counts.executing), last, sessions === 0 ? "no workers connected" : sessions && many(sessions, "worker") + " connected",
       "executing", "runs"),
-    history.completed && [figure("Completed a minute", history.completed, sum, count(counts.completed) + " are kept", "completed", "done"),
-      figure("Failed a minute", history.failed, sum, `${count(counts.retryable)} to retry, ${count(counts.discarded)} for good`, "discarded", "fails")]);
+    history.completed && [figure("Completed per minute", history.completed, sum, many(counts.completed, "completed job") + " retained", "completed", "done"),
+      figure("Failed attempts per minute", history.failed, sum, `${count(counts.retryable)} retryable, ${count(counts.discarded)} discarded`, "discarded", "fails")]);
 }
 
 const MINUTE = 6; // steps of 10 s
@@ -85,21 +86,21 @@ async function load_long(signal) {
 const LONG = [
   ["Job", (job) => [to(job.worker, ["jobs", job.id], null, "lead"),
     under(job.usual_ms === undefined ? "" : `usually ${span(job.usual_ms)}`)], "wide"],
-  ["On", (job) => (job.by ? to(job.by.host || job.by.name, ["workers"]) : "–"), "low"],
-  ["Runs for", (job) => span(now() - job.started_at_ms), "n"],
+  ["Worker", (job) => (job.by ? to(worker_name(job.by), ["workers"]) : "–"), "low"],
+  ["Duration", (job) => span(now() - job.started_at_ms), "n"],
 ];
 
 const COLUMNS = [
   QUEUE,
-  ["First job waits", (queue) => span(now() - queue.oldest_available_ms), "n"],
-  ["Waiting", (queue) => count(queue.counts.available), "n"],
-  ["Running", (queue) => count(queue.counts.executing), "n low"],
+  ["Longest wait", (queue) => span(now() - queue.oldest_available_ms), "n"],
+  ["Available", (queue) => count(queue.counts.available), "n"],
+  ["Executing", (queue) => count(queue.counts.executing), "n low"],
 ];
 
-const FAILING = [
-  ["Worker", (row) => [to(row.worker || row.queue, ["errors"], {worker: row.worker, queue: row.queue}, "lead"),
+const failing_columns = (title) => [
+  [title, (row) => [to(row.worker || row.queue, ["errors"], {worker: row.worker, queue: row.queue}, "lead"),
     under(row.error && row.error.reason)], "wide"],
-  ["Failed", (row) => `${count(row.failed)} of ${count(row.completed + row.failed)}`, "n"],
+  ["Failed attempts", (row) => `${count(row.failed)} of ${count(row.completed + row.failed)}`, "n"],
 ];
 
 export default {
@@ -114,14 +115,15 @@ export default {
       verdict(),
       figures(site.cluster, queues, history),
       section("Longest waits",
-        table({label: "Queues whose first job waits longest", columns: COLUMNS, rows: late.slice(0, SHOWN),
-          empty: `No job has waited for ${span(LATE_MS)}.`})),
-      long && long.length > 0 && section("Runs longest",
-        table({label: "Jobs that have run for longest", columns: LONG, rows: long})),
+        table({label: "Queues with the longest waits", columns: COLUMNS, rows: late.slice(0, SHOWN),
+          empty: `No job has been waiting for more than ${span(LATE_MS)}.`})),
+      long && long.length > 0 && section("Long-running jobs",
+        table({label: "Long-running jobs", columns: LONG, rows: long})),
       history.completed && el("section",
-        el("h2", "What fails", el("span.aside", "in the last " + span(history.recent_ms))),
-        table({label: "Workers whose attempts fail most", columns: FAILING, rows: failing.slice(0, SHOWN), key: (row) => row.worker || row.queue,
-          empty: "No attempt has failed."})),
+        el("h2", history.workers.length > 0 ? "Failing tasks" : "Failures", el("span.aside", "in the last " + span(history.recent_ms))),
+        table({label: "Most failed attempts", columns: failing_columns(history.workers.length > 0 ? "Task" : "Queue"),
+          rows: failing.slice(0, SHOWN), key: (row) => row.worker || row.queue,
+          empty: "No failed attempts."})),
     ];
   },
 };

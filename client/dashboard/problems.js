@@ -8,23 +8,23 @@ const SAME_MS = 5000; // two answers tell the same moment a little apart
 export const rules = {
   KathikonNoLeader: {severity: "critical", for_ms: MINUTE / 2, find: no_leader},
   KathikonSpaceShort: {severity: "critical", limit: 1, find: ({metrics}, {limit}) => one(metrics, "space_short") >= limit &&
-    {words: "New jobs are refused: a disk is full."}},
+    {words: "New jobs are rejected because a disk is full."}},
   KathikonRoomShort: {severity: "critical", for_ms: MINUTE, limit: 0.9, find: room_short},
-  KathikonNodeDown: {for_ms: 2 * MINUTE, find: nodes_down},
+  KathikonNodeDown: {for_ms: 2 * MINUTE, warns_at_once: true, find: nodes_down},
   KathikonDiskSoonFull: {for_ms: 10 * MINUTE, limit: 2e9, find: ({metrics}, {limit}) =>
-    all(metrics, "disk_free_bytes").filter(({value}) => value < limit).map(({value}) => ({words: `The disk of this node has ${bytes(value)} left.`}))},
+    all(metrics, "disk_free_bytes").filter(({value}) => value < limit).map(({value}) => ({words: `This node has only ${bytes(value)} of free disk space.`}))},
   KathikonJobsWait: {for_ms: 5 * MINUTE, limit: 600, find: jobs_wait},
   KathikonJobsDiscarded: {limit: 0, within_ms: 15 * MINUTE, find: jobs_discarded},
   KathikonLeasesExpire: {for_ms: 10 * MINUTE, limit: 0.1, within_ms: 10 * MINUTE, find: leases_expire},
   KathikonManyElections: {limit: 3, within_ms: 15 * MINUTE, find: (facts, {limit}, grown) => grown("term").by > limit &&
-    {words: `The leader has changed ${count(grown("term").by)} times in 15 min: slow disks, or a network that loses packets.`}},
+    {words: `The leader has changed ${count(grown("term").by)} times in 15 min. Check for slow disks or packet loss.`}},
   KathikonSlowDisk: {for_ms: 10 * MINUTE, limit: 0.1, within_ms: 5 * MINUTE, find: slow_disk},
   KathikonNodeSpins: {for_ms: 5 * MINUTE, limit: 1000, within_ms: 5 * MINUTE, find: (facts, {limit}, grown) =>
     grown("idle_turns_total").by > limit * grown("idle_turns_total").in_ms / 1000 &&
-    {words: "This node uses a core for nothing: restart it."}},
+    {words: "This node's event loop is using CPU time without doing any work. Restart the node."}},
   KathikonMemberBehind: {for_ms: 5 * MINUTE, limit: 10000, find: ({metrics}, {limit}) =>
     all(metrics, "member_lag_entries").filter(({value}) => value > limit).map(({labels: {member}, value}) => (
-      {about: member, words: `Node ${member} lacks ${count(value)} entries of the log.`}))},
+      {about: member, words: `Node ${member} is ${count(value)} log entries behind the leader.`}))},
   KathikonStandbyBehind: {for_ms: MINUTE, limit: 5, find: ({metrics}, {limit}) =>
     all(metrics, "member_lag_seconds").filter(({value}) => value > limit).map(({labels: {member}, value}) => (
       {about: member, words: `Node ${member} is ${span(value * 1000)} behind the leader.`}))},
@@ -33,14 +33,15 @@ export const rules = {
       words: `The clock of node ${member} is ${span(Math.abs(value) * 1000)} ${value > 0 ? "ahead of" : "behind"} this node's.`}))},
   KathikonScheduleDeferred: {for_ms: 5 * MINUTE, limit: 0, within_ms: 10 * MINUTE, find: (facts, {limit}, grown) =>
     grown("schedules_deferred_total").by > limit && {fix: open("Schedules"),
-      words: "A schedule does not run: the leader has no file for its time zone. Install tzdata there."}},
+      words: "A schedule cannot run because the leader has no data for its time zone. Install tzdata on the leader."}},
   KathikonTokenEnds: {limit: 604800, find: ({metrics, now_ms}, {limit}) => {
     const end_s = one(metrics, "token_end_time_seconds");
-    return end_s > 0 && end_s - now_ms / 1000 < limit && {fix: open("Users"), words: "A user's token ends within a week."};
+    return end_s > 0 && end_s - now_ms / 1000 < limit && {fix: open("Users"), words: "An access token expires within a week."};
   }},
   KathikonUpgradeNotFinished: {severity: "info", for_ms: 7 * 24 * 60 * MINUTE, find: ({metrics, cluster}) =>
-    one(metrics, "feature_level_possible") > cluster.level && {words: "All nodes run a later release, and the cluster does not use what it brings."}},
+    one(metrics, "feature_level_possible") > cluster.level && {words: "All nodes support a higher feature level. Run kathikon cluster upgrade to enable it."}},
   // These are no alerts.
+  NoWorker: {find: unserved_queues},
   Failing: {limit: 0.5, find: failing_workers},
   Held: {severity: "info", find: held_queues},
 };
@@ -67,14 +68,22 @@ export function judge(facts, past, began) {
       const {first_ms} = before;
       const told_ms = problem.since_ms || first_ms;
       const since_ms = Math.abs(told_ms - before.since_ms) < SAME_MS ? before.since_ms : told_ms;
-      const is_news = rule.severity === "warning" && facts.now_ms - since_ms < (rule.for_ms || 0);
+      const severity = severity_of(rule, problem, facts.now_ms - since_ms);
       const is_older = !problem.since_ms && past.length > 0 && first_ms <= past[0].at_ms;
-      found.push({fix: open("Cluster"), is_older, ...problem, key, severity: is_news ? "info" : rule.severity, since_ms, first_ms});
+      found.push({fix: open("Cluster"), is_older, ...problem, key, severity, since_ms, first_ms});
     }
   }
   for (const key in began) delete began[key];
   for (const problem of found) began[problem.key] = problem;
-  return found;
+  return found.sort((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity));
+}
+
+const SEVERITIES = ["critical", "warning", "info"];
+
+// A warning starts as a note until it has lasted for_ms, unless its rule warns at once. A problem that escalates then becomes critical.
+function severity_of(rule, problem, lasted_ms) {
+  if (lasted_ms >= (rule.for_ms || 0)) return problem.escalates ? "critical" : rule.severity;
+  return rule.severity === "warning" && !rule.warns_at_once ? "info" : rule.severity;
 }
 
 // The text of GET /metrics as {name: [{labels, value}]}, without "kathikon_".
@@ -90,7 +99,7 @@ export function read_metrics(text) {
 const all = (metrics, name) => metrics[name] || [];
 const one = (metrics, name, le) => (all(metrics, name).find(({labels}) => labels.le === le) || {value: 0}).value;
 
-const open = (page, query, path = [page.toLowerCase()]) => ({text: "Open " + page, path, query});
+const open = (page, query, path = [page.toLowerCase()]) => ({text: "View " + (path.length > 1 ? page : page.toLowerCase()), path, query});
 
 // Who paused a queue, and why, as far as somebody said so.
 export const who_paused = ({pause}) => (pause && pause.by ? " by " + pause.by : "") + (pause && pause.reason ? `, “${pause.reason}”` : "");
@@ -101,12 +110,12 @@ export const is_led = ({groups}) => groups.some((group) => group.leader !== null
 function no_leader({cluster}) {
   if (is_led(cluster)) return [];
   if (cluster.nodes.some((node) => node.self && node.state === "left behind"))
-    return {words: "This node was left behind: another one was made a new cluster, which serves instead."};
+    return {words: "This node is fenced off because a forced recovery created a new cluster. Connect to that cluster instead."};
   const gone = cluster.nodes.filter((node) => !is_up(node)).map((node) => node.id);
   const last = gone.pop();
-  const why = last === undefined ? "The nodes reach each other: an election may be under way." : gone.length === 0 ?
-    `Node ${last} does not answer: start it again.` : `Nodes ${gone.join(", ")} and ${last} do not answer: start them again.`;
-  return {words: "Nobody leads: nothing is enqueued, claimed or completed. " + why};
+  const why = last === undefined ? "All nodes are reachable, so an election may be in progress." : gone.length === 0 ?
+    `Node ${last} is unreachable. Restart it.` : `Nodes ${gone.join(", ")} and ${last} are unreachable. Restart them.`;
+  return {words: "The cluster has no leader, so jobs cannot be enqueued, claimed or completed. " + why};
 }
 
 // As the package installs it.
@@ -117,14 +126,15 @@ function nodes_down({cluster, now_ms}) {
   const voters = cluster.nodes.filter((node) => node.role === "voter");
   const spare = voters.filter(is_up).length - Math.floor(voters.length / 2) - 1;
   return cluster.nodes.filter((node) => !is_up(node)).map((node) => ({about: node.id, command: start_command(node),
-    since_ms: node.vitals && now_ms - node.vitals.age_ms,
-    words: `Node ${node.id} does not answer: start it again. The cluster goes on` + (spare > 0 ? `, and can lose ${spare} more.` : "; it cannot lose another one.")}));
+    escalates: spare <= 0 && node.role === "voter", since_ms: node.vitals && now_ms - node.vitals.age_ms,
+    words: `Node ${node.id} is unreachable. Restart it. ` +
+      (spare > 0 ? `The cluster can tolerate ${many(spare, "more failure")}.` : "The cluster will stop if another voter fails.")}));
 }
 
 function room_short({metrics, cluster}, {limit}) {
   const share = one(metrics, "state_bytes") / (one(metrics, "state_bytes_max") || Infinity);
-  return share > limit && {fix: open("Errors"), words: `Jobs take ${Math.floor(share * 100)} % of the memory that they may; beyond that new ones ` +
-    `are refused. ${many(cluster.counts.discarded, "failed job is", "failed jobs are")} kept.`};
+  return share > limit && {fix: open("Errors"), words: `Jobs use ${Math.floor(share * 100)}% of the memory limit. At the limit, new jobs ` +
+    `are rejected. ${many(cluster.counts.discarded, "discarded job is", "discarded jobs are")} retained.`};
 }
 
 const MANY_ATTEMPTS = 20;
@@ -147,22 +157,22 @@ function failing_workers({history}) {
   return failing(history).map((row) => {
     const where = row.worker === undefined ? {queue: row.queue} : {worker: row.worker};
     return {about: row.worker || row.queue, fix: open("Errors", where), last_ms: row.error && row.error.at_ms, ...row.past && incident(row.past),
-      words: `${row.worker || "Queue " + row.queue} fails: ${Math.round(100 * row.failed / row.all)} % of ${count(row.all)} attempts in ` +
-        span(history.recent_ms) + (row.error ? `, “${row.error.reason}”.` : ".")};
+      words: `${row.worker ? "Task " + row.worker : "Queue " + row.queue} is failing: ${Math.round(100 * row.failed / row.all)}% of ` +
+        `${count(row.all)} attempts failed in the last ` +
+        span(history.recent_ms) + (row.error ? `. Latest error: “${row.error.reason}”.` : ".")};
   });
 }
 
-export function why_it_waits(queue, cluster) {
-  if (queue.executing_max > 0 && queue.counts.executing >= queue.executing_max) return `is at its limit of ${many(queue.executing_max, "job")} at once`;
-  if (queue.rate_left === 0) return "is at the limit of its rate";
-  if (cluster.sessions === 0) return "has no worker: none is connected";
-  return queue.counts.executing === 0 ? "is claimed by nobody" : "has too few workers";
+function why_it_waits(queue) {
+  if (queue.executing_max > 0 && queue.counts.executing >= queue.executing_max) return `is at its concurrency limit of ${many(queue.executing_max, "job")}`;
+  if (queue.rate_left === 0) return "is at its rate limit";
+  return queue.counts.executing === 0 ? "has no executing jobs" : "has too few workers";
 }
 
 const fix_of = ({name, paused}) => (paused ? {text: "Resume " + name, queue: name} : open(name, null, ["queues", name]));
 const waits_ms = (queue, now_ms) => (queue.oldest_available_ms ? now_ms - queue.oldest_available_ms : 0);
 // A job that is due for its next attempt waits, too, and is not counted as one that does.
-const waiting = ({counts}) => (counts.available === 0 ? "Retries are due" : many(counts.available, "job waits", "jobs wait"));
+const waiting = ({counts}) => (counts.available === 0 ? "Retries are due" : many(counts.available, "job is waiting", "jobs are waiting"));
 const waiting_jobs = ({name, counts}) => ({state: counts.available === 0 ? "retryable" : "available", queue: name});
 
 // The first of many queues, and how many more there are.
@@ -170,31 +180,43 @@ const SHOWN_MAX = 8;
 const fold = (problems, query, words) => (problems.length <= SHOWN_MAX ? problems : problems.slice(0, SHOWN_MAX - 1).concat({
   ...problems[SHOWN_MAX - 1], about: "", jobs: null, fix: open("Queues", query), words: `${count(problems.length - SHOWN_MAX + 1)} more queues ${words}`}));
 
-function jobs_wait({now_ms, queues, cluster}, {limit}) {
-  const waits = queues.filter((queue) => !queue.paused && waits_ms(queue, now_ms) > limit * 1000).map((queue) => ({
+// Returns true if jobs are waiting in the queue and no worker serves it. Returns false if `serving` (see serving.js) cannot rule out a worker.
+export const is_unserved = (queue, serving) => Boolean(serving && serving.is_complete && !queue.paused &&
+  (queue.oldest_available_ms || queue.counts.available > 0) && !serving.by_queue.has(queue.name));
+
+export const no_worker_text = (queue) => `No worker is serving queue ${queue.name}. ${waiting(queue)}. Start a worker for this queue.`;
+
+function unserved_queues({queues, serving}) {
+  const found = queues.filter((queue) => is_unserved(queue, serving)).map((queue) => ({about: queue.name, since_ms: queue.oldest_available_ms,
+    fix: open("Workers"), jobs: waiting_jobs(queue), words: no_worker_text(queue)})).sort((a, b) => a.since_ms - b.since_ms);
+  return fold(found, {sort: "-Longest wait"}, "have waiting jobs and no worker.");
+}
+
+function jobs_wait({now_ms, queues, serving}, {limit}) {
+  const waits = queues.filter((queue) => !queue.paused && !is_unserved(queue, serving) && waits_ms(queue, now_ms) > limit * 1000).map((queue) => ({
     about: queue.name, since_ms: queue.oldest_available_ms, fix: fix_of(queue), jobs: waiting_jobs(queue),
-    words: `Queue ${queue.name} ${why_it_waits(queue, cluster)}. ${waiting(queue)}, the first for ${span(waits_ms(queue, now_ms))}.`,
+    words: `Queue ${queue.name} ${why_it_waits(queue)}. ${waiting(queue)}, the oldest for ${span(waits_ms(queue, now_ms))}.`,
   })).sort((a, b) => a.since_ms - b.since_ms);
-  return fold(waits, {sort: "-First waits"}, `have jobs that have waited for over ${span(limit * 1000)}.`);
+  return fold(waits, {sort: "-Longest wait"}, `have jobs waiting for more than ${span(limit * 1000)}.`);
 }
 
 // Somebody wanted it so: that is no problem, and must not be forgotten.
 function held_queues({now_ms, queues}) {
   const held = queues.filter((queue) => queue.paused).map((queue) => ({about: queue.name, is_wanted: true, fix: fix_of(queue), jobs: waiting_jobs(queue),
     since_ms: queue.pause && queue.pause.since_at_ms, words: `Queue ${queue.name} is paused${who_paused(queue)}. ` + (queue.oldest_available_ms ?
-      `${waiting(queue)} in it, the first for ${span(waits_ms(queue, now_ms))}.` : "No job waits in it.")}));
+      `${waiting(queue)}, the oldest for ${span(waits_ms(queue, now_ms))}.` : "No jobs are waiting.")}));
   return fold(held, {paused: "yes"}, "are paused.");
 }
 
 function jobs_discarded({history}, {limit, within_ms}) {
   const failed = history.discarded.slice(-within_ms / history.step_ms).reduce((sum, step) => sum + step, 0);
-  return failed > limit && {fix: open("Errors", {state: "discarded"}), ...incident({...history, failed: history.discarded}), words: `${many(failed, "job")} failed for good in the last ${span(within_ms)}.`};
+  return failed > limit && {fix: open("Errors", {state: "discarded"}), ...incident({...history, failed: history.discarded}), words: `${many(failed, "job was", "jobs were")} discarded in the last ${span(within_ms)}.`};
 }
 
 function leases_expire(facts, {limit}, grown) {
   const {by, in_ms} = grown("leases_expired_total");
   return in_ms >= MINUTE && by / (in_ms / 1000) > limit && {fix: open("Workers"),
-    words: `Workers have lost ${many(by, "lease")} in ${span(in_ms)}: they die, hang, or take longer than their leases.`};
+    words: `${many(by, "lease")} expired in ${span(in_ms)}. Workers may be crashing, hanging, or running longer than their leases.`};
 }
 
 // The time within which 99 of 100 writes were done; in seconds, as the buckets have it.
@@ -202,5 +224,5 @@ function slow_disk({metrics}, {limit}, grown) {
   const by = (le) => grown("log_write_seconds_bucket", le).by;
   const bucket = all(metrics, "log_write_seconds_bucket").find(({labels}) => by(labels.le) >= 0.99 * by("+Inf"));
   return by("+Inf") >= 100 && Number(bucket.labels.le.replace("+Inf", "Infinity")) > limit &&
-    {words: "One write in a hundred on this node's disk takes over 0.1 s, and each command waits for it."};
+    {words: "This node's disk is slow: more than 1% of log writes take over 100 ms, which delays requests."};
 }

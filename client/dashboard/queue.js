@@ -1,27 +1,28 @@
 // One queue: its jobs by state, and its settings, which are changed in a form.
 import {ask, bar, brief, button, count, drop, el, exact_span, facts, get, go, lead_in, many, now, pause_button, quiet, read_figure,
-  section, send, to} from "./kit.js";
+  section, send, sign, site, to} from "./kit.js";
 import {chart, last} from "./chart.js";
 import {tabs} from "./jobs.js";
-import {who_paused} from "./problems.js";
+import {is_unserved, no_worker_text, who_paused} from "./problems.js";
 import {is_limited} from "./queues.js";
 import {start_run} from "./run.js";
+import {load_serving, worker_name} from "./serving.js";
 
 // Each setting with the words for its default, which is 0. The first two lines of the rate are shown as one.
 const SETTINGS = [
-  {name: "executing_max", label: "At once", none: "any number", hint: "So many jobs run in the whole cluster"},
-  {name: "rate_count", label: "Rate", none: "any number", hint: "So many jobs are handed out…"},
-  {name: "rate_period_ms", label: "…in", none: "no limit", hint: "Such as 1 s or 5 min"},
-  {name: "lease_ms", label: "Lease", none: "30 s", hint: "Of jobs that bring none"},
-  {name: "max_attempts", label: "Attempts", none: "20", hint: "Of jobs that bring none"},
-  {name: "backoff", label: "Waits", hint: "Between two attempts",
-    options: [["quadratic", "grow with n²"], ["exponential", "double each time"], ["fixed", "are all the same"]]},
-  {name: "backoff_base_ms", label: "First wait", none: "5 s"},
-  {name: "backoff_cap_ms", label: "Longest wait", none: "1 d"},
-  {name: "jitter_percent", label: "Jitter", none: "none", hint: "Waits are made shorter by up to so many percent"},
-  {name: "completed_ms", label: "Keep completed", none: "as the cluster says"},
-  {name: "cancelled_ms", label: "Keep cancelled", none: "as the cluster says"},
-  {name: "discarded_ms", label: "Keep failed", none: "as the cluster says"},
+  {name: "executing_max", label: "Concurrency limit", none: "unlimited", hint: "Maximum number of executing jobs in the whole cluster"},
+  {name: "rate_count", label: "Rate limit", none: "unlimited", hint: "Maximum number of jobs claimed per period"},
+  {name: "rate_period_ms", label: "Rate limit period", none: "none", hint: "For example 1 s or 5 min"},
+  {name: "lease_ms", label: "Lease", none: "30 s", hint: "For jobs that do not set their own"},
+  {name: "max_attempts", label: "Max attempts", none: "20", hint: "For jobs that do not set their own"},
+  {name: "backoff", label: "Backoff", hint: "How the delay between attempts grows",
+    options: [["quadratic", "quadratic"], ["exponential", "exponential"], ["fixed", "fixed"]]},
+  {name: "backoff_base_ms", label: "First retry delay", none: "5 s"},
+  {name: "backoff_cap_ms", label: "Max retry delay", none: "1 d"},
+  {name: "jitter_percent", label: "Jitter", none: "none", hint: "Shortens each delay randomly, by up to this percentage"},
+  {name: "completed_ms", label: "Keep completed", none: "cluster default"},
+  {name: "cancelled_ms", label: "Keep cancelled", none: "cluster default"},
+  {name: "discarded_ms", label: "Keep discarded", none: "cluster default"},
 ];
 
 const is_span = ({name}) => name.endsWith("_ms");
@@ -36,7 +37,7 @@ function show(setting, queue) {
   const text = write(setting, queue);
   if (setting.options) return setting.options.find((option) => option[0] === text)[1];
   if (!text) return quiet(setting.none);
-  return text + (setting.name === "rate_count" ? " in " + exact_span(queue.rate_period_ms) : setting.name === "jitter_percent" ? " %" : "");
+  return text + (setting.name === "rate_count" ? " per " + exact_span(queue.rate_period_ms) : setting.name === "jitter_percent" ? "%" : "");
 }
 
 function read(setting, text) {
@@ -47,7 +48,7 @@ function read(setting, text) {
 
 function change(queue) {
   ask({
-    title: `Settings of ${queue.name}`,
+    title: `Settings for ${queue.name}`,
     button: "Save",
     fields: SETTINGS.map((setting) => ({...setting, value: write(setting, queue), kind: setting.options ? "select" : "text",
       props: {placeholder: setting.none}})),
@@ -59,41 +60,55 @@ function change(queue) {
       if (Object.keys(changes).length > 0) await send("PATCH", ["queues", queue.name], changes);
       return true;
     },
-    said: () => "The settings are saved.",
+    said: () => "The settings were saved.",
   });
 }
 
-const remove = (queue) => drop(`Delete queue ${queue.name}?`, "Delete", "It has no jobs. Its settings are lost.", ["queues", queue.name],
+const remove = (queue) => drop(`Delete queue ${queue.name}?`, "Delete", "The queue is empty. Its settings are deleted permanently.", ["queues", queue.name],
   () => go(["queues"]));
 
 function state_of(queue) {
-  const waits = queue.oldest_available_ms ? `The first job has waited for ${brief(now() - queue.oldest_available_ms)}.` : "No job waits.";
-  if (queue.paused) return `Paused${who_paused(queue)}: no job is handed out. ` + waits;
-  if (queue.executing_max && queue.counts.executing >= queue.executing_max) return `At its limit of ${many(queue.executing_max, "job")}. ` + waits;
-  if (queue.rate_left === 0) return `At the limit of its rate, ${count(queue.rate_count)} in ${exact_span(queue.rate_period_ms)}. ` + waits;
-  return (is_limited(queue) ? "Open, with limits. " : "Open. ") + waits;
+  const waits = queue.oldest_available_ms ? `The oldest job has waited for ${brief(now() - queue.oldest_available_ms)}.` : "No jobs are waiting.";
+  if (queue.paused) return `Paused${who_paused(queue)}. Workers cannot claim jobs. ` + waits;
+  if (queue.executing_max && queue.counts.executing >= queue.executing_max) return `At its concurrency limit of ${many(queue.executing_max, "job")}. ` + waits;
+  if (queue.rate_left === 0) return `At its rate limit of ${count(queue.rate_count)} per ${exact_span(queue.rate_period_ms)}. ` + waits;
+  return (is_limited(queue) ? "Active, with limits. " : "Active. ") + waits + (queue.oldest_available_ms && queue.counts.executing === 0 ? " No jobs are executing." : "");
+}
+
+const WORKERS_SHOWN = 10;
+
+function workers_of(queue) {
+  const workers = site.serving?.by_queue.get(queue.name) || [];
+  if (workers.length === 0) return null;
+  return section("Workers", el("ul.plain", workers.slice(0, WORKERS_SHOWN).map((worker) => el("li", {key: worker.id},
+    to(worker_name(worker), ["workers"]), worker.pid > 0 && quiet(" pid " + worker.pid))),
+  workers.length > WORKERS_SHOWN && el("li", {key: "more"}, quiet(`and ${count(workers.length - WORKERS_SHOWN)} more`))));
 }
 
 export default {
   title: (at) => at.path[1],
   kind: "Queue",
-  load: (at, signal) => Promise.all([get(["queues", at.path[1]], null, signal), get(["history"], {queue: at.path[1]}, signal)]),
+  load: (at, signal) => Promise.all([get(["queues", at.path[1]], null, signal), get(["history"], {queue: at.path[1]}, signal),
+    load_serving(signal)]),
   view(at, [queue, history]) {
     const where = {state: "available", queue: queue.name};
     const has_jobs = Object.values(queue.counts).some((jobs) => jobs > 0);
     return [
       lead_in(state_of(queue)),
+      is_unserved(queue, site.serving) && el("div.problem.warning", {key: "unserved"}, sign("warning"), el("p.words", no_worker_text(queue)),
+        to("View workers", ["workers"], null, "button")),
       bar(
         pause_button("queues", queue, {class: queue.paused && "main"}),
         button("Settings…", () => change(queue), {on: queue.name}),
-        queue.counts.available > 0 && button("Cancel all that wait…", () => start_run("cancel", where), {on: queue.name}),
-        queue.counts.discarded + queue.counts.retryable > 0 && to("Open Errors", ["errors"], {queue: queue.name}, "button"),
+        queue.counts.available > 0 && button("Cancel available jobs…", () => start_run("cancel", where), {on: queue.name}),
+        queue.counts.discarded + queue.counts.retryable > 0 && to("View errors", ["errors"], {queue: queue.name}, "button"),
         !has_jobs && button("Delete…", () => remove(queue), {on: queue.name})),
       tabs(queue.counts, {queue: queue.name}),
       history.available.length > 0 && el("div.charts", {key: "charts"},
-        chart("In and out", history, [{name: "enqueued", kind: "waits", values: history.enqueued},
-          {name: "completed", kind: "done", values: history.completed}, {name: "failed", kind: "fails", values: history.failed}]),
-        chart("How long the first job waits", history, [{name: "now", kind: "waits", values: history.oldest_ms, fold: last}], brief)),
+        chart("Throughput", history, [{name: "enqueued", kind: "waits", values: history.enqueued},
+          {name: "completed", kind: "done", values: history.completed}, {name: "failed attempts", kind: "fails", values: history.failed}]),
+        chart("Longest wait", history, [{name: "now", kind: "waits", values: history.oldest_ms, fold: last}], brief)),
+      workers_of(queue),
       section("Settings",
         facts(SETTINGS.map((setting) => setting.name !== "rate_period_ms" && [setting.label, show(setting, queue)]))),
     ];

@@ -1,6 +1,8 @@
 // Queues: all of them, with their jobs by state.
 import {brief, changed_ms, count, el, get, get_all, get_known, lead_in, many, now, pause_button, refine, site, STATES, table, tag,
   to} from "./kit.js";
+import {is_unserved} from "./problems.js";
+import {load_serving} from "./serving.js";
 
 const WITH_SETTINGS_MAX = 200; // of more queues the node is asked for the counts alone, and for a thousand of them
 const SHOWN_MAX = 1000;
@@ -45,7 +47,7 @@ export function is_limited(queue) {
 
 // The column that names them.
 export const QUEUE = ["Queue", (queue) => [to(queue.name, ["queues", queue.name], null, "lead"), queue.paused && tag("paused", "held"),
-  is_limited(queue) && tag("limited")], "", (queue) => queue.name];
+  is_limited(queue) && tag("limited"), is_unserved(queue, site.serving) && tag("no worker", "held")], "", (queue) => queue.name];
 
 const jobs = (state, kind = "n") => [STATES[state], ({name, counts}) => (counts[state] === 0 ? el("span.none", "0") :
   to(count(counts[state]), ["jobs"], {state, queue: name})), kind, ({counts}) => counts[state]];
@@ -55,7 +57,7 @@ const waits_ms = (queue) => (queue.oldest_available_ms ? now() - queue.oldest_av
 const COLUMNS = [
   QUEUE,
   jobs("available"),
-  ["First waits", (queue) => (waits_ms(queue) ? brief(waits_ms(queue)) : "–"), "n low", waits_ms],
+  ["Longest wait", (queue) => (waits_ms(queue) ? brief(waits_ms(queue)) : "–"), "n low", waits_ms],
   jobs("executing"),
   jobs("scheduled", "n low"),
   jobs("retryable", "n low"),
@@ -66,14 +68,14 @@ const COLUMNS = [
 
 export default {
   title: () => "Queues",
-  load: (at, signal) => load_queues(signal),
+  load: async (at, signal) => (await Promise.all([load_queues(signal), load_serving(signal)]))[0],
   view(at, queues) {
     return [
       queues.length > 0 && lead_in(many(site.cluster.queues, "queue"),
-        site.cluster.queues > SHOWN_MAX && `; here are the first ${count(SHOWN_MAX)} by name` + (site.cluster.queues > SEARCHED_MAX ? "" : ", and those that are paused"), "."),
-      at.query.paused && el("p", {key: "paused"}, "Only those that are paused", el("button.plain", {onclick: () => refine({paused: ""})}, "Show all")),
+        site.cluster.queues > SHOWN_MAX && `. Showing the first ${count(SHOWN_MAX)} by name` + (site.cluster.queues > SEARCHED_MAX ? "" : ", plus all paused queues"), "."),
+      at.query.paused && el("p", {key: "paused"}, "Only paused queues", el("button.plain", {onclick: () => refine({paused: ""})}, "Show all")),
       table({label: "Queues", columns: COLUMNS, rows: at.query.paused ? queues.filter((queue) => queue.paused) : queues, sort: at.query.sort || "Queue",
-        on_sort: (sort) => refine({sort}), empty: at.query.paused ? "No queue is paused." : "There is no queue yet. The first job that is enqueued makes one."}),
+        on_sort: (sort) => refine({sort}), empty: at.query.paused ? "No queues are paused." : "There are no queues yet. A queue is created when its first job is enqueued."}),
     ];
   },
 };

@@ -1,5 +1,6 @@
 // One verb for all jobs that match, millions of them, a moment at a time. The tab keeps where to go on, also over a reload.
-import {ask, count, el, get, headline, many, note, quiet, say, send, short, site, STATES} from "./kit.js";
+import {ask, count, el, find_members, get, headline, many, note, quiet, say, send, short, site, STATES} from "./kit.js";
+import {unwrap_previews} from "./preview.js";
 
 const SAFE_TO_DELETE = 100; // more want their number typed
 const STEP_MS = 100; // so soon it stops
@@ -8,11 +9,11 @@ const VERBS = {
   retry: {title: "Retry", doing: "Retrying", done: "retried"},
   cancel: {title: "Cancel", doing: "Cancelling", done: "cancelled"},
   delete: {title: "Delete", doing: "Deleting", done: "deleted"},
-  change: {title: "Run now", doing: "Moving up", done: "moved up"},
+  change: {title: "Run now", doing: "Rescheduling", done: "rescheduled"},
 };
 
 export function say_outcome({verb, done, refused, detail}) {
-  say(`${many(done, "job is", "jobs are")} ${VERBS[verb].done}.` + (refused ? ` ${many(refused, "was", "were")} refused: ${detail}` : ""), refused > 0);
+  say(`${many(done, "job was", "jobs were")} ${VERBS[verb].done}.` + (refused ? ` ${many(refused, "was", "were")} rejected: ${detail}` : ""), refused > 0);
 }
 
 // {verb, wheres: one filter for each state, extra, total, done, refused, detail, next, goes, stops: after what is on its way}
@@ -79,20 +80,20 @@ export function run_bar() {
   if (!run) return null;
   const verb = VERBS[run.verb];
   const total = Math.max(run.total, run.done + run.refused);
-  return el("section.run", {"aria-label": "What is done to many jobs", key: "run"},
+  return el("section.run", {"aria-label": "Bulk action", key: "run"},
     el("p", run.goes ? `${verb.doing} ${many(total, "job")}` :
       `${verb.title} was stopped after ${count(run.done)} of ${many(total, "job")}.`,
     run.detail && !run.goes ? " " + run.detail : ""),
-    el("progress", {max: total, value: run.done, "aria-label": "Jobs that are " + verb.done}),
+    el("progress", {max: total, value: run.done, "aria-label": "Jobs " + verb.done}),
     note(`${count(run.done)} ${verb.done}, ${count(total - run.done - run.refused)} left: ${words_of(run.wheres)}`),
     run.goes ? el("button", {onclick: stop, disabled: run.stops, key: "stop"}, run.stops ? "Stopping…" : "Stop") :
-      [el("button", {class: run.verb === "retry" && "main", onclick: go_on, key: "go"}, "Go on"),
-        el("button", {onclick: forget, key: "forget"}, "Leave it")]);
+      [el("button", {class: run.verb === "retry" && "main", onclick: go_on, key: "go"}, "Continue"),
+        el("button", {onclick: forget, key: "forget"}, "Dismiss")]);
 }
 
 function words_of([where, other]) {
   return [STATES[where.state].toLowerCase() + (other ? " or " + STATES[other.state].toLowerCase() : ""), where.queue && "queue " + where.queue,
-    where.worker && "worker " + where.worker, where.tag && "tag " + where.tag, where.text && `with “${where.text}”`, where.error]
+    where.batch && "batch " + short(where.batch), where.worker && "task " + where.worker, where.tag && "tag " + where.tag, where.text && `containing “${where.text}”`, where.error]
     .filter((word) => word).join(", ");
 }
 
@@ -100,7 +101,7 @@ export const sample = (jobs) => el("ul.plain", jobs.map((job) => el("li", {key: 
   quiet(job.errors.length ? headline(job.errors[job.errors.length - 1].reason) : job.args_start || short(job.id)))));
 
 // Asks, and begins. The node counts, by the very filters that the run will have. wheres: one, or one for each state.
-export async function start_run(verb, wheres, extra = {}) {
+export async function start_run(verb, wheres, extra = {}, warning = "") {
   let total = 0;
   let counted = false;
   let first = null;
@@ -125,12 +126,13 @@ export async function start_run(verb, wheres, extra = {}) {
   }
   async function show_some(redraw) {
     first = [];
-    const pages = await Promise.all(filters.map((where) => get(["jobs", "search"], {...where, any_case: undefined, limit: SHOWN})));
-    first = pages.flatMap((page) => page.jobs).slice(0, SHOWN);
+    const pages = await Promise.all(filters.map((where) => (where.batch ? find_members(where, SHOWN) :
+      get(["jobs", "search"], {...where, any_case: undefined, limit: SHOWN}))));
+    first = await unwrap_previews(pages.flatMap((page) => page.jobs).slice(0, SHOWN));
     redraw();
   }
   const options = {
-    title: `${title} all that match`,
+    title: `${title} all matching jobs`,
     button: () => (counted ? `${title} ${many(total, "job")}` : title),
     is_danger: verb === "delete" || verb === "cancel",
     body(_, redraw) {
@@ -144,15 +146,16 @@ export async function start_run(verb, wheres, extra = {}) {
         el("p.much", trouble || (counted ? many(total, "job") : `${count(total)} … counting`)),
         note(words_of(filters)),
         sample(first),
-        note("Jobs that come into this state from now on are left alone."),
-        typed() && el("p", `This cannot be undone. Type ${total} to go on.`),
+        warning && el("p", warning),
+        note("Jobs that enter this state after you confirm are not affected."),
+        typed() && el("p", `This cannot be undone. Type ${total} to confirm.`),
       ];
     },
     fields: [{name: "number", label: "Number of jobs", props: {inputmode: "numeric"}, when: typed}],
     ready: (values) => counted && total > 0 && (!typed() || values.number.replace(/\D/g, "") === String(total)),
   };
   if (run && run.goes) {
-    say("Another run goes on: stop it, or wait for it.", true);
+    say("Another bulk action is in progress. Stop it or wait until it finishes.", true);
     return;
   }
   const is_sure = await ask(options);

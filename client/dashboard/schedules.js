@@ -4,11 +4,11 @@ import {act, ask, bar, button, count, drop, el, facts, get, get_known, go, in_zo
 import {last} from "./chart.js";
 import {is_held, new_id} from "./job.js";
 
-const MISSED = [["once", "the latest one"], ["skip", "none"], ["all", "all, up to 100"]];
+const MISSED = [["once", "run the latest one"], ["skip", "skip them"], ["all", "run all, up to 100"]];
 
 const rhythm = (schedule) => [el("code", schedule.cron), " ", quiet(schedule.zone || "UTC")];
 
-const outcome = (one) => (one.outcome === "ran" ? "made a job" : one.outcome === "run by hand" ? "made a job, by hand" : one.outcome);
+const outcome = (one) => (one.outcome === "ran" ? "enqueued a job" : one.outcome === "run by hand" ? "enqueued a job manually" : one.outcome);
 
 // How the jobs that schedules made have ended, by id; null: it is not kept. Those that can be retried are asked for again.
 const ends = new Map();
@@ -25,10 +25,10 @@ async function load_ends(events, signal) {
 function end_of(event) {
   if (!event.job) return el("span.state", sign("warning"), event.outcome);
   const job = ends.get(event.job);
-  return job ? el("a", {href: link(["jobs", job.id])}, state(job.state)) : quiet("not kept");
+  return job ? el("a", {href: link(["jobs", job.id])}, state(job.state)) : quiet("no longer retained");
 }
 
-const run_now = (schedule) => act(`${schedule.name} has made a job.`, "POST", ["schedules", schedule.name, "run"], {id: new_id()});
+const run_now = (schedule) => act(`${schedule.name} enqueued a job.`, "POST", ["schedules", schedule.name, "run"], {id: new_id()});
 
 // ---- The form ----
 
@@ -50,43 +50,43 @@ function edit(schedule) {
     redraw();
   }
   ask({
-    title: schedule ? `Change ${schedule.name}` : "New schedule", button: "Save", is_wide: true,
+    title: schedule ? `Edit ${schedule.name}` : "New schedule", button: "Save", is_wide: true,
     fields: [
       {name: "name", label: "Name", value: before.name, props: {disabled: Boolean(schedule)}},
-      {name: "worker", label: "Worker", value: job.worker},
-      {name: "cron", label: "Times", value: before.cron, hint: "Minute, hour, day, month, weekday"},
+      {name: "worker", label: "Task", value: job.worker},
+      {name: "cron", label: "Cron expression", value: before.cron, hint: "Minute, hour, day, month, weekday"},
       {name: "zone", label: "Time zone", value: before.zone, props: {placeholder: "UTC"}},
       {name: "queue", label: "Queue", value: job.queue},
-      {name: "missed", label: "After a standstill run", kind: "select", options: MISSED, value: before.missed},
+      {name: "missed", label: "Missed runs", kind: "select", options: MISSED, value: before.missed},
       {name: "args_text", label: "Arguments", kind: "area", value: job.args_text || "", props: {rows: 2}, when: () => job.args_base64 === undefined},
-      {name: "skip_overlap", label: "Leave one out while the last job has not ended", kind: "check", value: before.skip_overlap},
+      {name: "skip_overlap", label: "Skip a run if the previous job has not finished", kind: "check", value: before.skip_overlap},
     ],
     body(values, redraw) {
       look(values, redraw);
       return wrong ? el("p.problem-text", wrong) :
-        [note("The next times, as the clocks show there:"),
-          el("ol.next-times", {"aria-label": "The next times"}, times.map(([at_ms, text]) => el("li", {key: at_ms}, when(at_ms, text))))];
+        [note("Next runs, in the schedule's time zone:"),
+          el("ol.next-times", {"aria-label": "Next runs"}, times.map(([at_ms, text]) => el("li", {key: at_ms}, when(at_ms, text))))];
     },
     ready: (values) => Boolean(values.name && values.worker) && !wrong,
     submit({name, cron, zone, missed, skip_overlap, ...rest}) {
       if (job.args_base64 !== undefined) delete rest.args_text;
       return send("PUT", ["schedules", name], {cron, zone: zone || null, missed, skip_overlap, job: {...job, ...rest}});
     },
-    said: () => "The schedule is saved.",
+    said: () => "The schedule was saved.",
   });
 }
 
-const remove = ({name}) => drop(`Delete ${name}?`, "Delete", "Jobs that it has made stay.", ["schedules", name], () => go(["schedules"]));
+const remove = ({name}) => drop(`Delete ${name}?`, "Delete", "Jobs that the schedule has already enqueued are not affected.", ["schedules", name], () => go(["schedules"]));
 
 // ---- The pages ----
 
 const SHOWN = 200; // each takes a request for its last job
 const COLUMNS = [
   ["Schedule", (one) => [to(one.name, ["schedules", one.name], null, "lead"),
-    one.paused ? tag("paused", "held") : is_held(one.job.queue || "default") && tag("its queue is paused", "held"), under(one.job.worker)]],
-  ["Times", rhythm, "low"],
+    one.paused ? tag("paused", "held") : is_held(one.job.queue || "default") && tag("queue paused", "held"), under(one.job.worker)]],
+  ["Cron", rhythm, "low"],
   ["Last job", (one) => (one.past.length === 0 ? "–" : [end_of(last(one.past)), under(when(last(one.past).at_ms))])],
-  ["Next", (one) => (one.paused || !one.due_at_ms ? "–" : [when(one.due_at_ms), under("in ", until(one.due_at_ms))]), "n low"],
+  ["Next run", (one) => (one.paused || !one.due_at_ms ? "–" : [when(one.due_at_ms), under("in ", until(one.due_at_ms))]), "n low"],
   ["", (one) => button("Run now", () => run_now(one), {class: "small", on: one.name, whom: one.name}), "n low"],
 ];
 
@@ -101,7 +101,7 @@ export const schedules = {
   view: (at, answer) => [
     bar(may("enqueue") && button("New schedule…", () => edit(null))),
     table({label: "Schedules", columns: COLUMNS, rows: answer.schedules,
-      empty: "There is no schedule. One makes a job each time that the calendar says so."}),
+      empty: "There are no schedules. A schedule enqueues a job at the times that its cron expression specifies."}),
     next_page("schedules", answer),
   ],
 };
@@ -115,17 +115,17 @@ export const schedule = {
     return one;
   },
   view: (at, one) => [
-    lead_in(one.paused ? "Paused: it makes no jobs." : one.due_at_ms ? ["Next at ", when(one.due_at_ms), ", in ", until(one.due_at_ms), "."] :
-      "There is no next time.",
-      is_held(one.job.queue || "default") && ` Queue ${one.job.queue || "default"} is paused: jobs that it makes wait there.`),
+    lead_in(one.paused ? "Paused. No jobs are enqueued." : one.due_at_ms ? ["Next run at ", when(one.due_at_ms), ", in ", until(one.due_at_ms), "."] :
+      "There are no future runs.",
+      is_held(one.job.queue || "default") && ` Queue ${one.job.queue || "default"} is paused, so this schedule's jobs will wait.`),
     bar(button("Run now", () => run_now(one), {class: "main", on: one.name}), pause_button("schedules", one),
-      may("enqueue", one.job.queue) && button("Change…", () => edit(one), {on: one.name}), button("Delete…", () => remove(one), {class: "careful", on: one.name})),
-    facts([["Times", rhythm(one)], ["Worker", one.job.worker], ["Queue", to(one.job.queue || "default", ["queues", one.job.queue || "default"])],
-      ["Jobs so far", count(one.jobs)], ["After a standstill", "runs " + MISSED.find((pair) => pair[0] === one.missed)[1]],
-      ["If the last job still runs", one.skip_overlap ? "leaves one out" : "makes another one"]]),
-    section("Lately", table({label: "What became of it", rows: one.past.slice().reverse(), key: (event) => event.at_ms + event.outcome,
-      columns: [["At", (event) => when(event.at_ms)], ["Outcome", (event) => outcome(event) + (event.missed ? `, ${event.missed} before it did not` : "")],
+      may("enqueue", one.job.queue) && button("Edit…", () => edit(one), {on: one.name}), button("Delete…", () => remove(one), {class: "careful", on: one.name})),
+    facts([["Cron", rhythm(one)], ["Task", one.job.worker], ["Queue", to(one.job.queue || "default", ["queues", one.job.queue || "default"])],
+      ["Jobs enqueued", count(one.jobs)], ["Missed runs", MISSED.find((pair) => pair[0] === one.missed)[1]],
+      ["Overlapping runs", one.skip_overlap ? "skipped" : "allowed"]]),
+    section("Recent runs", table({label: "Recent runs", rows: one.past.slice().reverse(), key: (event) => event.at_ms + event.outcome,
+      columns: [["Time", (event) => when(event.at_ms)], ["Outcome", (event) => outcome(event) + (event.missed ? ` (${count(event.missed)} missed)` : "")],
         ["Job", (event) => event.job && end_of(event)]],
-      empty: "It has not come due yet."})),
+      empty: "This schedule has not run yet."})),
   ],
 };

@@ -9,6 +9,8 @@ export const site = {
   me: null, // the answer of GET /v1/whoami
   queues: [], // as queues.js loads them
   history: null, // the last answer of GET /v1/history
+  serving: null, // Which workers serve which queues (see serving.js), or null if that is unknown.
+  has_users: true,
   problems: [], // see problems.js
   lost_ms: 0, // since when this node does not answer; 0: it does
   said: null, // {text, is_bad}: the last word to whoever sits here
@@ -27,8 +29,8 @@ export function say(text, is_bad = false) {
 
 // Why nothing can be changed; null: it can.
 export function held() {
-  if (site.lost_ms) return "This node does not answer";
-  if (site.cluster && !is_led(site.cluster)) return "Nobody leads, so nothing can be changed";
+  if (site.lost_ms) return "This node is not responding";
+  if (site.cluster && !is_led(site.cluster)) return "The cluster has no leader, so changes are disabled";
   return null;
 }
 
@@ -117,12 +119,12 @@ export function facts(rows) {
 // People's words for the states.
 export const STATES = {
   scheduled: "Scheduled",
-  available: "Waiting",
-  executing: "Running",
-  retryable: "To retry",
+  available: "Available",
+  executing: "Executing",
+  retryable: "Retryable",
   completed: "Completed",
   cancelled: "Cancelled",
-  discarded: "Failed",
+  discarded: "Discarded",
 };
 
 export function state(name) {

@@ -30,7 +30,7 @@ export function table(options) {
   return el("table", {"aria-label": options.label, key: "table"},
     el("thead", el("tr", null,
       picked && el("th.pick", {scope: "col"},
-        box("all rows that are shown", all, keys, {indeterminate: !all && keys.some((one) => picked.has(one))})),
+        box("all rows on this page", all, keys, {indeterminate: !all && keys.some((one) => picked.has(one))})),
       columns.map(heading))),
     el("tbody", rows.map((row, i) => [el("tr", {key: keys[i], class: picked && picked.has(keys[i]) && "picked"},
       picked && el("td.pick", box(options.name(row), picked.has(keys[i]), [keys[i]])),

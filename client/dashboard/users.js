@@ -17,26 +17,26 @@ async function make_token(name, days) {
 
 async function add_token(name) {
   const token = await ask({
-    title: "New token for " + name, button: "Make it",
-    fields: [{name: "days", label: "Days until it ends", hint: "Empty: it has no end", value: "90", props: {inputmode: "numeric"}}],
+    title: "New access token for " + name, button: "Create",
+    fields: [{name: "days", label: "Expires in (days)", hint: "Leave empty for a token that never expires", value: "90", props: {inputmode: "numeric"}}],
     submit: ({days}) => make_token(name, read_figure("Days", days)),
-    said: () => "The token is made.",
+    said: () => "The access token was created.",
   });
-  if (token) ask({title: "Keep this token", button: "I have it", body: () => ["It is shown this once.", el("pre", {tabindex: "0", "aria-label": "Token"}, token)]});
+  if (token) ask({title: "Save this access token", button: "Done", body: () => ["The token will not be shown again.", el("pre", {tabindex: "0", "aria-label": "Token"}, token)]});
 }
 
 async function edit(user, users) {
   const made = await ask({
-    title: user ? "Rights of " + user.name : "New user", button: "Save",
-    body: user && "His open connections end, and what waits there with them.",
-    fields: [!user && {name: "name", label: "Name"}, {name: "lines", label: "Rights, one a line", kind: "area", value: user ? user.rights.join("\n") : "inspect:*",
-      hint: "Such as enqueue,claim:mail.* or manage:*; cluster is everything"}].filter((one) => one),
+    title: user ? "Permissions for " + user.name : "New user", button: "Save",
+    body: user && "Saving closes this user's open connections and interrupts their pending requests.",
+    fields: [!user && {name: "name", label: "Name"}, {name: "lines", label: "Permissions, one per line", kind: "area", value: user ? user.rights.join("\n") : "inspect:*",
+      hint: "For example enqueue,claim:mail.* or manage:*. The cluster permission allows everything"}].filter((one) => one),
     async submit({name = user.name, lines}) {
-      if (!user && users.some((one) => one.name === name)) throw new Error(`There is a user ${name}.`);
+      if (!user && users.some((one) => one.name === name)) throw new Error(`User ${name} already exists.`);
       await send("PUT", ["users", name], {rights: lines.split("\n").map((line) => line.trim()).filter((line) => line)});
       return name;
     },
-    said: (name) => `The rights of ${name} are saved.`,
+    said: (name) => `The permissions for ${name} were saved.`,
   });
   if (made && !user && crypto.subtle) add_token(made);
 }
@@ -47,34 +47,35 @@ function token_fact(name, token) {
   const is_mine = site.me.token && site.me.token.id === token.id;
   const left = left_ms(token);
   return ["Token " + token.id, [
-    left < 7 * DAY_MS && sign("warning"), left === Infinity ? "has no end" : left < 0 ? "has ended" : "ends in " + span(left), is_mine && tag("yours"), " ",
-    button("Take back…", () => drop(`Take back ${token.id}?`, "Take back", `Whoever shows it is refused at once${is_mine ? ": you, too" : ""}.`,
-      ["users", name, "tokens", token.id], () => done("The token is taken back.")), {needs: "cluster", class: "small careful", whom: token.id})]];
+    left < 7 * DAY_MS && sign("warning"), left === Infinity ? "never expires" : left < 0 ? "expired" : "expires in " + span(left), is_mine && tag("yours"), " ",
+    button("Revoke…", () => drop(`Revoke ${token.id}?`, "Revoke", `Requests with this access token are rejected immediately.${is_mine ? " You will be signed out." : ""}`,
+      ["users", name, "tokens", token.id], () => done("The access token was revoked.")), {needs: "cluster", class: "small careful", whom: token.id})]];
 }
 
 function card(user) {
   const {name, rights, tokens} = user;
   const verb = (text, onclick, kind = "") => button(text, onclick, {needs: "cluster", class: "small " + kind, whom: name});
   return el("li.card", {key: name},
-    el("h2", name, name === ANYBODY && tag("whoever shows no token"), name === site.me.name && tag("you")),
-    facts([["May", rights.includes("cluster") ? "do everything" : rights.length ? rights.map((right) => el("code.id", right)) : "do nothing"],
+    el("h2", name, name === ANYBODY && tag("clients without a token"), name === site.me.name && tag("you")),
+    facts([["Permissions", rights.includes("cluster") ? "full access" : rights.length ? rights.map((right) => el("code.id", right)) : "no access"],
       ...tokens.map((token) => token_fact(name, token))]),
     // Without a token nobody may close the door behind himself.
-    name === ANYBODY ? site.me.name !== ANYBODY && bar(verb("Rights…", () => edit(user))) : bar(verb("Rights…", () => edit(user)),
+    name === ANYBODY ? site.me.name !== ANYBODY && bar(verb("Permissions…", () => edit(user))) : bar(verb("Permissions…", () => edit(user)),
       crypto.subtle && tokens.filter((token) => left_ms(token) > 0).length < TOKENS_MAX && verb("New token…", () => add_token(name)),
-      verb("Delete…", () => drop(`Delete ${name}?`, "Delete", "His tokens end at once. Jobs and schedules that he made stay.", ["users", name],
-        () => done(name + " is deleted.")), "careful")));
+      verb("Delete…", () => drop(`Delete ${name}?`, "Delete", "The user's access tokens are revoked immediately. The user's jobs and schedules are not affected.", ["users", name],
+        () => done(name + " was deleted.")), "careful")));
 }
 
 export default {
   title: () => "Users",
   load: load_list("users"),
   view: (at, {users, cursor}) => [
-    users.some(({name, rights}) => name === ANYBODY && rights.includes("cluster")) ? lead_in(sign("warning"), "Users are off: whoever reaches this " +
-      "node may do everything. To turn them on make a user with the right cluster, sign in with his token, and take the rights of anonymous away.") :
-      !may("cluster") && lead_in("You see yourself alone. To see the others takes the right cluster."),
+    users.some(({name, rights}) => name === ANYBODY && rights.includes("cluster")) ? lead_in(sign("warning"), "Access control is off, so any client that can " +
+      "reach this node has full access. To turn it on, create a user with the cluster permission and sign in with that user's token. " +
+      "Then remove the permissions of anonymous.") :
+      !may("cluster") && lead_in("You can see only your own user. Listing other users requires the cluster permission."),
     bar(button("New user…", () => edit(null, users), {needs: "cluster"})),
-    !crypto.subtle && may("cluster") && note("Browsers make tokens on https and localhost alone. kathikon user token makes them everywhere."),
+    !crypto.subtle && may("cluster") && note("The dashboard can create access tokens only over HTTPS or on localhost. Use kathikon user token instead."),
     el("ul.cards", users.map(card)),
     next_page("users", {cursor}),
   ],

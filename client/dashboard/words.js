@@ -63,5 +63,5 @@ function read_span(text) {
 export function read_figure(label, text, is_span) {
   const number = is_span ? read_span(text) : parseInt(/^\s*\d+\s*$/.test(text) && text);
   if (Number.isSafeInteger(number)) return number;
-  throw new Error(`${label}: ${is_span ? "a time such as 30 s or 5 min" : "a whole number"} is wanted.`);
+  throw new Error(`${label}: enter ${is_span ? "a duration such as 30 s or 5 min" : "a whole number"}.`);
 }

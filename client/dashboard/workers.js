@@ -1,8 +1,9 @@
-// Workers: who claims jobs, how many each holds, and how to have one stop.
-import {ask, bar, button, count, el, get, lead_in, load_list, many, next_page, now, send, span, table, tag,
+// The Workers page, which lists the worker processes with their queues and jobs, and lets an operator shut them down.
+import {ask, bar, button, count, el, get, lead_in, load_list, many, next_page, note, now, quiet, send, site, span, table, tag,
   to, under} from "./kit.js";
+import {load_serving, worker_name} from "./serving.js";
 
-// The session with that id, as the node listed it last; undefined: it has ended.
+// Returns the session with this id from a cache, which is refilled on a miss. Returns undefined if the session is unknown.
 const known = new Map();
 export async function find_worker(id, signal) {
   let page = {cursor: known.has(id) ? null : undefined};
@@ -13,46 +14,59 @@ export async function find_worker(id, signal) {
   return known.get(id);
 }
 
-const WISHES = {quiet: "claims no more", stop: "stops"};
+const WISHES = {quiet: "quiet", stop: "stopping"};
+const QUEUES_SHOWN = 12;
 
-function end(session) {
+function release(session) {
   ask({
-    title: `End the session of ${session.name || "this worker"}?`, button: "End it", is_danger: true,
-    body: `For a worker that hangs or is gone: ${many(session.jobs, "job goes", "jobs go")} back at once, and others get them. If it lives it may run them to their end all the same.`,
+    title: `Release the jobs of ${worker_name(session)}?`, button: "Release jobs", is_danger: true,
+    body: `Use this if the worker has hung or crashed. Its session is closed, and ${many(session.jobs, "job is", "jobs are")} requeued ` +
+      "immediately. If the worker is still alive, those jobs may run twice.",
     submit: () => send("DELETE", ["sessions", session.id]),
-    said: ({released}) => `${many(released, "job has", "jobs have")} gone back.`,
+    said: ({released}) => `${many(released, "job was", "jobs were")} requeued.`,
   });
 }
 
 function buttons(session) {
-  const who = session.name || "worker " + session.number;
+  const who = worker_name(session);
   const wish = (verb, text, words) => button(text + "…", () => ask({
-    title: `${text} ${who}?`, button: text, body: `${words} This cannot be taken back: start another worker instead.`,
+    title: `${text} ${who}?`, button: text, body: `${words} This cannot be undone, but you can start a new worker.`,
     submit: () => send("POST", ["sessions", session.id, verb]),
-    said: () => `${who} is asked to ${verb === "stop" ? "stop" : "claim no more"}; it hears of it within 20 s.`,
+    said: () => `${who} will receive the request within 20 s.`,
   }), {class: "small", on: "*", whom: who});
   return bar(
-    session.wish === null && wish("quiet", "Quiet", "It claims no more jobs, and finishes those that it has."),
-    session.wish !== "stop" && wish("stop", "Stop", "It claims no more jobs, and ends. Those that it cannot finish in time go back, and others get them."),
-    button("End…", () => end(session), {class: "small careful", on: "*", whom: who}));
+    session.wish === null && wish("quiet", "Quiet", "The worker stops claiming jobs and finishes its current jobs. The process keeps running."),
+    session.wish !== "stop" && wish("stop", "Shut down", "The worker stops claiming jobs and exits. Jobs that do not finish within its grace period are requeued."),
+    button("Release jobs…", () => release(session), {class: "small careful", on: "*", whom: who}));
+}
+
+// Lists the worker's queues. A queue gets a link only if it exists, because a worker can wait on a queue that has never had a job.
+function queues(session) {
+  const names = site.serving?.by_session.get(session.id)?.sort();
+  if (!names) return quiet(site.serving?.is_complete ? "no claims yet" : "unknown");
+  const shown = names.slice(0, QUEUES_SHOWN).map((name) => (site.queues.some((queue) => queue.name === name) ? to(name, ["queues", name]) : name));
+  return [shown.map((name, i) => [i > 0 && ", ", name]), names.length > QUEUES_SHOWN && quiet(` and ${names.length - QUEUES_SHOWN} more`)];
 }
 
 const COLUMNS = [
-  ["Worker", (session) => [el("span.lead", session.name || "(no name)"), session.wish && tag(WISHES[session.wish], "held"),
-    under([session.host, session.pid].filter((one) => one).join(" · "))], "", (session) => session.name + " " + session.opened_at_ms],
+  ["Worker", (session) => [el("span.lead", worker_name(session)), session.wish && tag(WISHES[session.wish], "held"),
+    under(session.pid ? "pid " + session.pid : "")], "", (session) => worker_name(session) + " " + session.opened_at_ms],
+  ["Queues", queues, "names"],
   ["Jobs", (session) => (session.jobs ? to(count(session.jobs), ["jobs"], {state: "executing", session: session.id}, "lead") : "0"), "n"],
-  ["Here for", (session) => span(now() - session.opened_at_ms), "n low"],
-  ["", buttons, "n"],
+  ["Uptime", (session) => span(now() - session.opened_at_ms), "n low"],
+  ["", buttons, "n stack"],
 ];
 
 export default {
   title: () => "Workers",
   for_all: true,
-  load: load_list("sessions"),
+  load: async (at, signal) => (await Promise.all([load_list("sessions")(at, signal), load_serving(signal)]))[0],
   view: (at, {sessions, cursor}) => [
-    sessions.length > 0 && lead_in(`${many(sessions.length, "worker holds", "workers hold")} ${many(sessions.reduce((sum, one) => sum + one.jobs, 0), "job")}.`),
+    sessions.length > 0 && lead_in(`${many(sessions.length, "worker is", "workers are")} executing ${many(sessions.reduce((sum, one) => sum + one.jobs, 0), "job")}.`),
     table({label: "Workers", columns: COLUMNS, rows: sessions, sort: "Worker",
-      empty: "No worker is connected: nothing is worked on."}),
+      empty: "No workers are connected, so no jobs are being processed."}),
+    sessions.length > 0 && !site.serving?.is_complete && sessions.some(({id}) => !site.serving?.by_session.has(id)) &&
+      note("The leader learns a worker's queues from its next claim. A leader that runs release 0.3.0 or older does not report queues."),
     next_page("workers", {cursor}),
   ],
 };

@@ -165,7 +165,9 @@ size() {
   large=$(files -size +500k)
   [ -z "$large" ] || { printf '%s: larger than 500 KB\n' "$large"; bad=1; }
   # All pages of the dashboard load within 100 ms over a line of 5 Mbit/s: compressed, as browsers get them.
-  pages=$(files -path './client/dashboard/*' ! -name '*.md' | each -n 1 gzip -9nc | wc -c)
+  # shellcheck disable=SC2016 # The inner shell expands $0.
+  pages=$(files -path './client/dashboard/*' ! -name '*.md' ! -name '*.sed' |
+    each -n 1 sh -c 'sed -f client/dashboard/strip.sed "$0" | gzip -9nc' | wc -c)
   [ "$pages" -le $((5000000 / 8 / 10)) ] || { printf 'client/dashboard: %d bytes if compressed, more than 62,500\n' "$pages"; bad=1; }
   # Whoever runs a package may read it first. Its helpers for tests do not count.
   for package in elixir go ruby; do

@@ -35,11 +35,13 @@
     PART(now, "now.js", SCRIPT)             \
     PART(place, "place.js", SCRIPT)         \
     PART(poll, "poll.js", SCRIPT)           \
+    PART(preview, "preview.js", SCRIPT)     \
     PART(problems, "problems.js", SCRIPT)   \
     PART(queue, "queue.js", SCRIPT)         \
     PART(queues, "queues.js", SCRIPT)       \
     PART(run, "run.js", SCRIPT)             \
     PART(schedules, "schedules.js", SCRIPT) \
+    PART(serving, "serving.js", SCRIPT)     \
     PART(site, "site.js", SCRIPT)           \
     PART(table, "table.js", SCRIPT)         \
     PART(time, "time.js", SCRIPT)           \
@@ -54,13 +56,13 @@
     "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; " \
     "require-trusted-types-for 'script'; trusted-types 'none'"
 
-/* Embeds each file twice: as is, and compressed by make. The Makefile must list these files as
- * dependencies. */
+/* Embeds each file twice: plain and compressed. The Makefile creates both in the build directory,
+ * without the comments. */
 #define BYTES(id, path)                                                                 \
     __asm__(".section .rodata\n"                                                        \
             ".balign 8\n"                                                               \
             "dashboard_" #id "_size: .quad dashboard_" #id "_end - dashboard_" #id "\n" \
-            "dashboard_" #id ": .incbin \"client/dashboard/" path "\"\n"                \
+            "dashboard_" #id ": .incbin \"embedded/dashboard/" path "\"\n"              \
             "dashboard_" #id "_end:\n"                                                  \
             ".previous\n");                                                             \
     extern const uint64_t dashboard_##id##_size __attribute__((visibility("hidden")));  \

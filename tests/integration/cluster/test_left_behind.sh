@@ -149,7 +149,7 @@ echo '{"type": "module"}' >"$scratch/page/package.json" # which Node.js 18 has t
 node --input-type=module -e 'const {rules} = await import(process.argv[1]);
   console.log(rules.KathikonNoLeader.find({cluster: JSON.parse(process.argv[2])}).words)' \
   "$scratch/page/problems.js" "$(cat "$scratch/cluster")" >"$scratch/words" 2>&1
-expect_text "$scratch/words" 'This node was left behind'
+expect_text "$scratch/words" 'This node is fenced off'
 passed 'it says so at /readyz, in its log, on its page, and to whoever asks it alone'
 
 # ---- Backups ----

@@ -3,7 +3,8 @@
 #
 #   KTH_PICTURES=FOLDER   keeps a picture of each page there, in both themes and both widths, for people to look at. That takes
 #                         some minutes more, in which dashboard.png comes to be, which is in deploy/
-#   KTH_BULK=NUMBER       of failed jobs that are retried at once: 5000
+#   KTH_BULK=NUMBER       the number of discarded jobs to retry at once (default 5000)
+#   KTH_MEMBERS=NUMBER    the size of the large batch (default 3000)
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 # shellcheck source=tests/integration/shell/cluster.sh
@@ -15,6 +16,7 @@ cluster_make busy 1
 cluster_make shop 1
 cluster_make club 1
 cluster_make crowd 1
+cluster_make fleet 1
 cluster_make lost 3
 for node in 1 2 3; do node_start lost "$node"; done
 cluster_start empty 1
@@ -22,6 +24,7 @@ cluster_start busy 1
 cluster_start shop 1
 cluster_start club 1
 cluster_start crowd 1
+cluster_start fleet 1
 
 # Of three nodes one is left: nobody leads, and there is still something to see.
 within 30 cluster_serves "${nodes_lost:?}" || fail 'the cluster lost does not serve'
@@ -42,7 +45,8 @@ KTH_BUSY=$(http_of "${nodes_busy:?}")
 KTH_SHOP=$(http_of "${nodes_shop:?}")
 KTH_CLUB=$(http_of "${nodes_club:?}")
 KTH_CROWD=$(http_of "${nodes_crowd:?}")
+KTH_FLEET=$(http_of "${nodes_fleet:?}")
 KTH_LOST=$(http_of "$first")
-export KTH_EMPTY KTH_BUSY KTH_SHOP KTH_CLUB KTH_CROWD KTH_LOST HOME=$scratch
+export KTH_EMPTY KTH_BUSY KTH_SHOP KTH_CLUB KTH_CROWD KTH_FLEET KTH_LOST HOME=$scratch
 [ $# -gt 0 ] || set -- discover
 env "$mark=1" /usr/bin/python3 -B -m unittest "$@" 2>&1 || fail 'see above'

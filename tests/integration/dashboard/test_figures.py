@@ -4,11 +4,11 @@ from browser import EMPTY, BrowserTest
 READ = """const [text, is_span, done] = arguments;
 import(location.origin + "/ui/words.js").then(({read_figure}) => done(read_figure("At once", text, is_span))).catch((error) => done(error.message));
 """
-REFUSED = "At once: a whole number is wanted."
+REFUSED = "At once: enter a whole number."
 CASES = (
     ("1000", False, 1000), (" 5 ", False, 5), ("0", False, 0), ("1.000", False, REFUSED), ("1,000", False, REFUSED), ("", False, REFUSED),
     ("-1", False, REFUSED), ("1e3", False, REFUSED), ("5 min", True, 300000), ("90", True, 90000),
-    ("1.000 s", True, "At once: a time such as 30 s or 5 min is wanted."),
+    ("1.000 s", True, "At once: enter a duration such as 30 s or 5 min."),
 )
 
 

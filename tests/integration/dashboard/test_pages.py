@@ -49,17 +49,17 @@ class PagesTest(BrowserTest):
             self.open(EMPTY, page)
             self.check("empty-" + (page or "now"))
         self.open(EMPTY)
-        self.until_text("Nothing is wrong.")
+        self.until_text("No problems detected.")
 
     def test_what_a_node_knew_is_shown_while_nobody_leads(self):
         self.open(LOST)
-        self.until_text("Nobody leads: nothing is enqueued, claimed or completed. Nodes 2 and 3 do not answer: start them again.")
+        self.until_text("The cluster has no leader, so jobs cannot be enqueued, claimed or completed. Nodes 2 and 3 are unreachable. Restart them.")
         self.check("lost-now")
         self.open(LOST, "queues/mail")
-        self.until_text("You see what node 1 knew last.")
+        self.until_text("This page shows the last known state of node 1.")
         pause = self.find("main .buttons button")
         self.assertFalse(pause.is_enabled())
-        self.assertEqual(pause.get_attribute("title"), "Nobody leads, so nothing can be changed")
+        self.assertEqual(pause.get_attribute("title"), "The cluster has no leader, so changes are disabled")
         self.check("lost-queue")
         self.open(LOST, "jobs")
         self.until_text("mail.send")
@@ -96,7 +96,7 @@ class WaysTest(BrowserTest):
         self.press(Keys.TAB)
         self.assertEqual(self.focus(), "Resume: keys")
         self.press(Keys.ENTER)
-        self.until_text("Open.")
+        self.until_text("Active.")
         self.assertFalse(ask(BUSY, "GET", "queues/keys")["paused"])
 
     def test_selected_jobs_are_cancelled_by_keyboard(self):
@@ -127,7 +127,7 @@ class WaysTest(BrowserTest):
         self.find("dialog button[type=submit]").click()
         self.button("Stop").click()
         self.until_text("Retry was stopped after")
-        self.until_text("left: failed, queue bulk")
+        self.until_text("left: discarded, queue bulk")
         done = counts()["available"]
         self.until_text(f"Retry all {BULK - done:,} jobs…")
         self.assertTrue(0 < done < BULK, done)
@@ -137,17 +137,17 @@ class WaysTest(BrowserTest):
         self.assertEqual(counts()["available"], done)
         self.check("stopped")
         self.record_messages()
-        self.button("Go on").click()
-        self.until_message(f"{BULK:,} jobs are retried.")
+        self.button("Continue").click()
+        self.until_message(f"{BULK:,} jobs were retried.")
         self.assertEqual((counts()["available"], counts()["discarded"]), (BULK, 2))
 
     def test_what_is_no_time_is_told_and_nothing_changes(self):
         job = ask(BUSY, "POST", "jobs", {"worker": "w", "queue": "typed", "schedule_in_ms": 3600000})["id"]
         self.open(BUSY, "jobs/" + job)
-        self.button("Change…").click()
+        self.button("Edit…").click()
         self.find("dialog input[name=priority]").send_keys("7")
         self.find("dialog input[name=wait]").send_keys("tomorrow", Keys.ENTER)
-        self.until(lambda: "Begins in: a time such as 30 s" in self.find("dialog").text)
+        self.until(lambda: "Run in: enter a duration such as 30 s" in self.find("dialog").text)
         self.assertEqual(ask(BUSY, "GET", "jobs/" + job)["priority"], 0)
         self.find("dialog button[type=button]").click()
 
@@ -158,7 +158,7 @@ class WaysTest(BrowserTest):
         self.open(BUSY, "batches/" + batch)
         self.button("Cancel…").click()
         self.find("dialog button[type=submit]").click()
-        self.until_text("nothing: it was cancelled")
+        self.until_text("Failed (cancelled)")
         self.assertEqual(ask(BUSY, "GET", "jobs/" + job)["state"], "cancelled")
 
     def test_arguments_that_would_fill_the_memory_stay_as_they_are(self):

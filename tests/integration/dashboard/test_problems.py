@@ -86,7 +86,7 @@ class ProblemsTest(BrowserTest):
         facts = {"now_ms": NOW, "cluster": cluster(), "queues": many, "history": history(), "text": ""}
         told = [text for _, text in self.browser.execute_async_script(JUDGE, facts)]
         self.assertEqual(len(told), 16)
-        self.assertEqual([told[7], told[15]], ["193 more queues have jobs that have waited for over 10 min.", "193 more queues are paused."])
+        self.assertEqual([told[7], told[15]], ["193 more queues have jobs waiting for more than 10 min.", "193 more queues are paused."])
 
     def test_what_failed_from_its_first_attempt_did_not_begin_before(self):
         self.open(EMPTY)
@@ -98,8 +98,8 @@ class ProblemsTest(BrowserTest):
     def test_a_retry_that_is_due_waits_though_no_job_does(self):
         self.open(EMPTY)
         due = {**queue(waits_ms=840000), "counts": {**COUNTS, "available": 0, "retryable": 1}}
-        for paused, words in ((False, "is claimed by nobody. Retries are due, the first for 14 min."),
-                              (True, "is paused. Retries are due in it, the first for 14 min.")):
+        for paused, words in ((False, "has no executing jobs. Retries are due, the oldest for 14 min."),
+                              (True, "is paused. Retries are due, the oldest for 14 min.")):
             facts = {"now_ms": NOW, "cluster": cluster(), "queues": [{**due, "paused": paused}], "history": history(), "text": ""}
             self.assertEqual([text for _, text in self.browser.execute_async_script(JUDGE, facts)], ["Queue q " + words])
 
@@ -111,6 +111,14 @@ class ProblemsTest(BrowserTest):
                 "import(location.origin + '/ui/problems.js').then((m) => arguments[1](m.incident({from_ms: 0, step_ms: 10000, failed: arguments[0]})))",
                 failed)
             self.assertEqual(found, {"since_ms": since * 10000, "is_older": is_older}, failed)
+
+    def test_an_unreachable_node_is_a_warning_at_once_and_critical_after_two_minutes(self):
+        self.open(EMPTY)
+        for down_ms, severity in ((6000, "warning"), (120000, "critical")):
+            facts = {"now_ms": NOW, "cluster": cluster((1, 2)), "queues": [queue(paused=True)], "history": history(discarded=18), "text": ""}
+            facts["cluster"]["nodes"][2]["vitals"] = {"age_ms": down_ms}
+            self.assertEqual(self.browser.execute_async_script(JUDGE.replace("one.words", "one.severity"), facts),
+                             [["KathikonNodeDown 3", severity], ["KathikonJobsDiscarded", "warning"], ["Held q", "info"]])
 
     def test_each_speaks_just_beyond_its_limit(self):
         self.open(EMPTY)

@@ -35,9 +35,9 @@ class TroubleTest(BrowserTest):
             time.sleep(1)
         work(jobs, 3, ["mail.send"] if PICTURES else ["mail.send", "webhook.post"])
         self.open(SHOP)
-        self.until_text("mail.send fails:")
+        self.until_text("Task mail.send is failing:")
         self.until_text("“connection refused: smtp.example.org:25”")
-        self.until_text("Queue reports is paused. 312 jobs wait in it, the first for ")
+        self.until_text("Queue reports is paused. 312 jobs are waiting, the oldest for ")
         self.screen(1200, "light")
         if PICTURES:
             self.picture("dashboard", 1200, 540)

@@ -60,10 +60,10 @@ class TruthTest(BrowserTest):
         self.open(BUSY, "errors?worker=letter")
         self.until_text("7 jobs, 1 error.")
         self.button("Retry…").click()
-        self.until(lambda: "7 jobs" in self.dialog() and "failed or to retry" in self.dialog())
+        self.until(lambda: "7 jobs" in self.dialog() and "discarded or retryable" in self.dialog())
         self.find("dialog button[type=submit]").click()
         self.until(lambda: self.counts("letter") == {"available": 7})
-        self.until_text("Nothing has failed.")
+        self.until_text("No retryable or discarded jobs match.")
 
     def test_selected_jobs_are_deleted_only_if_somebody_is_sure(self):
         self.fail_some("parcel", 3, permanent=True)
@@ -84,7 +84,7 @@ class TruthTest(BrowserTest):
         self.record_messages()
         self.button("Cancel all 3 jobs").click()
         self.until(lambda: self.button("Cancel 3 jobs")).click()
-        self.until_message("1 job is cancelled. 2 were refused: it runs")
+        self.until_message("1 job was cancelled. 2 were rejected: it runs")
         self.browser.refresh()
 
     def test_those_that_match_are_shown_however_far_behind_they_stand(self):
@@ -101,10 +101,10 @@ class TruthTest(BrowserTest):
         self.until(lambda: self.js("return window.is_late"))
         self.button("Pause…").click()
         self.find("dialog input").send_keys("<b>it moves</b>", Keys.ENTER)
-        self.until_text("Paused, “<b>it moves</b>”: no job is handed out.")
+        self.until_text("Paused, “<b>it moves</b>”. Workers cannot claim jobs.")
         self.browser.refresh()
         self.open(BUSY)
-        self.until_text("Queue slow is paused, “<b>it moves</b>”. 1 job waits in it, the first for")
+        self.until_text("Queue slow is paused, “<b>it moves</b>”. 1 job is waiting, the oldest for")
 
     def test_a_job_leads_to_its_worker_and_that_one_to_its_jobs(self):
         session = uuid.uuid4().hex
@@ -112,9 +112,10 @@ class TruthTest(BrowserTest):
         ask(BUSY, "POST", "jobs", [{"worker": "print.page", "queue": "print"}] * 2)
         job, _ = ask(BUSY, "POST", "jobs/claim", {"queues": ["print"], "count": 2, "session": session, "number": 1, "lease_ms": 600000})["jobs"]
         self.open(BUSY, "jobs/" + job["id"])
-        self.until_text("by printer on vm7.")
+        self.until_text("on worker printer (vm7). This is attempt 1 of 20.")
+        self.assertRegex(self.text(), r"Attempts\s+1 of 20")
         self.button("printer").click()
-        self.until_text("Here for")
+        self.until_text("Uptime")
         self.until(lambda: self.js(f"return document.querySelector('a[href*=\"{session}\"]')")).click()
         self.until(lambda: self.text().count("print.page") == 2)
         self.assertIn("Only this worker", self.text())
@@ -125,14 +126,14 @@ class TruthTest(BrowserTest):
         ask(BUSY, "PUT", "schedules/held", {"cron": "30 2 * * *", "job": {"worker": "w", "queue": "held"}})
         ask(BUSY, "POST", "schedules/held/run", {"id": uuid.uuid4().hex})
         self.open(BUSY, "schedules/held")
-        self.until_text("Queue held is paused: jobs that it makes wait there.")
-        self.until_text("made a job, by hand")
+        self.until_text("Queue held is paused, so this schedule's jobs will wait.")
+        self.until_text("enqueued a job manually")
         self.open(BUSY, "schedules")
-        self.until_text("its queue is paused")
+        self.until_text("queue paused")
 
     def test_a_schedule_says_how_its_last_job_ended(self):
         ask(BUSY, "PUT", "schedules/nightly-sync", {"cron": "30 2 * * *", "job": {"worker": "sync", "queue": "sync"}})
-        for verb, words, keys in (("complete", "Completed", {}), ("fail", "Failed", {"permanent": True})):
+        for verb, words, keys in (("complete", "Completed", {}), ("fail", "Discarded", {"permanent": True})):
             ask(BUSY, "POST", "schedules/nightly-sync/run", {"id": uuid.uuid4().hex})
             job = ask(BUSY, "POST", "jobs/claim", {"queues": ["sync"]})["jobs"][0]
             ask(BUSY, "POST", f"jobs/{job['id']}/{verb}", {"token": job["token"], **keys})
@@ -140,7 +141,7 @@ class TruthTest(BrowserTest):
             self.until(lambda words=words: words in self.js("return document.querySelector('a[href$=nightly-sync]')?.closest('tr').innerText || ''"))
             self.browser.refresh()
         self.open(BUSY, "schedules/nightly-sync")
-        self.until(lambda: "Completed" in self.text() and "Failed" in self.text())
+        self.until(lambda: "Completed" in self.text() and "Discarded" in self.text())
 
     def test_a_paused_queue_is_told_however_many_there_are(self):
         ask(CROWD, "POST", "jobs", [{"worker": "w", "queue": f"q{i:04d}"} for i in range(1010)])
@@ -155,7 +156,7 @@ class TruthTest(BrowserTest):
         self.fail_some("stamp", 1, permanent=True)
         self.fail_some("envelope", 2, permanent=True)
         self.open(BUSY, "queues/stamp")
-        self.button("Open Errors").click()
+        self.button("View errors").click()
         self.until_text("Only queue stamp")
         self.until_text("1 job, 1 error.")
         self.button("Show all").click()
@@ -167,8 +168,8 @@ class TruthTest(BrowserTest):
         wish = lambda: next(one["wish"] for one in ask(BUSY, "GET", "sessions")["sessions"] if one["id"] == session)
         self.open(BUSY, "workers")
         for button, wanted in (("button", None), ("submit", "stop")):
-            self.until(lambda: self.js("return document.querySelector('[aria-label=\"Stop…: tired\"]')")).click()
-            self.until(lambda: "Stop tired?" in self.dialog())
+            self.until(lambda: self.js("return document.querySelector('[aria-label=\"Shut down…: tired\"]')")).click()
+            self.until(lambda: "Shut down tired?" in self.dialog())
             self.find(f"dialog button[type={button}]").click()
             self.until(lambda: not self.js("return document.querySelector('dialog')"))
             self.until(lambda wanted=wanted: wish() == wanted)
@@ -176,8 +177,8 @@ class TruthTest(BrowserTest):
     def test_the_page_of_a_machine_that_slept_is_right_within_two_seconds(self):
         """No timer of two seconds or more ends after that, so what is right then did not wait for one."""
         ask(BUSY, "POST", "jobs", {"worker": "w", "queue": "night"})
-        for page, asks, right in (("queues/night", "queues/night", "Paused: no job is handed out."),
-                                  ("jobs?queue=night&state=available", "cluster", "No job matches.")):
+        for page, asks, right in (("queues/night", "queues/night", "Paused. Workers cannot claim jobs."),
+                                  ("jobs?queue=night&state=available", "cluster", "No jobs match.")):
             self.open(BUSY, page)
             self.assertNotIn(right, self.text())
             self.js(SLEEP)

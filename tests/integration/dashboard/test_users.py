@@ -7,7 +7,7 @@ import urllib.request
 from browser import CLUB, PICTURES, WAIT_S, BrowserTest, Keys, ask
 
 PAGES = ("", "queues", "queues/mail", "jobs?state=discarded", "errors", "schedules", "schedules/mail", "batches", "events", "users")
-READS = {"Look again", "Hold"}  # and rows that open
+READS = {"Refresh", "Pause updates"}  # and rows that open
 BUTTONS = """return Array.from(document.querySelectorAll('main button:not(.by, .unfold), main a.button, main input[type=checkbox]'),
   (one) => one.getAttribute('aria-label') || one.innerText)"""
 
@@ -29,7 +29,7 @@ class UsersTest(BrowserTest):
 
     def keep_token(self):
         """Of the dialog that makes one, and shows it once."""
-        self.until(lambda: "New token" in self.dialog())
+        self.until(lambda: "New access token" in self.dialog())
         self.fill(days="3")
         token = self.until(lambda: self.js("return document.querySelector('dialog pre')?.innerText"))
         self.fill()
@@ -82,31 +82,35 @@ class UsersTest(BrowserTest):
             ask(CLUB, "POST", "jobs/fail", {"jobs": [{"id": job["id"], "token": job["token"], "reason": queue + " is down", "permanent": True}, *ends]})
             ask(CLUB, "PUT", "schedules/" + queue, {"cron": "0 0 1 1 *", "job": {"worker": queue + ".yearly", "queue": queue}})
             ask(CLUB, "POST", f"queues/{queue}/pause")
-        pages = PAGES + ("jobs/" + job["id"],)
+        batch = ask(CLUB, "POST", "batches", {"job": {"worker": "mail.done", "queue": "mail"}})["id"]
+        ask(CLUB, "POST", "jobs", [{"worker": queue + ".member", "queue": queue, "batch": batch} for queue in ("pay", "mail")])
+        ask(CLUB, "POST", "jobs/cancel", {"where": {"batch": batch}})
+        pages = PAGES + ("jobs/" + job["id"], "batches/" + batch)
         self.screen(1440, "light")
         self.open(CLUB, "users")
-        self.until_text("Users are off")
+        self.until_text("Access control is off")
+        self.assertNotIn("Sign in", self.js("return document.body.innerText"))
         tokens = {}
         for name, rights in (("boss", "cluster"), ("reader", "inspect:mail")):
             self.button("New user…").click()
             self.fill(name=name, lines=rights)
             tokens[name] = self.keep_token()
-        self.until_text("ends in 2 d")
+        self.until_text("expires in 2 d")
         self.check("users-some")
 
         self.button("Sign in").click()
         self.find("dialog [name=token]").send_keys("kth_" + "0" * 64, Keys.ENTER)
         self.until(lambda: "no user has access token" in self.dialog())
         self.sign_in("boss", tokens["boss"])
-        self.until(lambda: self.js("return document.querySelector('[aria-label=\"Rights…: anonymous\"]')")).click()
+        self.until(lambda: self.js("return document.querySelector('[aria-label=\"Permissions…: anonymous\"]')")).click()
         self.fill(lines="")
-        self.until(lambda: "Users are off" not in self.text() and "do nothing" in self.text())
+        self.until(lambda: "Access control is off" not in self.text() and "no access" in self.text())
         for page, names in self.walk(pages):
             self.assertTrue(names or page in ("batches", "events"), page)
 
         self.open(CLUB, "cluster")
         self.js("const make = URL.createObjectURL; URL.createObjectURL = (file) => (window.saved = file.size, make(file))")
-        self.button("Take a backup").click()
+        self.button("Download a backup").click()
         self.until(lambda: self.js("return window.saved > 500"), "no backup is saved")
         self.look_elsewhere()
 
@@ -119,11 +123,12 @@ class UsersTest(BrowserTest):
 
         self.sign_in("reader", tokens["reader"])
         self.until_text("Queue mail is paused.")
-        self.until_text("Queue mail fails: 100 % of 20 attempts in 5 min, “mail is down”.")
+        self.until_text("Queue mail is failing: 100% of 20 attempts failed in the last 5 min. Latest error: “mail is down”.")
         self.assertNotIn("Cluster", self.find("#menu").text)
         for page, names in self.walk(pages):
-            self.assertLessEqual(names, {"Open mail", "Open Errors"}, page)
+            self.assertLessEqual(names, {"View mail", "View errors"}, page)
             self.assertNotIn("pay", self.text(), page)
+            self.assertEqual("mail.member" in self.text(), page == "batches/" + batch, page)
             if PICTURES or not page:
                 self.check("reader-" + (page.replace("/", "-") or "now"))
         ask(CLUB, "DELETE", "users/reader", token=tokens["boss"])

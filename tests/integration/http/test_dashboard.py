@@ -2,6 +2,7 @@
 import gzip
 import http.client
 import pathlib
+import re
 
 from api import ADDRESS, HANG_S, ApiTest
 
@@ -19,13 +20,13 @@ def fetch(path, **headers):
 
 
 class DashboardTest(ApiTest):
-    def test_each_file_is_served_as_it_stands_and_not_twice(self):
+    def test_each_file_is_served_without_its_comments_and_can_be_cached(self):
         files = [file for file in FOLDER.iterdir() if file.suffix in TYPES]
         self.assertGreater(len(files), 20)
         for file in files:
             with self.subTest(file.name):
                 answer, raw = fetch("/" if file.name == "index.html" else "/ui/" + file.name)
-                self.assertEqual((answer.status, raw), (200, file.read_bytes()))
+                self.assertEqual((answer.status, raw), (200, re.sub(rb"(?m)^ *//.*$", b"", file.read_bytes())))
                 self.assertEqual(answer.headers.get_content_type(), TYPES[file.suffix])
                 self.assertIn("default-src 'none'; script-src 'self';", answer.headers["Content-Security-Policy"])
                 self.assertIn("require-trusted-types-for 'script'", answer.headers["Content-Security-Policy"])

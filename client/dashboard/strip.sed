@@ -1,0 +1,3 @@
+# Removes whole-line comments from a file before it is embedded in kathikond. The lines stay, so
+# that line numbers in the browser's console match the source.
+s|^ *//.*$||
