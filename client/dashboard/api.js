@@ -1,14 +1,14 @@
-// Asks this node for what it knows itself: that costs the leader nothing, and works without one.
-// Addresses are relative: behind a proxy the pages may lie under any path.
+// The HTTP client. Reads use this node's local state (stale=true), so they put no load on the leader and work without one. URLs are
+// relative, because a proxy may serve the dashboard under any path.
 
 import {write} from "./place.js";
 
-// Why a request failed: `message` is a sentence for people.
+// Creates the error for a failed request. Its message is shown to the user.
 const problem = (message, status) => Object.assign(new Error(message), {status});
 
 let skew_ms = 0;
 
-// The node's clock, in case that of this machine is wrong.
+// Returns the current time by the node's clock, because the browser's clock may be wrong.
 export function now() {
   return Date.now() + skew_ms;
 }
@@ -19,13 +19,14 @@ function learn_time(response) {
   if (!isNaN(off)) skew_ms = Math.abs(off) > 3000 ? off : 0;
 }
 
-// ["jobs", id, "retry"] and {limit: 100}: each part is one segment, whatever it holds.
+// Builds an API URL from path segments and query parameters, and escapes each segment.
 export const address = (path, query) => "v1/" + write(path, query);
 
-// Who signs in has two halves: a cookie, which browsers show to all ports of a host, and this one, which only we have.
+// Stores one half of the login session. The other half is a cookie, which browsers send to every port of a host. The half in
+// localStorage is private to this origin.
 export const keep = (half) => localStorage.setItem("session", half);
 
-let has_acted = true; // a person, who so stays signed in
+let has_acted = true; // Set by user input, which extends the login session.
 for (const act of ["pointerdown", "keydown"]) addEventListener(act, () => has_acted = true);
 
 function who() {
@@ -57,9 +58,9 @@ async function request(method, url, body, signal, accept = "application/json") {
 }
 
 const SETTLES_MS = 3000;
-export let changed_ms = 0; // when something was last changed from here
+export let changed_ms = 0; // When this page last sent a change.
 
-// This node may hear of a change later than the leader, who is therefore asked for a while, if there is one.
+// Sends a read. Shortly after a change, it tries the leader first, because this node may not have applied the change yet.
 async function read(path, query, signal, accept) {
   const ask = (how) => request("GET", address(path, {...how, ...query}), undefined, signal, accept);
   if (Date.now() - changed_ms > SETTLES_MS) return ask({stale: true});
@@ -71,13 +72,13 @@ export const get_from_leader = async (path, query, signal) => (await request("GE
 
 export const get = async (path, query, signal) => (await read(path, query, signal)).json();
 
-// null: it is gone, or not for who asks.
+// Works like get(), but returns null if the object does not exist or the user may not see it.
 export const get_known = (path, signal, query) => get(path, query, signal).catch((error) => {
   if (![403, 404].includes(error.status)) throw error;
   return null;
 });
 
-// All rows of a list.
+// Returns all rows of a list.
 export async function get_all(path, query, signal) {
   const text = await (await read(path, query, signal, "application/x-ndjson")).text();
   return text.split("\n").filter((line) => line).map((line) => JSON.parse(line));
@@ -105,7 +106,7 @@ export async function find_members(where, limit, {cursor, skip = 0} = {}, signal
   return {jobs, next: {cursor, skip: 0}};
 }
 
-// A link cannot say who asks. Where nobody has signed in it serves, and needs no memory for the file.
+// Downloads a file. A plain link cannot send the session header, so a signed-in user's download is buffered in memory.
 export async function save(url, download) {
   const href = localStorage.getItem("session") ? URL.createObjectURL(await (await request("GET", url)).blob()) : url;
   Object.assign(document.createElement("a"), {href, download}).click();

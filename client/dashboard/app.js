@@ -1,4 +1,4 @@
-// The frame: which page stands at an address, what all of them show, and when they ask again.
+// The application shell: routing, the layout that all pages share, and the polling of cluster-wide data.
 import {ask, clock, clock_text, draw, el, get, get_text, go, held, keep, link, may, now, place, say, send, sign, site, STATES,
   zone_name} from "./kit.js";
 import {batch, batches} from "./batches.js";
@@ -20,38 +20,41 @@ import {load_serving} from "./serving.js";
 import users from "./users.js";
 import workers from "./workers.js";
 
-// Each page: title(at, data), view(at, data); load(at, signal), which is called every pace_ms (0: once), or null; and kind, what
-// it is one of; for_all: it is for who may inspect all queues. at: see place().
+// A page has title(at, data) and view(at, data), where `at` comes from place(). These members are optional:
+//   load(at, signal)  fetches the data, every pace_ms or only once if pace_ms is 0
+//   kind              the label above the title of a detail page
+//   for_all           shows the page in the menu only to users who can inspect all queues
 const PAGES = {"": now_page, queues, jobs, errors, schedules, batches, workers, cluster, events, users};
 const ONES = {queues: queue, jobs: job, schedules: schedule, batches: batch};
 
-const SLOW_MS = 10000; // what only Now shows is looked at so often on other pages
+const SLOW_MS = 10000; // How often other pages refresh the data that the Now page shows.
 const PAST_MS = 15 * 60000;
 const TWO_DAYS_MS = 48 * 60 * 60000;
 const FAILING_MAX = 5;
 
 let page = null;
-let asked = null; // the address of the page, see place()
-let shown = null; // {at, data} that are drawn
+let asked = null; // The current location; see place().
+let shown = null; // The {at, data} that is on screen.
 let signing;
-let trouble = ""; // why the page has nothing to show
+let trouble = ""; // The error to show instead of the page.
 let page_poll = null;
-let is_new = false; // the title gets the focus
+let is_new = false; // True until the title of a newly opened page has received the focus.
 let menu_is_open = false;
 
-// ---- What all pages look at ----
+// ---- Cluster-wide data ----
 
 const past = [];
 const began = {};
 let looked_ms = 0;
 
-// Who sees some queues alone has their sums for totals, and no figures of the cluster.
+// Builds a substitute for GET /v1/cluster from the visible queues, for a user who cannot inspect all queues.
 function sum_up(rows) {
   const all = Object.keys(STATES).map((state) => [state, sum(rows.map(({counts}) => counts[state]))]);
   return {counts: Object.fromEntries(all), queues: rows.length, nodes: [], groups: [{leader: 0}]};
 }
 
-// Since when the worst have failed: two days are looked at if an hour does not tell. known_ms: from when on this node has figures.
+// Loads the history of each failing task, to find out when its failures began. Loads two days if one hour is not enough. known_ms is
+// the start of this node's history.
 async function look_back(history, signal) {
   for (const row of failing(history).slice(0, FAILING_MAX)) {
     const figures = (span_ms) => get(["history"], {worker: row.worker, queue: row.queue, span_ms}, signal);
@@ -94,14 +97,14 @@ async function sign_out() {
 }
 
 function lose(error) {
-  if (error.status === 401 && site.me && site.me.token) location.reload(); // what he saw is not for the next one
-  else if (error.status === 401) signing = signing || sign_in(); // not again once he has closed it
+  if (error.status === 401 && site.me && site.me.token) location.reload(); // Reloading clears the previous user's data.
+  else if (error.status === 401) signing = signing || sign_in(); // Opens the dialog only once.
   else if (error.status === 0 && !site.lost_ms) site.lost_ms = now();
   if (!site.cluster) trouble = error.message;
   site.redraw();
 }
 
-// Loads the current user, and checks whether the cluster has a user to sign in as. Only a client with full access can tell.
+// Loads the current user, and checks whether there is any user to sign in as. That check requires full access.
 async function load_identity(signal) {
   site.me = await get(["whoami"], null, signal);
   const list = !site.me.token && may("cluster") && await get(["users"], {limit: 2}, signal);
@@ -118,7 +121,7 @@ async function look(signal) {
       const [queues_seen] = await Promise.all([add_notes(rows, signal), look_back(history, signal), load_serving(signal)]);
       const is_first = !site.history;
       take(queues_seen, history, metrics);
-      if (is_first && page === now_page) page_poll.again(); // it goes by the queues
+      if (is_first && page === now_page) page_poll.again(); // The Now page loads its data by queue.
     }
     site.lost_ms = 0;
     site.redraw();
@@ -129,7 +132,7 @@ async function look(signal) {
   }
 }
 
-// ---- The page at hand ----
+// ---- The current page ----
 
 function open_page() {
   const at = place();
@@ -163,7 +166,7 @@ async function load(at, signal) {
   site.redraw();
 }
 
-// ---- The frame ----
+// ---- Layout ----
 
 const THEMES = ["", "light", "dark"];
 const theme = () => localStorage.getItem("theme") || "";
@@ -239,7 +242,7 @@ function redraw() {
   }
 }
 
-// ---- Go ----
+// ---- Startup ----
 
 site.redraw = redraw;
 document.documentElement.dataset.theme = theme();

@@ -1,12 +1,13 @@
-// Figures over time, as lines that take the colours of the page; behind a chart stands a table of the same figures.
+// SVG charts in the page's colors. Each full-size chart also offers its data as a table.
 import {count, el, span, table, when} from "./kit.js";
 
 const POINTS = 60;
 
 export const sum = (values) => values.reduce((all, value) => all + value, 0);
 
-// So many steps as few points: fold() makes one of some, sum or last.
 export const last = (values) => values[values.length - 1];
+
+// Downsamples `values` to at most POINTS points. fold() combines each group, and is usually sum() or last().
 export function points(values, fold) {
   const size = Math.max(1, Math.ceil(values.length / POINTS));
   const folded = [];
@@ -22,13 +23,13 @@ function path(values, most) {
   return values.length > 1 ? "M" + line : "";
 }
 
-// A line without words, under a figure that says them.
+// Draws a sparkline. It has no labels, because the number above it gives the value.
 export function spark(values, kind) {
   const line = path(values, Math.max(...values));
   return drawing("spark " + kind, line && [el("path.area", {d: `${line}L100 31L0 31Z`}), el("path", {d: line})]);
 }
 
-// One bar, in which each of [[kind, number], ...] takes its share.
+// Draws a stacked bar from [[CSS class, number], ...].
 export function parts(label, all) {
   const whole = sum(all.map((part) => part[1])) || 1;
   let x = 0;
@@ -39,7 +40,8 @@ export function parts(label, all) {
   }));
 }
 
-// lines: [{name, kind: its colour, values}], of equal length; show(value) words one.
+// Draws a line chart. `lines` is [{name, kind, values}], where `kind` is a CSS class and all `values` have the same length.
+// show(value) formats a value.
 export function chart(title, {from_ms, step_ms}, lines, show = count) {
   const steps = lines[0].values.length;
   const each_ms = steps * step_ms / Math.max(1, points(lines[0].values, last).length);

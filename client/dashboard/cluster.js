@@ -1,9 +1,9 @@
-// Cluster: a card for each node, and what operators do with nodes.
+// The Cluster page, with a card for each node and the membership operations.
 import {act, ask, bar, button, bytes, count, done, drop, el, facts, get, lead_in, many, may, note, now, save, say, section,
   send, sign, site, span, tag} from "./kit.js";
 import {is_up, start_command} from "./problems.js";
 
-const OLD_MS = 15000; // each node speaks every 5 s
+const OLD_MS = 15000; // Each node reports its statistics every 5 s.
 const ROLES = {voter: "voter", standby: "standby", joining: "catching up"};
 
 function add() {
@@ -30,7 +30,7 @@ function replace(node) {
 const remove = (node) => drop(`Remove node ${node.id}?`, "Remove", "The node leaves the cluster permanently, and its data is no longer used.",
   ["nodes", node.id], () => done(`Node ${node.id} was removed.`));
 
-// What the node said of itself last.
+// Returns the rows for a node's latest statistics.
 function vitals(told) {
   return [
     ["Disk", `${bytes(told.disk_free_bytes)} of ${bytes(told.disk_bytes)} free`], ["Memory", bytes(told.memory_bytes)],

@@ -1,9 +1,10 @@
-// Questions that are asked before something is done, in the browser's own dialog.
+// Forms and confirmations, shown in a native <dialog>.
 import {draw, el} from "./dom.js";
 import {send} from "./api.js";
 import {act, button as put_button, done} from "./site.js";
 
-// A labelled control. kind: text, select (with options: [value, text]), check, area; props: further ones of the control.
+// Returns a labeled form control. `kind` is text, select, check or area. A select takes `options` as [value, text] pairs. `props`
+// holds extra attributes for the control.
 export function field({name, label, hint, kind = "text", options = [], props: more}, value, change) {
   const id = "field-" + name;
   const props = {id, name, "aria-describedby": hint && id + "-hint", ...more};
@@ -16,7 +17,7 @@ export function field({name, label, hint, kind = "text", options = [], props: mo
     hint && el("p.hint", {id: id + "-hint"}, hint));
 }
 
-// It holds a queue or a schedule, or has it go on. Whoever holds a queue may say why.
+// Returns the button that pauses or resumes a queue or a schedule. Pausing a queue asks for an optional reason.
 export function pause_button(kind, {name, paused}, props) {
   const path = [kind, name, paused ? "resume" : "pause"];
   const words = `${name} ${paused ? "was resumed" : "was paused"}.`;
@@ -27,18 +28,21 @@ export function pause_button(kind, {name, paused}, props) {
     {key: "pause", on: name, whom: name, ...props});
 }
 
-// Asks before something is deleted for good, which DELETE does to this path, and calls then() once it is gone.
+// Asks for confirmation, sends DELETE to `path`, and calls then() on success.
 export async function drop(title, button, words, path, then) {
   const gone = await ask({title, button, is_danger: true, body: words, submit: () => send("DELETE", path)});
   if (gone) then();
 }
 
-// Opens a question and returns what submit(values) gave, or null if somebody thought better of it.
-//   title, button: what the button says, or a function that tells, is_danger: it cannot be undone, is_wide: its fields stand side by side
-//   fields: as field() has them, each with its `value` if it has one, and when(values) if it is not always there
-//   body: what stands above them: words, or body(values, redraw), which is asked anew with each change
-//   submit(values): does it; what it throws is shown, and the dialog stays. ready(values): whether the button is on
-//   said(result): what is said once it is done
+// Opens a dialog. Resolves to the result of submit(values), or to null if the user closes the dialog.
+//   button          the label of the submit button, or a function that returns the label
+//   is_danger       styles the button for an action that cannot be undone
+//   is_wide         lays out the fields in columns
+//   fields          as for field(), each with an optional initial `value` and an optional condition when(values)
+//   body            text above the fields, or body(values, redraw), which is called after each change
+//   submit(values)  performs the action; if it throws, the dialog stays open and shows the error
+//   ready(values)   returns true to enable the submit button
+//   said(result)    returns the success message
 export function ask({title, button, is_danger, is_wide, fields = [], body, submit = () => true, ready = () => true, said}) {
   const box = document.createElement("dialog");
   const values = Object.fromEntries(fields.map((one) => [one.name, one.value === undefined ? "" : one.value]));

@@ -1,12 +1,12 @@
-// el() describes what should be there, and draw() changes the least for it: so focus, selection, scroll and what somebody types
-// stay. Text is only ever text: nothing in these pages makes HTML of it.
+// A minimal virtual DOM. el() describes elements, and draw() applies only the differences, which preserves focus, selection, scroll
+// position and typed input. Strings always become text nodes and are never parsed as HTML.
 
 const SVG = "http://www.w3.org/2000/svg";
-const drawn = new WeakMap(); // of each element, the description that it follows
+const drawn = new WeakMap(); // Maps each element to its latest description.
 
-// el("td.n", {key: job.id, onclick: open}, "text", el(...), ...): its classes stand behind dots, properties may be left out, and so
-// are false, null and undefined. `key` tells an element from its neighbours when they are sorted anew. What begins with "on" is a
-// listener.
+// Describes an element, as in el("td.n", {key: job.id, onclick: open}, "text", el(...)). Classes follow the tag name after dots. The
+// properties are optional. Children that are false, null or undefined are skipped. `key` identifies an element when its siblings are
+// reordered. A property that starts with "on" is an event listener.
 export function el(name, ...inner) {
   const [kind, ...classes] = name.split(".");
   const has_props = inner[0] && inner[0].constructor === Object && !inner[0].children;
@@ -22,13 +22,13 @@ function set(node, name, value) {
   else node.setAttribute(name, value === true ? "" : value);
 }
 
-// A property is touched when what is wanted of it has changed, not when somebody at the page has changed it.
+// Updates an element. Sets a property only if its description changed, so that user input is not overwritten.
 function follow(node, wanted) {
   const before = drawn.get(node);
   const props = before ? before.props : {};
   drawn.set(node, wanted);
   for (const name in props) if (!(name in wanted.props)) set(node, name, undefined);
-  draw(node, ...wanted.children); // first, so that a <select> has what its value names
+  draw(node, ...wanted.children); // Children come first, because a <select> needs its options before its value.
   for (const name in wanted.props) {
     if (name !== "key" && wanted.props[name] !== props[name]) set(node, name, wanted.props[name]);
   }
@@ -47,7 +47,7 @@ function fits(node, wanted) {
   return before !== undefined && before.name === wanted.name && before.props.key === wanted.props.key;
 }
 
-// Makes the children of parent what is described.
+// Updates the children of `parent` to match the descriptions.
 export function draw(parent, ...wanted) {
   const free = Array.from(parent.childNodes);
   const keyed = new Map();

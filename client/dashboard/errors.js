@@ -1,9 +1,10 @@
-// Failures grouped by worker and error, numbers left out of their words, so that two thousand failures are three errors.
+// The Errors page, which groups jobs by task and last error. The grouping ignores numbers in the message, so similar errors share a
+// row.
 import {bar, button, count, el, get, many, may_change, note, refine, STATES, table, to, under, when} from "./kit.js";
 import {tabs} from "./jobs.js";
 import {start_run} from "./run.js";
 
-const LOOKS = 10; // requests of at most two seconds, for each state
+const LOOKS = 10; // Maximum requests per state. Each request takes up to two seconds.
 const FAILED = ["discarded", "retryable"];
 
 const states_of = (at) => (FAILED.includes(at.query.state) ? [at.query.state] : FAILED);
@@ -19,13 +20,13 @@ function columns(at) {
     ...states_of(at).length > 1 ? FAILED.map((state) => [STATES[state], (row) => (row[state] ?
       to(count(row[state]), ["jobs"], where_of(at, row, state)) : "–"), "n low"]) : [],
     ["Last seen", (row) => [when(row.last_at_ms), under("first seen ", when(row.first_at_ms))], "n low"],
-    // Without words there is no filter for these alone.
+    // An empty message cannot be used as a filter, so its row has no actions.
     ["", (row) => row.error && may_change(at.query.queue) && bar(verb("retry", "Retry…", row, states_of(at)),
       row.discarded > 0 && verb("delete", "Delete…", row, ["discarded"], {class: "small careful low"}))],
   ];
 }
 
-// Adds the groups of one state. False: there are more.
+// Adds the error groups of one state to `groups`. Returns false if the scan is incomplete.
 async function add(groups, at, state, signal) {
   let cursor;
   for (let i = 0; i < LOOKS && cursor !== null; i++) {

@@ -1,11 +1,11 @@
-// Events: what happens to jobs, as it happens. New ones come on top; hold them to read.
+// The Events page, a live feed of job events with the newest first.
 import {bar, el, get, short, site, state, table, to, when} from "./kit.js";
 import {tabs} from "./jobs.js";
 
 const PAGE = 1000;
 const SHOWN = 100;
 
-let seen = []; // the latest first
+let seen = []; // Newest first.
 let cursor = "now";
 let shown = "";
 let held = false;
@@ -21,7 +21,7 @@ const COLUMNS = [
   ["Job", (event) => to(short(event.job), ["jobs", event.job], null, "id lead"), "n"],
 ];
 
-// Who cannot keep up with the cluster skips what came meanwhile.
+// Adds a page of events. A full page means that the feed has fallen behind, so it skips ahead to the present.
 function take(page) {
   cursor = page.events.length === PAGE ? "now" : page.cursor;
   seen = page.events.reverse().concat(seen).slice(0, SHOWN);

@@ -1,4 +1,4 @@
-// One job: what happens to it next, what has happened, its errors and its payloads.
+// The page for one job: its status, errors, payloads, history and actions.
 import {act, ask, bar, button, count, drop, el, facts, get, go, headline, hex, lead_in, many, may, note, now, quiet, read_figure, section, send,
   sign, site, span, table, to, until, when} from "./kit.js";
 import {last, parts, sum} from "./chart.js";
@@ -68,14 +68,14 @@ function errors(job) {
     job.errors_dropped > 0 && note(many(job.errors_dropped, "earlier error was", "earlier errors were") + " not kept."));
 }
 
-// What a row of a list shows when it is opened.
+// Returns the content of an expanded row in a list of jobs.
 export function job_texts(job) {
   return [errors(job), args(job), payload(job, "result", "Result")];
 }
 
-// ---- What has happened ----
+// ---- History ----
 
-// Where the job's time went.
+// Draws a bar that shows how long the job spent in each state.
 function time_line({state: is, history: events}) {
   const end_ms = ENDED.includes(is) ? last(events).at_ms : now();
   const stays = events.map((event, i) => [event.to, (events[i + 1] || {at_ms: end_ms}).at_ms - event.at_ms]);
@@ -91,7 +91,7 @@ function history(job) {
     job.history_dropped > 0 && note(many(job.history_dropped, "earlier event was", "earlier events were") + " not kept."));
 }
 
-// ---- What can be done ----
+// ---- Actions ----
 
 function change(job) {
   ask({

@@ -1,5 +1,5 @@
-// Jobs of one state or of all, the latest first, and what can be done to the selected ones or to all that match. The list stands
-// still until somebody looks again: jobs move on too quickly to be read.
+// The Jobs page: a filtered list with actions for the selected jobs or for all matching jobs. The list does not refresh
+// automatically, because jobs change too quickly to be read.
 import {ask, brief, button, clock_text, count, el, get, headline, link, many, may, may_change, note, now, refine, say, send, short, sign, site, state,
   STATES, table, to, under, until, when} from "./kit.js";
 import {attempts, job_texts} from "./job.js";
@@ -9,7 +9,8 @@ import {sample, say_outcome, start_run} from "./run.js";
 const PAGE = 50;
 const FILTERS = ["queue", "worker", "tag", "text", "error", "session", "since_ms", "until_ms"];
 
-// What can be done to jobs of a state, the likeliest first: verb, what its button says (*: to whom), and what goes with it.
+// The actions for each state, most common first, as [API verb, button label, extra request fields]. In a label, * is replaced by the
+// affected jobs.
 const VERBS = {
   scheduled: [["change", "Run * now", {schedule_in_ms: 0}], ["cancel", "Cancel *"]],
   available: [["cancel", "Cancel *"]],
@@ -24,13 +25,13 @@ const TIMES = {
   scheduled: ["Runs in", (job) => until(job.scheduled_at_ms || job.available_at_ms)],
   retryable: ["Retry in", (job) => until(job.available_at_ms)],
 };
-// Since when a job is in its state, as the state has it.
+// The heading of the column that shows when a job entered its state.
 const SINCE = {scheduled: "Enqueued", available: "Available since", executing: "Started", retryable: "Last failed"};
 
-const picked = new Set(); // ids
-const opened = new Map(); // id: the whole job, null while it comes
-let shown = ""; // the address that both belong to
-let counted = null; // the page that had the numbers
+const picked = new Set(); // The ids of the selected jobs.
+const opened = new Map(); // Maps the id of each expanded row to the full job, or to null while it loads.
+let shown = ""; // The filter that `picked` and `opened` belong to.
+let counted = null; // The last response that included counts.
 
 const state_of = (at) => (STATES[at.query.state] ? at.query.state : "");
 
@@ -42,7 +43,7 @@ function where_of(at) {
 
 const is_narrow = (where) => FILTERS.some((name) => name !== "queue" && where[name] !== undefined);
 
-// The states as links to a page with this query, with their counts if these are known. "": all of them.
+// Returns one tab per state, each linking to `page` with `query`. `counts` may be null. The state "" means all states.
 export function tabs(counts, query, here, page = "jobs", states = Object.keys(STATES)) {
   return el("nav.tabs", {"aria-label": "States", key: "tabs"}, states.map((name) => el("a", {
     key: name, href: link([page].flat(), {...query, state: name, cursor: null}), "aria-current": name === here && "page",
@@ -67,7 +68,7 @@ function filter_line(at) {
       el("code", at.query[name]), el("button.plain", {onclick: () => refine({[name]: "", cursor: null})}, "Show all"))));
 }
 
-// What cannot be undone is asked first.
+// Applies an action to the selected jobs. Asks for confirmation before deleting.
 async function do_picked(verb, extra, rows) {
   const jobs = Array.from(picked, (id) => ({id, ...extra}));
   const name = many(jobs.length, "job");

@@ -1,15 +1,16 @@
-// Lays out the text of a payload for people. Numbers are never read, so they stay what they are: 1970670598291982290.
+// Formats JSON payloads. It works on tokens instead of parsed values, so large numbers such as 1970670598291982290 keep all their
+// digits.
 
 const TOKENS = /"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s"{}[\],:]+/g;
-const SHORT = 60; // what fits stays on one line
-const MARGINS_MAX = 4e6; // characters: more levels and lines would hold up the page
+const SHORT = 60; // An array or object of up to this many characters stays on one line.
+const MARGINS_MAX = 4e6; // Limit on the total indentation, in characters, so that a huge payload cannot freeze the page.
 
 export function indent(text) {
   const tokens = text.match(TOKENS);
   let at = 0;
   let margins = 0;
 
-  // The value that begins at this token, and what stands in front of its further lines.
+  // Formats the value that starts at the current token. `margin` is the indentation of its continuation lines.
   function value(margin) {
     const open = tokens[at++];
     if (open !== "{" && open !== "[") return open;
@@ -31,7 +32,7 @@ export function indent(text) {
     JSON.parse(text);
     return value("");
   } catch (error) {
-    return text; // it is none, or too deep
+    return text; // The text is not JSON, or is nested too deeply.
   }
 }
 

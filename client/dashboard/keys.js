@@ -1,4 +1,4 @@
-// Single keys for who would rather not reach for the mouse. They can be switched off, since speech input types letters too.
+// Single-key shortcuts. Users can turn them off, because speech input also types letters.
 import {ask, el, facts, go} from "./kit.js";
 
 const GO = {n: "", q: "queues", j: "jobs", s: "schedules", b: "batches", w: "workers", c: "cluster", e: "errors", v: "events", u: "users"};

@@ -1,4 +1,4 @@
-// What pages are made of, in one import.
+// Re-exports the shared modules, so that a page needs only one import.
 export * from "./api.js";
 export * from "./dialog.js";
 export * from "./dom.js";

@@ -1,4 +1,4 @@
-// Now: what is wrong, whether work is being done, and what waits longest.
+// The Now page, an overview of current problems, throughput and the longest waits.
 import {act, brief, button, count, el, get, link, many, may, note, now, quiet, section, sign, site, span, table, to, under,
   when} from "./kit.js";
 import {last, points, spark, sum} from "./chart.js";
@@ -25,12 +25,12 @@ function problem(item) {
     repair(item.fix));
 }
 
-// Whether it is over.
+// Describes whether a problem is ongoing, given the time since its last failure.
 const lately = (ms) => (ms < CALM_MS ? "ongoing" : "no failures for " + span(ms));
 
 const list = (key, problems) => el("ul.problems", {key}, problems.map(problem));
 
-// What somebody holds on purpose stands apart.
+// Lists the problems. Paused queues get a separate section, because pausing is intentional.
 function verdict() {
   const held = site.problems.filter((one) => one.is_wanted);
   const wrong = site.problems.filter((one) => !one.is_wanted);
@@ -40,7 +40,7 @@ function verdict() {
   ];
 }
 
-// The last minute, and the hour before it.
+// Shows a value for the last minute, with a sparkline for the last hour.
 function figure(title, values, fold, words, state, kind) {
   return el("a.figure", {href: link(["jobs"], {state})}, el("span.title", title),
     el("span.value", count(fold(values.slice(-MINUTE)) || 0)), quiet(words), spark(points(values, fold), kind));
@@ -57,17 +57,17 @@ function figures({counts, sessions}, queues, history) {
       figure("Failed attempts per minute", history.failed, sum, `${count(counts.retryable)} retryable, ${count(counts.discarded)} discarded`, "discarded", "fails")]);
 }
 
-const MINUTE = 6; // steps of 10 s
-const LATE_MS = 10000; // others come and go too quickly to be read
+const MINUTE = 6; // The number of 10-second history steps in a minute.
+const LATE_MS = 10000; // Shorter waits are not listed, because they change too quickly to be read.
 const CALM_MS = 60000;
 const SHOWN = 8;
 
-// ---- What runs for long ----
+// ---- Long-running jobs ----
 
 const LONG_MS = 60000;
 const QUEUES_MAX = 20;
 
-// The time that half of the attempts of a worker stayed below, in the last hour.
+// Returns the typical duration of a task's attempts in the last hour, as the median of the per-step medians.
 async function usual_ms(worker, signal) {
   const {took_p50_ms} = await get(["history"], {worker}, signal);
   const known = took_p50_ms.filter((ms) => ms !== null).sort((a, b) => a - b);
@@ -79,7 +79,7 @@ async function load_long(signal) {
   const pages = await Promise.all(busy.map(({name}) => get(["jobs"], {state: "executing", queue: name, limit: 3}, signal)));
   const jobs = pages.flatMap((page) => page.jobs).filter((job) => now() - job.started_at_ms > LONG_MS)
     .sort((a, b) => a.started_at_ms - b.started_at_ms).slice(0, SHOWN);
-  if (!may("inspect", "*")) return jobs; // the rest is for who sees all
+  if (!may("inspect", "*")) return jobs; // Workers and task history require access to all queues.
   return Promise.all(jobs.map(async (job) => ({...job, by: await find_worker(job.session, signal), usual_ms: await usual_ms(job.worker, signal)})));
 }
 
@@ -106,7 +106,7 @@ const failing_columns = (title) => [
 export default {
   title: () => "Now",
   pace_ms: 10000,
-  load: (at, signal) => load_long(signal).catch(() => []), // beside what site.js has
+  load: (at, signal) => load_long(signal).catch(() => []), // The rest of the data comes from site.js.
   view(at, long) {
     const {history, queues} = site;
     const failing = (history.workers.length > 0 ? history.workers : history.queues).filter((row) => row.failed > 0).sort((a, b) => b.failed - a.failed);

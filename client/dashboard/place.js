@@ -1,7 +1,7 @@
-// The address of what is shown: "#/jobs?state=discarded&queue=mail". The query is that of the API, so that every view is a
-// link, and what stands behind the # is in no server's log.
+// Hash-based routing, as in "#/jobs?state=discarded&queue=mail". Every view has a URL, and its query uses the API's parameter names.
+// Browsers do not send the hash, so it never appears in a server log.
 
-// Segments and a query as they stand in an address; what has no value is left out.
+// Encodes path segments and a query. Omits empty parameters.
 export function write(path, query) {
   const words = new URLSearchParams();
   for (const name in query) {
@@ -13,7 +13,7 @@ export function write(path, query) {
 
 export const link = (path, query) => "#/" + write(path, query);
 
-// {path: ["jobs"], query: {state: "discarded"}}
+// Parses the hash into an object such as {path: ["jobs"], query: {state: "discarded"}}.
 export function place(hash = location.hash) {
   const [path, query] = hash.replace(/^#\/?/, "").split("?");
   const decode = (part) => {
@@ -33,7 +33,7 @@ export function go(path, query) {
   location.hash = link(path, query);
 }
 
-// The same page with another filter: no step back in the browser for each letter that is typed.
+// Changes the current page's query without adding a browser history entry, so that typing in a filter does not fill the history.
 export function refine(changes) {
   const {path, query} = place();
   history.replaceState(null, "", link(path, {...query, ...changes}));

@@ -1,12 +1,12 @@
-// Asks again every two seconds while the tab is seen, slower after failures, and never twice at once.
+// Polling. It pauses while the tab is hidden, backs off after failures, and never runs two requests of one task at once.
 
 const PACE_MS = 2000;
 const PACE_MS_MAX = 30000;
 const BEAT_MS = 1000;
 const SLEPT_MS = 5000;
-const OLD_MS = 60000; // what stands still is looked at again, if nobody has seen it for so long
+const OLD_MS = 60000; // A page without automatic refresh reloads when it becomes visible with data older than this.
 
-// A machine that slept wakes with requests that nobody answers any more, and may never have hidden its tabs.
+// Detects that the computer has slept. Its pending requests will never complete, and the browser may not fire visibilitychange.
 let beat_ms = Date.now();
 setInterval(() => {
   const has_slept = Date.now() - beat_ms > SLEPT_MS;
@@ -14,10 +14,11 @@ setInterval(() => {
   if (has_slept) document.dispatchEvent(new Event("visibilitychange"));
 }, BEAT_MS);
 
-// task(signal) is called until stop(); again() calls it at once. pace_ms = 0: only then, and until it has once gone well.
+// Calls task(signal) every pace_ms until stop() is called. again() calls the task immediately. If pace_ms is 0, the task is repeated
+// only until it succeeds.
 export function poll(task, pace_ms = PACE_MS) {
   let timer = 0;
-  let asked = null; // what is on its way
+  let asked = null; // The AbortController of the pending call.
   let failures = 0;
   let is_over = false;
   let done_ms = 0;

@@ -1,10 +1,16 @@
-// What is wrong, in sentences. Pure. The rules are those of deploy/monitoring/alerts.yaml: a test compares the two.
+// Detects problems from the node's data. The functions do no I/O. The rules mirror deploy/monitoring/alerts.yaml, and a test
+// compares the two.
 import {bytes, count, many, span} from "./words.js";
 
 const MINUTE = 60000;
-const SAME_MS = 5000; // two answers tell the same moment a little apart
+const SAME_MS = 5000; // A start time that moves by less than this between two responses is treated as unchanged.
 
-// severity (if not a warning), how long a problem is only news, the number in its condition, and the time that it is about.
+// A rule has find(), which returns its problems, and these optional members:
+//   severity       "warning" by default
+//   for_ms         how long the problem must last before the alert fires; see severity_of()
+//   warns_at_once  shows a warning even before for_ms has passed
+//   limit          the threshold
+//   within_ms      the time window that the threshold applies to
 export const rules = {
   KathikonNoLeader: {severity: "critical", for_ms: MINUTE / 2, find: no_leader},
   KathikonSpaceShort: {severity: "critical", limit: 1, find: ({metrics}, {limit}) => one(metrics, "space_short") >= limit &&
@@ -40,26 +46,31 @@ export const rules = {
   }},
   KathikonUpgradeNotFinished: {severity: "info", for_ms: 7 * 24 * 60 * MINUTE, find: ({metrics, cluster}) =>
     one(metrics, "feature_level_possible") > cluster.level && {words: "All nodes support a higher feature level. Run kathikon cluster upgrade to enable it."}},
-  // These are no alerts.
+  // The remaining rules have no matching alert.
   NoWorker: {find: unserved_queues},
   Failing: {limit: 0.5, find: failing_workers},
   Held: {severity: "info", find: held_queues},
 };
 for (const name in rules) rules[name].severity = rules[name].severity || "warning";
 
-// For these one node's figures do not do.
+// Alerts that cannot be evaluated with the data of a single node.
 export const elsewhere = ["KathikonNoBackup"];
 
-// facts: {now_ms, cluster, queues, history, metrics} of this node; past: [{at_ms, metrics}, ...] of 15 minutes, the oldest first;
-// began: {key: problem}, as they were found last, kept by judge(). A problem: {key, severity, words, since_ms, is_older: than
-// since_ms, last_ms: when it last happened, jobs: the filter that shows them, command: {text, host} to type there, fix: the usual
-// button: {text, path, query}, or {text, queue} to resume one}.
+// Evaluates all rules and returns the problems, most severe first. `facts` is {now_ms, cluster, queues, history, metrics, serving}.
+// `past` is [{at_ms, metrics}] for the last 15 minutes, oldest first. `began` holds the previous problems by key, and is updated in
+// place.
+// A problem has `key`, `severity`, `words` (the message) and `since_ms`, and optionally:
+//   is_older  true if the problem may have begun before since_ms
+//   last_ms   the time of the latest occurrence
+//   jobs      a filter for the affected jobs
+//   command   {text, host}, a command to run and the machine to run it on
+//   fix       the suggested button: {text, path, query} for a link, or {text, queue} to resume a queue
 export function judge(facts, past, began) {
   const found = [];
   for (const name in rules) {
     const rule = rules[name];
     const first = past.find((look) => facts.now_ms - look.at_ms <= rule.within_ms);
-    // How much a figure has grown in that time, as far as this page has seen it.
+    // Returns how much a metric has grown within the rule's window, or since the page was opened if that is shorter.
     const grown = (metric, le) => (first ? {by: one(facts.metrics, metric, le) - one(first.metrics, metric, le), in_ms: facts.now_ms - first.at_ms} :
       {by: 0, in_ms: 0});
     for (const problem of [rule.find(facts, rule, grown) || []].flat()) {
@@ -80,13 +91,14 @@ export function judge(facts, past, began) {
 
 const SEVERITIES = ["critical", "warning", "info"];
 
-// A warning starts as a note until it has lasted for_ms, unless its rule warns at once. A problem that escalates then becomes critical.
+// Returns the severity of a problem. A warning is only informational until it has lasted for_ms, unless its rule warns at once.
+// After for_ms, a problem that is marked with `escalates` becomes critical.
 function severity_of(rule, problem, lasted_ms) {
   if (lasted_ms >= (rule.for_ms || 0)) return problem.escalates ? "critical" : rule.severity;
   return rule.severity === "warning" && !rule.warns_at_once ? "info" : rule.severity;
 }
 
-// The text of GET /metrics as {name: [{labels, value}]}, without "kathikon_".
+// Parses the response of GET /metrics into {name: [{labels, value}]}. Removes the "kathikon_" prefix from the names.
 export function read_metrics(text) {
   const metrics = {};
   for (const [, name, inner, value] of text.matchAll(/^(?:kathikon_)?(\w+)(?:\{(.*)\})? (\S+)$/gm)) {
@@ -101,7 +113,7 @@ const one = (metrics, name, le) => (all(metrics, name).find(({labels}) => labels
 
 const open = (page, query, path = [page.toLowerCase()]) => ({text: "View " + (path.length > 1 ? page : page.toLowerCase()), path, query});
 
-// Who paused a queue, and why, as far as somebody said so.
+// Describes who paused a queue and why, if that was recorded.
 export const who_paused = ({pause}) => (pause && pause.by ? " by " + pause.by : "") + (pause && pause.reason ? `, “${pause.reason}”` : "");
 
 export const is_up = (node) => node.self || node.connected;
@@ -118,11 +130,11 @@ function no_leader({cluster}) {
   return {words: "The cluster has no leader, so jobs cannot be enqueued, claimed or completed. " + why};
 }
 
-// As the package installs it.
+// Returns the command that starts a node installed from the Debian package.
 export const start_command = ({peer_address}) => ({text: "sudo systemctl start kathikond", host: (peer_address || "").replace(/:\d+$/, "")});
 
 function nodes_down({cluster, now_ms}) {
-  if (!is_led(cluster)) return []; // that says it
+  if (!is_led(cluster)) return []; // The KathikonNoLeader rule already names the unreachable nodes.
   const voters = cluster.nodes.filter((node) => node.role === "voter");
   const spare = voters.filter(is_up).length - Math.floor(voters.length / 2) - 1;
   return cluster.nodes.filter((node) => !is_up(node)).map((node) => ({about: node.id, command: start_command(node),
@@ -139,12 +151,12 @@ function room_short({metrics, cluster}, {limit}) {
 
 const MANY_ATTEMPTS = 20;
 
-// Who may not see all queues hears of those, others of workers.
+// Returns the failing tasks, or the failing queues for a user who cannot inspect all queues.
 export const failing = ({workers, queues}) => (workers.length > 0 ? workers : queues || []).map((row) => ({...row, all: row.failed + row.completed}))
   .filter((row) => row.all >= MANY_ATTEMPTS && row.failed / row.all > rules.Failing.limit);
 
-// An incident has begun with the first failure before which there was none for so long. {since_ms, is_older: than all figures}.
-// What has figures of its own only since later than known_ms was new then.
+// Returns {since_ms, is_older} for the current run of failures, which begins after the last gap of QUIET_MS. is_older is true if the
+// failures reach back to known_ms, the start of this node's history, so they may have begun earlier.
 const QUIET_MS = 5 * MINUTE;
 export function incident({from_ms, step_ms, failed, known_ms = from_ms}) {
   let first = failed.length;
@@ -152,7 +164,7 @@ export function incident({from_ms, step_ms, failed, known_ms = from_ms}) {
   return {since_ms: from_ms + first * step_ms, is_older: first === 0 && from_ms <= known_ms + step_ms};
 }
 
-// past: its own figures, if they are known.
+// Reports the failing tasks. row.past is the task's history, if it has been loaded.
 function failing_workers({history}) {
   return failing(history).map((row) => {
     const where = row.worker === undefined ? {queue: row.queue} : {worker: row.worker};
@@ -171,16 +183,17 @@ function why_it_waits(queue) {
 
 const fix_of = ({name, paused}) => (paused ? {text: "Resume " + name, queue: name} : open(name, null, ["queues", name]));
 const waits_ms = (queue, now_ms) => (queue.oldest_available_ms ? now_ms - queue.oldest_available_ms : 0);
-// A job that is due for its next attempt waits, too, and is not counted as one that does.
+// Describes the waiting jobs. A due retry is also waiting, but the queue still counts it as retryable.
 const waiting = ({counts}) => (counts.available === 0 ? "Retries are due" : many(counts.available, "job is waiting", "jobs are waiting"));
 const waiting_jobs = ({name, counts}) => ({state: counts.available === 0 ? "retryable" : "available", queue: name});
 
-// The first of many queues, and how many more there are.
+// Limits a list of problems to SHOWN_MAX rows. The last row then summarizes the rest.
 const SHOWN_MAX = 8;
 const fold = (problems, query, words) => (problems.length <= SHOWN_MAX ? problems : problems.slice(0, SHOWN_MAX - 1).concat({
   ...problems[SHOWN_MAX - 1], about: "", jobs: null, fix: open("Queues", query), words: `${count(problems.length - SHOWN_MAX + 1)} more queues ${words}`}));
 
-// Returns true if jobs are waiting in the queue and no worker serves it. Returns false if `serving` (see serving.js) cannot rule out a worker.
+// Returns true if jobs are waiting in the queue and no worker serves it. Returns false if `serving` (see serving.js) is too
+// incomplete to be sure.
 export const is_unserved = (queue, serving) => Boolean(serving && serving.is_complete && !queue.paused &&
   (queue.oldest_available_ms || queue.counts.available > 0) && !serving.by_queue.has(queue.name));
 
@@ -200,7 +213,7 @@ function jobs_wait({now_ms, queues, serving}, {limit}) {
   return fold(waits, {sort: "-Longest wait"}, `have jobs waiting for more than ${span(limit * 1000)}.`);
 }
 
-// Somebody wanted it so: that is no problem, and must not be forgotten.
+// Lists the paused queues. Pausing is intentional, but a paused queue is easy to forget.
 function held_queues({now_ms, queues}) {
   const held = queues.filter((queue) => queue.paused).map((queue) => ({about: queue.name, is_wanted: true, fix: fix_of(queue), jobs: waiting_jobs(queue),
     since_ms: queue.pause && queue.pause.since_at_ms, words: `Queue ${queue.name} is paused${who_paused(queue)}. ` + (queue.oldest_available_ms ?
@@ -219,7 +232,7 @@ function leases_expire(facts, {limit}, grown) {
     words: `${many(by, "lease")} expired in ${span(in_ms)}. Workers may be crashing, hanging, or running longer than their leases.`};
 }
 
-// The time within which 99 of 100 writes were done; in seconds, as the buckets have it.
+// Reports a slow disk if the 99th percentile of log writes is above the limit, which is in seconds.
 function slow_disk({metrics}, {limit}, grown) {
   const by = (le) => grown("log_write_seconds_bucket", le).by;
   const bucket = all(metrics, "log_write_seconds_bucket").find(({labels}) => by(labels.le) >= 0.99 * by("+Inf"));

@@ -1,4 +1,4 @@
-// One queue: its jobs by state, and its settings, which are changed in a form.
+// The page for one queue: its status, job counts, charts, workers and settings.
 import {ask, bar, brief, button, count, drop, el, exact_span, facts, get, go, lead_in, many, now, pause_button, quiet, read_figure,
   section, send, sign, site, to} from "./kit.js";
 import {chart, last} from "./chart.js";
@@ -8,7 +8,7 @@ import {is_limited} from "./queues.js";
 import {start_run} from "./run.js";
 import {load_serving, worker_name} from "./serving.js";
 
-// Each setting with the words for its default, which is 0. The first two lines of the rate are shown as one.
+// The queue settings. `none` describes the default, which the API reports as 0. The two rate limit fields are displayed as one row.
 const SETTINGS = [
   {name: "executing_max", label: "Concurrency limit", none: "unlimited", hint: "Maximum number of executing jobs in the whole cluster"},
   {name: "rate_count", label: "Rate limit", none: "unlimited", hint: "Maximum number of jobs claimed per period"},
@@ -27,7 +27,7 @@ const SETTINGS = [
 
 const is_span = ({name}) => name.endsWith("_ms");
 
-// As somebody would type it.
+// Formats a setting as the user would type it.
 function write(setting, queue) {
   const value = queue[setting.name];
   return setting.options ? value : !value ? "" : is_span(setting) ? exact_span(value) : String(value);

@@ -1,17 +1,17 @@
-// Queues: all of them, with their jobs by state.
+// The Queues page, which lists all queues with their job counts by state.
 import {brief, changed_ms, count, el, get, get_all, get_known, lead_in, many, now, pause_button, refine, site, STATES, table, tag,
   to} from "./kit.js";
 import {is_unserved} from "./problems.js";
 import {load_serving} from "./serving.js";
 
-const WITH_SETTINGS_MAX = 200; // of more queues the node is asked for the counts alone, and for a thousand of them
+const WITH_SETTINGS_MAX = 200; // With more queues than this, only the counts of the first SHOWN_MAX queues are loaded.
 const SHOWN_MAX = 1000;
 
-// Then those that are paused are looked for among all, up to so many, and less often.
+// Without the settings, finding the paused queues takes a separate, less frequent scan. The scan is skipped above this many queues.
 const SEARCHED_MAX = 10000;
 const SELDOM_MS = 30000;
 let held = [];
-let held_ms = 0; // when they were looked for
+let held_ms = 0; // When the last scan began.
 
 const is_old = (now_ms) => now_ms - held_ms > SELDOM_MS || changed_ms >= held_ms;
 
@@ -33,7 +33,7 @@ export async function load_queues(signal) {
   return rows.concat(Array.from(paused.values()));
 }
 
-// With who paused them, and why, which lists do not tell.
+// add_notes() fetches the user and the reason for up to this many paused queues, because the list of queues omits both.
 const HELD_MAX = 20;
 export async function add_notes(queues, signal) {
   const some = queues.filter((queue) => queue.paused).slice(0, HELD_MAX);
@@ -45,7 +45,7 @@ export function is_limited(queue) {
   return queue.executing_max > 0 || queue.rate_count > 0;
 }
 
-// The column that names them.
+// The column with the queue's name, shared with the Now page.
 export const QUEUE = ["Queue", (queue) => [to(queue.name, ["queues", queue.name], null, "lead"), queue.paused && tag("paused", "held"),
   is_limited(queue) && tag("limited"), is_unserved(queue, site.serving) && tag("no worker", "held")], "", (queue) => queue.name];
 

@@ -1,10 +1,11 @@
-// One verb for all jobs that match, millions of them, a moment at a time. The tab keeps where to go on, also over a reload.
+// Bulk actions on all jobs that match a filter. An action runs in short steps, so it can handle millions of jobs. Its progress is
+// saved in sessionStorage, so the user can continue after a reload.
 import {ask, count, el, find_members, get, headline, many, note, quiet, say, send, short, site, STATES} from "./kit.js";
 import {unwrap_previews} from "./preview.js";
 
-const SAFE_TO_DELETE = 100; // more want their number typed
-const STEP_MS = 100; // so soon it stops
-const SHOWN = 5; // of them
+const SAFE_TO_DELETE = 100; // To delete more jobs than this, the user must type their number.
+const STEP_MS = 100; // The duration of one step, which limits how long Stop takes.
+const SHOWN = 5; // The number of sample jobs in the confirmation dialog.
 const VERBS = {
   retry: {title: "Retry", doing: "Retrying", done: "retried"},
   cancel: {title: "Cancel", doing: "Cancelling", done: "cancelled"},
@@ -16,7 +17,8 @@ export function say_outcome({verb, done, refused, detail}) {
   say(`${many(done, "job was", "jobs were")} ${VERBS[verb].done}.` + (refused ? ` ${many(refused, "was", "were")} rejected: ${detail}` : ""), refused > 0);
 }
 
-// {verb, wheres: one filter for each state, extra, total, done, refused, detail, next, goes, stops: after what is on its way}
+// The current action, or null: {verb, wheres, extra, total, done, refused, detail, next, goes, stops}. `wheres` has one filter per
+// state. `goes` is true while the action runs, and `stops` ends it after the current step.
 let run = JSON.parse(sessionStorage.getItem("run"));
 if (run) run.goes = run.stops = false;
 
@@ -47,7 +49,7 @@ async function go_on() {
       step = await send("POST", ["jobs", mine.verb], body, {run_ms: STEP_MS});
     } catch (error) {
       mine.detail = error.message;
-      mine.stops = mine.stops || ![0, 503, 504].includes(error.status); // else the same is sent again
+      mine.stops = mine.stops || ![0, 503, 504].includes(error.status); // Temporary errors are retried.
       keep();
       await new Promise((done) => setTimeout(done, 1000));
       continue;
@@ -75,7 +77,7 @@ function forget() {
   keep();
 }
 
-// What goes on, or was stopped: on every page.
+// Returns the progress bar of a running or stopped action. Every page shows it.
 export function run_bar() {
   if (!run) return null;
   const verb = VERBS[run.verb];
@@ -100,7 +102,8 @@ function words_of([where, other]) {
 export const sample = (jobs) => el("ul.plain", jobs.map((job) => el("li", {key: job.id}, job.worker, " ",
   quiet(job.errors.length ? headline(job.errors[job.errors.length - 1].reason) : job.args_start || short(job.id)))));
 
-// Asks, and begins. The node counts, by the very filters that the run will have. wheres: one, or one for each state.
+// Asks for confirmation and starts a bulk action. A dry run with the same filters counts the jobs. `wheres` is one filter, or an
+// array with one filter per state. `warning` is extra text for the dialog.
 export async function start_run(verb, wheres, extra = {}, warning = "") {
   let total = 0;
   let counted = false;

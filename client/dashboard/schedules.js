@@ -1,4 +1,4 @@
-// Schedules: when each comes next, what became of it lately, and a form that shows the next times while one types.
+// The Schedules page, the page for one schedule, and the edit form, which previews the next runs as the user types.
 import {act, ask, bar, button, count, drop, el, facts, get, get_known, go, in_zone, lead_in, link, may, next_page, note,
   pause_button, quiet, section, send, sign, state, table, tag, to, under, until, when} from "./kit.js";
 import {last} from "./chart.js";
@@ -10,7 +10,8 @@ const rhythm = (schedule) => [el("code", schedule.cron), " ", quiet(schedule.zon
 
 const outcome = (one) => (one.outcome === "ran" ? "enqueued a job" : one.outcome === "run by hand" ? "enqueued a job manually" : one.outcome);
 
-// How the jobs that schedules made have ended, by id; null: it is not kept. Those that can be retried are asked for again.
+// Caches the jobs that schedules have enqueued, by id. A deleted job is null. Jobs that are not completed are fetched again, because
+// their state can still change.
 const ends = new Map();
 
 async function load_ends(events, signal) {
@@ -80,7 +81,7 @@ const remove = ({name}) => drop(`Delete ${name}?`, "Delete", "Jobs that the sche
 
 // ---- The pages ----
 
-const SHOWN = 200; // each takes a request for its last job
+const SHOWN = 200; // Each row needs one more request, for its last job.
 const COLUMNS = [
   ["Schedule", (one) => [to(one.name, ["schedules", one.name], null, "lead"),
     one.paused ? tag("paused", "held") : is_held(one.job.queue || "default") && tag("queue paused", "held"), under(one.job.worker)]],

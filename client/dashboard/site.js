@@ -1,20 +1,20 @@
-// What all pages share: what the cluster said last, what somebody may do, and how a button does it.
+// State and helpers that all pages share: the latest cluster data, permission checks, buttons, icons and small layout elements.
 import {el} from "./dom.js";
 import {is_led} from "./problems.js";
 import {link} from "./place.js";
 import {get, send} from "./api.js";
 
 export const site = {
-  cluster: null, // the last answer of GET /v1/cluster
-  me: null, // the answer of GET /v1/whoami
-  queues: [], // as queues.js loads them
-  history: null, // the last answer of GET /v1/history
+  cluster: null, // The last response of GET /v1/cluster.
+  me: null, // The response of GET /v1/whoami.
+  queues: [], // Loaded by queues.js.
+  history: null, // The last response of GET /v1/history.
   serving: null, // Which workers serve which queues (see serving.js), or null if that is unknown.
   has_users: true,
-  problems: [], // see problems.js
-  lost_ms: 0, // since when this node does not answer; 0: it does
-  said: null, // {text, is_bad}: the last word to whoever sits here
-  redraw() {}, // app.js has them
+  problems: [], // See problems.js.
+  lost_ms: 0, // When this node stopped responding, or 0 if it responds.
+  said: null, // The current status message, as {text, is_bad}.
+  redraw() {}, // app.js replaces these two functions.
   again() {},
 };
 
@@ -27,7 +27,7 @@ export function say(text, is_bad = false) {
   site.redraw();
 }
 
-// Why nothing can be changed; null: it can.
+// Returns the reason why changes are disabled, or null if they are possible.
 export function held() {
   if (site.lost_ms) return "This node is not responding";
   if (site.cluster && !is_led(site.cluster)) return "The cluster has no leader, so changes are disabled";
@@ -39,7 +39,7 @@ export function done(words) {
   site.again();
 }
 
-// Sends what a button is for, says how it went, and has the page look again.
+// Sends a change, shows the success message or the error, and refreshes the page. Returns the response, or null on failure.
 export async function act(words, method, path, body) {
   try {
     const answer = await send(method, path, body);
@@ -51,7 +51,8 @@ export async function act(words, method, path, body) {
   }
 }
 
-// Whether a request with this verb would be taken: for this queue or schedule ("*": for all), or else for any.
+// Returns true if the user has the permission `verb` on the named queue or schedule. The name "*" requires the permission on all
+// queues. Without a name, the permission on any queue is enough.
 export function may(verb, name) {
   return site.me.rights.some((right) => {
     const [verbs, names = "*"] = right.split(/:(.*)/);
@@ -60,36 +61,36 @@ export function may(verb, name) {
   });
 }
 
-// Whether he may change all that a list shows him: of this queue, or of all that he sees.
+// Returns true if the user can manage `queue`, or every visible queue if `queue` is not given.
 export const may_change = (queue) => (queue ? may("manage", queue) : site.queues.every(({name}) => may("manage", name)));
 
-// A button that changes something, for users who may. While nothing can be changed it is off and says why. on: what it changes;
-// whom: tells it from its like.
+// Returns a button for a change, or null if the user lacks the permission `needs` on `on`. While changes are disabled, the button is
+// disabled and its tooltip gives the reason. `whom` distinguishes identical buttons for screen readers.
 export function button(text, onclick, {needs = "manage", on, whom, ...props} = {}) {
   if (!may(needs, on)) return null;
   const why = held();
   return el("button", {type: "button", onclick, disabled: why !== null, title: why, key: text, "aria-label": whom && `${text}: ${whom}`, ...props}, text);
 }
 
-// A thousand of something, and the way to the next thousand.
+// Pagination for simple lists, with 1,000 rows per page.
 export const load_list = (name) => (at, signal) => get([name], {limit: 1000, cursor: at.query.cursor}, signal);
 export const next_page = (page, {cursor}) => cursor && el("div.pages", to("Next page", [page], {cursor}, "button"));
 
-// What tells an id from others: it begins with the time.
+// Shortens an id to its last digits. The first digits are a timestamp, so they are often the same.
 export const short = (id) => "…" + id.slice(-8);
 
-// A link to a page of ours; kind: its class.
+// Returns a link to a dashboard page. `kind` is its CSS class.
 export const to = (text, path, query, kind) => el("a", {class: kind, href: link(path, query)}, text);
-// What stands below the name of a row.
+// Returns the secondary line of a table cell.
 export const under = (...text) => el("span.under", text);
 export const tag = (text, kind = "") => [" ", el("span", {class: "tag " + kind}, text)];
 export const quiet = (...text) => el("span.quiet", text);
 export const note = (...text) => el("p.quiet", text);
-export const lead_in = (...text) => el("p.lead-in", text); // the sentence before the figures
+export const lead_in = (...text) => el("p.lead-in", text); // The summary below the page title.
 export const bar = (...buttons) => el("div.buttons", buttons);
 export const section = (title, ...inner) => el("section", {key: title}, el("h2", title), inner);
 
-// The signs of the seven states, in a square of 16: nothing is told by colour alone.
+// Icons for job states and severities, as 16x16 SVG paths. They ensure that color is never the only cue.
 const TICK = "M3 8.5l3.3 3.3L13 4.7";
 const RING = "M8 2.5a5.5 5.5 0 1 0 0 11a5.5 5.5 0 1 0 0-11";
 const SIGNS = {
@@ -110,13 +111,13 @@ export function sign(name) {
   return el("svg", {class: "sign " + name, viewBox: "0 0 16 16", "aria-hidden": "true"}, el("path", {d: SIGNS[name]}));
 }
 
-// [name, value] in two columns; what is false is left out.
+// Returns a definition list from [name, value] pairs. Skips rows that are false.
 export function facts(rows) {
   return el("dl.facts", {key: "facts"}, rows.filter((row) => row).map(([name, value]) => el("div", {key: name},
     el("dt", name), el("dd", value))));
 }
 
-// People's words for the states.
+// The labels of the job states, which are the API's names.
 export const STATES = {
   scheduled: "Scheduled",
   available: "Available",

@@ -1,12 +1,15 @@
-// A table that is sorted by its headings, and leaves columns out on a phone.
+// A sortable, selectable table that hides minor columns on narrow screens.
 import {el} from "./dom.js";
 
-// options: label, for who cannot see it
-//   columns: [[title, cell(row), classes, by(row)], ...]; n: a number, low: left out on a phone, wide: takes what there is.
-//     By what by() gives it is sorted.
-//   rows, key(row) if they have neither id nor name, sort: a title, or "-" and one (falling), on_sort(sort), empty: words
-//   picked: a Set of keys, on_pick(keys, is_picked): then rows can be selected; name(row): how they are called
-//   below(row): what stands under a row that is opened
+// The options of table():
+//   label       the accessible name
+//   columns     [[title, cell(row), classes, by(row)], ...]. by() returns the sort key. The class "n" aligns numbers, "low" hides the
+//               column on narrow screens, and "wide" takes the remaining width
+//   rows        the data; key(row) identifies a row that has neither `id` nor `name`
+//   sort        the title of the sort column, with a leading "-" for descending order; on_sort(sort) reports a change
+//   empty       the text to show if there are no rows
+//   picked      a Set of selected keys, which enables selection; also requires on_pick(keys, is_picked) and name(row)
+//   below(row)  the content under an expanded row
 const row_key = (row) => row.id || row.name;
 
 export function table(options) {
@@ -39,13 +42,13 @@ export function table(options) {
       el("td", {colspan: columns.length + (picked ? 1 : 0)}, options.below(row)))])));
 }
 
-// Nothing moves under a pointer: as long as one is on the table its rows keep the order that they have.
-const orders = new Map(); // by label: {sort, keys}
+// While the pointer is over a table, its rows keep their order, so that a click cannot hit the wrong row.
+const orders = new Map(); // Maps a table's label to {sort, keys}.
 
 function sort_rows({rows, key = row_key, label, sort}, by) {
   const before = orders.get(label);
   const stays = before && before.sort === sort && document.querySelector("tbody:hover");
-  const place = stays ? (row) => before.keys.indexOf(key(row)) >>> 0 : by; // new ones come last
+  const place = stays ? (row) => before.keys.indexOf(key(row)) >>> 0 : by; // New rows go last.
   const falls = sort.startsWith("-") && !stays;
   const order = (a, b) => (a < b ? -1 : a > b ? 1 : 0);
   const sorted = rows.map((row) => [place(row), row]).sort((a, b) => (falls ? order(b[0], a[0]) : order(a[0], b[0]))).map((pair) => pair[1]);

@@ -1,4 +1,4 @@
-// Points in time as people read them: local, unless somebody chose UTC, which is remembered.
+// Formats timestamps in local time or in UTC. The user's choice is saved in localStorage.
 import {el} from "./dom.js";
 import {now} from "./api.js";
 import {span} from "./words.js";
@@ -17,7 +17,7 @@ function parts(at_ms) {
   return {day, time, offset_min};
 }
 
-// "UTC+1", "UTC-3:30": of this moment.
+// Returns the UTC offset at the given time, such as "UTC+1" or "UTC-3:30".
 export function zone_name(at_ms = now()) {
   const {offset_min} = parts(at_ms);
   if (offset_min === 0) return "UTC";
@@ -25,14 +25,14 @@ export function zone_name(at_ms = now()) {
   return "UTC" + (offset_min < 0 ? "−" : "+") + Math.floor(minutes / 60) + (minutes % 60 ? ":" + String(minutes % 60).padStart(2, "0") : "");
 }
 
-// "Mon 2026-12-21 02:30", as the clocks show there.
+// Formats a time in the given time zone, such as "Mon 2026-12-21 02:30".
 export function in_zone(at_ms, zone) {
   const options = {timeZone: zone || "UTC", weekday: "short", year: "numeric", month: "2-digit", day: "2-digit", hour: "2-digit", minute: "2-digit", hourCycle: "h23"};
   const part = Object.fromEntries(new Intl.DateTimeFormat("en", options).formatToParts(at_ms).map(({type, value}) => [type, value]));
   return `${part.weekday} ${part.year}-${part.month}-${part.day} ${part.hour}:${part.minute}`;
 }
 
-// "14:02:11", with the day in front if it is another one.
+// Formats a time of day, such as "14:02:11". Includes the date unless it is today.
 export function clock_text(at_ms) {
   const at = parts(at_ms);
   return at.day === parts(now()).day ? at.time : at.day + " " + at.time;

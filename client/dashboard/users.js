@@ -1,13 +1,13 @@
-// Users: what each may do, and the tokens by which a node knows him.
+// The Users page, which manages permissions and access tokens.
 import {ask, bar, button, done, drop, el, facts, hex, lead_in, load_list, may, next_page, note, now, read_figure, send, sign,
   site, span, tag} from "./kit.js";
 import {new_id} from "./job.js";
 
 const DAY_MS = 86400000;
-const TOKENS_MAX = 4; // those that have ended make room
+const TOKENS_MAX = 4; // Per user. Expired tokens do not count.
 const ANYBODY = "anonymous";
 
-// Made here, and nobody else ever has it: the cluster gets a hash, which kathikon user token makes in the same way.
+// Generates an access token in the browser and sends only its hash to the cluster. `kathikon user token` computes the same hash.
 async function make_token(name, days) {
   const token = "kth_" + new_id() + new_id();
   const hash = async (text) => hex(new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(text))));
@@ -59,7 +59,7 @@ function card(user) {
     el("h2", name, name === ANYBODY && tag("clients without a token"), name === site.me.name && tag("you")),
     facts([["Permissions", rights.includes("cluster") ? "full access" : rights.length ? rights.map((right) => el("code.id", right)) : "no access"],
       ...tokens.map((token) => token_fact(name, token))]),
-    // Without a token nobody may close the door behind himself.
+    // An anonymous client cannot edit the anonymous user, because it could lock itself out.
     name === ANYBODY ? site.me.name !== ANYBODY && bar(verb("Permissions…", () => edit(user))) : bar(verb("Permissions…", () => edit(user)),
       crypto.subtle && tokens.filter((token) => left_ms(token) > 0).length < TOKENS_MAX && verb("New token…", () => add_token(name)),
       verb("Delete…", () => drop(`Delete ${name}?`, "Delete", "The user's access tokens are revoked immediately. The user's jobs and schedules are not affected.", ["users", name],

@@ -1,8 +1,8 @@
-// Numbers, sizes and spans of time as people read them. Pure.
+// Formats and parses numbers, sizes and durations. The functions have no side effects.
 
 const UNITS = [["d", 86400000], ["h", 3600000], ["min", 60000], ["s", 1000]];
 
-// "22 min", "3 h 10 min", "240 ms": at most two units, and the second one only where it says something.
+// Formats a duration, such as "240 ms", "22 min" or "3 h 10 min". Adds a second unit only below 10 hours or 10 days.
 export function span(ms) {
   if (ms < 1000) return Math.max(0, Math.round(ms)) + " ms";
   const first = UNITS.findIndex((unit) => ms >= unit[1]);
@@ -13,15 +13,15 @@ export function span(ms) {
   return whole + " " + name + (rest ? " " + rest + " " + next[0] : "");
 }
 
-// For what changes while one looks: no flicker below a second.
+// Formats a duration that updates live. Values below a second share one label, to avoid flicker.
 export const brief = (ms) => (ms < 1000 ? "a moment" : span(ms));
 
-// "184,220"
+// Formats a number with thousands separators, such as "184,220".
 export function count(number) {
   return String(number).replace(/\B(?=(\d{3})+$)/g, ",");
 }
 
-// The line of an error that says what went wrong: the first one, or with Python that behind the last calls.
+// Returns the most informative line of an error: the first line, or the exception line of a Python traceback.
 export function headline(reason) {
   const parts = reason.split(/^.*Traceback \(most recent call last\):.*$/m);
   const has_calls = parts.length > 1;
@@ -31,7 +31,7 @@ export function headline(reason) {
 
 export const hex = (octets) => Array.from(octets, (octet) => octet.toString(16).padStart(2, "0")).join("");
 
-// "1 job", "1,204 jobs"
+// Formats a count with its noun, such as "1 job" or "1,204 jobs".
 export function many(number, one, more = one + "s") {
   return count(number) + " " + (number === 1 ? one : more);
 }
@@ -46,7 +46,8 @@ export function bytes(size) {
   return (at > 0 && size < 10 ? size.toFixed(1) : Math.round(size)) + " " + names[at];
 }
 
-// Spans as they are typed: "1 h", "90 s", "250 ms". What exact_span() writes, read_span() reads; NaN: it is none.
+// Formats a duration without rounding, such as "1 h", "90 s" or "250 ms". read_span() parses this format, and returns NaN for
+// invalid text.
 export function exact_span(ms) {
   const unit = UNITS.find((one) => ms % one[1] === 0);
   return unit ? ms / unit[1] + " " + unit[0] : ms + " ms";
@@ -59,7 +60,7 @@ function read_span(text) {
   return match[1] * (unit ? unit[1] : 1);
 }
 
-// What somebody typed as the number, or span, that label names.
+// Parses a whole number or a duration from a form field. Throws an error that names the field if the text is invalid.
 export function read_figure(label, text, is_span) {
   const number = is_span ? read_span(text) : parseInt(/^\s*\d+\s*$/.test(text) && text);
   if (Number.isSafeInteger(number)) return number;
