@@ -1,4 +1,4 @@
-"""A browser that looks at the dashboard, and what has to be right on each page."""
+"""The base class for the browser tests, with the checks that every page must pass."""
 import atexit
 import base64
 import http.client
@@ -17,7 +17,7 @@ from selenium.webdriver.support.wait import WebDriverWait
 
 EMPTY, BUSY, SHOP, CLUB, CROWD, LOST, FLEET = (os.environ["KTH_" + name] for name in ("EMPTY", "BUSY", "SHOP", "CLUB", "CROWD", "LOST", "FLEET"))
 PICTURES = os.environ.get("KTH_PICTURES")
-WAIT_S = 60 * int(os.environ.get("KTH_TIME_FACTOR", "1"))  # what takes longer hangs
+WAIT_S = 60 * int(os.environ.get("KTH_TIME_FACTOR", "1"))  # Anything slower counts as a hang.
 LOOK = "return (" + pathlib.Path(__file__).with_name("look.js").read_text().rstrip(";\n") + ")"
 NAMED = {"button", "link", "textbox", "searchbox", "checkbox", "combobox", "heading", "table", "progressbar", "dialog", "image"}
 
@@ -36,7 +36,7 @@ def open_browser():
 
 
 def ask(node, method, path, body=None, token=None):
-    """The node's answer. A list is sent as lines."""
+    """Sends an API request and returns the response. A list is sent as NDJSON."""
     connection = http.client.HTTPConnection(node.removeprefix("http://"), timeout=WAIT_S)
     lines = isinstance(body, list)
     raw = None if body is None else "\n".join(map(json.dumps, body)) if lines else json.dumps(body)
@@ -50,7 +50,7 @@ def ask(node, method, path, body=None, token=None):
 
 
 class BrowserTest(unittest.TestCase):
-    browser = None  # one for all tests: to start it takes longer than most of them
+    browser = None  # Shared by all tests, because starting a browser takes longer than most tests.
 
     @classmethod
     def setUpClass(cls):
@@ -59,15 +59,15 @@ class BrowserTest(unittest.TestCase):
             atexit.register(BrowserTest.browser.quit)
 
     def tearDown(self):
-        """Whatever the test did: no error, no refusal of the policy, nothing that was not found."""
+        """Fails if the console shows a script error, a content security policy violation or a failed request."""
         self.assertEqual(self.errors(), [])
 
     def errors(self):
-        """The console's errors. After a change the page gives the leader two seconds and then reads locally, which is no error."""
+        """Returns the console's errors. Ignores reads from the leader that time out, because the page handles those."""
         messages = [entry["message"] for entry in self.browser.get_log("browser")]
         return [message for message in messages if not re.search(r"timeout_ms=2000.* status of 50[34]", message)]
 
-    def until(self, condition, words="it does not come"):
+    def until(self, condition, words="timed out"):
         wait = WebDriverWait(self.browser, WAIT_S, poll_frequency=0.05, ignored_exceptions=[StaleElementReferenceException])
         return wait.until(lambda _: condition(), words)
 
@@ -75,7 +75,7 @@ class BrowserTest(unittest.TestCase):
         return self.browser.execute_script(script, *arguments)
 
     def open(self, node, page=""):
-        """Goes to a page, and returns when it shows something."""
+        """Navigates to a page and waits until it has content."""
         self.js("const page = document.querySelector('.page'); if (page) page.id = 'left'")
         here = self.browser.current_url
         if here.startswith(node) and here.partition("?")[0] != f"{node}/#/{page}".partition("?")[0]:
@@ -92,11 +92,11 @@ class BrowserTest(unittest.TestCase):
         self.until(lambda: words in self.text(), f"there is no '{words}'")
 
     def find(self, selector):
-        """The first element that matches, once there is one."""
+        """Waits for an element that matches, and returns the first one."""
         return self.until(lambda: self.browser.find_element(By.CSS_SELECTOR, selector), f"there is no {selector}")
 
     def record_messages(self):
-        """Keeps all that the status line shows from now on, because a message disappears after a few seconds."""
+        """Records all status messages from now on, because a message disappears after a few seconds."""
         self.js("""window.messages = [];
             const note = () => window.messages.push(document.querySelector(".said")?.textContent || "");
             new MutationObserver(note).observe(document.body, {childList: true, subtree: true, characterData: true});""")
@@ -105,12 +105,12 @@ class BrowserTest(unittest.TestCase):
         self.until(lambda: any(words in message for message in self.js("return window.messages")), f"there was no '{words}'")
 
     def button(self, words):
-        """The button or link that says this, once it is there and on."""
+        """Waits for an enabled button or link whose text starts with these words, and returns it."""
         path = f"//*[self::button or self::a][starts-with(normalize-space(.), '{words}')]"
         return self.until(lambda: next((one for one in self.browser.find_elements(By.XPATH, path) if one.is_enabled()), None), words)
 
     def press(self, *keys):
-        """At whatever has the focus."""
+        """Sends keys to the focused element."""
         self.browser.switch_to.active_element.send_keys(*keys)
 
     def focus(self):
@@ -122,7 +122,7 @@ class BrowserTest(unittest.TestCase):
         self.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [{"name": "prefers-color-scheme", "value": theme}]})
 
     def check(self, name):
-        """The page in both themes and both widths, and its names for who cannot see it."""
+        """Checks the page in both themes and at both widths, and checks that its controls have accessible names."""
         for width in (390, 1440):
             for theme in ("dark", "light"):
                 self.screen(width, theme)

@@ -1,17 +1,17 @@
-// What is wrong with the page as it stands there, as a list of sentences. The test puts "return" in front.
+// Returns the layout and accessibility faults of the current page. The test wraps this expression in a return statement.
 (() => {
   const faults = [];
   const root = document.documentElement;
   if (root.scrollWidth > root.clientWidth) faults.push(`it is ${root.scrollWidth} pixels wide`);
-  if (document.querySelectorAll("h1").length !== 1) faults.push("it has not one title");
+  if (document.querySelectorAll("h1").length !== 1) faults.push("it does not have exactly one title");
   for (const table of document.querySelectorAll("table")) {
     if (!table.querySelector("th[scope]") || !table.getAttribute("aria-label")) faults.push("a table has no headings or no name");
   }
   for (const {name} of performance.getEntriesByType("resource")) {
-    if (!name.startsWith(location.origin)) faults.push("it asks another host: " + name);
+    if (!name.startsWith(location.origin)) faults.push("it loads from another host: " + name);
   }
 
-  // Colours as the browser has them in the end, whatever way they were written.
+  // Painting a color on a canvas converts any CSS notation to RGBA.
   const canvas = document.createElement("canvas");
   canvas.width = canvas.height = 1;
   const brush = canvas.getContext("2d", {willReadFrequently: true});

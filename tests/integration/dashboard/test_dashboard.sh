@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# The dashboard in a real browser: the tests lie in dashboard/. With names of tests as arguments, these alone.
+# Tests the dashboard in a real browser. Pass test names as arguments to run only those tests.
 #
-#   KTH_PICTURES=FOLDER   keeps a picture of each page there, in both themes and both widths, for people to look at. That takes
-#                         some minutes more, in which dashboard.png comes to be, which is in deploy/
+#   KTH_PICTURES=DIR      saves a screenshot of each page there, in both themes and at both widths. This takes a few more
+#                         minutes, because it also creates dashboard.png, the screenshot for the documentation
 #   KTH_BULK=NUMBER       the number of discarded jobs to retry at once (default 5000)
 #   KTH_MEMBERS=NUMBER    the size of the large batch (default 3000)
 # shellcheck source=tests/integration/shell/common.sh
@@ -26,15 +26,15 @@ cluster_start club 1
 cluster_start crowd 1
 cluster_start fleet 1
 
-# Of three nodes one is left: nobody leads, and there is still something to see.
+# Kill two of three nodes, which leaves a node that has data but no leader.
 within 30 cluster_serves "${nodes_lost:?}" || fail 'the cluster lost does not serve'
 "$kathikon" --nodes "$nodes_lost" enqueue mail.send --queue mail >"$scratch/id" || fail 'nothing was enqueued'
 first=${nodes_lost%%,*}
 knows_job() {
   "$kathikon" --nodes "$first" --json stats --stale | jq -e '.counts.available == 1' >/dev/null
 }
-within 30 knows_job || fail 'node 1 does not hear of the job'
-disown -a # two are killed, which is no news
+within 30 knows_job || fail 'node 1 did not receive the job'
+disown -a # Keeps the shell from reporting the killed processes.
 kill -KILL "${pid_lost_2:?}" "${pid_lost_3:?}"
 
 http_of() {

@@ -1,4 +1,4 @@
-"""Figures as people type them into a form."""
+"""Parsing of numbers and durations in form fields."""
 from browser import EMPTY, BrowserTest
 
 READ = """const [text, is_span, done] = arguments;

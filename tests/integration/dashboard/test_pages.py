@@ -1,18 +1,17 @@
-"""Each page, with an empty cluster, a busy one, and one that nobody leads; and what people do there (case C76).
-"""
+"""Every page with an empty, a busy and a leaderless cluster, and common user workflows (case C76)."""
 import os
 import uuid
 
 from browser import BUSY, EMPTY, LOST, BrowserTest, Keys, ask
 
 MARKUP = """<img src=x onerror="window.hit=1"><script>window.hit=1</script>'"&amp;"""
-NUMBER = "1970670598291982290"  # a double would round it
+NUMBER = "1970670598291982290"  # A double would round this number.
 BULK = int(os.environ.get("KTH_BULK", "5000"))
 PAGES = ("", "queues", "jobs", "errors", "schedules", "batches", "workers", "cluster", "events", "users")
 
 
 def fill():
-    """One of everything, with markup wherever a user's text may stand. Returns the addresses of its pages."""
+    """Creates one object of each kind, with HTML in every user-supplied field. Returns the paths of their pages."""
     job, batch, session = (uuid.uuid4().hex for _ in range(3))
     ask(BUSY, "PUT", "sessions/" + session, {"name": MARKUP[:60], "host": "<b>host</b>", "ttl_ms": 600000})
     ask(BUSY, "POST", "batches", {"id": batch, "note": MARKUP})
@@ -65,12 +64,12 @@ class PagesTest(BrowserTest):
         self.until_text("mail.send")
 
 
-# However fast the node is, each request of a run handles one page of jobs.
+# Limits each request of a bulk action to one page of jobs, no matter how fast the node is.
 PAGE_BY_PAGE = """
 const ask = window.fetch;
 window.fetch = (url, options) => ask(url.replace(/run_ms=[0-9]+/, "run_ms=0"), options);
 """
-# The second request of a run leaves when Stop was pressed.
+# Delays the second request of a bulk action until Stop has been pressed.
 HOLD = """
 const ask = window.fetch;
 window.fetch = async (url, options) => {
@@ -109,7 +108,7 @@ class WaysTest(BrowserTest):
         self.until_text("pick.1")
 
     def die(self, count, priority=0):
-        """So many jobs of the queue bulk fail for good."""
+        """Creates this many discarded jobs in the queue "bulk"."""
         ask(BUSY, "POST", "jobs", [{"worker": "w", "queue": "bulk", "priority": priority}] * count)
         while count > 0:
             jobs = ask(BUSY, "POST", "jobs/claim", {"queues": ["bulk"], "count": min(count, 1000)})["jobs"]
@@ -131,7 +130,7 @@ class WaysTest(BrowserTest):
         done = counts()["available"]
         self.until_text(f"Retry all {BULK - done:,} jobs…")
         self.assertTrue(0 < done < BULK, done)
-        self.die(2, priority=1)  # the first to be claimed, before those that are retried
+        self.die(2, priority=1)  # These are claimed before the retried jobs.
         self.browser.refresh()
         self.until_text("Retry was stopped after")
         self.assertEqual(counts()["available"], done)

@@ -1,4 +1,4 @@
-"""What the page calls wrong, beside what the alerts do; and each rule at its limit."""
+"""Compares the dashboard's problem rules with the alerts, and tests each rule at its threshold."""
 import json
 import pathlib
 import re
@@ -31,7 +31,8 @@ def history(discarded=0, failed=0):
     return {"step_ms": 10000, "recent_ms": 300000, "discarded": [discarded], "workers": workers}
 
 
-# Rule, what is just good, what is just bad: facts, or lines of metrics; with those of five minutes ago if figures grow.
+# Each row has a rule, an input just within its threshold, and an input just beyond it. An input is either facts or lines of metrics.
+# All metrics were 0 five minutes earlier.
 BUCKET = 'log_write_seconds_bucket{le="%s"} %d\n'
 RULES = (
     ("KathikonNoLeader", {}, {"cluster": cluster((1,), None)}),

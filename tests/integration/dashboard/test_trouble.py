@@ -1,4 +1,4 @@
-"""A shop whose mail server is down, and whose reports somebody paused: what the first page says, and what its button does."""
+"""The Now page for a shop whose mail server is down and whose reports queue is paused."""
 import random
 import time
 
@@ -6,11 +6,11 @@ from browser import PICTURES, SHOP, BrowserTest, ask
 
 WORK = {"mail.send": "mail", "charge.card": "payments", "invoice.render": "invoices", "webhook.post": "webhooks"}
 REASONS = {"mail.send": "connection refused: smtp.example.org:25", "webhook.post": "HTTP 502 from hooks.example.net"}
-PICTURE_S = 240  # of work, for lines that can be seen
+PICTURE_S = 240  # Seconds of load, so that the screenshot's charts have data.
 
 
 def work(jobs, count, failing):
-    """Ends these jobs, most of the failing workers' as failed, makes some for each worker, and returns those that run then."""
+    """Finishes these jobs, failing most jobs of the failing tasks. Then enqueues more jobs, claims them and returns them."""
     ends = {"complete": [], "fail": []}
     for i, job in enumerate(jobs):
         fails = job["worker"] in failing and i % 10

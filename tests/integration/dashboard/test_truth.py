@@ -1,11 +1,11 @@
-"""What the page says must hold, and what cannot be undone is asked: each of these went wrong once."""
+"""Regression tests: pages show accurate data, and irreversible actions need confirmation."""
 import uuid
 
 from browser import BUSY, CROWD, BrowserTest, Keys, ask
 
-FAR = 21000  # jobs are more than a node looks at for one page
+FAR = 21000  # More jobs than a node scans for one page.
 
-# Where this node hears late of what its leader knows: as long as it is asked for its own state, it gives what it gave before.
+# Simulates a lagging follower: each stale read repeats its first response.
 LATE = """
 const ask = window.fetch;
 const known = new Map();
@@ -16,7 +16,7 @@ window.fetch = async (url, options) => {
   return known.get(url).clone();
 };
 """
-# A run of two steps, of which the first one is refused in part.
+# Simulates a bulk action with two steps. The first step rejects two jobs.
 REFUSED = """
 const ask = window.fetch;
 let steps = 0;
@@ -25,7 +25,7 @@ window.fetch = async (url, options) => {
   return Response.json(steps++ ? {done: 1, refused: 0, more: false} : {done: 0, refused: 2, detail: "it runs", more: true, next: "00"});
 };
 """
-# Nobody answers what is asked before the machine sleeps; then it is ten hours later.
+# Simulates a computer that sleeps for ten hours. Requests sent before it wakes never complete.
 SLEEP = """
 const wait = window.setTimeout;
 window.setTimeout = (task, ms) => (ms < 2000 ? wait(task, ms) : 0);
@@ -175,7 +175,7 @@ class TruthTest(BrowserTest):
             self.until(lambda wanted=wanted: wish() == wanted)
 
     def test_the_page_of_a_machine_that_slept_is_right_within_two_seconds(self):
-        """No timer of two seconds or more ends after that, so what is right then did not wait for one."""
+        """Timers of two seconds or more are disabled, so the page must update without them."""
         ask(BUSY, "POST", "jobs", {"worker": "w", "queue": "night"})
         for page, asks, right in (("queues/night", "queues/night", "Paused. Workers cannot claim jobs."),
                                   ("jobs?queue=night&state=available", "cluster", "No jobs match.")):

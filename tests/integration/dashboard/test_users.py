@@ -1,4 +1,4 @@
-"""Who may do everything turns users on, and who may only see one queue finds nothing else, and no button that would be refused."""
+"""An admin turns on access control. A user who can inspect only one queue sees no other data and no forbidden actions."""
 import http.server
 import threading
 import urllib.error
@@ -7,28 +7,28 @@ import urllib.request
 from browser import CLUB, PICTURES, WAIT_S, BrowserTest, Keys, ask
 
 PAGES = ("", "queues", "queues/mail", "jobs?state=discarded", "errors", "schedules", "schedules/mail", "batches", "events", "users")
-READS = {"Refresh", "Pause updates"}  # and rows that open
+READS = {"Refresh", "Pause updates"}  # Buttons that change nothing. BUTTONS already skips sorting and row expansion.
 BUTTONS = """return Array.from(document.querySelectorAll('main button:not(.by, .unfold), main a.button, main input[type=checkbox]'),
   (one) => one.getAttribute('aria-label') || one.innerText)"""
 
 
 class UsersTest(BrowserTest):
     def tearDown(self):
-        """A browser notes each answer that is no success: here some are asked for."""
+        """Ignores 401 responses, which this test causes on purpose."""
         self.assertEqual([message for message in self.errors() if "401 (Unauthorized)" not in message], [])
 
     def dialog(self):
         return self.js("return document.querySelector('dialog')?.innerText || ''")
 
     def fill(self, **values):
-        """What the dialog at hand asks for; then it is sent."""
+        """Fills in the open dialog and submits it."""
         for name, value in values.items():
             field = self.find(f"dialog [name={name}]")
             field.send_keys(Keys.CONTROL + "a" + Keys.NULL + Keys.DELETE + value)
         self.find("dialog button[type=submit]").click()
 
     def keep_token(self):
-        """Of the dialog that makes one, and shows it once."""
+        """Completes the dialog for a new access token, and returns the token."""
         self.until(lambda: "New access token" in self.dialog())
         self.fill(days="3")
         token = self.until(lambda: self.js("return document.querySelector('dialog pre')?.innerText"))
@@ -42,7 +42,7 @@ class UsersTest(BrowserTest):
         self.until(lambda: "Sign out " + name in self.js("return document.body.innerText"))
 
     def look_elsewhere(self):
-        """A program at another port of this host is shown the cookie, too, and gets nothing for it."""
+        """A server on another port of this host also receives the cookie, but the cookie alone grants no access."""
         told = []
 
         class Other(http.server.BaseHTTPRequestHandler):
@@ -60,7 +60,7 @@ class UsersTest(BrowserTest):
             self.browser.get(f"http://127.0.0.1:{other.server_port}/")
             other.shutdown()
         self.open(CLUB, "cluster")
-        self.until(lambda: "Sign out boss" in self.js("return document.body.innerText"), "who comes back is signed out")
+        self.until(lambda: "Sign out boss" in self.js("return document.body.innerText"), "the user was signed out after returning")
         self.assertIn("kathikon=", told[0])
         self.assertNotIn("kth_", told[0])
         request = urllib.request.Request(CLUB + "/v1/whoami", headers={"Cookie": told[0]})
@@ -69,7 +69,7 @@ class UsersTest(BrowserTest):
         self.assertEqual(refused.exception.code, 401)
 
     def walk(self, pages):
-        """Opens one after the other, and tells what there is to press."""
+        """Opens each page, and yields it with the names of its actions."""
         for page in pages:
             self.open(CLUB, page)
             yield page, set(self.js(BUTTONS)) - READS
