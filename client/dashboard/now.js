@@ -54,7 +54,7 @@ function figures({counts, sessions}, queues, history) {
     figure("Executing", history.executing.concat(counts.executing), last, sessions === 0 ? "no workers connected" : sessions && many(sessions, "worker") + " connected",
       "executing", "runs"),
     history.completed && [figure("Completed per minute", history.completed, sum, many(counts.completed, "completed job") + " retained", "completed", "done"),
-      figure("Failed attempts per minute", history.failed, sum, `${count(counts.retryable)} retryable, ${count(counts.discarded)} discarded`, "discarded", "fails")]);
+      figure("Failures per minute", history.failed, sum, `${count(counts.retryable)} retryable, ${count(counts.discarded)} discarded`, "discarded", "fails")]);
 }
 
 const MINUTE = 6; // The number of 10-second history steps in a minute.

@@ -19,6 +19,7 @@ export const rules = {
   KathikonNodeDown: {for_ms: 2 * MINUTE, warns_at_once: true, find: nodes_down},
   KathikonDiskSoonFull: {for_ms: 10 * MINUTE, limit: 2e9, find: ({metrics}, {limit}) =>
     all(metrics, "disk_free_bytes").filter(({value}) => value < limit).map(({value}) => ({words: `This node has only ${bytes(value)} of free disk space.`}))},
+  NoWorker: {find: unserved_queues}, // No alert matches this rule, because no metric has the workers' queues.
   KathikonJobsWait: {for_ms: 5 * MINUTE, limit: 600, find: jobs_wait},
   KathikonJobsDiscarded: {limit: 0, within_ms: 15 * MINUTE, find: jobs_discarded},
   KathikonLeasesExpire: {for_ms: 10 * MINUTE, limit: 0.1, within_ms: 10 * MINUTE, find: leases_expire},
@@ -47,7 +48,6 @@ export const rules = {
   KathikonUpgradeNotFinished: {severity: "info", for_ms: 7 * 24 * 60 * MINUTE, find: ({metrics, cluster}) =>
     one(metrics, "feature_level_possible") > cluster.level && {words: "All nodes support a higher feature level. Run kathikon cluster upgrade to enable it."}},
   // The remaining rules have no matching alert.
-  NoWorker: {find: unserved_queues},
   Failing: {limit: 0.5, find: failing_workers},
   Held: {severity: "info", find: held_queues},
 };

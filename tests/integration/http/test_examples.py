@@ -38,7 +38,7 @@ ADD_TOKEN = ("POST", "/v1/users/ci/tokens", {"hash": "3cf2af6792d3f193a23b04f66d
 # And what else one operation wants. Those about nodes want each other, in the order of the document.
 BEFORE = {"deleteBatch": ("POST", f"/v1/batches/{BATCH}/close", None), "deleteToken": ADD_TOKEN, "login": ADD_TOKEN}
 # Their answers have more than the example: what other tests made, or what is too long for one.
-KEYS = ("showHistory", "listBefore")  # they have the same keys, and whatever figures there are
+KEYS = ("showHistory", "listBefore", "listSessionQueues")  # they have the same keys, and whatever figures there are
 LONGER = ("listQueues", "listSessions", "listSchedules", "listBatches", "listUsers", "listRoutes")
 
 
