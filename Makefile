@@ -281,11 +281,12 @@ $(B)/$(1:.c=): $(B)/$(1:.c=.o) $(call objects,$(call helpers_of,$(1)) $(3)) $(ca
 endef
 ASSERT_MOCK := tests/support/assert_mock.c
 HARNESS     := $(call files,tests/integration/harness) client/cli/loadtest/chaos_load.c
+SIM_PARTS   := $(filter-out $(SIM_SRC),$(call files,tests/sim))
 RULES       := $(filter-out tests/model/test_%,$(wildcard tests/model/*.c))
 $(foreach t,$(UNIT_SRC),$(eval $(call test_rule,$(t),$(call layer_of,$(t)),$(ASSERT_MOCK))))
 $(foreach t,$(MODEL_SRC),$(eval $(call test_rule,$(t),fsm,$(ASSERT_MOCK))))
 $(foreach t,$(SCENARIO_SRC),$(eval $(call test_rule,$(t),fsm,)))
-$(foreach t,$(SIM_SRC),$(eval $(call test_rule,$(t),all,$(call files,tests/sim/check) $(RULES))))
+$(foreach t,$(SIM_SRC),$(eval $(call test_rule,$(t),all,$(SIM_PARTS) $(RULES))))
 $(foreach t,$(INTEGRATION_SRC),$(eval $(call test_rule,$(t),client,$(HARNESS))))
 $(B)/tests/integration/library/test_alloc_failure: private LDFLAGS += $(patsubst %,-Wl$(comma)--wrap=%,malloc calloc realloc free)
 $(foreach t,$(BENCH_SRC),$(eval $(call test_rule,$(t),all,$(if $(filter tests/bench/cluster/%,$(t)),$(HARNESS) tests/bench/histogram.c))))
@@ -315,12 +316,10 @@ PEER_LOAD := $(B)/tests/bench/peers/peer_load
 $(PEER_LOAD): $(call objects,$(wildcard tests/bench/peers/*.c) tests/bench/histogram.c) $(call archives,fsm)
 	$(say) LINK $@
 	$(call link)
-$(foreach t,$(CHAOS_SRC),$(eval $(call test_rule,$(t),client,$(HARNESS))))
+$(foreach t,$(CHAOS_SRC),$(eval $(call test_rule,$(t),client,$(call files,tests/chaos/faults tests/chaos/scenarios) $(HARNESS))))
 # The simulator's users and checkers, in a world of their own: see tests/chaos/users/world.h.
-USERS_OF_SIM := $(filter-out tests/sim/test_% $(addprefix tests/sim/,clocks.c damage.c door.c nemesis.c port.c sim.c sim_main.c split.c upgrade.c), \
-  $(wildcard tests/sim/*.c))
-$(foreach t,$(CHAOS_USERS),$(eval $(call test_rule,$(t),users,$(USERS_OF_SIM) $(call files,tests/sim/check) $(RULES) \
-  tests/integration/harness/process.c)))
+USERS_OF_SIM := $(filter-out $(addprefix tests/sim/,faults/% auth_gateway.c client_net.c sim.c),$(SIM_PARTS))
+$(foreach t,$(CHAOS_USERS),$(eval $(call test_rule,$(t),users,$(USERS_OF_SIM) $(RULES) tests/integration/harness/process.c)))
 
 # What the chaos rig loads into the nodes.
 $(B)/tests/chaos/shim.so: $(wildcard tests/chaos/shim/*.[ch]) $(STAMP)
@@ -343,7 +342,7 @@ $(eval $(call fuzz_rule,admit,node,tests/fuzz/requests.c))
 $(eval $(call fuzz_rule,answer,client))
 $(eval $(call fuzz_rule,apply,fsm,$(RULES) tests/support/prng.c tests/support/packed.c))
 $(eval $(call fuzz_rule,http,server))
-$(eval $(call fuzz_rule,json,json,tests/fuzz/json_referee.c,-ljansson))
+$(eval $(call fuzz_rule,json,json,tests/fuzz/json_reference.c,-ljansson))
 $(eval $(call fuzz_rule,peer,peers,tests/unit/node/peers/samples.c))
 
 # Whatever includes libraft waits for the check of its version.

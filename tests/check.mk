@@ -17,7 +17,7 @@ $(GOALS:%=ready-%):
 	@:
 run-test: run-integration-first run-unit run-sim-first run-lint-first
 run-check: run-integration-first run-integration run-chaos_short run-test run-seeds run-sim-more run-lint run-counts run-asan
-run-check-long: $(if $(filter 0,$(shell id -u)),run-new_machine) run-integration-long run-region run-shops run-failover \
+run-check-long: $(if $(filter 0,$(shell id -u)),run-new_machine) run-integration-long run-region run-web_apps run-failover \
   run-asan-long run-sim-rest run-fuzz run-lint-long
 
 # ---- One test ----
@@ -105,7 +105,7 @@ FIRST_SCRIPTS  := $(call scripts,http_api jobs_operate golden readme)
 FIRST_PROGRAMS := $(addprefix $(B)/tests/integration/,cluster/test_failover library/test_client)
 # The tests of `make check-long`. Any other script in tests/integration belongs to `make check`.
 LONG_SCRIPTS := $(call scripts,relay_killed spool_killed workers clients clients_failover client_elixir client_go client_packages \
-  client_ruby dashboard relay outbox_page http_proxy syscall_filters runbooks demo demo_ends deploy dist manifests)
+  client_ruby dashboard relay outbox_page http_proxy syscall_filters runbooks demo demo_shutdown deploy dist manifests)
 ALL_SCRIPTS  := $(filter-out $(call scripts,compatibility upgrade package_compatibility),$(sort $(wildcard tests/integration/*/test_*.sh)))
 ifneq ($(VARIANT),release) # most long ones test scripts, pages and other programs, which no sanitizer watches
   ALL_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,readme seeds),$(ALL_SCRIPTS)) \
@@ -139,8 +139,8 @@ $(B)/logs/tests/integration/relay/test_relay_killed.sh.log: private ARGUMENTS :=
 $(B)/logs/tests/integration/relay/test_spool_killed.sh.log: private ARGUMENTS := 20
 run-failover: $(B)/tests/integration/cluster/test_failover $(PROGRAMS)
 	@$(TEST) -t 900 $(B)/logs/failover.log $< 20
-run-shops: $(PROGRAMS)
-	@$(TEST) -t 600 $(B)/logs/shops.log tests/integration/workers/shops/run.sh
+run-web_apps: $(PROGRAMS)
+	@$(TEST) -t 600 $(B)/logs/web_apps.log tests/integration/workers/web_apps/run.sh
 # Only root can create a new system. This test is about installing packages, so it builds without optimization.
 run-new_machine: $(PROGRAMS)
 	@$(TEST) -t 1800 $(B)/logs/new_machine.log tests/integration/packaging/new_machine_check.sh make run VARIANT_CFLAGS=-O0 WARN=

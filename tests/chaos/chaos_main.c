@@ -15,9 +15,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "tests/chaos/bars.h"
-#include "tests/chaos/faults.h"
+#include "tests/chaos/faults/faults.h"
 #include "tests/chaos/run.h"
+#include "tests/chaos/scenarios/scenarios.h"
 #include "tests/integration/harness/worker_program.h"
 
 #define BESIDE_S 300u /* a run may take so much longer than its faults */

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "tests/chaos/figures.h"
-#include "tests/chaos/nemesis.h"
+#include "tests/chaos/faults/nemesis.h"
+#include "tests/chaos/statistics.h"
 #include "tests/integration/harness/files.h"
 #include "tests/integration/harness/raw.h"
 

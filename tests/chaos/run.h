@@ -2,7 +2,7 @@
 #ifndef KTH_TESTS_CHAOS_RUN_H
 #define KTH_TESTS_CHAOS_RUN_H
 
-#include "tests/chaos/sets.h"
+#include "tests/chaos/faults/fault_sets.h"
 
 enum run_load {
     LOAD_LEDGER, /* many jobs through libkathikon, each accounted for */

@@ -7,7 +7,7 @@
 
 #include "rpc/json/json_read.h"
 #include "rpc/json/json_write.h"
-#include "tests/fuzz/json_referee.h"
+#include "tests/fuzz/json_reference.h"
 
 #define TEXT_MAX (64u * 1024)
 

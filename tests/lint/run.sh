@@ -138,7 +138,7 @@ cases() {
   [ -e tests/CASES.md ] || return 0
   named=$({
     files -path './tests/*' ! -path './tests/lint/*' ! -name '*.md' | each grep -hoE '\bC[0-9][0-9](\b|_)' | tr -d _
-    files -path './tests/scenario/c[0-9][0-9]_*' | sed 's|.*/c\(..\)_.*|C\1|'
+    files -path './tests/scenario/cases/c[0-9][0-9]_*' | sed 's|.*/c\(..\)_.*|C\1|'
   } | sort -u)
   explained=$(sed -n 's/^| \(C[0-9][0-9]\) .*/\1/p' tests/CASES.md | sort -u)
   [ "$named" = "$explained" ] && return 0

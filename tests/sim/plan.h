@@ -57,7 +57,7 @@ struct plan {
     bool members; /* change all the time, and lose their data: then no other files are damaged */
     bool old;     /* the cluster is founded by a release that knows level 1 alone... */
     uint32_t upgrade_ms;   /* ...and its nodes are replaced from then on */
-    bool split;            /* in the end the cluster falls into two; see split.h */
+    bool split;            /* in the end the cluster falls into two; see split_brain.h */
     uint32_t operations;   /* chaos ends after so many answers... */
     uint32_t chaos_ms_min; /* and so long... */
     uint32_t chaos_ms_max; /* ...or in any case then */
@@ -72,7 +72,7 @@ struct plan {
     uint32_t followers;
     uint32_t clerks;
     uint32_t managers;
-    uint32_t guests;        /* the first one gives the others their rights; see guest.c */
+    uint32_t guests; /* the first one gives the others their rights; see restricted_users.c */
     uint32_t manage_ms_max; /* between two orders of one */
     uint32_t schedules_ms;  /* for so long schedules stay when there is peace */
     uint32_t queues;

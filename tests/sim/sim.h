@@ -5,17 +5,17 @@
 #ifndef KTH_TESTS_SIM_SIM_H
 #define KTH_TESTS_SIM_SIM_H
 
-#include "tests/sim/book.h"
+#include "tests/sim/auth_gateway.h"
 #include "tests/sim/check/check.h"
-#include "tests/sim/door.h"
+#include "tests/sim/client_net.h"
+#include "tests/sim/clients/workload.h"
+#include "tests/sim/faults/nemesis.h"
+#include "tests/sim/faults/split_brain.h"
+#include "tests/sim/faults/upgrade.h"
 #include "tests/sim/history.h"
-#include "tests/sim/nemesis.h"
+#include "tests/sim/job_registry.h"
+#include "tests/sim/oracle.h"
 #include "tests/sim/plan.h"
-#include "tests/sim/port.h"
-#include "tests/sim/split.h"
-#include "tests/sim/upgrade.h"
-#include "tests/sim/witness.h"
-#include "tests/sim/workload.h"
 #include "tests/support/cluster_mem.h"
 
 struct sim {

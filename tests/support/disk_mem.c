@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "raft_fsm/base/assert.h"
-#include "tests/support/mem_folder.h"
+#include "tests/support/mem_directory.h"
 
 struct disk_file {
     struct disk_mem *mem;

@@ -12,13 +12,13 @@
 #include <string.h>
 #include <sys/resource.h>
 
-#include "tests/bench/cluster/beside.h"
 #include "tests/bench/cluster/blocked.h"
+#include "tests/bench/cluster/contention.h"
 #include "tests/bench/cluster/disk.h"
+#include "tests/bench/cluster/interference.h"
 #include "tests/bench/cluster/pages.h"
-#include "tests/bench/cluster/pairs.h"
+#include "tests/bench/cluster/paired_runs.h"
 #include "tests/bench/cluster/phase.h"
-#include "tests/bench/cluster/shares.h"
 #include "tests/bench/cluster/web.h"
 #include "tests/integration/harness/raw.h"
 

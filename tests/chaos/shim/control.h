@@ -2,7 +2,7 @@
  * diary of what is written but not synced.
  *
  * The page is mapped by both; each field is read anew at each call. The diary is read by the rig once the
- * node is dead (power.h). */
+ * node is dead (power_loss.h). */
 #ifndef KTH_TESTS_CHAOS_SHIM_CONTROL_H
 #define KTH_TESTS_CHAOS_SHIM_CONTROL_H
 

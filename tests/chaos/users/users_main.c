@@ -13,7 +13,7 @@
 #include <kathikon/kathikon.h>
 
 #include "raft_fsm/base/assert.h"
-#include "tests/chaos/users/judge.h"
+#include "tests/chaos/users/history_check.h"
 #include "tests/chaos/users/world.h"
 #include "tests/integration/harness/process.h"
 

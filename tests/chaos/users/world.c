@@ -8,7 +8,7 @@
 
 #include "raft_fsm/base/assert.h"
 #include "rpc/client/endpoints.h"
-#include "tests/sim/upgrade.h"
+#include "tests/sim/faults/upgrade.h"
 
 #define TIMERS_MAX 4096u
 

@@ -1,6 +1,6 @@
 /* world.h - the simulator's users and checkers in the real world: what they ask of tests/support/cluster_mem
  * (the time, to be called later, to say that something is wrong) is answered here by the system's clock and
- * by poll(). Their way to the nodes, tests/sim/port.h, leads over sockets (port.c).
+ * by poll(). Their way to the nodes, tests/sim/client_net.h, leads over sockets (socket_net.c).
  *
  * tests/sim's own sources are linked as they are. One thread. */
 #ifndef KTH_TESTS_CHAOS_USERS_WORLD_H
@@ -25,7 +25,7 @@ void world_run(struct sim *sim, uint64_t ms);
 void world_set_time(struct cluster *cluster, uint64_t wall_ms);
 void world_use_clock(struct cluster *cluster);
 
-/* port.c: descriptors to wait for, and what came of it. */
+/* socket_net.c: descriptors to wait for, and what came of it. */
 unsigned port_polls(struct port *port, struct pollfd fds[PORT_CLIENTS_MAX]);
 void port_turn(struct port *port);
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # What operators do over HTTP with a cluster of three nodes, and one more that joins: the tests lie in http/cluster/. With names of
-# tests as arguments, these alone: test_runs, or test_runs.RunsTest.test_x.
+# tests as arguments, these alone: test_bulk_actions, or test_bulk_actions.RunsTest.test_x.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 # shellcheck source=tests/integration/shell/cluster.sh

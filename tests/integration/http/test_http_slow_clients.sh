@@ -9,7 +9,7 @@ env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$po
 node=$!
 ready() { curl -sf -o /dev/null --max-time 5 "http://127.0.0.1:$((port + 80))/readyz"; }
 within 30 ready || fail "the node is not ready: $(tail -n 3 "$scratch/log")"
-words=$(/usr/bin/python3 "$root/tests/integration/http/crowd.py" "127.0.0.1:$((port + 80))" 1500 2000 2>&1) || fail "$words"
+words=$(/usr/bin/python3 "$root/tests/integration/http/slow_clients.py" "127.0.0.1:$((port + 80))" 1500 2000 2>&1) || fail "$words"
 passed "$words"
 
 # ---- It stops while claims wait: they are answered with nothing, and the node ends well ----
@@ -40,5 +40,5 @@ curl -si --max-time $((30 * factor)) "http://127.0.0.1:$((port + 80))/healthz" >
 expect_text "$scratch/head" 'Keep-Alive: timeout=18' # a little less than http_idle
 short_of=(files memory)
 [ "${build##*/}" != asan ] || short_of=(files) # the sanitizer ends a process whose memory is short
-words=$(/usr/bin/python3 "$root/tests/integration/http/scarce.py" "127.0.0.1:$((port + 80))" "$few" "${short_of[@]}" 2>&1) || fail "$words"
+words=$(/usr/bin/python3 "$root/tests/integration/http/resource_limits.py" "127.0.0.1:$((port + 80))" "$few" "${short_of[@]}" 2>&1) || fail "$words"
 passed "$words"

@@ -60,6 +60,6 @@ for file in docs/runbooks/*.md; do
   name=$(basename "$file" .md)
   [ "$name" != README ] || continue
   grep -q "($name.md)" docs/runbooks/README.md || fail "the list of runbooks has no $name"
-  grep -q "^page runbooks/$name" tests/integration/machine/desk || fail "nobody tries $name.md"
+  grep -q "^page runbooks/$name" tests/integration/machine/follow_runbooks || fail "nobody tries $name.md"
 done
 passed 'all runbooks are listed, and tried'

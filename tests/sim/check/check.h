@@ -7,9 +7,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "tests/sim/book.h"
 #include "tests/sim/history.h"
-#include "tests/sim/witness.h"
+#include "tests/sim/job_registry.h"
+#include "tests/sim/oracle.h"
 
 struct replica;
 struct sim;

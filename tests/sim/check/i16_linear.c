@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "raft_fsm/base/assert.h"
-#include "tests/sim/linear.h"
+#include "tests/sim/linear/linear.h"
 #include "tests/sim/sim.h"
 
 #define STEPS_MAX 60000u

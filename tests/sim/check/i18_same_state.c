@@ -1,5 +1,5 @@
 /* I18: equal entries make equal states: each node comes to the digest of the witness, which is never restored. (That
- * a command does alone what it does in its batch is compared in witness.c.) */
+ * a command does alone what it does in its batch is compared in oracle.c.) */
 #include "node/replica/replica_internal.h"
 #include "tests/sim/sim.h"
 

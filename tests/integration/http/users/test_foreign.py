@@ -4,7 +4,7 @@ import concurrent.futures
 import uuid
 
 from api import LINES, ApiTest
-from people import People, bearer, good
+from accounts import People, bearer, good
 
 OWNER = "enqueue,claim,manage:fb*"
 # A letter of a row for each, all on the queues fa*; the last has no rights.

@@ -4,7 +4,7 @@ import concurrent.futures
 import http.client
 
 from api import ADDRESS, HANG_S, LINES, Answer, ApiTest, document
-from people import People, bearer, good
+from accounts import People, bearer, good
 
 # A letter of a row for each: one right on the queue a, the same on another one, and on all.
 USERS = {

@@ -2,7 +2,7 @@
 import uuid
 
 from api import ApiTest
-from people import People, good
+from accounts import People, good
 
 
 class NamesTest(ApiTest):

@@ -10,7 +10,7 @@ import time
 
 from api import ADDRESS, FACTOR, FOREVER_MS, HANG_S, ApiTest, get, post, send
 from stream import Stream
-from people import People, bearer, good, hash_of, new_token
+from accounts import People, bearer, good, hash_of, new_token
 
 README = pathlib.Path(__file__).parents[4] / "rpc/api/README.md"
 CROWD = 600

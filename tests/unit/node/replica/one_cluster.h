@@ -3,7 +3,7 @@
 #define KTH_TESTS_UNIT_NODE_REPLICA_ONE_CLUSTER_H
 
 #include "tests/support/test.h"
-#include "tests/unit/node/replica/ask.h"
+#include "tests/unit/node/replica/requests.h"
 
 extern struct cluster *cluster;
 extern uint64_t leader; /* of the beginning, until the test says otherwise */

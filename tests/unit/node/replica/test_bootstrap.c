@@ -2,7 +2,7 @@
 
 #include "node/replica/replica_internal.h"
 #include "tests/support/test.h"
-#include "tests/unit/node/replica/ask.h"
+#include "tests/unit/node/replica/requests.h"
 
 /* ---- The pure part ---- */
 

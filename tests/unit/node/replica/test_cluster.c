@@ -14,10 +14,10 @@
 
 #include "node/replica/replica_internal.h"
 #include "tests/support/cluster_mem.h"
-#include "tests/support/keeper.h"
+#include "tests/support/membership_churn.h"
 #include "tests/support/sanitizers.h"
-#include "tests/unit/node/replica/ask.h"
 #include "tests/unit/node/replica/load.h"
+#include "tests/unit/node/replica/requests.h"
 
 #define CHAOS_MS 12000u
 #define HEAL_MS  30000u

@@ -9,7 +9,7 @@
 #include "node/storage/snapshot_file.h"
 #include "raft_fsm/snapshot/chunk.h"
 #include "tests/support/test.h"
-#include "tests/unit/node/replica/ask.h"
+#include "tests/unit/node/replica/requests.h"
 
 #define RECORDS_MAX (1u << 20)
 #define YEARS_MS    (20ll * 365 * 86400 * 1000)

@@ -1,7 +1,7 @@
 /* Followers that lost the end of their log: how they get it again, and what their vote may not do until then. */
 
 #include "node/replica/replica_internal.h"
-#include "tests/support/lost_end.h"
+#include "tests/support/lost_log_tail.h"
 #include "tests/unit/node/replica/one_cluster.h"
 
 #define JOBS 20u

@@ -6,7 +6,7 @@
 #include "node/replica/startup/restore.h"
 #include "node/replica/startup/verify.h"
 #include "tests/support/test.h"
-#include "tests/unit/node/replica/ask.h"
+#include "tests/unit/node/replica/requests.h"
 
 #define NODES 3u
 

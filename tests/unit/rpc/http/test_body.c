@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "tests/support/test.h"
-#include "tests/unit/rpc/http/owner.h"
+#include "tests/unit/rpc/http/stub_server.h"
 
 #define HEAD " HTTP/1.1\r\nHost: me\r\n"
 #define LONG 300000u

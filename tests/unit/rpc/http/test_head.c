@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "tests/support/test.h"
-#include "tests/unit/rpc/http/owner.h"
+#include "tests/unit/rpc/http/stub_server.h"
 
 #define HEAD_BYTES_MAX 4096u
 

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "tests/support/test.h"
-#include "tests/unit/rpc/http/owner.h"
+#include "tests/unit/rpc/http/stub_server.h"
 
 #define HEAD     " HTTP/1.1\r\nHost: me\r\n"
 #define SLOW     2000u

@@ -5,7 +5,7 @@
 
 #include "rpc/http/origin.h"
 #include "tests/support/test.h"
-#include "tests/unit/rpc/http/papers.h"
+#include "tests/unit/rpc/http/certificates.h"
 
 static struct papers papers;
 

@@ -2,8 +2,8 @@
 #include <stdlib.h>
 
 #include "tests/support/test.h"
-#include "tests/unit/rpc/http/owner.h"
-#include "tests/unit/rpc/http/papers.h"
+#include "tests/unit/rpc/http/certificates.h"
+#include "tests/unit/rpc/http/stub_server.h"
 
 #define HEAD " HTTP/1.1\r\nHost: me\r\n"
 #define LONG 300000u

@@ -1,0 +1,17 @@
+/* history_check.h - a history of real clients against the log that the cluster agreed on, by the simulator's checkers. */
+#ifndef KTH_TESTS_CHAOS_USERS_HISTORY_CHECK_H
+#define KTH_TESTS_CHAOS_USERS_HISTORY_CHECK_H
+
+#include "tests/sim/sim.h"
+
+struct judge_options {
+    const char *data;       /* folder of a node that has stopped, with its whole log */
+    uint64_t index;         /* that all nodes had applied in the end... */
+    uint64_t digest;        /* ...and came to */
+    bool clocks_were_right; /* the stamps in the log are true times */
+};
+
+/* What it finds is said with sim_fail(). */
+void judge(struct sim *sim, const struct judge_options *options);
+
+#endif

@@ -1,0 +1,84 @@
+/* oracle.h - what the cluster agreed on, seen from outside: each entry at the moment at which the first
+ * node applies it.
+ *
+ * The witness applies the log to a state machine of its own, which is never restored from anything, and with whose
+ * digests those of the nodes are compared; and command by command to the model of tests/model, which must come to the
+ * same answers and the same state (I26). From the model checkers know each job before and after each command. */
+#ifndef KTH_TESTS_SIM_ORACLE_H
+#define KTH_TESTS_SIM_ORACLE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "raft_fsm/command/result.h"
+#include "raft_fsm/fsm.h"
+#include "tests/model/model.h"
+
+struct sim;
+struct wal_entry;
+
+struct fact { /* one command of the log, and what it came to */
+    uint64_t index;
+    uint64_t wall_ms; /* the replicated clocks then */
+    uint64_t lease_ms;
+    struct slice bytes;
+    struct command command;
+    bool decoded; /* false: no valid command */
+    struct slice result_bytes;
+    struct result_header result;
+};
+
+struct witness_entry {
+    uint64_t term;
+    uint64_t hash;
+    uint64_t digest; /* of the state after it; 0: not seen */
+    uint64_t events; /* that had happened by then */
+};
+
+struct witness_fact { /* for finding the entry that answers a call */
+    uint64_t command_hash;
+    uint64_t result_hash;
+    uint64_t index;
+    uint32_t next; /* with a hash in the same bucket, earlier; 0: none */
+};
+
+#define WITNESS_BUCKETS 8192u
+
+struct witness {
+    struct fsm *whole;
+    struct model *model; /* the rules once more, as naive as can be */
+    uint64_t applied;    /* index of the last entry */
+    struct witness_entry *entries;
+    uint64_t entry_capacity;
+    struct witness_fact *facts;
+    uint32_t fact_count;
+    uint32_t fact_capacity;
+    uint32_t buckets[WITNESS_BUCKETS];
+    struct buffer results;
+    struct buffer expected;
+    struct buffer batch;
+};
+
+void witness_init(struct witness *witness, const struct fsm_options *options);
+void witness_release(struct witness *witness);
+
+/* As in witness_entry.hash. */
+uint64_t witness_hash(uint8_t type, struct slice payload);
+
+/* Applies the entry after the last one, and shows it to the checkers. */
+void witness_apply(struct sim *sim, const struct wal_entry *entry);
+
+/* After a turn of node @id. */
+void witness_look(struct sim *sim, uint64_t id);
+
+/* The first entry after @after in which a command with these bytes had this result; 0: none. */
+uint64_t witness_find(const struct witness *witness, struct slice command, struct slice result,
+                      uint64_t after);
+
+/* The schedule as the log has it; NULL: there is none. */
+const struct schedule_row *witness_schedule(const struct witness *witness, struct slice name);
+
+/* True if a setting of the queue may hold its jobs back. */
+bool witness_is_held(const struct witness *witness, struct slice queue);
+
+#endif

@@ -1,0 +1,16 @@
+/* certificates.h - certificates for a test, made by the script that operators use, in a folder that is gone again. */
+#ifndef KTH_TESTS_UNIT_RPC_HTTP_CERTIFICATES_H
+#define KTH_TESTS_UNIT_RPC_HTTP_CERTIFICATES_H
+
+#include "rpc/net/tls.h"
+
+struct papers {
+    struct tls *node;    /* for queue.example.org, other.example.org, 127.0.0.1 and 192.0.2.9 */
+    struct tls *client;  /* with a certificate */
+    struct tls *anybody; /* without one */
+};
+
+void papers_make(struct papers *papers);
+void papers_free(struct papers *papers);
+
+#endif
