@@ -6,6 +6,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "client/cli/loadtest/clock.h"
+
 #define THREADS      4u /* Default number of producers, and of workers. */
 #define CALL_MS      5000u
 #define LEASE_MS     10000u
@@ -14,16 +16,9 @@
 #define CLAIM_MAX    100u
 #define NUMBER_BYTES 5u /* The last bytes of a job id hold the job's number. */
 
-static uint64_t now_us(void)
-{
-    struct timespec now;
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
-}
-
 uint64_t chaos_now_ms(void)
 {
-    return now_us() / 1000;
+    return clock_us() / 1000;
 }
 
 static void pause_us(uint64_t us)
@@ -182,7 +177,7 @@ static void *producer_run(void *argument)
     struct kth_new_job *jobs = calloc(MANY_MAX, sizeof(*jobs));
     uint32_t calls = 1000 / PERIOD_MS * options->producers; /* Requests per second. */
     unsigned count = options->per_second == 0 ? 1 : (options->per_second + calls - 1) / calls;
-    uint64_t due_us = now_us();
+    uint64_t due_us = clock_us();
     while (client != NULL && jobs != NULL && !atomic_load(&load->producers_stop)) {
         uint64_t first = atomic_fetch_add(&load->numbers, count);
         uint64_t begin_ms = chaos_now_ms();
@@ -196,7 +191,7 @@ static void *producer_run(void *argument)
             continue;
         }
         due_us += 1000000ull * count * options->producers / options->per_second;
-        uint64_t now = now_us();
+        uint64_t now = clock_us();
         if (due_us > now) pause_us(due_us - now);
         if (due_us + 1000000 < now) due_us = now; /* Do not catch up in a burst after an outage. */
     }

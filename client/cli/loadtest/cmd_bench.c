@@ -12,6 +12,7 @@
 #include <time.h>
 
 #include "client/cli/commands.h"
+#include "client/cli/loadtest/clock.h"
 #include "client/cli/output.h"
 
 #define THREADS_MAX 256u
@@ -64,13 +65,6 @@ static void on_signal(int number)
 {
     (void)number;
     stop_requested = 1;
-}
-
-static uint64_t clock_us(void)
-{
-    struct timespec t;
-    (void)clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
 }
 
 /* ---- Latencies ---- */

@@ -7,11 +7,6 @@ cd "$root" || exit 1
 pick_port
 export KATHIKON_NODES=127.0.0.1:$port kathikon
 
-start_node() {
-  env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>>"$scratch/log" &
-  node=$!
-}
-
 is() { # ID FILTER VALUE
   [ "$("$kathikon" --json batch show "$1" | jq -r "$2")" = "$3" ]
 }

@@ -7,11 +7,6 @@ cd "$root" || exit 1
 pick_port
 export KATHIKON_NODES=127.0.0.1:$port
 
-start_node() {
-  env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>>"$scratch/log" &
-  node=$!
-}
-
 state() {
   "$kathikon" --json show "$1" | jq -r .state
 }

@@ -9,11 +9,6 @@ cd "$root" || exit 1
 pick_port
 export KATHIKON_NODES=127.0.0.1:$port
 
-start_node() {
-  env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>>"$scratch/log" &
-  node=$!
-}
-
 # The value of a field of a schedule: field NAME FILTER.
 field() {
   "$kathikon" --json cron show "$1" | jq -r "$2"

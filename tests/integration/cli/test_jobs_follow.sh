@@ -8,11 +8,6 @@ cd "$root" || exit 1
 pick_port
 export KATHIKON_NODES=127.0.0.1:$port
 
-start_node() {
-  env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>>"$scratch/log" &
-  node=$!
-}
-
 work() { # COMMAND: runs one job
   unless_hung "$kathikon" work --exec "$1" --queue follow --max-jobs 1 >/dev/null 2>&1
 }

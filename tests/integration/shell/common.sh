@@ -123,6 +123,12 @@ pick_port() {
   fail 'this test has used up its ports'
 }
 
+# Starts a single node on $port in the background, with its data in $scratch/node and its log in $scratch/log. Sets node to its pid.
+start_node() {
+  env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>>"$scratch/log" &
+  node=$!
+}
+
 # listens PORT: a process listens on this TCP port.
 listens() {
   [ -n "$(ss -Htln "sport = :$1")" ]

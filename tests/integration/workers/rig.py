@@ -244,7 +244,7 @@ class Run:
                 return "the program lives"
         return ""
 
-    async def play(self, patience):
+    async def play(self):
         async def has_started():
             return self.started.exists() and self.started.read_text() != ""
 
@@ -261,11 +261,11 @@ class Run:
                 await self.add(name)
             worker = self.start(proxy)
             try:
-                if "then" in self.row and not await within(patience, has_started):
+                if "then" in self.row and not await within(PATIENCE, has_started):
                     return "no handler has begun"
                 for step in self.row.get("then", []):
                     await self.step(step, worker, proxy)
-                await within(patience, is_good)
+                await within(PATIENCE, is_good)
                 return fault or await self.fault_of_rest(proxy, worker)
             finally:
                 with contextlib.suppress(ProcessLookupError):
@@ -300,16 +300,16 @@ def compile_elixir(path, program):
     program.chmod(0o755)
 
 
-async def judge(node, runtime, row, folder, gate, listed):
-    """What a row has shown: (runtime, row, fault, whether that is what the list says)."""
+async def judge(node, runtime, row, folder, gate):
+    """Runs one row. Returns the runtime, the row's name, the failure message (empty if the row passed) and the seconds taken."""
     async with contextlib.nullcontext() if row.get("waits") else gate:
         began = time.monotonic()
         run = Run(node, runtime, row, folder)
         try:
-            fault = await run.play(PATIENCE / FACTOR if listed else PATIENCE)
+            fault = await run.play()
         except Exception as error:  # of the rig, or a node that is gone: a row that cannot be judged has not passed
             fault = f"{type(error).__name__}: {error}"
-        return runtime, row["name"], fault, bool(fault) == listed, time.monotonic() - began
+        return runtime, row["name"], fault, time.monotonic() - began
 
 
 def chosen_rows(names):
@@ -334,7 +334,6 @@ async def main():
     parser.add_argument("--keep", action="store_true", help="keep the logs of all workers, and say where")
     chosen = parser.parse_args()
     rows = chosen_rows(chosen.rows)
-    listed = json.loads((HERE / "not_yet.json").read_text())
     folder = Path(tempfile.mkdtemp(prefix="kathikon-workers-"))
     for name in chosen.runtime or RUNTIMES:
         if compiles := {".c": compile_c, ".ex": compile_elixir, ".go": compile_go}.get(RUNTIMES[name].suffix):
@@ -345,14 +344,12 @@ async def main():
         if not await within(20, node.is_ready):
             sys.exit(f"the node does not serve: {(folder / 'node.log').read_text()[-600:]}")
         gate = asyncio.Semaphore(AT_ONCE)
-        runs = [judge(node, runtime, row, folder, gate, row["name"] in listed.get(runtime, []))
+        runs = [judge(node, runtime, row, folder, gate)
                 for row in rows for runtime in chosen.runtime or RUNTIMES if concerns(runtime, row)]
         for run in asyncio.as_completed(runs):
-            runtime, name, fault, expected, took = await run
-            word = ("not yet" if fault else "ok") if expected else "FAILED"
-            bad += not expected
-            if not fault and not expected:
-                fault = "it passes: take it off not_yet.json"
+            runtime, name, fault, took = await run
+            word = "FAILED" if fault else "ok"
+            bad += bool(fault)
             print(f"{word:8}{runtime:13}{name:28}{took:5.1f} s  {fault}", flush=True)
     finally:
         node.process.kill()

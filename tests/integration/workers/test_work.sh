@@ -8,11 +8,6 @@ cd "$root" || exit 1
 pick_port
 export KATHIKON_NODES=127.0.0.1:$port
 
-start_node() {
-  env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>>"$scratch/log" &
-  node=$!
-}
-
 # start_worker OPTION...: in the background, its words in the file worker.
 start_worker() {
   : >"$scratch/worker"
