@@ -36,7 +36,7 @@ TEST = $(TEST_ENV) V=$(V) RESULTS=$(BUILD)/results tests/run.sh -w '$(WRAPPER)'
 # The stamps of test programs and scripts.
 passed = $(patsubst %,$(B)/logs/%.log,$(patsubst $(B)/%,%,$(1)))
 # The files below the given paths that tests may read, without the C sources.
-TEXTS := $(shell find README.md client deploy node rpc tests -type f ! -name '*.[ch]' 2>/dev/null)
+TEXTS := $(shell find README.md client deploy docs node rpc tests -type f ! -name '*.[ch]' 2>/dev/null)
 texts  = $(filter $(addsuffix %,$(1)),$(TEXTS))
 
 $(B)/logs/tests/%.log: $(B)/tests/%
@@ -46,7 +46,7 @@ $(B)/logs/tests/%.log: $(B)/tests/%
 
 FAST := $(call passed,$(UNIT) $(NEXT_TEST) $(MODEL) $(SCENARIO) $(FUZZ_REPLAY))
 run-unit: $(FAST)
-$(FAST): $(call texts,tests/golden node/man client/man deploy/monitoring)
+$(FAST): $(call texts,tests/golden node/man client/man deploy/monitoring docs/reference)
 
 $(call passed,$(SCENARIO)): $(SCENARIO) $(SCENARIOS)
 	@$(TEST) $@ $< $(SCENARIOS)
@@ -126,11 +126,11 @@ $(call passed,$(ALL_SCRIPTS)): $(B)/logs/%.log: % $(PROGRAMS) $(call texts,tests
 	@$(TEST) -t 900 $@ $< $(ARGUMENTS)
 $(call passed,$(filter-out $(FIRST_SCRIPTS),$(ALL_SCRIPTS))): $(EXAMPLES)
 # A script runs again when a file changes whose path it names. A long one can read any file, and some install all that is built.
-paths_in = $(filter README.md client/% deploy/% node/% rpc/% tests/%,$(subst ", ,$(subst ', ,$(subst $$, ,$(subst *, , \
+paths_in = $(filter README.md client/% deploy/% docs/% node/% rpc/% tests/%,$(subst ", ,$(subst ', ,$(subst $$, ,$(subst *, , \
   $(subst $$root/, ,$(file <$(1))))))))
 $(foreach s,$(ALL_SCRIPTS),$(eval $(call passed,$(s)): $(call texts,$(call paths_in,$(s)))))
 $(call passed,$(LONG_SCRIPTS)): $(PAGES) $(if $(filter release,$(VARIANT)),$(B)/$(LIBREAL)) \
-  $(call texts,README.md client deploy node tests/integration)
+  $(call texts,README.md client deploy docs node tests/integration)
 
 $(B)/logs/tests/integration/packaging/test_readme.sh.log: $(call texts,client/python deploy/demo)
 $(B)/logs/tests/integration/cluster/test_disk_full.log: $(B)/tests/chaos/shim.so

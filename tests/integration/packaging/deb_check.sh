@@ -31,8 +31,8 @@ check_pages() { # SUITE
   while read -r _ place target; do
     [ -e "${place%/*}/$target" ] || fail "$1: $place: dead link to $target"
   done < <(find "$pages" -name '*.md' -exec awk -f tests/lint/markdown.awk {} +)
-  for target in runbooks/restore.md monitoring/alerts.yaml; do
-    [ -s "$pages/deploy/$target" ] || fail "$1: there is no $target"
+  for target in docs/runbooks/restore.md deploy/monitoring/alerts.yaml; do
+    [ -s "$pages/$target" ] || fail "$1: there is no $target"
   done
   as nobody "$1" kathikon-make-certs /tmp/certs ca >/dev/null || fail "$1: kathikon-make-certs"
 }

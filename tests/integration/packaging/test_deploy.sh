@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # What deploy/ and `make install` ship: configurations that start, an installation that is complete, a unit that systemd
-# reads, and what deploy/README.md says of events, exit codes and files.
+# reads, and what the manual says about events, exit codes and files.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "$0")/../shell/common.sh"
 cd "$root" || exit 1
-readme=deploy/README.md
+files=docs/operations/install.md
+codes=docs/reference/cli.md
 events=docs/reference/log-events.md
 
 # ---- The configurations ----
@@ -44,27 +45,27 @@ within 30 stats_answer "$nodes" || fail "node1..3.conf: $(tail -n 3 "$scratch"/n
 [ "$(jq '.members | length' "$scratch/out")" = 3 ] || fail "not three members: $(cat "$scratch/out")"
 passed 'the configurations that are shipped start, alone and as three'
 
-# ---- What the README of deploy says ----
+# ---- What the manual says ----
 
 for name in $(cd "$scratch/node1" && ls); do
   case $name in
   wal-*) name='wal-\*' ;;
   snapshot-*) name='snapshot-\*' ;;
   esac
-  grep -q "^| .*\`$name\`" "$readme" || fail "$readme does not say what the file $name is"
+  grep -q "^| .*\`$name\`" "$files" || fail "$files does not say what the file $name is"
 done
 
 kill -TERM "${pids[@]}"
 for pid in "${pids[@]}"; do wait "$pid" || fail "a node of three ended with $? after SIGTERM"; done
 
-# expect_end CODE EVENT ARGUMENT...: the node ends with the code, and the README has a line about it.
+# expect_end CODE EVENT ARGUMENT...: the node ends with the code, and the manual has a line about it.
 expect_end() {
   local wanted=$1 event=$2 code
   shift 2
   timeout -k 5 $((20 * factor)) "$kathikond" "$@" >"$scratch/out" 2>&1
   code=$?
   [ "$code" -eq "$wanted" ] || fail "kathikond $*: exit code $code instead of $wanted: $(cat "$scratch/out")"
-  grep -q "^| $wanted |" "$readme" || fail "$readme says nothing about exit code $wanted"
+  grep -q "^| $wanted |" "$codes" || fail "$codes says nothing about exit code $wanted"
   [ -z "$event" ] && return 0
   expect_text "$scratch/out" "event=$event"
 }
@@ -173,9 +174,13 @@ passed 'make install, and programs built with what it installed, shared and stat
 while read -r _ place target; do
   [ -e "${place%/*}/$target" ] || fail "installed, $place has a dead link to $target"
 done < <(find "$to/share/doc" -name '*.md' -exec awk -f tests/lint/markdown.awk {} +)
-for name in runbooks/restore.md monitoring/alerts.yaml; do
-  [ -s "$to/share/doc/kathikon/deploy/$name" ] || fail "$name is not installed"
-done
+while read -r name; do
+  [ -s "$to/share/doc/kathikon/$name" ] || fail "$name is not installed"
+done < <(find docs deploy/monitoring/alerts.yaml -type f)
+# Alerts, units and configuration files name pages by their paths.
+while read -r name; do
+  [ -s "$name" ] || fail "a file in deploy/ names $name, which does not exist"
+done < <(grep -rhoE 'docs/[a-zA-Z/-]+\.md' deploy | sort -u)
 "$to/bin/kathikon-make-certs" "$scratch/certs" ca >/dev/null || fail 'kathikon-make-certs'
 passed 'the installed pages have no dead links'
 

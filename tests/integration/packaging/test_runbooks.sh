@@ -48,7 +48,7 @@ machine() { # FOLDER
 desk=$scratch/desk
 machine "$desk"
 for host in 10.0.0.{1..4} 10.1.0.{4..6}; do machine "$desk/machines/$host"; done
-cp -r deploy "$desk/root/pages"
+cp -r docs "$desk/root/pages"
 touch "$desk/root"/{kathikond,kathikon}_0_all.deb
 
 spaces=(--mount --net --pid --fork --kill-child)

@@ -30,7 +30,7 @@ umount "$scratch/begin/proc" "$scratch/begin"
 desk=$scratch/desk
 system_new desk "$scratch/.begin/upper:$base"
 for host in 10.0.0.{1..4} 10.1.0.{4..6}; do system_new "desk/machines/$host" "$scratch/.begin/upper:$base"; done
-cp -r "$root/deploy" "$desk/root/pages"
+cp -r "$root/docs" "$desk/root/pages"
 cp "${packages[@]}" "$desk/root"
 
 # The next release: the same packages under a later version.

@@ -139,11 +139,10 @@ TEST(each_metric_is_written_once_and_described_and_nothing_else)
     struct metrics metrics = some();
     metrics.has_state = true;
     write_text(&metrics);
-    char *page = file_load("docs/operations/monitoring.md");
+    char *page = file_load("docs/reference/metrics.md");
     size_t rows = 0;
-    for (const char *at = page; (at = strstr(at, "\n| `")) != NULL; at++) {
-        if (at[4] != '/') rows++;
-    }
+    for (const char *at = page; (at = strstr(at, "\n| `")) != NULL; at++)
+        rows++;
     assert_int_equal(rows, METRIC_COUNT);
     for (int metric = 0; metric < METRIC_COUNT; metric++) {
         char head[128];
@@ -154,7 +153,17 @@ TEST(each_metric_is_written_once_and_described_and_nothing_else)
         (void)snprintf(head, sizeof(head), "\n| `%s", name);
         const char *row = strstr(page, head);
         if (row == NULL || strchr("`{", row[strlen(head)]) == NULL) {
-            fail_msg("docs/operations/monitoring.md does not describe %s", name);
+            fail_msg("docs/reference/metrics.md does not describe %s", name);
+        }
+        /* The row must end with the metric's type and help text. */
+        char cells[512];
+        const char *type = first + strlen("# TYPE ") + strlen(name) + 1;
+        (void)snprintf(head, sizeof(head), "# HELP %s ", name);
+        const char *help = strstr(text, head) + strlen(head);
+        (void)snprintf(cells, sizeof(cells), "` | %.*s | %.*s |\n", (int)strcspn(type, "\n"), type,
+                       (int)strcspn(help, "\n"), help);
+        if (strstr(row, cells) != strstr(row, "` | ")) {
+            fail_msg("docs/reference/metrics.md: the row of %s must end with %s", name, cells + 1);
         }
     }
     free(page);
