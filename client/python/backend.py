@@ -42,7 +42,7 @@ def build_editable(wheel_directory: str, config_settings: object = None, metadat
 
 def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
     name = f"kathikon-{VERSION}"
-    about = [HERE / file for file in ("LICENSE", "README.md", "recipes.md", "backend.py", "pyproject.toml")]
+    about = [HERE / file for file in ("LICENSE", "README.md", "backend.py", "pyproject.toml")]
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w") as archive:
         for path, content in {**_read(about + MODULES), "PKG-INFO": METADATA}.items():

@@ -46,7 +46,7 @@ recipes() {
   mkdir "$folder"
   ln -s "$scratch/js/node_modules" "$folder"
   ln -sfn /usr/share/nodejs/express "$scratch/js/node_modules/express"
-  blocks "$root/client/python/recipes.md" "$folder"
+  blocks "$root/docs/guides/django.md" "$folder"
   blocks "$root/client/javascript/README.md" "$folder"
   pick_port
   node_port=$port

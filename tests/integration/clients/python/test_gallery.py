@@ -1,4 +1,4 @@
-"""The gallery of the recipes, with fewer pictures: one fails, is mended by hand, and the page shows all."""
+"""Runs the gallery example: one picture fails, is replaced and retried, and the page shows all pictures."""
 import re
 import shutil
 import subprocess
@@ -10,19 +10,18 @@ from pathlib import Path
 from kathikon import Client
 from kathikon.testing import node
 
-PAGE = Path(__file__).parents[4] / "client/python/recipes.md"
+GALLERY = Path(__file__).parents[4] / "client/examples/gallery.py"
 
 
 class GalleryTest(unittest.TestCase):
-    def test_the_page_waits_until_the_broken_picture_is_mended_and_shows_all(self):
+    def test_the_page_waits_until_the_broken_picture_is_replaced_and_shows_all(self):
         with tempfile.TemporaryDirectory() as folder, node():
-            photos, gallery = Path(folder, "photos"), Path(folder, "gallery.py")
-            gallery.write_text(re.search("(?s)```python gallery.py\n(.*?)```", PAGE.read_text())[1])
-            program = subprocess.Popen([sys.executable, "-B", gallery, photos, "12"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+            photos = Path(folder, "photos")
+            program = subprocess.Popen([sys.executable, "-B", GALLERY, photos, "12"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
             self.addCleanup(program.communicate)
             self.addCleanup(program.kill)
             said = program.stdout.readline()
-            self.assertRegex(said, r"/photos/006\.bmp is no picture\. Mend it, then: kathikon retry \w{32}$")
+            self.assertRegex(said, r"/photos/006\.bmp is not a picture\. Replace it, then run: kathikon retry \w{32}$")
             self.assertFalse((photos / "index.html").exists())
             shutil.copy(photos / "001.bmp", photos / "006.bmp")
             Client().retry(said.split()[-1])

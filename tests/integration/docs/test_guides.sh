@@ -1,0 +1,101 @@
+#!/usr/bin/env bash
+# Runs the examples in the pages for application developers, each page against a new node. Arguments select pages.
+#
+# A page may contain only these fenced blocks, so that no example is left untested:
+#   sh run          commands, which run in order in one shell and must succeed
+#   python NAME.py  a file, which the commands must run or import
+#   c NAME.c        lines from that program in client/examples, which other tests build and run
+#   text output     lines that the commands must print, in this order
+#   mermaid         a diagram
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+export KATHIKOND=$kathikond KATHIKON_TIMEOUT=$((30 * factor))s PATH=$build:/usr/bin:$PATH "$mark=1"
+export PYTHONPATH=$root/client/python PYTHONPYCACHEPREFIX=$scratch/pycache TMPDIR=$scratch
+cd "$root" || exit 1
+
+check_block_kinds() { # PAGE
+  awk '/^ *```/ && (inside = !inside) && !/^```(sh run|python [a-z_]+\.py|c [a-z_]+\.c|text output|mermaid)$/ {
+    printf "%s:%d: no test runs this block: %s\n", FILENAME, FNR, $0
+    bad = 1
+  } END { exit bad }' "$1"
+}
+
+# Starts the webhook recipe's endpoint. It rejects the first delivery, and logs the key and body of each one.
+start_endpoint() {
+  pick_port
+  export WEBHOOK_URL=http://127.0.0.1:$port/
+  python3 - "$port" >deliveries 2>endpoint.log <<'PYTHON' &
+import sys
+from http.server import BaseHTTPRequestHandler, HTTPServer
+
+statuses = [503]
+
+class Endpoint(BaseHTTPRequestHandler):
+    def do_POST(self):
+        body = self.rfile.read(int(self.headers["Content-Length"]))
+        print(self.headers["Idempotency-Key"], body.decode(), flush=True)
+        self.send_response(statuses.pop() if statuses else 200)
+        self.end_headers()
+
+HTTPServer(("127.0.0.1", int(sys.argv[1])), Endpoint).serve_forever()
+PYTHON
+  within 30 listens "$port" &&
+    "$kathikon" queues set webhooks --backoff fixed --backoff-base 100ms --backoff-cap 100ms >/dev/null
+}
+
+# Provides what a page assumes the reader has.
+prepare() { # NAME
+  pick_port
+  export KATHIKON_NODES=127.0.0.1:$port KATHIKON_HTTP=127.0.0.1:$((port + 80))
+  if [ "$1" = getting-started ]; then # This page starts its node itself, in a clone.
+    export KATHIKON_LISTEN_CLIENT=$KATHIKON_NODES
+    mkdir build && ln -s "$build" build/release && ln -s "$root/client" client
+    return
+  fi
+  "$kathikond" --data node --listen_client "$KATHIKON_NODES" --election_timeout 100 2>node.log &
+  if [ "$1" = recipes ]; then start_endpoint; fi
+}
+
+run_page() { # PAGE NAME
+  local file
+  blocks "$root/$1" .
+  shopt -s nullglob
+  for file in *.py; do sed -i "1i open('ran_$file.txt', 'w').close()" "$file"; done
+  if [ -e run.sh ]; then
+    prepare "$2" || return 1
+    timeout -k 5 $((120 * factor)) bash -m -e run.sh >printed || { echo "a command exited with $?"; return 1; }
+  fi
+  for file in *.py; do [ -e "ran_$file.txt" ] || { echo "no command runs $file"; return 1; }; done
+  for file in *.c; do
+    sed 's/^ *//' "$file" | grep -Fxvf <(sed 's/^ *//' "$root/client/examples/$file") && { echo "not in client/examples/$file"; return 1; }
+  done
+  if [ -e output ]; then grep -Fxf output printed | diff output - || { cat printed; return 1; }; fi
+  if [ "$2" = recipes ]; then
+    uniq -c deliveries | matches -Ex ' *2 [0-9a-f]{32} \{"order":7\}' || { echo "deliveries: $(cat deliveries)"; return 1; }
+  fi
+}
+
+# Another test runs the files of this page, because they need web frameworks.
+check_tested_elsewhere() { # PAGE TEST
+  local file
+  contains "$2" "$1" || fail "$2 does not read $1"
+  ! grep -q '^```sh' "$1" || fail "$2 does not run the commands of $1"
+  while read -r _ file; do
+    contains "$2" "${file%.*}" || fail "$2 does not run $file of $1"
+  done < <(grep -E '^```[a-z]+ ' "$1")
+}
+
+[ $# -gt 0 ] || set -- docs/getting-started.md docs/concepts.md docs/languages.md docs/c.md docs/guides/*.md
+for page; do
+  name=$(basename "$page" .md)
+  case $name in outbox | spool) continue ;; esac # The tests in tests/integration/relay run these pages.
+  check_block_kinds "$page" || fail "$page has an untested block"
+  if [ "$name" = django ]; then
+    check_tested_elsewhere "$page" tests/integration/clients/test_clients.sh
+  else
+    mkdir "$scratch/$name"
+    (cd "$scratch/$name" && run_page "$page" "$name") >"$scratch/log" 2>&1 || fail "$page: $(cat "$scratch/log")"
+    stop_started
+  fi
+  passed "$page"
+done
