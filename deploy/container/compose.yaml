@@ -1,5 +1,5 @@
-# Three nodes on one machine, for trying things out: `podman-compose up` in this folder, or `docker compose up`, once there is
-# the image (Containerfile). One machine is one point of failure; for availability put the nodes on three.
+# Three nodes on one machine, for evaluation. Build the image (see Containerfile), then run `podman-compose up` or
+# `docker compose up` in this directory. For high availability, use three machines instead.
 x-node: &node
   image: kathikon
   restart: on-failure
@@ -10,7 +10,7 @@ x-node: &node
     KATHIKON_MEMBERS: 1=node1:7700 2=node2:7700 3=node3:7700
     KATHIKON_LISTEN_CLIENT: 0.0.0.0:7600
     KATHIKON_LISTEN_HTTP: 0.0.0.0:7680
-    # With the snapshot that a node may take in beside it, this has to fit below mem_limit.
+    # Keep this below half of mem_limit, because installing a snapshot briefly doubles the memory for jobs.
     KATHIKON_STATE_MAX: 384M
     KATHIKON_INSECURE: "yes"
   healthcheck:

@@ -1,6 +1,6 @@
-# A backup of the cluster of kathikon.yaml each night; the last seven are kept: kubectl apply -n NAMESPACE -f
-# deploy/kubernetes/backup.yaml. With certificates the job needs KATHIKON_TLS_CA as well (docs/operations/tls.md), and KATHIKON_TOKEN where the
-# cluster has users (docs/operations/users.md).
+# Backs up the cluster from kathikon.yaml every night, and keeps the last seven backups. Apply it with `kubectl apply -n
+# NAMESPACE -f deploy/kubernetes/backup.yaml`. Add KATHIKON_TLS_CA if the cluster uses TLS (docs/operations/tls.md), and
+# KATHIKON_TOKEN if it has users (docs/operations/users.md).
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -24,7 +24,7 @@ spec:
       backoffLimit: 2
       template:
         metadata:
-          # The network policy lets in who has the second one.
+          # The network policy admits pods with the kathikon-client label.
           labels: {app: kathikon-backup, kathikon-client: "yes"}
         spec:
           restartPolicy: Never

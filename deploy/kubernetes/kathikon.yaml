@@ -1,9 +1,9 @@
-# Three nodes on Kubernetes: kubectl apply -n NAMESPACE -f deploy/kubernetes/kathikon.yaml. As it stands no port is encrypted or
-# asks who connects: the NetworkPolicy lets in what carries the label kathikon-client, and Prometheus with the label
-# kathikon-monitoring, which could use the HTTP API as well; nothing else. With certificates from a secret (docs/operations/tls.md) set
-# KATHIKON_TLS_CA, _CERT and _KEY in the place of KATHIKON_INSECURE.
+# A three-node cluster. Apply it with `kubectl apply -n NAMESPACE -f deploy/kubernetes/kathikon.yaml`. The ports use
+# neither encryption nor authentication. The NetworkPolicy admits only pods labeled kathikon-client or
+# kathikon-monitoring, and both can use the HTTP API. To enable TLS, mount certificates from a secret
+# (docs/operations/tls.md), and set KATHIKON_TLS_CA, _CERT and _KEY instead of KATHIKON_INSECURE.
 #
-# Five nodes: kubectl scale statefulset kathikon --replicas=5, and then, since members are added one by one,
+# To grow to five nodes, run `kubectl scale statefulset kathikon --replicas=5`, then add the members one at a time:
 #   kubectl exec kathikon-0 -- kathikon cluster add 4 kathikon-3.kathikon:7700
 #   kubectl exec kathikon-0 -- kathikon cluster add 5 kathikon-4.kathikon:7700
 apiVersion: v1
@@ -13,7 +13,7 @@ metadata:
   labels: {app: kathikon}
 spec:
   clusterIP: None
-  # The nodes found the cluster together, before any of them is ready.
+  # The nodes must reach each other to bootstrap, before any of them is ready.
   publishNotReadyAddresses: true
   selector: {app: kathikon}
   ports:
@@ -26,7 +26,7 @@ kind: PodDisruptionBudget
 metadata:
   name: kathikon
 spec:
-  # Two of three are a majority: one may be away.
+  # A majority is two of three, so one node can be down.
   maxUnavailable: 1
   selector:
     matchLabels: {app: kathikon}
@@ -66,7 +66,7 @@ metadata:
 spec:
   serviceName: kathikon
   replicas: 3
-  # All at once: the first start needs all of them. Updates still go one by one.
+  # Bootstrapping needs all pods at once. Updates still replace one pod at a time.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app: kathikon}
@@ -90,7 +90,7 @@ spec:
       containers:
         - name: kathikond
           image: kathikon
-          # The ordinal of the pod, from 0, makes the number of the node, from 1.
+          # Pod ordinals start at 0, and node ids at 1.
           command: ["/bin/sh", "-c"]
           args:
             - >-
@@ -105,21 +105,22 @@ spec:
             - {name: KATHIKON_LISTEN_CLIENT, value: "0.0.0.0:7600"}
             - {name: KATHIKON_LISTEN_PEER, value: "0.0.0.0:7700"}
             - {name: KATHIKON_LISTEN_HTTP, value: "0.0.0.0:7680"}
-            # The names of the service; a pod knows its own. Another one of yours has to be added.
+            # The service's name. A pod already accepts its own name. Add any other names that clients use.
             - {name: KATHIKON_HTTP_HOSTS, value: "kathikon"}
-            # With the snapshot that a node may take in beside it, this has to fit below the limit further down.
+            # Keep this below half of the memory limit, because installing a snapshot briefly doubles the memory for
+            # jobs.
             - {name: KATHIKON_STATE_MAX, value: "768M"}
             - {name: KATHIKON_INSECURE, value: "yes"}
           ports:
             - {name: client, containerPort: 7600}
             - {name: peer, containerPort: 7700}
             - {name: http, containerPort: 7680}
-          # It reads its log first, which takes a second for each few hundred MB.
+          # At startup, the node reads its log at a few hundred MB per second.
           startupProbe:
             httpGet: {path: /healthz, port: http}
             periodSeconds: 2
             failureThreshold: 300
-          # Ready: clients are served. Alive: its loop turns; a node without a leader is alive, and must not be killed.
+          # A node without a leader is not ready, but is alive and must not be killed.
           readinessProbe:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 2

@@ -1,5 +1,5 @@
-# Makes jobs of rows that were committed in PostgreSQL (docs/guides/outbox.md): two relays, which take turns. The secret has what
-# libpq reads: kubectl create secret generic kathikon-relay --from-literal=PGPASSWORD=...
+# Two outbox relays, which take turns creating jobs from committed PostgreSQL rows (docs/guides/outbox.md). The secret
+# holds the variables for libpq: kubectl create secret generic kathikon-relay --from-literal=PGPASSWORD=...
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -11,7 +11,7 @@ spec:
     matchLabels: {app: kathikon-relay}
   template:
     metadata:
-      # The network policy lets in who has the second one.
+      # The network policy admits pods with the kathikon-client label.
       labels: {app: kathikon-relay, kathikon-client: "yes"}
     spec:
       terminationGracePeriodSeconds: 20

@@ -1,5 +1,5 @@
-# A program that enqueues also while no node can be reached (docs/guides/spool.md), and beside it the relay that hands its jobs over. They
-# share a volume, which outlives the pod: so this is a StatefulSet. Put your program in the place of `shop`.
+# An application with a spool (docs/guides/spool.md), and a sidecar relay that delivers the spooled jobs. This is a
+# StatefulSet because their shared volume must outlive the pod. Replace `shop` with your application.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -12,7 +12,7 @@ spec:
     matchLabels: {app: shop}
   template:
     metadata:
-      # The network policy lets in who has the second one.
+      # The network policy admits pods with the kathikon-client label.
       labels: {app: shop, kathikon-client: "yes"}
     spec:
       terminationGracePeriodSeconds: 20

@@ -1,5 +1,5 @@
-# Alerts for Prometheus. Give the scrape job of the nodes the name "kathikon", or change it in the first rule.
-# Numbers of jobs are the same on each node, so that any of them will do: max by (...).
+# Prometheus alert rules. Name the scrape job "kathikon", or change the name in the first rule. All nodes report the
+# same job counts, so the rules aggregate with max. The pages in docs/ are installed in /usr/share/doc/kathikon.
 groups:
   - name: kathikon
     rules:
