@@ -8,117 +8,119 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: "With one node of three away the cluster goes on, and the next failure stops it. See runbooks/replace-node.md."
+          summary: "{{ $labels.instance }} is not responding"
+          description: "A three-node cluster keeps serving with one node down, but not with two. Restart the node, or see docs/runbooks/replace-node.md."
       - alert: KathikonNoLeader
         expr: sum(kathikon_is_leader) == 0 or absent(kathikon_is_leader)
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "No node leads: nothing is enqueued, claimed or completed"
-          description: "A majority is missing or cannot meet. See runbooks/lost-majority.md."
+          summary: "There is no leader, so the cluster cannot process jobs"
+          description: "A majority of nodes is down or unreachable. See docs/runbooks/lost-majority.md."
       - alert: KathikonManyElections
         expr: max(changes(kathikon_term[15m])) > 3
         labels: {severity: warning}
         annotations:
-          summary: "The leader has changed {{ $value }} times in 15 minutes"
-          description: "Slow disks, a network that loses packets, or a time-out that is short for the round trip."
+          summary: "There were {{ $value }} elections in 15 minutes"
+          description: "Check for slow disks, packet loss, or an election_timeout that is too short for the network latency."
       - alert: KathikonSpaceShort
         expr: max(kathikon_space_short) == 1
         labels: {severity: critical}
         annotations:
-          summary: "New jobs are refused: a disk is full"
-          description: "See runbooks/disk-full.md."
+          summary: "New jobs are rejected because a disk is full"
+          description: "See docs/runbooks/disk-full.md."
       - alert: KathikonDiskSoonFull
         expr: kathikon_disk_free_bytes < 2e9 or predict_linear(kathikon_disk_free_bytes[6h], 86400) < 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.instance }} is nearly full, or will be within a day"
+          description: "See docs/runbooks/disk-full.md."
       - alert: KathikonNoBackup
         expr: time() - max(max_over_time(kathikon_backup_time_seconds[7d]) > 0) > 129600
         labels: {severity: warning}
         annotations:
           summary: "The last backup is {{ $value | humanizeDuration }} old"
-          description: "What takes them each night has failed: journalctl -u kathikon-backup, or the jobs of the CronJob. Silent where no backup was taken for a week."
+          description: "Check journalctl -u kathikon-backup, or the Kubernetes CronJob. This alert stops firing after a week without backups. See docs/operations/backup.md."
       - alert: KathikonRoomShort
         expr: max(kathikon_state_bytes / kathikon_state_bytes_max) > 0.9
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Jobs have taken nine tenths of the memory that they may: new ones will be refused"
-          description: "Completed ones have given way already. Add workers, delete discarded jobs, or raise state_max on each node."
+          summary: "Jobs use over 90% of the memory limit, and new jobs will be rejected at 100%"
+          description: "Add workers, delete discarded jobs, or raise state_max on every node. See docs/operations/sizing.md."
       - alert: KathikonSlowDisk
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(kathikon_log_write_seconds_bucket[5m]))) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "One write in a hundred of {{ $labels.instance }} takes over {{ $value }} s"
-          description: "Every command waits for the disks of a majority."
+          summary: "The 99th percentile of log write latency on {{ $labels.instance }} is {{ $value }} s"
+          description: "Every write waits for the disks of a majority of nodes."
       - alert: KathikonNodeSpins
         expr: max by (instance) (rate(kathikon_idle_turns_total[5m])) > 1000
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} uses a processor core for nothing"
-          description: "A fault of this release: restart the node, and report it with its log."
+          summary: "{{ $labels.instance }} is wasting a CPU core in a busy loop"
+          description: "This is a bug. Restart the node, and report the bug with its log."
       - alert: KathikonMemberBehind
         expr: max by (member) (kathikon_member_lag_entries) > 10000
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.member }} lacks {{ $value }} entries of the log"
+          summary: "Node {{ $labels.member }} is {{ $value }} log entries behind the leader"
+          description: "See docs/runbooks/README.md."
       - alert: KathikonStandbyBehind
         expr: max by (member) (kathikon_member_lag_seconds) > 5
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.member }} is {{ $value }} s behind the leader"
-          description: "If the leader's region were lost now, the jobs of that time would be, too. See runbooks/README.md."
+          description: "Jobs from that period would be lost if the leader's region failed now. See docs/runbooks/README.md."
       - alert: KathikonClocksApart
         expr: max by (member) (abs(kathikon_member_clock_ahead_seconds)) > 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The clock of node {{ $labels.member }} is {{ $value }} s away from another one's"
-          description: "Nodes go by the clocks of a majority, as long as there is one that agrees. Leases are not affected."
+          summary: "The clock of node {{ $labels.member }} differs from another node's clock by {{ $value }} s"
+          description: "Check time synchronization. The cluster follows the clocks of a majority if they agree. Leases are not affected."
       - alert: KathikonScheduleDeferred
         expr: sum(increase(kathikon_schedules_deferred_total[10m])) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "A schedule does not run: the leader has no file for its time zone"
-          description: "Its log names the schedule (event=schedule_deferred). Install tzdata, or give the schedule a zone that there is."
+          summary: "A schedule is not running because the leader lacks its time zone file"
+          description: "The leader's log names the schedule (event=schedule_deferred). Install tzdata, or change the schedule's time zone."
       - alert: KathikonTokenEnds
         expr: min(kathikon_token_end_time_seconds > 0) - time() < 604800
         labels: {severity: warning}
         annotations:
-          summary: "A user's token ends in {{ $value | humanizeDuration }}"
-          description: "kathikon users shows whose; who shows it will be refused then. See runbooks/tokens.md."
+          summary: "An access token expires in {{ $value | humanizeDuration }}"
+          description: "Run kathikon users to find the token, and replace it. See docs/runbooks/tokens.md."
       - alert: KathikonUpgradeNotFinished
         expr: max(kathikon_feature_level_possible) > max(kathikon_feature_level)
         for: 7d
         labels: {severity: info}
         annotations:
-          summary: "All nodes run a later release, and the cluster does not use what it brings"
-          description: "When the release has proved itself: kathikon cluster upgrade. See runbooks/upgrade.md."
+          summary: "All nodes run a newer release, but its features are not enabled"
+          description: "Run kathikon cluster upgrade once you no longer need to roll back. See docs/runbooks/upgrade.md."
       - alert: KathikonJobsWait
         expr: max by (queue) (kathikon_queue_oldest_seconds unless on (queue) kathikon_queue_paused == 1) > 600
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Jobs of queue {{ $labels.queue }} have waited for {{ $value }} s"
-          description: "Too few workers, or none: see kathikon top. Queues that somebody paused do not count."
+          summary: "A job in queue {{ $labels.queue }} has been waiting for {{ $value }} s"
+          description: "The queue has too few workers or none. Check with kathikon top. Paused queues are excluded."
       - alert: KathikonJobsDiscarded
         expr: sum by (queue) (max by (queue, state) (delta(kathikon_jobs{state="discarded"}[15m]))) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} jobs of queue {{ $labels.queue }} failed for good in 15 minutes"
-          description: "kathikon dead list shows them with their errors; kathikon dead retry runs them again."
+          summary: "{{ $value }} jobs in queue {{ $labels.queue }} were discarded in 15 minutes"
+          description: "Run kathikon dead list to see their errors, and kathikon dead retry to run them again."
       - alert: KathikonLeasesExpire
         expr: max(rate(kathikon_leases_expired_total[10m])) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Workers lose {{ $value }} leases a second"
-          description: "They die, hang, or take longer than their leases without renewing them."
+          summary: "{{ $value }} leases are expiring per second"
+          description: "Workers are crashing, hanging, or not renewing their leases."

@@ -57,7 +57,7 @@ keep() { # NODES
   env PATH="$build:$PATH" KATHIKON_NODES="$1" KATHIKON_TIMEOUT=2s deploy/backup "$scratch/kept" 2 >"$scratch/out" 2>&1
 }
 deploy/backup "$scratch/kept" 30d 2>"$scratch/out" && fail 'a time is taken for a number of backups'
-expect_text "$scratch/out" "how many backups are kept, such as 30, and not '30d'"
+expect_text "$scratch/out" "the number of backups to keep, such as 30, not '30d'"
 pick_port
 keep "127.0.0.1:$port" && fail 'no backup was taken, and nothing is wrong'
 [ "$(find "$scratch/kept" -name '*.kth' | wc -l)" = 3 ] || fail 'a backup went though no new one came'

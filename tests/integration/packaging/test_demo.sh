@@ -12,11 +12,11 @@ cd "$root" || exit 1
 demo
 expect_code 0
 expect_text "$out" '60 jobs in the file, 60 jobs in the cluster'
-expect_text "$out" '60 ids looked up: each has ended, and its history has exactly one end'
+expect_text "$out" "60 ids looked up: each job's history has exactly one final event"
 expect_text "$out" '59 completed, 1 discarded, 0 cancelled; 1 needed more than one attempt'
 expect_text "$out" 'nodes 1, 2 and 3: index '
 grep -qE 'kill -9 of process [0-9]+, the leader \(node [123]\)' "$out" || fail 'nobody was killed'
-grep -qE 'node [123] leads; the next command was acknowledged [0-9]+\.[0-9]{2} s after the kill' "$out" ||
+grep -qE 'node [123] is the new leader; the next command was acknowledged [0-9]+\.[0-9]{2} s after the kill' "$out" ||
   fail 'no new leader is shown'
 expect_nothing_left
 passed 'the shipped jobs end exactly once, and nothing is left'
@@ -54,19 +54,19 @@ bad_file() {
 }
 demo JOBS="$scratch/missing.jsonl"
 expect_code 1
-expect_text "$out" "there is no file $scratch/missing.jsonl"
+expect_text "$out" "$scratch/missing.jsonl does not exist"
 demo JOBS="$scratch"
 expect_code 1
-expect_text "$out" 'is no file'
-bad_file 'holds no job' ''
-bad_file 'line 2 is no JSON object' '{"worker":"w"}' '{"worker":'
-bad_file 'line 3 is no JSON object: ["w"]' '' '{"worker":"w"}' '["w"]'
-bad_file 's ahead; this demo waits for all of them, at most 600 s' '{"worker":"w","schedule_in_ms":900000}'
+expect_text "$out" 'is not a readable file'
+bad_file 'contains no jobs' ''
+bad_file 'line 2 is not a JSON object' '{"worker":"w"}' '{"worker":'
+bad_file 'line 3 is not a JSON object: ["w"]' '' '{"worker":"w"}' '["w"]'
+bad_file 's ahead, but the demo waits at most 600 s' '{"worker":"w","schedule_in_ms":900000}'
 expect_nothing_left
 bad_file 'line 2' '{"worker":"w"}' '{"worker":"w","priority":70000}'
 expect_text "$out" 'priority'
 expect_folder_kept
-bad_file 'an id stands twice' '{"id":"0190aaaabbbb7ccc8dddeeeeffff0001","worker":"w"}' \
+bad_file 'duplicate id' '{"id":"0190aaaabbbb7ccc8dddeeeeffff0001","worker":"w"}' \
   '{"id":"0190aaaabbbb7ccc8dddeeeeffff0001","worker":"w"}'
 expect_folder_kept
 demo KTH_BUILD="$scratch"

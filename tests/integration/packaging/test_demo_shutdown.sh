@@ -33,14 +33,14 @@ interrupt() {
   kill "-$1" "$demo_pid"
   wait_demo
   expect_code 130
-  expect_text "$out" 'nothing is left'
+  expect_text "$out" 'removed all temporary files'
   expect_nothing_left
   own_answers || fail 'a process that the demo did not start was ended'
 }
-interrupt INT 'three nodes start'
+interrupt INT 'starting three nodes'
 interrupt INT 'two workers run'
 interrupt INT 'the leader (node'
-interrupt TERM 'is started again'
+interrupt TERM 'restarted with its existing data'
 passed 'interrupted at any time, it ends what it started and nothing else'
 
 # timeout sends its signal to all processes of the demo, the shell that works included. SIGALRM makes its time run out.
@@ -51,7 +51,7 @@ within 60 contains "$out" 'two workers run' || fail "the demo never started its 
 kill -ALRM "$demo_pid"
 wait_demo
 expect_code 124
-expect_text "$out" 'nothing is left'
+expect_text "$out" 'removed all temporary files'
 expect_nothing_left
 passed 'a signal to all of it ends it in order too'
 
@@ -59,22 +59,22 @@ passed 'a signal to all of it ends it in order too'
 # every shell replaces itself by the last command, and one that stays dies of the key and is what script reports.
 : >"$out"
 {
-  within 120 contains "$out" 'is yours until Ctrl-C' && printf '\003'
-  within 30 contains "$out" 'nothing is left'
+  within 120 contains "$out" 'until you press Ctrl-C' && printf '\003'
+  within 30 contains "$out" 'removed all temporary files'
 } | env SHELL=/bin/sh "$mark=1" KTH_BUILD="$build" script -qefc 'exec deploy/run-demo' "$out" >/dev/null 2>&1
 code=${PIPESTATUS[1]}
 expect_code 0
-expect_text "$out" 'is yours until Ctrl-C'
-expect_text "$out" 'nothing is left'
+expect_text "$out" 'until you press Ctrl-C'
+expect_text "$out" 'removed all temporary files'
 expect_nothing_left
 own_answers || fail 'a process that the demo did not start was ended'
 passed 'on a terminal the cluster stays until Ctrl-C'
 
 demo_in_background KTH_DEMO_KEEP=1
-within 120 contains "$out" 'in a browser:  http://' || fail "the demo does not say where its pages are: $(cat "$out")"
+within 120 contains "$out" 'Dashboard: http://' || fail "the demo does not say where its pages are: $(cat "$out")"
 pages=$(grep -o 'http://127[0-9.:]*/$' "$out")
 curl -sf "$pages" | matches '<title>Kathikon' || fail "there are no pages at $pages"
-within 120 contains "$out" 'is yours until Ctrl-C' || fail "it does not stay: $(cat "$out")"
+within 120 contains "$out" 'until you press Ctrl-C' || fail "it does not stay: $(cat "$out")"
 grep -E '^  (export|kathikon) ' "$out" | sed -E "s|^  kathikon|'$kathikon'|" >"$scratch/by-hand.sh"
 bash -e "$scratch/by-hand.sh" >"$scratch/by-hand.out" 2>&1 || fail "what it says to do by hand: $(cat "$scratch/by-hand.out")"
 kill -INT "$demo_pid"
@@ -87,12 +87,12 @@ passed 'what it says to do by hand works'
 
 demo_in_background JOBS="$scratch/endless"
 # Only after the demo has killed its leader: two dead nodes would be a different failure.
-within 60 contains "$out" 'is started again' || fail "the demo never restarted its leader: $(cat "$out")"
+within 60 contains "$out" 'restarted with its existing data' || fail "the demo never restarted its leader: $(cat "$out")"
 node_1() { pgrep -f "^$kathikond --config $TMPDIR/kathikon-demo-.*/node1.conf"; }
 kill -KILL "$(within 20 node_1)"
 wait_demo
 expect_code 1
-contains "$out" 'node 1 ended by itself' || fail "no words about the death of node 1: $(cat "$out")"
+contains "$out" 'node 1 exited unexpectedly' || fail "no words about the death of node 1: $(cat "$out")"
 expect_folder_kept
 passed 'a node that dies by itself is a failure with words'
 
