@@ -12,8 +12,7 @@
          .number = {INTO(job_given.job.priority), 0, UINT16_MAX}},                                 \
         {"max-attempts", "N", "maximum attempts, including retries (default: the queue's, or 20)", \
          .number = {INTO(job_given.job.max_attempts), 1, UINT16_MAX}},                             \
-        {"lease", "DURATION",                                                                      \
-         "lease timeout between worker heartbeats (default: the queue's, or 30s)",                 \
+        {"lease", "DURATION", "lease (heartbeat) timeout (default: the queue's, or 30s)",          \
          .ms = {INTO(job_given.job.lease_ms), 1000, 86400000}},                                    \
         {"tag", "TAG", "tag to search by; can be given up to 16 times", .take = job_tag_parse},    \
         {"meta", "TEXT", "metadata passed to the handler, up to 4 KiB", .text = &job_given.meta},  \

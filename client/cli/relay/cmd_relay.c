@@ -22,7 +22,7 @@ static struct {
 } given = {.table = TABLE, .times.poll_ms = POLL_MS};
 
 static const struct tool_flag flags[] = {
-    {"from", "TEXT", "postgresql://USER@HOST/NAME, or '' to use PGHOST and related variables",
+    {"from", "TEXT", "postgresql://USER@HOST/NAME, or '' to use the PG* variables",
      .text = &given.from},
     {"spool", "DIR", "relay jobs from this spool directory, which is created if missing",
      .text = &given.spool},
