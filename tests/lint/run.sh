@@ -213,7 +213,7 @@ scripts() {
 python() {
   local bad=0
   files -name '*.py' | each pyflakes3 || bad=1
-  files -name '*.py' ! -path './tests/*' | each -n 1 mypy --strict --no-error-summary --cache-dir="$cache/mypy" || bad=1
+  files -name '*.py' ! -path './tests/*' | MYPYPATH=client/python each -n 1 mypy --strict --no-error-summary --cache-dir="$cache/mypy" || bad=1
   return "$bad"
 }
 

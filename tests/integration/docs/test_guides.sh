@@ -10,8 +10,11 @@
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 export KATHIKOND=$kathikond KATHIKON_TIMEOUT=$((30 * factor))s PATH=$build:/usr/bin:$PATH "$mark=1"
-export PYTHONPATH=$root/client/python PYTHONPYCACHEPREFIX=$scratch/pycache TMPDIR=$scratch
+export PYTHONPATH=$scratch/client/python TMPDIR=$scratch
+# With a copy of the package, Python can cache its bytecode outside the tree.
+mkdir "$scratch/client" && cp -r "$root/client/python" "$scratch/client" || exit 1
 cd "$root" || exit 1
+examples=$root/client/examples
 
 check_block_kinds() { # PAGE
   awk '/^ *```/ && (inside = !inside) && !/^```(sh run|python [a-z_]+\.py|c [a-z_]+\.c|text output|mermaid)$/ {
@@ -49,7 +52,7 @@ prepare() { # NAME
   export KATHIKON_NODES=127.0.0.1:$port KATHIKON_HTTP=127.0.0.1:$((port + 80))
   if [ "$1" = getting-started ]; then # This page starts its node itself, in a clone.
     export KATHIKON_LISTEN_CLIENT=$KATHIKON_NODES
-    mkdir build && ln -s "$build" build/release && ln -s "$root/client" client
+    mkdir build && ln -s "$build" build/release && ln -s "$scratch/client" client
     return
   fi
   "$kathikond" --data node --listen_client "$KATHIKON_NODES" --election_timeout 100 2>node.log &
@@ -67,7 +70,7 @@ run_page() { # PAGE NAME
   fi
   for file in *.py; do [ -e "ran_$file.txt" ] || { echo "no command runs $file"; return 1; }; done
   for file in *.c; do
-    sed 's/^ *//' "$file" | grep -Fxvf <(sed 's/^ *//' "$root/client/examples/$file") && { echo "not in client/examples/$file"; return 1; }
+    sed 's/^ *//' "$file" | grep -Fxvf <(sed 's/^ *//' "$examples/$file") && { echo "not in client/examples/$file"; return 1; }
   done
   if [ -e output ]; then grep -Fxf output printed | diff output - || { cat printed; return 1; }; fi
   if [ "$2" = recipes ]; then
