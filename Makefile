@@ -26,7 +26,7 @@ NEED := $(if $(filter-out $(RUN_GOALS),$(MAKECMDGOALS)),test,run)
 ifneq ($(filter-out $(RUN_GOALS) $(TEST_GOALS),$(MAKECMDGOALS))$(findstring clang,$(CC)),)
   NEED := check
 endif
-ifneq ($(filter-out clean help,$(or $(MAKECMDGOALS),all)),)
+ifneq ($(filter-out clean help docs,$(or $(MAKECMDGOALS),all)),)
   # Without the condition make -n, -q and -t would install, too; and a stamp that is older than its source, by a wrong clock,
   # would have make begin for ever.
   ONLY_LOOKS := $(foreach f,n q t,$(findstring $f,$(filter-out -%,$(firstword $(MAKEFLAGS)))))
@@ -183,7 +183,7 @@ layer_of = $(firstword $(foreach p,raft_fsm/%:fsm rpc/wire/%:wire rpc/net/%:net 
 
 .DELETE_ON_ERROR:
 .SECONDARY:
-.PHONY: all help run format install installcheck deb debcheck dist clean FORCE
+.PHONY: all help run format docs install installcheck deb debcheck dist clean FORCE
 
 all: $(PROGRAMS)
 
@@ -200,6 +200,7 @@ help:
 	@echo 'make chaos         real clusters under kills, partitions, power cuts, full disks: ten minutes; chaos-long: hours'
 	@echo 'make soak          three nodes at work for two hours with a fault every five minutes: SOAK_MINUTES=120 SOAK_RATE=10000'
 	@echo 'make lint format   run the fast linters (make lint-long: the slow ones); format the C sources'
+	@echo 'make docs          regenerate the tables in docs/reference from the source code'
 	@echo 'make asan tsan valgrind coverage   the unit tests under that tool'
 	@echo 'make fuzz T=apply  one fuzzer for FUZZ_SECONDS=60; T is one of: $(FUZZERS)'
 	@echo 'make bench         figures for this machine; make bench-peers: beside those of other queues'
@@ -371,6 +372,9 @@ run:
 
 format:
 	clang-format -i $$(git ls-files -co --exclude-standard '*.c' '*.h')
+
+docs:
+	@docs/generate.py
 
 # The library for users, static: one object with all that it needs of ours, in which only the names of its face are
 # visible. What it needs of others stands in libkathikon.pc.

@@ -132,7 +132,9 @@ $(foreach s,$(ALL_SCRIPTS),$(eval $(call passed,$(s)): $(call texts,$(call paths
 $(call passed,$(LONG_SCRIPTS)): $(PAGES) $(if $(filter release,$(VARIANT)),$(B)/$(LIBREAL)) \
   $(call texts,README.md client deploy docs node tests/integration)
 
-$(B)/logs/tests/integration/packaging/test_readme.sh.log: $(call texts,client/python deploy/demo)
+$(B)/logs/tests/integration/packaging/test_readme.sh.log: $(call texts,client/python)
+$(B)/logs/tests/integration/http/test_http_api.sh.log: docs/reference/cli.md docs/reference/http.md
+$(B)/logs/tests/integration/docs/test_reference.sh.log: $(call texts,docs)
 $(B)/logs/tests/integration/cluster/test_disk_full.log: $(B)/tests/chaos/shim.so
 $(B)/logs/tests/integration/cluster/test_failover.log: private ARGUMENTS := 5
 $(B)/logs/tests/integration/relay/test_relay_killed.sh.log: private ARGUMENTS := 100000
@@ -310,13 +312,11 @@ bench-peers: $(PROGRAMS) $(BENCH) $(PEER_LOAD) $(B)/tests/chaos/shim.so
 bench-relay: $(PROGRAMS)
 	@$(TEST_ENV) tests/bench/relay.sh
 
-# Both, and the results into the pages that hold them: on a machine that does nothing else. Commit what it changes.
+# Runs both benchmarks, and updates README.md and docs/benchmarks.md. Use an idle machine, and commit the changes.
 bench-results:
 	+@$(MAKE) bench
 	+@$(MAKE) bench-peers
-	@tests/bench/report.py --readme tests/bench/README.md $(BENCH_TO)/*.jsonl
-	@tests/bench/report.py --rates README.md $(BENCH_TO)/*.jsonl
-	@tests/bench/report.py --plots tests/bench/plots $(BENCH_TO)/*.jsonl
+	@tests/bench/report.py --publish . $(BENCH_TO)/*.jsonl
 
 # Instructions repeat, times do not: what grew since the table was written fails.
 run-counts: $(B)/tests/bench/bench_codec

@@ -1,10 +1,9 @@
 #!/usr/bin/env python3
-"""Makes tables and plots from the JSON lines of bench_cluster and of peers/run.sh.
+"""Turns the JSON lines of bench_cluster and peers/run.sh into tables and plots. Each figure is the median of all runs.
 
-    report.py FILE...                  the tables, as markdown: medians of all runs
-    report.py --plots FOLDER FILE...   how cost grows, as SVG: one for each axis that lines name in `along`
-    report.py --readme FILE FILE...    puts the tables into a page, between the marks `results` and `end of results`
-    report.py --rates FILE FILE...     the same with three of the figures and the marks `rates` and `end of rates`
+    report.py FILE...                      prints the full tables as Markdown
+    report.py --plots DIRECTORY FILE...    writes one SVG plot for each parameter that the lines name in `along`
+    report.py --publish ROOT FILE...       updates README.md, docs/benchmarks.md and its plot in the tree at ROOT
 """
 import collections
 import contextlib
@@ -16,16 +15,16 @@ import statistics
 import sys
 import textwrap
 
-# The phases that all do. RabbitMQ pushes jobs ahead; what ours does that way stands beside the same phase of the others.
+# The phases that run on every system. The other systems have no con-ahead64 phase, so it is compared with their con-conc64.
 COMPARED = ["enq-sync", "enq-conc64", "enq-pipe256", "enq-batch100", "con-conc64", "con-ahead64", "con-batch100", "mixed-peak"]
 THEIRS = {"con-ahead64": "con-conc64"}
-# How often the rate of a peer with as many nodes must be reached.
+# Targets, as a multiple of the rate of a system with the same number of nodes.
 BARS = {"enq-conc64": ("nats-3", 3), "enq-pipe256": ("nats-3", 4)}
 OURS = "kathikon-3"
 
 
 def read(paths):
-    """All lines by (peer, phase), in the order in which they came; headers apart."""
+    """Returns the header lines, and the other lines grouped by (peer, phase) in input order."""
     lines = collections.OrderedDict()
     headers = []
     for path in paths:
@@ -42,13 +41,19 @@ def read(paths):
 
 
 def plain(runs):
-    """Without the lines that are points of a plot."""
+    """Returns the runs that are not points of a plot."""
     return [line for line in runs if "along" not in line]
 
 
 def median(lines, field):
     values = [line[field] for line in lines if field in line]
     return statistics.median(values) if values else None
+
+
+def rate(lines, peer, phase):
+    """Returns the jobs per second of a system in a phase, or None if the phase was not measured."""
+    name = phase if peer.startswith("kathikon") else THEIRS.get(phase, phase)
+    return median(plain(lines.get((peer, name), [])), "jobs_per_s")
 
 
 def figure(value):
@@ -67,7 +72,7 @@ def title(*cells):
 
 
 def ceiling(lines, cores):
-    """Jobs a second if all cores did nothing else: what a job costs the nodes and the load generator together."""
+    """Returns the jobs per second at which the nodes and the load generator would saturate all cores."""
     cost = median(lines, "srv_us_per_job"), median(lines, "cli_us_per_job")
     return None if None in cost else cores * 1e6 / sum(cost)
 
@@ -77,17 +82,16 @@ def nodes_of(peer):
 
 
 def print_comparison(lines, cores):
-    """One node beside those that have one, three beside those that replicate."""
+    """Prints the throughput of each system next to Kathikon with the same number of nodes."""
     others = {peer for peer, _ in lines if not peer.startswith("kathikon")}
     if not others:
         return
     peers = sorted(others | {f"kathikon-{nodes_of(peer)}" for peer in others},
                    key=lambda peer: (nodes_of(peer), not peer.startswith("kathikon"), peer))
-    print("\nJobs a second:\n")
-    title("phase", *peers, "bar", "reached", f"{OURS}, a disk for each", f"{cores} cores allow {OURS}")
+    print("\nJobs per second:\n")
+    title("phase", *peers, "target", "met", f"{OURS}, separate disks", f"{OURS}, CPU limit of {cores} cores")
     for phase in COMPARED:
-        rates = {peer: median(plain(lines.get((peer, phase if peer.startswith("kathikon") else THEIRS.get(phase, phase)), [])),
-                              "jobs_per_s") for peer in peers}
+        rates = {peer: rate(lines, peer, phase) for peer in peers}
         bar = reached = "-"
         if phase in BARS and rates[OURS] and rates.get(BARS[phase][0]):
             peer, times = BARS[phase]
@@ -97,33 +101,33 @@ def print_comparison(lines, cores):
             figure(median(lines.get((OURS, phase.replace("-", "-own-", 1)), []), "jobs_per_s")),
             figure(ceiling(plain(lines.get((OURS, phase), [])), cores)))
     use = {name: median(lines.get((name, "mixed-peak"), []), "srv_us_per_job") for name in peers}
-    row("server CPU, us a job, mixed-peak", *(figure(use[name]) for name in peers), "-", "-", "-", "-")
+    row("server CPU, us per job, mixed-peak", *(figure(use[name]) for name in peers), "-", "-", "-", "-")
 
 
 BESIDE = {
     "due": "a million scheduled jobs become due at once",
     "retry": "a million failed jobs become due at once",
-    "retention": "a million completed jobs are forgotten at once",
-    "catch-up": "a follower that missed all this catches up",
+    "retention": "a million completed jobs are removed at once",
+    "catch-up": "a lagging follower catches up",
 }
 
 
 CROWDS = {
-    "claims": "10,000 claims that wait",
-    "waits": "100,000 waits for jobs that do not end",
-    "quiet-followers": "100,000 followers of a quiet queue",
-    "followers": "1,000 followers of everything",
-    "listings": "1,000 listings at once",
-    "stale-listings": "1,000 listings at once from the node's own state",
+    "claims": "10,000 blocked claims",
+    "waits": "100,000 waits for unfinished jobs",
+    "quiet-followers": "100,000 subscribers to an idle queue",
+    "followers": "1,000 subscribers to all events",
+    "listings": "1,000 concurrent list requests",
+    "stale-listings": "1,000 concurrent stale list requests",
     "removed": "the ids of 200,000 removed jobs",
-    "queues": "100,000 queues that nobody works on",
+    "queues": "100,000 queues without workers",
 }
-# What shows whether the shares can be believed, and what has to come out.
-CONTROLS = {"none": "nothing: 1.00", "halted": "a leader that stands still for a fifth of the time: 0.80"}
+# Control experiments with known results, which validate the method.
+CONTROLS = {"none": "none (expected: 1.00)", "halted": "leader paused 20% of the time (expected: 0.80)"}
 
 
 def held(lines):
-    """What is asked for besides rates: words, ours, the most (or the least) that it may be, unit."""
+    """Yields the performance targets as (description, measured value, comparison, target, unit)."""
     def of(phase, field, x=None, peer=OURS):
         runs = lines.get((peer, phase), [])
         return median(runs if x is None else [line for line in runs if line.get("x") == x], field)
@@ -131,46 +135,46 @@ def held(lines):
     def ratio(above, below):
         return above / below if above and below else None
 
-    yield "server CPU of a job in enq-conc64", median(plain(lines.get((OURS, "enq-conc64"), [])), "srv_us_per_job"), "<=", 20, "us"
+    yield "server CPU per job in enq-conc64", median(plain(lines.get((OURS, "enq-conc64"), [])), "srv_us_per_job"), "<=", 20, "us"
     own = of("own-disks-p99", "value")
-    yield "p99 of 15,000 enqueues a second, a disk for each node, of one node's", own and own / 100, "<=", 1.5, ""
+    yield "p99 at 15,000 enqueues/s with separate disks, relative to one node", own and own / 100, "<=", 1.5, ""
     deep = max([line["x"] for line in lines.get((OURS, "deep-enq-conc64"), [])], default=0)
     sync = of("disk-sync-p99", "value")
     latency = None if sync is None else 3 * sync + 1000
-    yield "enq-conc64 with a million waiting, of the rate with a thousand", ratio(
+    yield "enq-conc64 with a million waiting jobs, relative to a thousand", ratio(
         of("deep-enq-conc64", "jobs_per_s", deep), of("deep-enq-conc64", "jobs_per_s", 1000)), ">=", 0.9, ""
-    yield "con-conc64 with a million waiting, of the rate with a thousand", ratio(
+    yield "con-conc64 with a million waiting jobs, relative to a thousand", ratio(
         of("deep-con-conc64", "jobs_per_s", deep), of("deep-con-conc64", "jobs_per_s", 1000)), ">=", 0.9, ""
-    yield "memory of a waiting job", of("deep-memory", "value"), "<=", 400, "bytes"
-    yield "p99 of enqueue in mixed-half; bar: 3 x that of a sync + 1 ms", of("mixed-half", "enq_p99_us"), "<=", latency, "us"
-    yield "p99 of complete in mixed-half; bar: the same", of("mixed-half", "ack_p99_us"), "<=", latency, "us"
-    yield "hand-over to a blocked worker, p50, of that of an enqueue alone", ratio(
+    yield "memory per waiting job", of("deep-memory", "value"), "<=", 400, "bytes"
+    yield "p99 of enqueue in mixed-half (target: 3 disk syncs + 1 ms)", of("mixed-half", "enq_p99_us"), "<=", latency, "us"
+    yield "p99 of complete in mixed-half (same target)", of("mixed-half", "ack_p99_us"), "<=", latency, "us"
+    yield "p50 from enqueue to a blocked worker, relative to an enqueue", ratio(
         of("hand-over", "e2e_p50_us"), of("hand-over-alone", "enq_p50_us")), "<=", 1.3, ""
-    yield "p99 of enqueue while snapshots of a million jobs are taken, of that without", ratio(
+    yield "p99 of enqueue during snapshots of a million jobs, relative to baseline", ratio(
         of("deep-enq-paced", "enq_p99_us"), of("shallow-enq-paced", "enq_p99_us")), "<=", 2, ""
     for page in ("Now", "Jobs"):
-        yield (f"p99 of the dashboard's page {page}, whole, from a leader under load with a million waiting",
+        yield (f"p99 of the dashboard's {page} page, under load with a million waiting jobs",
                of(f"page-{page.lower()}-p99", "value"), "<=", 100, "ms")
     for beside, words in BESIDE.items():
-        yield f"p99 of enqueue while {words}, of that alone", ratio(
+        yield f"p99 of enqueue while {words}, relative to baseline", ratio(
             of(f"paced-{beside}", "enq_p99_us"), of("paced-alone", "enq_p99_us")), "<=", 2, ""
     for crowd, words in CROWDS.items():
         share = of(f"share-{crowd}", "value")
-        yield f"enqueues beside {words}, of the rate alone", share and share / 100, ">=", 0.9, ""
+        yield f"enqueue rate with {words}, relative to baseline", share and share / 100, ">=", 0.9, ""
     share = of("web-share", "value")
-    yield "enqueues over HTTP, of the rate of the native port", share and share / 100, ">=", 0.5, ""
-    yield "enqueues as lines over HTTP", of("web-lines", "value"), ">=", 100000, "jobs/s"
-    yield "p50 of enqueue beside a load over HTTP, of that beside a native one", ratio(
+    yield "enqueue rate over HTTP, relative to the native protocol", share and share / 100, ">=", 0.5, ""
+    yield "bulk enqueue over HTTP (NDJSON)", of("web-lines", "value"), ">=", 100000, "jobs/s"
+    yield "p50 of enqueue under HTTP load, relative to native load", ratio(
         of("paced-beside-http", "enq_p50_us"), of("paced-beside-native", "enq_p50_us")), "<=", 2, ""
     yield "restart of a node with a million jobs", of("restart", "value"), "<=", 2000, "ms"
-    yield "kill of the leader to the next enqueue, p50", of("recovery", "value"), "<=", 1800, "ms"
-    yield "server CPU of a job in mixed-peak, of NATS's", ratio(
+    yield "p50 from killing the leader to the next enqueue", of("recovery", "value"), "<=", 1800, "ms"
+    yield "server CPU per job in mixed-peak, relative to NATS", ratio(
         of("mixed-peak", "srv_us_per_job"), of("mixed-peak", "srv_us_per_job", peer="nats-3")), "<=", 0.25, ""
 
 
 def print_held(lines):
     print()
-    title("also to hold", "measured", "bar", "reached")
+    title("measurement", "result", "target", "met")
     for words, ours, which, bar, unit in held(lines):
         if ours is None or bar is None:
             continue
@@ -200,13 +204,13 @@ def print_phases(lines):
 
 
 def print_shares(lines):
-    """Each with the bounds between which the median of all pairs lies, 19 times in 20."""
+    """Prints the enqueue rate under each background load, with the 95% confidence interval of the median."""
     rows = [(words, lines[OURS, f"share-{crowd}"][-1]) for crowd, words in (CONTROLS | CROWDS).items()
             if (OURS, f"share-{crowd}") in lines]
     if not rows:
         return
     print()
-    title("enqueues beside", "of the rate alone", "from", "to", "jobs/s", "alone")
+    title("background load", "relative rate", "from", "to", "jobs/s", "baseline")
     for words, line in rows:
         row(words, *(f"{line[field] / 100:.2f}" for field in ("value", "low", "high")), figure(line["beside"]),
             figure(line["alone"]))
@@ -240,8 +244,8 @@ def nice_top(value):
 
 
 def plot(along, series):
-    """@series: phase to {x: jobs a second}."""
-    colours = ["#1f5fa8", "#b5441a", "#2e7d4f", "#7a4fa0"]
+    """Returns an SVG line chart. `series` maps each label to {x: jobs per second}."""
+    colors = ["#1f5fa8", "#b5441a", "#2e7d4f", "#7a4fa0"]
     xs = sorted({x for points in series.values() for x in points})
     top = nice_top(max(y for points in series.values() for y in points.values()))
 
@@ -261,16 +265,17 @@ def plot(along, series):
         out.append(f'<text x="{across:.0f}" y="{HEIGHT - BOTTOM + 18}" text-anchor="middle">{short(x)}</text>')
     out.append(f'<text x="{(LEFT + WIDTH - RIGHT) // 2}" y="{HEIGHT - 8}" text-anchor="middle">{along}</text>')
     for number, (phase, points) in enumerate(series.items()):
-        colour = colours[number % len(colours)]
+        color = colors[number % len(colors)]
         places = [place(x, points[x]) for x in sorted(points)]
         line = " ".join(f"{x:.0f},{y:.0f}" for x, y in places)
-        out.append(f'<polyline points="{line}" fill="none" stroke="{colour}" stroke-width="2"/>')
-        out += [f'<circle cx="{x:.0f}" cy="{y:.0f}" r="3" fill="{colour}"/>' for x, y in places]
-        out.append(f'<text x="{LEFT + number * 150}" y="20" fill="{colour}">{phase}, jobs/s</text>')
+        out.append(f'<polyline points="{line}" fill="none" stroke="{color}" stroke-width="2"/>')
+        out += [f'<circle cx="{x:.0f}" cy="{y:.0f}" r="3" fill="{color}"/>' for x, y in places]
+        out.append(f'<text x="{LEFT + number * 150}" y="20" fill="{color}">{phase}, jobs/s</text>')
     return "\n".join(out + ["</svg>"]) + "\n"
 
 
-def write_plots(folder, lines):
+def collect_plots(lines):
+    """Returns the series of each plot, keyed by the label of its x axis."""
     plots = collections.OrderedDict()
     for (_, phase), runs in lines.items():
         for x in sorted({line["x"] for line in runs if "along" in line}):
@@ -285,9 +290,13 @@ def write_plots(folder, lines):
             series[phase] = rates
     if series:
         plots["nodes"] = series
-    os.makedirs(folder, exist_ok=True)
-    for along, series in plots.items():
-        path = os.path.join(folder, along.replace(" ", "-") + ".svg")
+    return plots
+
+
+def write_plots(directory, lines):
+    os.makedirs(directory, exist_ok=True)
+    for along, series in collect_plots(lines).items():
+        path = os.path.join(directory, along.replace(" ", "-") + ".svg")
         with open(path, "w", encoding="utf-8") as file:
             file.write(plot(along, series))
         print(path, file=sys.stderr)
@@ -303,15 +312,56 @@ def print_tables(headers, lines):
     print_figures(lines)
 
 
-def print_rates(headers, lines):
-    """Three figures for who asks if it is fast enough, before he reads a table."""
-    single, pipelined, lives = (f"{median(plain(lines[OURS, phase]), 'jobs_per_s'):,.0f}"
-                                for phase in ("enq-conc64", "enq-pipe256", "mixed-peak"))
+# ---- The published pages ----
+
+SYSTEMS = {"kathikon-3": "**Kathikon, 3 nodes**", "nats-3": "NATS, 3", "rabbitmq-3": "RabbitMQ, 3", "kathikon-1": "**Kathikon, 1 node**",
+           "redis-1": "Redis", "postgres-1": "PostgreSQL", "beanstalkd-1": "beanstalkd"}
+WORKLOADS = {"enq-sync": "Enqueue, 1 connection", "enq-conc64": "Enqueue, 64 connections", "enq-pipe256": "Enqueue, 256 in flight",
+             "enq-batch100": "Enqueue, 100 per request", "con-conc64": "Process, 64 connections",
+             "con-batch100": "Process, 100 per request", "mixed-peak": "End to end, 32 producers and 32 workers"}
+
+
+def print_headline(headers, lines):
+    enqueued, processed = (figure(rate(lines, OURS, phase)) for phase in ("enq-conc64", "mixed-peak"))
     print(textwrap.fill(
-        f"**How fast**: three nodes and their clients, sharing {headers[0]['cores']} cores, accept {single} jobs a second from 64 "
-        f"connections that wait for each answer, and {pipelined} from four that do not wait. From enqueue to completion they handle "
-        f"{lives} a second. [Compare with other queues](tests/bench/README.md#results) on the same machine.", 125,
-        break_on_hyphens=False))
+        f"On {headers[0]['cores']} cores shared by three nodes and their clients, Kathikon accepts **{enqueued} jobs per second** from "
+        f"64 connections, and runs **{processed} jobs per second** end to end. A failover takes about "
+        f"{median(lines[OURS, 'recovery'], 'value') / 1000:.1f} seconds.", 120))
+
+
+def print_throughput(headers, lines):
+    print(f"Jobs per second on {headers[0]['cores']} cores, Linux {headers[0]['kernel']}:\n")
+    title("Workload", *SYSTEMS.values())
+    for phase, label in WORKLOADS.items():
+        row(label, *(figure(rate(lines, peer, phase)) for peer in SYSTEMS))
+
+
+def print_latency(lines):
+    def value(phase):
+        return median(lines[OURS, phase], "value")
+
+    def latency(phase, name):
+        return ", ".join(f"{median(lines[OURS, phase], f'{name}_{part}_us') / 1000:.1f}" for part in ("p50", "p99")) + " ms"
+
+    deep = collect_plots(lines)["jobs waiting"]["deep-enq-conc64"]
+    title("Three nodes", "Result")
+    row("Enqueue latency with 1 connection (p50, p99)", latency("enq-sync", "enq"))
+    row("Enqueue latency at half of peak load (p50, p99)", latency("mixed-half", "enq"))
+    row("From enqueue to a waiting worker (p50, p99)", latency("hand-over", "e2e"))
+    row("Enqueues over HTTP, from 64 connections and in bulk", f"{figure(value('web-conc64'))} and {figure(value('web-lines'))} jobs/s")
+    row("Enqueue rate with a million waiting jobs", f"{deep[max(deep)] / deep[min(deep)]:.0%} of the rate with a thousand")
+    row("Memory per waiting job", f"{figure(value('deep-memory'))} bytes")
+    row("Restart of a node with a million jobs", f"{value('restart') / 1000:.1f} s")
+
+
+def publish(root, headers, lines):
+    page = os.path.join(root, "docs/benchmarks.md")
+    write_between(os.path.join(root, "README.md"), "headline", print_headline, headers, lines)
+    write_between(page, "throughput", print_throughput, headers, lines)
+    write_between(page, "latency", print_latency, lines)
+    bulk = collect_plots(lines)["jobs of one command"]
+    with open(os.path.join(root, "docs/benchmarks.svg"), "w", encoding="utf-8") as file:
+        file.write(plot("jobs per request (3 nodes, 4 connections)", {"enqueue": bulk["enq-list"], "process": bulk["con-list"]}))
 
 
 def write_between(path, mark, output, *what):
@@ -328,17 +378,15 @@ def write_between(path, mark, output, *what):
 
 def main(arguments):
     option = target = None
-    if arguments and arguments[0] in ("--plots", "--readme", "--rates"):
+    if arguments and arguments[0] in ("--plots", "--publish"):
         option, target, arguments = arguments[0], arguments[1], arguments[2:]
     if not arguments:
         sys.exit(__doc__)
     headers, lines = read(arguments)
     if option == "--plots":
         write_plots(target, lines)
-    elif option == "--readme":
-        write_between(target, "results", print_tables, headers, lines)
-    elif option == "--rates":
-        write_between(target, "rates", print_rates, headers, lines)
+    elif option == "--publish":
+        publish(target, headers, lines)
     else:
         print_tables(headers, lines)
 

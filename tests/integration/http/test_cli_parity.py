@@ -1,4 +1,4 @@
-"""What the command line tool does, the API does too: the table of its README says with which route."""
+"""Checks that docs/reference/cli.md gives an existing HTTP route for each CLI command that needs one."""
 import pathlib
 import re
 
@@ -8,12 +8,10 @@ ROOT = pathlib.Path(__file__).parents[3]
 
 
 def table():
-    """(command, route) for each command in the table; the route is None where it says local."""
-    text = (ROOT / "rpc/api/README.md").read_text().partition("## What the tool does")[2].partition("\n## ")[0]
-    for commands, place in re.findall(r"^\| (?!`kathikon`|---)(.+?) \| (.+) \|$", text, re.M):
-        route = None if place == "local" else re.match(r"`([A-Z]+ /\S+)`", place)[1]
-        for command in commands.split(", "):
-            yield command, route
+    """Yields (command, route) for each row of the table. The route is None if the command has no HTTP equivalent."""
+    text = (ROOT / "docs/reference/cli.md").read_text()
+    for command, place in re.findall(r"^\| `([a-z ]+)` \|.*\| (.+) \|$", text, re.M):
+        yield command, None if place == "none" else re.match(r"`([A-Z]+ /\S+)`", place)[1]
 
 
 class ToolTest(ApiTest):

@@ -12,7 +12,7 @@ from api import ADDRESS, FACTOR, FOREVER_MS, HANG_S, ApiTest, get, post, send
 from stream import Stream
 from accounts import People, bearer, good, hash_of, new_token
 
-README = pathlib.Path(__file__).parents[4] / "rpc/api/README.md"
+PAGE = pathlib.Path(__file__).parents[4] / "docs/reference/http.md"
 CROWD = 600
 COOKIE = r"kathikon=([0-9a-f]{136}); Path=/; Max-Age=1800; HttpOnly; SameSite=Strict"
 
@@ -74,7 +74,7 @@ class SignInTest(ApiTest):
         self.good(send("PUT", "/v1/users/page", {"rights": []}, {**cookie, "Sec-Fetch-Site": "same-origin"}), 201)
 
     def test_a_shell_makes_a_token_as_the_page_says(self):
-        block = re.search(r"```sh\n(token=.*?)```", README.read_text(), re.S)[1].replace("localhost:7680", ADDRESS)
+        block = re.search(r"```sh run\n(token=.*?)```", PAGE.read_text(), re.S)[1].replace("localhost:7680", ADDRESS)
         told = subprocess.run(["sh", "-euc", block], check=True, capture_output=True, text=True, timeout=HANG_S).stdout
         self.assertIn('"name":"ci","rights":["enqueue:build.*"]', told)
 

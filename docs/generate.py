@@ -1,0 +1,142 @@
+#!/usr/bin/env python3
+"""Generates the tables in docs/reference from the tables in the source code.
+
+    docs/generate.py            updates the pages (`make docs`)
+    docs/generate.py --check    changes nothing, and exits with 1 if a page is out of date
+
+Each table goes between the comments `<!-- NAME -->` and `<!-- end of NAME -->` of its page.
+"""
+import math
+import re
+import sys
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[1]
+STRING = r'((?:"(?:[^"\\]|\\.)*"\s*)+)'  # adjacent C string literals
+
+Rows = Iterator[tuple[str, ...]]  # the heading, then the rows
+
+# The macros in braces come from limits.h. `size` and `time` format bytes and milliseconds.
+LIMITS = {
+    "Jobs in one bulk request": "{KTH_ENQUEUE_COUNT_MAX}",
+    "One claim": "{KTH_CLAIM_COUNT_MAX} jobs from {KTH_CLAIM_QUEUES_MAX} queues, and about {KTH_CLAIM_BYTES_MAX:size}",
+    "Wait time of a claim": "{KTH_WAIT_MS_MAX:time}",
+    "Result of a job": "{KTH_RESULT_MAX:size}",
+    "Error message of an attempt": "truncated to {KTH_REASON_MAX:size}",
+    "History of a job": "the last {KTH_ERRORS_MAX} errors and {KTH_HISTORY_MAX} events",
+    "Progress note": "{KTH_NOTE_MAX:size}",
+    "Sessions": "{KTH_SESSIONS_MAX}, each with {KTH_SESSION_LEASES_MAX} leases",
+    "Queues": "{KTH_QUEUES_MAX}",
+    "Schedules": "{KTH_SCHEDULES_MAX}",
+    "Batches": "{KTH_BATCHES_MAX}, nested {KTH_BATCH_DEPTH_MAX} deep",
+    "Users": "{KTH_USERS_MAX}, each with {KTH_RIGHTS_MAX} permissions and {KTH_TOKENS_MAX} access tokens",
+    "Events kept for subscribers": "{KTH_EVENTS_MAX}",
+    "Rows in one page of a list": "{KTH_PAGE_MAX}",
+}
+UNITS = {"size": ((2**20, "MiB"), (2**10, "KiB"), (1, "bytes")), "time": ((60_000, "minutes"), (1, "ms"))}
+
+
+def read(path: str) -> str:
+    return (ROOT / path).read_text(encoding="utf-8")
+
+
+def unquote(literals: str) -> str:
+    """Returns the text of adjacent C string literals."""
+    return "".join(re.findall(r'"((?:[^"\\]|\\.)*)"', literals)).replace("\\n", "\n").replace('\\"', '"')
+
+
+def number(expression: str) -> int:
+    """Evaluates a C product such as `(64u * 1024)` or `8 * MIB`."""
+    names = {"KIB": 2**10, "MIB": 2**20, "GIB": 2**30, "INT64_MAX": 2**63 - 1}
+    return math.prod(names.get(word) or int(word.rstrip("ul")) for word in re.findall(r"\w+", expression))
+
+
+def with_suffix(size: int) -> str:
+    """Formats a size as the configuration file does, such as 64M."""
+    return next((f"{size >> bits}{unit}" for bits, unit in ((30, "G"), (20, "M"), (10, "K")) if size >> bits), str(size))
+
+
+def settings() -> Rows:
+    yield "Setting", "Default", "Range", "Description"
+    for name, kind, default, low, high, text in re.findall(
+            rf'KEY\((\w+), CONFIG_(\w+), "(.*?)", ([^,]+), ([^,]+),\s*{STRING}\)', read("node/config/config_keys.c")):
+        show: Callable[[int], str] = with_suffix if kind == "SIZE" else str
+        limits = f"{show(number(low))} to {show(number(high))}{' ms' if kind == 'MS' else ''}" if number(high) else ""
+        yield f"`{name}`", default and f"`{default}`", f"{low} or more" if high == "INT64_MAX" else limits, unquote(text)
+
+
+def limits() -> Rows:
+    macros = dict(re.findall(r"^#define (\w+) +([^/\n]+)", read("raft_fsm/base/limits.h"), re.M))
+
+    def show(match: re.Match[str]) -> str:
+        value = number(macros[match[1]])
+        size, unit = next(pair for pair in UNITS.get(match[2], ((1, ""),)) if value % pair[0] == 0)
+        return f"{value // size:,} {unit}".rstrip()
+
+    yield "Item", "Limit"
+    for item, template in LIMITS.items():
+        yield item, re.sub(r"\{(\w+):?(\w*)\}", show, template)
+
+
+def codes() -> Rows:
+    problems = {name: (status, f"`{kind}`") for name, status, kind in
+                re.findall(r'\{KTH_(\w+), (\d+), "(\w+)"', read("rpc/api/problem.c")) if kind != "internal"}
+    rows = [(*problems.get(name, ("", "")), f"`KTH_{name}`", unquote(text))
+            for name, text in re.findall(rf"X\((ERR_\w+), \d+, {STRING}\)", read("raft_fsm/base/status.h"))]
+    yield "HTTP", "Type", "C status", "Meaning"
+    yield from sorted(rows, key=lambda row: row[0] or "999")
+
+
+def commands() -> Rows:
+    """The HTTP column is edited in the page and preserved here. tests/integration/http/test_tool.py checks it."""
+    http = dict(re.findall(r"^\| `([a-z ]+)` \|.*\| (.*) \|$", read("docs/reference/cli.md"), re.M))
+    sources = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "client/cli").rglob("*.c"))
+    helps = dict(re.findall(rf'tool_command command_(\w+) = \{{\s*"[^"]*",\s*"[^"]*",\s*{STRING}', sources))
+    yield "Command", "Description", "HTTP equivalent"
+    for symbol in re.findall(r"^    X\((\w+)\)", read("client/cli/commands.h"), re.M):
+        name = symbol.replace("_", " ")
+        yield f"`{name}`", unquote(helps[symbol]).partition("\n")[0], http.get(name, "")
+
+
+def routes() -> Rows:
+    document = read("rpc/api/openapi.yaml")
+    tagged = [(tag, f"`{method.upper()} {path}`")
+              for path, operations in re.findall(r"^  (/\S*):\n((?:    .*\n|\n)+)", document, re.M)
+              for method, tag in re.findall(r"^    (get|put|post|patch|delete):\n(?:      .*\n)*?      tags: \[(\w+)", operations, re.M)]
+    yield "Purpose", "Routes"
+    for name, description in re.findall(r"^  - \{name: (\w+), description: '?(.*?)'?\}$", document, re.M):
+        yield description, "<br>".join(route for tag, route in tagged if tag == name)
+
+
+PAGES: dict[str, Callable[[], Rows]] = {
+    "cli.md": commands, "configuration.md": settings, "errors.md": codes, "http.md": routes, "jobs.md": limits}
+
+
+def updated(text: str, table: Callable[[], Rows]) -> str:
+    """Returns the text of a page with its table regenerated."""
+    begin, end = f"<!-- {table.__name__} -->\n", f"<!-- end of {table.__name__} -->\n"
+    lines = ["| " + " | ".join(cell.replace("|", "\\|") for cell in row) + " |\n" for row in table()]
+    lines.insert(1, "|---" * (lines[0].count("|") - 1) + "|\n")
+    return f"{text[:text.index(begin)]}{begin}\n{''.join(lines)}\n{text[text.index(end):]}"
+
+
+def main(arguments: list[str]) -> int:
+    if arguments not in ([], ["--check"]):
+        sys.exit(__doc__)
+    status = 0
+    for name, table in PAGES.items():
+        path = f"docs/reference/{name}"
+        text = updated(read(path), table)
+        if text == read(path):
+            continue
+        if arguments:
+            print(f"{path} is out of date: run `make docs` and commit the result", file=sys.stderr)
+            status = 1
+        else:
+            (ROOT / path).write_text(text, encoding="utf-8")
+    return status
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

@@ -1,0 +1,50 @@
+#!/usr/bin/env bash
+# Checks that the pages in docs/reference are current and complete, and runs the examples of the HTTP page.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+cd "$root" || exit 1
+
+docs/generate.py --check || fail 'a generated table is out of date'
+passed 'the generated tables are current'
+
+# expect_listed PAGE: each line of stdin appears in the page as code. This also catches a row that the generator fails to parse.
+expect_listed() {
+  local name count=0
+  while read -r name; do
+    grep -qF -- "\`$name\`" "docs/reference/$1" || fail "docs/reference/$1 does not list $name"
+    count=$((count + 1))
+  done
+  [ "$count" -ge 10 ] || fail "found only $count names to look for in docs/reference/$1"
+}
+
+start_node() { # NAME
+  pick_port
+  env "$mark=1" "$kathikond" --data "$scratch/$1" --listen_client "127.0.0.1:$port" 2>"$scratch/$1.log" &
+  "$kathikon" --nodes "127.0.0.1:$port" --timeout "$((30 * factor))s" cluster wait >"$scratch/out" 2>&1 || fail "$(cat "$scratch/out")"
+  http=127.0.0.1:$((port + 80))
+}
+start_node new
+new=$http
+start_node old
+
+expect_listed configuration.md < <("$kathikond" --help | sed -n '/^Settings/,$s/^  --\([a-z_]*\)$/\1/p')
+expect_listed errors.md < <(grep -oE 'X\(ERR_\w+' raft_fsm/base/status.h | sed 's/X(/KTH_/')
+expect_listed errors.md < <(sed -n 's/^ *- urn:kathikon://p' rpc/api/openapi.yaml)
+expect_listed http.md < <(curl -s "$http/v1" | jq -r '.routes[] | "\(.method) \(.path)"')
+expect_listed jobs.md < <({ "$kathikon" enqueue --help && "$kathikon" queues set --help; } |
+  sed -n '/^flags:/,/^$/s/^  \(--[a-z-]*\).*/\1/p' | grep -vxE -- '--(args-file|spool|jsonl)')
+passed 'the pages list every setting, error code, route and job option'
+
+while read -r page; do
+  grep -qF "](${page#docs/})" docs/README.md || fail "docs/README.md does not link to $page"
+done < <(find docs -name '*.md' ! -path docs/README.md ! -path 'docs/runbooks/*')
+passed 'the index links to every page'
+
+curl -sf --json '{"worker":"copied"}' "$http/v1/jobs" >/dev/null || fail 'cannot enqueue a job'
+blocks docs/reference/http.md "$scratch"
+sed -i "s/localhost:7680/$http/; s/old:7680/$http/; s/new:7680/$new/" "$scratch/run.sh"
+timeout $((60 * factor)) bash -e -o pipefail "$scratch/run.sh" >"$scratch/out" 2>"$scratch/err" || fail "an example failed: $(cat "$scratch/err")"
+jq -es 'all(.type == null) and .[0].outcome == "new" and .[1].state == "completed" and .[2].more == false and .[5].name == "ci"' \
+  "$scratch/out" >/dev/null || fail "unexpected responses: $(cat "$scratch/out")"
+curl -s "$new/v1/jobs?state=available" | jq -e '[.jobs[].worker] == ["copied"]' >/dev/null || fail 'the job was not copied'
+passed 'the examples of the HTTP page'
