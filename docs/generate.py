@@ -57,13 +57,22 @@ def with_suffix(size: int) -> str:
     return next((f"{size >> bits}{unit}" for bits, unit in ((30, "G"), (20, "M"), (10, "K")) if size >> bits), str(size))
 
 
+def valid_range(kind: str, low: int, high: int) -> str:
+    """Describes the range of a setting, or returns "" if the setting is not a number."""
+    if high == 0:
+        return ""
+    if high == number("INT64_MAX"):
+        return f"{low} or more"
+    if kind == "SIZE":
+        return f"{with_suffix(low)} to {with_suffix(high)}"
+    return f"{low} to {high} ms" if kind == "MS" else f"{low} to {high}"
+
+
 def settings() -> Rows:
     yield "Setting", "Default", "Range", "Description"
     for name, kind, default, low, high, text in re.findall(
             rf'KEY\((\w+), CONFIG_(\w+), "(.*?)", ([^,]+), ([^,]+),\s*{STRING}\)', read("node/config/config_keys.c")):
-        show: Callable[[int], str] = with_suffix if kind == "SIZE" else str
-        limits = f"{show(number(low))} to {show(number(high))}{' ms' if kind == 'MS' else ''}" if number(high) else ""
-        yield f"`{name}`", default and f"`{default}`", f"{low} or more" if high == "INT64_MAX" else limits, unquote(text)
+        yield f"`{name}`", default and f"`{default}`", valid_range(kind, number(low), number(high)), unquote(text)
 
 
 def limits() -> Rows:
