@@ -32,6 +32,11 @@ void output_open(void)
     json_open_object(&out);
 }
 
+struct json_out *output_writer(void)
+{
+    return &out;
+}
+
 bool output_close(void)
 {
     json_close_object(&out);

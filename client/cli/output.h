@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "client/cli/table.h"
+#include "rpc/json/json_write.h"
 
 /* ---- JSON output. The object is buffered until output_close() prints it on one line. ---- */
 
@@ -31,6 +32,9 @@ void output_text(const char *key, const char *text);             /* NULL becomes
 void output_id(const char *key, const struct kth_id *id);        /* A zero id becomes null. */
 void output_known(const char *key, bool known, uint64_t number); /* null unless @known. */
 void output_counts(const char *key, const uint64_t counts[KTH_JOB_STATE_COUNT]); /* By state. */
+
+/* Returns the writer of the open object, for functions that take a struct json_out. */
+struct json_out *output_writer(void);
 
 void output_ids(const char *key, const struct kth_id *ids, size_t count); /* Omitted if empty. */
 void output_tags(const struct kth_job *job);                              /* Also adds "meta". */

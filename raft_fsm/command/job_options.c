@@ -6,6 +6,8 @@
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/types/user_commands.h"
 
+const char *const job_after_failed_names[] = {"cancel", "run", "wait", NULL};
+
 #define OPTION_HEADER_BYTES 4u
 #define UNIQUE_FIXED_BYTES  10u
 #define WHY_UNKNOWN         "the job has an option that this release does not support"

@@ -84,6 +84,9 @@ enum job_after_failed {
     JOB_AFTER_WAIT = 2,
 };
 
+/* The names that users write for the values above, followed by NULL. */
+extern const char *const job_after_failed_names[];
+
 /* The dependencies of a job, encoded as {u8 failed, ids}. */
 struct job_after {
     uint8_t failed; /* enum job_after_failed */

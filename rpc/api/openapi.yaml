@@ -2428,10 +2428,10 @@ components:
             error's `holder` is the id of the existing job
         unique_until:
           description: |
-            How long the job holds its unique key: until it is claimed (`start`), until it finishes (`done`), or for this many
-            milliseconds
+            How long the job holds its unique key: until it is claimed (`start`), until it finishes (`done`), or for a fixed
+            time, given in milliseconds or as a duration such as `10m`
           default: done
-          anyOf: [{enum: [start, done]}, {type: integer, minimum: 1, maximum: 315360000000}]
+          anyOf: [{enum: [start, done]}, {type: integer, minimum: 1, maximum: 315360000000}, {type: string, pattern: '^[0-9]+ ?[a-z]+$'}]
         batch: {$ref: '#/components/schemas/Id'}
         after:
           description: The job's dependencies, which must complete before the job becomes available

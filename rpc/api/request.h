@@ -10,11 +10,11 @@
 #ifndef KTH_RPC_API_REQUEST_H
 #define KTH_RPC_API_REQUEST_H
 
-#include "rpc/api/parse/fields.h"
 #include "rpc/api/problem.h"
 #include "rpc/api/upstream/node_conn.h"
 #include "rpc/client/values/cursor.h"
 #include "rpc/http/exchange.h"
+#include "rpc/json/fields.h"
 #include "rpc/json/json_write.h"
 #include "rpc/net/ring.h"
 

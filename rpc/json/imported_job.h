@@ -1,4 +1,4 @@
-/* imported_job.h - the rule for the attempts of a job that another cluster showed, and with which this one goes on. Pure. */
+/* imported_job.h - The rule for the attempts of a job that is imported from another cluster. */
 #ifndef KTH_RPC_JSON_IMPORTED_JOB_H
 #define KTH_RPC_JSON_IMPORTED_JOB_H
 
@@ -7,13 +7,16 @@
 
 #include "raft_fsm/base/limits.h"
 
-/* When a job is due that must not run until somebody retries it. */
-#define OLD_JOB_NEVER_MS KTH_TIME_MS_MAX
+/* The scheduled time of a job that must not run until an operator retries it. */
+#define IMPORTED_JOB_NEVER_MS KTH_TIME_MS_MAX
 
-/* What is left of @max attempts, of which @ended are over. One that was running counts as made.
- * 0: that was the last one. Nobody knows how it ended, and only a person may give the job one more. So it is stored for
- * OLD_JOB_NEVER_MS, and cancelled. */
-static inline uint16_t old_job_attempts(uint16_t max, uint64_t ended, bool runs)
+/* Returns how many of @max attempts are left after @ended finished ones. An attempt that was
+ * running counts as used.
+ *
+ * Returns 0 if the last attempt was running. Its outcome is unknown, and only an operator may
+ * grant another attempt, so the caller schedules the job for IMPORTED_JOB_NEVER_MS and then
+ * cancels it. */
+static inline uint16_t imported_job_attempts(uint16_t max, uint64_t ended, bool runs)
 {
     uint64_t made = ended + runs;
     if (made < max) return (uint16_t)(max - made);

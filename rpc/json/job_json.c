@@ -1,10 +1,9 @@
 #include "rpc/json/job_json.h"
 
 #include "raft_fsm/base/text.h"
-#include "raft_fsm/command/job_options.h"
 #include "raft_fsm/command/types/schedule_commands.h"
 #include "rpc/client/values/payload.h"
-#include "rpc/json/payload_json.h"
+#include "rpc/json/job_format.h"
 
 static struct slice slice_from(struct kth_bytes bytes)
 {
@@ -16,81 +15,25 @@ static void put_time(struct json_out *out, const char *key, uint64_t ms)
     if (ms != 0) json_add_u64(out, key, ms);
 }
 
-/* ---- Options ---- */
-
-static void put_tags(struct json_out *out, struct slice options)
+static enum job_format format_for(bool text_only)
 {
-    struct reader reader;
-    struct slice tags = slice_of(NULL, 0);
-    json_add_array(out, "tags");
-    if (options.size > 0) (void)job_option_find(options, JOB_OPTION_TAGS, &tags);
-    reader_init(&reader, tags);
-    while (reader_left(&reader) > 0) {
-        uint8_t size = read_u8(&reader);
-        json_put_text(out, read_slice(&reader, size));
-    }
-    json_close_array(out);
+    return text_only ? JOB_FORMAT_HTTP_TEXT : JOB_FORMAT_HTTP;
 }
 
-static void put_unique(struct json_out *out, const struct job_unique *unique)
-{
-    json_add_text(out, "unique_key", unique->key);
-    json_put_key(out, "unique_until");
-    if (unique->until == KTH_UNIQUE_SPAN) {
-        json_put_u64(out, unique->span_ms);
-    } else {
-        json_put_text(out, slice_text(unique->until == KTH_UNIQUE_START ? "start" : "done"));
-    }
-}
-
-static void put_after(struct json_out *out, const struct job_after *after)
-{
-    static const char *const texts[] = {"cancel", "run", "wait"};
-    json_add_array(out, "after");
-    for (uint32_t i = 0; i < after->count; i++) {
-        struct kth_id id = job_after_at(after, i);
-        json_put_id(out, &id);
-    }
-    json_close_array(out);
-    json_add_text(out, "if_failed",
-                  slice_text(texts[after->failed <= JOB_AFTER_WAIT ? after->failed : 0]));
-}
-
-static void put_options(struct json_out *out, struct slice options, bool text_only)
-{
-    struct job_unique unique;
-    struct job_after after;
-    struct slice value;
-    struct kth_id batch;
-    put_tags(out, options);
-    if (options.size == 0) return;
-    if (job_option_find(options, JOB_OPTION_META, &value)) {
-        payload_json(out, "meta", value, text_only);
-    }
-    if (job_unique_find(options, &unique)) put_unique(out, &unique);
-    if (job_batch_find(options, &batch)) {
-        json_add_id(out, "batch", &batch);
-    }
-    if (job_after_find(options, &after)) put_after(out, &after);
-    if (job_option_find(options, JOB_OPTION_TRACE, &value)) json_add_text(out, "trace", value);
-}
-
-/* ---- Arguments ---- */
-
-static bool put_args(struct json_out *out, struct slice args, uint32_t raw, bool text_only,
+/* Returns false if compressed arguments are corrupt or do not fit into @unpacked. */
+static bool put_args(struct json_out *out, const struct job_spec *spec, bool text_only,
                      struct buffer *unpacked)
 {
-    if (raw > 0) {
+    struct slice args = spec->args;
+    if (spec->args_raw > 0) {
         buffer_clear(unpacked);
-        uint8_t *to = buffer_grow(unpacked, raw);
-        if (to == NULL || !payload_unpack(args, raw, to)) return false;
+        uint8_t *to = buffer_grow(unpacked, spec->args_raw);
+        if (to == NULL || !payload_unpack(args, spec->args_raw, to)) return false;
         args = buffer_slice(unpacked);
     }
-    payload_json(out, "args", args, text_only);
+    job_write_payload(out, "args", args, format_for(text_only));
     return true;
 }
-
-/* ---- Whole jobs ---- */
 
 static void put_errors(struct json_out *out, const struct kth_job *job, bool last_only)
 {
@@ -166,33 +109,30 @@ static void put_found(struct json_out *out, const struct kth_job *job)
 bool job_json(struct json_out *out, const struct kth_job *job, struct job_json_form form,
               struct buffer *unpacked)
 {
+    struct job_fields fields;
     struct kth_id rerun_of;
     bool good = true;
+    job_fields_of_job(job, &fields);
     json_open_object(out);
     json_add_id(out, "id", &job->id);
     json_add_text(out, "state", slice_text(kth_job_state_text(job->state)));
-    json_add_text(out, "queue", slice_from(job->queue));
-    json_add_text(out, "worker", slice_from(job->worker));
-    json_add_u64(out, "priority", job->priority);
+    job_write(out, &fields, format_for(form.text_only));
     json_add_u64(out, "attempts", job->attempts);
-    json_add_u64(out, "max_attempts", job->max_attempts);
-    json_add_u64(out, "lease_ms", job->lease_ms);
     json_add_u64(out, "seq", job->seq);
     json_add_bool(out, "cancel_requested", job->cancel_requested);
     put_times(out, job);
     put_work(out, job);
-    put_options(out, slice_from(job->options), form.text_only);
     if (kth_job_rerun_of(job, &rerun_of)) {
         json_add_id(out, "rerun_of", &rerun_of);
     }
     put_errors(out, job, form.row);
     if (!form.row) {
-        good = put_args(out, slice_from(job->args), job->args_raw, form.text_only, unpacked);
+        good = put_args(out, &fields.spec, form.text_only, unpacked);
         put_history(out, job);
     }
     if (form.found) put_found(out, job);
     if ((!form.row || form.result) && job->result.size > 0) {
-        payload_json(out, "result", slice_from(job->result), form.text_only);
+        job_write_payload(out, "result", slice_from(job->result), format_for(form.text_only));
     }
     json_close_object(out);
     return good;
@@ -201,19 +141,25 @@ bool job_json(struct json_out *out, const struct kth_job *job, struct job_json_f
 bool claimed_json(struct json_out *out, const struct claimed_job *job, bool text_only,
                   struct buffer *unpacked)
 {
+    const struct job_spec spec = {.queue = job->queue,
+                                  .worker = job->worker,
+                                  .args = job->args,
+                                  .args_raw = job->args_raw,
+                                  .options = job->options,
+                                  .priority = job->priority,
+                                  .max_attempts = job->max_attempts,
+                                  .lease_ms = job->lease_ms};
+    struct job_fields fields;
+    job_fields_decode(&spec, &fields);
+    fields.unique.replace = 0; /* It applied only to the enqueue. */
     json_open_object(out);
     json_add_id(out, "id", &job->id);
     json_add_digits(out, "token", job->token);
-    json_add_text(out, "queue", job->queue);
-    json_add_text(out, "worker", job->worker);
+    job_write(out, &fields, format_for(text_only));
     json_add_u64(out, "attempt", job->attempt);
-    json_add_u64(out, "max_attempts", job->max_attempts);
-    json_add_u64(out, "lease_ms", job->lease_ms);
-    json_add_u64(out, "priority", job->priority);
     put_time(out, "inserted_at_ms", job->inserted_at_ms);
     put_time(out, "scheduled_at_ms", job->scheduled_at_ms);
-    put_options(out, job->options, text_only);
-    bool good = put_args(out, job->args, job->args_raw, text_only, unpacked);
+    bool good = put_args(out, &spec, text_only, unpacked);
     json_close_object(out);
     return good;
 }
@@ -222,20 +168,12 @@ bool later_job_json(struct json_out *out, struct slice job, struct job_json_form
                     struct buffer *unpacked)
 {
     struct job_spec spec;
-    bool good = true;
+    struct job_fields fields;
     schedule_job_decode(job, &spec);
+    job_fields_decode(&spec, &fields);
     json_open_object(out);
-    json_add_text(out, "worker", spec.worker);
-    json_add_text(out, "queue", spec.queue);
-    json_add_u64(out, "priority", spec.priority);
-    if (spec.max_attempts > 0) json_add_u64(out, "max_attempts", spec.max_attempts);
-    if (spec.lease_ms > 0) json_add_u64(out, "lease_ms", spec.lease_ms);
-    put_options(out, spec.options, form.text_only);
-    struct job_unique unique;
-    if (spec.options.size > 0 && job_unique_find(spec.options, &unique) && unique.replace != 0) {
-        json_add_bool(out, "unique_replace", true);
-    }
-    if (!form.row) good = put_args(out, spec.args, spec.args_raw, form.text_only, unpacked);
+    job_write(out, &fields, format_for(form.text_only));
+    bool good = form.row || put_args(out, &spec, form.text_only, unpacked);
     json_close_object(out);
     return good;
 }

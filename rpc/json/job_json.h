@@ -1,4 +1,5 @@
-/* job_json.h - a job as the HTTP API shows it. */
+/* job_json.h - Writes jobs as the HTTP API shows them: the definition (job_format.h) plus the
+ * state. */
 #ifndef KTH_RPC_JSON_JOB_JSON_H
 #define KTH_RPC_JSON_JOB_JSON_H
 
@@ -6,25 +7,26 @@
 #include "raft_fsm/command/result.h"
 #include "rpc/json/json_write.h"
 
-/* When something last happened to it: since then it has been in its state. */
+/* Returns the time at which the job entered its current state. */
 uint64_t job_since_ms(const struct kth_job *job);
 
 struct job_json_form {
-    bool row;       /* of a list: without payloads, and of the errors the last */
-    bool result;    /* a row has its result all the same */
-    bool found;     /* a row has the beginning of its args, and when it came into its state */
-    bool text_only; /* see payload_json() */
+    bool row;       /* For a list: omits payloads and all errors but the last. */
+    bool result;    /* Includes the result in a row. */
+    bool found;     /* Adds the start of the arguments and job_since_ms() to a row. */
+    bool text_only; /* See payload_json(). */
 };
 
-/* @unpacked: for args that are compressed; its memory is used again. False: no memory, or the args are damaged. */
+/* Writes a stored job. @unpacked is scratch memory for compressed arguments. Returns false if the
+ * arguments are corrupt or memory runs out. */
 bool job_json(struct json_out *out, const struct kth_job *job, struct job_json_form form,
               struct buffer *unpacked);
 
-/* A job that a claim gave. */
+/* Like job_json(), for a claimed job. */
 bool claimed_json(struct json_out *out, const struct claimed_job *job, bool text_only,
                   struct buffer *unpacked);
 
-/* A job that is made later, by a schedule or a batch. */
+/* Like job_json(), for the job that a schedule or a batch will create. */
 bool later_job_json(struct json_out *out, struct slice job, struct job_json_form form,
                     struct buffer *unpacked);
 

@@ -1,31 +1,31 @@
-/* json_check.c - what is sound JSON. Levels are counted, not called: the stack does not grow with the text. */
+/* json_check.c - Validates JSON without recursion, so deep nesting cannot overflow the stack. */
 #include <string.h>
 
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/text.h"
+#include "rpc/json/json_chars.h"
 #include "rpc/json/json_read.h"
-#include "rpc/json/json_string.h"
 
 struct check {
     const uint8_t *at;
     const uint8_t *end;
     unsigned depth;
     unsigned depth_max;
-    uint64_t objects[JSON_DEPTH_MAX / 64]; /* a bit for each open level: an object, else an array */
-    const char *wrong;                     /* what is, once something is */
+    uint64_t objects[JSON_DEPTH_MAX / 64]; /* One bit per open level: 1 for an object. */
+    const char *wrong;                     /* The error, once one is found. */
 };
 
-/* Always false, so that a caller can return it. */
+/* Records an error. Always returns false. */
 static bool wrong(struct check *check, const char *what)
 {
     check->wrong = what;
     return false;
 }
 
-/* The byte that is next, behind blanks; 0 at the end, which is nowhere sound. */
+/* Skips whitespace and returns the next byte, or 0 at the end of the text. */
 static uint8_t next_byte(struct check *check)
 {
-    check->at = json_skip_blanks(check->at, check->end);
+    check->at = json_skip_whitespace(check->at, check->end);
     return check->at < check->end ? *check->at : 0;
 }
 
@@ -37,19 +37,19 @@ static bool string_take(struct check *check)
         if (c == '\\') {
             uint32_t code;
             size_t size = json_escape(check->at, end, &code);
-            if (size == 0) return wrong(check, "an escape that JSON does not have");
+            if (size == 0) return wrong(check, "unknown escape sequence");
             check->at += size;
         } else if (c < 0x20u) {
-            return wrong(check, "a control character in a string, which needs an escape");
+            return wrong(check, "unescaped control character in a string");
         } else if (c < 0x80u) {
             check->at++;
         } else {
             size_t size = text_utf8_char_size(slice_of(check->at, (size_t)(end - check->at)));
-            if (size == 0) return wrong(check, "bytes that are no UTF-8");
+            if (size == 0) return wrong(check, "invalid UTF-8");
             check->at += size;
         }
     }
-    if (check->at == end) return wrong(check, "a string that does not end");
+    if (check->at == end) return wrong(check, "unterminated string");
     check->at++;
     return true;
 }
@@ -80,25 +80,25 @@ static bool number_take(struct check *check)
         (void)byte_take(check, '+', '-');
         good = digits_take(check);
     }
-    return good || wrong(check, "a number that JSON does not have");
+    return good || wrong(check, "malformed number");
 }
 
 static bool word_take(struct check *check, const char *word)
 {
     size_t size = strlen(word);
     if ((size_t)(check->end - check->at) < size || memcmp(check->at, word, size) != 0) {
-        return wrong(check, "a value is wanted");
+        return wrong(check, "expected a value");
     }
     check->at += size;
     return true;
 }
 
-/* A key and its colon. */
+/* Consumes a key and its colon. */
 static bool key_take(struct check *check)
 {
-    if (next_byte(check) != '"') return wrong(check, "a key in quotes is wanted");
+    if (next_byte(check) != '"') return wrong(check, "expected a key in double quotes");
     if (!string_take(check)) return false;
-    if (next_byte(check) != ':') return wrong(check, "a colon is wanted");
+    if (next_byte(check) != ':') return wrong(check, "expected a colon");
     check->at++;
     return true;
 }
@@ -109,10 +109,10 @@ static bool in_object(const struct check *check)
     return (check->objects[level / 64] >> (level % 64) & 1) != 0;
 }
 
-/* Takes an opening bracket, and the key behind it or the closing one. */
+/* Consumes an opening bracket, and then the first key or the closing bracket. */
 static bool level_open(struct check *check, bool object, bool *open_out)
 {
-    if (check->depth == check->depth_max) return wrong(check, "more levels than are allowed");
+    if (check->depth == check->depth_max) return wrong(check, "nested too deeply");
     uint64_t bit = (uint64_t)1 << (check->depth % 64);
     uint64_t *word = &check->objects[check->depth / 64];
     *word = object ? *word | bit : *word & ~bit;
@@ -125,7 +125,7 @@ static bool level_open(struct check *check, bool object, bool *open_out)
     return true;
 }
 
-/* Takes a value, of an object or array only the beginning: then a value is due again. */
+/* Consumes a scalar, or the start of an object or array. Sets *@due_out if a value must follow. */
 static bool value_take(struct check *check, bool *due_out)
 {
     uint8_t c = next_byte(check);
@@ -140,10 +140,10 @@ static bool value_take(struct check *check, bool *due_out)
     default: break;
     }
     if (c == '-' || json_is_digit(c)) return number_take(check);
-    return wrong(check, "a value is wanted");
+    return wrong(check, "expected a value");
 }
 
-/* Takes what stands behind a value: a comma, after which a value is due, or the end of its level. */
+/* Consumes the comma or the closing bracket after a value. Sets *@due_out after a comma. */
 static bool value_leave(struct check *check, bool *due_out)
 {
     bool object = in_object(check);
@@ -154,14 +154,14 @@ static bool value_leave(struct check *check, bool *due_out)
         return !object || key_take(check);
     }
     if (c != (object ? '}' : ']')) {
-        return wrong(check, object ? "a comma or } is wanted" : "a comma or ] is wanted");
+        return wrong(check, object ? "expected a comma or }" : "expected a comma or ]");
     }
     check->at++;
     check->depth--;
     return true;
 }
 
-/* Sound JSON has no zeros, and begins with ASCII. */
+/* Detects UTF-16 by its byte order mark or a NUL byte, which valid JSON cannot contain. */
 static bool is_utf16(struct slice text)
 {
     return text.size > 1 &&
@@ -169,16 +169,17 @@ static bool is_utf16(struct slice text)
             memcmp(text.data, "\xfe\xff", 2) == 0);
 }
 
-/* For people: lines and characters from 1 on. */
-static enum kth_status refuse(struct slice text, const struct check *check, struct error *err)
+/* Sets @err, with a line and a column that count from 1. */
+static enum kth_status report_error(struct slice text, const struct check *check, struct error *err)
 {
     unsigned long long line = 1;
     unsigned long long column = 1;
     if (is_utf16(text)) {
-        return error_set(err, KTH_ERR_FORMAT, "no JSON: this is UTF-16, and UTF-8 is wanted");
+        return error_set(err, KTH_ERR_FORMAT, "invalid JSON: the text is UTF-16; save it as UTF-8");
     }
     if (check->at == check->end && text.size > 0) {
-        return error_set(err, KTH_ERR_FORMAT, "no JSON: it ends too early (%s)", check->wrong);
+        return error_set(err, KTH_ERR_FORMAT, "invalid JSON: the text ends too early (%s)",
+                         check->wrong);
     }
     for (const uint8_t *at = text.data; at < check->at; at++) {
         if (*at == '\n') {
@@ -189,9 +190,10 @@ static enum kth_status refuse(struct slice text, const struct check *check, stru
         }
     }
     if (line == 1) {
-        return error_set(err, KTH_ERR_FORMAT, "no JSON: %s (column %llu)", check->wrong, column);
+        return error_set(err, KTH_ERR_FORMAT, "invalid JSON: %s (column %llu)", check->wrong,
+                         column);
     }
-    return error_set(err, KTH_ERR_FORMAT, "no JSON: %s (line %llu, column %llu)", check->wrong,
+    return error_set(err, KTH_ERR_FORMAT, "invalid JSON: %s (line %llu, column %llu)", check->wrong,
                      line, column);
 }
 
@@ -199,21 +201,21 @@ enum kth_status json_check(struct slice text, unsigned depth_max, struct slice *
                            struct error *err)
 {
     KTH_ASSERT(depth_max <= JSON_DEPTH_MAX);
-    if (text.size == 0) text = slice_text(""); /* its data may be NULL */
+    if (text.size == 0) text = slice_text(""); /* Its data may be NULL. */
     struct check check = {.at = text.data, .end = text.data + text.size, .depth_max = depth_max};
     bool due = true;
     (void)next_byte(&check);
     const uint8_t *begin = check.at;
     while (due || check.depth > 0) {
         if (!(due ? value_take(&check, &due) : value_leave(&check, &due))) {
-            return refuse(text, &check, err);
+            return report_error(text, &check, err);
         }
     }
     struct slice value = slice_of(begin, (size_t)(check.at - begin));
     (void)next_byte(&check);
     if (check.at < check.end) {
-        (void)wrong(&check, "nothing may stand behind the value");
-        return refuse(text, &check, err);
+        (void)wrong(&check, "unexpected text after the value");
+        return report_error(text, &check, err);
     }
     *value_out = value;
     return KTH_OK;

@@ -5,11 +5,12 @@
 
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/suggest.h"
-#include "rpc/json/json_string.h"
+#include "rpc/json/json_chars.h"
 
 /* ---- Strings ---- */
 
-/* The next bytes that the raw text @at means: one as it stands, or those of an escape. */
+/* Decodes the next byte or escape sequence at *@at into @to. Returns the number of bytes
+ * written. */
 static size_t bytes_next(const uint8_t **at, const uint8_t *end, uint8_t to[4])
 {
     uint32_t code;
@@ -18,15 +19,15 @@ static size_t bytes_next(const uint8_t **at, const uint8_t *end, uint8_t to[4])
         return 1;
     }
     size_t size = json_escape(*at, end, &code);
-    KTH_ASSERT(size > 0); /* json_check() has seen it */
+    KTH_ASSERT(size > 0); /* json_check() has validated it. */
     *at += size;
     return utf8_put(code, to);
 }
 
-/* Behind the string whose opening quote is at @at. */
+/* Returns the position after the string whose opening quote is at @at. */
 static const uint8_t *string_end(const uint8_t *at, const uint8_t *end)
 {
-    for (at++; at < end; at += 2) { /* over an escape */
+    for (at++; at < end; at += 2) { /* Skips an escape. */
         while (at < end && *at != '"' && *at != '\\') {
             at++;
         }
@@ -37,7 +38,7 @@ static const uint8_t *string_end(const uint8_t *at, const uint8_t *end)
 
 /* ---- Objects and arrays ---- */
 
-/* Behind the value that begins at @at: the bracket that closes it, or the last byte of something simple. */
+/* Returns the position after the value that starts at @at. */
 static const uint8_t *value_end(const uint8_t *at, const uint8_t *end)
 {
     unsigned depth = 0;
@@ -53,7 +54,7 @@ static const uint8_t *value_end(const uint8_t *at, const uint8_t *end)
             at = string_end(at, end);
             continue;
         }
-        uint8_t bracket = *at++ | 0x20u; /* which makes '[' a '{', and ']' a '}' */
+        uint8_t bracket = *at++ | 0x20u; /* Maps '[' to '{' and ']' to '}'. */
         depth += bracket == '{';
         depth -= bracket == '}';
     } while (depth > 0 && at < end);
@@ -77,15 +78,15 @@ enum json_type json_type(struct slice value)
 static void cursor_init(struct slice value, struct json_cursor *cursor_out)
 {
     cursor_out->at = value.data + 1;
-    cursor_out->end = value.data + value.size - 1; /* the closing bracket */
+    cursor_out->end = value.data + value.size - 1; /* The closing bracket. */
 }
 
-/* To the next item, if there is one. */
+/* Moves to the next item. Returns false if there is none. */
 static bool cursor_next(struct json_cursor *cursor)
 {
-    cursor->at = json_skip_blanks(cursor->at, cursor->end);
+    cursor->at = json_skip_whitespace(cursor->at, cursor->end);
     if (cursor->at < cursor->end && *cursor->at == ',') {
-        cursor->at = json_skip_blanks(cursor->at + 1, cursor->end);
+        cursor->at = json_skip_whitespace(cursor->at + 1, cursor->end);
     }
     return cursor->at < cursor->end;
 }
@@ -109,7 +110,7 @@ bool json_next_member(struct json_cursor *cursor, struct slice *key_out, struct 
     const uint8_t *key = cursor->at;
     const uint8_t *colon = string_end(key, cursor->end);
     *key_out = slice_of(key + 1, (size_t)(colon - key) - 2);
-    cursor->at = json_skip_blanks(json_skip_blanks(colon, cursor->end) + 1, cursor->end);
+    cursor->at = json_skip_whitespace(json_skip_whitespace(colon, cursor->end) + 1, cursor->end);
     *value_out = value_next(cursor);
     return true;
 }
@@ -141,7 +142,7 @@ bool json_key_is(struct slice key, const char *name)
     return *name == '\0';
 }
 
-/* All @keys as a list, as far as there is room. */
+/* Writes @keys as a comma-separated list, which ends in "..." if it does not fit. */
 static void keys_list(const char *const *keys, size_t count, char *to, size_t room)
 {
     size_t used = 0;
@@ -161,8 +162,8 @@ static void keys_list(const char *const *keys, size_t count, char *to, size_t ro
     }
 }
 
-/* For people, so that a long key is cut. */
-static enum kth_status key_refuse(struct slice key, const char *const *keys, size_t count,
+/* Reports an unknown key, suggests the closest known key, and lists the valid ones. */
+static enum kth_status reject_key(struct slice key, const char *const *keys, size_t count,
                                   struct error *err)
 {
     char known[ERROR_TEXT_SIZE];
@@ -175,13 +176,13 @@ static enum kth_status key_refuse(struct slice key, const char *const *keys, siz
     }
     bool near = nearest.name != NULL;
     int used = snprintf(words, sizeof(words), "%.*s: no such key; %s%s%s", size,
-                        (const char *)key.data, near ? "did you mean " : "there are ",
-                        near ? nearest.name : "", near ? "? There are " : "");
+                        (const char *)key.data, near ? "did you mean " : "valid keys are ",
+                        near ? nearest.name : "", near ? "? Valid keys are " : "");
     keys_list(keys, count, known, sizeof(known) - (size_t)used);
     return error_set(err, KTH_ERR_INVALID, "%s%s", words, known);
 }
 
-/* Returns the key that stands there twice, or NULL. @other_out: the first that is none of @keys. */
+/* Returns a key that appears twice, or NULL. Sets *@other_out to the first unknown key. */
 static const char *fields_take(struct slice object, const char *const *keys, size_t count,
                                struct slice *values_out, struct slice *other_out)
 {
@@ -211,7 +212,7 @@ static const char *fields_take(struct slice object, const char *const *keys, siz
 
 static enum kth_status twice(const char *key, struct error *err)
 {
-    return error_set(err, KTH_ERR_INVALID, "%s: stands there twice", key);
+    return error_set(err, KTH_ERR_INVALID, "%s: the key appears twice", key);
 }
 
 enum kth_status json_fields(struct slice object, const char *const *keys, size_t count,
@@ -220,7 +221,7 @@ enum kth_status json_fields(struct slice object, const char *const *keys, size_t
     struct slice other;
     const char *key = fields_take(object, keys, count, values_out, &other);
     if (key != NULL) return twice(key, err);
-    return other.data == NULL ? KTH_OK : key_refuse(other, keys, count, err);
+    return other.data == NULL ? KTH_OK : reject_key(other, keys, count, err);
 }
 
 enum kth_status json_pick(struct slice object, const char *const *keys, size_t count,
@@ -288,11 +289,11 @@ static uint32_t digit_of(uint8_t c)
 static bool read_base64(const uint8_t *at, const uint8_t *end, struct buffer *to)
 {
     uint32_t bits = 0;
-    unsigned digits = 0; /* of the four that make three bytes */
+    unsigned digits = 0; /* Digits read of the current group of four. */
     unsigned pads = 0;
     while (at < end) {
         uint8_t c[4];
-        (void)bytes_next(&at, end, c); /* some write '/' as an escape */
+        (void)bytes_next(&at, end, c); /* Some encoders escape '/'. */
         uint32_t digit = digit_of(c[0]);
         if (c[0] == '=' && digits >= 2) {
             pads++;

@@ -1,13 +1,14 @@
-/* json_read.h - JSON as slices of its own text: no tree, no copies, no memory.
+/* json_read.h - A zero-copy JSON parser that builds no tree and allocates no memory.
  *
- * json_check() looks at a whole text once. What it found sound is then taken apart with the other functions, as
- * often as wanted; each value is a slice from its first byte to its last, as it was written: a number above 2^53
- * and the blanks of a payload stay what they are. The functions below json_check() require such a value.
+ * json_check() validates a whole document once. The other functions accept only validated values.
+ * Each value is a slice of the original text, so large numbers and the whitespace inside a payload
+ * are preserved exactly.
  *
  *     struct slice body, values[3];
  *     static const char *const keys[] = {"id", "token", "result"};
  *     if (json_check(text, JSON_DEPTH, &body, &err) != KTH_OK) ...
- *     if (json_type(body) != JSON_OBJECT || json_fields(body, keys, 3, values, &err) != KTH_OK) ... */
+ *     if (json_type(body) != JSON_OBJECT) ...
+ *     if (json_fields(body, keys, 3, values, &err) != KTH_OK) ... */
 #ifndef KTH_RPC_JSON_JSON_READ_H
 #define KTH_RPC_JSON_JSON_READ_H
 
@@ -17,8 +18,8 @@
 #include "raft_fsm/base/buffer.h"
 #include "rpc/net/error.h"
 
-#define JSON_DEPTH     64u   /* of what comes from the network: objects and arrays in each other */
-#define JSON_DEPTH_MAX 2048u /* the most that can be asked for */
+#define JSON_DEPTH     64u   /* The nesting limit for input from the network. */
+#define JSON_DEPTH_MAX 2048u /* The highest limit that json_check() accepts. */
 
 enum json_type {
     JSON_NULL,
@@ -30,9 +31,12 @@ enum json_type {
     JSON_OBJECT,
 };
 
-/* Gives the value of @text without the blanks around it, once all of it is sound: RFC 8259 to the letter, UTF-8
- * without lone surrogates, at most @depth_max levels. KTH_ERR_FORMAT: @err says what is wrong and where.
- * Whether a key stands twice in an object is json_fields()'s and json_pick()'s to see: payloads may have such. */
+/* Validates @text and sets *@value_out to its value without the surrounding whitespace. The text
+ * must follow RFC 8259 strictly, be UTF-8 without lone surrogates, and nest at most @depth_max
+ * levels. Otherwise returns KTH_ERR_FORMAT, and @err has the reason and the position.
+ *
+ * Duplicate keys are allowed here, because payloads may have them. json_fields() and json_pick()
+ * reject them. */
 enum kth_status json_check(struct slice text, unsigned depth_max, struct slice *value_out,
                            struct error *err);
 
@@ -40,46 +44,48 @@ enum json_type json_type(struct slice value);
 
 /* ---- Objects and arrays ---- */
 
-/* Takes an object apart of which all keys are known: @values_out[i] is the value of @keys[i], of size 0 if it is
- * not there. KTH_ERR_INVALID: @err names a key that is none of @keys, or that stands there twice. */
+/* Sets @values_out[i] to the value of @keys[i], or to an empty slice if that key is absent. Returns
+ * KTH_ERR_INVALID if @object has an unknown or a duplicate key. */
 enum kth_status json_fields(struct slice object, const char *const *keys, size_t count,
                             struct slice *values_out, struct error *err);
 
-/* The same for an object that may have further keys, which are passed over. */
+/* Like json_fields(), but ignores unknown keys. */
 enum kth_status json_pick(struct slice object, const char *const *keys, size_t count,
                           struct slice *values_out, struct error *err);
 
 struct json_cursor {
-    const uint8_t *at; /* behind the last item, or behind the opening bracket */
+    const uint8_t *at; /* After the previous item, or after the opening bracket. */
     const uint8_t *end;
 };
 
-/* The members of any object, in their order. @key_out is what stands between the quotes: see json_key_is(). */
+/* Iterate over the members of an object in order. @key_out is the raw text between the quotes;
+ * compare it with json_key_is(). */
 void json_members(struct slice object, struct json_cursor *cursor_out);
 bool json_next_member(struct json_cursor *cursor, struct slice *key_out, struct slice *value_out);
 
 void json_items(struct slice array, struct json_cursor *cursor_out);
 bool json_next_item(struct json_cursor *cursor, struct slice *value_out);
 
-/* True if @key means @name, with escapes or without. */
+/* Returns true if @key equals @name after its escapes are decoded. */
 bool json_key_is(struct slice key, const char *name);
 
 /* ---- Single values ---- */
 
-/* Appends the UTF-8 that a JSON_TEXT means, which may hold zeros. False: @to is full or without memory. */
+/* Decodes a JSON_TEXT and appends the UTF-8, which may contain NULs. Returns false if @to cannot
+ * grow. */
 bool json_text(struct slice value, struct buffer *to);
 
-/* False: it is no number, has a sign, fraction or exponent, or does not fit. */
+/* Parses an unsigned integer. Returns false for a sign, a fraction, an exponent or an overflow. */
 bool json_u64(struct slice value, uint64_t *number_out);
 
-/* The same for a count that went through a table: its whole numbers may end in ".0", or be strings. */
+/* Like json_u64(), but also accepts what spreadsheets and data frames write: 5.0 and "5". */
 bool json_whole(struct slice value, uint64_t *number_out);
 
-/* Appends the bytes of which a JSON_TEXT is the base64: standard alphabet, padded. False: it is none, or @to is
- * full or without memory (@to->failed). Some bytes may have been appended then. */
+/* Decodes a JSON_TEXT as padded standard base64 and appends the bytes. Returns false if the text is
+ * invalid or @to cannot grow; some bytes may have been appended by then. */
 bool json_base64(struct slice value, struct buffer *to);
 
-/* The same for a text that stands anywhere else. */
+/* Like json_base64(), for text that is not a JSON string. */
 bool base64_read(struct slice text, struct buffer *to);
 
 #endif

@@ -15,7 +15,7 @@ static void put_word(struct json_out *out, const char *word)
     buffer_put(out->to, word, strlen(word));
 }
 
-/* Before each value and key. */
+/* Writes the comma that precedes a key or a value, if one is needed. */
 static void item_begin(struct json_out *out)
 {
     if (out->comma) buffer_put_u8(out->to, ',');
@@ -69,7 +69,8 @@ static bool is_ordinary(uint8_t c)
     return c >= 0x20u && c < 0x80u && c != '"' && c != '\\' && c != '<' && c != '>';
 }
 
-/* What is written for the first character of @text; NULL: itself. @size_out: how many bytes it has. */
+/* Returns the replacement for the first character of @text, or NULL if it needs none. Sets
+ * *@size_out to the size of that character in bytes. */
 static const char *escape_of(struct slice text, bool plain, char room[8], size_t *size_out)
 {
     static const char letters[] = "btn?fr";

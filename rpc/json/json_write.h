@@ -1,12 +1,13 @@
-/* json_write.h - appends JSON to a buffer, commas included.
+/* json_write.h - A streaming JSON writer that appends to a buffer and inserts the commas.
  *
  *     struct json_out out;
  *     json_out_init(&out, &body);
  *     json_open_object(&out);
  *     json_add_text(&out, "name", name);
- *     json_close_object(&out);         // then ask body.failed, once
+ *     json_close_object(&out);         // then check body.failed once
  *
- * What is opened must be closed, and each value of an object follows its key: that is the caller's part. */
+ * The caller must close each bracket that it opens, and write a key before each value of an
+ * object. */
 #ifndef KTH_RPC_JSON_JSON_WRITE_H
 #define KTH_RPC_JSON_JSON_WRITE_H
 
@@ -18,8 +19,8 @@
 
 struct json_out {
     struct buffer *to;
-    bool comma; /* the next key or item needs one before it */
-    bool plain; /* see json_put_text() */
+    bool comma; /* The next key or item needs a comma before it. */
+    bool plain; /* See json_put_text(). */
 };
 
 void json_out_init(struct json_out *out, struct buffer *to);
@@ -29,26 +30,26 @@ void json_close_object(struct json_out *out);
 void json_open_array(struct json_out *out);
 void json_close_array(struct json_out *out);
 
-/* @key is a word of ours: nothing in it needs an escape. */
+/* Writes a key without escaping it, so @key must not come from a user. */
 void json_put_key(struct json_out *out, const char *key);
 
-/* What is no UTF-8 becomes U+FFFD. '<', '>', U+2028 and U+2029 are escaped, so that the text may stand in any
- * page or script; with @out->plain they are not. */
+/* Writes a string, replacing invalid UTF-8 with U+FFFD. Unless @out->plain is set, it also escapes
+ * '<', '>', U+2028 and U+2029, which makes the text safe to embed in HTML or a script. */
 void json_put_text(struct json_out *out, struct slice utf8);
 void json_put_u64(struct json_out *out, uint64_t number);
 void json_put_bool(struct json_out *out, bool value);
 void json_put_null(struct json_out *out);
 
-/* A value that json_check() has seen, byte for byte. */
+/* Writes a value that json_check() has validated, byte for byte. */
 void json_put_raw(struct json_out *out, struct slice json);
 
-/* A string: the standard alphabet, padded. */
+/* Writes @bytes as a string of padded standard base64. */
 void json_put_base64(struct json_out *out, struct slice bytes);
 
-/* 32 hex digits. */
+/* Writes @id as a string of 32 hex digits. */
 void json_put_id(struct json_out *out, const struct kth_id *id);
 
-/* A member of an object: json_put_key(), then its value, or the bracket that opens it. */
+/* Each of these writes a key, followed by a value or an opening bracket. */
 void json_add_text(struct json_out *out, const char *key, struct slice utf8);
 void json_add_u64(struct json_out *out, const char *key, uint64_t number);
 void json_add_u64_or_null(struct json_out *out, const char *key, bool is_known, uint64_t number);
@@ -57,7 +58,7 @@ void json_add_id(struct json_out *out, const char *key, const struct kth_id *id)
 void json_add_raw(struct json_out *out, const char *key, struct slice json);
 void json_add_array(struct json_out *out, const char *key);
 void json_add_object(struct json_out *out, const char *key);
-/* A number that may pass 2^53 and is nothing to count with: as a string. */
+/* Writes a number as a string of digits. Use this for identifiers that can exceed 2^53. */
 void json_add_digits(struct json_out *out, const char *key, uint64_t number);
 
 #endif

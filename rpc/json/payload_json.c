@@ -6,8 +6,8 @@
 #include "rpc/json/json_read.h"
 #include "rpc/json/user_input.h"
 
-/* True if @bytes are one JSON value. Around an object or array there may be what editors and shells leave there, a line end
- * say; " 1" is a text that somebody wrote so. */
+/* Returns true if @bytes are one JSON value. An object or an array may have whitespace around it,
+ * such as the newline that an editor adds. A scalar may not, so " 1" counts as text. */
 static bool is_json(struct slice bytes, struct slice *value_out)
 {
     struct error ignored;

@@ -1,14 +1,14 @@
-/* payload_json.h - bytes that the cluster never interprets, as JSON: under the first of three names that fits.
+/* payload_json.h - Writes an opaque payload under the first of three keys that can represent it.
  *
- *   NAME          any JSON value, byte for byte as it was written, without blanks and line ends around it
- *   NAME_text     a string: its UTF-8
- *   NAME_base64   a string: the bytes themselves */
+ *   NAME          a JSON value, byte for byte, without the whitespace around it
+ *   NAME_text     a string that holds the payload's UTF-8
+ *   NAME_base64   a string that holds any bytes */
 #ifndef KTH_RPC_JSON_PAYLOAD_JSON_H
 #define KTH_RPC_JSON_PAYLOAD_JSON_H
 
 #include "rpc/json/json_write.h"
 
-/* @text_only: the first name is left out, for who would turn its numbers into doubles. */
+/* @text_only skips the first form, for clients whose parsers would round numbers to doubles. */
 void payload_json(struct json_out *out, const char *name, struct slice bytes, bool text_only);
 
 #endif

@@ -1,6 +1,8 @@
-/* user_input.h - text as people type it and programs save it, for all that reads settings, files and headers: the same text
- * means the same wherever it is given. Only what can mean one thing is changed. What is about texts is all in this header: the
- * library reads such texts, too, and has nothing else of this folder. Pure; any thread. */
+/* user_input.h - Cleans up and parses text that people type or paste.
+ *
+ * Settings, files, flags and headers all use these functions, so the same text means the same
+ * everywhere. They correct only input that has a single possible meaning. They are pure and
+ * thread-safe. */
 #ifndef KTH_RPC_JSON_USER_INPUT_H
 #define KTH_RPC_JSON_USER_INPUT_H
 
@@ -21,8 +23,8 @@ static inline bool user_input_ends(struct slice text, const char *with)
     return text.size >= size && memcmp(text.data + text.size - size, with, size) == 0;
 }
 
-/* @text without what nobody sees at its ends: blanks, line ends (also those of Windows), no-break spaces and byte-order
- * marks. */
+/* Returns @text without invisible characters at its ends: whitespace, no-break spaces, zero-width
+ * spaces and byte order marks. */
 static inline struct slice user_input_bare(struct slice text)
 {
     static const char *const unseen[] = {" ",  "\t",       "\r",           "\n",          "\v",
@@ -37,12 +39,12 @@ static inline struct slice user_input_bare(struct slice text)
             i++;
             continue;
         }
-        i = 0; /* another one may stand behind it */
+        i = 0; /* Another one may follow. */
     }
     return text;
 }
 
-/* The same, and without a pair of quotes around it, be they straight or a word processor's. */
+/* Like user_input_bare(), but also removes one pair of straight or typographic quotes. */
 static inline struct slice user_input_plain(struct slice text)
 {
     static const char *const quotes[][2] = {{"\"", "\""}, {"'", "'"}, {"“", "”"}, {"‘", "’"},
@@ -56,22 +58,26 @@ static inline struct slice user_input_plain(struct slice text)
             continue;
         }
         struct slice inside = slice_of(text.data + open, text.size - open - close);
-        /* 'a', 'b' is a list. */
+        /* Keep the quotes of a list such as 'a', 'b'. */
         return slice_contains(inside, slice_text(quotes[i][1])) ? text : user_input_bare(inside);
     }
     return text;
 }
 
-/* Reads a time span with its unit: "250ms", "30s", "5 min", "2h", "1d". False: it is none, or does not fit. */
+/* Parses a duration with a unit, such as "250ms", "30s", "5 min", "2h" or "1d". Returns false if
+ * the text is malformed or the duration overflows. */
 bool user_input_span(const char *text, uint64_t *ms_out);
 
-/* Reads a time with its zone, as ms since 1970, up to the year 9999: "2026-11-25T12:00:00Z", also with a blank for the T,
- * with a fraction or without seconds; the zone is Z, UTC or like +01:00. False: it is none, or has no zone. */
+/* Parses a time such as "2026-11-25T12:00:00Z" into milliseconds since 1970. A space may replace
+ * the T, and seconds and their fraction are optional. The zone is required: Z, UTC or an offset
+ * such as +01:00. Returns false if the text is malformed or the year is after 9999. */
 bool user_input_time(const char *text, uint64_t *ms_out);
 
-#define TYPED_SECONDS_WORDS "this time is in seconds, and ms are wanted: add three zeros"
+#define USER_INPUT_SECONDS_ERROR \
+    "this time is in seconds, but milliseconds are expected; add three zeros"
 
-/* True if @ms, a time since 1970, is one of our days in seconds: as ms all of them are in 1970 to 1973. */
+/* Returns true if @ms looks like a current Unix time in seconds. Read as milliseconds, such a time
+ * would fall between 1970 and 1973. */
 static inline bool user_input_is_seconds(uint64_t ms)
 {
     return ms >= 1000000000u && ms < 100000000000u;

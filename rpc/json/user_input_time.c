@@ -1,4 +1,4 @@
-/* user_input_time.c - times and spans of time, as people write them. */
+/* user_input_time.c - Parses durations and timestamps. */
 #include <strings.h>
 #include <time.h>
 
@@ -11,7 +11,7 @@ static bool is_digit(char c)
     return c >= '0' && c <= '9';
 }
 
-static const char *skip_blanks(const char *text)
+static const char *skip_whitespace(const char *text)
 {
     return text + strspn(text, " \t\r\n");
 }
@@ -24,7 +24,7 @@ bool user_input_span(const char *text, uint64_t *ms_out)
     } units[] = {{"ms", 1},      {"s", 1000},    {"sec", 1000},   {"m", 60000},
                  {"min", 60000}, {"h", 3600000}, {"d", 86400000}, {"w", 604800000}};
     uint64_t number = 0;
-    const char *begin = skip_blanks(text);
+    const char *begin = skip_whitespace(text);
     const char *at = begin;
     for (; is_digit(*at); at++) {
         uint64_t digit = (uint64_t)(*at - '0');
@@ -32,9 +32,9 @@ bool user_input_span(const char *text, uint64_t *ms_out)
         number = number * 10 + digit;
     }
     if (at == begin) return false;
-    at = skip_blanks(at);
+    at = skip_whitespace(at);
     size_t size = strcspn(at, " \t\r\n");
-    if (*skip_blanks(at + size) != '\0') return false;
+    if (*skip_whitespace(at + size) != '\0') return false;
     for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
         bool is_it = strlen(units[i].name) == size && memcmp(at, units[i].name, size) == 0;
         if (!is_it || number > UINT64_MAX / units[i].ms) continue;
@@ -44,7 +44,7 @@ bool user_input_span(const char *text, uint64_t *ms_out)
     return false;
 }
 
-/* Two digits at *@text, which moves behind them. */
+/* Parses two digits and advances *@text. Returns false if the number is out of range. */
 static bool pair_read(const char **text, int low, int high, int *value_out)
 {
     const char *at = *text;
@@ -61,12 +61,12 @@ static bool take(const char **text, const char *one_of)
     return true;
 }
 
-/* "Z", "UTC", "+hh:mm", "+hhmm" or "+hh", and nothing more. */
+/* Parses "Z", "UTC", "+hh:mm", "+hhmm" or "+hh", which must end the text. */
 static bool zone_read(const char *text, int *seconds_out)
 {
     int hours = 0;
     int minutes = 0;
-    text = skip_blanks(text);
+    text = skip_whitespace(text);
     bool west = *text == '-';
     *seconds_out = 0;
     if (strcasecmp(text, "Z") == 0 || strcasecmp(text, "UTC") == 0) return true;
@@ -79,7 +79,8 @@ static bool zone_read(const char *text, int *seconds_out)
     return *text == '\0';
 }
 
-/* ":59.123", of which at most three digits of the fraction count; moves *@text behind it. */
+/* Parses optional seconds such as ":59.123" and advances *@text. Drops digits below a
+ * millisecond. */
 static bool seconds_read(const char **text, int *seconds_out, uint64_t *ms_out)
 {
     uint64_t scale = 100;
@@ -113,7 +114,8 @@ bool user_input_time(const char *text, uint64_t *ms_out)
     parts.tm_year = century * 100 + year - 1900;
     parts.tm_mon -= 1;
     int64_t seconds = (int64_t)timegm(&parts) - zone;
-    if (seconds < 0 || parts.tm_mday != day) return false; /* 30 February became a day of March */
+    /* timegm() turns February 30 into March. */
+    if (seconds < 0 || parts.tm_mday != day) return false;
     uint64_t ms = (uint64_t)seconds * 1000 + fraction;
     if (ms == 0 || ms > YEAR_MS_9999) return false;
     *ms_out = ms;

@@ -7,6 +7,7 @@
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
 #include "client/cli/shared_flags.h"
+#include "rpc/json/job_format.h"
 
 #define PAGE 1000u
 
@@ -51,14 +52,19 @@ static enum kth_status schedule_put(const struct tool *tool, const char *name)
     output_number("missed", schedule->missed);
     output_bool("skip_overlap", schedule->skip_overlap);
     output_bool("paused", schedule->paused);
-    output_text("queue", schedule->queue);
-    output_text("worker", schedule->worker);
-    output_bytes("args", &schedule->args);
-    output_number("priority", schedule->priority);
-    output_number("max_attempts", schedule->max_attempts);
-    output_number("lease_ms", schedule->lease_ms);
-    const struct kth_job like = {.options = schedule->options};
-    dump_options_put(&like, 0);
+    const struct job_spec spec = {
+        .queue = slice_text(schedule->queue),
+        .worker = slice_text(schedule->worker),
+        .args = slice_of(schedule->args.data, schedule->args.size),
+        .options = slice_of(schedule->options.data, schedule->options.size),
+        .priority = schedule->priority,
+        .max_attempts = schedule->max_attempts,
+        .lease_ms = schedule->lease_ms,
+    };
+    struct job_fields job;
+    job_fields_decode(&spec, &job);
+    job_write(output_writer(), &job, JOB_FORMAT_DUMP);
+    job_write_payload(output_writer(), "args", spec.args, JOB_FORMAT_DUMP);
     kth_schedule_list_free(list);
     return line_end();
 }

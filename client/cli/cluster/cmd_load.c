@@ -74,18 +74,20 @@ static enum kth_status load_queue(struct load *load, struct dump_line *line)
 static enum kth_status load_schedule(struct load *load, struct dump_line *line)
 {
     struct kth_new_schedule schedule;
+    struct error err;
     uint64_t missed = 0;
     kth_new_schedule_init(&schedule);
-    const char *why = dump_line_job(line, &schedule.job);
+    if (job_line_read(&line->job, JOB_FORMAT_DUMP, &schedule.job, &err) != KTH_OK) {
+        return invalid_line(load, err.text);
+    }
     schedule.name = dump_line_text(line, DUMP_NAME);
     schedule.cron = dump_line_text(line, DUMP_CRON);
     schedule.zone = dump_line_text(line, DUMP_ZONE);
     schedule.skip_overlap = dump_line_is_true(line, DUMP_SKIP_OVERLAP);
-    if (why == NULL && (schedule.name == NULL || schedule.cron == NULL ||
-                        !line_number(line->values[DUMP_MISSED], KTH_MISSED_ALL, &missed))) {
-        why = "name, cron or missed is missing";
+    if (schedule.name == NULL || schedule.cron == NULL ||
+        !line_number(line->values[DUMP_MISSED], KTH_MISSED_ALL, &missed)) {
+        return invalid_line(load, "name, cron or missed is missing");
     }
-    if (why != NULL) return invalid_line(load, why);
     schedule.missed = (uint8_t)missed;
     struct kth_client *client = load->tool->client;
     enum kth_status status = kth_schedule_set(client, &schedule, NULL);
@@ -115,7 +117,7 @@ static bool is_last_run(const struct dump_line *line, const char *state)
     return strcmp(state, "executing") == 0 &&
            line_number(line->values[DUMP_ATTEMPTS], UINT32_MAX, &attempts) &&
            line_number(line->values[DUMP_MAX_ATTEMPTS], UINT16_MAX, &most) &&
-           old_job_attempts((uint16_t)most, attempts, true) == 0;
+           imported_job_attempts((uint16_t)most, attempts, true) == 0;
 }
 
 static void print_last_attempt(const struct kth_id *id)
@@ -128,7 +130,7 @@ static void print_last_attempt(const struct kth_id *id)
         text, text);
 }
 
-/* Cancels a failed job that has just been restored. The job was scheduled for OLD_JOB_NEVER_MS, so
+/* Cancels a failed job that has just been restored. The job was scheduled for IMPORTED_JOB_NEVER_MS, so
  * no worker can have claimed it. Returns the status. */
 static enum kth_status cancel_restored(struct load *load, size_t index)
 {
@@ -140,7 +142,7 @@ static enum kth_status cancel_restored(struct load *load, size_t index)
     /* An earlier load stored it, and it was deleted since. */
     if (status == KTH_ERR_NOT_FOUND) return KTH_OK;
     if (status == KTH_OK && job->state == KTH_JOB_SCHEDULED &&
-        job->available_at_ms == OLD_JOB_NEVER_MS) {
+        job->available_at_ms == IMPORTED_JOB_NEVER_MS) {
         status = kth_cancel(client, id, false, NULL);
         if (status == KTH_OK && is_last_run(line, dump_line_text(line, DUMP_STATE))) {
             print_last_attempt(id);
@@ -173,7 +175,7 @@ static enum kth_status defer_without_key(struct load *load, size_t index)
     tool_message("job %s is stored without its unique key: %s", id, load->jobs[index].error);
     load->changed = true;
     load->deferred_count++;
-    struct line *line = &load->lines[index].line;
+    struct line *line = &load->lines[index].job.line;
     struct buffer without;
     struct json_cursor cursor;
     struct slice key;
@@ -208,7 +210,7 @@ static enum kth_status outcome(struct load *load, size_t index)
         bool waits = job->status == KTH_ERR_NOT_FOUND && job->after_count > 0;
         if (!waits || load->round == LAST) return job_rejected(load, job);
         load->deferred_count++;
-        return keep(load->deferred, load->lines[index].line.object);
+        return keep(load->deferred, load->lines[index].job.line.object);
     }
     load->existing += existed;
     load->stored += !existed;
@@ -224,7 +226,7 @@ static enum kth_status group_send(struct load *load)
     if (status != KTH_OK) (void)failed(load, status);
     for (size_t i = 0; i < load->count; i++) {
         if (status == KTH_OK) status = outcome(load, i);
-        line_close(&load->lines[i].line);
+        job_line_close(&load->lines[i].job);
     }
     load->count = 0;
     load->bytes = 0;
@@ -259,7 +261,7 @@ static bool is_left_out(struct load *load, const struct dump_line *line, const s
     if (!came_to_nothing && strcmp(state, "completed") != 0) return false;
     load->ended++;
     load->members += last_run && line->values[DUMP_BATCH].size > 0;
-    if (came_to_nothing) *status_out = keep(load->failed, line->line.object);
+    if (came_to_nothing) *status_out = keep(load->failed, line->job.line.object);
     return true;
 }
 
@@ -273,20 +275,22 @@ static enum kth_status load_job(struct load *load, struct dump_line *line, bool 
     struct kth_id id;
     uint64_t attempts = 0;
     uint64_t at_ms = 0;
+    struct error err;
     enum kth_status status;
     if (state == NULL) return invalid_line(load, "state is missing");
     if (id_text == NULL || !kth_id_parse(id_text, &id))
         return invalid_line(load, "id is missing or invalid");
     if (is_left_out(load, line, &id, state, &status)) return status;
-    const char *why = dump_line_job(line, job);
-    if (why == NULL) why = dump_line_after(line, job);
-    if (why == NULL) why = dump_line_trace(line, &load->traces[load->count]);
-    if (why == NULL && (!line_number(line->values[DUMP_ATTEMPTS], UINT32_MAX, &attempts) ||
-                        !line_number(line->values[DUMP_AVAILABLE_AT_MS], UINT64_MAX, &at_ms))) {
-        why = "attempts or available_at_ms is missing or not a number";
+    kth_new_job_init(job);
+    if (job_line_read(&line->job, JOB_FORMAT_DUMP, job, &err) != KTH_OK) {
+        return invalid_line(load, err.text);
     }
-    if (why != NULL) return invalid_line(load, why);
-    job->id = id;
+    if (!line_number(line->values[DUMP_ATTEMPTS], UINT32_MAX, &attempts) ||
+        !line_number(line->values[DUMP_AVAILABLE_AT_MS], UINT64_MAX, &at_ms)) {
+        return invalid_line(load, "attempts or available_at_ms is missing or not a number");
+    }
+    load->traces[load->count] = line->job.trace;
+    job->batch = (struct kth_id){{0}}; /* A dump does not contain batches. */
     load->members += line->values[DUMP_BATCH].size > 0;
     if (load->round == FIRST) {
         buffer_put(&load->awaited, job->after, job->after_count * sizeof(id));
@@ -294,17 +298,17 @@ static enum kth_status load_job(struct load *load, struct dump_line *line, bool 
     if (load->round == REVIVING) { /* A manual retry restores all of the job's attempts. */
         job->unique_key = NULL;
         job->after_count = 0;
-        at_ms = OLD_JOB_NEVER_MS;
+        at_ms = IMPORTED_JOB_NEVER_MS;
     } else {
         job->max_attempts =
-            old_job_attempts(job->max_attempts, attempts, strcmp(state, "executing") == 0);
+            imported_job_attempts(job->max_attempts, attempts, strcmp(state, "executing") == 0);
     }
     if (load->round == REVIVING || strcmp(state, "scheduled") == 0 ||
         strcmp(state, "retryable") == 0) {
         job->schedule_at_ms = at_ms;
     }
     load->count++;
-    load->bytes += line->line.object.size;
+    load->bytes += line->job.line.object.size;
     *kept_out = true;
     return KTH_OK;
 }
@@ -326,7 +330,7 @@ static enum kth_status load_line(struct load *load, struct slice text)
     } else {
         status = invalid_line(load, "kind must be queue, schedule or job");
     }
-    if (!kept) line_close(&line->line);
+    if (!kept) job_line_close(&line->job);
     if (load->count < GROUP_MAX && load->bytes < GROUP_BYTES_MAX) return status;
     return group_send(load);
 }

@@ -1,6 +1,8 @@
-/* Jobs are listed state by state, and what happens meanwhile is read from the cluster's events. Jobs mostly move to states that
- * are listed later, where they are found. Those that do not, and new ones, are asked for by their ids, so that no job is missed;
- * some stand there twice, and `cluster load` stores them once. */
+/* dump_jobs.c - Lists all jobs of a running cluster without missing any.
+ *
+ * Jobs are listed one state at a time. A job usually moves to a state that is listed later, and is
+ * found there. The cluster's events reveal new jobs and jobs that move backward, which are then
+ * fetched by id. A job can therefore appear twice; `cluster load` stores it once. */
 #include "client/cli/cluster/dump_jobs.h"
 
 #include <stdlib.h>
@@ -8,42 +10,24 @@
 
 #include "client/cli/output.h"
 #include "client/lib/calls/job_details.h"
-#include "raft_fsm/command/job_options.h"
+#include "rpc/json/job_format.h"
 
 #define PAGE    1000u
-#define LATE_MS 60000u /* a leader that is busy lets times come late */
+#define LATE_MS 60000u /* How late a busy leader may process a due time. */
 
-/* ---- A line ---- */
+/* ---- Writing one job ---- */
 
-/* True if a job that wants it holds the key: as the cluster judges it, but for one that was retried with the attempts
- * that it had. *@left_ms_out: for how long yet, if it holds it for a time. */
-static bool holds_key(const struct kth_job *job, const struct kth_unique *unique, uint64_t wall_ms,
-                      uint64_t *left_ms_out)
+/* Drops a unique key that the job no longer holds, and shortens a span to what is left of it. This
+ * matches the cluster, except for a job that was retried without resetting its attempts. */
+static void trim_unique(const struct kth_job *job, uint64_t wall_ms, struct job_unique *unique)
 {
     bool waits = job->state == KTH_JOB_SCHEDULED || job->state == KTH_JOB_AVAILABLE;
     uint64_t age_ms = wall_ms > job->inserted_at_ms ? wall_ms - job->inserted_at_ms : 0;
-    *left_ms_out = unique->span_ms > age_ms ? unique->span_ms - age_ms : 0;
-    if (unique->until == KTH_UNIQUE_START) return waits && job->attempts == 0;
-    return unique->until != KTH_UNIQUE_SPAN || *left_ms_out > 0;
-}
-
-void dump_options_put(const struct kth_job *job, uint64_t wall_ms)
-{
-    struct kth_unique unique;
-    output_tags(job);
-    if (!kth_job_unique(job, &unique)) return;
-    if (wall_ms != 0 && !holds_key(job, &unique, wall_ms, &unique.span_ms)) return;
-    output_bytes("unique_key", &unique.key);
-    output_number("unique_until", unique.until);
-    output_number("unique_ms", unique.span_ms);
-}
-
-static void trace_put(const struct kth_job *job)
-{
-    struct slice trace;
-    struct slice options = slice_of(job->options.data, job->options.size);
-    if (!job_option_find(options, JOB_OPTION_TRACE, &trace)) return;
-    output_bytes("trace", &(struct kth_bytes){.data = trace.data, .size = trace.size});
+    unique->span_ms = unique->span_ms > age_ms ? unique->span_ms - age_ms : 0;
+    if ((unique->until == KTH_UNIQUE_START && (!waits || job->attempts > 0)) ||
+        (unique->until == KTH_UNIQUE_SPAN && unique->span_ms == 0)) {
+        unique->key = slice_of(NULL, 0);
+    }
 }
 
 static bool has_ended(int state)
@@ -56,7 +40,7 @@ static int by_bytes(const void *a, const void *b)
     return memcmp(a, b, sizeof(struct kth_id));
 }
 
-/* The place of the state of @id; NULL: no job of the page waits for it. */
+/* Returns the cached state of dependency @id, or NULL if no job of the page depends on it. */
 static uint8_t *state_find(const struct dump_jobs *dump, const struct kth_id *id)
 {
     size_t count = dump->states.size;
@@ -66,7 +50,8 @@ static uint8_t *state_find(const struct dump_jobs *dump, const struct kth_id *id
     return found == NULL ? NULL : &dump->states.data[found - first];
 }
 
-/* True if @id still keeps a job waiting that has @if_failed. One that was removed had ended. */
+/* Sets *@awaited_out if dependency @id still blocks a job with the policy @if_failed. A dependency
+ * that was removed had finished. */
 static enum kth_status is_awaited(struct dump_jobs *dump, const struct kth_id *id,
                                   uint8_t if_failed, bool *awaited_out)
 {
@@ -84,62 +69,51 @@ static enum kth_status is_awaited(struct dump_jobs *dump, const struct kth_id *i
     return KTH_OK;
 }
 
-/* What it waits for, and that it is in a batch; of no use for one that has ended. */
-static enum kth_status ties_put(struct dump_jobs *dump, const struct kth_job *job)
+/* Keeps only the dependencies that the job is still waiting for. */
+static enum kth_status trim_dependencies(struct dump_jobs *dump, struct job_fields *fields)
 {
-    struct kth_id after[KTH_AFTER];
-    struct kth_id batch;
-    uint8_t if_failed = 0;
-    if (has_ended(job->state)) return KTH_OK;
-    if (kth_job_batch(job, &batch)) {
-        output_id("batch", &batch);
-        dump->members++;
-    }
-    if (job->state != KTH_JOB_SCHEDULED) return KTH_OK;
-    size_t count = kth_job_after(job, after, &if_failed);
-    size_t awaited_count = 0;
-    for (size_t i = 0; i < count; i++) {
+    size_t kept = 0;
+    for (size_t i = 0; i < fields->after_count; i++) {
         bool awaited = false;
-        enum kth_status status = is_awaited(dump, &after[i], if_failed, &awaited);
+        enum kth_status status = is_awaited(dump, &fields->after[i], fields->if_failed, &awaited);
         if (status != KTH_OK) return status;
-        if (awaited) after[awaited_count++] = after[i];
+        if (awaited) fields->after[kept++] = fields->after[i];
     }
-    output_ids("after", after, awaited_count);
-    if (awaited_count > 0) output_number("if_failed", if_failed);
+    fields->after_count = kept;
     return KTH_OK;
 }
 
 static enum kth_status job_put(void *context, const struct kth_job *job)
 {
     struct dump_jobs *dump = context;
+    struct job_fields fields;
+    job_fields_of_job(job, &fields);
+    trim_unique(job, dump->wall_ms, &fields.unique);
+    if (has_ended(job->state)) fields.batch = (struct kth_id){{0}};
+    if (job->state != KTH_JOB_SCHEDULED) fields.after_count = 0;
+    enum kth_status status = trim_dependencies(dump, &fields);
+    if (status != KTH_OK) return status;
+
     output_open();
     output_text("kind", "job");
     output_id("id", &job->id);
     output_text("state", kth_job_state_text(job->state));
-    output_bytes("queue", &job->queue);
-    output_bytes("worker", &job->worker);
-    output_bytes("args", &job->args);
-    output_number("priority", job->priority);
-    output_number("max_attempts", job->max_attempts);
+    job_write(output_writer(), &fields, JOB_FORMAT_DUMP);
+    job_write_payload(output_writer(), "args", fields.spec.args, JOB_FORMAT_DUMP);
     output_number("attempts", job->attempts);
-    output_number("lease_ms", job->lease_ms);
     output_number("available_at_ms", job->available_at_ms);
-    dump_options_put(job, dump->wall_ms);
-    trace_put(job);
     if (job->result.size > 0) output_bytes("result", &job->result);
-    if (job->error_count > 0) {
-        const struct kth_job_error *error = &job->errors[job->error_count - 1];
-        output_bytes("error", &error->reason);
-    }
-    enum kth_status status = ties_put(dump, job);
+    if (job->error_count > 0) output_bytes("error", &job->errors[job->error_count - 1].reason);
     if (!output_close()) return KTH_ERR_IO;
     dump->jobs++;
-    return status;
+    dump->members += !kth_id_is_zero(&fields.batch);
+    return KTH_OK;
 }
 
-/* ---- What happens meanwhile ---- */
+/* ---- Changes during the dump ---- */
 
-/* True if the job may be in none of the lists that are still to be read, and was in none of those that were. */
+/* Returns true if the event moves a job out of reach of the listing: from a state that is not
+ * finished yet, or from nowhere, into a state whose listing has begun. */
 static bool is_late(const struct dump_jobs *dump, const struct kth_event *event)
 {
     return event->to <= dump->state && (event->from == 0 || event->from >= dump->state);
@@ -160,7 +134,7 @@ static enum kth_status events_take(struct dump_jobs *dump, const struct kth_even
     return status;
 }
 
-/* Puts the jobs that would be missed, as far as events have come when it is called. */
+/* Reads the events up to now, and writes the jobs that the listing would miss. */
 static enum kth_status follow(struct dump_jobs *dump)
 {
     struct kth_event_list *list = NULL;
@@ -189,7 +163,7 @@ static enum kth_status state_note(void *context, const struct kth_job *job)
     return KTH_OK;
 }
 
-/* Returns how many different ones there are, which then stand in front. */
+/* Sorts @ids and removes duplicates. Returns the new count. */
 static size_t ids_sort(struct kth_id *ids, size_t count)
 {
     size_t kept = 0;
@@ -200,7 +174,7 @@ static size_t ids_sort(struct kth_id *ids, size_t count)
     return kept;
 }
 
-/* Looks once at all that jobs of the page wait for. */
+/* Fetches the states of all dependencies of the page's jobs in bulk. */
 static enum kth_status awaited_find(struct dump_jobs *dump, const struct kth_job_list *list)
 {
     struct kth_id after[KTH_AFTER];
@@ -221,13 +195,15 @@ static enum kth_status awaited_find(struct dump_jobs *dump, const struct kth_job
     return job_details_get(dump->tool->client, ids, count, state_note, dump);
 }
 
-/* A retryable job goes to the front of its list when its time has come, which is no event. */
+/* Returns true if a retryable job became due during the dump. That moves the job to the front of
+ * its list without an event. */
 static bool is_due_late(const struct dump_jobs *dump, const struct kth_job *job, uint64_t now_ms)
 {
     return job->available_at_ms + LATE_MS >= dump->wall_ms && job->available_at_ms <= now_ms;
 }
 
-/* @now_ms: only those whose time has come meanwhile; 0: all. */
+/* Writes the jobs of a page. If @now_ms is not 0, writes only those that became due during the
+ * dump. */
 static enum kth_status page_put(struct dump_jobs *dump, const struct kth_job_list *list,
                                 uint64_t now_ms)
 {
@@ -249,7 +225,7 @@ static enum kth_status list_put(struct dump_jobs *dump, const char *queue, uint6
     struct kth_job_list *list = NULL;
     enum kth_status status;
     do {
-        struct kth_job_list *before = list; /* holds the cursor */
+        struct kth_job_list *before = list; /* Owns the cursor. */
         status = kth_list(dump->tool->client, queue, dump->state, PAGE, cursor, &list);
         kth_job_list_free(before);
         if (status != KTH_OK) return status == KTH_ERR_NOT_FOUND ? KTH_OK : status;
@@ -271,7 +247,7 @@ static enum kth_status queue_put(void *context, const struct kth_queue *queue)
     return status == KTH_OK ? list_put(dump, queue->name, stats.wall_ms) : status;
 }
 
-/* ---- All of them ---- */
+/* ---- The whole dump ---- */
 
 enum kth_status dump_queues_each(struct tool *tool,
                                  enum kth_status (*each)(void *context,
@@ -318,7 +294,7 @@ enum kth_status dump_jobs_put(struct dump_jobs *dump)
     enum kth_status status = KTH_OK;
     for (dump->state = 1; dump->state < KTH_JOB_STATE_COUNT && status == KTH_OK; dump->state++) {
         status = dump_queues_each(dump->tool, queue_put, dump);
-        if (status == KTH_OK) status = follow(dump); /* before the next state is at hand */
+        if (status == KTH_OK) status = follow(dump); /* Catch up before the next state. */
     }
     return status;
 }

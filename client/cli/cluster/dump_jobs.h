@@ -1,4 +1,4 @@
-/* dump_jobs.h - the jobs of a cluster as lines for `cluster load`, while producers go on. */
+/* dump_jobs.h - Writes the jobs of a running cluster as lines for `cluster load`. */
 #ifndef KTH_CLIENT_CLI_CLUSTER_DUMP_JOBS_H
 #define KTH_CLIENT_CLI_CLUSTER_DUMP_JOBS_H
 
@@ -7,29 +7,26 @@
 
 struct dump_jobs {
     struct tool *tool;
-    uint64_t wall_ms; /* the cluster's clock when the dump began */
+    uint64_t wall_ms; /* The cluster's clock at the start of the dump. */
     struct kth_events_options events;
-    int state;             /* whose lists are being read; those of lower states were */
-    struct buffer awaited; /* ids for which jobs of the page at hand wait, sorted */
-    struct buffer states;  /* of each of them; 0: it is gone */
-    uint64_t jobs;         /* lines */
-    uint64_t late;         /* of them, those of jobs that came or went back meanwhile */
-    uint64_t members;      /* of batches, which have not ended */
-    uint64_t moved;        /* how often one was claimed or ended meanwhile */
+    int state;             /* The state being listed. Lower states are done. */
+    struct buffer awaited; /* Sorted ids of the current page's dependencies. */
+    struct buffer states;  /* The state of each dependency, or 0 if it was removed. */
+    uint64_t jobs;         /* Lines written. */
+    uint64_t late;         /* Lines for jobs that arrived or moved backward meanwhile. */
+    uint64_t members;      /* Unfinished members of batches. */
+    uint64_t moved;        /* Claims and completions during the dump. */
 };
 
-/* From here on no job that comes is missed. */
+/* Starts following the cluster's events, so that no job enqueued from now on is missed. */
 enum kth_status dump_jobs_begin(struct dump_jobs *dump, struct tool *tool);
 
-/* Prints them all. KTH_ERR_BEHIND: more happened than could be followed. */
+/* Prints all jobs. Returns KTH_ERR_BEHIND if events happened faster than they could be read. */
 enum kth_status dump_jobs_put(struct dump_jobs *dump);
 
 void dump_jobs_end(struct dump_jobs *dump);
 
-/* Tags, meta and the unique key of a job, as `cluster load` reads them. @wall_ms: now; 0 for a schedule. */
-void dump_options_put(const struct kth_job *job, uint64_t wall_ms);
-
-/* Calls @each with every queue, as long as it returns KTH_OK. */
+/* Calls @each for every queue, and stops at the first status other than KTH_OK. */
 enum kth_status dump_queues_each(struct tool *tool,
                                  enum kth_status (*each)(void *context,
                                                          const struct kth_queue *queue),

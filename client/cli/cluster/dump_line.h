@@ -1,10 +1,10 @@
-/* dump_line.h - what a line of `cluster dump` says about a queue, a schedule or a job. */
+/* dump_line.h - Reads a line of `cluster dump`, which describes a queue, a schedule or a job. */
 #ifndef KTH_CLIENT_CLI_CLUSTER_DUMP_LINE_H
 #define KTH_CLIENT_CLI_CLUSTER_DUMP_LINE_H
 
-#include "client/cli/input/json_line.h"
-#include "client/cli/tool.h"
+#include "client/cli/input/job_line.h"
 
+/* The keys that `cluster load` reads itself. job_line_read() reads the job's definition. */
 #define DUMP_KEYS_ALL(X)                  \
     X(KIND, "kind")                       \
     X(NAME, "name")                       \
@@ -15,23 +15,10 @@
     X(PAUSED, "paused")                   \
     X(ID, "id")                           \
     X(STATE, "state")                     \
-    X(QUEUE, "queue")                     \
-    X(WORKER, "worker")                   \
-    X(ARGS, "args")                       \
-    X(PRIORITY, "priority")               \
     X(MAX_ATTEMPTS, "max_attempts")       \
     X(ATTEMPTS, "attempts")               \
-    X(LEASE_MS, "lease_ms")               \
     X(AVAILABLE_AT_MS, "available_at_ms") \
-    X(TAGS, "tags")                       \
-    X(META, "meta")                       \
-    X(UNIQUE_KEY, "unique_key")           \
-    X(UNIQUE_UNTIL, "unique_until")       \
-    X(UNIQUE_MS, "unique_ms")             \
-    X(AFTER, "after")                     \
-    X(IF_FAILED, "if_failed")             \
-    X(BATCH, "batch")                     \
-    X(TRACE, "trace")
+    X(BATCH, "batch")
 
 enum dump_key {
 #define X(name, text) DUMP_##name,
@@ -41,24 +28,19 @@ enum dump_key {
 };
 
 struct dump_line {
-    struct line line; /* holds the texts that are taken from it */
+    struct job_line job; /* Owns the text and everything that is decoded from it. */
     struct slice values[DUMP_KEYS];
-    const char *tags[KTH_JOB_TAGS_MAX];
-    struct kth_id after[KTH_AFTER];
 };
 
-/* Keys that are not known are passed over: a later release may have written them. line_close(&line->line) is needed after KTH_OK. */
+/* Parses @text. Unknown keys are ignored, because a later release may have written them. After
+ * KTH_OK, the caller must call job_line_close(&line->job). */
 enum kth_status dump_line_open(struct dump_line *line, struct slice text, struct error *err);
 
-/* Each text can be taken once: see json_line.h. */
+/* Returns the string at @key, or NULL if there is none; see line_text(). */
 const char *dump_line_text(struct dump_line *line, enum dump_key key);
 bool dump_line_is_true(const struct dump_line *line, enum dump_key key);
 
-/* These return NULL, or what is wrong with the line. The first makes a job of what a job and a schedule have in
- * common; the second adds what it waits for. */
-const char *dump_line_job(struct dump_line *line, struct kth_new_job *job);
-const char *dump_line_after(struct dump_line *line, struct kth_new_job *job);
-const char *dump_line_trace(struct dump_line *line, const char **trace_out); /* NULL: it has none */
+/* Reads the settings of a queue. Returns NULL, or an error message. */
 const char *dump_line_queue(const struct dump_line *line, struct kth_queue_settings *settings_out);
 
 #endif

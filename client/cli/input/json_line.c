@@ -10,10 +10,10 @@ enum kth_status line_open(struct line *line, struct slice text, struct error *er
     if (json_type(value) != JSON_OBJECT) {
         return error_set(err, KTH_ERR_FORMAT, "expected a JSON object");
     }
-    /* A decoded string plus its NUL terminator is never longer than its quoted form, so twice the
-     * size is enough. */
-    buffer_init(&line->memory, 2 * value.size);
-    if (!buffer_reserve(&line->memory, 2 * value.size)) {
+    /* The memory holds the text, its decoded strings, and their copies as C strings. A string with
+     * its NUL terminator is never longer than its quoted form. */
+    buffer_init(&line->memory, 3 * value.size);
+    if (!buffer_reserve(&line->memory, 3 * value.size)) {
         return error_set(err, KTH_ERR_NOMEM, "out of memory");
     }
     buffer_put(&line->memory, value.data, value.size);
@@ -40,25 +40,6 @@ const char *line_text(struct line *line, struct slice value)
     if (line->memory.failed) return NULL;
     const char *text = (const char *)line->memory.data + begin;
     return strlen(text) == line->memory.size - begin - 1 ? text : NULL;
-}
-
-bool line_bytes(struct line *line, struct slice value, const void **data_out, size_t *size_out)
-{
-    static const char *const keys[] = {"base64"};
-    struct slice base64;
-    struct error ignored;
-    size_t begin = line->memory.size;
-    bool good = false;
-    if (is_text(value)) {
-        good = json_text(value, &line->memory);
-    } else if (value.size > 0 && json_type(value) == JSON_OBJECT &&
-               json_pick(value, keys, 1, &base64, &ignored) == KTH_OK && is_text(base64)) {
-        good = json_base64(base64, &line->memory);
-    }
-    if (!good) return false;
-    *data_out = line->memory.data + begin;
-    *size_out = line->memory.size - begin;
-    return true;
 }
 
 bool line_number(struct slice value, uint64_t most, uint64_t *number_out)

@@ -20,10 +20,6 @@ void line_close(struct line *line); /* Also accepts a zeroed struct. */
  * @value is absent, is not a string, or contains a NUL. */
 const char *line_text(struct line *line, struct slice value);
 
-/* Decodes a string or {"base64": string}, as written by output_bytes(). Returns false for any other
- * value. */
-bool line_bytes(struct line *line, struct slice value, const void **data_out, size_t *size_out);
-
 /* Decodes a number or a string of digits, as written by output_number(). Returns false for any
  * other value, or if the number exceeds @most. */
 bool line_number(struct slice value, uint64_t most, uint64_t *number_out);

@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "client/cli/commands.h"
+#include "client/cli/input/job_line.h"
 #include "client/cli/input/object_reader.h"
-#include "client/cli/jobs/job_line.h"
 #include "client/cli/output.h"
 #include "client/cli/progress.h"
 #include "client/lib/calls/enqueue.h"
@@ -175,7 +175,7 @@ static bool object_add(struct lines *reader, struct slice text, uint64_t number)
         return false;
     }
     *job = *reader->common;
-    if (job_line_open(&reader->lines[reader->count], text, job, &err) != KTH_OK) {
+    if (job_line_open(&reader->lines[reader->count], text, JOB_FORMAT_LINE, job, &err) != KTH_OK) {
         line_reject(reader, number, err.text);
         return true;
     }

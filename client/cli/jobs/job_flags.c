@@ -3,28 +3,15 @@
 #include <string.h>
 
 #include "raft_fsm/base/limits.h"
+#include "raft_fsm/command/job_options.h"
 #include "rpc/json/user_input.h"
-
-#define SPAN_MAX 315360000000ull
 
 struct job_given job_given;
 
-bool job_until_read(const char *option, const char *text, struct kth_new_job *job)
-{
-    if (strcmp(text, "start") == 0 || strcmp(text, "done") == 0) {
-        job->unique_until = text[0] == 's' ? KTH_UNIQUE_START : KTH_UNIQUE_DONE;
-        job->unique_ms = 0;
-        return true;
-    }
-    job->unique_until = KTH_UNIQUE_SPAN;
-    return value_duration(option, text, 1, SPAN_MAX, &job->unique_ms);
-}
-
 bool job_if_failed_read(const char *text, uint8_t *if_failed_out)
 {
-    static const char *const names[] = {"cancel", "run", "wait"}; /* By enum kth_if_failed. */
-    for (uint8_t i = 0; i < 3; i++) {
-        if (strcmp(text, names[i]) != 0) continue;
+    for (uint8_t i = 0; job_after_failed_names[i] != NULL; i++) {
+        if (strcmp(text, job_after_failed_names[i]) != 0) continue;
         *if_failed_out = i;
         return true;
     }
@@ -51,7 +38,14 @@ bool job_tag_parse(const char *text)
 
 bool job_until_parse(const char *text)
 {
-    return job_until_read("--unique-until", text, &job_given.job);
+    struct kth_new_job *job = &job_given.job;
+    if (strcmp(text, "start") == 0 || strcmp(text, "done") == 0) {
+        job->unique_until = text[0] == 's' ? KTH_UNIQUE_START : KTH_UNIQUE_DONE;
+        job->unique_ms = 0;
+        return true;
+    }
+    job->unique_until = KTH_UNIQUE_SPAN;
+    return value_duration("--unique-until", text, 1, KTH_DELAY_MS_MAX, &job->unique_ms);
 }
 
 /* Returns the queue name without surrounding whitespace. Queue names cannot contain spaces, and

@@ -44,10 +44,6 @@ struct kth_new_job *job_flags_end(const struct tool *tool);
 /* Prints a usage error and returns false if a flag lacks another flag that it requires. */
 bool job_flags_check(const struct tool *tool);
 
-/* Parses "start", "done" or a duration into @job. Returns false if @text is invalid, and prints an
- * error unless @option is NULL. */
-bool job_until_read(const char *option, const char *text, struct kth_new_job *job);
-
 /* Parses "cancel", "run" or "wait". Returns false for any other text. */
 bool job_if_failed_read(const char *text, uint8_t *if_failed_out);
 

@@ -31,7 +31,7 @@ static enum kth_status line_job(struct slice text, struct job_line *line,
     const char *why = NULL;
     kth_new_job_init(&job);
     job.queue = ""; /* The default queue. */
-    enum kth_status status = job_line_open(line, text, &job, err);
+    enum kth_status status = job_line_open(line, text, JOB_FORMAT_LINE, &job, err);
     if (status != KTH_OK) return status;
     if (kth_id_is_zero(&job.id))
         why = "id: is required, because a retry would otherwise create a second job";
@@ -67,7 +67,7 @@ enum kth_status relay_row_job(const struct relay_row *row, struct job_line *line
     }
     *line = (struct job_line){.tags = {NULL}};
     if (row->options.size > 0) {
-        enum kth_status status = job_line_options(line, row->options, &job, err);
+        enum kth_status status = job_line_open(line, row->options, JOB_FORMAT_OPTIONS, &job, err);
         if (status != KTH_OK) return status;
     }
     *job_out = job;

@@ -5,7 +5,7 @@
 #ifndef KTH_CLIENT_CLI_RELAY_RELAY_ROW_H
 #define KTH_CLIENT_CLI_RELAY_RELAY_ROW_H
 
-#include "client/cli/jobs/job_line.h"
+#include "client/cli/input/job_line.h"
 
 /* An outbox row with its columns in PostgreSQL's text format, or a spool line. */
 struct relay_row {

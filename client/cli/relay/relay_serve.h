@@ -6,6 +6,7 @@
 #include <signal.h>
 
 #include "client/cli/relay/relay_source.h"
+#include "client/cli/tool.h"
 
 struct relay_times {
     uint64_t poll_ms; /* Poll interval. */

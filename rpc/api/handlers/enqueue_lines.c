@@ -35,8 +35,8 @@ static bool add_new(struct ndjson_line *line, struct slice value, struct buffer 
 static bool add_imported(struct ndjson_line *line, struct slice value, struct buffer *command,
                          struct field_error *fault)
 {
-    struct old_job job;
-    if (!old_job_read(value, &line->texts, &line->memory, &job, fault)) return false;
+    struct imported_job job;
+    if (!imported_job_read(value, &line->texts, &line->memory, &job, fault)) return false;
     add_spec(command, &job.spec);
     line->needs_follow_up = job.last_run;
     return true;
@@ -99,7 +99,7 @@ static bool take_imported(struct ndjson_body *lines, struct ndjson_group *group)
     }
     struct slice body = group->upstream.call.body;
     bool waits = kth_job_decode(body.data, body.size, &job) == KTH_OK &&
-                 job.state == KTH_JOB_SCHEDULED && job.available_at_ms == OLD_JOB_NEVER_MS;
+                 job.state == KTH_JOB_SCHEDULED && job.available_at_ms == IMPORTED_JOB_NEVER_MS;
     if (waits) {
         buffer_clear(bytes);
         command_encode_cancel(bytes, &(struct command_cancel){.id = command.query_job.id});

@@ -97,7 +97,7 @@ static void on_users(struct api_request *request)
 
 static void send_query(struct api_request *request, struct slice cursor)
 {
-    uint8_t name[KTH_USER_NAME_MAX];
+    uint8_t name[KTH_USER_NAME_MAX] = {0};
     const struct query_page query = {.limit = KTH_PAGE_MAX, .cursor = slice_of(name, cursor.size)};
     if (cursor.size > sizeof name) {
         api_reject_bad_result(request);

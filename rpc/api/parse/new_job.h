@@ -1,38 +1,40 @@
-/* new_job.h - a job to be made, as callers write it: the keys of `kathikon enqueue --jsonl`. */
+/* new_job.h - Turns a job in a request into the job_spec that commands carry. */
 #ifndef KTH_RPC_API_PARSE_NEW_JOB_H
 #define KTH_RPC_API_PARSE_NEW_JOB_H
 
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/types/batch_commands.h"
-#include "rpc/api/parse/fields.h"
+#include "rpc/json/fields.h"
 
-/* What the options of a job take besides what its JSON has of them. */
+/* The most by which a job's encoded options can exceed the size of their JSON. */
 #define NEW_JOB_MEMORY 256u
 
 struct new_job {
     struct job_spec spec;
-    struct batch_member_lease
-        member_lease; /* zero: it is nobody who works on a member of its batch */
+    struct batch_member_lease member_lease; /* Zero unless a member of the batch adds the job. */
 };
 
-/* Reads @object. What the job is made of lies in @object, in @texts, and, packed args and options, in @memory: both
- * buffers must have room for the object's size and NEW_JOB_MEMORY, since they may not move. A job without an id has a
- * zero one. */
+/* Reads a job to enqueue. Returns false and sets @fault_out if the job is invalid. A job without an
+ * id gets the zero id.
+ *
+ * The result points into @object, @texts and @memory, which receives the compressed arguments and
+ * the options. Neither buffer may move, so each must have spare capacity for the size of @object
+ * plus NEW_JOB_MEMORY. */
 bool new_job_read(struct slice object, struct buffer *texts, struct buffer *memory,
                   struct new_job *job_out, struct field_error *fault_out);
 
-struct old_job {
+struct imported_job {
     struct job_spec spec;
-    bool
-        last_run; /* its last attempt was running, and it is to be cancelled: rpc/json/imported_job.h */
+    bool last_run; /* Its last attempt was running; see rpc/json/imported_job.h. */
 };
 
-/* Reads a job as another cluster shows it, to go on with it here: with the attempts and the time that it has left. False
- * and no fault: it has ended, and has nothing to do here. Otherwise as above. */
-bool old_job_read(struct slice object, struct buffer *texts, struct buffer *memory,
-                  struct old_job *job_out, struct field_error *fault_out);
+/* Like new_job_read(), for a job as another cluster's API showed it. The result has the attempts
+ * and the time that the job had left. Returns false without an error if the job had finished. */
+bool imported_job_read(struct slice object, struct buffer *texts, struct buffer *memory,
+                       struct imported_job *job_out, struct field_error *fault_out);
 
-/* The job that a schedule or a batch is to make, as their commands want it, encoded into @to; empty if @object is. */
+/* Reads the job that a schedule or a batch will create, and encodes it into @to. Returns the
+ * encoded job, which is empty if @object is empty or null. */
 struct slice later_job_read(struct slice object, struct buffer *texts, struct buffer *to,
                             struct field_error *fault);
 

@@ -3,7 +3,7 @@
 #define KTH_RPC_API_PARSE_QUEUE_FIELDS_H
 
 #include "raft_fsm/command/command.h"
-#include "rpc/api/parse/fields.h"
+#include "rpc/json/fields.h"
 
 /* Overwrites @settings with the fields of @object, where null selects the default. Returns the mask
  * of the affected setting groups. A command sets whole groups, such as rate_count together with

@@ -2,7 +2,7 @@
 #ifndef KTH_RPC_API_PARSE_SCHEDULE_FIELDS_H
 #define KTH_RPC_API_PARSE_SCHEDULE_FIELDS_H
 
-#include "rpc/api/parse/fields.h"
+#include "rpc/json/fields.h"
 
 extern const char *const schedule_missed_words[]; /* Indexed by enum schedule_missed. */
 

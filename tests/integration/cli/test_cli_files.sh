@@ -74,7 +74,7 @@ refused key 'line 1: prioritty: no such key; did you mean priority?'
 printf '{"worker":"M\xfcller"}\n' >latin
 refused latin 'UTF-8'
 printf '[\n{"worker":"w",\n' >unended
-refused unended 'line 2: no JSON'
+refused unended 'line 2: invalid JSON'
 passed 'what cannot be read is refused in one message that names the cause'
 
 # ---- A stream that does not end ----

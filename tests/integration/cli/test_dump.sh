@@ -22,7 +22,8 @@ start fresh
 "$kathikon" queues set mail --executing-max 3 --keep-completed 2d >/dev/null || fail 'queues set'
 "$kathikon" queues set slow --executing-max 1 >/dev/null || fail 'queues set'
 "$kathikon" queues pause slow >/dev/null || fail 'queues pause'
-"$kathikon" cron set nightly '0 3 29 2 *' --zone Europe/Berlin --worker clean --args '{"deep":1}' --tag t --meta m --unique u >/dev/null || fail 'cron set'
+"$kathikon" cron set nightly '0 3 29 2 *' --zone Europe/Berlin --worker clean --args '{"deep":1}' --tag t --meta m --unique u --replace >/dev/null ||
+  fail 'cron set'
 for i in 1 2 3; do "$kathikon" enqueue send --queue mail --priority "$i" --args "\"$i\"" >/dev/null || fail 'enqueue'; done
 printf 'a\000\377"\n' >"$scratch/bytes"
 bytes=$("$kathikon" enqueue raw --queue mail --args-file "$scratch/bytes") || fail 'enqueue of any bytes'
@@ -177,6 +178,7 @@ http() { # NODE
 }
 traced=$(curl -sf --json '{"worker":"w","queue":"slow","trace":"00-t é"}' "$(http old)" | jq -r .id)
 "$kathikon" "${new[@]}" queues resume slow >/dev/null || fail 'queues resume'
+[ "$(curl -sf "$(http fresh | sed 's|/jobs$||')/schedules/nightly" | jq .job.unique_replace)" = true ] || fail 'the schedule lost --replace'
 "$kathikon" "${new[@]}" --yes cron delete nightly >/dev/null || fail 'cron delete'
 "$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail dump
 paused() {
@@ -189,9 +191,9 @@ expect_text "$scratch/out" ': 0 queues and schedules, '
 [ "$(curl -sf "$(http fresh)/$traced" | jq -r .trace)" = '00-t é' ] || fail 'the trace is lost'
 "$kathikon" "${new[@]}" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
 [ "$(paused)" != "$before" ] || fail 'a queue does not get its settings'
-jq -c --arg id "$traced" 'select(.id == $id) | .trace = ""' "$scratch/dump" >"$scratch/bad"
-"$kathikon" "${new[@]}" cluster load "$scratch/bad" 2>"$scratch/out" && fail 'an empty trace was taken'
-expect_text "$scratch/out" 'line 1: trace is no text of 1 to 640 bytes'
+jq -c --arg id "$traced" 'select(.id == $id) | .trace = "t" * 641' "$scratch/dump" >"$scratch/bad"
+"$kathikon" "${new[@]}" cluster load "$scratch/bad" 2>"$scratch/out" && fail 'a trace over the limit was accepted'
+expect_text "$scratch/out" 'line 1: trace: must be at most 640 bytes'
 passed 'traces come along, and settings only if they are wanted'
 
 # ---- Producers go on meanwhile, and what they had stored when the dump ends is in it ----

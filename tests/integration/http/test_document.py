@@ -53,8 +53,8 @@ class DocumentTest(ApiTest):
         self.compare_keys(self.refused(post("/v1/jobs/cancel", body), 400, "invalid"), keys, set())
 
     def compare_keys(self, words, keys, in_path):
-        self.assertIn("odd: no such key; there are ", words)
-        listed = words.split("there are ")[1].split(", ")
+        self.assertIn("odd: no such key; valid keys are ", words)
+        listed = words.split("valid keys are ")[1].split(", ")
         if listed[-1] == "...":  # there was no room for all
             self.assertLessEqual(set(listed[:-1]), keys)
         else:

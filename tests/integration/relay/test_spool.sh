@@ -35,7 +35,7 @@ has() { # NUMBER
 
 "$kathikon" enqueue w --spool "$spool" 2>said
 [ $? -eq 2 ] || fail "there is no folder, and enqueue says $(cat said)"
-expect_text said 'kathikon relay --spool makes it'
+expect_text said 'run kathikon relay --spool to create it'
 "$kathikon" relay --spool "$spool" --status 2>said
 [ $? -eq 4 ] || fail "there is no folder, and --status says $(cat said)"
 node_start
@@ -109,7 +109,7 @@ touch -d '2 hours ago' "$spool/.left.jobs"
 line 7 >"$spool/.new.jobs"
 once
 expect_text said 'event=did new=3 known=1 duplicate=1 refused=6'
-expect_text said 'event=refused rows=3 file=b.jobs why=priority: a number from 0 to 65535 is wanted'
+expect_text said 'event=refused rows=3 file=b.jobs why=priority: expected an integer from 0 to 65535'
 for i in 1 4 5; do has "$i" || fail "job $i is missing"; done
 [ "$(cd "$spool" && echo ./* .[a-z]*)" = './refused .new.jobs' ] || fail "this is left: $(ls -A "$spool")"
 [ "$(cd "$spool/refused" && echo *.jobs)" = 'b.jobs link.jobs long.jobs pipe.jobs' ] || fail "refused: $(ls "$spool/refused")"
@@ -198,5 +198,5 @@ unshare --map-root-user --mount bash -c '
   mount -t tmpfs -o size=1m none "$2" && head -c 1000000 /dev/zero >"$2/filler" &&
     "$1" --timeout 300ms enqueue w --spool "$2"' sh "$kathikon" "$spool" 2>said
 [ $? -eq 4 ] || fail "on a full disk enqueue says $(cat said)"
-expect_text said 'less than a tenth of its file system is free'
+expect_text said "less than a tenth of the spool's file system is free"
 passed 'a disk that is nearly full takes no jobs'

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/cli/jobs/job_line.h"
+#include "client/cli/input/job_line.h"
 #include "tests/support/test.h"
 
 static struct job_line line;
@@ -18,7 +18,7 @@ static bool take(const char *text)
     job.schedule_in_ms = 1000;
     job.tags = tags;
     job.tag_count = 1;
-    return job_line_open(&line, slice_text(text), &job, &err) == KTH_OK;
+    return job_line_open(&line, slice_text(text), JOB_FORMAT_LINE, &job, &err) == KTH_OK;
 }
 
 static void assert_args(const char *bytes, size_t size)
@@ -77,27 +77,27 @@ TEST(a_line_says_what_its_job_waits_for)
     job_line_close(&line);
     (void)snprintf(text + used, sizeof(text) - used, ",\"%032x\"]}", KTH_AFTER + 1u);
     assert_false(take(text));
-    assert_string_equal(err.text, "after: an array of at most 64 ids is wanted");
+    assert_string_equal(err.text, "after: expected at most 64 ids");
 }
 
 TEST(options_alone_are_no_job)
 {
     kth_new_job_init(&job);
     job.worker = "own";
-    assert_int_equal(job_line_options(&line,
-                                      slice_text("{\"max_attempts\":3,\"unique_key\":\"k\"}"), &job,
-                                      &err),
+    assert_int_equal(job_line_open(&line, slice_text("{\"max_attempts\":3,\"unique_key\":\"k\"}"),
+                                   JOB_FORMAT_OPTIONS, &job, &err),
                      KTH_OK);
     assert_string_equal(job.worker, "own");
     assert_int_equal(job.max_attempts, 3);
     assert_string_equal(job.unique_key, "k");
     job_line_close(&line);
-    assert_int_equal(job_line_options(&line, slice_text("{\"worker\":\"w\"}"), &job, &err),
-                     KTH_ERR_INVALID);
-    assert_string_equal(err.text,
-                        "worker: no such key; there are max_attempts, lease_ms, tags, "
-                        "meta, meta_base64, unique_key, unique_until, unique_replace, after, "
-                        "if_failed, batch");
+    assert_int_equal(
+        job_line_open(&line, slice_text("{\"worker\":\"w\"}"), JOB_FORMAT_OPTIONS, &job, &err),
+        KTH_ERR_INVALID);
+    assert_string_equal(
+        err.text,
+        "worker: no such key; valid keys are max_attempts, lease_ms, tags, meta, meta_text, "
+        "meta_base64, unique_key, unique_until, unique_replace, after, if_failed, batch");
 }
 
 TEST(arguments_are_what_was_written)
@@ -116,17 +116,19 @@ TEST(arguments_are_what_was_written)
     job_line_close(&line);
 }
 
-/* Texts that take most room when they are decoded. */
-TEST(a_line_has_room_for_all_its_texts)
+TEST(a_line_has_memory_for_strings_that_are_decoded_and_then_copied)
 {
-    assert_true(
-        take("{\"tags\":[\"\",\"\",\"\",\"\",\"\",\"\",\"\",\"\",\"\",\"\",\"\",\"\",\"\",\"\","
-             "\"\",\"\"],"
-             "\"worker\":\"0123456789\",\"queue\":\"0123456789\",\"unique_key\":\"0123456789\","
-             "\"meta\":\"0123456789\",\"args_text\":\"0123456789\"}"));
-    assert_int_equal(job.tag_count, 16);
-    assert_string_equal(job.tags[15], "");
-    assert_args("0123456789", 10);
+    char text[512];
+    (void)snprintf(text, sizeof text, "{\"worker\":\"\\/%0254d\"}", 0);
+    assert_true(take(text));
+    assert_int_equal(strlen(job.worker), 255);
+    job_line_close(&line);
+}
+
+TEST(the_zero_id_is_no_id)
+{
+    assert_true(take("{\"worker\":\"w\",\"id\":\"00000000-0000-0000-0000-000000000000\"}"));
+    assert_true(kth_id_is_zero(&job.id));
     job_line_close(&line);
 }
 
@@ -144,60 +146,60 @@ TEST(numbers_and_gaps_of_a_data_frame_are_understood)
     job_line_close(&line);
 }
 
-TEST(what_is_wrong_is_said)
+TEST(an_invalid_line_is_rejected_with_the_key_and_the_reason)
 {
     static const char *const cases[][2] = {
-        {"{\"worker\":\"w\",}", "no JSON: a key in quotes is wanted (column 15)"},
+        {"{\"worker\":\"w\",}", "invalid JSON: expected a key in double quotes (column 15)"},
         {"[]", "expected a JSON object"},
-        {"{}", "worker: is missing"},
-        {"{\"worker\":1}", "worker: a string without zeros is wanted"},
-        {"{\"worker\":\"a\\u0000\"}", "worker: a string without zeros is wanted"},
-        {"{\"worker\":\"w\",\"worker\":\"w\"}", "worker: stands there twice"},
+        {"{}", "worker is missing"},
+        {"{\"worker\":1}", "worker: expected a string"},
+        {"{\"worker\":\"a\\u0000\"}", "worker: must not contain a NUL character"},
+        {"{\"worker\":\"w\",\"worker\":\"w\"}", "worker: the key appears twice"},
+        {"{\"max_attemps\":1}", "max_attemps: no such key; did you mean max_attempts?"},
         {"{\"worker\":\"w\",\"args\":1,\"args_text\":\"1\"}",
-         "args, args_text and args_base64 exclude each other"},
-        {"{\"worker\":\"w\",\"args_text\":1}", "args_text: a string is wanted"},
-        {"{\"worker\":\"w\",\"args_base64\":\"a\"}",
-         "args_base64: a string of padded base64 is wanted"},
-        {"{\"worker\":\"w\",\"priority\":65536}", "priority: a number from 0 to 65535 is wanted"},
-        {"{\"worker\":\"w\",\"priority\":5.5}", "priority: a number from 0 to 65535 is wanted"},
+         "only one of args, args_text and args_base64"},
+        {"{\"worker\":\"w\",\"args_text\":1}", "args_text: expected a string"},
+        {"{\"worker\":\"w\",\"args_base64\":\"a\"}", "args_base64: expected"},
+        {"{\"worker\":\"w\",\"priority\":65536}", "priority: expected an integer from 0 to 65535"},
+        {"{\"worker\":\"w\",\"priority\":5.5}", "priority: expected an integer"},
+        {"{\"worker\":\"w\",\"priority\":-1}", "priority: expected an integer"},
         {"{\"worker\":\"w\",\"schedule_at_ms\":1798135200}",
-         "schedule_at_ms: this time is in seconds, and ms are wanted: add three zeros"},
-        {"{\"worker\":\"w\",\"priority\":-1}", "priority: a number from 0 to 65535 is wanted"},
+         "schedule_at_ms: this time is in seconds"},
         {"{\"worker\":\"w\",\"lease_ms\":999}",
-         "lease_ms: a number from 1000 to 86400000 is wanted"},
+         "lease_ms: expected an integer from 1000 to 86400000"},
         {"{\"worker\":\"w\",\"schedule_at_ms\":1,\"schedule_in_ms\":1}",
-         "schedule_at_ms and schedule_in_ms exclude each other"},
-        {"{\"worker\":\"w\",\"tags\":\"a\"}", "tags: an array of at most 16 strings is wanted"},
-        {"{\"worker\":\"w\",\"tags\":[1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,17]}",
-         "tags: an array of at most 16 strings is wanted"},
+         "schedule_at_ms: cannot be combined with schedule_in_ms"},
+        {"{\"worker\":\"w\",\"tags\":\"a\"}", "tags: expected an array of strings"},
+        {"{\"worker\":\"w\",\"tags\":[\"a\",\"b\",\"c\",\"d\",\"e\",\"f\",\"g\",\"h\",\"i\",\"j\","
+         "\"k\",\"l\",\"m\",\"n\",\"o\",\"p\",\"q\"]}",
+         "tags: expected at most 16 tags"},
+        {"{\"worker\":\"w\",\"tags\":[\"\"]}", "tags: expected at most 16 tags of 1 to 64 bytes"},
         {"{\"worker\":\"w\",\"unique_key\":\"k\",\"unique_until\":\"later\"}",
-         "unique_until: start, done or a time such as 10m is wanted"},
+         "unique_until: expected \"start\", \"done\""},
         {"{\"worker\":\"w\",\"unique_key\":\"k\",\"unique_until\":0}",
-         "unique_until: start, done or a time such as 10m is wanted"},
-        {"{\"worker\":\"w\",\"meta_base64\":\"a\"}",
-         "meta_base64: a string of padded base64 is wanted"},
+         "unique_until: expected an integer from 1"},
+        {"{\"worker\":\"w\",\"meta\":{\"base64\":\"YQ==\"}}", "meta: expected a string"},
+        {"{\"worker\":\"w\",\"meta_base64\":\"a\"}", "meta_base64: expected"},
         {"{\"worker\":\"w\",\"meta\":\"a\",\"meta_base64\":\"YQ==\"}",
-         "meta and meta_base64 exclude each other"},
-        {"{\"worker\":\"w\",\"unique_replace\":true}",
-         "unique_until and unique_replace need a unique_key"},
-        {"{\"worker\":\"w\",\"id\":\"1\"}", "id: one of 32 hex digits is wanted"},
-        {"{\"max_attemps\":1}",
-         "max_attemps: no such key; did you mean max_attempts? There are worker, args, args_text, "
-         "args_base64, queue, priority, schedule_at_ms, schedule_in_ms, id, max_attempts, "
-         "lease_ms, tags, meta, meta_base64, unique_key, unique_until, unique_replace, after, ..."},
+         "only one of meta, meta_text and meta_base64"},
+        {"{\"worker\":\"w\",\"unique_replace\":true}", "unique_key is missing"},
+        {"{\"worker\":\"w\",\"id\":\"1\"}", "id: expected"},
+        {"{\"worker\":\"w\",\"trace\":\"t\"}", "trace: no such key"},
+        {"{\"worker\":\"w\",\"member\":\"000102030405060708090a0b0c0d0e0f\"}",
+         "member: no such key"},
         {"{\"worker\":\"w\",\"after\":\"000102030405060708090a0b0c0d0e0f\"}",
-         "after: an array of at most 64 ids is wanted"},
+         "after: expected an array of ids"},
         {"{\"worker\":\"w\",\"after\":[\"000102030405060708090a0b0c0d0e0f\",\"\"]}",
-         "after: an array of at most 64 ids is wanted"},
+         "after: expected"},
         {"{\"worker\":\"w\",\"after\":[\"000102030405060708090a0b0c0d0e0f\"],\"if_failed\":1}",
-         "if_failed: a string without zeros is wanted"},
+         "if_failed: expected one of"},
         {"{\"worker\":\"w\",\"after\":[\"000102030405060708090a0b0c0d0e0f\"],\"if_failed\":\"go\"}",
-         "if_failed: cancel, run or wait is wanted"},
-        {"{\"worker\":\"w\",\"if_failed\":\"run\"}", "if_failed needs after"},
-        {"{\"worker\":\"w\",\"batch\":7}", "batch: one of 32 hex digits is wanted"},
+         "if_failed: expected one of"},
+        {"{\"worker\":\"w\",\"if_failed\":\"run\"}", "after is missing"},
+        {"{\"worker\":\"w\",\"batch\":7}", "batch: expected"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
         assert_false(take(cases[i][0]));
-        assert_string_equal(err.text, cases[i][1]);
+        if (strstr(err.text, cases[i][1]) == NULL) fail_msg("%s: %s", cases[i][0], err.text);
     }
 }

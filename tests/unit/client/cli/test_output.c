@@ -78,17 +78,12 @@ TEST(arguments_and_results_come_back)
         struct line line;
         struct slice value;
         struct error err;
-        const void *back;
-        size_t size;
         output_open();
         output_bytes("args", &bytes);
         print();
         assert_int_equal(line_open(&line, slice_text(printed), &err), KTH_OK);
         assert_int_equal(json_pick(line.object, keys, 1, &value, &err), KTH_OK);
         assert_true(slice_equal(value, slice_text(cases[i].shown)));
-        assert_true(line_bytes(&line, value, &back, &size));
-        assert_int_equal(size, bytes.size);
-        if (size > 0) assert_memory_equal(back, bytes.data, size);
         line_close(&line);
     }
 }

@@ -169,7 +169,7 @@ TEST(what_can_be_no_job_is_said)
     assert_refused(row_of("", "253402300800000", ""),
                    "run_at: expected a time no later than the year 9999");
     assert_refused(row_of("", "", "{\"max_attempts\":0}"),
-                   "max_attempts: a number from 1 to 65535 is wanted");
+                   "max_attempts: expected an integer from 1 to 65535");
 }
 
 /* The application hears in its own transaction what the cluster would refuse later. */

@@ -43,7 +43,7 @@ TEST(cells_of_a_table_are_what_they_mean)
          "q 0 4102444800000"},
         {"{\"worker\":\"w\",\"queue\":\"q\",\"schedule_at_ms\":1}", "q 0 1"},
         {"{\"worker\":\"w\",\"schedule_at_ms\":4102444800}",
-         "schedule_at_ms: this time is in seconds, and ms are wanted: add three zeros"},
+         "schedule_at_ms: this time is in seconds, but milliseconds are expected; add three zeros"},
         {"{\"worker\":\"w\",\"priority\":5.5}", "priority: expected an integer from 0 to 65535"},
         {"{\"worker\":\"w\",\"priority\":\"\"}", "priority: expected an integer from 0 to 65535"},
     };

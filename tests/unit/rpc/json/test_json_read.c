@@ -127,13 +127,13 @@ TEST(test_all_else_is_refused)
 TEST(test_an_error_says_what_and_where)
 {
     static const char *const cases[][2] = {
-        {"{\"\xc3\xa4\": tru}", "no JSON: a value is wanted (column 7)"},
-        {"{\n  \"a\": 1\n  \"b\": 2\n}", "no JSON: a comma or } is wanted (line 3, column 3)"},
-        {"[1, 02]", "no JSON: a number that JSON does not have (column 7)"},
-        {"\"a\tb\"", "no JSON: a control character in a string, which needs an escape (column 3)"},
-        {"", "no JSON: a value is wanted (column 1)"},
-        {"{\"a\":1,", "no JSON: it ends too early (a key in quotes is wanted)"},
-        {"\xff\xfe{", "no JSON: this is UTF-16, and UTF-8 is wanted"},
+        {"{\"\xc3\xa4\": tru}", "invalid JSON: expected a value (column 7)"},
+        {"{\n  \"a\": 1\n  \"b\": 2\n}", "invalid JSON: expected a comma or } (line 3, column 3)"},
+        {"[1, 02]", "invalid JSON: malformed number (column 7)"},
+        {"\"a\tb\"", "invalid JSON: unescaped control character in a string (column 3)"},
+        {"", "invalid JSON: expected a value (column 1)"},
+        {"{\"a\":1,", "invalid JSON: the text ends too early (expected a key in double quotes)"},
+        {"\xff\xfe{", "invalid JSON: the text is UTF-16; save it as UTF-8"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
         struct slice value;
@@ -213,11 +213,12 @@ TEST(test_known_keys_stand_there_once)
 
     assert_int_equal(json_fields(value_of("{\"id\":1,\"i\\u0064\":1}"), keys, 3, values, &err),
                      KTH_ERR_INVALID);
-    assert_string_equal(err.text, "id: stands there twice");
+    assert_string_equal(err.text, "id: the key appears twice");
     assert_int_equal(json_fields(value_of("{\"ids\":1}"), keys, 3, values, &err), KTH_ERR_INVALID);
-    assert_string_equal(err.text, "ids: no such key; did you mean id? There are id, token, result");
+    assert_string_equal(err.text,
+                        "ids: no such key; did you mean id? Valid keys are id, token, result");
     assert_int_equal(json_fields(value_of("{\"a\":1}"), keys, 3, values, &err), KTH_ERR_INVALID);
-    assert_string_equal(err.text, "a: no such key; there are id, token, result");
+    assert_string_equal(err.text, "a: no such key; valid keys are id, token, result");
 }
 
 TEST(test_texts_are_decoded)

@@ -1,4 +1,4 @@
-#include "rpc/api/parse/fields.h"
+#include "rpc/json/fields.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -59,7 +59,7 @@ void fields_init_shown(struct fields *fields, struct slice object, const char *c
 
 bool field_is_given(const struct fields *fields, size_t key)
 {
-    KTH_ASSERT(key < fields->count);
+    KTH_ASSERT(key < FIELDS_MAX);
     struct slice value = fields->values[key];
     return value.size > 0 && json_type(value) != JSON_NULL;
 }

@@ -1,5 +1,5 @@
 /* A field that is over its limit is rejected, and its bytes never reach the caller. */
-#include "rpc/api/parse/fields.h"
+#include "rpc/json/fields.h"
 #include "tests/support/test.h"
 
 #define BYTES_MAX 4u

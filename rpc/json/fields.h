@@ -9,8 +9,8 @@
  *      snooze.token = field_token(&fields, TOKEN);
  *      snooze.delay_ms = field_number(&fields, DELAY, 1, KTH_DELAY_MS_MAX, 0);
  *      if (fields.fault.status != KTH_OK) ... */
-#ifndef KTH_RPC_API_PARSE_FIELDS_H
-#define KTH_RPC_API_PARSE_FIELDS_H
+#ifndef KTH_RPC_JSON_FIELDS_H
+#define KTH_RPC_JSON_FIELDS_H
 
 #include <stdbool.h>
 

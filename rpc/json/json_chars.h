@@ -1,6 +1,6 @@
-/* json_string.h - the smallest pieces of JSON, for json_check.c and json_read.c. */
-#ifndef KTH_RPC_JSON_JSON_STRING_H
-#define KTH_RPC_JSON_JSON_STRING_H
+/* json_chars.h - Character-level helpers that json_check.c and json_read.c share. */
+#ifndef KTH_RPC_JSON_JSON_CHARS_H
+#define KTH_RPC_JSON_JSON_CHARS_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -8,7 +8,7 @@
 
 #include "raft_fsm/base/json_escape.h"
 
-static inline const uint8_t *json_skip_blanks(const uint8_t *at, const uint8_t *end)
+static inline const uint8_t *json_skip_whitespace(const uint8_t *at, const uint8_t *end)
 {
     while (at < end && (*at == ' ' || *at == '\n' || *at == '\t' || *at == '\r')) {
         at++;

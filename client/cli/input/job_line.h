@@ -1,0 +1,29 @@
+/* job_line.h - Reads a job from a line of JSON into the library's struct kth_new_job. */
+#ifndef KTH_CLIENT_CLI_INPUT_JOB_LINE_H
+#define KTH_CLIENT_CLI_INPUT_JOB_LINE_H
+
+#include <kathikon/kathikon.h>
+
+#include "client/cli/input/json_line.h"
+#include "rpc/json/job_format.h"
+
+/* Owns the memory that the job points to. */
+struct job_line {
+    struct line line;
+    const char *tags[KTH_JOB_TAGS_MAX];
+    struct kth_id after[KTH_AFTER];
+    const char *trace; /* NULL if the job has none. Only a dump can have one. */
+};
+
+/* Opens @text and reads it into @job, which holds the defaults. On failure, sets @err and returns
+ * its status, and @line does not need to be closed. */
+enum kth_status job_line_open(struct job_line *line, struct slice text, enum job_format format,
+                              struct kth_new_job *job, struct error *err);
+
+/* Like job_line_open(), for a `line->line` that is already open. It stays open on failure. */
+enum kth_status job_line_read(struct job_line *line, enum job_format format,
+                              struct kth_new_job *job, struct error *err);
+
+void job_line_close(struct job_line *line);
+
+#endif

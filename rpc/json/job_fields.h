@@ -1,0 +1,35 @@
+/* job_fields.h - The definition of a job with its options decoded. This is the form in which jobs
+ * are read from JSON and written to JSON; see job_format.h. */
+#ifndef KTH_RPC_JSON_JOB_FIELDS_H
+#define KTH_RPC_JSON_JOB_FIELDS_H
+
+#include "raft_fsm/base/limits.h"
+#include "raft_fsm/command/command.h"
+#include "raft_fsm/command/job_options.h"
+#include "raft_fsm/command/types/batch_commands.h"
+
+/* The struct owns no memory. A zeroed struct is a job in which nothing is set. */
+struct job_fields {
+    struct job_spec spec; /* Its `options` are not used; the fields below replace them. */
+    struct slice tags[KTH_TAGS_MAX];
+    size_t tag_count;
+    struct slice meta;
+    struct job_unique unique; /* `key.data` is NULL if the job has no unique key. */
+    struct kth_id batch;
+    struct kth_id after[KTH_AFTER_MAX];
+    size_t after_count;
+    uint8_t if_failed; /* enum job_after_failed */
+    struct slice trace;
+    struct batch_member_lease member_lease; /* Lets a running member add to a closed batch. */
+};
+
+/* Fills @job_out from @spec, whose options must be valid. */
+void job_fields_decode(const struct job_spec *spec, struct job_fields *job_out);
+
+/* Fills @job_out from a stored job. Clears `unique.replace`, which applied only to the enqueue. */
+void job_fields_of_job(const struct kth_job *job, struct job_fields *job_out);
+
+/* Appends the encoded options of @job to @to and returns them. Each tag must fit KTH_TAG_MAX. */
+struct slice job_fields_encode_options(const struct job_fields *job, struct buffer *to);
+
+#endif

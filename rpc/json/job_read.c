@@ -1,0 +1,308 @@
+/* job_read.c - Reads a job's definition in any of the formats of job_format.h. */
+#include <string.h>
+
+#include "rpc/json/job_format.h"
+#include "rpc/json/user_input.h"
+
+/* Each format accepts the keys up to a certain point in this list. */
+enum key {
+    MAX_ATTEMPTS,
+    LEASE_MS,
+    TAGS,
+    META,
+    META_TEXT,
+    META_BASE64,
+    UNIQUE_KEY,
+    UNIQUE_UNTIL,
+    UNIQUE_REPLACE,
+    AFTER,
+    IF_FAILED,
+    BATCH,
+    OPTIONS_KEYS,
+    WORKER = OPTIONS_KEYS,
+    ARGS,
+    ARGS_TEXT,
+    ARGS_BASE64,
+    QUEUE,
+    PRIORITY,
+    AT_MS,
+    IN_MS,
+    ID,
+    LINE_KEYS,
+    TRACE = LINE_KEYS,
+    MEMBER,
+    MEMBER_TOKEN,
+    HTTP_KEYS,
+    UNIQUE_MS = HTTP_KEYS,
+    ALL_KEYS
+};
+
+static const char *const keys[ALL_KEYS] = {
+    [MAX_ATTEMPTS] = "max_attempts",
+    [LEASE_MS] = "lease_ms",
+    [TAGS] = "tags",
+    [META] = "meta",
+    [META_TEXT] = "meta_text",
+    [META_BASE64] = "meta_base64",
+    [UNIQUE_KEY] = "unique_key",
+    [UNIQUE_UNTIL] = "unique_until",
+    [UNIQUE_REPLACE] = "unique_replace",
+    [AFTER] = "after",
+    [IF_FAILED] = "if_failed",
+    [BATCH] = "batch",
+    [WORKER] = "worker",
+    [ARGS] = "args",
+    [ARGS_TEXT] = "args_text",
+    [ARGS_BASE64] = "args_base64",
+    [QUEUE] = "queue",
+    [PRIORITY] = "priority",
+    [AT_MS] = "schedule_at_ms",
+    [IN_MS] = "schedule_in_ms",
+    [ID] = "id",
+    [TRACE] = "trace",
+    [MEMBER] = "member",
+    [MEMBER_TOKEN] = "member_token",
+    [UNIQUE_MS] = "unique_ms",
+};
+
+static bool is_line(enum job_format format)
+{
+    return format == JOB_FORMAT_LINE || format == JOB_FORMAT_OPTIONS;
+}
+
+static void reject(struct fields *fields, enum key key, const char *reason)
+{
+    field_error_set(&fields->fault, KTH_ERR_INVALID, keys[key], "%s: %s", keys[key], reason);
+}
+
+/* ---- Single values. Each function leaves its target unchanged if the key is absent. ---- */
+
+static void read_text(struct fields *fields, enum key key, size_t bytes_max, struct slice *text)
+{
+    if (field_is_given(fields, key)) *text = field_text(fields, key, bytes_max);
+}
+
+static void read_id(struct fields *fields, enum key key, enum job_format format, struct kth_id *id)
+{
+    struct slice value = fields->values[key];
+    bool is_zero = slice_equal(value, slice_text("\"00000000000000000000000000000000\"")) ||
+                   slice_equal(value, slice_text("\"00000000-0000-0000-0000-000000000000\""));
+    if (is_zero && is_line(format)) {
+        *id = (struct kth_id){{0}};
+    } else if (field_is_given(fields, key)) {
+        *id = field_id(fields, key);
+    }
+}
+
+/* Reads the payload at @key, or at one of the two keys that follow it. A form that only this format
+ * has is first moved to the key that means the same over HTTP. */
+static void read_payload(struct fields *fields, enum key key, enum job_format format,
+                         struct slice *bytes)
+{
+    static const char *const base64[] = {"base64"};
+    struct slice *values = &fields->values[key];
+    struct error ignored;
+    bool is_string = format == JOB_FORMAT_DUMP || (is_line(format) && key == META);
+    if (is_line(format) && key == META && !field_is_given(fields, META_BASE64)) values[2].size = 0;
+    if (is_string && values[0].size > 0 && values[1].size == 0 && values[2].size == 0) {
+        if (json_type(values[0]) == JSON_TEXT) {
+            values[1] = values[0];
+        } else if (format != JOB_FORMAT_DUMP || json_type(values[0]) != JSON_OBJECT ||
+                   json_pick(values[0], base64, 1, &values[2], &ignored) != KTH_OK ||
+                   values[2].size == 0) {
+            reject(fields, key, "expected a string");
+        }
+        values[0].size = 0;
+    }
+    (void)field_payload(fields, key, key == META ? KTH_META_MAX : KTH_ARGS_MAX, bytes);
+}
+
+/* ---- Options ---- */
+
+static void read_tags(struct fields *fields, struct job_fields *job)
+{
+    struct json_cursor cursor;
+    struct slice item;
+    if (!field_is_given(fields, TAGS)) return;
+    if (!field_items(fields, TAGS, "expected an array of strings", &cursor)) return;
+    job->tag_count = 0;
+    while (fields->fault.status == KTH_OK && json_next_item(&cursor, &item)) {
+        struct slice tag = field_item_text(fields, TAGS, item);
+        if (tag.size == 0 || tag.size > KTH_TAG_MAX || job->tag_count == KTH_TAGS_MAX) {
+            field_error_set(&fields->fault, KTH_ERR_INVALID, keys[TAGS],
+                            "tags: expected at most %u tags of 1 to %u bytes each", KTH_TAGS_MAX,
+                            KTH_TAG_MAX);
+            return;
+        }
+        job->tags[job->tag_count++] = tag;
+    }
+}
+
+/* Parses "start", "done" or a duration such as "10m". Returns false for any other text. */
+static bool parse_until(struct slice text, struct job_unique *unique)
+{
+    char duration[64] = "";
+    bool starts = slice_equal(text, slice_text("start"));
+    if (starts || slice_equal(text, slice_text("done"))) {
+        unique->until = starts ? KTH_UNIQUE_START : KTH_UNIQUE_DONE;
+        unique->span_ms = 0;
+        return true;
+    }
+    if (text.size == 0 || text.size >= sizeof duration) return false;
+    memcpy(duration, text.data, text.size);
+    unique->until = KTH_UNIQUE_SPAN;
+    return strlen(duration) == text.size && user_input_span(duration, &unique->span_ms) &&
+           unique->span_ms >= 1 && unique->span_ms <= KTH_DELAY_MS_MAX;
+}
+
+static void read_until(struct fields *fields, enum job_format format, struct job_unique *unique)
+{
+    if (format == JOB_FORMAT_DUMP) {
+        field_need(fields, UNIQUE_UNTIL);
+        field_need(fields, UNIQUE_MS);
+        unique->until =
+            (uint8_t)field_number(fields, UNIQUE_UNTIL, KTH_UNIQUE_START, KTH_UNIQUE_SPAN, 0);
+        unique->span_ms = field_number(fields, UNIQUE_MS, 0, KTH_DELAY_MS_MAX, 0);
+    } else if (!field_is_given(fields, UNIQUE_UNTIL)) {
+        if (unique->until == 0) unique->until = KTH_UNIQUE_DONE;
+    } else if (json_type(fields->values[UNIQUE_UNTIL]) == JSON_NUMBER) {
+        unique->until = KTH_UNIQUE_SPAN;
+        unique->span_ms = field_number(fields, UNIQUE_UNTIL, 1, KTH_DELAY_MS_MAX, 0);
+    } else if (!parse_until(field_text(fields, UNIQUE_UNTIL, SIZE_MAX), unique)) {
+        reject(fields, UNIQUE_UNTIL,
+               "expected \"start\", \"done\", a number of milliseconds, or a duration such as "
+               "\"10m\" (at most 10 years)");
+    }
+}
+
+static void read_unique(struct fields *fields, enum job_format format, struct job_unique *unique)
+{
+    read_text(fields, UNIQUE_KEY, KTH_KEY_MAX, &unique->key);
+    /* `cluster load` removes only the key from a line whose job must do without it. */
+    if (format == JOB_FORMAT_DUMP && unique->key.data == NULL) return;
+    read_until(fields, format, unique);
+    unique->replace = field_bool(fields, UNIQUE_REPLACE, unique->replace != 0);
+    if (unique->key.data == NULL && (unique->replace != 0 || unique->until != KTH_UNIQUE_DONE)) {
+        field_need(fields, UNIQUE_KEY);
+    }
+}
+
+static void read_after(struct fields *fields, enum job_format format, struct job_fields *job)
+{
+    struct json_cursor cursor;
+    struct slice item;
+    if (format == JOB_FORMAT_DUMP) {
+        if (field_is_given(fields, AFTER)) field_need(fields, IF_FAILED);
+        job->if_failed = (uint8_t)field_number(fields, IF_FAILED, 0, JOB_AFTER_WAIT, 0);
+    } else {
+        job->if_failed =
+            (uint8_t)field_word(fields, IF_FAILED, job_after_failed_names, job->if_failed);
+    }
+    if (!field_is_given(fields, AFTER)) {
+        if (field_is_given(fields, IF_FAILED) && job->after_count == 0) field_need(fields, AFTER);
+        return;
+    }
+    if (!field_items(fields, AFTER, "expected an array of ids", &cursor)) return;
+    job->after_count = 0;
+    while (fields->fault.status == KTH_OK && json_next_item(&cursor, &item)) {
+        if (job->after_count == KTH_AFTER_MAX) {
+            field_error_set(&fields->fault, KTH_ERR_INVALID, keys[AFTER],
+                            "after: expected at most %u ids", KTH_AFTER_MAX);
+            return;
+        }
+        job->after[job->after_count++] = field_item_id(fields, AFTER, item);
+    }
+}
+
+static void read_options(struct fields *fields, enum job_format format, struct job_fields *job)
+{
+    struct job_spec *spec = &job->spec;
+    bool zero_is_unset = format == JOB_FORMAT_DUMP; /* For the job of a schedule. */
+    spec->max_attempts = (uint16_t)field_number(fields, MAX_ATTEMPTS, zero_is_unset ? 0 : 1,
+                                                KTH_ATTEMPTS_MAX, spec->max_attempts);
+    spec->lease_ms = (uint32_t)field_number(fields, LEASE_MS, zero_is_unset ? 0 : KTH_LEASE_MS_MIN,
+                                            KTH_LEASE_MS_MAX, spec->lease_ms);
+    read_tags(fields, job);
+    read_payload(fields, META, format, &job->meta);
+    read_unique(fields, format, &job->unique);
+    read_id(fields, BATCH, format, &job->batch);
+    read_after(fields, format, job);
+    read_text(fields, TRACE, KTH_TRACE_MAX, &job->trace);
+}
+
+/* ---- The job ---- */
+
+static void read_spec(struct fields *fields, enum job_format format, struct job_spec *spec)
+{
+    if (spec->worker.data == NULL) field_need(fields, WORKER);
+    read_id(fields, ID, format, &spec->id);
+    read_text(fields, WORKER, KTH_WORKER_NAME_MAX, &spec->worker);
+    if (field_is_given(fields, QUEUE)) {
+        /* Queue names cannot contain spaces, and a cell from a spreadsheet often ends in one. */
+        spec->queue = user_input_bare(field_text(fields, QUEUE, SIZE_MAX));
+        if (spec->queue.size > KTH_QUEUE_NAME_MAX) {
+            field_error_set(&fields->fault, KTH_ERR_INVALID, keys[QUEUE],
+                            "queue: must be at most %u bytes", KTH_QUEUE_NAME_MAX);
+        }
+    }
+    read_payload(fields, ARGS, format, &spec->args);
+    spec->priority = (uint16_t)field_number(fields, PRIORITY, 0, KTH_PRIORITY_MAX, spec->priority);
+}
+
+/* Either key replaces both defaults. */
+static void read_schedule(struct fields *fields, enum job_format format, struct job_spec *spec)
+{
+    if (!field_is_given(fields, AT_MS) && !field_is_given(fields, IN_MS)) return;
+    spec->schedule_at_ms = field_number(fields, AT_MS, 0, KTH_TIME_MS_MAX, 0);
+    spec->schedule_in_ms = field_number(fields, IN_MS, 0, KTH_DELAY_MS_MAX, 0);
+    if (user_input_is_seconds(spec->schedule_at_ms)) {
+        reject(fields, AT_MS, USER_INPUT_SECONDS_ERROR);
+    }
+    if (is_line(format) && spec->schedule_at_ms != 0 && spec->schedule_in_ms != 0) {
+        reject(fields, AT_MS, "cannot be combined with schedule_in_ms");
+    }
+}
+
+static void read_member_lease(struct fields *fields, struct batch_member_lease *lease)
+{
+    if (!field_is_given(fields, MEMBER) && !field_is_given(fields, MEMBER_TOKEN)) return;
+    field_need(fields, MEMBER);
+    lease->member = field_id(fields, MEMBER);
+    lease->token = field_token(fields, MEMBER_TOKEN);
+}
+
+/* A dump always has these keys, so a line without one of them is damaged. */
+static void require_dump_keys(struct fields *fields)
+{
+    static const enum key required[] = {QUEUE, PRIORITY, MAX_ATTEMPTS, LEASE_MS, ARGS};
+    for (size_t i = 0; i < sizeof required / sizeof *required; i++) {
+        field_need(fields, required[i]);
+    }
+}
+
+bool job_read(struct slice object, enum job_format format, struct buffer *texts,
+              struct job_fields *job, struct field_error *error_out)
+{
+    struct fields fields;
+    if (format == JOB_FORMAT_IMPORT || format == JOB_FORMAT_DUMP) {
+        fields_init_shown(&fields, object, keys, ALL_KEYS, texts);
+    } else if (is_line(format)) {
+        fields_init(&fields, object, keys, format == JOB_FORMAT_LINE ? LINE_KEYS : OPTIONS_KEYS,
+                    texts);
+    } else {
+        fields_init(&fields, object, keys, HTTP_KEYS, texts);
+    }
+    if (format == JOB_FORMAT_DUMP) require_dump_keys(&fields);
+    if (format != JOB_FORMAT_OPTIONS) read_spec(&fields, format, &job->spec);
+    if (format == JOB_FORMAT_HTTP || format == JOB_FORMAT_LINE) {
+        read_schedule(&fields, format, &job->spec);
+        read_member_lease(&fields, &job->member_lease);
+    }
+    read_options(&fields, format, job);
+    if (texts->failed) {
+        fields.fault.status = KTH_OK; /* Any earlier error was only a consequence. */
+        field_error_set(&fields.fault, KTH_ERR_NOMEM, NULL, "out of memory while reading the job");
+    }
+    *error_out = fields.fault;
+    return fields.fault.status == KTH_OK;
+}

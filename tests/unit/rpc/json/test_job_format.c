@@ -1,0 +1,96 @@
+/* Tests that each format of a job's JSON is written as released, and reads back as the same job. */
+#include <string.h>
+
+#include "rpc/json/job_format.h"
+#include "tests/support/test.h"
+
+#define ID "\"000102030405060708090a0b0c0d0e0f\""
+
+/* Reads @json in one format and returns it in another, or returns the error message. */
+static const char *convert(const char *json, enum job_format from, enum job_format to)
+{
+    static char result[1024];
+    struct job_fields job = {.tag_count = 0};
+    struct field_error error;
+    struct buffer texts;
+    struct buffer written;
+    struct json_out out;
+    buffer_init(&texts, strlen(json));
+    assert_true(buffer_reserve(&texts, strlen(json)));
+    buffer_init(&written, sizeof result);
+    if (job_read(slice_text(json), from, &texts, &job, &error)) {
+        json_out_init(&out, &written);
+        json_open_object(&out);
+        job_write(&out, &job, to);
+        job_write_payload(&out, "args", job.spec.args, to);
+        json_close_object(&out);
+    } else {
+        buffer_put(&written, error.text, strlen(error.text));
+    }
+    buffer_put_u8(&written, '\0');
+    assert_false(written.failed);
+    memcpy(result, written.data, written.size);
+    buffer_release(&texts);
+    buffer_release(&written);
+    return result;
+}
+
+TEST(a_job_converts_between_all_formats_without_loss)
+{
+#define START                                                                                \
+    "{\"queue\":\"q\",\"worker\":\"w\",\"priority\":5,\"max_attempts\":3,\"lease_ms\":1000," \
+    "\"tags\":[\"a\",\"b\"],"
+    static const struct {
+        enum job_format format;
+        const char *json;
+    } forms[] = {
+        {JOB_FORMAT_HTTP,
+         START "\"meta\":\"m\",\"unique_key\":\"k\",\"unique_until\":60000,\"unique_replace\":true,"
+               "\"after\":[" ID "],\"if_failed\":\"wait\",\"args_base64\":\"/w==\"}"},
+        {JOB_FORMAT_LINE, START "\"meta_base64\":\"Im0i\",\"unique_key\":\"k\",\"unique_until\":"
+                                "60000,\"unique_replace\":true,\"after\":[" ID
+                                "],\"if_failed\":\"wait\",\"args_base64\":\"/w==\"}"},
+        {JOB_FORMAT_DUMP, START "\"meta\":\"\\\"m\\\"\",\"unique_key\":\"k\",\"unique_until\":3,"
+                                "\"unique_ms\":60000,\"unique_replace\":true,\"after\":[" ID
+                                "],\"if_failed\":2,\"args\":{\"base64\":\"/w==\"}}"},
+    };
+    for (size_t from = 0; from < 3; from++) {
+        for (size_t to = 0; to < 3; to++) {
+            assert_string_equal(convert(forms[from].json, forms[from].format, forms[to].format),
+                                forms[to].json);
+        }
+    }
+}
+
+TEST(a_string_keeps_its_quotes_only_where_the_format_takes_verbatim_json)
+{
+    static const char json[] = "{\"queue\":\"q\",\"worker\":\"w\",\"priority\":0,\"max_attempts\":"
+                               "1,\"lease_ms\":1000,\"meta\":\"m\",\"args\":\"a\"}";
+    assert_non_null(
+        strstr(convert(json, JOB_FORMAT_HTTP, JOB_FORMAT_HTTP), "\"meta\":\"m\",\"args\":\"a\""));
+    assert_non_null(strstr(convert(json, JOB_FORMAT_LINE, JOB_FORMAT_HTTP),
+                           "\"meta_text\":\"m\",\"args\":\"a\""));
+    assert_non_null(strstr(convert(json, JOB_FORMAT_DUMP, JOB_FORMAT_HTTP),
+                           "\"meta_text\":\"m\",\"args_text\":\"a\""));
+}
+
+TEST(a_duration_is_a_span_over_http_too)
+{
+    assert_string_equal(convert("{\"worker\":\"w\",\"unique_key\":\"k\",\"unique_until\":\"10m\"}",
+                                JOB_FORMAT_HTTP, JOB_FORMAT_LINE),
+                        "{\"worker\":\"w\",\"unique_key\":\"k\",\"unique_until\":600000}");
+}
+
+TEST(a_dump_may_have_unknown_and_unset_values_but_no_missing_ones)
+{
+    assert_string_equal(
+        convert("{\"later\":1,\"queue\":\"q\",\"worker\":\"w\",\"args\":\"\",\"priority\":0,\"max_"
+                "attempts\":0,\"lease_ms\":0,\"unique_until\":1}",
+                JOB_FORMAT_DUMP, JOB_FORMAT_LINE),
+        "{\"queue\":\"q\",\"worker\":\"w\"}");
+    assert_string_equal(
+        convert(
+            "{\"queue\":\"q\",\"worker\":\"w\",\"priority\":0,\"max_attempts\":0,\"lease_ms\":0}",
+            JOB_FORMAT_DUMP, JOB_FORMAT_LINE),
+        "args is missing");
+}
