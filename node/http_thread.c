@@ -178,8 +178,9 @@ enum kth_status http_thread_open(const struct http_thread_options *options,
                                  struct http_thread **web_out, struct error *err)
 {
     struct http_thread *http = calloc(1, sizeof *http);
-    if (http == NULL)
+    if (http == NULL) {
         return error_set(err, KTH_ERR_NOMEM, "out of memory while opening the HTTP port");
+    }
     http->server = options->server;
     int code = uv_mutex_init(&http->lock);
     KTH_ASSERT(code == 0);

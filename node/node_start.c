@@ -52,8 +52,9 @@ static void on_server_note(void *context, int level, const char *text)
 static void warn_if_open(struct node *node)
 {
     struct fsm_user anonymous;
-    if (node->is_local || node->replica == NULL || replica_check_leader(node->replica) != KTH_OK)
+    if (node->is_local || node->replica == NULL || replica_check_leader(node->replica) != KTH_OK) {
         return;
+    }
     bool found =
         fsm_user_find(replica_state(node->replica), slice_text(USER_ANONYMOUS), &anonymous);
     bool closed = !found || (rights_of(anonymous.rights).everywhere & COMMAND_VERB_CLUSTER) == 0;

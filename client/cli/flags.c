@@ -154,8 +154,9 @@ static void print_suggestion(const struct tool *tool, const char *text)
     suggest_init(&nearest, slice_of(text + 2, strcspn(text + 2, "=")));
     suggest_flags(&nearest, flags_of(tool));
     suggest_flags(&nearest, global_flags);
-    if (nearest.name != NULL && nearest.distance > 0)
+    if (nearest.name != NULL && nearest.distance > 0) {
         tool_message("did you mean --%s?", nearest.name);
+    }
 }
 
 bool tool_flags(struct tool *tool)

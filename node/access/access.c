@@ -141,8 +141,9 @@ static enum kth_status find(const struct login_context *login,
                             const struct service_login *credentials, struct caller **caller_out,
                             struct error *err)
 {
-    if (begins_like_pass(credentials->token))
+    if (begins_like_pass(credentials->token)) {
         return by_pass(login, credentials->token, caller_out, err);
+    }
     if (login->access->is_closed && (login->fsm == NULL || fsm_users_index(login->fsm) == 0)) {
         return error_set(err, KTH_ERR_UNAVAILABLE,
                          "this cluster has no administrator yet: the leader will create one from "

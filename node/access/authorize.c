@@ -60,8 +60,9 @@ static enum kth_status put_id(struct authorization *a, size_t offset, const stru
     if (a->own.size == 0) {
         buffer_init(&a->own, KTH_COMMAND_BYTES_MAX);
         buffer_put(&a->own, a->bytes.data, a->bytes.size);
-        if (a->own.failed)
+        if (a->own.failed) {
             return error_set(err, KTH_ERR_NOMEM, "out of memory while authorizing the command");
+        }
         a->bytes = buffer_slice(&a->own);
     }
     KTH_ASSERT(offset + KTH_ID_BYTES <= a->own.size);
@@ -392,8 +393,9 @@ static enum kth_status set_paused_by(struct authorization *a, struct error *err)
     pause.by = slice_of(a->caller->name, is_known ? a->caller->name_size : 0);
     buffer_init(&a->own, KTH_COMMAND_BYTES_MAX);
     command_encode_queue_pause(&a->own, &pause);
-    if (a->own.failed)
+    if (a->own.failed) {
         return error_set(err, KTH_ERR_NOMEM, "out of memory while authorizing the command");
+    }
     a->bytes = buffer_slice(&a->own);
     return KTH_OK;
 }

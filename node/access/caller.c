@@ -19,8 +19,9 @@ static enum kth_status caller_new(struct slice name, struct slice list, struct c
 {
     KTH_ASSERT(name.size <= KTH_USER_NAME_MAX);
     struct caller *caller = calloc(1, sizeof(*caller) + list.size);
-    if (caller == NULL)
+    if (caller == NULL) {
         return error_set(err, KTH_ERR_NOMEM, "out of memory while authenticating the client");
+    }
     memcpy(caller->name, name.data, name.size);
     caller->name_size = (uint8_t)name.size;
     if (list.size > 0) memcpy(caller->list, list.data, list.size);

@@ -44,8 +44,10 @@ bool rights_allow(const struct rights *rights, uint8_t verbs, struct slice queue
     if ((rights->everywhere & verbs) != 0) return true;
     if ((rights->somewhere & verbs) == 0) return false;
     while (user_right_next(&list, &right)) {
-        if ((with_implied(right.verbs) & verbs) != 0 && text_matches_pattern(right.pattern, queue))
+        if ((with_implied(right.verbs) & verbs) != 0 &&
+            text_matches_pattern(right.pattern, queue)) {
             return true;
+        }
     }
     return false;
 }

@@ -192,8 +192,9 @@ static enum kth_status read_file(struct config *config, bool shared, struct erro
     (void)fclose(reader.file);
     if (reader.status != KTH_OK) return reader.status;
     if (failed) return error_set(err, KTH_ERR_IO, "cannot read '%.150s'", config->file);
-    if (error_line < 0)
+    if (error_line < 0) {
         return error_set(err, KTH_ERR_NOMEM, "out of memory while reading the configuration file");
+    }
     if (error_line > 0) {
         reader.line = (unsigned)error_line;
         (void)file_error(&reader, "expected 'key = value' or a comment (# ...)");
@@ -367,8 +368,9 @@ enum kth_status config_load(int argc, char *const *argv, char *const *environmen
                             struct config *config_out, struct error *err)
 {
     struct config *config = calloc(1, sizeof(*config));
-    if (config == NULL)
+    if (config == NULL) {
         return error_set(err, KTH_ERR_NOMEM, "out of memory while loading the settings");
+    }
     const char *file = env_find(environment, ENV_PREFIX "CONFIG");
     struct slice named = user_input_plain(slice_text(file == NULL ? "" : file));
     if (file != NULL && access(file, F_OK) == 0) named = slice_text(file);

@@ -122,8 +122,9 @@ void top_names_promote(struct top_names *names)
         if (names->at[i].score < names->at[least].score) least = i;
     }
     for (uint32_t i = 1; i < names->candidate_count; i++) {
-        if (names->at[TOP_NAMES_SERIES + i].score > names->at[most].score)
+        if (names->at[TOP_NAMES_SERIES + i].score > names->at[most].score) {
             most = TOP_NAMES_SERIES + i;
+        }
     }
     if (names->at[most].score / 2 <= names->at[least].score) return;
     chain_remove(names, least);

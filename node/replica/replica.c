@@ -140,8 +140,9 @@ static uint64_t earlier(uint64_t a, uint64_t b)
 /* Returns true if there is work to do immediately. */
 static bool has_work(const struct replica *r)
 {
-    if (r->hello_changed || r->leader_transfer.finished || r->admin.queued.first != NULL)
+    if (r->hello_changed || r->leader_transfer.finished || r->admin.queued.first != NULL) {
         return true;
+    }
     if (r->phase == PHASE_BOOTSTRAP) {
         enum bootstrap_action action = bootstrap_next(&r->bootstrap);
         bool waits = action == BOOTSTRAP_NOTHING || action == BOOTSTRAP_WIPED ||
@@ -436,8 +437,9 @@ void replica_stop(struct replica *r, void (*stopped)(void *context), void *conte
 void replica_free(struct replica *r)
 {
     if (r == NULL) return;
-    if (r->snapshot_task.snapshot != NULL)
+    if (r->snapshot_task.snapshot != NULL) {
         fsm_snapshot_end(r->snapshot_task.fsm, r->snapshot_task.snapshot);
+    }
     snapshot_receive_release(r); /* After a simulated crash, its disk work never completes. */
     snapshot_send_stop_all(r);
     snapshot_fetch_release(r);

@@ -21,8 +21,9 @@ static const char *follower_unready_reason(const struct replica_status *status)
     bool votes = false;
     for (uint32_t i = 0; i < status->member_count; i++) {
         const struct replica_member_status *member = &status->members[i];
-        if (member->id == status->leader_id && !member->connected)
+        if (member->id == status->leader_id && !member->connected) {
             return "the leader is unreachable";
+        }
         if (member->id == status->id) votes = member->voter || member->permanent;
     }
     if (!votes) return "the node is not a voter yet";
@@ -38,10 +39,12 @@ static const char *unready_reason(const struct node_health *health)
     replica_status(health->service->replica, &status);
     if (status.fenced_by != 0) return NODE_FENCED_MESSAGE;
     if (status.role == REPLICA_NEW) return "the cluster has not been bootstrapped yet";
-    if (status.leader_id == 0)
+    if (status.leader_id == 0) {
         return "no leader is known: check that a majority of nodes is running";
-    if (status.leader_id == status.id)
+    }
+    if (status.leader_id == status.id) {
         return status.ready ? NULL : "the leader is still applying its log";
+    }
     return follower_unready_reason(&status);
 }
 

@@ -124,8 +124,9 @@ static enum kth_status submit(struct service *base, const struct service_call *a
     if (status != KTH_OK) return status;
     replica_set_time(service->replica, node_time());
     service->requests++;
-    if (!audit_hook_can_skip(service, ask))
+    if (!audit_hook_can_skip(service, ask)) {
         return authorize_and_submit(service, ask, request, replica_submit, err);
+    }
     return replica_submit(service->replica, ask->command, proposal_init(request));
 }
 
@@ -156,8 +157,9 @@ static enum kth_status query(struct service *base, const struct service_call *as
     enum kth_status status = check_service(service, err);
     if (status != KTH_OK) return status;
     service->requests++;
-    if (!audit_hook_can_skip(service, ask))
+    if (!audit_hook_can_skip(service, ask)) {
         return authorize_and_submit(service, ask, request, replica_query, err);
+    }
     return replica_query(service->replica, ask->command, proposal_init(request));
 }
 

@@ -68,8 +68,9 @@ void apply_queue_pause(struct fsm *fsm, const struct command *command, struct bu
     transition_queue_set(fsm, slot, &settings);
     const struct pause_result note = {
         .since_ms = fsm->core.wall_ms, .reason = pause->reason, .by = pause->by};
-    if (!has_same_pause_note(queue_at(&fsm->queues, slot), pause))
+    if (!has_same_pause_note(queue_at(&fsm->queues, slot), pause)) {
         transition_queue_set_pause_note(fsm, slot, &note);
+    }
     size_t begin = result_begin(out, COMMAND_QUEUE_PAUSE);
     view_queue_put(fsm, slot, out);
     result_end(out, begin);

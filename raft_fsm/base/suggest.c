@@ -42,8 +42,9 @@ void suggest_consider(struct suggest *suggest, const char *name)
 {
     struct slice wanted = suggest->wanted;
     struct slice candidate = slice_text(name);
-    if (wanted.size == 0 || wanted.size > SUGGEST_NAME_MAX || candidate.size > SUGGEST_NAME_MAX)
+    if (wanted.size == 0 || wanted.size > SUGGEST_NAME_MAX || candidate.size > SUGGEST_NAME_MAX) {
         return;
+    }
     bool begins = wanted.size >= 3 && candidate.size > wanted.size &&
                   memcmp(wanted.data, candidate.data, wanted.size) == 0;
     unsigned distance = begins ? 1 : edit_distance(wanted, candidate);

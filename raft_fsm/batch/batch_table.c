@@ -271,7 +271,8 @@ const char *batch_invalid_reason(const struct batch *batch)
         return "a time of a batch is out of range";
     }
     if (batch->when > BATCH_WHEN_FAILED) return "a batch has an invalid callback condition";
-    if (batch->depth < 1 || batch->depth > KTH_BATCH_DEPTH_MAX)
+    if (batch->depth < 1 || batch->depth > KTH_BATCH_DEPTH_MAX) {
         return "a batch has an invalid nesting depth";
+    }
     return failures_are_valid(batch) ? NULL : "a batch has an invalid list of failed members";
 }

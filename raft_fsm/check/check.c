@@ -53,11 +53,13 @@ static const char *check_timer(const struct fsm *fsm, uint32_t slot, const struc
 static const char *check_holder(const struct fsm *fsm, uint32_t slot, const struct job *job)
 {
     uint32_t session = job_side_at(&fsm->jobs, slot)->session_slot;
-    if (session >= fsm->sessions.records.slot_count)
+    if (session >= fsm->sessions.records.slot_count) {
         return "the session of an executing job does not exist";
+    }
     const struct session *record = pages_peek(&fsm->sessions.records, session);
-    if (record == NULL || record->number != job->session)
+    if (record == NULL || record->number != job->session) {
         return "an executing job refers to the wrong session";
+    }
     return NULL;
 }
 
@@ -114,8 +116,9 @@ static const char *check_jobs(const struct fsm *fsm, struct recount *sum)
     if (sum->keys != fsm->jobs.by_key.count) return "the unique key index has the wrong size";
     if (sum->gone != fsm->jobs_gone) return "the number of removed jobs is wrong";
     if (sum->due != fsm->due.count) return "the heap of due jobs has extra entries";
-    if (sum->gone_timers != fsm->gone_timers.count)
+    if (sum->gone_timers != fsm->gone_timers.count) {
         return "the heap of removed jobs has extra entries";
+    }
     if (sum->leases != fsm->leases.count) return "the lease heap has extra entries";
     for (uint32_t state = 1; state < KTH_JOB_STATE_COUNT; state++) {
         if (sum->counts[state] != fsm->counts[state]) return "a counter of a state is wrong";
@@ -179,8 +182,9 @@ static const char *check_queue_settings_and_timers(const struct fsm *fsm, uint32
     const struct queue *queue = queue_at(&fsm->queues, slot);
     const struct queue_side *side = queue_side_at(&fsm->queues, slot);
     if (queue_settings_error(&queue->settings) != NULL) return "the settings of a queue are wrong";
-    if (!rate_is_valid(&queue->rate, &queue->settings))
+    if (!rate_is_valid(&queue->rate, &queue->settings)) {
         return "the token bucket of a queue is invalid";
+    }
     if (queue->pause != NULL && (queue->settings.paused == 0 || !blob_is_valid(queue->pause))) {
         return "the pause note of a queue is invalid";
     }
@@ -190,27 +194,31 @@ static const char *check_queue_settings_and_timers(const struct fsm *fsm, uint32
     if (timer.due != side->retention_due) return "a queue has the wrong retention time";
     if (timer.due != UINT64_MAX) {
         sum->retention++;
-        if (!timer_heap_contains(&fsm->retention, &timer))
+        if (!timer_heap_contains(&fsm->retention, &timer)) {
             return "a queue is missing from the retention heap";
+        }
     }
     timer.due = retention_oldest_completed(fsm, slot);
     if (timer.due != side->oldest_completed_ms) return "a queue has the wrong eviction time";
     if (timer.due != UINT64_MAX) {
         sum->eviction++;
-        if (!timer_heap_contains(&fsm->eviction, &timer))
+        if (!timer_heap_contains(&fsm->eviction, &timer)) {
             return "a queue is missing from the eviction heap";
+        }
     }
     timer.due = idle_queue_expiry_ms(fsm, slot);
     if (timer.due != UINT64_MAX) {
         sum->idle++;
-        if (!timer_heap_contains(&fsm->idle, &timer))
+        if (!timer_heap_contains(&fsm->idle, &timer)) {
             return "a queue is missing from the idle heap";
+        }
     }
     timer.due = rate_due_ms(&queue->rate, &queue->settings);
     if (timer.due != UINT64_MAX) {
         sum->rates++;
-        if (!timer_heap_contains(&fsm->rates, &timer))
+        if (!timer_heap_contains(&fsm->rates, &timer)) {
             return "a queue is missing from the rate-limit heap";
+        }
     }
     return NULL;
 }
@@ -300,8 +308,9 @@ static const char *check_dead(const struct fsm *fsm)
     uint64_t count = 0;
     for (uint32_t slot = fsm->dead.first; slot != SLOT_NONE; slot = slot_list_next(links, slot)) {
         const struct job *job = job_at(&fsm->jobs, slot);
-        if (job->state != KTH_JOB_DISCARDED)
+        if (job->state != KTH_JOB_DISCARDED) {
             return "the dead-letter list has a job that is not discarded";
+        }
         if (job->order <= order) return "the dead-letter list is out of order";
         if (count++ > fsm->counts[KTH_JOB_DISCARDED]) return "the dead-letter list has a cycle";
         order = job->order;

@@ -34,8 +34,9 @@ static const char *check_batch(const struct fsm *fsm, uint32_t slot, uint64_t pe
         return "the callback job index is wrong for a batch";
     }
     if (!batch_has_ended(batch)) {
-        if (batch_side_at(&fsm->batches, slot)->timer_place != 0)
+        if (batch_side_at(&fsm->batches, slot)->timer_place != 0) {
             return "an unfinished batch has a removal timer";
+        }
         return batch_pending(batch) == pending ? NULL
                                                : "a batch has the wrong number of pending members";
     }

@@ -4,14 +4,16 @@
 static const char *check_waiting(const struct fsm *fsm, const struct job *job, uint64_t *pairs)
 {
     struct job_after after;
-    if (!job_after_find(job_payload(job).options, &after))
+    if (!job_after_find(job_payload(job).options, &after)) {
         return "a waiting job has no dependencies";
+    }
     for (uint32_t i = 0; i < KTH_AFTER_MAX; i++) {
         if ((job->waits_for >> i & 1) == 0) continue;
         if (i >= after.count) return "a job waits for more jobs than it names";
         struct kth_id id = job_after_at(&after, i);
-        if (job_table_find(&fsm->jobs, &id) == SLOT_NONE)
+        if (job_table_find(&fsm->jobs, &id) == SLOT_NONE) {
             return "a job waits for a dependency that does not exist";
+        }
         (*pairs)++;
     }
     return NULL;
@@ -56,8 +58,9 @@ static const char *check_group(const struct fsm *fsm, uint32_t slot, uint64_t *e
     bool failed = ended && job->state != KTH_JOB_COMPLETED && job->state != JOB_GONE;
     bool ready = ended && (!failed || group->count[0] > 0);
     if (group->count[0] + group->count[1] == 0) return "a group of dependents is empty";
-    if (chain_table_group(&fsm->chains, group->upstream - 1) != slot)
+    if (chain_table_group(&fsm->chains, group->upstream - 1) != slot) {
         return "a group of dependents is not found by its upstream job";
+    }
     if (ready != (*place != 0)) return "the ready heap is wrong for a group of dependents";
     const char *why = check_list(fsm, group, false, edges);
     return why != NULL ? why : check_list(fsm, group, true, edges);
@@ -78,7 +81,8 @@ const char *check_chains(const struct fsm *fsm)
         if (group != NULL && group->upstream != 0) why = check_group(fsm, slot, &edges);
     }
     if (why != NULL) return why;
-    if (pairs != edges || edges != fsm->chains.edges.used)
+    if (pairs != edges || edges != fsm->chains.edges.used) {
         return "the number of dependency edges is wrong";
+    }
     return NULL;
 }

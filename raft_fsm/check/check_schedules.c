@@ -12,8 +12,9 @@ static const char *check_schedule(const struct fsm *fsm, uint32_t slot)
     if (schedule_job_check(schedule_job(schedule), &why) != KTH_OK) {
         return "the job of a schedule is invalid";
     }
-    if (schedule->revision > fsm->core.schedule)
+    if (schedule->revision > fsm->core.schedule) {
         return "a schedule has a revision above the counter";
+    }
     if (schedule_table_find(&fsm->schedules, schedule_name(schedule)) != slot) {
         return "a schedule is not found by its name";
     }

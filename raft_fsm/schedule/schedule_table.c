@@ -166,8 +166,9 @@ const char *schedule_invalid_reason(const struct schedule *schedule)
         return "the times of a schedule are out of order";
     }
     bool never = schedule->due_ms == SCHEDULE_NEVER;
-    if (!never && schedule->due_ms > KTH_TIME_MS_MAX)
+    if (!never && schedule->due_ms > KTH_TIME_MS_MAX) {
         return "the due time of a schedule is out of range";
+    }
     if (schedule->evaluate_ms < schedule->due_ms) return "a schedule is evaluated before it is due";
     if (schedule->cron_size < 1 || schedule->cron_size > KTH_CRON_MAX ||
         schedule->zone_size > KTH_ZONE_MAX) {

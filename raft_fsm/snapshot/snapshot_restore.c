@@ -86,12 +86,14 @@ static enum kth_status restore_head(struct fsm_restore *restore, struct slice fi
 
 static enum kth_status restore_state_max(struct fsm *fsm, struct slice fields)
 {
-    if (fields.size != RECORD_STATE_MAX_BYTES || fsm->queues.records.used > 0)
+    if (fields.size != RECORD_STATE_MAX_BYTES || fsm->queues.records.used > 0) {
         return KTH_ERR_FORMAT;
+    }
     if (fsm->core.state_max_bytes != 0) return KTH_ERR_CORRUPT;
     uint64_t state_max_bytes = get_u64(fields.data);
-    if (state_max_bytes < KTH_STATE_MAX_MIN || !fsm_has(fsm, FEATURE_STATE_MAX))
+    if (state_max_bytes < KTH_STATE_MAX_MIN || !fsm_has(fsm, FEATURE_STATE_MAX)) {
         return KTH_ERR_CORRUPT;
+    }
     fsm->core.state_max_bytes = state_max_bytes;
     return KTH_OK;
 }

@@ -50,8 +50,9 @@ void retention_changed(struct fsm *fsm, uint32_t slot)
     uint64_t due = retention_due(fsm, slot, &state);
     uint64_t oldest_completed_ms = retention_oldest_completed(fsm, slot);
     if (due != side->retention_due) timer_heap_set(&fsm->retention, slot, due);
-    if (oldest_completed_ms != side->oldest_completed_ms)
+    if (oldest_completed_ms != side->oldest_completed_ms) {
         timer_heap_set(&fsm->eviction, slot, oldest_completed_ms);
+    }
     side->retention_due = due;
     side->oldest_completed_ms = oldest_completed_ms;
 }

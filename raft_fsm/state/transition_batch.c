@@ -66,8 +66,9 @@ static void finish_batch(struct fsm *fsm, uint32_t slot)
     batch->ended_ms = fsm->core.wall_ms;
     add(fsm, batch);
     fsm->core.batch++;
-    if (fsm->listener != NULL)
+    if (fsm->listener != NULL) {
         fsm->listener(fsm->listener_context, &(struct fsm_notification){.id = batch->id});
+    }
     schedule_removal(fsm, slot);
     create_callback_job(fsm, batch_at(&fsm->batches, slot));
 }

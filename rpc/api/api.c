@@ -209,8 +209,9 @@ static void on_request(void *context, struct exchange *exchange)
         reject_path(exchange, &match);
         return;
     }
-    if (!check_access(api, exchange, match.route) || !check_origin(api, exchange, match.route))
+    if (!check_access(api, exchange, match.route) || !check_origin(api, exchange, match.route)) {
         return;
+    }
     struct api_request *request = request_new(api, exchange, &match);
     if (request == NULL) {
         reject(exchange, 503, "nomem", "out of memory", "");
@@ -258,8 +259,9 @@ enum kth_status api_start(const struct api_options *options, struct api **api_ou
                           struct error *err)
 {
     struct api *api = calloc(1, sizeof *api);
-    if (api == NULL)
+    if (api == NULL) {
         return error_set(err, KTH_ERR_NOMEM, "cannot open the HTTP port: out of memory");
+    }
     api->options = *options;
     const struct http_options http = {
         .loop = options->loop,

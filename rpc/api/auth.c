@@ -117,8 +117,9 @@ void auth_with_token(struct api_request *request, const struct token *token,
 void auth_as_node(struct api_request *request, void (*then)(struct api_request *request))
 {
     struct api *api = request->api;
-    if (api->node == NULL)
+    if (api->node == NULL) {
         api->node = api_clients_acquire(&api->api_clients, &api->options.pass, true);
+    }
     if (api->node == NULL) {
         api_reject(request, KTH_ERR_NOMEM, NULL, NULL);
         return;

@@ -48,8 +48,9 @@ static void release_next(struct claim *claim)
     call->prepare = NULL;
     call->done = on_released;
     call->deadline_ms = os_now_ms() + RELEASE_MS;
-    if (!node_conn_submit(&claim->api_client->node_conn, &claim->upstream, false))
+    if (!node_conn_submit(&claim->api_client->node_conn, &claim->upstream, false)) {
         claim_drop(claim);
+    }
 }
 
 static void release_undelivered(struct claim *claim)

@@ -232,8 +232,9 @@ static void receive(struct calls *calls, uint64_t now_ms)
         extend_stall_deadline(calls, now_ms);
         return;
     }
-    if (dial->handshake_timed_out && calls->handshake_timeouts < DOUBLED_MAX)
+    if (dial->handshake_timed_out && calls->handshake_timeouts < DOUBLED_MAX) {
         calls->handshake_timeouts++;
+    }
     calls_connection_lost(calls, now_ms, dial->why);
 }
 

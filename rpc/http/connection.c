@@ -253,9 +253,10 @@ static void check_deadline(struct exchange *exchange, uint64_t now_ms)
     void (*on_late)(struct exchange * exchange) = exchange->on_late;
     exchange->on_late = NULL;
     if (on_late != NULL) on_late(exchange);
-    if (exchange->response.status == 0)
+    if (exchange->response.status == 0) {
         exchange_reject(exchange, 504,
                         "the server timed out before it could respond; retry the request");
+    }
 }
 
 void connections_sweep(struct http *http)

@@ -63,8 +63,9 @@ static enum MHD_Result on_header(void *context, enum MHD_ValueKind kind, const c
     if (scan->next != NULL) scan->next = next_line(value);
     for (size_t i = 0; i < SINGLE_COUNT; i++) {
         if (strcasecmp(name, single[i]) != 0) continue;
-        if (scan->values[i] != NULL)
+        if (scan->values[i] != NULL) {
             scan->why = "the request repeats a header that may appear only once";
+        }
         scan->values[i] = value;
     }
     return scan->why == NULL ? MHD_YES : MHD_NO;

@@ -158,8 +158,9 @@ enum kth_status http_start(const struct http_options *options, struct http **htt
     enum kth_status status = address_resolve(options->listen, &addresses, err);
     if (status != KTH_OK) return status;
     struct http *http = calloc(1, sizeof(*http));
-    if (http == NULL)
+    if (http == NULL) {
         return error_set(err, KTH_ERR_NOMEM, "cannot start the HTTP server: out of memory");
+    }
     http->options = *options;
     fill_limits(&http->options.limits);
     ring_init(&http->idle);

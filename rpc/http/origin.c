@@ -94,8 +94,9 @@ static bool is_listed(const struct authority *host, const char *default_port, co
         size_t size = strcspn(at, between);
         bool is_it =
             parse_hosts_entry(at, size, &listed) && strcasecmp(listed.host, host->host) == 0;
-        if (is_it && (default_port == NULL || is_port(host->port, listed.port, default_port)))
+        if (is_it && (default_port == NULL || is_port(host->port, listed.port, default_port))) {
             return true;
+        }
         at += size;
     }
     return false;

@@ -90,8 +90,9 @@ static void validate_head(struct exchange *exchange, const char *version)
     if (head.target.query != NULL) {
         query_decode(slice_text(head.target.query), &exchange->arguments);
     }
-    if (exchange->arguments.failed)
+    if (exchange->arguments.failed) {
         exchange_reject(exchange, 503, "the server is out of memory; retry later");
+    }
 }
 
 /* ---- The body ---- */

@@ -218,8 +218,9 @@ bool field_payload(struct fields *fields, size_t json, size_t bytes_max, struct 
     } else if (fields->values[json].size > 0) {
         bytes = fields->values[json];
     } else if (fields->values[text].size > 0) {
-        if (!text_of(fields, fields->values[text], &bytes))
+        if (!text_of(fields, fields->values[text], &bytes)) {
             set_type_error(fields, text, "a string");
+        }
     } else if (json_type(fields->values[base64]) == JSON_TEXT &&
                json_base64(fields->values[base64], fields->texts)) {
         bytes = slice_of(fields->texts->data + begin, fields->texts->size - begin);

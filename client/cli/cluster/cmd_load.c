@@ -278,8 +278,9 @@ static enum kth_status load_job(struct load *load, struct dump_line *line, bool 
     struct error err;
     enum kth_status status;
     if (state == NULL) return invalid_line(load, "state is missing");
-    if (id_text == NULL || !kth_id_parse(id_text, &id))
+    if (id_text == NULL || !kth_id_parse(id_text, &id)) {
         return invalid_line(load, "id is missing or invalid");
+    }
     if (is_left_out(load, line, &id, state, &status)) return status;
     kth_new_job_init(job);
     if (job_line_read(&line->job, JOB_FORMAT_DUMP, job, &err) != KTH_OK) {

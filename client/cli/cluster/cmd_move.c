@@ -101,11 +101,13 @@ static bool should_give_up(const struct moving *moving, int *code_out)
     enum kth_status status = moving->status;
     bool is_transient = status != KTH_ERR_REFUSED && status != KTH_ERR_VERSION &&
                         status != KTH_ERR_NOT_FOUND && status != KTH_ERR_NOMEM;
-    if (is_transient && os_now_ms() < moving->until_ms && !diagnose_is_hopeless(moving->tool))
+    if (is_transient && os_now_ms() < moving->until_ms && !diagnose_is_hopeless(moving->tool)) {
         return false;
+    }
     tool_message("cluster move: %s", moving->why);
-    if (moving->changed)
+    if (moving->changed) {
         tool_message("the move is incomplete; run the same command again to finish it");
+    }
     *code_out = status == KTH_OK ? TOOL_UNREACHABLE : tool_exit_of(status);
     return true;
 }

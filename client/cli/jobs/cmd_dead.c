@@ -59,8 +59,9 @@ static int list_print(const struct job_pages *found)
         table_bytes(&table, &error, 80);
     }
     table_print(&table);
-    if (found->cursor != NULL)
+    if (found->cursor != NULL) {
         tool_message("there may be more results: use --cursor %s", found->cursor);
+    }
     return TOOL_OK;
 }
 

@@ -129,9 +129,10 @@ static int enqueue_run(struct tool *tool)
     if (!tool_flags(tool) || !flags_check(tool)) return TOOL_USAGE;
     struct kth_new_job *job = job_flags_end(tool);
     if (given.jsonl != NULL) {
-        if (tool->argc > 0)
+        if (tool->argc > 0) {
             return tool_usage(tool,
                               "--jsonl reads all jobs from the file and takes no other arguments");
+        }
         return enqueue_lines(tool, given.jsonl, given.spool, job);
     }
     if (tool->argc > 1 && job->args == NULL) {

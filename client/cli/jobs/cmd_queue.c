@@ -169,8 +169,9 @@ static int set_named(struct tool *tool, const char *queue,
     bool may_be_new = is_new && settings->paused != 0;
     if (status != KTH_OK && !may_be_new) return tool_failed(tool, queue, status);
     int code = set_one(tool, queue, KTH_QUEUE_PAUSED, settings);
-    if (code == TOOL_OK && is_new)
+    if (code == TOOL_OK && is_new) {
         tool_message("%s: the queue did not exist and was created", queue);
+    }
     return code;
 }
 

@@ -33,10 +33,12 @@ static enum kth_status line_job(struct slice text, struct job_line *line,
     job.queue = ""; /* The default queue. */
     enum kth_status status = job_line_open(line, text, JOB_FORMAT_LINE, &job, err);
     if (status != KTH_OK) return status;
-    if (kth_id_is_zero(&job.id))
+    if (kth_id_is_zero(&job.id)) {
         why = "id: is required, because a retry would otherwise create a second job";
-    if (job.schedule_in_ms != 0)
+    }
+    if (job.schedule_in_ms != 0) {
         why = "schedule_in_ms would restart on every retry; use schedule_at_ms";
+    }
     if (why == NULL) {
         *job_out = job;
         return KTH_OK;

@@ -179,10 +179,11 @@ static enum kth_status file_load(struct relay_spool *spool, const char *name, st
     if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM)) {
         return error_sys(err, errno, "cannot open a spool file");
     }
-    if (fd < 0)
+    if (fd < 0) {
         return error_set(
             err, KTH_ERR_FORMAT,
             "the relay cannot open the file: permission denied, or it is a symbolic link");
+    }
     enum kth_status status = KTH_OK;
     if (fstat(fd, &info) != 0 || !S_ISREG(info.st_mode)) {
         status = error_set(err, KTH_ERR_FORMAT, "not a regular file");
@@ -252,8 +253,9 @@ static enum kth_status save_rejected(const struct relay_spool *spool, const char
     char to[NAME_MAX + 1];
     char why_to[NAME_MAX + 1];
     int dir_fd = directory_open(spool, spool->dir_fd, REFUSED);
-    if (dir_fd < 0)
+    if (dir_fd < 0) {
         return error_sys(err, errno, "cannot open the directory %s/" REFUSED, spool->path);
+    }
     (void)snprintf(to, sizeof(to), "%s", name);
     /* The name is taken. */
     if (faccessat(dir_fd, to, F_OK, AT_SYMLINK_NOFOLLOW) == 0) spool_name(to);

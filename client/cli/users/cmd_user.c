@@ -68,9 +68,10 @@ static bool token_read_file(const char *path, struct given_token *token)
 static bool token_generate(struct given_token *token)
 {
     token->generated = kth_token_new(token->text) == KTH_OK;
-    if (!token->generated)
+    if (!token->generated) {
         tool_message(
             "cannot generate an access token: the system's random number generator failed");
+    }
     return token->generated;
 }
 

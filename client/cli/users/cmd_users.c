@@ -156,8 +156,9 @@ static struct self find_self(const struct user_pages *found, struct slice token)
 {
     struct self self = {.name = NULL};
     uint8_t hash[SECRET_HASH_BYTES];
-    if (is_local_admin_token(token))
+    if (is_local_admin_token(token)) {
         return (struct self){.instead = "(a node)", .rights = "cluster"};
+    }
     if (secret_hash(token, hash)) find_token(found, user_token_id(hash), &self);
     if (self.name != NULL) return self;
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */

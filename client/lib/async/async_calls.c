@@ -507,8 +507,9 @@ enum kth_status kth_async_abandon(struct kth_async *async, uint64_t ticket)
 {
     if (async == NULL) return KTH_ERR_MISUSE;
     async->why = "";
-    if (!fork_guard_enter(&async->fork_guard))
+    if (!fork_guard_enter(&async->fork_guard)) {
         return async_set_status(async, KTH_ERR_MISUSE, FORK_GUARD_ERROR);
+    }
     struct operation *operation = request_ids_find(&async->tickets, ticket);
     if (operation == NULL) {
         return async_set_status(async, KTH_ERR_NOT_FOUND, "no call in flight has this ticket");

@@ -79,8 +79,9 @@ static enum kth_status piece_get(struct download *download)
         download->stale = false;
         status = piece_request(download);
     }
-    if (status != KTH_OK)
+    if (status != KTH_OK) {
         return client_fail(download->client, status, "%s", download->call.message);
+    }
     download->cluster_id = download->call.answered_by;
     if (backup_result_decode(download->call.body, &download->result)) return KTH_OK;
     return client_fail_format(download->client, "a backup");

@@ -57,8 +57,9 @@ static void note_beat(struct kth_client *client, const struct beat *beat)
 static struct beats *beats_new(struct kth_client *client)
 {
     struct beats *beats = calloc(1, sizeof *beats);
-    if (beats == NULL)
+    if (beats == NULL) {
         (void)client_fail(client, KTH_ERR_NOMEM, "not enough memory for the request");
+    }
     return beats;
 }
 

@@ -56,8 +56,9 @@ static enum kth_status deliver(struct fetch *fetch, const struct call *call,
 {
     struct kth_job *job = NULL;
     if (call->status == KTH_ERR_NOT_FOUND) return KTH_OK;
-    if (call->status != KTH_OK)
+    if (call->status != KTH_OK) {
         return client_fail(fetch->client, call->status, "%s", call->message);
+    }
     fetch->width = call->body.size > LARGE_BYTES ? WINDOW_LARGE : WINDOW;
     enum kth_status status = client_job_decode(fetch->client, call->body, "a get", &job);
     if (status == KTH_OK) status = take(context, job);

@@ -20,8 +20,9 @@ enum kth_status paused_queues_fetch(struct kth_client *client, const struct kth_
     enum kth_status status = KTH_OK;
     if (count == 0) return KTH_OK;
     struct call *calls = calloc(count, sizeof *calls);
-    if (calls == NULL)
+    if (calls == NULL) {
         return client_fail(client, KTH_ERR_NOMEM, "not enough memory for the queues");
+    }
     for (size_t i = 0; i < count; i++) {
         const struct command_queue_name query = {.queue = slice_text(queues[i].name)};
         client_query(client, &calls[i]);

@@ -37,8 +37,9 @@ static enum kth_status decode_info(struct kth_client *client, struct slice body,
         return client_fail_format(client, "a queue");
     }
     struct queue_holder *holder = calloc(1, sizeof *holder);
-    if (holder == NULL)
+    if (holder == NULL) {
         return client_fail(client, KTH_ERR_NOMEM, "not enough memory for the queue");
+    }
     memcpy(holder->name, found.row.name.data, found.row.name.size);
     holder->info.queue.name = holder->name;
     holder->info.queue.oldest_available_ms = found.row.oldest_available_ms;

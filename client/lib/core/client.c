@@ -212,8 +212,9 @@ bool fork_guard_enter(struct fork_guard *fork_guard)
 {
     uint_fast64_t now = os_fork_generation();
     uint_fast64_t before = atomic_load_explicit(&fork_guard->generation, memory_order_relaxed);
-    if (before == 0 && atomic_compare_exchange_strong(&fork_guard->generation, &before, now))
+    if (before == 0 && atomic_compare_exchange_strong(&fork_guard->generation, &before, now)) {
         return true;
+    }
     return before == now;
 }
 
@@ -298,8 +299,9 @@ enum kth_status client_decode_status(struct kth_client *client, enum kth_status 
                                      const char *what, const char *allocation)
 {
     if (status == KTH_ERR_FORMAT) return client_fail_format(client, what);
-    if (status == KTH_ERR_NOMEM)
+    if (status == KTH_ERR_NOMEM) {
         return client_fail(client, status, "not enough memory for %s", allocation);
+    }
     return status;
 }
 

@@ -148,8 +148,9 @@ enum kth_status spool_jobs(int folder, struct kth_new_job *jobs, size_t count, s
     buffer_init(&lines, 2 * SPOOL_BYTES_MAX);
     for (size_t from = 0, next = 0; status == KTH_OK && from < count; from = next) {
         next = lines_gather(jobs, from, count, &lines);
-        if (lines.failed)
+        if (lines.failed) {
             status = error_set(err, KTH_ERR_NOMEM, "out of memory while writing to the spool");
+        }
         if (status != KTH_OK || lines.size == 0) continue;
         if (!has_free_space(folder)) {
             status =

@@ -35,8 +35,9 @@ static const char *fault_of(const struct kth_worker_options *options)
     struct kth_claim_options claim;
     struct command_claim command;
     const char *why = NULL;
-    if (options->concurrency > WORKER_CONCURRENCY_MAX)
+    if (options->concurrency > WORKER_CONCURRENCY_MAX) {
         return "concurrency is over the limit of 256";
+    }
     kth_claim_options_init(&claim);
     claim.queues = options->queues;
     claim.queue_count = options->queue_count;
@@ -247,10 +248,12 @@ enum kth_status kth_worker_run(struct kth_worker *worker)
 {
     if (worker == NULL) return KTH_ERR_MISUSE;
     worker->error[0] = '\0';
-    if (!fork_guard_enter(&worker->fork_guard))
+    if (!fork_guard_enter(&worker->fork_guard)) {
         return worker_fail(worker, KTH_ERR_MISUSE, FORK_GUARD_ERROR);
-    if (worker->started)
+    }
+    if (worker->started) {
         return worker_fail(worker, KTH_ERR_MISUSE, "kth_worker_run() can be called only once");
+    }
     worker->started = true;
     worker_watchdog_start(worker);
     enum kth_status status = start_threads(worker);

@@ -86,8 +86,9 @@ bool lost_tail_may_vote(struct replica *r, const struct raft_request_vote *reque
 {
     struct known_commit *known = &r->known_commit;
     if (r->now.mono_ms < known->wait_ms) return false;
-    if (request->last_log_index >= known->index && request->last_log_term >= known->term)
+    if (request->last_log_index >= known->index && request->last_log_term >= known->term) {
         return true;
+    }
     bool logged = known->log_ms != 0 && r->now.mono_ms - known->log_ms < LOG_REPEAT_MS;
     if (raft_last_index(&r->raft) < known->index && replica_leader_id(r) == 0 && !logged) {
         known->log_ms = r->now.mono_ms;

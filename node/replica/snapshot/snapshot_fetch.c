@@ -11,9 +11,10 @@
 static enum kth_status chunk_read(struct snapshot_fetch *fetch)
 {
     uint8_t *bytes = malloc(PEER_CHUNK_BYTES_MAX);
-    if (bytes == NULL)
+    if (bytes == NULL) {
         return error_set(&fetch->err, KTH_ERR_NOMEM,
                          "out of memory while reading a snapshot chunk");
+    }
     enum kth_status status = snapshot_raw_read(fetch->reader, fetch->offset, bytes,
                                                PEER_CHUNK_BYTES_MAX, &fetch->size, &fetch->err);
     if (status == KTH_OK) {

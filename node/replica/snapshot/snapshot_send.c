@@ -141,8 +141,9 @@ static void adapt_probe_interval(struct replica *r, struct snapshot_outgoing *ou
 {
     uint64_t probe_interval_ms = 2 * (r->now.mono_ms - outgoing->probed_ms);
     if (probe_interval_ms > PROBE_MS_MAX) probe_interval_ms = PROBE_MS_MAX;
-    if (probe_interval_ms > outgoing->probe_interval_ms)
+    if (probe_interval_ms > outgoing->probe_interval_ms) {
         outgoing->probe_interval_ms = probe_interval_ms;
+    }
 }
 
 void snapshot_send_ack(struct replica *r, struct peer *peer, const struct peer_snapshot_ack *ack)

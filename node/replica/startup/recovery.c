@@ -105,8 +105,9 @@ enum kth_status recovery_restore(const struct fsm_options *options, struct resto
                                  struct fsm **fsm_out, struct error *err)
 {
     struct fsm_restore *restore = fsm_restore_begin(options);
-    if (restore == NULL)
+    if (restore == NULL) {
         return error_set(err, KTH_ERR_NOMEM, "out of memory while restoring a snapshot");
+    }
     enum kth_status status = restore_pieces(from.reader, restore, from.pieces, err);
     if (status != KTH_OK) {
         fsm_restore_abort(restore);

@@ -54,8 +54,9 @@ static enum kth_status snapshot_create(const struct replica_options *options, st
 {
     uint64_t bytes;
     struct fsm_snapshot *snapshot = fsm_snapshot_begin(fsm);
-    if (snapshot == NULL)
+    if (snapshot == NULL) {
         return error_set(err, KTH_ERR_NOMEM, "out of memory while writing a snapshot");
+    }
     (void)error_set(err, KTH_ERR_NOMEM, "out of memory while writing a snapshot");
     enum kth_status status = snapshot_write(options->disk, meta, snapshot, &bytes, err);
     fsm_snapshot_end(fsm, snapshot);

@@ -49,8 +49,9 @@ enum kth_status verify_directory(const struct replica_options *options, struct d
     enum kth_status status = identity_read(disk, &identity, err);
     if (status != KTH_OK) return status;
     struct disk_view *view = disk_view_new(disk);
-    if (view == NULL)
+    if (view == NULL) {
         return error_set(err, KTH_ERR_NOMEM, "out of memory while opening the data directory");
+    }
 
     /* Verification does not read the settings, so use a placeholder member list. */
     const struct replica_member self = {.id = identity.node_id, .address = "self"};

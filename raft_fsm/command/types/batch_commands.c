@@ -51,8 +51,9 @@ enum kth_status batch_job_check(struct slice job, const struct kth_id *outer, co
 enum kth_status validate_batch_open(const struct command_batch_open *open, const char **why)
 {
     if (kth_id_is_zero(&open->id)) return reject(WHY_ID, why);
-    if (kth_id_equal(&open->id, &open->outer))
+    if (kth_id_equal(&open->id, &open->outer)) {
         return reject("a batch cannot be nested in itself", why);
+    }
     if (open->note.size > KTH_BATCH_NOTE_MAX || !text_is_printable_utf8(open->note)) {
         return reject("description must be at most 255 bytes of printable UTF-8", why);
     }
@@ -73,8 +74,9 @@ enum kth_status decode_batch_open_owned(struct slice body, struct command *out, 
     enum kth_status status =
         decode_batch_open(read_slice(&reader, reader_left(&reader)), &plain, why);
     if (status != KTH_OK) return status;
-    if (!user_pattern_is_valid(owner))
+    if (!user_pattern_is_valid(owner)) {
         return reject("the batch owner is not a valid queue pattern", why);
+    }
     if (plain.batch_open.job.size > 0) {
         return reject("a batch with a callback job cannot have an explicit owner", why);
     }

@@ -27,8 +27,9 @@ static const char *change_error(const struct query_change *query)
     if (query->address.size > KTH_MEMBER_ADDRESS_MAX) return "address is longer than 238 bytes";
     if (!is_printable(query->address)) return "address must be host:port, without spaces";
     if (query->action == CLUSTER_ADD && query->address.size == 0) return "address is missing";
-    if (!has_address && query->address.size > 0)
+    if (!has_address && query->address.size > 0) {
         return "address is allowed only for add and replace";
+    }
     return NULL;
 }
 

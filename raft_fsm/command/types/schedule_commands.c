@@ -118,8 +118,9 @@ static bool fire_is_valid(const struct command_schedule_fire *fire)
 enum kth_status validate_schedule_fire(const struct command_schedule_fire *fire, const char **why)
 {
     if (!text_is_queue_name(fire->name)) return reject(WHY_NAME, why);
-    if (!fire_is_valid(fire))
+    if (!fire_is_valid(fire)) {
         return reject("the times in the schedule fire command are inconsistent", why);
+    }
     return KTH_OK;
 }
 

@@ -174,8 +174,9 @@ static void submit(struct ndjson_group *group)
     call->from = lines->line.request->client;
     call->deadline_ms = os_now_ms() + lines->timeout_ms;
     lines->sent++;
-    if (node_conn_submit(&lines->line.request->api_client->node_conn, &group->upstream, false))
+    if (node_conn_submit(&lines->line.request->api_client->node_conn, &group->upstream, false)) {
         return;
+    }
     lines->sent--;
     abort_request(lines, KTH_ERR_OVERLOADED, "too many requests are waiting on this node");
 }

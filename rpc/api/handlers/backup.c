@@ -117,8 +117,10 @@ static void on_stats(struct api_request *request)
 {
     struct backup_stream *stream = request->handler_state;
     struct stats_result stats;
-    if (api_reject_if_bad_result(request, stats_result_decode(request->upstream.call.body, &stats)))
+    if (api_reject_if_bad_result(request,
+                                 stats_result_decode(request->upstream.call.body, &stats))) {
         return;
+    }
     stream->query.index = stats.applied_index;
     send_query(request);
 }

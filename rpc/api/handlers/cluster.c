@@ -369,8 +369,10 @@ static void on_level(struct api_request *request)
 {
     uint32_t level = 0;
     const struct stats_result *before = request->handler_state;
-    if (api_reject_if_bad_result(request, level_result_decode(request->upstream.call.body, &level)))
+    if (api_reject_if_bad_result(request,
+                                 level_result_decode(request->upstream.call.body, &level))) {
         return;
+    }
     struct json_out *out = api_object(request);
     json_add_u64(out, "before", before->level);
     json_add_u64(out, "level", level);
@@ -382,8 +384,10 @@ static void on_level(struct api_request *request)
 static void on_upgrade_stats(struct api_request *request)
 {
     struct stats_result stats;
-    if (api_reject_if_bad_result(request, stats_result_decode(request->upstream.call.body, &stats)))
+    if (api_reject_if_bad_result(request,
+                                 stats_result_decode(request->upstream.call.body, &stats))) {
         return;
+    }
     if (!api_state_copy(request, &stats, sizeof stats)) return;
     command_encode_level(api_command(request), &(struct command_level){.level = stats.level_known});
     api_call(request, on_level);

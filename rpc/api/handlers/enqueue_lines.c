@@ -115,6 +115,7 @@ void jobs_enqueue_lines(struct api_request *request)
     static const struct ndjson_kind imported = {KTH_ENQUEUE_COUNT_MAX, add_imported, take_imported};
     struct field_error fault = {.status = KTH_OK};
     bool imports = api_flag(request, "import", &fault);
-    if (!api_reject_if_invalid(request, &fault))
+    if (!api_reject_if_invalid(request, &fault)) {
         ndjson_begin(request, imports ? &imported : &new_jobs);
+    }
 }

@@ -406,8 +406,10 @@ static void on_clock(struct api_request *request)
     api_client_unref(request->api_client);
     request->api_client = run->user_client;
     run->user_client = NULL;
-    if (api_reject_if_bad_result(request, stats_result_decode(request->upstream.call.body, &stats)))
+    if (api_reject_if_bad_result(request,
+                                 stats_result_decode(request->upstream.call.body, &stats))) {
         return;
+    }
     run->cutoff_ms = stats.wall_ms;
     page_fetch(run);
 }
@@ -463,9 +465,10 @@ static void read_body(struct filter_run *run, bool is_continuation, struct field
         buffer_clear(&request->texts);
     } else {
         buffer_put(&run->first_body, request->body.data, request->body.size);
-        if (run->first_body.failed)
+        if (run->first_body.failed) {
             field_error_set(fault, KTH_ERR_TOO_LARGE, NULL,
                             "the request body is too large for a filter");
+        }
     }
     if (fault->status == KTH_OK && !buffer_reserve(&run->texts, run->first_body.size)) {
         field_error_set(fault, KTH_ERR_NOMEM, NULL, "out of memory");

@@ -25,8 +25,9 @@ static void respond_user(struct api_request *request, struct slice name, struct 
     } else {
         user_json_token(out, token);
     }
-    if (request->handler_state != NULL)
+    if (request->handler_state != NULL) {
         json_add_text(out, "session", slice_text(request->handler_state));
+    }
     api_respond_object(request, 200);
 }
 

@@ -174,8 +174,10 @@ void schedule_delete(struct api_request *request)
 static void on_run(struct api_request *request)
 {
     struct moved_result moved;
-    if (api_reject_if_bad_result(request, moved_result_decode(request->upstream.call.body, &moved)))
+    if (api_reject_if_bad_result(request,
+                                 moved_result_decode(request->upstream.call.body, &moved))) {
         return;
+    }
     struct json_out *out = api_object(request);
     json_add_id(out, "id", request->handler_state);
     json_add_text(out, "state",
@@ -190,8 +192,9 @@ void schedule_run(struct api_request *request)
     fields_init(&fields, request->body, keys, 1, &request->texts);
     struct kth_id id = field_id(&fields, 0);
     if (kth_id_is_zero(&id)) id = api_new_id(request, 0, &fields.fault);
-    if (api_reject_if_invalid(request, &fields.fault) || !api_state_copy(request, &id, sizeof id))
+    if (api_reject_if_invalid(request, &fields.fault) || !api_state_copy(request, &id, sizeof id)) {
         return;
+    }
     command_encode_schedule_run(
         api_command(request), &(struct command_schedule_run){.id = id, .name = request->names[0]});
     api_call(request, on_run);

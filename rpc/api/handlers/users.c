@@ -161,8 +161,9 @@ void token_add(struct api_request *request)
     }
     if (in_ms > 0) set.expires_ms = os_wall_ms() + in_ms;
     uint32_t id = user_token_id(set.hash);
-    if (api_reject_if_invalid(request, &fields.fault) || !api_state_copy(request, &id, sizeof id))
+    if (api_reject_if_invalid(request, &fields.fault) || !api_state_copy(request, &id, sizeof id)) {
         return;
+    }
     command_encode_user_set(api_command(request), &set);
     api_call(request, on_token);
 }

@@ -135,8 +135,9 @@ struct slice later_job_read(struct slice object, struct buffer *texts, struct bu
                         "trace: the job of a schedule or a batch cannot have a trace");
     } else {
         schedule_job_encode(to, &job.spec);
-        if (to->failed)
+        if (to->failed) {
             field_error_set(fault, KTH_ERR_NOMEM, NULL, "out of memory while reading the job");
+        }
     }
     buffer_release(&memory);
     return buffer_slice(to);

@@ -98,8 +98,9 @@ static bool make_space(struct api_clients *api_clients, bool urgent)
 {
     uint32_t kept = urgent ? api_clients->count_max / API_CLIENTS_RESERVE_DIVISOR : 0;
     uint32_t new_max = api_clients->count_max / API_CLIENTS_UNAUTHENTICATED_DIVISOR + kept;
-    if (api_clients->count >= new_max && count_unauthenticated(api_clients) >= new_max)
+    if (api_clients->count >= new_max && count_unauthenticated(api_clients) >= new_max) {
         return false;
+    }
     if (api_clients->count < api_clients->count_max + kept) return true;
     for (struct ring *at = api_clients->all.next; at != &api_clients->all; at = at->next) {
         struct api_client *api_client = RING_OWNER(at, struct api_client, link);

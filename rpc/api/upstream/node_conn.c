@@ -80,11 +80,13 @@ static struct node_conn_channel *channel_for(struct node_conn *node_conn, bool l
     uint32_t first = long_poll ? 1 : 0;
     uint32_t end = long_poll ? NODE_CONN_CHANNELS_MAX : 1;
     for (uint32_t i = first; i < end; i++) {
-        if (node_conn->channels[i] == NULL)
+        if (node_conn->channels[i] == NULL) {
             node_conn->channels[i] = channel_open(node_conn, long_poll);
+        }
         if (node_conn->channels[i] == NULL) return NULL;
-        if (node_conn->channels[i]->long_poll_count < NODE_CONN_LONG_POLLS_MAX)
+        if (node_conn->channels[i]->long_poll_count < NODE_CONN_LONG_POLLS_MAX) {
             return node_conn->channels[i];
+        }
     }
     return NULL;
 }
