@@ -21,7 +21,7 @@ METADATA = f"""\
 Metadata-Version: 2.1
 Name: kathikon
 Version: {VERSION}
-Summary: Client of Kathikon, a replicated job queue: define tasks, enqueue them, run workers
+Summary: Client for Kathikon, a replicated job queue: define tasks, enqueue jobs and run workers
 License: Apache-2.0
 Requires-Python: >=3.11
 Description-Content-Type: text/markdown

@@ -23,7 +23,7 @@ async function send(path, body) {
     nodes.push(nodes.shift());
     await new Promise((resolve) => setTimeout(resolve, 1000));
   }
-  throw new Error("no node answers");
+  throw new Error("no node responded");
 }
 
 // Your work. What it returns is the job's result; what it throws fails the job, which is tried again later. Numbers above 2^53

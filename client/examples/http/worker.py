@@ -33,7 +33,7 @@ def send(path: str, body: dict[str, Any]) -> dict[str, Any]:
             connection.close()
         NODES.append(NODES.pop(0))
         time.sleep(1)
-    sys.exit("worker.py: no node answers")
+    sys.exit("worker.py: no node responded")
 
 
 def work(job: dict[str, Any]) -> Any:

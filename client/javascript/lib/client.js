@@ -145,7 +145,7 @@ export class Client {
       await this.spool.write(jobs);
       return true;
     } catch (error) {
-      process.emitWarning(`${jobs.length} jobs are not spooled: ${error.message}`);
+      process.emitWarning(`cannot spool ${jobs.length} jobs: ${error.message}`);
       return false;
     }
   }
@@ -185,7 +185,7 @@ export class Client {
     }
     const job = await this._whenEnded(jobPath(id), {...options, timeoutMs: Math.max(0, until - performance.now())});
     if (job.state === "completed") return payload(job, "result");
-    if (!ended.includes(job.state)) throw new TimeoutError(`job ${id} has not ended yet: it is ${job.state}`);
+    if (!ended.includes(job.state)) throw new TimeoutError(`job ${id} has not finished yet: it is ${job.state}`);
     const last = job.errors.length > 0 ? job.errors[job.errors.length - 1].reason : "no error was reported";
     throw new JobFailed(`job ${id} was ${job.state}: ${last}`, job);
   }
@@ -237,7 +237,7 @@ export class Client {
       await fill(batch);
     } catch (error) {
       // What was thrown says more than why it cannot be cancelled.
-      await batch.cancel().catch((trouble) => process.emitWarning(`batch ${id} stays open: ${trouble.message}`));
+      await batch.cancel().catch((trouble) => process.emitWarning(`cannot cancel batch ${id}, so it stays open: ${trouble.message}`));
       throw error;
     }
     await batch.close({signal});
@@ -277,7 +277,7 @@ export class Batch {
     const found = await this.client._whenEnded(`/v1/batches/${this.id}`, options);
     if (ended.includes(found.state)) return found;
     const done = `${found.completed} of ${found.members} jobs are completed`;
-    throw new TimeoutError(`batch ${this.id} has not ended yet: it is ${found.state}, and ${done}`);
+    throw new TimeoutError(`batch ${this.id} has not finished yet: it is ${found.state}, and ${done}`);
   }
   // What became of its jobs, as far as they are.
   results({signal, ...options} = {}) {

@@ -97,9 +97,9 @@ export class Engine {
         else if (error instanceof KathikonError && !isPassing(error)) {
           refusedAt = refusedAt || now();
           if (!this.lasts && (!began || now() > refusedAt + refusedMs)) throw error;
-          this._trouble("the cluster refuses this worker", error, refusedMs, "error");
+          this._trouble("the cluster rejected this worker", error, refusedMs, "error");
           pause = pauseMsMax;
-        } else this._trouble("no jobs", error);
+        } else this._trouble("cannot claim jobs", error);
       }
       await this.until(() => this.over, pause);
       pause = Math.min(2 * pause, pauseMsMax);
@@ -157,7 +157,7 @@ export class Engine {
   async _part(error) {
     const {jobs} = await this.client.transport.call("POST", `/v1/sessions/${this.session.id}/heartbeat`, {});
     const strange = jobs.filter(({token}) => !this.held.has(token));
-    this._trouble(`${strange.length} jobs cannot be read`, error, 0, "error");
+    this._trouble(`cannot decode ${strange.length} claimed jobs`, error, 0, "error");
     const alone = ["fail", {reason: `its worker cannot read it: ${error.message}`, permanent: true}];
     await Promise.all(strange.map(({id, token}) => this._tell(id, token, this.count === 1 ? alone : ["release", {}])));
     this.careful = 2 * strange.length + 1;
@@ -172,7 +172,7 @@ export class Engine {
   }
 
   _lose() {
-    this._trouble("the cluster had not heard of this worker for too long", "its jobs are somebody else's", 0);
+    this._trouble("the worker's session expired", "its jobs have lost their leases", 0);
     this.session = null;
     this.keeper.tell({session: null});
     for (const {controller} of this.held.values()) controller.abort(new Stopped("lost"));
@@ -190,7 +190,7 @@ export class Engine {
   _said({jobs, id, sent, over, wish, trouble}) {
     if (this.over) return;
     if (trouble) {
-      this._trouble("no heartbeat", trouble);
+      this._trouble("heartbeat failed", trouble);
       // No node for a whole lease. What has held the loop for so long is another matter: then an answer waits behind this word.
       for (const {until, controller} of this.held.values()) if (sent > until) controller.abort(new Stopped("lost"));
     }
@@ -214,8 +214,8 @@ export class Engine {
         this.strange.set(token, sent);
         if (this.overdue) this.claims.abort(new Stopped("lost"));
       } else if (sent > this.strange.get(token) + 2 * (waitMs + hungMs)) {
-        this._trouble(`job ${id}`, "its worker has lost sight of it", 0, "error");
-        this._tell(id, token, ["fail", {reason: "its worker has lost sight of it"}]);
+        this._trouble(`job ${id}`, "the cluster assigned it to this worker, but it is not running here", 0, "error");
+        this._tell(id, token, ["fail", {reason: "the worker lost track of the job"}]);
       }
     }
     this._beats();
@@ -321,9 +321,9 @@ export class Engine {
     const since = this.unknown.get(worker) || now();
     if (this.unknown.size >= namesMax) this.unknown.clear();
     this.unknown.set(worker, since);
-    this._trouble(`nobody here knows ${worker}`, `job ${id} goes back`, refusedMs);
+    this._trouble(`no handler for task ${worker}`, `requeuing job ${id}`, refusedMs);
     if (now() < since + unknownMs) return ["snooze", {delay_ms: unknownDelayMs}];
-    return ["fail", {reason: `no handler for ${worker} here for ${unknownMs / 60000} minutes`}];
+    return ["fail", {reason: `this worker has had no handler for ${worker} for ${unknownMs / 60000} minutes`}];
   }
 
   // Says how it ended until a node has answered, and gives what was stored; null if it is somebody else's. What cannot be stored fails for
@@ -336,12 +336,12 @@ export class Engine {
         return [verb, words];
       } catch (error) {
         if (error instanceof Invalid && !refused) {
-          this._trouble(`job ${id}: its end was refused`, error, 0);
+          this._trouble(`job ${id}: the cluster rejected the outcome`, error, 0);
           refused = true;
-          [verb, words] = ["fail", {reason: cut(`its end was refused: ${error.message}`, 4096), permanent: true}];
+          [verb, words] = ["fail", {reason: cut(`the cluster rejected the outcome: ${error.message}`, 4096), permanent: true}];
           continue;
         }
-        this._trouble(`job ${id}: how it ended is not stored`, error);
+        this._trouble(`job ${id}: cannot report the outcome`, error);
         if (!isPassing(error) && !(error instanceof Refused)) return null;
       }
       await this.until(() => this.over, pause);
@@ -359,7 +359,7 @@ export class Engine {
     if (this.session) {
       const path = `/v1/sessions/${this.session.id}`;
       await this.client.transport.call("DELETE", path, undefined, {timeoutMs: lastWordsMs}).catch((error) =>
-        this._trouble("the jobs at hand go back when their leases end", error, 0),
+        this._trouble("cannot close the session; its jobs will be requeued when their leases expire", error, 0),
       );
     }
     this.keeper.end();

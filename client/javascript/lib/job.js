@@ -11,7 +11,7 @@ export function newId() {
 // The id that a node makes of an `Idempotency-Key`: the first 16 bytes of its SHA-256, as a UUIDv8.
 export function idOfKey(key) {
   const size = Buffer.byteLength(key);
-  if (size < 1 || size > 255) throw new RangeError(`key: 1 to 255 bytes, not ${size}`);
+  if (size < 1 || size > 255) throw new RangeError(`key must be 1 to 255 bytes long, not ${size}`);
   const digest = createHash("sha256").update(key).digest().subarray(0, 16);
   digest[6] = (digest[6] & 0x0f) | 0x80;
   digest[8] = (digest[8] & 0x3f) | 0x80;
@@ -41,10 +41,10 @@ const counts = ["priority", "maxAttempts"];
 const durations = ["leaseMs", "delayMs"]; // a program computes them, and so they may have fractions
 
 function idsOf(jobs) {
-  if (!Array.isArray(jobs)) throw new TypeError("after: an array of jobs or of their ids, not a single one");
+  if (!Array.isArray(jobs)) throw new TypeError("after takes an array of jobs or job ids, not a single value");
   return jobs.map((job) => {
     const id = typeof job === "string" ? job : job && job.id;
-    if (!id) throw new TypeError("after: a job without an id; newJob() makes one that has it");
+    if (!id) throw new TypeError("after: a job has no id; create the job with newJob()");
     return id;
   });
 }
@@ -76,10 +76,10 @@ export function laterBody(given, body = {}) {
   const job = whole(given);
   for (const [option, value] of Object.entries(job)) {
     if (value === undefined || option === "args" || option === "id" || option === "key") continue;
-    if (!(option in names)) throw new TypeError(`${option} is no option of a job; there are: ${Object.keys(names).join(", ")}, id, key`);
+    if (!(option in names)) throw new TypeError(`${option} is not a job option; valid options: ${Object.keys(names).join(", ")}, id, key`);
     if (value !== null || option === "meta") body[names[option]] = valueOf(option, value);
   }
-  if (typeof job.worker !== "string" || !job.worker) throw new TypeError("a job has a worker: the name of what does it");
+  if (typeof job.worker !== "string" || !job.worker) throw new TypeError("worker (the task name) must be a non-empty string");
   if (body.meta !== undefined) check(body.meta, "meta");
   body.args = job.args === undefined ? {} : job.args;
   check(body.args, "args");

@@ -15,7 +15,7 @@ export function check(value, path) {
     }
   }
   const what = typeof value === "object" ? `a ${value.constructor.name}` : String(value);
-  throw new TypeError(`${path} is no JSON, but ${what}`);
+  throw new TypeError(`${path} is not JSON serializable: it is ${what}`);
 }
 
 // The text of a value for the cluster. Half an emoji, as `text.slice(0, 20)` leaves it, cannot be stored: a mark takes its place.

@@ -63,10 +63,10 @@ function keeps(require, whoIs, whyNot) {
           const status = response.statusCode;
           const type = String(response.headers["content-type"]).split(";")[0];
           if (type === (status < 300 ? "application/json" : "application/problem+json")) resolve({status, text: Buffer.concat(parts).toString()});
-          else failed(new Error(`HTTP status ${status}, which no node has said`));
+          else failed(new Error(`HTTP status ${status} did not come from a node`));
         });
       });
-      const late = setTimeout(() => request.destroy(new Error("no answer")), ms);
+      const late = setTimeout(() => request.destroy(new Error("no response")), ms);
       request.on("socket", (socket) => socket.connecting && socket.once("end", () => greeted.delete(node)));
       request.on("error", failed);
       request.end(text);
@@ -155,7 +155,7 @@ function keeps(require, whoIs, whyNot) {
     const jobs = await beat();
     if (hangs) await Promise.all(jobs.map(({id, token}) => fail(id, token, "the worker hangs")));
     else if (jobs.length > 0) {
-      fs.writeSync(2, `kathikon: a handler has held the event loop for ${Math.round(held / 1000)} s; give it a module of its own\n`);
+      fs.writeSync(2, `kathikon: a handler has blocked the event loop for ${Math.round(held / 1000)} s; move it to a handler module\n`);
     }
   }
 
@@ -274,7 +274,7 @@ export class Keeper {
       one.ended = true;
       if (!ready && !this.alone) {
         this.alone = true;
-        this.log("kathikon: no second process can be had: if this one is killed, its jobs wait until their leases end", "warning");
+        this.log("kathikon: cannot start the watchdog process; if the worker is killed, its jobs will wait until their leases expire", "warning");
       }
       setTimeout(() => this.over || this._start(), againMs).unref();
     };
@@ -290,7 +290,7 @@ export class Keeper {
     });
     one.on("exit", ended);
     one.on("error", (error) => {
-      this.log(`kathikon: the keeper does not work: ${error.message}`, "warning");
+      this.log(`kathikon: the watchdog failed: ${error.message}`, "warning");
       ended();
     });
     one.unref();

@@ -30,7 +30,7 @@ export function ofResult(value) {
     return ["fail", {reason: `TypeError: ${error.message}`, permanent: true}];
   }
   if (size > resultBytes) {
-    return ["fail", {reason: `RangeError: the result has ${size} bytes; ${resultBytes} can be kept`, permanent: true}];
+    return ["fail", {reason: `RangeError: the result has ${size} bytes; the limit is ${resultBytes}`, permanent: true}];
   }
   return ["complete", {result: value}];
 }

@@ -138,7 +138,7 @@ class Place {
       };
       const failed = (error) => done(reject, error);
       const ended = (code, by) => {
-        const how = this.asProcess ? `its process ended: ${by || `exit code ${code}`}` : `the thread of the handler ended: exit code ${code}`;
+        const how = this.asProcess ? `its process ended: ${by || `exit code ${code}`}` : `the handler's thread exited: exit code ${code}`;
         done(reject, signal.aborted ? signal.reason : Object.assign(new Error(how), {name: "Ended"}));
       };
       there.on("message", hear).on("error", failed).on("exit", ended);

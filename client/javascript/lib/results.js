@@ -36,8 +36,8 @@ function outcomeOf(job) {
 }
 
 function missingOf({kind, gone}) {
-  if (kind === "nothing") return "nothing came before this job, or its batch was removed";
-  const why = "They were removed, or you may not inspect their queues; {partial: true} gives the others";
+  if (kind === "nothing") return "this job has no upstream results, or its batch was removed";
+  const why = "They were removed, or you lack permission to inspect their queues; pass {partial: true} to get the others";
   return gone > 0 ? `missing jobs: ${gone}. ${why}` : undefined;
 }
 

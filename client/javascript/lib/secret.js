@@ -7,12 +7,12 @@ export function authorization(fs, secret = {}) {
   let text = token;
   try {
     if (file) {
-      if (!fs.statSync(file).isFile()) throw new Error(`${file} is no regular file`); // a pipe could be read once
+      if (!fs.statSync(file).isFile()) throw new Error(`${file} is not a regular file`); // a pipe could be read once
       text = fs.readFileSync(file, "utf8").replace(/^\ufeff/, "");
     }
     if (text === undefined) return {};
     // Whatever else is there, perhaps by mistake, is no node's business.
-    if (!/^kth[!-~]{1,509}$/.test(text.trim())) throw new Error(`${file || where} holds no token of Kathikon`);
+    if (!/^kth[!-~]{1,509}$/.test(text.trim())) throw new Error(`${file || where} does not contain a valid access token`);
     secret.good = {Authorization: `Bearer ${text.trim()}`};
   } catch (error) {
     if (!secret.good) throw error;
@@ -34,4 +34,4 @@ export function secretOf({token, tokenFile}, environment) {
 
 // Why a node gets no token. The keeper gets the text of this, too.
 export const notShown = ({host, port}) =>
-  `${host}:${port} does not answer over plain HTTP as a node does, so the token was not sent; if it speaks TLS, write https://`;
+  `${host}:${port} did not respond as a node over plain HTTP, so the access token was not sent; if it uses TLS, specify https://`;

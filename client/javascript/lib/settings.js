@@ -17,14 +17,14 @@ export const instead = {nodes: null};
 // `30s`, `500ms`, `2m`: as the `kathikon` tool reads them.
 export function parseDuration(text, name) {
   const found = /^\s*(\d+)(ms|s|m|h|d)\s*$/.exec(text);
-  if (!found) throw new Invalid(`${name}: a number with ms, s, m, h or d, such as 30s, not ${JSON.stringify(text)}`, {field: name});
+  if (!found) throw new Invalid(`${name}: expected a number with a unit (ms, s, m, h or d), such as 30s, not ${JSON.stringify(text)}`, {field: name});
   return Number(found[1]) * units[found[2]];
 }
 
 // The nodes of `http://a:7680,http://b:7680`. What has no scheme is plain HTTP, at `port` if it has none either.
 export function parseUrl(text, port = clientPort + aboveClientPort) {
   const parts = text.split(",").map((part) => part.trim()).filter(Boolean);
-  if (parts.length === 0) throw new Invalid("the url names no node", {field: "url"});
+  if (parts.length === 0) throw new Invalid("the URL contains no node address", {field: "url"});
   return parts.map((part) => {
     const bare = !part.includes("://");
     let url;
@@ -35,7 +35,7 @@ export function parseUrl(text, port = clientPort + aboveClientPort) {
     }
     const tls = Boolean(url) && url.protocol === "https:";
     if (!url || !(tls || url.protocol === "http:") || url.pathname !== "/" || url.search || url.username) {
-      throw new Invalid(`${part} is no address of a node, such as http://queue1:7680`, {field: "url"});
+      throw new Invalid(`${part} is not a valid node address (example: http://queue1:7680)`, {field: "url"});
     }
     const usual = bare ? port : tls ? 443 : 80;
     // URL drops a port that is its scheme's own.
@@ -48,7 +48,7 @@ export function parseUrl(text, port = clientPort + aboveClientPort) {
 export function parseNative(text, tls) {
   const nodes = parseUrl(text, clientPort).map(({host, port}) => ({host, port: port + aboveClientPort, tls, clientPort: port}));
   if (nodes.every((node) => node.port < 65536)) return nodes;
-  throw new Invalid("KATHIKON_NODES: no port is 80 above these; set KATHIKON_URL to the HTTP addresses of the nodes", {field: "url"});
+  throw new Invalid("KATHIKON_NODES: the HTTP port (client port + 80) exceeds 65535; set KATHIKON_URL to the nodes' HTTP addresses", {field: "url"});
 }
 
 // With the cluster's own authority the purpose of a node's certificate counts and not its name, as in libkathikon: those
@@ -62,7 +62,7 @@ function readTls({ca, cert, key}) {
       check(contents);
       return contents;
     } catch (error) {
-      throw new Invalid(`tls.${field}: ${file} is of no use: ${error.message}`, {field: `tls.${field}`});
+      throw new Invalid(`tls.${field}: ${file} cannot be loaded: ${error.message}`, {field: `tls.${field}`});
     }
   };
   return {

@@ -40,7 +40,7 @@ export class Spool {
     try {
       fs.accessSync(path.join(folder, "."), fs.constants.W_OK | fs.constants.X_OK);
     } catch (error) {
-      throw new Invalid(`spool: ${folder} is no folder to which this program may write (${error.code}); kathikon relay --spool makes it`, {field: "spool"});
+      throw new Invalid(`spool: ${folder} is not a writable directory (${error.code}); kathikon relay --spool creates it`, {field: "spool"});
     }
     this.folder = folder;
     this.lastMs = 0;
@@ -49,7 +49,7 @@ export class Spool {
   // Resolves to the id of the job once it is on this machine's disk.
   async enqueue(worker, args, options) {
     const job = withId(typeof worker === "object" && args === undefined ? worker : {worker, args, ...options});
-    if (job.batch) throw new Invalid("batch: a job of a batch is not spooled, for the batch may end before the relay comes", {field: "batch"});
+    if (job.batch) throw new Invalid("batch: batch members cannot be spooled, because the batch may finish before they are relayed", {field: "batch"});
     await this.write([dated(job)]);
     return job.id;
   }
@@ -58,7 +58,7 @@ export class Spool {
   async write(jobs) {
     const disk = await fs.promises.statfs(this.folder);
     if (disk.bavail < Math.floor(disk.blocks / freeShare) || disk.ffree < Math.floor(disk.files / freeShare)) {
-      throw new Error(`less than a tenth of the file system of ${this.folder} is free`);
+      throw new Error(`the file system of ${this.folder} has less than 10% free`);
     }
     const lines = jobs.map(lineOf);
     for (let at = 0; at < lines.length; at += fileJobs) await this._write(lines.slice(at, at + fileJobs).join(""));

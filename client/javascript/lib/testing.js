@@ -60,7 +60,7 @@ export async function recorded(test) {
     return {new: jobs.length - before, exists: 0, spooled: 0, duplicates: new Map()};
   };
   Transport.prototype.call = async function (method, path, body) {
-    if (!mute.some((known) => known.test(`${method} ${path}`))) throw new Error(`recorded() has no answer to ${method} ${path}; use node()`);
+    if (!mute.some((known) => known.test(`${method} ${path}`))) throw new Error(`${method} ${path} needs a real response, which recorded() cannot provide; use node()`);
     jobs.calls.push({method, path, body});
     return {};
   };
@@ -84,7 +84,7 @@ export async function node({program = process.env.KATHIKOND || "kathikond", sett
   const child = spawn(program, ["--config", conf, "--data", join(folder, "data"), ...addresses], {stdio: ["ignore", log, log], env});
   closeSync(log);
   let ended = "";
-  child.on("exit", () => (ended = "kathikond ended"));
+  child.on("exit", () => (ended = "kathikond exited"));
   child.on("error", (error) => (ended = error.message));
   // Ends the node when this process does, however that was: then its input ends.
   const script = 'cat >/dev/null; [ -z "$0" ] || kill -KILL "$0" 2>/dev/null; rm -rf -- "$1"';
@@ -108,7 +108,7 @@ export async function node({program = process.env.KATHIKOND || "kathikond", sett
     }
     if (ended || performance.now() > until) {
       await stop();
-      throw new Error(`${ended || "kathikond is not ready"}: ${said.trim().split("\n").pop()}`);
+      throw new Error(`${ended || "timed out waiting for kathikond to start"}: ${said.trim().split("\n").pop()}`);
     }
     await new Promise((resolve) => setTimeout(resolve, 10));
   }

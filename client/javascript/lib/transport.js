@@ -139,7 +139,7 @@ export class Transport {
       if (heard === null || !answer.silent) heard = trouble; // silence says less than an earlier error
       const pause = tries.pauseMs(performance.now(), answer.retryAfterMs || 0);
       if (pause === null) {
-        const text = `no answer in time; the last error: ${heard.message}`;
+        const text = `request timed out; last error: ${heard.message}`;
         if (maybeDone && method !== "GET") throw new OutcomeUnknown(text, {type: "unknown"});
         throw new Unavailable(text, {type: "unavailable"});
       }
@@ -184,7 +184,7 @@ export class Transport {
     const answer = await this._send({host, tls, port: clientPort}, "GET", "/healthz", undefined, {}, {ms: 1000}, signal);
     if (!answer.status) return null;
     const usual = clientPort - aboveClientPort;
-    return wrongPort(`${host}:${clientPort} is a node's HTTP port; KATHIKON_NODES wants its client port, ${usual} unless it was set`);
+    return wrongPort(`${host}:${clientPort} is a node's HTTP port; KATHIKON_NODES needs its client port (${usual} by default)`);
   }
 
   // Whether the node says anything. All calls that wait share what was found within the last second.
@@ -212,7 +212,7 @@ export class Transport {
       let silent = false;
       const late = () => {
         silent = true;
-        request.destroy(new Error("no answer"));
+        request.destroy(new Error("no response"));
       };
       const listen = listens && setInterval(() => this._lives(node).then((lives) => lives || over || late()), listenMs);
       let timer = setTimeout(late, ms);
@@ -240,7 +240,7 @@ export class Transport {
         const where = `${node.host}:${node.port}`;
         if (isFrame(error.rawPacket)) {
           const usual = node.port + aboveClientPort;
-          done(wrongPort(`${where} is a node's client port; this wants its HTTP port, ${usual} unless it was set`));
+          done(wrongPort(`${where} is a node's client port; use its HTTP port (${usual} by default)`));
         } else {
           const refused = error.code === "ECONNREFUSED";
           done({error: new KathikonError(`${where}: ${error.message || error.code}`), sent, silent, stale, refused});
@@ -268,7 +268,7 @@ export class Transport {
         response.on("error", failed);
         response.on("end", () => {
           const {statusCode, statusMessage} = response;
-          const what = `HTTP status ${statusCode} (${statusMessage}), which no node has said`;
+          const what = `HTTP status ${statusCode} (${statusMessage}) did not come from a node`;
           if (isOfANode(path, response)) done(new Answer(response, Buffer.concat(parts)));
           else done({error: new KathikonError(`${node.host}:${node.port}: ${what}`), sent});
         });

@@ -9,13 +9,13 @@ const iso = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)? ?(Z|[+-]\d\d:?\d\d)$/
 export function timeOf(value, name) {
   const text = typeof value === "string" ? value.trim() : "";
   if (text && !iso.test(text)) {
-    throw new TypeError(`${name}: ${JSON.stringify(value)} may be more than one time; write it as "2026-12-24T18:00:00+01:00", or give a Date`);
+    throw new TypeError(`${name}: ${JSON.stringify(value)} is ambiguous; use the format "2026-12-24T18:00:00+01:00" or pass a Date`);
   }
   const ms = text ? Date.parse(text.replace(" ", "T").replace(" ", "")) : typeof value === "number" ? value : value.getTime();
   if (!Number.isFinite(ms)) {
-    throw new TypeError(`${name} is no valid date. JavaScript reads new Date("2026-12-24T18:00"), and not new Date("24.12.2026 18:00")`);
+    throw new TypeError(`${name} is not a valid date; use new Date("2026-12-24T18:00"), not new Date("24.12.2026 18:00")`);
   }
-  if (isOfSeconds(ms)) throw new TypeError(`${name} is in ${new Date(ms).getUTCFullYear()}: it was given in seconds; multiply it by 1000`);
+  if (isOfSeconds(ms)) throw new TypeError(`${name} is in ${new Date(ms).getUTCFullYear()}, so it is probably in seconds; multiply it by 1000`);
   return Math.round(ms);
 }
 
@@ -23,7 +23,7 @@ export function timeOf(value, name) {
 export function numberOf(value, name, {endless = false} = {}) {
   const found = typeof value === "string" && /^\s*-?\d+\s*$/.test(value) ? Number(value) : value;
   if (typeof found === "number" && (Number.isFinite(found) || (endless && found === Infinity))) return found;
-  throw new TypeError(`${name} is ${typeof value === "string" ? JSON.stringify(value) : String(value)}; a number is wanted, such as 60000`);
+  throw new TypeError(`${name} is ${typeof value === "string" ? JSON.stringify(value) : String(value)}; expected a number, such as 60000`);
 }
 
 function decoded(bytes) {

@@ -26,9 +26,9 @@ export class Worker extends EventEmitter {
   // same, and what next() threw counts, even if it is swallowed. log(text, level): where words go; without it all but "info" to stderr.
   constructor({client, queues, concurrency = 4, graceMs = 8000, around, transaction, name, log} = {}) {
     super();
-    if (queues !== undefined && !Array.isArray(queues)) throw new TypeError("queues: an array of names, not a single string");
+    if (queues !== undefined && !Array.isArray(queues)) throw new TypeError("queues must be an array of names, not a single string");
     this.concurrency = Math.floor(numberOf(concurrency, "concurrency"));
-    if (this.concurrency < 1) throw new RangeError(`concurrency: 1 or more, not ${concurrency}`);
+    if (this.concurrency < 1) throw new RangeError(`concurrency must be at least 1, not ${concurrency}`);
     Object.assign(this, {queues, graceMs: numberOf(graceMs, "graceMs", {endless: true}), around, transaction});
     this.log = log || ((text, level) => level !== "info" && console.error(text));
     this.client = client || new Client();
@@ -45,8 +45,8 @@ export class Worker extends EventEmitter {
   // the next attempt, [10_000, 60_000] or a function of the attempt.
   handle(job, handler, {timeLimitMs = Infinity, discardOn = [], backoffMs, process: asProcess = false} = {}) {
     const {name, options} = job instanceof DefinedJob ? job : {name: job, options: {}};
-    if (typeof handler !== "function" && !(handler instanceof URL)) throw new TypeError(`${name}: a function, or the URL of a module`);
-    if (asProcess && !(handler instanceof URL)) throw new TypeError(`${name}: only a module can have a process, new URL("./it.js", import.meta.url)`);
+    if (typeof handler !== "function" && !(handler instanceof URL)) throw new TypeError(`${name}: the handler must be a function or the URL of a module`);
+    if (asProcess && !(handler instanceof URL)) throw new TypeError(`${name}: {process: true} requires a module, such as new URL("./handler.js", import.meta.url)`);
     const limit = numberOf(timeLimitMs, "timeLimitMs", {endless: true});
     this.handlers.set(name, {handler, timeLimitMs: limit, discardOn, backoffMs, asProcess, queue: options.queue || "default"});
     return this;
@@ -105,7 +105,7 @@ export class Worker extends EventEmitter {
 
   async _work(lasts) {
     if (process.env[mark]) process.exit(); // see keeper.js
-    if (this.handlers.size === 0) throw new Error("there are no handlers: call handle() first");
+    if (this.handlers.size === 0) throw new Error("no handlers are registered; call handle() first");
     const {client, name, concurrency} = this;
     const queues = this.queues || [...new Set([...this.handlers.values()].map(({queue}) => queue))];
     const engine = new Engine({
@@ -139,18 +139,18 @@ export class Worker extends EventEmitter {
     const done = () => engine.held.size === 0 || this.hurries;
     const toTidyUp = Math.min(toTidyUpMs, this.graceMs / 2);
     engine.rest();
-    this.log(`kathikon: the worker ends; jobs that run: ${engine.held.size}`, "info");
+    this.log(`kathikon: shutting down; running jobs: ${engine.held.size}`, "info");
     await engine.until(done, this.graceMs - toTidyUp);
     for (const {controller} of engine.held.values()) controller.abort(new Stopped("shutdown"));
     await engine.until(done, toTidyUp);
-    if (engine.held.size > 0) this.log(`kathikon: jobs that go back: ${engine.held.size}`, "info");
+    if (engine.held.size > 0) this.log(`kathikon: requeuing unfinished jobs: ${engine.held.size}`, "info");
     await engine.end(lastWordsMs);
   }
 
   _wish(wish) {
     if (wish === this.wish) return;
     this.wish = wish;
-    this.log(`kathikon: an operator's wish: ${wish}`, "info");
+    this.log(`kathikon: received a control request: ${wish}`, "info");
     if (wish === "stop") this._stop();
     else this.quiet();
   }
@@ -209,8 +209,8 @@ export class Worker extends EventEmitter {
       this.log(`${what} failed, attempt ${job.attempt} of ${job.maxAttempts}: ${words.reason}`, "warning");
       if (!error || !meant.includes(error.name)) this._emit("failed", job, error || new Error(words.reason));
     } else {
-      const went = {fail: "was cancelled", snooze: "runs later", release: "goes back"};
-      this.log(`${what} ${went[verb] || "is somebody else's"}`, "info");
+      const went = {fail: "was cancelled", snooze: "was snoozed", release: "was requeued"};
+      this.log(`${what} ${went[verb] || "lost its lease"}`, "info");
     }
   }
 
@@ -219,7 +219,7 @@ export class Worker extends EventEmitter {
     try {
       this.emit(event, ...about);
     } catch (error) {
-      this.log(`kathikon: a listener of "${event}" failed: ${error && error.stack}`, "error");
+      this.log(`kathikon: a "${event}" listener failed: ${error && error.stack}`, "error");
     }
   }
 

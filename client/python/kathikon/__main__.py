@@ -15,12 +15,12 @@ from .worker import GRACE, Worker
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="python3 -m kathikon", description="Runs the jobs of the tasks that these modules define.")
-    parser.add_argument("modules", nargs="+", metavar="MODULE", help="a module with tasks, as `import` names it")
-    parser.add_argument("--url", help="the HTTP addresses of the nodes: http://queue1:7680,http://queue2:7680 (KATHIKON_URL)")
-    parser.add_argument("--queue", action="append", metavar="NAME[=WEIGHT]", help="in place of the tasks' queues; may be repeated")
-    parser.add_argument("--concurrency", type=int, default=4, metavar="N", help="how many jobs run at once (4)")
-    parser.add_argument("--grace", type=float, default=GRACE, metavar="SECONDS", help="how long running jobs may go on after SIGTERM (8)")
+    parser = argparse.ArgumentParser(prog="python3 -m kathikon", description="Run a worker for the tasks defined in the given modules.")
+    parser.add_argument("modules", nargs="+", metavar="MODULE", help="the import name of a module that defines tasks")
+    parser.add_argument("--url", help="node HTTP addresses, such as http://queue1:7680,http://queue2:7680 (default: KATHIKON_URL)")
+    parser.add_argument("--queue", action="append", metavar="NAME[=WEIGHT]", help="a queue to serve; repeatable (default: the tasks' queues)")
+    parser.add_argument("--concurrency", type=int, default=4, metavar="N", help="maximum number of concurrent jobs (default: 4)")
+    parser.add_argument("--grace", type=float, default=GRACE, metavar="SECONDS", help="time for jobs to finish after SIGTERM (default: 8)")
     chosen = parser.parse_args()
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(name)s: %(message)s")
     django.set_up()

@@ -88,4 +88,4 @@ def current() -> Attempt:
     try:
         return running.get()
     except LookupError:
-        raise LookupError("current() is for handlers: no job of a worker runs here") from None
+        raise LookupError("current() must be called from a job handler") from None

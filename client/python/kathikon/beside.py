@@ -43,7 +43,7 @@ class Beside:
             return await self._start()
         line = await self._lines.readline()
         if not line:
-            log.warning("the process that renews leases has ended; another one begins")
+            log.warning("the watchdog process exited; restarting it")
             self.close()
             await asyncio.sleep(0.1)
             return await self._start()
@@ -71,7 +71,7 @@ class Beside:
             except (OSError, ValueError, TimeoutError) as error:
                 self.close()
                 self._alone = True
-                log.warning("no second process can be had here (%s): a handler that holds the interpreter may lose its lease",
+                log.warning("cannot start the watchdog process (%s); a handler that holds the GIL may lose its lease",
                             str(error) or type(error).__name__)
         theirs, ours = os.pipe()
         ours_from, theirs_to = os.pipe()

@@ -123,7 +123,7 @@ class Client:
         try:
             self._spool.write(jobs)
         except OSError as trouble:
-            log.warning("%d jobs are not spooled: %s", len(jobs), trouble)
+            log.warning("cannot spool %d jobs: %s", len(jobs), trouble)
             return False
         return True
 
@@ -210,7 +210,7 @@ class Client:
         if job["state"] == "completed":
             return payload(job, "result")
         if job["state"] not in ENDED:
-            raise TimeoutError(f"job {id} has not ended yet: it is {job['state']}")
+            raise TimeoutError(f"job {id} has not finished yet: it is {job['state']}")
         last = job["errors"][-1]["reason"] if job["errors"] else "no error was reported"
         raise errors.JobFailed(f"job {id} was {job['state']}: {last}", job)
 
@@ -299,7 +299,7 @@ class Batch:
     async def _wait(self, way: Way, timeout: float | timedelta | None) -> dict[str, Any]:
         found = await self._client._when_ended(way, f"/v1/batches/{self.id}", timeout)
         if found["state"] not in ENDED:
-            raise TimeoutError(f"batch {self.id} has not ended yet: it is {found['state']}, and {found['completed']} of {found['members']} jobs "
+            raise TimeoutError(f"batch {self.id} has not finished yet: it is {found['state']}, and {found['completed']} of {found['members']} jobs "
                                "are completed")
         return found
 
@@ -326,7 +326,7 @@ class Batch:
         try:
             self.cancel()
         except errors.Error as trouble:  # what the block raised says more
-            log.warning("batch %s stays open: %s", self.id, trouble)
+            log.warning("cannot cancel batch %s, so it stays open: %s", self.id, trouble)
 
 
 def _groups(jobs: Iterable[NewJob[Any]], sender: str | None) -> Iterator[tuple[list[NewJob[Any]], bytes]]:

@@ -117,14 +117,14 @@ class Engine:
     # ---- From the first claim to the last word ----
 
     async def _work(self) -> None:
-        log.info("works on %s, %d at once", ", ".join(self._queues), self._concurrency)
+        log.info("serving queues %s with concurrency %d", ", ".join(self._queues), self._concurrency)
         for turn in (self._claim, self._listen):
             self._begin(self._forever(turn))
         while not self._stopping:
             await self._change()
         self._be_quiet()
         if self._held:
-            log.info("ends; %d jobs have %g s", len(self._held), self._grace)
+            log.info("shutting down; %d running jobs have %g s to finish", len(self._held), self._grace)
         to_tidy_up = min(TO_TIDY_UP, self._grace / 2)
         await self._until_idle(self._grace - to_tidy_up)
         for held in self._held.values():
@@ -142,13 +142,13 @@ class Engine:
                 await self._ask("DELETE", f"/v1/sessions/{self._session}", timeout=LAST_WORD)
                 self._opened = 0
             except errors.Error as error:
-                log.warning("the cluster does not hear that this worker ends, and is told so for a minute: %s", error)
+                log.warning("cannot close the session; the watchdog will keep trying for a minute: %s", error)
         self._tell()
         self._beside.close(at_once=not self._opened)
         self.processes.close()
         self.coroutines.close()
         self._threads.close()
-        log.info("ended; %d jobs go back", left)
+        log.info("stopped; %d jobs requeued", left)
 
     async def _until_idle(self, seconds: float) -> None:
         until = self.loop.time() + seconds
@@ -194,12 +194,12 @@ class Engine:
                 if is_over(error):
                     self._lose_session()
                 elif is_no_answer(error):
-                    self._warn("cluster", 5, "no answer: %s", error)
+                    self._warn("cluster", 5, "no response from the cluster: %s", error)
                 else:
                     self._refuse(error)
                     pause = PAUSE_MAX
             except Exception as error:
-                log.exception("a fault of the worker, which goes on")
+                log.exception("internal error in the worker; continuing")
                 self._report_trouble(error)
             await asyncio.sleep(pause)
             pause = min(2 * pause, PAUSE_MAX)
@@ -210,13 +210,13 @@ class Engine:
         self._refused_at = self._refused_at or now
         if not self._embedded and (not self._served or now >= self._refused_at + PATIENCE):
             self._end(error)
-        elif self._warn("refused", 60, "the cluster refuses this worker: %s", error, level=logging.ERROR):
+        elif self._warn("refused", 60, "the cluster rejected this worker: %s", error, level=logging.ERROR):
             self._report_trouble(error)
 
     def _end(self, error: errors.Error) -> None:
         self.error = self.error or error
         if self._embedded:  # else run() raises it
-            log.error("ends: %s", error)
+            log.error("shutting down: %s", error)
         self._stop()
 
     def _warn(self, what: str, seconds: float, text: str, *words: object, level: int = logging.WARNING) -> bool:
@@ -282,7 +282,7 @@ class Engine:
         """Jobs have come, and cannot be read. The heartbeat says which they are: they go back, and come one by one."""
         found = await self._ask("POST", f"/v1/sessions/{self._session}/heartbeat")
         strange = [job for job in found["jobs"] if job["token"] not in self._held]
-        log.error("%d jobs cannot be read: %s", len(strange), error)
+        log.error("cannot decode %d claimed jobs: %s", len(strange), error)
         self._report_trouble(error)
         for job in strange:
             reason = {"reason": f"its worker cannot read it: {reason_of(error)}", "permanent": True}
@@ -298,7 +298,7 @@ class Engine:
         try:
             outcome = await self._outcome(held)
         except Exception as error:
-            log.exception("job %s: a fault of the worker", attempt.id)
+            log.exception("job %s: internal error in the worker", attempt.id)
             outcome = "fail", {"reason": reason_of(error)}
         held.works = False
         self._busy -= 1
@@ -330,7 +330,7 @@ class Engine:
         self._hung.add(work)  # until it heeds that: its place is taken by another thread
         work.add_done_callback(self._hung.discard)
         if len(self._hung) > self._concurrency:
-            self._end(errors.Error(f"{len(self._hung)} handlers hang: their time limit is over, and they go on"))
+            self._end(errors.Error(f"{len(self._hung)} handlers are still running after their time limit"))
         return task.with_backoff(attempt.attempt, outcome)
 
     def _nobody(self, name: str) -> Outcome:
@@ -338,10 +338,10 @@ class Engine:
         now = time.monotonic()
         if len(self._unknown) >= 1000:
             self._unknown.clear()
-        why = f"no task {name!r} here; there are: {', '.join(sorted(tasks))}"
+        why = f"unknown task {name!r}; this worker has: {', '.join(sorted(tasks))}"
         if now >= self._unknown.setdefault(name, now) + GIVE_UP:
             return "fail", {"reason": why}
-        self._warn(f"task {name}", 60, "%s. Its jobs go back, for another worker", why)
+        self._warn(f"task {name}", 60, "%s. Requeuing its jobs for another worker", why)
         return "snooze", {"delay_ms": round(AGAIN * 1000)}
 
     async def _say(self, id: str, token: str, verb: str, words: dict[str, Any]) -> None:
@@ -355,14 +355,14 @@ class Engine:
                 return
             except errors.Error as error:
                 if is_no_answer(error) or isinstance(error, errors.Refused):
-                    self._warn("report", 5, "job %s: how it ended is not stored yet: %s", id, error)
+                    self._warn("report", 5, "job %s: cannot report the outcome yet: %s", id, error)
                     await asyncio.sleep(pause)
                     pause = min(2 * pause, PAUSE_MAX)
                 elif isinstance(error, errors.Invalid) and not refused:
-                    log.warning("job %s: how it ended was refused: %s", id, error)
-                    verb, words, refused = "fail", {"reason": f"its end was refused: {error}", "permanent": True}, True
+                    log.warning("job %s: the cluster rejected the outcome: %s", id, error)
+                    verb, words, refused = "fail", {"reason": f"the cluster rejected the outcome: {error}", "permanent": True}, True
                 else:
-                    log.warning("job %s: how it ended does not count: %s", id, error)
+                    log.warning("job %s: the outcome was not recorded: %s", id, error)
                     return
 
     async def _tell_progress(self, held: Held) -> None:
@@ -395,10 +395,10 @@ class Engine:
             self._compare(said["at"], said["jobs"])
             self._obey(said["wish"])
         elif "trouble" in said:
-            self._warn("cluster", 5, "no heartbeat: %s", said["trouble"])
+            self._warn("cluster", 5, "heartbeat failed: %s", said["trouble"])
             for held in self._held.values():
                 if time.monotonic() >= max(held.since, self._heard_at) + held.lease:
-                    held.lose("no node has answered for as long as its lease")
+                    held.lose("no node responded before the lease expired")
         elif said.get("over") == self._session:
             self._lose_session()
 
@@ -425,7 +425,7 @@ class Engine:
                 if theirs[token]["cancel_requested"]:
                     held.attempt.stop("cancelled")
             elif held.since < at:
-                held.lose("its lease had ended")
+                held.lose("the lease expired")
         strange = {token: self._strange.get(token, 0) for token in theirs.keys() - self._held.keys()}
         for token, claim in strange.items():
             if claim == 0:  # perhaps its answer was on the way
@@ -433,8 +433,8 @@ class Engine:
                 if self._waiting:
                     self._waiting.cancel()
             elif claim < self._number or not self._asked:
-                log.error("job %s: the cluster says that it runs here, and it does not", theirs[token]["id"])
-                self._begin(self._say(theirs[token]["id"], token, "fail", {"reason": "its worker has lost sight of it"}))
+                log.error("job %s: the cluster assigned it to this worker, but it is not running here", theirs[token]["id"])
+                self._begin(self._say(theirs[token]["id"], token, "fail", {"reason": "the worker lost track of the job"}))
         self._strange = strange
 
     def _lose_session(self) -> None:
@@ -442,13 +442,13 @@ class Engine:
         if self._waiting:
             self._waiting.cancel()
         for held in self._held.values():
-            held.lose("the cluster had not heard of this worker for too long")
+            held.lose("the worker's session expired")
 
     def _obey(self, wish: str | None) -> None:
         """What an operator wants."""
         if wish is not None and wish != self._wish:
             self._wish = wish
-            log.info("an operator's wish: %s", wish)
+            log.info("received a control request: %s", wish)
             if wish == "stop":
                 self._stop()
             else:

@@ -36,7 +36,7 @@ class Held:
     def lose(self, why: str) -> None:
         """Somebody else may have it: its handler is told."""
         if self.works and self.attempt.stop_reason != "lost":
-            log.warning("job %s (%s) is lost, and is tried again: %s", self.attempt.id, self.attempt.worker, why)
+            log.warning("job %s (%s) lost its lease and will be retried: %s", self.attempt.id, self.attempt.worker, why)
             self.attempt.stop("lost")
 
     def log_end(self, verb: str, words: dict[str, Any]) -> None:
@@ -47,5 +47,5 @@ class Held:
             log.warning("job %s (%s) failed after %.2f s, attempt %d of %d: %s", attempt.id, attempt.worker, took, attempt.attempt,
                         attempt.max_attempts, words["reason"])
         else:
-            what = {"fail": "was cancelled", "snooze": "runs later", "release": "goes back"}[verb]
+            what = {"fail": "was cancelled", "snooze": "was snoozed", "release": "was requeued"}[verb]
             log.info("job %s (%s) %s after %.2f s", attempt.id, attempt.worker, what, took)

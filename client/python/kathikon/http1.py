@@ -71,7 +71,7 @@ def now(work: Coroutine[Any, Any, R]) -> R:
     except StopIteration as end:
         result: R = end.value
         return result
-    raise RuntimeError("this waits for an event loop")
+    raise RuntimeError("this coroutine requires an event loop")
 
 
 class Stream(Protocol):
@@ -147,7 +147,7 @@ class Way:
             if (await self.send(node, Request("GET", "/v1", {}, b"", seconds, seconds))).is_json():
                 self._greeted.add(node)
                 return
-        raise Unreached("does not answer over plain HTTP as a node does, so the token was not sent; if it speaks TLS, write https://")
+        raise Unreached("did not respond as a node over plain HTTP, so the access token was not sent; if it uses TLS, specify https://")
 
     async def _connect(self, node: Node, seconds: float) -> Stream:
         """All addresses of a name share the time, so that a name costs its time-out once."""
@@ -173,13 +173,13 @@ async def _exchange(stream: Stream, node: Node, request: Request) -> Answer:
     data = await _first(stream, request)
     if re.match(FRAME, data):
         usual = node.port + ABOVE_CLIENT_PORT
-        raise WrongPort(f"{node} is a node's client port; this wants its HTTP port, {usual} unless it was set")
+        raise WrongPort(f"{node} is a node's client port; use its HTTP port ({usual} by default)")
 
     async def until(end: bytes) -> bytes:
         nonlocal data
         while end not in data:
             if len(data) > HEAD_MAX:
-                raise ValueError("this is no HTTP")
+                raise ValueError("the response is not valid HTTP")
             data += await _more(stream, request.seconds)
         found, _, data = data.partition(end)
         return found
@@ -197,7 +197,7 @@ async def _exchange(stream: Stream, node: Node, request: Request) -> Answer:
     first, *fields = (await until(b"\r\n\r\n")).decode("latin-1").split("\r\n")
     version, status, reason = f"{first}  ".split(" ", 2)
     if not version.startswith("HTTP/1."):
-        raise ValueError("this is no HTTP")
+        raise ValueError("the response is not valid HTTP")
     said = {name.strip().lower(): value.strip() for name, _, value in (field.partition(":") for field in fields)}
     if said.get("transfer-encoding", "").lower() == "chunked":
         parts = []
@@ -236,7 +236,7 @@ async def _first(stream: Stream, request: Request) -> bytes:
 async def _more(stream: Stream, seconds: float) -> bytes:
     data = await stream.receive(seconds)
     if not data:
-        raise ValueError("the answer was cut off")
+        raise ValueError("the response was truncated")
     return data
 
 

@@ -24,7 +24,7 @@ def id_of_key(key: str) -> str:
     """The id that a node makes of an `Idempotency-Key`: the first 16 bytes of its SHA-256, as a UUIDv8."""
     data = key.encode()
     if not 0 < len(data) <= 255:
-        raise ValueError(f"key: 1 to 255 bytes, not {len(data)}")
+        raise ValueError(f"key must be 1 to 255 bytes long, not {len(data)}")
     digest = bytearray(hashlib.sha256(data).digest()[:16])
     digest[6] = digest[6] & 0x0F | 0x80
     digest[8] = digest[8] & 0x3F | 0x80
@@ -33,14 +33,14 @@ def id_of_key(key: str) -> str:
 
 def at_ms(moment: datetime) -> int:
     if moment.tzinfo is None:
-        raise ValueError(f"at: {moment} has no zone; datetime.now(timezone.utc) has one")
+        raise ValueError(f"at: {moment} has no time zone; use an aware datetime, such as datetime.now(timezone.utc)")
     return round(moment.timestamp() * 1000)
 
 
 def _ids(jobs: Sequence[str | Job[Any] | NewJob[Any]]) -> list[str]:
     if not isinstance(jobs, (str, Job, NewJob)):
         return [job if isinstance(job, str) else job.id for job in jobs]
-    raise TypeError("after takes a list of jobs or of their ids, not a single one")
+    raise TypeError("after takes a list of jobs or job ids, not a single value")
 
 
 @dataclass(frozen=True)

@@ -115,7 +115,7 @@ class Keeper:
         """For a worker that is held up."""
         if held_up >= HELD_UP and not self.warned:
             self.warned = True
-            print(f"kathikon: a handler has held up its worker for {held_up:.0f} s; process=True would help", file=sys.stderr, flush=True)
+            print(f"kathikon: a handler has blocked the worker for {held_up:.0f} s; consider process=True", file=sys.stderr, flush=True)
         late = {token for token, at in self.worker["limits"] if time.monotonic() >= at + 1}
         self.fail([job for job in jobs if job["token"] in late], "time limit")
         if held_up >= HANGS:
@@ -188,8 +188,8 @@ def greet(way: http.client.HTTPConnection) -> None:
         answer.read()
         if is_of_a_node(answer):
             return
-    raise ConnectionError(f"{way.host}:{way.port} does not answer over plain HTTP as a node does, so the token was not sent; "
-                          "if it speaks TLS, write https://")
+    raise ConnectionError(f"{way.host}:{way.port} did not respond as a node over plain HTTP, so the access token was not sent; "
+                          "if it uses TLS, specify https://")
 
 
 def end_session(leader: int) -> None:

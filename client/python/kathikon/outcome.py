@@ -41,7 +41,7 @@ def is_meant(error: BaseException) -> bool:
 def of_call(task: Task[Any, Any, Any], attempt: Attempt, wait: Callable[[Coroutine[Any, Any, Any]], Any]) -> Outcome:
     """Runs the handler; `wait` runs what an async one returns. What is no success is raised."""
     if not isinstance(attempt.args, dict):
-        raise Failed(("fail", {"reason": "its arguments are no JSON object with the names of parameters", "permanent": True}))
+        raise Failed(("fail", {"reason": "the job's arguments must be a JSON object keyed by parameter name", "permanent": True}))
     with forks.Boundary():
         value = task.function(**attempt.args)
     if inspect.iscoroutine(value):
@@ -61,7 +61,7 @@ def of_result(value: Any) -> Outcome:
     except TypeError as error:
         return "fail", {"reason": f"TypeError: the result: {error}", "permanent": True}
     if size > RESULT_BYTES:
-        return "fail", {"reason": f"ValueError: the result has {size} bytes; {RESULT_BYTES} can be kept", "permanent": True}
+        return "fail", {"reason": f"ValueError: the result has {size} bytes; the limit is {RESULT_BYTES}", "permanent": True}
     return "complete", {"result": value}
 
 

@@ -63,9 +63,9 @@ class Results:
         if page is self._first or page["cursor"] is None:
             self.gone = page["gone"]
             if not self._partial and page["kind"] == "nothing":
-                raise ResultsGone("nothing came before this job, or its batch was removed")
+                raise ResultsGone("this job has no upstream results, or its batch was removed")
             if not self._partial and self.gone > 0:
-                raise ResultsGone(f"missing jobs: {self.gone}. They were removed, or you may not inspect their queues; partial=True gives the "
+                raise ResultsGone(f"missing jobs: {self.gone}. They were removed, or you lack permission to inspect their queues; pass partial=True to get the "
                                   "others")
         return map(_outcome, page["jobs"])
 

@@ -48,16 +48,16 @@ class Secret:
         token = plain(re.sub(r"\A\s*(export\s+)?[A-Z_]+=", "", plain(text)))  # a line for systemd or a shell
         # Whatever else is there, perhaps by mistake, is no node's business.
         if not re.fullmatch(r"kth[!-~]{1,509}", token):
-            raise Invalid(f"{where} holds no token of Kathikon", field="token")
+            raise Invalid(f"{where} does not contain a valid access token", field="token")
         return {"Authorization": f"Bearer {token}"}
 
     def _read(self, file: str) -> str:
         if re.match(r"kthn?_", file):  # an error about the file would show it
-            raise Invalid("the name of a file is wanted here, and not the token itself", field="token_file")
+            raise Invalid("expected the path of a token file, not the access token itself", field="token_file")
         path = Path(file)
         try:
             if path.exists() and not path.is_file():  # a pipe could be read once
-                raise Invalid(f"{file} is no regular file", field="token_file")
+                raise Invalid(f"{file} is not a regular file", field="token_file")
             raw = path.read_bytes()
             is_wide = raw[:2] in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)  # as PowerShell writes it
             return raw.decode("utf-16" if is_wide else "utf-8", "replace")

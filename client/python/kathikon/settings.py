@@ -49,9 +49,9 @@ def seconds(value: float | timedelta, name: str) -> float:
     if isinstance(value, timedelta):
         value = value.total_seconds()
     if isinstance(value, bool) or not isinstance(value, (int, float)):
-        raise TypeError(f"{name}: seconds or a timedelta, not {value!r}")
+        raise TypeError(f"{name}: expected seconds or a timedelta, not {value!r}")
     if not 0 <= value <= 315_360_000:
-        raise ValueError(f"{name}: 0 seconds to 10 years, not {value!r}")
+        raise ValueError(f"{name} must be between 0 seconds and 10 years, not {value!r}")
     return float(value)
 
 
@@ -65,7 +65,7 @@ def parse_duration(text: str, name: str) -> float:
     """`30s`, `500ms`, `2m`: as the `kathikon` tool reads them."""
     found = re.fullmatch(rf"(\d+)\s*({'|'.join(UNITS)})", plain(text))
     if found is None:
-        raise Invalid(f"{name}: a number with ms, s, m, h or d, such as 30s, not {text!r}", field=name)
+        raise Invalid(f"{name}: expected a number with a unit (ms, s, m, h or d), such as 30s, not {text!r}", field=name)
     return int(found[1]) * UNITS[found[2]]
 
 
@@ -80,13 +80,13 @@ def parse_url(text: str, port: int = CLIENT_PORT + ABOVE_CLIENT_PORT) -> tuple[N
             host, given = url.hostname, url.port
         except ValueError as error:
             why = "" if "@" in part else f": {error}"
-            raise Invalid(f"{shown!r} is no address of a node{why}", field="url") from None
+            raise Invalid(f"{shown!r} is not a valid node address{why}", field="url") from None
         if url.scheme not in ("http", "https") or not host or url.path not in ("", "/") or url.query or url.username:
-            raise Invalid(f"{shown!r} is no address of a node, such as http://queue1:7680", field="url")
+            raise Invalid(f"{shown!r} is not a valid node address (example: http://queue1:7680)", field="url")
         usual = port if bare else 443 if url.scheme == "https" else 80
         nodes.append(Node(host, usual if given is None else given, url.scheme == "https"))
     if not nodes:
-        raise Invalid("the url names no node", field="url")
+        raise Invalid("the URL contains no node address", field="url")
     return tuple(nodes)
 
 
@@ -94,7 +94,7 @@ def parse_native(text: str, tls: bool) -> tuple[Node, ...]:
     """The HTTP addresses of the nodes in KATHIKON_NODES, which names their client ports."""
     nodes = tuple(Node(node.host, node.port + ABOVE_CLIENT_PORT, tls, node.port) for node in parse_url(text, CLIENT_PORT))
     if any(node.port > 65535 for node in nodes):
-        raise Invalid("KATHIKON_NODES: no port is 80 above these; set KATHIKON_URL to the HTTP addresses of the nodes", field="url")
+        raise Invalid("KATHIKON_NODES: the HTTP port (client port + 80) exceeds 65535; set KATHIKON_URL to the nodes' HTTP addresses", field="url")
     return nodes
 
 
@@ -116,7 +116,7 @@ def _naming(field: str, file: str | None) -> Iterator[None]:
     try:
         yield
     except ssl.SSLError as error:
-        raise Invalid(f"{field}: {file} is of no use: {error.reason or 'no certificate in PEM'}", field=field) from None
+        raise Invalid(f"{field}: {file} cannot be loaded: {error.reason or 'no PEM certificate found'}", field=field) from None
     except OSError as error:
         raise Invalid(f"{field}: {file} cannot be read: {error.strerror}", field=field) from None
 

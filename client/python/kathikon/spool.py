@@ -25,7 +25,7 @@ class Spool:
 
     def __init__(self, folder: str) -> None:
         if not os.path.isdir(folder) or not os.access(folder, os.W_OK | os.X_OK):
-            raise Invalid(f"spool: {folder} is no folder to which this program may write; kathikon relay --spool makes it", field="spool")
+            raise Invalid(f"spool: {folder} is not a writable directory; kathikon relay --spool creates it", field="spool")
         self.folder = folder
         self._last_ms = 0
 
@@ -37,10 +37,10 @@ class Spool:
     def write(self, jobs: Sequence[NewJob[Any]]) -> None:
         """Writes jobs without a delay, in files that are there as a whole or not at all. OSError if the disk is nearly full."""
         if any(job.options.batch is not None for job in jobs):
-            raise Invalid("batch: a job of a batch is not spooled, for the batch may end before the relay comes", field="batch")
+            raise Invalid("batch: batch members cannot be spooled, because the batch may finish before they are relayed", field="batch")
         disk = os.statvfs(self.folder)
         if disk.f_bavail < disk.f_blocks // FREE_SHARE or disk.f_favail < disk.f_files // FREE_SHARE:
-            raise OSError(f"less than a tenth of the file system of {self.folder} is free")
+            raise OSError(f"the file system of {self.folder} has less than 10% free")
         lines = iter([line(job) for job in jobs])
         while part := list(itertools.islice(lines, FILE_JOBS)):
             self._write(b"".join(part))

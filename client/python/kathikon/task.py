@@ -46,7 +46,7 @@ class Task(Generic[P, C, R]):
         self._signature = inspect.signature(function)
         for parameter in self._signature.parameters.values():
             if parameter.kind in (parameter.POSITIONAL_ONLY, parameter.VAR_POSITIONAL):
-                raise TypeError(f"task {name}: a job has its arguments by name, and {parameter} has none")
+                raise TypeError(f"task {name}: job arguments are passed by name, so the parameter {parameter} is not supported")
         functools.update_wrapper(self, function)
 
     def __call__(self, *args: P.args, **kwargs: P.kwargs) -> C:
@@ -82,7 +82,7 @@ class Task(Generic[P, C, R]):
             after = backoff(attempt) if callable(backoff) else backoff[min(attempt, len(backoff)) - 1]
             return "fail", {**outcome[1], "retry_in_ms": milliseconds(after, "backoff")}
         except Exception:
-            log.exception("task %s: its backoff does not count", self.name)
+            log.exception("task %s: invalid backoff; using the queue's backoff instead", self.name)
             return outcome
 
 
@@ -118,12 +118,12 @@ def task(
     the attempt that failed. All other arguments are `Options` of the task's jobs.
     """
     if not isinstance(name, str) or not name:
-        raise TypeError('a task has a name that producers and workers share: @task("mail.send")')
+        raise TypeError('a task needs a name, as in @task("mail.send")')
     limit = None if time_limit is None else seconds(time_limit, "time_limit")
     if backoff is not None and not callable(backoff):
         backoff = [seconds(each, "backoff") for each in backoff]
         if not backoff:
-            raise ValueError("backoff: at least one time")
+            raise ValueError("backoff must contain at least one delay")
     manner = Manner(limit, tuple(discard_on), process, backoff)
     defaults = Options(**options)
 
@@ -131,7 +131,7 @@ def task(
         place = f"{function.__module__}.{function.__qualname__}"
         known = tasks.get(name)
         if known is not None and known.place != place:
-            raise ValueError(f"task {name}: {known.place} has this name already")
+            raise ValueError(f"task {name}: the name is already used by {known.place}")
         tasks[name] = Task(name, function, defaults, manner)
         return tasks[name]
 

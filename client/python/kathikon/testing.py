@@ -79,7 +79,7 @@ def recorded() -> Iterator[Recorded]:
 
     async def ask(transport: Transport, way: Way, method: str, path: str, body: Any = None, **more: Any) -> Any:
         if method == "GET" or path in ("/v1/jobs", "/v1/jobs/claim"):
-            raise RuntimeError(f"{method} {path} needs an answer, and recorded() has no cluster; node() starts one")
+            raise RuntimeError(f"{method} {path} needs a real response, which recorded() cannot provide; use node()")
         jobs.calls.append((method, path, None if body is None else json.loads(to_json(body))))
         return {}
 
@@ -132,7 +132,7 @@ def _port(process: subprocess.Popen[bytes], log: Path, until: float) -> int:
         if port is not None and "event=leader_ready" in said:
             return int(port[1])
         if process.poll() is not None:
-            raise RuntimeError(f"kathikond ended: {said.strip().rpartition(chr(10))[2]}")
+            raise RuntimeError(f"kathikond exited: {said.strip().rpartition(chr(10))[2]}")
         if time.monotonic() >= until:
-            raise TimeoutError("kathikond is not ready")
+            raise TimeoutError("timed out waiting for kathikond to start")
         time.sleep(0.01)

@@ -81,14 +81,14 @@ def to_json(value: Any) -> bytes:
     try:
         return json.dumps(value, separators=(",", ":"), ensure_ascii=False, allow_nan=False).encode()
     except ValueError as error:
-        raise TypeError(f"this is no JSON: {error}") from None
+        raise TypeError(f"not JSON serializable: {error}") from None
 
 
 def _check_keys(value: Any) -> None:
     if isinstance(value, dict):
         for key, item in value.items():
             if not isinstance(key, str):
-                raise TypeError(f"this is no JSON: the key {key!r} is no text")
+                raise TypeError(f"not JSON serializable: the key {key!r} is not a string")
             _check_keys(item)
     elif isinstance(value, (list, tuple)):
         for item in value:
@@ -198,8 +198,8 @@ class Transport:
             pause = tries.pause(self._clock(), retry_after)
             if pause is None:
                 if done == "maybe" and method != "GET":
-                    raise errors.OutcomeUnknown(f"no answer in time; the last error: {heard}", "unknown") from None
-                raise errors.Unavailable(f"no answer in time; the last error: {heard}", "unavailable") from None
+                    raise errors.OutcomeUnknown(f"request timed out; last error: {heard}", "unknown") from None
+                raise errors.Unavailable(f"request timed out; last error: {heard}", "unavailable") from None
             await way.pause(pause)
             at = (at + 1) % len(nodes)
 
@@ -218,7 +218,7 @@ class Transport:
                 await self._check_client_port(way, Node(node.host, node.client_port, node.tls))
             raise
         if not is_of_a_node(target, answer):
-            raise Unanswered(f"HTTP status {answer.status} ({answer.reason}), which no node has said")
+            raise Unanswered(f"HTTP status {answer.status} ({answer.reason}) did not come from a node")
         return answer
 
     async def _lives(self, way: Way, node: Node) -> bool:
@@ -238,7 +238,7 @@ class Transport:
         except (Unreached, Unanswered):
             return
         usual = given.port - ABOVE_CLIENT_PORT
-        raise WrongPort(f"{given} is a node's HTTP port; KATHIKON_NODES wants its client port, {usual} unless it was set")
+        raise WrongPort(f"{given} is a node's HTTP port; KATHIKON_NODES needs its client port ({usual} by default)")
 
 
 _transports: weakref.WeakSet[Transport] = weakref.WeakSet()

@@ -55,16 +55,16 @@ class Worker:
         if os.environ.get(MARK):
             os._exit(0)
         if isinstance(queues, str):
-            raise TypeError("queues: a list of names, not a single string")
+            raise TypeError("queues must be a list of names, not a single string")
         if concurrency < 1:
-            raise ValueError(f"concurrency: 1 or more, not {concurrency}")
+            raise ValueError(f"concurrency must be at least 1, not {concurrency}")
         self.client = client or default()
         self.queues = list(queues or dict.fromkeys(task.defaults.queue or "default" for task in tasks.values()))
         if not self.queues:
-            raise ValueError("there are no tasks: import the modules that define them first")
+            raise ValueError("no tasks are defined; import the modules that define them first")
         for task in tasks.values():
             if task.manner.process and task.function.__module__ == "__main__":
-                raise ValueError(f"task {task.name}: with process=True it has to be in a module that another process can import")
+                raise ValueError(f"task {task.name}: process=True requires an importable module, not __main__")
         self.concurrency = concurrency
         self.grace = seconds(grace, "grace")
         self.around = around
@@ -172,7 +172,7 @@ class Worker:
         try:
             self.on_error(error, attempt)
         except Exception:
-            log.exception("on_error has failed")
+            log.exception("on_error raised an exception")
 
 
 @contextmanager

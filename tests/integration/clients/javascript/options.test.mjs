@@ -53,7 +53,7 @@ test("listeners hear of errors that no handler foresaw, and what they throw harm
   worker.start();
   for (const name of ["means.it", "breaks"]) await assert.rejects((await client.enqueue(name, {}, once1)).result(soon), JobFailed);
   assert.deepEqual(failed, [["breaks", "RangeError", "page 7"]]);
-  assert.match(lines.join("\n"), /error kathikon: a listener of "failed" failed: Error: the listener's own/);
+  assert.match(lines.join("\n"), /error kathikon: a "failed" listener failed: Error: the listener's own/);
 });
 
 test("a transaction sees that a job fails, and its own failure counts", async (t) => {
@@ -72,11 +72,11 @@ test("a transaction sees that a job fails, and its own failure counts", async (t
   worker.handle("good", () => 1).handle("bad", () => Promise.reject(new Error("in the middle"))).handle("late", () => 1);
   worker.handle("odd", () => new Date()).start();
   assert.equal(await (await client.enqueue("good", {}, once1)).result(soon), 1);
-  for (const [name, reason] of [["bad", /in the middle/], ["late", /no commit/], ["odd", /is no JSON/]]) {
+  for (const [name, reason] of [["bad", /in the middle/], ["late", /no commit/], ["odd", /is not JSON serializable/]]) {
     await assert.rejects((await client.enqueue(name, {}, once1)).result(soon), reason);
   }
   assert.deepEqual(said.slice(0, 2), ["committed", "rolled back: in the middle"]);
-  assert.match(said[2], /rolled back: .*is no JSON/);
+  assert.match(said[2], /rolled back: .*is not JSON serializable/);
 });
 
 test("a handler says how long its failed jobs wait", async (t) => {

@@ -55,7 +55,7 @@ test("what was removed is an error, unless a part is enough", async () => {
     assert.deepEqual(await jobs[i].result(soon), ["", "completed: 1, completed: 3", 1]);
     await assert.rejects(jobs[i + 1].result(soon), /ResultsGone: missing jobs: 1\. They were removed/);
   }
-  await assert.rejects((await client.enqueue("function", {}, {maxAttempts: 1})).result(soon), /ResultsGone: nothing came before/);
+  await assert.rejects((await client.enqueue("function", {}, {maxAttempts: 1})).result(soon), /ResultsGone: this job has no upstream results/);
 });
 
 test("a thread and a process hear why it cannot be known", async (t) => {
@@ -105,6 +105,6 @@ test("a batch that waits for a retry has not ended", async () => {
 });
 
 test("a job without an id, or a single one, is no list of those before", async () => {
-  await assert.rejects(client.enqueue("ping", {}, {after: [{worker: "ping"}]}), /after: a job without an id/);
-  await assert.rejects(client.enqueue("ping", {}, {after: "0".repeat(32)}), /after: an array/);
+  await assert.rejects(client.enqueue("ping", {}, {after: [{worker: "ping"}]}), /after: a job has no id/);
+  await assert.rejects(client.enqueue("ping", {}, {after: "0".repeat(32)}), /after takes an array/);
 });

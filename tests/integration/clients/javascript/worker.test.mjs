@@ -104,7 +104,7 @@ test("errors decide when a job is tried again", async () => {
 
 test("a thread that dies fails its own job", async () => {
   const job = await client.enqueue("js.busy", {below: 0}, {...mine, maxAttempts: 1});
-  assert.equal((await failure(job)).errors[0].reason, "the thread of the handler ended: exit code 3");
+  assert.equal((await failure(job)).errors[0].reason, "the handler's thread exited: exit code 3");
 });
 
 test("a handler stops when somebody cancels its job, in a busy loop too", async () => {
@@ -178,7 +178,7 @@ test("a stray exception fails the job that it came from, and the others go back"
 
 const childrenOf = (pid) => readdirSync(`/proc/${pid}/task`).flatMap((task) => readFileSync(`/proc/${pid}/task/${task}/children`, "latin1").match(/\d+/g) || []);
 
-test("what reads the errors of a killed worker is not held up, though no node answers", async () => {
+test("what reads the errors of a killed worker is not held up, though no node responded", async () => {
   const other = await node();
   const {program} = started(1000, "pipe", {KATHIKON_URL: other.url});
   const apart = new Client({url: other.url});

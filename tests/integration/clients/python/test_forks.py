@@ -105,7 +105,7 @@ class ForkTest(unittest.TestCase):
 
     def wait_for_shutdown_to_begin(self):
         until = time.monotonic() + DEADLINE
-        while "ends; 1 jobs" not in (self.directory / "log").read_text():
+        while "shutting down; 1 running jobs" not in (self.directory / "log").read_text():
             self.assertLess(time.monotonic(), until)
             time.sleep(0.01)
 

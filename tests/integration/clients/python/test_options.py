@@ -128,7 +128,7 @@ class KeeperTest(Case):
         with mock.patch.object(sys, "executable", "/bin/false"), self.assertLogs("kathikon", "WARNING") as logged:
             with Worker(self.client, ["python"]):
                 self.assertEqual(jobs.nap.enqueue(jobs.OVER_LEASE).result(PATIENCE), jobs.OVER_LEASE)
-        self.assertRegex(logged.output[0], "no second process can be had")
+        self.assertRegex(logged.output[0], "cannot start the watchdog process")
 
     def test_another_keeper_begins_when_one_was_killed(self):
         with self.assertLogs("kathikon", "WARNING") as logged, Worker(self.client, ["python"]) as worker:
@@ -138,13 +138,13 @@ class KeeperTest(Case):
                 time.sleep(0.01)  # until it has renewed the lease once
             engine._beside._process.kill()
             self.assertEqual(job.result(PATIENCE), 1.5 * jobs.LEASE)
-        self.assertRegex(logged.output[0], "another one begins")
+        self.assertRegex(logged.output[0], "the watchdog process exited; restarting it")
 
     @mock.patch("kathikon.engine.BEAT", 0.3)
     def test_a_job_that_the_worker_has_forgotten_fails(self):
         with self.assertLogs("kathikon", "ERROR"), Worker(self.client, ["python"]) as worker:
             worker._engine._take = lambda job: mock.Mock(limit_at=None, lease=1)
-            self.assertEqual(self.reason(jobs.ping.options(max_attempts=1, lease=jobs.LEASE).enqueue()), "its worker has lost sight of it")
+            self.assertEqual(self.reason(jobs.ping.options(max_attempts=1, lease=jobs.LEASE).enqueue()), "the worker lost track of the job")
 
 
 class ProgramTest(Case):
@@ -160,7 +160,7 @@ class ProgramTest(Case):
         for job in [jobs.stuck.options(max_attempts=1).enqueue() for _ in range(2)]:
             self.assertEqual(self.reason(job), "time limit")
         self.assertEqual(program.wait(PATIENCE), 1)
-        self.assertIn("kathikon: 2 handlers hang", program.stderr.read())
+        self.assertIn("kathikon: 2 handlers are still running", program.stderr.read())
 
     def test_django_is_set_up_first_and_its_old_connections_are_closed(self):
         with tempfile.TemporaryDirectory() as folder:

@@ -63,7 +63,7 @@ class BeforeTest(Case):
                     self.assertRaisesRegex(JobFailed, "ResultsGone: missing jobs: 1. They were removed", job.result, PATIENCE)
 
     def test_it_is_an_error_too_if_nothing_is_left(self):
-        self.assertRaisesRegex(JobFailed, "ResultsGone: nothing came before this job, or its batch", jobs.add_up.enqueue().result, PATIENCE)
+        self.assertRaisesRegex(JobFailed, "ResultsGone: this job has no upstream results, or its batch", jobs.add_up.enqueue().result, PATIENCE)
         self.assertEqual(jobs.add_up.enqueue(partial=True).result(PATIENCE), [None, [], 0])
 
     def test_what_is_removed_after_it_was_read_is_not_missing(self):

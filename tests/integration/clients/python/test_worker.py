@@ -186,7 +186,7 @@ class WorkerTest(unittest.TestCase):
         self.assertEqual(self.client.get(job.id)["attempts"], 0)
         with mock.patch("kathikon.engine.GIVE_UP", 0):
             job = self.client.enqueue(NewJob("py.typo", {}).with_options(queue="python", max_attempts=1))
-            self.assertRegex(self.failure(job)["errors"][0]["reason"], "no task 'py.typo' here; there are: .*py.greet")
+            self.assertRegex(self.failure(job)["errors"][0]["reason"], "unknown task 'py.typo'; this worker has: .*py.greet")
 
 
 class SteeredTest(unittest.TestCase):

@@ -122,7 +122,7 @@ test("a token goes to no port that speaks TLS", async (t) => {
   assert.match(port.seen(), /^GET \/v1 HTTP/);
   assert.doesNotMatch(port.seen(), /kth_|Cookie/i);
   assert.deepEqual([...node.who], ["Bearer kth_s3cret"]);
-  const words = `${port.url.slice(7)} does not answer over plain HTTP as a node does, so the token was not sent; if it speaks TLS, write https://`;
+  const words = `${port.url.slice(7)} did not respond as a node over plain HTTP, so the access token was not sent; if it uses TLS, specify https://`;
   const {error, sent} = await client.transport._try(client.transport.settings.nodes[0], "POST", "/x", {}, {}, {ms: hangMs});
   assert.deepEqual([error.message, sent], [words, undefined]);
   assert.doesNotMatch(port.seen(), /kth_/);
@@ -159,7 +159,7 @@ test("nor does a token that a keeper has", async (t) => {
     const keeper = new Keeper(settings({url: port.url, token: "kth_s3cret"}, {}), {said, hello, log: () => undefined});
     t.after(() => keeper.end());
   });
-  assert.match(trouble, /the token was not sent; if it speaks TLS, write https/);
+  assert.match(trouble, /the access token was not sent; if it uses TLS, specify https/);
   assert.doesNotMatch(port.seen(), /kth_/);
 });
 
@@ -173,7 +173,7 @@ test("a token is given, or stands in the environment or a file, as people save i
   assert.equal(shown({}, {KATHIKON_TOKEN: "4711"}), undefined); // the number of a lease, from `kathikon work`
   assert.equal(shown({}, {KATHIKON_TOKEN: "4711", KATHIKON_USER_TOKEN: "kth_worker"}), "Bearer kth_worker");
   assert.equal(shown({}, {KATHIKON_TOKEN: "kth_own", KATHIKON_USER_TOKEN: "kth_worker"}), "Bearer kth_own");
-  assert.throws(() => settings({}, {KATHIKON_USER_TOKEN: "s3cret"}), /KATHIKON_USER_TOKEN holds no token/);
+  assert.throws(() => settings({}, {KATHIKON_USER_TOKEN: "s3cret"}), /KATHIKON_USER_TOKEN does not contain a valid access token/);
   writeFileSync(file, "kth_old\n");
   const there = settings({}, {KATHIKON_TOKEN: "7", KATHIKON_TOKEN_FILE: file, KATHIKON_USER_TOKEN: "kth_worker"});
   assert.equal(whoIs(there).Authorization, "Bearer kth_old");
@@ -182,7 +182,7 @@ test("a token is given, or stands in the environment or a file, as people save i
   writeFileSync(file, "s3cret of another service");
   assert.equal(whoIs(there).Authorization, "Bearer kth_new");
   assert.throws(() => settings({tokenFile: file}, {}), (error) => error instanceof Invalid && !error.message.includes("s3cret"));
-  assert.throws(() => settings({tokenFile: folder}, {}), /no regular file/);
+  assert.throws(() => settings({tokenFile: folder}, {}), /not a regular file/);
   for (const token of ["s3cret", "kth_s3cret\r\nX-Forged: 1", "kth_s3cret\u00e9", "kth_ s3cret"]) {
     assert.throws(() => settings({token}, {}), (error) => error instanceof Invalid && !error.message.includes("s3cret"));
   }
@@ -191,7 +191,7 @@ test("a token is given, or stands in the environment or a file, as people save i
 test("what is no JSON is a TypeError and no text", () => {
   assert.equal(toJson({to: "Müller", left: undefined, n: [1, null]}), '{"to":"Müller","n":[1,null]}');
   for (const value of [new Date(), NaN, 1n, new Map(), () => 1, Buffer.from("x"), [undefined], Symbol("x")]) {
-    assert.throws(() => toJson({value}), /args\.value(\[0\])? is no JSON/);
+    assert.throws(() => toJson({value}), /args\.value(\[0\])? is not JSON serializable/);
   }
 });
 
@@ -204,7 +204,7 @@ test("a job has its id before it is sent, made of its key if it has one", () => 
 test("options go in the words of the API, and a mistyped one is refused", () => {
   const job = newJob("w", {n: 1}, {queue: "q", delayMs: 5, at: new Date(7), unique: "u", key: "k", maxAttempts: undefined});
   assert.deepEqual(laterBody(job), {worker: "w", queue: "q", schedule_in_ms: 5, schedule_at_ms: 7, unique_key: "u", args: {n: 1}});
-  assert.throws(() => laterBody(newJob("w", {}, {maxAttemps: 3})), /maxAttemps is no option of a job/);
+  assert.throws(() => laterBody(newJob("w", {}, {maxAttemps: 3})), /maxAttemps is not a job option/);
 });
 
 test("a time or number that means one thing is taken, and another is refused with its cure", () => {
@@ -212,12 +212,12 @@ test("a time or number that means one thing is taken, and another is refused wit
   for (const at of [new Date(ms), ms, "2026-12-24T18:00+01:00", "2026-12-24 17:00:00 Z"]) assert.equal(laterBody({worker: "w", at}).schedule_at_ms, ms);
   assert.deepEqual(laterBody({worker: "w", delayMs: "1500", leaseMs: 2000.4, priority: null}), {worker: "w", schedule_in_ms: 1500, lease_ms: 2000, args: {}});
   const refused = [
-    [{at: new Date("24.12.2026 18:00")}, /at is no valid date.*2026-12-24T18:00/],
-    [{at: "24.12.2026 18:00"}, /may be more than one time/],
-    [{at: "2026-12-24T18:00"}, /may be more than one time/],
-    [{at: ms / 1000}, /given in seconds/],
-    [{at: new Date(ms / 1000)}, /given in seconds/],
-    [{delayMs: NaN}, /delayMs is NaN; a number is wanted/],
+    [{at: new Date("24.12.2026 18:00")}, /at is not a valid date.*2026-12-24T18:00/],
+    [{at: "24.12.2026 18:00"}, /is ambiguous/],
+    [{at: "2026-12-24T18:00"}, /is ambiguous/],
+    [{at: ms / 1000}, /probably in seconds/],
+    [{at: new Date(ms / 1000)}, /probably in seconds/],
+    [{delayMs: NaN}, /delayMs is NaN; expected a number/],
     [{delayMs: "1.000"}, /delayMs is "1.000"/],
   ];
   for (const [options, why] of refused) assert.throws(() => laterBody({worker: "w", ...options}), (error) => error instanceof TypeError && why.test(error.message));
@@ -263,12 +263,12 @@ test("the other port of a node is named", async (t) => {
   const node = await madeUpNode(t, frame, frame);
   const port = Number(new URL(node.url).port);
   const named = (message) => (error) => error instanceof Invalid && error.message === message;
-  const isClientPort = `127.0.0.1:${port} is a node's client port; this wants its HTTP port, ${port + 80} unless it was set`;
+  const isClientPort = `127.0.0.1:${port} is a node's client port; use its HTTP port (${port + 80} by default)`;
   await assert.rejects(clientOf(t, [node]).transport.call("POST", "/x", {}), named(isClientPort));
   assert.deepEqual(await clientOf(t, [node, await madeUpNode(t, [200, {here: 2}])]).transport.call("POST", "/x", {}), {here: 2});
   const client = clientOf(t, [node]);
   Object.defineProperty(client.transport.settings, "nodes", {value: [{host: "127.0.0.1", port: 1, tls: false, clientPort: port}]});
-  const isHttp = `127.0.0.1:${port} is a node's HTTP port; KATHIKON_NODES wants its client port, ${port - 80} unless it was set`;
+  const isHttp = `127.0.0.1:${port} is a node's HTTP port; KATHIKON_NODES needs its client port (${port - 80} by default)`;
   await assert.rejects(client.transport.call("POST", "/x", {}), named(isHttp));
 });
 
@@ -280,7 +280,7 @@ test("what no node has said is no answer", async (t) => {
   }
   const proxy = await madeUpNode(t, ...Array(50).fill([502, "bad gateway"]));
   const call = clientOf(t, [proxy], shortMs).transport.call("POST", "/v1/jobs", {});
-  await assert.rejects(call, (error) => error instanceof OutcomeUnknown && error.message.includes("HTTP status 502 (Bad Gateway), which no node"));
+  await assert.rejects(call, (error) => error instanceof OutcomeUnknown && error.message.includes("HTTP status 502 (Bad Gateway) did not come from a node"));
   assert.equal(await clientOf(t, [await madeUpNode(t, [200, "figures"])]).request("GET", "/metrics"), '"figures"');
 });
 
@@ -297,7 +297,7 @@ test("the node that answered is asked again, and knows how long it may wait", as
 test("silence does not hide what an earlier try heard", async (t) => {
   const node = await madeUpNode(t, [503, {detail: "there is no leader"}], ...Array(50).fill("hang"));
   const call = clientOf(t, [node], 2 * shortMs).transport.call("POST", "/x", {});
-  await assert.rejects(call, /the last error: there is no leader/);
+  await assert.rejects(call, /last error: there is no leader/);
 });
 
 test("a node that holds a request is left if it hangs", async (t) => {
@@ -319,7 +319,7 @@ test("jobs of a generator are sent again as they were, and a long wait is asked 
   assert.deepEqual(node.requests.slice(3).map(([path]) => /wait_ms=(\d+)/.exec(path)[1]), ["30000", "30000"]);
 });
 
-test("a file of certificates that is of no use is named", () => {
+test("a file of certificates that cannot be loaded is named", () => {
   const file = new URL(import.meta.url).pathname;
   for (const tls of [{ca: "/none"}, {ca: file}, {cert: file}]) {
     assert.throws(() => settings({url: "https://a", tls}, {}), (error) => error instanceof Invalid && error.message.includes(Object.values(tls)[0]));
@@ -394,7 +394,7 @@ test("recorded() lets nothing out", async () => {
     const paths = ["/v1/batches", `/v1/batches/${id}/close`, "/v1/schedules/nightly", "/v1/jobs/7/cancel"];
     assert.deepEqual(jobs.calls.map((call) => call.path), paths);
     assert.equal(jobs.calls[2].body.job.worker, "report");
-    await assert.rejects(client.get("7"), /recorded\(\) has no answer to GET .*use node\(\)/);
+    await assert.rejects(client.get("7"), /GET .* needs a real response.*use node\(\)/);
   });
   await assert.rejects(new Client({url: "http://127.0.0.1:1", timeoutMs: 100}).get("7"), Unavailable);
 });

@@ -76,5 +76,5 @@ test("what is refused, or of a batch, or finds no room, is not written", async (
   found.answer = new Refused("not you");
   await assert.rejects(client.enqueue("w"), Refused);
   assert.deepEqual(fs.readdirSync(folder), []);
-  assert.throws(() => new Client({url: "http://127.0.0.1:1", spool: join(folder, "none")}), /kathikon relay --spool makes it/);
+  assert.throws(() => new Client({url: "http://127.0.0.1:1", spool: join(folder, "none")}), /kathikon relay --spool creates it/);
 });

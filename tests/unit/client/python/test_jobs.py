@@ -42,12 +42,12 @@ class JobTest(unittest.TestCase):
         self.assertEqual(self.task.__name__, "send_mail")
 
     def test_parameters_without_a_name_are_refused_when_the_task_is_defined(self):
-        with self.assertRaisesRegex(TypeError, "a job has its arguments by name"):
+        with self.assertRaisesRegex(TypeError, "job arguments are passed by name"):
             kathikon.task("x")(lambda *all: None)
 
     def test_a_name_belongs_to_one_function(self):
         kathikon.task("mail.send")(send_mail)  # as when a module is loaded again
-        with self.assertRaisesRegex(ValueError, "has this name already"):
+        with self.assertRaisesRegex(ValueError, "the name is already used"):
             kathikon.task("mail.send")(lambda: None)
 
     def test_each_job_has_an_id_of_its_own_before_it_is_sent(self):
@@ -71,7 +71,7 @@ class JobTest(unittest.TestCase):
         )
 
     def test_options_that_mean_something_else_are_refused(self):
-        with self.assertRaisesRegex(ValueError, "has no zone"):
+        with self.assertRaisesRegex(ValueError, "has no time zone"):
             at_ms(datetime(2030, 1, 1))
         self.assertEqual(at_ms(datetime(1970, 1, 1, 1, tzinfo=timezone.utc)), 3600000)
         with self.assertRaisesRegex(TypeError, "a list of strings"):
@@ -110,7 +110,7 @@ class RecordedTest(unittest.TestCase):
             client.schedule("nightly", "0 2 * * *", kathikon.NewJob("report", {}))
             asyncio.run(client.enqueue_async(kathikon.NewJob("later", {})))
             part.cancel()
-            with self.assertRaisesRegex(RuntimeError, "GET /v1/jobs/.* needs an answer"):
+            with self.assertRaisesRegex(RuntimeError, "GET /v1/jobs/.* needs a real response"):
                 part.result()
         self.assertEqual([job.worker for job in jobs], ["part", "later"])
         self.assertEqual([path.partition(batch.id)[2] or path for _, path, _ in jobs.calls],
@@ -118,5 +118,5 @@ class RecordedTest(unittest.TestCase):
         self.assertEqual(jobs.calls[0][2]["job"]["worker"], "mail.boss")
 
     def test_outside_of_a_worker_there_is_no_job(self):
-        with self.assertRaisesRegex(LookupError, "no job of a worker runs here"):
+        with self.assertRaisesRegex(LookupError, "must be called from a job handler"):
             kathikon.current()

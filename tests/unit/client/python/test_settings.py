@@ -70,8 +70,8 @@ class TypedTest(unittest.TestCase):
 class CertificateTest(unittest.TestCase):
     def test_a_file_that_is_of_no_use_is_named(self):
         for there, why in (({"tls_ca": "/none"}, "tls_ca: /none cannot be read: No such file"),
-                           ({"tls_ca": __file__}, f"tls_ca: {__file__} is of no use"),
-                           ({"tls_cert": __file__}, f"tls_cert: {__file__} is of no use")):
+                           ({"tls_ca": __file__}, f"tls_ca: {__file__} cannot be loaded"),
+                           ({"tls_cert": __file__}, f"tls_cert: {__file__} cannot be loaded")):
             with self.subTest(there), self.assertRaisesRegex(Invalid, why):
                 settings("https://a", environment={}, **there)
 
@@ -90,7 +90,7 @@ class TokenTest(unittest.TestCase):
         self.assertIsNone(self.shown(KATHIKON_TOKEN="4711"))
         self.assertEqual(self.shown(KATHIKON_TOKEN="4711", KATHIKON_USER_TOKEN="kth_worker"), "Bearer kth_worker")
         self.assertEqual(self.shown(KATHIKON_TOKEN="kth_own", KATHIKON_USER_TOKEN="kth_worker"), "Bearer kth_own")
-        with self.assertRaisesRegex(Invalid, "^KATHIKON_USER_TOKEN holds no token"):
+        with self.assertRaisesRegex(Invalid, "^KATHIKON_USER_TOKEN does not contain a valid access token"):
             self.shown(KATHIKON_USER_TOKEN="s3cret")
 
     def test_a_file_is_read_each_time_as_people_save_it(self):
@@ -105,11 +105,11 @@ class TokenTest(unittest.TestCase):
             file.write_text("s3cret of another service")
             with self.assertRaises(Invalid) as caught:
                 there.headers()
-            self.assertRegex(str(caught.exception), "token holds no token of Kathikon$")
+            self.assertRegex(str(caught.exception), "token does not contain a valid access token$")
             file.unlink()
             self.assertRaisesRegex(Invalid, "cannot be read: No such file", there.headers)
             os.mkfifo(file)
-            self.assertRaisesRegex(Invalid, "no regular file", there.headers)
+            self.assertRaisesRegex(Invalid, "not a regular file", there.headers)
 
     def test_what_is_none_is_refused_and_not_shown(self):
         for text in ("s3cret", "kth_s3cret\r\nX-Forged: 1", "kth_s3cret\u00e9", "kth_ s3cret", "kth" + "s3cret" * 100):
@@ -122,13 +122,13 @@ class TokenTest(unittest.TestCase):
         for there in ({"token_file": "kth_s3cret"}, {"environment": {"KATHIKON_TOKEN_FILE": "kth_s3cret"}}):
             with self.subTest(there), self.assertRaises(Invalid) as caught:
                 settings(**{"environment": {}, **there})
-            self.assertRegex(str(caught.exception), "^the name of a file is wanted")
+            self.assertRegex(str(caught.exception), "^expected the path of a token file")
 
 
 class DurationTest(unittest.TestCase):
     def test_units_are_those_of_the_tool(self):
         self.assertEqual([parse_duration(text, "x") for text in ("250ms", "2s", "3m", "1h", "1d")], [0.25, 2, 180, 3600, 86400])
-        with self.assertRaisesRegex(Invalid, "KATHIKON_TIMEOUT: a number with ms, s, m, h or d"):
+        with self.assertRaisesRegex(Invalid, "KATHIKON_TIMEOUT: expected a number with a unit"):
             parse_duration("10", "KATHIKON_TIMEOUT")
 
     def test_numbers_are_seconds_and_what_is_none_is_refused(self):

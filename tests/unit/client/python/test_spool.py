@@ -94,5 +94,5 @@ class SpoolTest(unittest.TestCase):
         self.assertEqual(self.lines(), [])
 
     def test_a_forgotten_relay_shows_at_the_start(self):
-        with self.assertRaisesRegex(errors.Invalid, "kathikon relay --spool makes it"):
+        with self.assertRaisesRegex(errors.Invalid, "kathikon relay --spool creates it"):
             Client("http://127.0.0.1:1", spool=os.path.join(self.folder, "none"))

@@ -190,12 +190,12 @@ class BlockingTest(Case):
                 first, second = MadeUpNode(page), MadeUpNode((200, {"here": 2}))
                 self.assertEqual(self.call(self.nodes(first, second), "POST", "/v1/jobs", {"a": 1}), {"here": 2})
                 self.assertEqual(first.requests[0][1], second.requests[0][1])
-        with self.assertRaisesRegex(OutcomeUnknown, r"HTTP status 502 \(X\), which no node has said"):
+        with self.assertRaisesRegex(OutcomeUnknown, r"HTTP status 502 \(X\) did not come from a node"):
             self.call(self.nodes(MadeUpNode(*[(502, "bad gateway")] * 50), timeout=SHORT), "POST", "/v1/jobs", {})
 
     def test_silence_does_not_hide_what_an_earlier_try_heard(self):
         node = MadeUpNode((503, {"detail": "there is no leader"}), *HANGS)
-        with self.assertRaisesRegex((OutcomeUnknown, Unavailable), "the last error: there is no leader"):
+        with self.assertRaisesRegex((OutcomeUnknown, Unavailable), "last error: there is no leader"):
             self.call(self.nodes(node, timeout=2 * SHORT), "POST", "/x", {})
 
     def test_the_node_that_answered_is_asked_again(self):
@@ -234,7 +234,7 @@ class BlockingTest(Case):
             self.call(self.nodes(node, timeout=HANG), "POST", "/x", {})
         port = node.node.port
         self.assertEqual(str(caught.exception),
-                         f"127.0.0.1:{port} is a node's client port; this wants its HTTP port, {port + 80} unless it was set")
+                         f"127.0.0.1:{port} is a node's client port; use its HTTP port ({port + 80} by default)")
         self.assertEqual(self.call(self.nodes(node, MadeUpNode((200, {"here": 2}))), "POST", "/x", {}), {"here": 2})
 
     def test_an_http_port_in_place_of_a_client_port_is_named(self):
@@ -242,7 +242,7 @@ class BlockingTest(Case):
         self.addCleanup(node.stop)
         port = node.node.port
         nobody = Node("127.0.0.1", 1, client_port=port)
-        with self.assertRaisesRegex(Invalid, f"^127.0.0.1:{port} is a node's HTTP port; KATHIKON_NODES wants its client port, {port - 80} "):
+        with self.assertRaisesRegex(Invalid, f"^127.0.0.1:{port} is a node's HTTP port; KATHIKON_NODES needs its client port \\({port - 80} "):
             self.call(Transport(Settings((nobody,))), "POST", "/x", {})
 
     def test_no_connection_means_that_nothing_was_done_and_a_cut_answer_that_nobody_knows(self):
@@ -261,7 +261,7 @@ class BlockingTest(Case):
         transport = self.nodes(port, node, timeout=HANG, token="kth_s3cret")
         self.assertEqual(self.call(transport, "POST", "/x", {}), {"here": 2})
         self.assertEqual(node.headers[0]["authorization"], "Bearer kth_s3cret")
-        with self.assertRaisesRegex(Unreached, "^does not answer over plain HTTP .* the token was not sent; if it speaks TLS, write https://"):
+        with self.assertRaisesRegex(Unreached, "^did not respond as a node over plain HTTP, so the access token was not sent; if it uses TLS, specify https://"):
             now(transport._try(transport.blocking, port.node, "POST", "/x", {}, None, HANG))
         self.assertRegex(port.seen, rb"^GET /v1 HTTP")
         self.assertNotIn(b"kth_", port.seen)

@@ -65,7 +65,7 @@ class KeeperTest(unittest.TestCase):
         self.addCleanup(port.stop)
         self.keeper.nodes = [[port.node.host, port.node.port, False]]
         self.tell(headers={"Authorization": "Bearer kth_s3cret"})
-        self.assertRegex(self.hear()["trouble"], "the token was not sent; if it speaks TLS, write https://")
+        self.assertRegex(self.hear()["trouble"], "the access token was not sent; if it uses TLS, specify https://")
         self.assertRegex(port.seen, rb"^GET /v1 HTTP")
         self.assertNotIn(b"kth_", port.seen)
         self.keeper.nodes = [[self.node.node.host, self.node.node.port, False]]
@@ -89,4 +89,4 @@ class KeeperTest(unittest.TestCase):
             self.until(self.failed)
             self.end()
         self.assertIn(("1", "the worker hangs"), self.failed())
-        self.assertEqual(said.getvalue().count("held up its worker"), 1)
+        self.assertEqual(said.getvalue().count("blocked the worker"), 1)
