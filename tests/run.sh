@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# Runs one test program for make, and says what became of it.
+# Runs one test program for make and reports the result.
 #
 #   tests/run.sh [-t SECONDS] [-w WRAPPER] LOG PROGRAM [ARGUMENT...]
-#   tests/run.sh --sum FILE CODE     ends a run of make: 'N passed, N failed', and the code with which make ended
+#   tests/run.sh --sum FILE CODE     prints 'N passed, N failed' and exits with CODE, the exit code of make
 #
-# What the program prints is in LOG (NAME.log) if it passed; else in NAME.failed, and shown, as always with V=1. It gets SECONDS
-# (300), then it is stopped with all that it started. RESULTS: the file in which --sum counts.
+# The output of a passing test is saved in LOG (NAME.log). The output of a failing test is saved in NAME.failed and printed. V=1
+# always prints it. After SECONDS (default 300), the test and its children are stopped. Each result is appended to the file
+# $RESULTS, which --sum reads.
 set -uo pipefail
 
 if [ "${1:-}" = --sum ]; then

@@ -1,11 +1,12 @@
-/* bench_access.c - what it costs a node to ask whether a restricted user may do what he asks for.
+/* bench_access.c - Measures the cost of authorizing a restricted user's commands.
  *
- *   bench_access [JOBS]     default 1000000 that wait
+ *   bench_access [JOBS]     number of waiting jobs (default 1000000)
  *
- * Each round has all commands admitted and applied twice, for a user who may do everything and for one with eight rights,
- * of which the last one allows it; the figure is the median of the differences, by the thread's processor time. Applied,
- * too, since that finds in the processor's cache what authorize() has looked up. The state machine refuses the commands,
- * ids that are there and tokens that are none, after it has looked for their jobs: so each round finds the same. */
+ * Each round admits and applies every command twice: for an unrestricted user, and for a user
+ * with eight permissions of which only the last matches. The result is the median difference in
+ * thread CPU time. Applying is included because it benefits from the cache lines that
+ * authorize() loaded. The commands use existing ids and invalid lease tokens, so the state
+ * machine rejects them after the job lookup and every round sees the same state. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>

@@ -1,9 +1,9 @@
-/* bench_codec.c - what one job costs in the codecs and in the state machine, without any input or
- * output: nanoseconds when it runs alone, instructions when tests/bench/counts.sh runs it.
+/* bench_codec.c - Measures the cost per job of the codecs and the state machine, without I/O. It
+ * prints nanoseconds; tests/bench/counts.sh runs it to count instructions.
  *
  *   bench_codec [ROUNDS]     default 50
  *
- * All that a phase does is determined (ids, sizes, order), so that its count of instructions is too. */
+ * Ids, sizes and order are fixed, so the instruction counts are deterministic. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

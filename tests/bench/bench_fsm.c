@@ -1,9 +1,10 @@
-/* bench_fsm.c - the state machine alone on one core: commands a second, bytes of memory for each
- * waiting job, and what a snapshot costs.
+/* bench_fsm.c - Measures the state machine on one core: commands per second, memory per waiting
+ * job, and the cost of a snapshot.
  *
  *   bench_fsm [JOBS]     default 1000000; 100-byte args
  *
- * Prints one line for each phase: name, figure, unit. Rates are by CPU time, latencies by the clock. */
+ * Prints the name, value and unit of each phase. Rates use CPU time and latencies use elapsed
+ * time. */
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>

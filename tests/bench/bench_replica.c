@@ -1,10 +1,10 @@
-/* bench_replica.c - what consensus costs without disk and network: replicas in memory, driven by one
- * thread, the production code between request and answer on all of them.
+/* bench_replica.c - Measures the CPU cost of consensus without disk or network. One thread
+ * drives in-memory replicas, which run the production code from request to response.
  *
- *   bench_replica [ENTRIES]     default 3000, for each row
+ *   bench_replica [ENTRIES]     per row (default 3000)
  *
- * CPU time, so that other programs hardly matter. One entry of the log holds all that is submitted in a
- * turn: what an entry costs, and what each job adds, follow from rows of different sizes. */
+ * One log entry holds everything submitted in an event-loop iteration. Comparing rows of
+ * different sizes gives the cost per entry and the cost per job. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>

@@ -1,8 +1,10 @@
-/* How fast the log becomes durable on this disk: groups of one size, one or four at a time.
+/* bench_wal.c - Measures durable writes to the log, in groups of a fixed size, with one or four
+ * groups in flight.
  *
- * bench_wal [FOLDER] [SECONDS]: the folder must not exist yet; it is made for the measurement, on
- * the disk to be measured, and removed. It covers what the node does: the log as in production with
- * its segments of 64 MiB, made ahead and recycled while the figures are taken. */
+ *   bench_wal [DIRECTORY] [SECONDS]
+ *
+ * DIRECTORY must not exist. It is created on the disk to be measured and removed afterwards. As
+ * in production, the log preallocates and recycles 64 MiB segments during the measurement. */
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Counts the instructions that one job takes in the codecs and in the state machine, and compares them with the table in
-# README.md beside this file: what grew by more than 10 % fails. Counts repeat exactly, times do not.
+# Counts the instructions per job in the codecs and the state machine, and compares them with the table in
+# tests/bench/README.md. Fails if a count grew by more than 10%. Unlike timings, instruction counts are exactly repeatable.
 #
-#   tests/bench/counts.sh            compares; `make counts`, a step of `make check`
-#   tests/bench/counts.sh --write    writes the table anew; commit it with the change that made it grow, and say why
+#   tests/bench/counts.sh            compares (`make counts`, part of `make check`)
+#   tests/bench/counts.sh --write    rewrites the table; commit it with the change that caused the growth, and explain why
 #
-# Only instructions of our own code count: those of libc depend on the machine (it picks its memcpy by processor). They
-# depend on the compiler too, so that another version than the table's compares nothing, and says so.
+# Instructions in libc are excluded, because libc selects functions such as memcpy by processor. The counts also depend on the
+# compiler, so with another version than the table's the script prints a note and skips the comparison.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 2
 export LC_ALL=C

@@ -1,4 +1,4 @@
-/* histogram.h - how long things took: all of it, in 32 KiB. */
+/* histogram.h - A latency histogram with a fixed size of 32 KiB. */
 #ifndef KTH_TESTS_BENCH_HISTOGRAM_H
 #define KTH_TESTS_BENCH_HISTOGRAM_H
 

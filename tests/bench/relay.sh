@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# What `kathikon relay` costs, with a PostgreSQL and a node of its own, beside a queue in a table of the same database that
-# is claimed with SKIP LOCKED. Prints a table; `make bench-relay` calls it.
+# Benchmarks `kathikon relay` with a private PostgreSQL server and node. The baseline is a queue table in the same database,
+# claimed with SKIP LOCKED. Prints a table; `make bench-relay` runs this script.
 #
-#   tests/bench/relay.sh [ROWS] [ORDERS]      100000 rows that wait, 500 orders one by one
+#   tests/bench/relay.sh [ROWS] [ORDERS]      defaults: a backlog of 100000 rows, 500 sequential orders
 # shellcheck disable=SC2119 # functions whose arguments may be missing
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../integration/shell/common.sh"

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""Turns the JSON lines of bench_cluster and peers/run.sh into tables and plots. Each figure is the median of all runs.
+"""Creates tables and plots from the JSON lines of bench_cluster and peers/run.sh.
 
-    report.py FILE...                      prints the full tables as Markdown
-    report.py --plots DIRECTORY FILE...    writes one SVG plot for each parameter that the lines name in `along`
-    report.py --publish ROOT FILE...       updates README.md, docs/benchmarks.md and its plot in the tree at ROOT
+    report.py FILE...                     prints Markdown tables with the medians of all runs
+    report.py --plots DIRECTORY FILE...   writes an SVG scaling plot for each axis named in an `along` field
+    report.py --readme PAGE FILE...       inserts the tables between the markers `results` and `end of results`
+    report.py --rates PAGE FILE...        inserts three headline rates between the markers `rates` and `end of rates`
 """
 import collections
 import contextlib

@@ -1,10 +1,12 @@
-/* chaos_main.c - breaks real clusters on purpose and looks whether they keep their promises.
+/* chaos_main.c - Injects faults into real clusters and checks their guarantees.
  *
- *   chaos_main [--seed S] [--seconds N] [--users | --dead] [--verbose] [SET...]   a SET is a name, a family, or "all"
- *   chaos_main [--seed S] [--count N] [--verbose] BAR...    a measurement: "r4", or "bars" for all of them
+ *   chaos_main [--seed S] [--seconds N] [--users | --dead] [--verbose] [SET...]
+ *   chaos_main [--seed S] [--count N] [--verbose] SCENARIO...
  *   chaos_main --list
  *
- * Every run is a process of its own in namespaces of its own, so that nothing of it stays, however it ends. */
+ * SET is a fault set, a family of sets, or "all". SCENARIO is a measurement such as "r4", or
+ * "bars" for all measurements. Each run is a separate process in private Linux namespaces, so it
+ * leaves nothing behind however it exits. */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>

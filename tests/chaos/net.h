@@ -1,9 +1,9 @@
-/* net.h - the network between the nodes of a run: a network namespace for each, and a switch of our own between
- * them that cuts, loses, delays, doubles and reorders what it likes.
+/* net.h - The virtual network between the nodes. Each node has a network namespace, and a
+ * user-space switch can block, drop, delay, duplicate and reorder packets.
  *
- * Each place (the clients are place 0, node n is place n) has one interface, whose packets this program reads
- * and hands on. So it works with any kernel that has namespaces and TUN, and needs no tools. A thread of its
- * own hands on; all other calls come from the thread that made it. */
+ * A place is an endpoint with one TUN interface: place 0 holds the clients and place n holds
+ * node n. Only kernel support for namespaces and TUN is required. A separate thread forwards
+ * packets; call all functions from the thread that created the network. */
 #ifndef KTH_TESTS_CHAOS_NET_H
 #define KTH_TESTS_CHAOS_NET_H
 

@@ -1,4 +1,4 @@
-/* packet.h - the little that the switch must know of IPv4 and TCP. Pure. */
+/* packet.h - The minimal IPv4 and TCP support that the switch needs. No I/O. */
 #ifndef KTH_TESTS_CHAOS_PACKET_H
 #define KTH_TESTS_CHAOS_PACKET_H
 

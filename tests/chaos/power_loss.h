@@ -1,8 +1,8 @@
-/* power_loss.h - a power failure without a switch: takes back what a dead node had written and not synced.
+/* power_loss.h - Simulates a power failure by undoing the unsynced writes of a killed node.
  *
- * The node ran with the shim, which kept a diary (shim/control.h). Its changes are undone from the last one
- * back to a point that @prng chooses, as a disk would that wrote some of what was in its cache; the write
- * at that point is torn at a sector. */
+ * The shim recorded the node's writes in an undo log (shim/control.h). They are undone from the
+ * newest back to a point that @prng chooses, as if the disk had flushed part of its cache. The
+ * write at that point is torn at a sector boundary. */
 #ifndef KTH_TESTS_CHAOS_POWER_LOSS_H
 #define KTH_TESTS_CHAOS_POWER_LOSS_H
 

@@ -1,4 +1,4 @@
-/* run.h - one run: a cluster at work while a set of faults strikes, and what became of every job. */
+/* run.h - Runs a workload under one fault set and verifies the outcome of every job. */
 #ifndef KTH_TESTS_CHAOS_RUN_H
 #define KTH_TESTS_CHAOS_RUN_H
 

@@ -1,4 +1,4 @@
-/* statistics.h - numbers out of many measurements, and when a cluster served and when it did not. Pure. */
+/* statistics.h - Summarizes measurements and computes when a cluster was available. No I/O. */
 #ifndef KTH_TESTS_CHAOS_STATISTICS_H
 #define KTH_TESTS_CHAOS_STATISTICS_H
 

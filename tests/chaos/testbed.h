@@ -1,8 +1,9 @@
-/* testbed.h - a cluster whose nodes can be hurt in every way: each node has a place in a network of its own, a
- * disk of its own, and the shim between it and the system.
+/* testbed.h - A cluster prepared for fault injection. Each node has a private network namespace
+ * and disk, and runs with the shim preloaded.
  *
- * What this machine does not allow is left out and said in `left_out`. Every function that hurts a node may be
- * called at any time, in any order; field_heal() undoes all of it. One thread, but for the network's. */
+ * Features that this machine does not permit are skipped and listed in `left_out`. Faults may be
+ * injected at any time and in any order; field_heal() undoes them all. Single-threaded, except
+ * for the network's thread. */
 #ifndef KTH_TESTS_CHAOS_TESTBED_H
 #define KTH_TESTS_CHAOS_TESTBED_H
 

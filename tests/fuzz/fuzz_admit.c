@@ -1,7 +1,8 @@
-/* fuzz_admit.c - requests of users with narrow permissions, through admission into the state machine.
+/* fuzz_admit.c - Fuzzes admission and the state machine with requests from restricted users.
  *
- * Besides crashes and assertions, the fuzzer looks for three things: an admitted command that does not decode, an admitted
- * command that names a job or a batch for which its user has no permission, and an answer that contains another team's data. */
+ * Besides crashes and assertions, it detects an admitted command that does not decode, an
+ * admitted command that names a job or batch for which its user has no permission, and a
+ * response that contains another team's data. */
 #include <stdio.h>
 #include <stdlib.h>
 

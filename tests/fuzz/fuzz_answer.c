@@ -1,9 +1,9 @@
-/* fuzz_answer.c - whatever a node answers to the client library.
+/* fuzz_answer.c - Fuzzes the client library with arbitrary responses from a node.
  *
- * The first byte says how the rest is read. 0: as a result, given to the public calls that ask for such a one
- * (the engine below them, shared_engine.h, is replaced by the functions here); what they return is read through.
- * 1: as frames {u8 type, u16 size, payload} with a right header and checksum, in pieces. 2: as bytes of a
- * connection. */
+ * The first byte selects the mode. In mode 0 the rest is a result, which is passed to the public
+ * calls that expect its type; this file replaces the engine below them (shared_engine.h) and
+ * reads everything that they return. In mode 1 the rest is frames {u8 type, u16 size, payload},
+ * which get a valid header and checksum and arrive in pieces. In mode 2 it is a raw byte stream. */
 #include <stdlib.h>
 #include <string.h>
 

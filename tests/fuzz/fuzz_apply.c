@@ -1,8 +1,8 @@
-/* fuzz_apply.c - whatever may stand in the log: batches as they are, and batches of sensible commands
- * (those of the model's tests) with some bytes changed, often to numbers that hurt.
+/* fuzz_apply.c - Fuzzes the state machine with raw log entries, and with valid entries from the
+ * model tests in which some bytes are mutated, often to boundary values.
  *
- * The naive model takes the same batches and must give the same answers. After them all invariants are
- * recounted, and a restored copy and a replay of the whole log must have the same digest. */
+ * The reference model applies the same entries and must return the same results. Afterwards all
+ * invariants are checked, and a restored snapshot and a full replay must have the same digest. */
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>

@@ -1,8 +1,8 @@
-/* fuzz_http.c - whatever a client sends to the HTTP port, with libmicrohttpd as it is installed.
+/* fuzz_http.c - Fuzzes the HTTP port, using the installed libmicrohttpd.
  *
- * The first byte says in what pieces the rest is sent over a connection. Beyond that nothing crashes: each request
- * that is told of ends, the connection comes to an end, and no request is seen where a strict reader of RFC 9112 sees
- * none. That is how one would be hidden from a proxy. */
+ * The first byte determines how the rest is split into writes. Every request that starts must
+ * finish, and the connection must close. To rule out request smuggling, the server must not see
+ * a request where a strict RFC 9112 parser sees none. */
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>

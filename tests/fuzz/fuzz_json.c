@@ -1,7 +1,8 @@
-/* fuzz_json.c - rpc/json beside jansson: they agree on which texts are sound, and on each value in them.
+/* fuzz_json.c - Differential fuzzing of rpc/json against jansson. Both must agree on which
+ * documents are valid, and on every value.
  *
- * The first byte says how the rest is read. 0: as a text. Else each byte stands for a piece of JSON, so that
- * most texts are nearly sound. */
+ * If the first byte is 0, the rest is the document. Otherwise each byte selects a JSON fragment,
+ * so that most documents are nearly valid. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,8 +1,7 @@
-/* fuzz_peer.c - whatever comes on the peer port: frames as they are, frames with a right header and
- * checksum (so that the fuzzer gets behind them), streams in pieces, configurations.
+/* fuzz_peer.c - Fuzzes the peer protocol with raw frames, frames with a valid header and
+ * checksum (to reach the payload decoders), fragmented streams and configurations.
  *
- * The first byte says which; README.md says how to run it. What is decoded must encode to the
- * same bytes again. */
+ * The first byte selects the mode. Anything that decodes must encode to the same bytes. */
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>

@@ -1,4 +1,5 @@
-/* json_reference.h - what jansson makes of a text. Its header and that of rpc/json cannot stand in one file. */
+/* json_reference.h - Parses JSON with jansson. This is a separate file because the headers of
+ * jansson and rpc/json conflict. */
 #ifndef KTH_TESTS_FUZZ_JSON_REFERENCE_H
 #define KTH_TESTS_FUZZ_JSON_REFERENCE_H
 

@@ -1,10 +1,10 @@
-/* replay_main.c - runs a fuzz target without libFuzzer: on files, and on changed copies of them.
+/* replay_main.c - Runs a fuzz target without libFuzzer, on files and on mutated copies.
  *
- *   fuzz_X [-n ROUNDS] [-s SEED] FILE|FOLDER...
+ *   replay_X [-n ROUNDS] [-s SEED] FILE|DIRECTORY...
  *
- * Each file is one input. Then ROUNDS inputs are made from them by a generator that the seed starts,
- * so that a failure comes again with the same numbers; the one that failed is what the debugger or the
- * sanitizer's report shows as data and size of LLVMFuzzerTestOneInput(). */
+ * Each file is one input. ROUNDS mutated inputs follow, generated from SEED, so the same
+ * arguments reproduce a failure. The failing input is visible in a debugger as the data and size
+ * arguments of LLVMFuzzerTestOneInput(). */
 #include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>

@@ -1,7 +1,8 @@
-/* requests.h - generates client requests from a fuzzer's input.
+/* requests.h - Generates client requests from a fuzzer's input.
  *
- * Ids and queue names come from small pools, so that the requests of different users meet. The id pool includes the scoped ids
- * (stand-ins) of every user. A command or query with a field list needs no code here. */
+ * Ids and queue names come from small pools, so that different users' requests collide. The id
+ * pool includes every user's scoped ids. A command or query with a field list needs no code
+ * here. */
 #ifndef KTH_TESTS_FUZZ_REQUESTS_H
 #define KTH_TESTS_FUZZ_REQUESTS_H
 

@@ -1,5 +1,6 @@
-# banned.awk - fails on words of banned.txt. In code, comments and strings are left out of the search.
-# usage: awk -f tests/lint/banned.awk tests/lint/banned.txt FILE...
+# Reports uses of the words in banned.txt. Rules of the kind "code" ignore comments and strings.
+#
+#   awk -f tests/lint/banned.awk tests/lint/banned.txt FILE...
 
 function trim(s) { gsub(/^[ \t]+|[ \t]+$/, "", s); return s }
 

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Reads the sources and the programs for what a compiler does not refuse. Every check is a function below, named after it;
-# self_test.sh plants a fault for each.
+# Checks the sources and binaries for problems that the compiler accepts. Each check is the function of the same name below, and
+# self_test.sh shows that each can fail.
 #
-#   tests/lint/run.sh [CHECK...]                 all of them without arguments
-#   tests/lint/run.sh CHECK... -- FILE.c...      those that read file by file, on these alone; says nothing if they pass
+#   tests/lint/run.sh [CHECK...]              runs the given checks, or all
+#   tests/lint/run.sh CHECK... -- FILE...     runs per-file checks on these files only, and is silent on success
 #
-# `make lint` calls it: it builds first, and has nothing read again that has not changed. BUILD: the folder of the build
-# (build); CC: the compiler (gcc).
+# `make lint` builds first, and skips per-file checks for unchanged files. BUILD is the build directory (default build), and CC
+# is the compiler (default gcc).
 # shellcheck disable=SC2317 # the checks are called by their names
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 2

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Proves that each check of run.sh can fail: builds a small project that passes all of them in a temporary folder, plants
-# one fault at a time and wants it found. The Makefile and the test runner are watched in the same way.
+# Shows that each check of run.sh can fail. It builds a small clean project in a temporary directory, injects one violation at a
+# time, and expects the check to report it. It also tests the Makefile and the test runner.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 2
 export LC_ALL=C.UTF-8

@@ -1,8 +1,8 @@
-/* commands.h - batches of random commands that lie where the limits are.
+/* commands.h - Generates log entries of random commands that favor boundary conditions.
  *
- * Ids, sessions and queues come from small pools, so that commands meet; tokens are mostly those of
- * the model's leases, else stale, foreign or made up; clocks mostly step to the next thing that is
- * due, one before or one behind. One owner. */
+ * Ids, sessions and queues come from small pools, so that commands collide. Lease tokens are
+ * usually valid, and otherwise stale, foreign or invented. Clocks usually step to the next
+ * deadline, or one unit before or after it. Not thread-safe. */
 #ifndef KTH_TESTS_MODEL_COMMANDS_H
 #define KTH_TESTS_MODEL_COMMANDS_H
 

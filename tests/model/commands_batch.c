@@ -1,4 +1,4 @@
-/* commands_batch.c - random commands about batches, and members for them. */
+/* commands_batch.c - Generates random batch commands and batch members. */
 #include "raft_fsm/base/assert.h"
 #include "tests/model/commands.h"
 

@@ -1,4 +1,5 @@
-/* commands_schedule.c - random commands about schedules; fires are mostly what a leader would propose. */
+/* commands_schedule.c - Generates random schedule commands, mostly those that a leader would
+ * propose. */
 #include "tests/model/commands.h"
 
 static const char *const names[] = {"s", "nightly", "a/b:c", "s2"};

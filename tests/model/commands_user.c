@@ -1,4 +1,5 @@
-/* commands_user.c - random commands about users: few names and few tokens, so that they meet. */
+/* commands_user.c - Generates random user commands from a few names and tokens, so that they
+ * collide. */
 #include "tests/model/commands.h"
 
 static uint64_t below(struct commands *commands, uint64_t bound)

@@ -1,6 +1,6 @@
-/* compare.h - do the state machine and the model say the same? Texts for people are left out.
+/* compare.h - Compares the state machine with the reference model, ignoring error messages.
  *
- * Each function says on stderr what differs and returns false. */
+ * On a mismatch, each function prints the difference to stderr and returns false. */
 #ifndef KTH_TESTS_MODEL_COMPARE_H
 #define KTH_TESTS_MODEL_COMPARE_H
 

@@ -1,4 +1,4 @@
-/* compare_upstream.c - what came before a job, by scans of everything. */
+/* compare_upstream.c - Compares upstream results with those found by a full scan of the model. */
 #include <stdio.h>
 #include <stdlib.h>
 

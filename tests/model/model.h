@@ -1,9 +1,9 @@
-/* model.h - the state machine once more, as naive as can be: what it must do, not how.
+/* model.h - A deliberately naive reference implementation of the state machine.
  *
- * Plain arrays, every question answered by a scan over all of them, nothing kept twice. It takes the
- * same batches as fsm_apply() and must give the same answers. It shares with the state machine the
- * codecs alone. Written from raft_fsm/README.md; where the two disagree, that page decides.
- * For tests: small numbers of jobs, memory is freed at the end only. One owner. */
+ * The model uses plain arrays and full scans, and stores no derived data. It applies the same
+ * log entries as fsm_apply() and must return the same results. The two share only the codecs.
+ * The model is written from the documented job model, which decides any disagreement. It suits
+ * small tests only, because it frees memory only at the end. Not thread-safe. */
 #ifndef KTH_TESTS_MODEL_MODEL_H
 #define KTH_TESTS_MODEL_MODEL_H
 

@@ -1,4 +1,5 @@
-/* model_apply.c - the commands, one function each: each says what it checks before it changes anything. */
+/* model_apply.c - The model's commands. Each function runs its checks before it changes
+ * anything. */
 #include <stdlib.h>
 
 #include "raft_fsm/base/assert.h"

@@ -1,4 +1,5 @@
-/* model_batch.c - batches, each with a list of its members; whatever is asked is counted in the list. */
+/* model_batch.c - The model's batches. Each has a member list, from which all counts are
+ * computed. */
 #include <stdlib.h>
 
 #include "raft_fsm/base/assert.h"

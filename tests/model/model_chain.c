@@ -1,4 +1,4 @@
-/* model_chain.c - jobs that wait for others: whose turn it is is looked for among all of them, each time. */
+/* model_chain.c - The model's job dependencies. A full scan finds the next job to release. */
 #include "raft_fsm/base/assert.h"
 #include "tests/model/model_parts.h"
 

@@ -1,4 +1,4 @@
-/* model_dead.c - the dead-letter set: what matches, and one thing done to all of it. */
+/* model_dead.c - The model's dead-letter set: filters and bulk actions. */
 #include "tests/model/model_parts.h"
 
 static bool holds(struct slice text, struct slice part)

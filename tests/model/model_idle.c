@@ -1,4 +1,5 @@
-/* model_idle.c - queues that nobody uses lapse, and their places stay theirs while events have them. */
+/* model_idle.c - Expires idle queues in the model. A queue keeps its slot while events refer to
+ * it. */
 #include "tests/model/model_parts.h"
 
 static bool has_events(const struct model *model, unsigned place)

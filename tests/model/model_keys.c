@@ -1,4 +1,4 @@
-/* model_keys.c - unique keys: who holds one is found by looking at all jobs. */
+/* model_keys.c - The model's unique keys. A scan of all jobs finds a key's holder. */
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/job_options.h"
 #include "tests/model/model_parts.h"

@@ -1,4 +1,5 @@
-/* model_level.c - what the feature level decides: ids of jobs that the cluster makes, and what makes two jobs the same. */
+/* model_level.c - Behavior that depends on the feature level: generated job ids and job
+ * equality. */
 #include "raft_fsm/base/hashed_id.h"
 #include "tests/model/model_parts.h"
 

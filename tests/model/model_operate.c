@@ -1,4 +1,4 @@
-/* model_operate.c - what an operator does to single jobs. */
+/* model_operate.c - The model's operator commands on single jobs. */
 #include "raft_fsm/command/job_options.h"
 #include "tests/model/model_parts.h"
 

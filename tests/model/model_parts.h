@@ -1,4 +1,4 @@
-/* model_parts.h - what the files of the model share; not for tests. */
+/* model_parts.h - Internal declarations of the model. Tests do not include this header. */
 #ifndef KTH_TESTS_MODEL_MODEL_PARTS_H
 #define KTH_TESTS_MODEL_MODEL_PARTS_H
 

@@ -1,4 +1,4 @@
-/* model_queue.c - queues: settings, what they let out and keep, deletion, purge. */
+/* model_queue.c - The model's queues: settings, claim limits, retention, deletion and purge. */
 #include <stdlib.h>
 
 #include "raft_fsm/base/assert.h"

@@ -1,4 +1,4 @@
-/* model_schedule.c - schedules, in a list in which each is looked for from the start. */
+/* model_schedule.c - The model's schedules, in a list that is searched linearly. */
 #include <stdlib.h>
 
 #include "raft_fsm/base/assert.h"

@@ -1,4 +1,4 @@
-/* model_tick.c - what time does: one thing after another, each the earliest of its kind. */
+/* model_tick.c - The model's ticks. Each step processes the earliest due item of its kind. */
 #include "raft_fsm/base/assert.h"
 #include "tests/model/model_parts.h"
 

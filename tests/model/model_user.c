@@ -1,4 +1,4 @@
-/* model_user.c - users, and all tokens there ever were in one list. */
+/* model_user.c - The model's users, with one list of every access token ever issued. */
 #include <stdlib.h>
 
 #include "raft_fsm/base/assert.h"

@@ -1,4 +1,4 @@
-/* model_view.c - questions about the model, each answered by looking at everything. */
+/* model_view.c - The model's queries, each implemented as a full scan. */
 #include "raft_fsm/base/assert.h"
 #include "tests/model/model_parts.h"
 

@@ -1,9 +1,8 @@
-/* test_model.c - random batches through the state machine and the naive model: they must agree on
- * every answer, after every batch; snapshots, restores and a replay of the whole log must change
- * nothing.
+/* test_model.c - Applies random log entries to the state machine and the reference model, which
+ * must agree after every entry. Snapshots, restores and a full replay must not change the state.
  *
- *   test_model              the fixed seeds
- *   test_model SEED [STEPS] that seed; what a failure printed */
+ *   test_model               runs the fixed seeds
+ *   test_model SEED [STEPS]  runs one seed, as printed by a failure */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

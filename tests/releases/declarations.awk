@@ -1,5 +1,5 @@
-# What the headers of the library declare, from the preprocessor's output: a line for each function, type and enumerator, without
-# comments and attributes.
+# Lists the library's declarations from preprocessed headers: one line per function, type and enumerator, without comments or
+# attributes.
 
 /^# [0-9]+ "/ {
   is_ours = /\/kathikon\/[a-z_]+\.h"/ # the path may have blanks

@@ -1,11 +1,11 @@
-/* fill.c - one of everything that a release stores, made through the installed library alone, and read back.
+/* fill.c - Stores one of everything through the installed library, and reads it back.
  *
- *   fill PREFIX      of the names of its queues, schedules and keys; the nodes come from KATHIKON_NODES
+ *   fill PREFIX      prefix for queue, schedule and key names; nodes come from KATHIKON_NODES
  *
- * It is built with the headers of one release, and with RELEASE defined as 100 * major + minor of that release. It writes the
- * golden data (golden) and runs in clusters of two releases (../integration/test_upgrade.sh). Every call must answer as it did in
- * the release that introduced it.
- * At the end jobs stay under leases, and their session without a goodbye. */
+ * The program is built with one release's headers, with RELEASE defined as 100 * major + minor.
+ * It writes the golden data (tests/releases/golden) and runs in mixed-version clusters
+ * (test_upgrade.sh). Every call must behave as in the release that introduced it. On exit it
+ * leaves jobs leased and their session open. */
 #include "fill.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* fill.h - what the files of the program `fill` share; see fill.c. */
+/* fill.h - Declarations shared by the files of the `fill` program. See fill.c. */
 #ifndef KTH_TESTS_RELEASES_FILL_H
 #define KTH_TESTS_RELEASES_FILL_H
 

@@ -1,7 +1,8 @@
-/* level3.c - the data that release 0.3.0 added with feature level 3, and the library calls that read it.
+/* level3.c - Stores and reads the data that release 0.3.0 added with feature level 3.
  *
- * Two teams, red and blue, may each use only their own queues. They choose the same ids and the same unique key, so the cluster
- * stores key namespaces, scoped ids and batch owners. test_golden.sh derives the same access tokens and ids from the same names. */
+ * Two teams, red and blue, may each use only their own queues. They choose the same ids and the
+ * same unique key, so the cluster stores key namespaces, scoped ids and batch owners.
+ * test_golden.sh derives the same access tokens and ids from the same names. */
 #include "fill.h"
 
 #if RELEASE >= 3 /* earlier headers lack these functions */

@@ -1,4 +1,5 @@
-/* What operators leave behind, and how it is found again: users, a wish for a worker, a batch that was given up. */
+/* operate.c - Stores and reads back operator data: users, a control request for a worker, and a
+ * cancelled batch. */
 #include "fill.h"
 
 #include <kathikon/users.h>

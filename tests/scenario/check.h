@@ -1,4 +1,4 @@
-/* check.h - what lines expect: of a command's result, of a job, a queue, a list. */
+/* check.h - Checks a scenario's expectations about results, jobs, queues and lists. */
 #ifndef KTH_TESTS_SCENARIO_CHECK_H
 #define KTH_TESTS_SCENARIO_CHECK_H
 

@@ -1,4 +1,4 @@
-/* check_batch.h - what lines about batches expect. */
+/* check_batch.h - Checks a scenario's expectations about batches. */
 #ifndef KTH_TESTS_SCENARIO_CHECK_BATCH_H
 #define KTH_TESTS_SCENARIO_CHECK_BATCH_H
 

@@ -1,4 +1,4 @@
-/* check_schedule.h - what a scenario expects of schedules. */
+/* check_schedule.h - Checks a scenario's expectations about schedules. */
 #ifndef KTH_TESTS_SCENARIO_CHECK_SCHEDULE_H
 #define KTH_TESTS_SCENARIO_CHECK_SCHEDULE_H
 

@@ -1,10 +1,10 @@
-/* scenario_main.c - plays scenarios, which are told in a small language (tests/README.md).
+/* scenario_main.c - Runs scenario files. tests/scenario/README.md describes the language.
  *
  *   scenario_main FILE...
  *
- * After each batch the state machine recounts itself; at the end of each scenario it is restored
- * from a snapshot of itself and the whole log is replayed. The first line that does not hold ends
- * the program with FILE:LINE and what was found instead. */
+ * The state machine's invariants are checked after each log entry. Each scenario ends with a
+ * snapshot restore and a full replay. On the first failure the program prints FILE:LINE and the
+ * actual value, and exits. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,4 +1,5 @@
-/* users.h - users, their rights and tokens in a scenario. The hash of a token follows from its name. */
+/* users.h - Users, permissions and access tokens in scenarios. A token's hash derives from its
+ * name. */
 #ifndef KTH_TESTS_SCENARIO_USERS_H
 #define KTH_TESTS_SCENARIO_USERS_H
 

@@ -1,4 +1,4 @@
-/* verbs.h - the commands of a scenario. */
+/* verbs.h - The commands of the scenario language. */
 #ifndef KTH_TESTS_SCENARIO_VERBS_H
 #define KTH_TESTS_SCENARIO_VERBS_H
 

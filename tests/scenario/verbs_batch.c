@@ -1,4 +1,5 @@
-/* verbs_batch.c - batches; the completion job of the batch "b" is called "b.end". */
+/* verbs_batch.c - The batch commands of scenarios. The callback job of batch "b" is named
+ * "b.end". */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,5 +1,5 @@
-/* verbs_schedule.c - schedules, and what leaders propose for them. The job that the n-th planned occurrence of the
- * schedule "s" is to make is called "s.n". */
+/* verbs_schedule.c - The schedule commands of scenarios, including those that a leader proposes.
+ * The job of the n-th planned occurrence of schedule "s" is named "s.n". */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,4 +1,5 @@
-/* words.h - the lines of a scenario: words, options, durations. tests/README.md has the language. */
+/* words.h - Parses scenario lines into words, options and durations. See
+ * tests/scenario/README.md. */
 #ifndef KTH_TESTS_SCENARIO_WORDS_H
 #define KTH_TESTS_SCENARIO_WORDS_H
 

@@ -1,4 +1,5 @@
-/* world.h - the state machine of a scenario: its clocks, its log, and names for ids. */
+/* world.h - A scenario's state machine, with its clocks, its log and the mapping from names to
+ * ids. */
 #ifndef KTH_TESTS_SCENARIO_WORLD_H
 #define KTH_TESTS_SCENARIO_WORLD_H
 

@@ -1,5 +1,5 @@
-/* auth_gateway.h - the way in for guests, who show a token: the production code that lets clients in and judges what they ask for
- * (node/access), over each node's own state. Between client_net.c and the replica. */
+/* auth_gateway.h - Authenticates and authorizes restricted users with the production code in
+ * node/access, using each node's own state. It sits between client_net.c and the replica. */
 #ifndef KTH_TESTS_SIM_AUTH_GATEWAY_H
 #define KTH_TESTS_SIM_AUTH_GATEWAY_H
 

@@ -1,4 +1,4 @@
-/* calendar.c - cron for the simulator: a text is a number of ms, and what is a multiple of it is due. */
+/* calendar.c - Implements the simulator's fixed-period cron. */
 #include "tests/sim/calendar.h"
 
 static uint64_t step_of(struct slice cron)

@@ -1,4 +1,5 @@
-/* calendar.h - cron for the simulator: a text is a number of ms, and what is a multiple of it is due. */
+/* calendar.h - A simplified cron for the simulator. The expression is a period in milliseconds,
+ * and every multiple of the period is due. */
 #ifndef KTH_TESTS_SIM_CALENDAR_H
 #define KTH_TESTS_SIM_CALENDAR_H
 

@@ -1,8 +1,9 @@
-/* client_net.h - the way of clients to the nodes: a network of its own that loses and delays, and what a client
- * library does about it: time out, look for the leader, ask again with the same bytes.
+/* client_net.h - The simulated network between clients and nodes, which drops and delays
+ * messages, and the client library's retry logic: time out, find the leader, and resend the same
+ * bytes.
  *
- * A request is one question of one client; it may take several tries, each of which goes to the history.
- * A client has one request at a time. */
+ * A request may take several attempts, and each is recorded in the history. A client has at most
+ * one request in flight. */
 #ifndef KTH_TESTS_SIM_CLIENT_NET_H
 #define KTH_TESTS_SIM_CLIENT_NET_H
 

@@ -1,6 +1,6 @@
-/* history.h - what clients saw: each try of each request with its begin, its end and its answer.
+/* history.h - The client history: the start time, end time and response of every attempt.
  *
- * A try whose answer never came is unknown: it may have taken effect at any later time. */
+ * An attempt without a response has an unknown outcome and may take effect at any later time. */
 #ifndef KTH_TESTS_SIM_HISTORY_H
 #define KTH_TESTS_SIM_HISTORY_H
 

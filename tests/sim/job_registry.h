@@ -1,8 +1,9 @@
-/* job_registry.h - jobs and batches as clients asked for them, and what became of the jobs since.
+/* job_registry.h - Records the jobs and batches that clients requested, and each job's later
+ * states.
  *
- * Ids that clients made carry the number of what they name in their first bytes, so that it is found by a
- * look; jobs that the cluster made by itself are found by a hash. What became of them comes from the model of the
- * witness, so that checkers judge the state machine and do not echo it. */
+ * A client-generated id starts with the record's index, so lookup is direct. Jobs that the
+ * cluster creates are found through a hash table. Job states come from the oracle's reference
+ * model, so the checkers are independent of the state machine. */
 #ifndef KTH_TESTS_SIM_JOB_REGISTRY_H
 #define KTH_TESTS_SIM_JOB_REGISTRY_H
 

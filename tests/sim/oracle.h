@@ -1,9 +1,9 @@
-/* oracle.h - what the cluster agreed on, seen from outside: each entry at the moment at which the first
- * node applies it.
+/* oracle.h - Records the committed log, taking each entry when the first node applies it.
  *
- * The witness applies the log to a state machine of its own, which is never restored from anything, and with whose
- * digests those of the nodes are compared; and command by command to the model of tests/model, which must come to the
- * same answers and the same state (I26). From the model checkers know each job before and after each command. */
+ * The oracle (struct witness) applies the log to a separate state machine that is never restored
+ * from a snapshot, and the nodes' digests are compared with its digests. It also applies each
+ * command to the model in tests/model, which must produce the same results and state (I26). The
+ * model gives the checkers each job's state before and after every command. */
 #ifndef KTH_TESTS_SIM_ORACLE_H
 #define KTH_TESTS_SIM_ORACLE_H
 

@@ -1,8 +1,8 @@
-/* plan.h - what one seed means: every size, rate and fault of a run, drawn from it (a "swarm": each seed
- * leaves some things out and exaggerates others, so that rare mixtures come up).
+/* plan.h - Derives every size, rate and fault of a run from its seed. Each seed omits some
+ * features and exaggerates others (swarm testing), so that rare combinations occur.
  *
- * A plan may be narrowed afterwards (fewer faults, fewer operations): the rest of the draw stays as it
- * was, so that a failing seed can be made smaller. */
+ * To shrink a failing seed, faults and operations can be removed from a plan without changing
+ * its other choices. */
 #ifndef KTH_TESTS_SIM_PLAN_H
 #define KTH_TESTS_SIM_PLAN_H
 

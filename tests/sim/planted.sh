@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Plants the faults of plants.txt one at a time into a copy of the tree, and shows after how many seeds the simulator
-# finds each. Ends with 1 if one is not found, or breaks another promise first than the one that it is there for.
+# Injects the bugs of plants.txt into a copy of the tree, one at a time, and prints how many seeds the simulator needs to find
+# each. Exits with 1 if a bug is not found, or if it first violates an invariant that is not listed for it.
 #
-#   tests/sim/planted.sh FOLDER [SEEDS] [PLANT...]    FOLDER is where the copy is built; call it through `make sim-planted`
+#   tests/sim/planted.sh DIRECTORY [SEEDS] [PLANT...]    builds the copy in DIRECTORY; `make sim-planted` runs this
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 unset MAKEFLAGS MFLAGS MAKELEVEL VARIANT BUILD # what is built in the copy is not for the make that called us to say

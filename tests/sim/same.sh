@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The same seeds go the same way to the bit, whatever the compiler and however it optimises: the hash of the whole trace
-# of 20 seeds, from each of these builds of sim_main.
+# Checks that the simulator is deterministic across compilers and optimization levels. Compares the trace hash of 20 seeds
+# between the given builds of sim_main.
 #
 #   tests/sim/same.sh SIM_MAIN...
 set -euo pipefail

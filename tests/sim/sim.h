@@ -1,7 +1,7 @@
-/* sim.h - one run: a cluster in memory, its clients, its troubles, and what is watched all along.
+/* sim.h - One simulation run: an in-memory cluster, its clients, its faults and its checkers.
  *
- * The parts know each other only through this struct. They live in one thread and in virtual time;
- * nothing but the plan's seed decides what happens. */
+ * The components interact only through this struct. They run on one thread in virtual time, and
+ * the plan's seed determines everything. */
 #ifndef KTH_TESTS_SIM_SIM_H
 #define KTH_TESTS_SIM_SIM_H
 

@@ -1,6 +1,7 @@
-/* sim_main.c - hunts: runs seeds, says which of them broke a promise, and makes them smaller.
+/* sim_main.c - Runs simulation seeds, reports invariant violations and shrinks failing seeds.
  *
- *   sim_main [--seed S] [--count N] [--jobs N] [--without FAULT,...] [--ops N] [--verbose] [--shrink] */
+ *   sim_main [--seed S] [--count N] [--jobs N] [--without FAULT,...] [--ops N] [--verbose]
+ *            [--shrink] */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>

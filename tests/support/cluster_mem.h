@@ -1,13 +1,13 @@
-/* cluster_mem.h - a cluster in one process: the production replicas over disks in memory, a virtual
- * network and one virtual clock, driven by a seed.
+/* cluster_mem.h - A deterministic cluster in one process: production replicas on in-memory
+ * disks, with a virtual network and clock, driven by a seed.
  *
- * Nothing moves but in cluster_run(). Frames take time, may be lost, doubled or overtake each other;
- * links may be cut in each direction, clogged or reset; disks take time; power may fail at any call of a
- * disk, and takes what was not synced; nodes may be paused, and each has clocks of its own. The same
- * options and calls give the same history.
+ * Time advances only in cluster_run(). Frames are delayed and may be lost, duplicated or
+ * reordered. Links may be cut in either direction, congested or reset. Disks have latency, and
+ * power may fail during any disk call, losing unsynced data. Nodes have separate clocks and may
+ * be paused. The same options and calls produce the same history.
  *
- * What must hold at every moment is checked all along (cluster_fault()): one leader in each term, equal
- * digests at equal indexes, terms that never go back, no node that stops by itself. */
+ * These invariants are checked continuously (cluster_fault()): each term has one leader, equal
+ * indexes have equal digests, terms never decrease, and no node stops unexpectedly. */
 #ifndef KTH_TESTS_SUPPORT_CLUSTER_MEM_H
 #define KTH_TESTS_SUPPORT_CLUSTER_MEM_H
 

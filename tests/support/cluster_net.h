@@ -1,6 +1,6 @@
-/* cluster_net.h - the virtual network of cluster_mem, and its list of what happens when. A link is one
- * direction of one channel between two nodes; it opens with a hello, keeps its frames in order (unless
- * there is trouble), and loses what is on its way when it breaks. */
+/* cluster_net.h - The virtual network and event queue of cluster_mem. A link is one direction of
+ * one channel between two nodes. It opens with a hello, delivers frames in order unless a fault
+ * is active, and loses the frames in flight when it breaks. */
 #ifndef KTH_TESTS_SUPPORT_CLUSTER_NET_H
 #define KTH_TESTS_SUPPORT_CLUSTER_NET_H
 

@@ -1,4 +1,4 @@
-/* decoded.h - a command as bytes for what takes it decoded. */
+/* decoded.h - Decodes a command for functions that take the decoded form. */
 #ifndef KTH_TESTS_SUPPORT_DECODED_H
 #define KTH_TESTS_SUPPORT_DECODED_H
 

@@ -1,14 +1,15 @@
-/* disk_mem.h - disk.h in memory, with power failures: what was not synced may be lost or torn.
+/* disk_mem.h - An in-memory implementation of disk.h whose power failures lose or tear unsynced
+ * writes.
  *
- * A write changes the file at once for whoever reads it, as the page cache does; disk_mem_power_on()
- * decides for each sector of 512 bytes (or each page of 4096, by another coin) that was not synced
- * whether its new or its old content is there. Making, renaming and removing a file waits for sync_dir() in the same way; of those that
- * were not synced the first few survive, in order, as on a file system with a journal. Truncating
- * is the exception: it is durable at once.
+ * As with a page cache, a write is visible immediately. For each unsynced 512-byte sector (or,
+ * at random, each 4096-byte page), disk_mem_power_on() keeps either the old or the new content.
+ * Creating, renaming and removing a file become durable with sync_dir(). As on a journaling file
+ * system, a prefix of the unsynced directory operations survives. Truncation is durable
+ * immediately.
  *
- * Work that is given to run() waits in its lane until a poll runs and completes it, so that a test
- * chooses the order. Nothing here depends on time or addresses: the same calls and seeds give the
- * same bytes. One thread. Memory running out ends the process. */
+ * Work passed to run() waits in its queue until a poll runs it, so the test controls the order.
+ * The same calls and seeds produce the same bytes. Single-threaded. Exits if an allocation
+ * fails. */
 #ifndef KTH_TESTS_SUPPORT_DISK_MEM_H
 #define KTH_TESTS_SUPPORT_DISK_MEM_H
 

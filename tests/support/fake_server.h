@@ -1,9 +1,9 @@
-/* fake_server.h - a node that speaks the client protocol from a script: for seeing what a client does
- * when answers are late, lost, wrong or refused.
+/* fake_server.h - A scripted node that speaks the client protocol, for testing clients against
+ * late, lost, invalid and error responses.
  *
- * A thread of its own accepts connections on 127.0.0.1, one after the other or several at once, says
- * welcome, and asks the test's function what to do with each request. All requests are kept, in the
- * order in which they came, for the test to look at after fake_server_stop(). */
+ * A separate thread accepts any number of connections on 127.0.0.1, sends the welcome, and
+ * passes each request to the test's callback. All requests are recorded in arrival order, and
+ * the test can inspect them after fake_server_stop(). */
 #ifndef KTH_TESTS_SUPPORT_FAKE_SERVER_H
 #define KTH_TESTS_SUPPORT_FAKE_SERVER_H
 

@@ -1,5 +1,5 @@
-/* fake_service.h - a node for tests of the RPC server: takes requests and keeps them until the test
- * answers them. Its users are called as their tokens are. */
+/* fake_service.h - A fake node for the RPC server's tests. It holds each request until the test
+ * responds. A user's name is the same as the user's access token. */
 #ifndef KTH_TESTS_SUPPORT_FAKE_SERVICE_H
 #define KTH_TESTS_SUPPORT_FAKE_SERVICE_H
 

@@ -1,8 +1,8 @@
-/* golden.h - bytes that a release once wrote, kept as hex in tests/golden and read for ever.
+/* golden.h - Reads golden files: bytes that a release wrote, stored as hex in tests/golden.
  *
- * A file holds hex digits; white space is skipped, and so is the rest of a line from '#' on. To add a
- * file, run the test once with KTH_GOLDEN_WRITE=1: what is missing is written, what is there is never
- * changed. Tests run in the root of the source tree. */
+ * Whitespace and comments (from '#') are ignored. To add a file, run the test once with
+ * KTH_GOLDEN_WRITE=1, which writes missing files and never changes existing ones. Tests run in
+ * the root of the source tree. */
 #ifndef KTH_TESTS_SUPPORT_GOLDEN_H
 #define KTH_TESTS_SUPPORT_GOLDEN_H
 

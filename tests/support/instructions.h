@@ -1,6 +1,6 @@
-/* instructions.h - how many instructions a piece of a program takes, for tests that say that some
- * work does not grow with a table. They are counted one by one, which takes up to 50 us for each
- * on a virtual machine. */
+/* instructions.h - Counts the instructions that a piece of code executes, for tests of
+ * algorithmic complexity. Counting single-steps the code, at up to 50 us per instruction in a
+ * VM. */
 #ifndef KTH_TESTS_SUPPORT_INSTRUCTIONS_H
 #define KTH_TESTS_SUPPORT_INSTRUCTIONS_H
 

@@ -1,4 +1,5 @@
-/* lost_log_tail.h - a disk that loses the end of a log: what was synced last is unreadable at the next start. */
+/* lost_log_tail.h - Makes the most recently synced records of a log unreadable at the next
+ * start. */
 #ifndef KTH_TESTS_SUPPORT_LOST_LOG_TAIL_H
 #define KTH_TESTS_SUPPORT_LOST_LOG_TAIL_H
 

@@ -1,5 +1,6 @@
-/* mem_directory.h - the files and names of disk_mem: what is there now, what of it is durable, and what
- * a power failure makes of the difference. disk_mem.h says how it behaves. One thread. */
+/* mem_directory.h - The files and directory entries of disk_mem: their current and durable
+ * versions, and the effect of a power failure. disk_mem.h describes the behavior.
+ * Single-threaded. */
 #ifndef KTH_TESTS_SUPPORT_MEM_DIRECTORY_H
 #define KTH_TESTS_SUPPORT_MEM_DIRECTORY_H
 

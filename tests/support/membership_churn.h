@@ -1,8 +1,9 @@
-/* membership_churn.h - an operator who changes the members of a cluster in memory at random, one by one, throws
- * data folders away, and sees to it that these nodes are replaced. In peace all nodes become members.
+/* membership_churn.h - A simulated operator who makes random membership changes to an in-memory
+ * cluster, one at a time, and wipes and replaces nodes. When the faults end, every node becomes
+ * a member.
  *
- * It is a careful one: it empties a node only if the voters that are left can go on without it, and
- * changes nothing else while one is empty. Everything else is for the cluster to see to. */
+ * The operator wipes a node only if the remaining voters form a majority, and changes nothing
+ * else until that node is replaced. All other safety checks are left to the cluster. */
 #ifndef KTH_TESTS_SUPPORT_MEMBERSHIP_CHURN_H
 #define KTH_TESTS_SUPPORT_MEMBERSHIP_CHURN_H
 

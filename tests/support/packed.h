@@ -1,4 +1,5 @@
-/* packed.h - LZ4 blocks made by hand, so that a test can pack the same bytes in several ways. */
+/* packed.h - Builds LZ4 blocks directly, so that a test can compress the same bytes in several
+ * ways. */
 #ifndef KTH_TESTS_SUPPORT_PACKED_H
 #define KTH_TESTS_SUPPORT_PACKED_H
 

@@ -1,7 +1,7 @@
-/* prng.h - random numbers from a 64-bit seed, the same on every machine and compiler.
+/* prng.h - A seeded random number generator that is identical on every machine and compiler.
  *
- * For tests only: every random test prints its seed first and takes it back. xoshiro256**, seeded
- * with splitmix64. One owner. */
+ * It uses xoshiro256**, seeded with splitmix64, and is for tests only. Every randomized test
+ * prints its seed and accepts it as an argument. Not thread-safe. */
 #ifndef KTH_TESTS_SUPPORT_PRNG_H
 #define KTH_TESTS_SUPPORT_PRNG_H
 

@@ -1,4 +1,4 @@
-/* sanitizers.h - whether this build runs under AddressSanitizer or ThreadSanitizer. */
+/* sanitizers.h - Detects whether the build uses AddressSanitizer or ThreadSanitizer. */
 #ifndef KTH_TESTS_SUPPORT_SANITIZERS_H
 #define KTH_TESTS_SUPPORT_SANITIZERS_H
 

@@ -1,9 +1,9 @@
-/* test.h - a unit test is a sentence and its body, and need not be listed:
+/* test.h - Defines self-registering unit tests, each named by a sentence:
  *
- *     TEST(a_paused_queue_gives_nothing) { ... }
+ *   TEST(a_paused_queue_gives_nothing) { ... }
  *
- * Those of a file run in the order in which they stand there. main() is in test_main.c: a program with one of its own
- * must not include this. */
+ * Tests run in source order. test_main.c provides main(), so a program with its own main() must
+ * not include this header. */
 #ifndef KTH_TESTS_SUPPORT_TEST_H
 #define KTH_TESTS_SUPPORT_TEST_H
 

@@ -1,10 +1,11 @@
-/* bench_client.c - what libkathikon costs: the load of enq-pipe256 (4 connections with 64 enqueues
- * in flight each) by the asynchronous API, and by raw frames, to three nodes on loopback; then one
- * handle with few and with many calls open.
+/* bench_client.c - Measures the overhead of libkathikon. It sends the enq-pipe256 load (4
+ * connections with 64 enqueues in flight each) to three local nodes, through the asynchronous
+ * API and as raw frames. It then compares a handle with few and with many calls in flight.
  *
- *   bench_client [JOBS]      jobs of each run: 100000
+ *   bench_client [JOBS]      jobs per run (default 100000)
  *
- * Times of a busy machine say little, CPU time does: the least of several runs that take turns. */
+ * Elapsed time is unreliable on a busy machine, so the result is the lowest CPU time of several
+ * interleaved runs. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>

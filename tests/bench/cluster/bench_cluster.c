@@ -1,12 +1,12 @@
-/* bench_cluster.c - three nodes of kathikond on loopback, each with its data on the real disk: the
- * phases of a queue's life, as a client on the wire meets them.
+/* bench_cluster.c - Benchmarks a cluster of kathikond processes on loopback, with data on the
+ * real disk, as a client of the wire protocol sees it.
  *
  *   bench_cluster [--seconds N] [--runs N] [--deep JOBS] [--nodes N] [--args BYTES] [PHASE...]
  *
- * Default: 2 s for each phase, 3 runs, a million waiting jobs, 3 nodes, 100 bytes, all phases. What may
- * be asked for: plan (all of sync few conc64 pipe256 batch100 ahead mixed), disk, handover, recovery, own,
- * grow, crowd, shares, web, beside, deep. One JSON line for each phase goes to stdout, the same as a row of a table to
- * stderr. The disk measured is that of TMPDIR. */
+ * The defaults are 2 s per phase, 3 runs, a million waiting jobs, 3 nodes, 100 bytes and all
+ * phases. PHASE is plan (short for sync few conc64 pipe256 batch100 ahead mixed), disk,
+ * handover, recovery, own, grow, crowd, shares, web, beside or deep. Each phase prints a JSON
+ * line to stdout and a table row to stderr. The data is stored under TMPDIR. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

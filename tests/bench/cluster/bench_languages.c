@@ -1,10 +1,10 @@
-/* bench_languages.c - what an enqueue costs in Python and in JavaScript, beside libkathikon; and how many jobs a second
- * one worker process of each does, whose handler does nothing.
+/* bench_languages.c - Compares Python, JavaScript and libkathikon: the cost of an enqueue, and
+ * the throughput of one worker process with an empty handler.
  *
- *   bench_languages [JOBS]                 jobs of each run: 2000
- *   bench_languages enqueue|work JOBS      one run of libkathikon, as languages/load.py and load.mjs do it
+ *   bench_languages [JOBS]               jobs per run (default 2000)
+ *   bench_languages enqueue|work JOBS    one libkathikon run, like languages/load.py and load.mjs
  *
- * They take turns. Ratios are those of runs next to each other, since a busy machine is slow for all. */
+ * The runs are interleaved. Ratios compare adjacent runs, which other load affects equally. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,5 @@
-/* blocked.h - requests that wait for what never comes, to see what they cost all others. */
+/* blocked.h - Opens blocking requests that never complete, to measure their cost to other
+ * clients. */
 #ifndef KTH_TESTS_BENCH_CLUSTER_BLOCKED_H
 #define KTH_TESTS_BENCH_CLUSTER_BLOCKED_H
 

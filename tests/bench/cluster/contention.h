@@ -1,4 +1,5 @@
-/* contention.h - what is left to those who enqueue while many others wait for something, or ask for much. */
+/* contention.h - Measures enqueue throughput while many other clients block or send expensive
+ * requests. */
 #ifndef KTH_TESTS_BENCH_CLUSTER_CONTENTION_H
 #define KTH_TESTS_BENCH_CLUSTER_CONTENTION_H
 

@@ -1,4 +1,4 @@
-/* disk.h - what a sync costs on the disk below the nodes, without them: their latencies are compared with it. */
+/* disk.h - Measures the raw sync latency of the nodes' disk, as a baseline for their latencies. */
 #ifndef KTH_TESTS_BENCH_CLUSTER_DISK_H
 #define KTH_TESTS_BENCH_CLUSTER_DISK_H
 

@@ -1,5 +1,6 @@
-/* http_load.h - a load generator over HTTP: connections that are kept, one request at a time on each, in one thread on
- * epoll; or the same jobs as lines of a few uploads. Errors end the program with a text. */
+/* http_load.h - An HTTP load generator on one epoll thread. It sends one request at a time on
+ * each keep-alive connection, or the same jobs as lines of a few uploads. On an error it prints
+ * a message and exits. */
 #ifndef KTH_TESTS_BENCH_CLUSTER_HTTP_LOAD_H
 #define KTH_TESTS_BENCH_CLUSTER_HTTP_LOAD_H
 

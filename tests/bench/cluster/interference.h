@@ -1,4 +1,4 @@
-/* interference.h - what others feel while something happens to a million jobs at once. */
+/* interference.h - Measures how an operation on a million jobs affects other clients. */
 #ifndef KTH_TESTS_BENCH_CLUSTER_INTERFERENCE_H
 #define KTH_TESTS_BENCH_CLUSTER_INTERFERENCE_H
 

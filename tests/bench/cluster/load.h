@@ -1,9 +1,9 @@
-/* load.h - a load generator on the wire protocol: producers and workers, one connection each, all in
- * one thread on epoll, so that it costs as little as it can beside the servers that it measures.
+/* load.h - A load generator for the wire protocol. Each producer and worker has one connection,
+ * and all run on one epoll thread to leave the CPU to the servers.
  *
- * Closed loop: a producer keeps its window full; a worker claims, completes what it got, claims again.
- * With a rate, enqueues are due at fixed times, and a latency counts from the time when it was due, not
- * from when the generator came to it: a stall is not hidden (no coordinated omission). */
+ * The default is a closed loop: producers keep their window full, and workers alternate between
+ * claiming and completing. With a rate, enqueues follow a fixed schedule and latency is measured
+ * from the scheduled time, which avoids coordinated omission. */
 #ifndef KTH_TESTS_BENCH_CLUSTER_LOAD_H
 #define KTH_TESTS_BENCH_CLUSTER_LOAD_H
 

@@ -1,4 +1,4 @@
-/* pages.h - how long the dashboard waits for what it asks of a leader under load. */
+/* pages.h - Measures the latency of the dashboard's queries to a leader under load. */
 #ifndef KTH_TESTS_BENCH_CLUSTER_PAGES_H
 #define KTH_TESTS_BENCH_CLUSTER_PAGES_H
 

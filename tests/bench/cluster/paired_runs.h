@@ -1,5 +1,6 @@
-/* paired_runs.h - what a load does at one place of what it does at another: short slices of both, in turns. A machine that has
- * other work, too, does half as much in one second as in the next; two neighbouring slices meet it alike. */
+/* paired_runs.h - Compares the throughput of a load on two targets by alternating short slices.
+ * A shared machine's speed can halve from one second to the next, but adjacent slices are
+ * affected equally. */
 #ifndef KTH_TESTS_BENCH_CLUSTER_PAIRED_RUNS_H
 #define KTH_TESTS_BENCH_CLUSTER_PAIRED_RUNS_H
 

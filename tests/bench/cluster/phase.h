@@ -1,4 +1,5 @@
-/* phase.h - one phase of load on a cluster: run, measured from outside, printed. */
+/* phase.h - Runs one load phase on a cluster, measures it from the outside and prints the
+ * result. */
 #ifndef KTH_TESTS_BENCH_CLUSTER_PHASE_H
 #define KTH_TESTS_BENCH_CLUSTER_PHASE_H
 

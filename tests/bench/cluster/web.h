@@ -1,4 +1,5 @@
-/* web.h - enqueues over HTTP, beside the same over the native port; and what either costs others. */
+/* web.h - Compares enqueues over HTTP and over the native port, and their effect on other
+ * clients. */
 #ifndef KTH_TESTS_BENCH_CLUSTER_WEB_H
 #define KTH_TESTS_BENCH_CLUSTER_WEB_H
 

@@ -1,4 +1,5 @@
-/* beanstalkd.c - put, reserve-with-timeout, delete; one tube for each queue. */
+/* beanstalkd.c - Drives beanstalkd with put, reserve-with-timeout and delete, one tube per
+ * queue. */
 #include <stdlib.h>
 #include <string.h>
 

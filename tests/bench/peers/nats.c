@@ -1,8 +1,8 @@
-/* nats.c - JetStream: a work queue with explicit acks, each of them confirmed, and a durable consumer
- * that workers pull from.
+/* nats.c - Drives a NATS JetStream work queue with a durable pull consumer and confirmed
+ * explicit acks.
  *
- * mode=create1 or create3 makes stream and consumer with so many replicas, prints on which node the
- * stream's leader is ("n1"), and ends. */
+ * With mode=create1 or mode=create3, the program creates the stream and the consumer with that
+ * many replicas, prints the name of the stream's leader (such as "n1") and exits. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

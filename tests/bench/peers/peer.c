@@ -1,6 +1,6 @@
-/* peer.c - the generator: connections, operations, the loop, and one JSON line at its end.
+/* peer.c - The load generator's connections and main loop. It prints one JSON line at exit.
  *
- *   peer_load PROTOCOL NAME=VALUE...     the names are those of peer_options in peer.h */
+ *   peer_load PROTOCOL NAME=VALUE...     NAME is a field of peer_options in peer.h */
 #include "tests/bench/peers/peer.h"
 
 #include <arpa/inet.h>

@@ -1,8 +1,10 @@
-/* peer.h - one load generator for other queues, with the phases and the figures of bench_cluster: one
- * thread on epoll, closed loop, or paced with latencies that count from when a job was due.
+/* peer.h - A load generator for other queue systems, with the phases and metrics of
+ * bench_cluster. It runs on one epoll thread, either as a closed loop or at a fixed rate with
+ * latency measured from the scheduled time.
  *
- * A protocol is five functions. They write requests to the connection's buffer and report what was
- * answered; requests of one connection are answered in order. Errors end the program with a text. */
+ * A protocol consists of five functions, which write requests to the connection's buffer and
+ * report the responses. Responses on a connection arrive in request order. On an error the
+ * program prints a message and exits. */
 #ifndef KTH_TESTS_BENCH_PEERS_PEER_H
 #define KTH_TESTS_BENCH_PEERS_PEER_H
 

@@ -1,4 +1,5 @@
-/* postgres.c - a table of jobs, claimed with FOR UPDATE SKIP LOCKED; prepared statements. */
+/* postgres.c - Drives a PostgreSQL job table with prepared statements and FOR UPDATE SKIP
+ * LOCKED. */
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <stdlib.h>

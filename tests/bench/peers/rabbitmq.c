@@ -1,7 +1,8 @@
-/* rabbitmq.c - AMQP 0-9-1: a quorum queue, publisher confirms, pushed jobs, manual acks.
+/* rabbitmq.c - Drives a RabbitMQ quorum queue over AMQP 0-9-1, with publisher confirms, push
+ * delivery and manual acks.
  *
- * AMQP never confirms an ack, so a job counts as completed when its ack was sent; and jobs are pushed
- * ahead, up to `prefetch`. Both flatter it. */
+ * AMQP never confirms an ack, so a job counts as completed once its ack is sent. Up to
+ * `prefetch` jobs are delivered in advance. Both choices favor RabbitMQ. */
 #include <arpa/inet.h>
 #include <string.h>
 

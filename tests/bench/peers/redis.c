@@ -1,4 +1,4 @@
-/* redis.c - a stream with one group: XADD, XREADGROUP, then XACK and XDEL. */
+/* redis.c - Drives a Redis stream with one consumer group: XADD, XREADGROUP, XACK and XDEL. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

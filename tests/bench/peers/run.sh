@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Starts other queues on this machine, one after the other, and loads each with the phases of bench_cluster: same
-# payloads, same connections, same words in the JSON lines, which go to stdout.
+# Starts other queue systems one at a time and runs the phases of bench_cluster against each, with the same payloads and
+# connections. Prints JSON lines with the same keys to stdout.
 #
 #   tests/bench/peers/run.sh [--seconds 2] [--runs 3] [--install] [nats] [rabbitmq] [redis] [postgres] [beanstalkd]
 #
-# Each is set up so that it loses least: replicas where it has them, and a sync before the answer where it offers that.
-# Servers listen on loopback (ports 7300 to 7599), keep their data in a temporary folder, and are ended by their id.
+# Each system uses its most durable configuration: replication and a sync before each response, where available. The servers
+# listen on loopback (ports 7300 to 7599), store their data in a temporary directory, and are stopped by process id.
 # shellcheck disable=SC2317 # the functions of a peer are called by its name
 set -uo pipefail
 cd "$(dirname "$0")/../../.." || exit 2

@@ -1,4 +1,4 @@
-/* server_use.h - the processor time of servers that are not ours. */
+/* server_use.h - Measures the CPU time of third-party servers. */
 #ifndef KTH_TESTS_BENCH_PEERS_SERVER_USE_H
 #define KTH_TESTS_BENCH_PEERS_SERVER_USE_H
 

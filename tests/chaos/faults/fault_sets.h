@@ -1,4 +1,5 @@
-/* fault_sets.h - named mixtures of faults: our own, and those that dqlite and RabbitMQ are tested with. */
+/* fault_sets.h - Named fault combinations: our own, and those from the Jepsen tests of dqlite
+ * and RabbitMQ. */
 #ifndef KTH_TESTS_CHAOS_FAULTS_FAULT_SETS_H
 #define KTH_TESTS_CHAOS_FAULTS_FAULT_SETS_H
 

@@ -1,6 +1,8 @@
-/* faults.h - what can be done to a field, by name: each fault begins, lasts, and ends.
+/* faults.h - The named faults that can be injected into a testbed. Each has a start, a duration
+ * and an end.
  *
- * Faults of different lanes strike at the same time; in one lane one follows the other. */
+ * Faults are grouped into lanes. Different lanes run concurrently; the faults of one lane run in
+ * sequence. */
 #ifndef KTH_TESTS_CHAOS_FAULTS_FAULTS_H
 #define KTH_TESTS_CHAOS_FAULTS_FAULTS_H
 

@@ -1,4 +1,4 @@
-/* faults_cluster.c - what operators do at the worst moment: hand the lead over, replace a node. */
+/* faults_cluster.c - Badly timed operator actions: leadership transfers and node replacements. */
 #include <stdio.h>
 
 #include "tests/chaos/faults/faults_kinds.h"

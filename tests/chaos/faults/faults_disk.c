@@ -1,4 +1,4 @@
-/* faults_disk.c - disks that are full, slow or broken, and clocks that are wrong. */
+/* faults_disk.c - Full, slow and failing disks, and wrong clocks. */
 #include <errno.h>
 #include <stdio.h>
 

@@ -1,4 +1,5 @@
-/* faults_kinds.h - what the files of faults share: their lists, and whom a strike hits. */
+/* faults_kinds.h - Shared by the fault implementations: their tables, and the choice of target
+ * nodes. */
 #ifndef KTH_TESTS_CHAOS_FAULTS_FAULTS_KINDS_H
 #define KTH_TESTS_CHAOS_FAULTS_FAULTS_KINDS_H
 

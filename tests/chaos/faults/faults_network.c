@@ -1,5 +1,5 @@
-/* faults_network.c - partitions of every kind, and links that are bad without being cut. Clients are place 0,
- * and stay connected with all nodes unless the fault is about them. */
+/* faults_network.c - Network partitions and degraded links. Clients (place 0) stay connected to
+ * every node unless the fault targets them. */
 #include <stdio.h>
 
 #include "tests/chaos/faults/faults_kinds.h"

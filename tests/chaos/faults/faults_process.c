@@ -1,4 +1,4 @@
-/* faults_process.c - kills, stops, pauses and power failures. */
+/* faults_process.c - Kills, graceful stops, pauses and power failures. */
 #include <stdio.h>
 
 #include "tests/chaos/faults/faults_kinds.h"

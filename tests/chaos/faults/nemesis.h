@@ -1,4 +1,4 @@
-/* nemesis.h - lets the faults of a set strike a field, as one seed says. */
+/* nemesis.h - Injects the faults of a set into a testbed, in an order determined by a seed. */
 #ifndef KTH_TESTS_CHAOS_FAULTS_NEMESIS_H
 #define KTH_TESTS_CHAOS_FAULTS_NEMESIS_H
 

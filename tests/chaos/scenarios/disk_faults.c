@@ -1,4 +1,5 @@
-/* disk_faults.c - power that fails, disks that are full or slow, and a node that missed a lot. */
+/* disk_faults.c - Scenarios with power failures, full or slow disks, and a node that is far
+ * behind. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

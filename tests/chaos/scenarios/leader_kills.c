@@ -1,4 +1,4 @@
-/* leader_kills.c - nodes that are killed: how long nobody is served, and whether they come back. */
+/* leader_kills.c - Kills nodes, measures the unavailability and checks that the nodes restart. */
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-/* member_changes.c - members come, go and lose their data while other things go wrong. */
+/* member_changes.c - Adds, removes and wipes members while other faults are active. */
 #include <stdio.h>
 
 #include "tests/chaos/faults/faults.h"

@@ -1,4 +1,4 @@
-/* overload.c - nodes that hear nobody, replies that never come, and five thousand clients at once. */
+/* overload.c - Scenarios with an isolated node, lost responses, and 5,000 clients at once. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>

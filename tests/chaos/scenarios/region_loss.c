@@ -1,9 +1,9 @@
-/* region_loss.c - a region is cut off and then lost, the other one takes over, and the old one comes back with its data: what
- * docs/runbooks/lost-region.md says, on links with a delay, and again and again.
+/* region_loss.c - Repeatedly runs docs/runbooks/lost-region.md over delayed links: a region is
+ * partitioned and lost, another takes over, and the old region returns with its data.
  *
- * Nodes 1 to 3 vote, beside the clients; 4 and 5 are standbys far away. Acknowledged jobs may be gone with the region if they were
- * newer than the last entry that each standby had; merging brings them back. The old nodes do nothing for anybody once they have
- * heard of the new cluster. */
+ * Nodes 1 to 3 are voters near the clients; nodes 4 and 5 are remote standbys. Acknowledged jobs
+ * may be missing only if they are newer than the last entry on each standby, and merging
+ * restores them. The old nodes must serve no request once they learn of the new cluster. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
-/* scenarios.h - promises with a number in them, each measured by one command: "chaos_main r4".
+/* scenarios.h - Chaos scenarios that measure a result against a target, such as "chaos_main r4".
  *
- * The numbers are those of the README beside this file. A bar prints its figure and says whether it holds; a job that
- * is lost or done twice ends the process, as everywhere in this rig. */
+ * tests/chaos/README.md lists the targets. A scenario prints its result and whether the target
+ * was met. As in all chaos tests, a lost or duplicated job ends the process. */
 #ifndef KTH_TESTS_CHAOS_SCENARIOS_SCENARIOS_H
 #define KTH_TESTS_CHAOS_SCENARIOS_SCENARIOS_H
 

@@ -1,4 +1,5 @@
-/* soak.c - hours of steady work with a fault every few minutes: nothing may grow, be refused or get lost. */
+/* soak.c - Runs a steady load for hours with a fault every few minutes. Resource use must not
+ * grow, and no job may be rejected or lost. */
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
-/* wan_latency.c - what an enqueue takes when the nodes are far from each other, and what clients and workers lose that are far from
- * all nodes: the figures of docs/operations/regions.md.
+/* wan_latency.c - Measures enqueue latency when the nodes are far apart, and the cost to clients
+ * and workers that are far from every node. docs/operations/regions.md uses the results.
  *
- * The leader and its clients' place are what an operator chooses; the second node is the one that makes the
- * majority, and the third may be anywhere. */
+ * The operator chooses where the leader and its clients run. The second node completes the
+ * majority, so the location of the third does not matter. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>

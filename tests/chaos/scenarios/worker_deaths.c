@@ -1,4 +1,5 @@
-/* worker_deaths.c - workers that die with jobs in hand: when do others get them, and what may the dead still do. */
+/* worker_deaths.c - Kills workers that hold jobs, measures when the jobs are reassigned, and
+ * checks that stale lease tokens are rejected. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,8 +1,8 @@
-/* control.h - what the rig and the library that it loads into each node share: a page of switches, and a
- * diary of what is written but not synced.
+/* control.h - Data shared by the chaos test and the shim in each node: a control page, and an
+ * undo log (the "diary") of unsynced writes.
  *
- * The page is mapped by both; each field is read anew at each call. The diary is read by the rig once the
- * node is dead (power_loss.h). */
+ * Both processes map the page, and the shim rereads its fields on every call. The test reads the
+ * undo log after the node has died (power_loss.h). */
 #ifndef KTH_TESTS_CHAOS_SHIM_CONTROL_H
 #define KTH_TESTS_CHAOS_SHIM_CONTROL_H
 

@@ -1,8 +1,8 @@
-/* ring.c - the node's io_uring, made by a thread that calls what shim.c replaces: so the writes that the kernel would
- * make fail, take long and are forgotten like all others.
+/* ring.c - Emulates the node's io_uring with a thread that calls the functions in shim.c, so
+ * that io_uring writes can fail, be delayed and be lost like any other.
  *
- * Most of liburing is inline, and works on the memory that io_uring_queue_init() fills in. There is one ring in a
- * process, and it knows writes with RWF_DSYNC alone. */
+ * Most of liburing is inline and operates on the memory that io_uring_queue_init() fills in. The
+ * emulation supports one ring per process, and only writes with RWF_DSYNC. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <liburing.h>

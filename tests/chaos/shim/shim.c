@@ -1,8 +1,8 @@
-/* shim.c - loaded into a node with LD_PRELOAD: its disk may be slow, fail, or forget what was not synced, and
- * its wall clock may be wrong. Control and diary: control.h.
+/* shim.c - An LD_PRELOAD library that makes a node's disk slow, fail or lose unsynced data, and
+ * shifts its wall clock. See control.h for the controls.
  *
- * Only the calls that node/storage makes are replaced. Before a write the bytes that it covers go into the
- * diary, so that the rig can put them back after a kill: a power failure without a power switch. */
+ * It replaces only the calls that node/storage makes. Before each write it saves the old bytes
+ * in the undo log, so that the test can restore them after a kill to simulate a power failure. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>

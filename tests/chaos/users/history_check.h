@@ -1,4 +1,5 @@
-/* history_check.h - a history of real clients against the log that the cluster agreed on, by the simulator's checkers. */
+/* history_check.h - Runs the simulator's checkers on a real client history and the committed
+ * log. */
 #ifndef KTH_TESTS_CHAOS_USERS_HISTORY_CHECK_H
 #define KTH_TESTS_CHAOS_USERS_HISTORY_CHECK_H
 

@@ -1,5 +1,5 @@
-/* socket_net.c - tests/sim/client_net.h over sockets: each client has one connection, which it takes to where it thinks
- * that the leader is; what a try came to goes into the history. */
+/* socket_net.c - Implements tests/sim/client_net.h over sockets. Each client has one connection
+ * to the node that it believes is the leader. Every attempt is recorded in the history. */
 #include <stdio.h>
 #include <stdlib.h>
 

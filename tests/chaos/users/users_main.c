@@ -1,10 +1,13 @@
-/* users_main.c - the simulator's users at work on a real cluster, and its checkers as judges of what they saw.
+/* users_main.c - Runs the simulator's clients against a real cluster, and its checkers on the
+ * resulting history.
  *
  *   users_main NODES DATA END SEED SECONDS [wrong-clocks] [verbose]
  *
- * NODES: "host:port,...", node 1 first. After SECONDS there must be no faults any more: the users come to an end, and
- * the word "drained" is printed. Once the nodes have stopped, the file END appears, with the index that they had applied
- * and their digest; then the log in DATA, a node's folder, is judged. Exit code 0: every promise was kept; 1: the one that was not is printed. */
+ * NODES is "host:port,...", starting with node 1. All faults must end within SECONDS. The
+ * clients then finish and the program prints "drained". After the nodes have stopped, the caller
+ * creates the file END with their applied index and digest, and the program checks the log in
+ * the data directory DATA. It exits with 0 if every invariant held; otherwise it prints the
+ * violation and exits with 1. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>

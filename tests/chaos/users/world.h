@@ -1,8 +1,8 @@
-/* world.h - the simulator's users and checkers in the real world: what they ask of tests/support/cluster_mem
- * (the time, to be called later, to say that something is wrong) is answered here by the system's clock and
- * by poll(). Their way to the nodes, tests/sim/client_net.h, leads over sockets (socket_net.c).
+/* world.h - Adapts the simulator's clients and checkers to real time. It implements the clock,
+ * timers and failure reporting of tests/support/cluster_mem with the system clock and poll().
+ * socket_net.c provides the network.
  *
- * tests/sim's own sources are linked as they are. One thread. */
+ * The sources of tests/sim are linked unchanged. Single-threaded. */
 #ifndef KTH_TESTS_CHAOS_USERS_WORLD_H
 #define KTH_TESTS_CHAOS_USERS_WORLD_H
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# kathikon batch against a real node: members in pieces, from inside a worker's command, nested; waiting; a kill of the node.
+# Tests `kathikon batch`: adding members in several steps and from inside a job, nested batches, waiting, and a killed node.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# kathikon bench: every job goes through, figures come out, and nothing is left, even if it is stopped.
+# Tests that `kathikon bench` processes every job, prints its results, and cleans up even when interrupted.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# kathikon enqueue --after against a real node: one job after others, what happens if one fails, and a kill of the node.
+# Tests job dependencies with `kathikon enqueue --after`: ordering, a failed dependency, and a killed node.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1

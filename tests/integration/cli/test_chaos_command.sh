@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# kathikon chaos against three nodes that it may kill and pause: the verdict, the figures, and what it refuses to do.
+# Tests `kathikon chaos` on three nodes that it may kill and pause: its verdict, its statistics, and the uses that it rejects.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 

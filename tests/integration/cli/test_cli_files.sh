@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# What people bring and take with the tool: files as editors, Windows and programs save them, streams, backups; and what they
-# look for among very many jobs. One node serves all.
+# Tests the CLI's input and output: files saved by editors, Windows and other programs, streams, backups, and searches among
+# many jobs. All cases share one node.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 

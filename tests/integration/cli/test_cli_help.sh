@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The first evening with the tool: what is mistyped, set wrongly or not there is said at once, by its cause.
+# Tests that the CLI immediately reports the cause of a beginner's mistakes: typos, wrong settings and missing things.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 # shellcheck source=tests/integration/shell/cluster.sh

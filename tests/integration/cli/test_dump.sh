@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# kathikon cluster dump and load: queues with their settings, schedules, and jobs with any bytes come over to another cluster,
-# which says the same of itself; a dump that something moved under says so.
+# Tests that `kathikon cluster dump` and `load` copy queues, settings, schedules and binary jobs to another cluster unchanged,
+# and that a dump reports concurrent changes.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1

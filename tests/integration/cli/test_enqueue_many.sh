@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# kathikon enqueue --jsonl with very many lines: bounded memory, every line answered for, a bar for people alone.
+# Tests `kathikon enqueue --jsonl` with a large input: memory is bounded, every line is accounted for, and the progress bar
+# appears only on a terminal.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1

@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
-# kathikon cron against a real node: text that nobody could read is refused with a place, and schedules outlive a kill of
-# the node. Case C29. (That times come due is seen where time is virtual: tests/unit/node/replica/test_schedules.c. What is
-# counted here are runs by hand of a schedule that is due on leap days only, so that the hour of the test changes nothing.)
+# Tests `kathikon cron`. An invalid expression is rejected with the position of the error (case C29), and schedules survive a
+# killed node.
+#
+# The test triggers a leap-day schedule manually, so the time of day cannot affect it. tests/unit/node/replica/test_schedules.c
+# tests timed runs on a virtual clock.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# kathikon wait and events against a real node: a wait ends when its job does, across a kill of the node; events come once,
-# in order, and a cursor takes up where it was left.
+# Tests `kathikon wait` and `events`. A wait returns when its job finishes, even across a killed node. Events arrive once and in
+# order, and a cursor resumes the stream.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# kathikon retry, delete, change, purge and dead against a real node with real workers.
+# Tests `kathikon retry`, `delete`, `change`, `purge` and `dead` with a real node and workers.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# kathikon queues: settings of a queue, seen by real workers of a real node, and across its restart. Cases C39, C57 and C84.
+# Tests that queue settings from `kathikon queues` affect real workers and survive a restart. Cases C39, C57 and C84.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1

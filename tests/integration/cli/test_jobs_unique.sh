@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# kathikon enqueue with a unique key, tags, meta and large arguments against a real node.
+# Tests `kathikon enqueue` with unique keys, tags, metadata and large arguments.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# kathikon top in a real terminal: it shows what the cluster holds, follows the size of the terminal, and leaves it as it was.
+# Tests that `kathikon top` shows the cluster's state in a real terminal, follows resizes, and restores the terminal on exit.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The package for Elixir: alone, against a real node, under TLS, and as its page shows it to somebody who has just called `mix new`. With
-# names of these parts as arguments, these alone.
+# Tests the Elixir package: its unit tests, a real node, TLS, and its documented examples in a fresh `mix new` project.
+# Arguments select parts by name.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 export KATHIKOND=$kathikond KTH_TIME_FACTOR=$factor KATHIKON_TIMEOUT=$((30 * factor))s HOME=$scratch MIX_HOME=$scratch/mix "$mark=1"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The package for Go as people use it: its page, step by step, in a module of their own that finds it in a clone, with no network. Then its
-# tests, in the same module.
+# Follows the Go package's documentation step by step in a new module that uses a local clone and no network. Then runs the
+# package's tests in that module.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 # A new machine compiles the standard library once; here it is kept beside the build.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The packages for Python and JavaScript as people install them: by what the pages say, in new environments outside of this tree, and
-# with no network. Each installation runs a job.
+# Installs the Python and JavaScript packages as documented, in fresh environments outside this tree and without a network. Each
+# installation runs a job.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 export HOME=$scratch/home npm_config_cache=$scratch/npm npm_config_audit=false npm_config_fund=false npm_config_update_notifier=false

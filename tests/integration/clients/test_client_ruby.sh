@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The package for Ruby: alone, against a real node, under Rails, as its page shows it, and as a gem. With names of these parts as arguments,
-# these alone.
+# Tests the Ruby package: its unit tests, a real node, Rails, its documented examples, and the built gem. Arguments select parts
+# by name.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 package=$root/client/ruby

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The packages for Python and JavaScript: alone, against a real node, as their pages show them, and as a type checker sees them. With
-# names of these parts as arguments, these alone.
+# Tests the Python and JavaScript packages: their unit tests, a real node, their documented examples, and their type
+# declarations. Arguments select parts by name.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 export KATHIKOND=$kathikond KTH_TIME_FACTOR=$factor KATHIKON_TIMEOUT=$((30 * factor))s PYTHONPATH=$root/client/python "$mark=1"

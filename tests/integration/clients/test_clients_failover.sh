@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Each language enqueues for the next one and works for the one before, while the leader of a cluster of three is killed again and
-# again: each job ends once, in its first attempt, and no call fails.
+# Each language enqueues jobs for the next language while the leader of three nodes is killed repeatedly. Every job must finish
+# once, on its first attempt, and no call may fail.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 # shellcheck source=tests/integration/shell/cluster.sh

@@ -1,4 +1,5 @@
-/* The rig can tell that nodes agree while their states go on, and that they do not. */
+/* test_agreement.c - Tests that the harness detects both agreement and divergence between nodes
+ * whose state keeps changing. */
 
 #include "tests/integration/harness/agreement.h"
 #include "tests/support/test.h"

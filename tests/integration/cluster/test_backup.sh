@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Backups: taken from a follower while jobs come in, without an election; read again offline; and a new cluster of three that
-# begins with one, where nothing counts that the old one has given its workers.
+# Tests backups: taking one from a follower under load without causing an election, verifying it offline, and restoring it into
+# three new nodes that reject the old cluster's leases.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 # shellcheck source=tests/integration/shell/cluster.sh

@@ -1,6 +1,6 @@
-/* A full disk: new jobs are refused in words, nothing is lost, and it goes on when there is room.
- * Cases C59 (the leader's disk is full). Each node's folder is a small file system of its own, in a
- * mount namespace that only this test sees. */
+/* test_disk_full.c - Tests a full disk. New jobs are rejected with a clear error, nothing is
+ * lost, and service resumes when space is freed. Case C59 covers the leader's disk. Each data
+ * directory is a small file system in a private mount namespace. */
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,7 @@
-/* Fail-over: whatever is killed, every acknowledged job is there and ends once.
+/* test_failover.c - Tests that every acknowledged job survives and finishes once, whichever
+ * nodes are killed.
  *
- *   test_failover [KILLS]      20 unless said otherwise */
+ *   test_failover [KILLS]      default 20 */
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# A region is lost, its standby in another one is made a new cluster, and the old nodes come back with their old data: from their
-# first hello on no job goes to them, and those that only they have can be brought over.
+# Tests forced recovery after a lost region. When the old nodes return with their data, their first handshake fences them off.
+# Jobs that only the old nodes have can be copied to the new cluster.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 # shellcheck source=tests/integration/shell/cluster.sh

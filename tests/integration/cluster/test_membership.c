@@ -1,4 +1,5 @@
-/* Members come and go while clients are at work: no acknowledged job is lost, and each ends once. */
+/* test_membership.c - Adds and removes members under load. Every acknowledged job must finish
+ * once. */
 #include <stdio.h>
 #include <string.h>
 

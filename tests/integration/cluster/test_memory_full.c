@@ -1,5 +1,5 @@
-/* A node whose memory is full of completed jobs goes on taking new ones: three times what it may hold goes through it,
- * and none is refused. */
+/* test_memory_full.c - Tests that a node whose memory is full of completed jobs still accepts
+ * new ones. The test enqueues three times the node's capacity, and no job may be rejected. */
 
 #include "tests/integration/harness/cluster.h"
 #include "tests/support/prng.h"

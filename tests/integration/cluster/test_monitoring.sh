@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The HTTP port of real nodes: probes that tell the truth about the majority, and metrics that follow what happens.
+# Tests that the health probes reflect whether a majority is available, and that the metrics track activity.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 # shellcheck source=tests/integration/shell/cluster.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# kathikon cluster move: votes and lead go to the nodes of another region and back while producers are at work, whatever is killed
-# meanwhile.
+# Tests that `kathikon cluster move` transfers the voters and leadership to another region and back under load, even if
+# processes are killed along the way.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 # shellcheck source=tests/integration/shell/cluster.sh

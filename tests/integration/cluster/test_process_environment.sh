@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# What a node is started in: nobody reads its log, its three standard files are closed, its files may not grow.
+# Starts a node in hostile environments: an unread log pipe, closed standard descriptors, and a file size limit.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 

@@ -1,5 +1,5 @@
-/* C42: a thousand workers lose their leader in the same moment. All come back, keep their leases, and do
- * not bring the next leader down. */
+/* test_reconnect_storm.c - A thousand workers lose their leader at once (case C42). All must
+ * reconnect and keep their leases without overloading the next leader. */
 #include <kathikon/async.h>
 #include <sys/resource.h>
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Commands for nodes in trouble: they do no harm where they are no help, and what they say to do works as it is said.
+# Tests that the offline repair commands are harmless where they do not apply, and that the steps they recommend work.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 # shellcheck source=tests/integration/shell/cluster.sh

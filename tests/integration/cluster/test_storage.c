@@ -1,4 +1,4 @@
-/* Storage: what a node does with the files that it finds. */
+/* test_storage.c - Tests how a node starts from intact, damaged and missing files. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

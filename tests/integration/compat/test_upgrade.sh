@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Two releases in one cluster: an earlier one and this tree. Its nodes are replaced one by one, back and
-# forth, under load of both releases' tools and of a program that was linked with the earlier library. No request fails, snapshots go
-# both ways, and all nodes come to the same state. Then the feature level is raised, and the earlier release refuses to go on, in words.
+# Runs an earlier release and this tree in one cluster. Nodes are upgraded and rolled back one at a time, under load from both
+# CLIs and from a program linked with the earlier library. No request may fail, snapshots must transfer in both directions, and
+# all nodes must reach the same state. After the feature level is raised, the earlier release must exit with a clear error.
 #
 #   tests/integration/compat/test_upgrade.sh [VERSION]      a release of tests/releases/build; the default is each in turn
 # shellcheck source=tests/integration/shell/common.sh

@@ -1,6 +1,7 @@
-/* agreement.h - whether nodes agree whose states do not stand still: each was seen in a state in which another was.
+/* agreement.h - Checks that nodes agree while their state keeps changing: each node must have
+ * been observed in a state that another node also had.
  *
- * Pure. At most 32 nodes. */
+ * No I/O. Supports at most 32 nodes. */
 #ifndef KTH_TESTS_INTEGRATION_HARNESS_AGREEMENT_H
 #define KTH_TESTS_INTEGRATION_HARNESS_AGREEMENT_H
 

@@ -1,6 +1,8 @@
-/* cluster.h - a cluster of real kathikond processes in a folder of its own: on loopback, or each on a host.
+/* cluster.h - Runs a cluster of kathikond processes in a temporary directory, on loopback or
+ * with one host address per node.
  *
- * Folder and processes go away with cluster_free(); after a failure the folder stays and is named. */
+ * cluster_free() stops the processes and removes the directory. After a failure the directory is
+ * kept and its path is printed. */
 #ifndef KTH_TESTS_INTEGRATION_HARNESS_CLUSTER_H
 #define KTH_TESTS_INTEGRATION_HARNESS_CLUSTER_H
 

@@ -1,5 +1,5 @@
-/* disks.h - small disks that a test can fill: file systems in memory, in a mount namespace that only this
- * process and its children see, so that nothing of them stays whatever happens. */
+/* disks.h - Small in-memory file systems that a test can fill. They live in a private mount
+ * namespace, so they disappear with the test and its children. */
 #ifndef KTH_TESTS_INTEGRATION_HARNESS_DISKS_H
 #define KTH_TESTS_INTEGRATION_HARNESS_DISKS_H
 

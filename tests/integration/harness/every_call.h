@@ -1,5 +1,5 @@
-/* every_call.h - each call of the library that talks to the cluster, as one that a test can make in the middle
- * of a fault, and what must be true after it. */
+/* every_call.h - A table of every library call that contacts the cluster, with its
+ * postconditions, so that tests can run each call during a fault. */
 #ifndef KTH_TESTS_INTEGRATION_HARNESS_EVERY_CALL_H
 #define KTH_TESTS_INTEGRATION_HARNESS_EVERY_CALL_H
 

@@ -1,4 +1,4 @@
-/* files.h - looking at and damaging a node's files while it is down. Failures end the test. */
+/* files.h - Inspects and corrupts the files of a stopped node. Any error fails the test. */
 #ifndef KTH_TESTS_INTEGRATION_HARNESS_FILES_H
 #define KTH_TESTS_INTEGRATION_HARNESS_FILES_H
 

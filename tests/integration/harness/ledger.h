@@ -1,5 +1,5 @@
-/* ledger.h - the load of `kathikon chaos` on a cluster of a test's own: in the end the cluster's own answers must agree
- * with what was acknowledged. */
+/* ledger.h - Runs the load of `kathikon chaos` on a test cluster, and verifies that the final
+ * state matches what was acknowledged. */
 #ifndef KTH_TESTS_INTEGRATION_HARNESS_LEDGER_H
 #define KTH_TESTS_INTEGRATION_HARNESS_LEDGER_H
 

@@ -1,8 +1,8 @@
-/* ports.h - ports of 127.0.0.1 that this test alone has, though many run side by side.
+/* ports.h - Reserves loopback ports for one of many parallel tests.
  *
- * A node that was killed leaves its port free until it is started again, so that looking for a free one is not
- * enough: another test could take it. Each program therefore locks a block of ports for as long as it runs;
- * shell/common.sh does the same. They lie below those that the system hands out by itself. */
+ * Searching for a free port is not enough, because another test could take a killed node's port
+ * before the node restarts. Each program therefore locks a block of ports while it runs, as
+ * shell/common.sh does. The blocks are below the ephemeral port range. */
 #ifndef KTH_TESTS_INTEGRATION_HARNESS_PORTS_H
 #define KTH_TESTS_INTEGRATION_HARNESS_PORTS_H
 

@@ -1,7 +1,8 @@
-/* process.h - real processes of a test: started, watched with deadlines, ended by their id.
+/* process.h - Starts a test's child processes, waits for them with deadlines, and stops them by
+ * id.
  *
- * What goes wrong here is the test's failure: the functions say why on stderr and end the program with
- * process_fail(), which first kills every process that this test started. One thread. */
+ * Any error fails the test: the function prints the reason to stderr and calls process_fail(),
+ * which kills all of the test's processes and exits. Single-threaded. */
 #ifndef KTH_TESTS_INTEGRATION_HARNESS_PROCESS_H
 #define KTH_TESTS_INTEGRATION_HARNESS_PROCESS_H
 

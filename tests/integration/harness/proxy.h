@@ -1,7 +1,7 @@
-/* proxy.h - stands between clients and one node, and loses what the test wants to be lost.
+/* proxy.h - A TCP proxy in front of one node that drops traffic on demand.
  *
- * A thread of its own takes connections on 127.0.0.1 and passes bytes on. With cluster_behind() a node
- * names the proxy's port as its own, so that clients come through it however they find the node. */
+ * A separate thread accepts connections on 127.0.0.1 and forwards bytes. cluster_behind() makes
+ * a node advertise the proxy's port, so that all of its clients connect through the proxy. */
 #ifndef KTH_TESTS_INTEGRATION_HARNESS_PROXY_H
 #define KTH_TESTS_INTEGRATION_HARNESS_PROXY_H
 

@@ -1,5 +1,5 @@
-/* raw.h - the client protocol by hand, without libkathikon: for frames that no library would send, and
- * for asking one node about itself. Blocking, with deadlines. */
+/* raw.h - A blocking protocol client with deadlines that does not use libkathikon. It can send
+ * frames that the library never would, and query one specific node. */
 #ifndef KTH_TESTS_INTEGRATION_HARNESS_RAW_H
 #define KTH_TESTS_INTEGRATION_HARNESS_RAW_H
 

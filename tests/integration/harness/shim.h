@@ -1,5 +1,5 @@
-/* shim.h - has the nodes of a cluster run with the rig's library (tests/chaos/shim), which slows their disks down or has
- * them fail. */
+/* shim.h - Runs a cluster's nodes with the shim from tests/chaos/shim, to slow down or fail
+ * their disks. */
 #ifndef KTH_TESTS_INTEGRATION_HARNESS_SHIM_H
 #define KTH_TESTS_INTEGRATION_HARNESS_SHIM_H
 

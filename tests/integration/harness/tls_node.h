@@ -1,4 +1,5 @@
-/* tls_node.h - one node under TLS, with an authority of its own. Failures end the test. */
+/* tls_node.h - Starts one node with TLS and a private certificate authority. Any error fails the
+ * test. */
 #ifndef KTH_TESTS_INTEGRATION_HARNESS_TLS_NODE_H
 #define KTH_TESTS_INTEGRATION_HARNESS_TLS_NODE_H
 

@@ -1,10 +1,14 @@
-/* worker_program.h - a worker in a process of its own, for tests that kill, pause and stop it.
+/* worker_program.h - A worker in a separate process, for tests that kill, pause or stop it.
  *
- * The test program starts itself again for it: its main() hands over to worker_program() when it is called
- * with WORKER_PROGRAM. What handlers do stands in their process's log, a line each. Jobs name what shall
- * happen: "quick" completes with "done"; "slow" works as many ms as its args say, and stops when its job is
- * lost; "limited" likewise, but may take 300 ms; "leave" ends its thread; "crash" ends the process;
- * "until_term" works until the process gets SIGTERM. */
+ * The test program executes itself with WORKER_PROGRAM, and its main() then calls
+ * worker_program(). Handlers write one log line per action. The task name selects the behavior:
+ *
+ *   quick        completes with "done"
+ *   slow         runs for the milliseconds in its args, or until it loses the job
+ *   limited      the same, with a time limit of 300 ms
+ *   leave        exits its thread
+ *   crash        exits the process
+ *   until_term   runs until the process receives SIGTERM */
 #ifndef KTH_TESTS_INTEGRATION_HARNESS_WORKER_PROGRAM_H
 #define KTH_TESTS_INTEGRATION_HARNESS_WORKER_PROGRAM_H
 

@@ -1,4 +1,4 @@
-"""Sends requests to the node under test, and checks each answer against the document."""
+"""Sends requests to the node under test, and validates each response against the OpenAPI document."""
 import http.client
 import json
 import os

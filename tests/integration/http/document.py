@@ -1,4 +1,4 @@
-"""The document of the API, and whether an answer keeps to it."""
+"""Loads the OpenAPI document and validates responses against it."""
 import json
 import re
 

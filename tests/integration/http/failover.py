@@ -1,10 +1,10 @@
-"""A ledger of jobs over HTTP while leaders are killed: what was acknowledged is done, and done once.
+"""Checks over HTTP that every acknowledged job runs exactly once while leaders are killed.
 
     failover.py NODES FILE
 
-NODES are the HTTP ports, "127.0.0.1:7680,...". Until FILE exists, producers make jobs with ids of their own. Workers claim with a
-session and a number; each asks the same again, at another node, until it has an answer. A node that lives answers no 5xx. It
-prints what it counted, and ends with 1 if a job was lost, ran twice or was refused.
+NODES lists the HTTP ports, as in "127.0.0.1:7680,...". Until FILE exists, producers enqueue jobs with their own ids, and
+workers claim with a session and a claim number. Each client retries on another node until it gets a response. A live node
+must not return 5xx. The script prints its counts, and exits with 1 if a job was lost, duplicated or rejected.
 """
 
 import http.client

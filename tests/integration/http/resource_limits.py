@@ -1,9 +1,9 @@
-"""A node that may open 400 files (files), and then one whose memory runs out in the middle of an upload (memory).
+"""Tests a node that is limited to 400 open files (part "files"), and one that runs out of memory during an upload ("memory").
 
     resource_limits.py HOST:PORT PID PART...
 
-Idle connections leave it the files that it needs; and of an upload either each line is answered for, or the whole is refused. Ends
-with 1 and a sentence if that is not so.
+Idle connections must leave the node the descriptors that it needs. An upload must either get a result for every line or be
+rejected entirely. Otherwise the script prints the reason and exits with 1.
 """
 import http.client
 import json

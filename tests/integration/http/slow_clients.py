@@ -1,9 +1,9 @@
-"""A crowd at one node's HTTP port: claims that wait, clients that hang up, clients that say next to nothing.
+"""Loads one node's HTTP port with waiting claims, clients that disconnect, and clients that send very slowly.
 
     slow_clients.py HOST:PORT WAITING SLOW
 
-An honest client is answered meanwhile, each claim that waits gets its job, and a job is never left with somebody who has
-hung up. Ends with 1 and a sentence if that is not so.
+A normal client must still be served, each waiting claim must get its job, and no job may stay with a disconnected client.
+Otherwise the script prints the reason and exits with 1.
 """
 
 import json

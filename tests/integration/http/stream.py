@@ -1,4 +1,4 @@
-"""Server-Sent Events, read as browsers do."""
+"""Reads Server-Sent Events the way a browser does."""
 import http.client
 import json
 import time

@@ -1,4 +1,4 @@
-"""Jobs that belong together, and the one that follows them."""
+"""Tests batches and their callback jobs."""
 import threading
 
 from api import FOREVER_MS, ApiTest, get, post, send

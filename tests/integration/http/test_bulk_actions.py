@@ -1,4 +1,4 @@
-"""Verbs for all jobs that match, and jobs that come over from another cluster."""
+"""Tests actions on all jobs that match a filter, and importing jobs from another cluster."""
 import uuid
 
 from api import LINES, ApiTest, get, post, send, store

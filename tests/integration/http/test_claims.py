@@ -1,4 +1,4 @@
-"""Jobs as workers get and end them, with a lease alone or in a session."""
+"""Tests claiming and finishing jobs, with and without a session."""
 import uuid
 
 from api import FOREVER_MS, HOUR_MS, ApiTest, get, post, send

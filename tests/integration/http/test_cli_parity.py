@@ -1,4 +1,4 @@
-"""Checks that docs/reference/cli.md gives an existing HTTP route for each CLI command that needs one."""
+"""Tests that every CLI command has an equivalent route in the API's documentation."""
 import pathlib
 import re
 

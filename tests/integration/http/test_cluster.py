@@ -1,4 +1,4 @@
-"""The cluster as a whole, of one node here; cluster/ has one of three."""
+"""Tests the cluster routes on a single node. The tests in cluster/ use three nodes."""
 import os
 import re
 import subprocess

@@ -1,4 +1,4 @@
-"""The files of the dashboard, as a browser gets them."""
+"""Tests how the dashboard's files are served."""
 import gzip
 import http.client
 import pathlib

@@ -1,4 +1,4 @@
-"""The document says what the node does: the same routes, arguments and keys, and examples that run."""
+"""Tests that the OpenAPI document matches the node's routes, arguments and keys, and that its examples run."""
 import pathlib
 import re
 

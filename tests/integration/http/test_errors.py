@@ -1,4 +1,4 @@
-"""What is wrong with a request is said so that a person can mend it."""
+"""Tests that error responses explain how to fix the request."""
 import http.client
 
 from api import ADDRESS, HANG_S, JSON, LINES, ApiTest, get, post, send

@@ -1,4 +1,4 @@
-"""What happened to jobs: in pages, when it happens, and as a stream."""
+"""Tests job events: pagination, long polling and streaming."""
 import threading
 
 from api import FOREVER_MS, ApiTest, get, post

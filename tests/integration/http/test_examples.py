@@ -1,4 +1,4 @@
-"""The example of each operation in the document, sent with curl."""
+"""Runs each operation's example from the OpenAPI document with curl."""
 import json
 import os
 import re

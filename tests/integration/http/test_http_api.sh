@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The HTTP API against its document, and as its users meet it: the tests lie in http/. With names of tests as arguments, these
-# alone: test_jobs, or test_jobs.MakeTest.test_x.
+# Runs the HTTP API tests in this directory against one node. Arguments select tests, such as test_jobs or
+# test_jobs.MakeTest.test_x.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 # shellcheck source=tests/integration/shell/cluster.sh

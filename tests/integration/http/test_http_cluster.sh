@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# What operators do over HTTP with a cluster of three nodes, and one more that joins: the tests lie in http/cluster/. With names of
-# tests as arguments, these alone: test_bulk_actions, or test_bulk_actions.RunsTest.test_x.
+# Runs the tests in cluster/ against three nodes and a fourth that joins. Arguments select tests, such as test_bulk_actions or
+# test_bulk_actions.RunsTest.test_x.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 # shellcheck source=tests/integration/shell/cluster.sh

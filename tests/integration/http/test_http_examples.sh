@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The example programs of the HTTP API, in Python and in JavaScript, against a node.
+# Runs the Python and JavaScript examples of the HTTP API against a node.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root/client/examples/http" || exit 1

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Jobs over HTTP while the leader is killed, again and again: none is lost, none runs twice, and a node that lives answers
-# each request inside its deadline.
+# Runs jobs over HTTP while the leader is killed repeatedly. No job may be lost or duplicated, and a live node must respond to
+# each request within its deadline.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 # shellcheck source=tests/integration/shell/cluster.sh

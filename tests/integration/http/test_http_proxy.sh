@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The dashboard and the API behind nginx, Caddy and HAProxy, with the configurations of docs/operations/proxy.md; and behind a proxy that nobody
-# has told anything. Each runs as a process of its own, on loopback alone.
+# Tests the dashboard and the API behind nginx, Caddy and HAProxy, configured as in docs/operations/proxy.md, and behind a proxy
+# with default settings. Each proxy is a separate process that listens only on loopback.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 

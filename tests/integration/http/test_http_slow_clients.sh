@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Many who wait, hang up or are slow at the HTTP port: an honest client is served, and no job is left with nobody.
+# Tests that many waiting, disconnecting or slow HTTP clients neither block a normal client nor strand a job.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 

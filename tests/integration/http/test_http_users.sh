@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Who may do what over HTTP, and how one says who one is: the tests lie in http/users/. With names of tests as
-# arguments, these alone: test_matrix, or test_matrix.MatrixTest.test_x.
+# Runs the authentication and authorization tests in users/. Arguments select tests, such as test_matrix or
+# test_matrix.MatrixTest.test_x.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 # shellcheck source=tests/integration/shell/cluster.sh

@@ -1,4 +1,4 @@
-"""Jobs as producers make them."""
+"""Tests enqueuing jobs."""
 import hashlib
 import json
 import uuid

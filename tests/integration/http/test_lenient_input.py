@@ -1,4 +1,4 @@
-"""Requests as people, editors and tables write them: understood, or refused with the cause."""
+"""Tests that input from people, editors and spreadsheets is either accepted or rejected with the reason."""
 import json
 
 from api import LINES, ApiTest, post

@@ -1,4 +1,4 @@
-"""Lists: pages, filters, and all rows as lines."""
+"""Tests list routes: pagination, filters, and export as JSON lines."""
 import json
 
 from api import LINES, ApiTest, get, post

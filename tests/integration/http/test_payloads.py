@@ -1,4 +1,4 @@
-"""Arguments, results and meta arrive byte for byte."""
+"""Tests that arguments, results and metadata are preserved byte for byte."""
 import base64
 import json
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the commands in docs/reference/writing-a-client.md, and checks that the responses match the page.
+# Runs the commands in the protocol guide verbatim, and compares the responses with the documented ones.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 

@@ -1,4 +1,4 @@
-"""Queues with their settings."""
+"""Tests queues and their settings."""
 from api import FACTOR, FOREVER_MS, ApiTest, get, post, send
 
 

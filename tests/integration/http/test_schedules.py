@@ -1,4 +1,4 @@
-"""Jobs that the calendar makes."""
+"""Tests cron schedules."""
 import datetime
 import zoneinfo
 

@@ -1,4 +1,4 @@
-"""Jobs found by what is in them and by how they failed, and figures over time."""
+"""Tests searching jobs by content and by error, and statistics over time."""
 import json
 import time
 import urllib.parse

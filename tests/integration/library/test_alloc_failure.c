@@ -1,5 +1,6 @@
-/* Each allocation of the library fails in its turn: the call says so and loses nothing, no memory is left, and
- * the same call again does what is missing. The linker gives the library this program's malloc(). */
+/* test_alloc_failure.c - Fails each of the library's allocations in turn. The call must report
+ * the error without losing data or leaking memory, and a retry must finish the work. The linker
+ * redirects the library's malloc() to this program. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
-/* Everything that a worker on a loop does with a job, against a real node: what the callback is told, and what the
- * job is then. */
+/* test_async.c - Tests every job operation of the asynchronous API against a real node, checking
+ * the callback's result and the job's state. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,8 +1,8 @@
-/* Every call of the library while its node goes away: before the request is sent, after it was committed but
- * before the answer is there, and after the answer; the node killed, paused, or cut off from its clients.
+/* test_calls_in_flight.c - Tests every library call while its node is killed, paused or
+ * partitioned: before the request is sent, between commit and response, and after the response.
  *
- * Each call has a handle and a queue of its own, and all are on their way at once, so that one fault meets
- * them all. Proxies before the nodes lose the answers. */
+ * Each call has its own handle and queue, and all calls are in flight together, so one fault
+ * affects them all. Proxies in front of the nodes drop the responses. */
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>

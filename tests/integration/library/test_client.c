@@ -1,4 +1,5 @@
-/* The library against a live cluster: fail-over, leases and waking, as its users meet them. */
+/* test_client.c - Tests failover, leases and blocking claims through the library on a live
+ * cluster. */
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>

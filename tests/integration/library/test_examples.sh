@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The example programs of the library, each against a node.
+# Runs each of the library's example programs against a node.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1

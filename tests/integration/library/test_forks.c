@@ -1,6 +1,6 @@
-/* A program that opens a handle, works with it and forks its workers then: each job goes to one process, and
- * what the children do to their copies of the handle harms neither connection nor session. Under TLS, where one
- * stray byte would end the connection. */
+/* test_forks.c - Tests a program that uses a handle and then forks workers. Each job must go to
+ * one process, and the children's copies of the handle must not harm the connection or session.
+ * The test uses TLS, where one stray byte would break the connection. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,5 @@
-/* A node for the tests of an application: it comes, serves, says what is wrong, and leaves nothing. */
+/* test_testing_node.c - Tests the temporary node for application tests: startup, serving, error
+ * reporting and cleanup. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>

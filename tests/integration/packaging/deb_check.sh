@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# The packages of `make deb`, installed into new systems of Debian 12 and 13: programs are built there and run, and the node is
-# started, used and purged. `make debcheck` calls it, as root; it takes minutes and a mirror, so it is no part of `make check`.
+# Installs the packages from `make deb` on fresh Debian 12 and 13 systems. It builds and runs programs there, and starts, uses
+# and purges the node. `make debcheck` runs it as root. It is not part of `make check`, because it takes minutes and needs a
+# Debian mirror.
 #
 #   tests/integration/packaging/deb_check.sh PACKAGES [SUITE...]
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)

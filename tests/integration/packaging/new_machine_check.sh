@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# The first command that somebody types on a new Debian which has make and git, and no compiler. `make check-long` calls it, if root
-# does.
+# Runs a user's first command on a fresh Debian system that has make and git but no compiler. `make check-long` includes this
+# test when run as root.
 #
 #   tests/integration/packaging/new_machine_check.sh [-s SUITE] [-u USER] [-a] [COMMAND...]
 #
-# SUITE: bookworm unless told. USER: one with sudo, who is made for it; root unless told. -a: in a source archive, without
-# .git. COMMAND: `make run` unless told.
+# SUITE defaults to bookworm. -u creates USER with sudo permission and runs as that user instead of root. -a uses a source
+# archive without .git. COMMAND defaults to `make run`.
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 # shellcheck source=tests/integration/shell/debian.sh
 . "$root/tests/integration/shell/debian.sh"

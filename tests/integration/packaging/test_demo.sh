@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# deploy/run-demo as people call it: with the file that is shipped and with others, good and bad. It must prove what it says, and
-# leave nothing behind.
+# Runs deploy/run-demo with the shipped job file and with other valid and invalid files. The demo must verify what it claims and
+# clean up after itself.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "$0")/../shell/common.sh"
 # shellcheck source=tests/integration/shell/demo.sh

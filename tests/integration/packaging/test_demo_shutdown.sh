@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# How deploy/run-demo ends: interrupted at any time, on a terminal, and when a node dies. It ends what it started and nothing
-# else, and leaves nothing behind but what it was not asked to touch.
+# Tests how deploy/run-demo exits: when interrupted at any point, on a terminal, and when a node dies. It must stop only its own
+# processes and remove only its own files.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "$0")/../shell/common.sh"
 # shellcheck source=tests/integration/shell/demo.sh

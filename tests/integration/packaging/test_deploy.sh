@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# What deploy/ and `make install` ship: configurations that start, an installation that is complete, a unit that systemd
-# reads, and what the manual says about events, exit codes and files.
+# Tests what deploy/ and `make install` ship: the configurations start, the installation is complete, systemd accepts the units,
+# and the documented events, exit codes and files are correct.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "$0")/../shell/common.sh"
 cd "$root" || exit 1

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# All that `make dist` makes: sums that hold, sources that are complete, and the packages for Python and JavaScript, installed
-# elsewhere, where one does a job of the other. deb_check.sh installs the rest, in new systems.
+# Tests the output of `make dist`: the checksums match, the sources are complete, and the installed Python and JavaScript
+# packages can exchange a job. deb_check.sh tests the Debian packages.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1

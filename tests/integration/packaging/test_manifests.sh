@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The manifests for containers and Kubernetes: sound YAML, only settings that kathikond knows, and values that it takes.
+# Tests that the container and Kubernetes manifests are valid YAML and use only settings and values that kathikond accepts.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the example in README.md, and checks its table of directories and the CLI's documented exit codes.
+# Runs the `sh run` blocks of README.md verbatim, and checks the directories and exit codes that it documents.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1

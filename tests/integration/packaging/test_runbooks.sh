@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# docs/operations/cluster.md and the runbooks, word for word, on eight "machines": folders with this machine's /usr and the programs of the
-# build. machine/ has what stands in for ssh, sudo and systemctl, and what is typed. `make debcheck` does the same in new systems
-# with the packages.
+# Runs docs/operations/cluster.md and the runbooks verbatim on eight simulated machines. Each is a directory with this machine's
+# /usr and the built programs. ../machine has the driver and the fake ssh, sudo and systemctl. `make debcheck` does the same on
+# fresh systems with the Debian packages.
 
 # The second half runs in namespaces of its own: no mount is there for whoever removes the folders.
 if [ "${1:-}" = mounted ]; then

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The programs of the systemd units work under the system call filters of their units.
+# Tests that each program works under the system call filter of its systemd unit.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 units=$root/deploy/systemd

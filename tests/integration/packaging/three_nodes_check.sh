@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# docs/operations/cluster.md and the runbooks, word for word, on new systems of Debian: one to type on, and seven that become nodes. They
-# share a network of the test's own. machine/ has what stands in for ssh, scp, sudo and systemctl, and what is typed.
-# `make debcheck` calls it, as root.
+# Runs docs/operations/cluster.md and the runbooks verbatim on fresh Debian systems: one workstation and seven nodes on a
+# private network. ../machine has the driver and the fake ssh, scp, sudo and systemctl. `make debcheck` runs this script as
+# root.
 #
 #   tests/integration/packaging/three_nodes_check.sh PACKAGES [SUITE]
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)

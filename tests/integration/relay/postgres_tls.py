@@ -1,7 +1,7 @@
-"""A proxy that ends TLS before a PostgreSQL server, as those of clouds do: it fills its records, of 16 KiB, while the server's
-own have 8.
+"""A TLS-terminating proxy for PostgreSQL. Like cloud proxies, it sends full 16 KiB records, whereas PostgreSQL sends 8 KiB.
 
-  postgres_tls.py PORT SOCKET CERTIFICATE      the last one with its key; it serves until it is killed"""
+    postgres_tls.py PORT SOCKET CERTIFICATE      CERTIFICATE includes the key; the proxy runs until it is killed
+"""
 import socket
 import ssl
 import sys

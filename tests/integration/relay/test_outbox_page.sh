@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# docs/guides/outbox.md: each recipe runs as it stands there, in its own language, and what it says comes true.
+# Runs each recipe in docs/guides/outbox.md verbatim, in its own language, and checks the documented outcome.
 # shellcheck disable=SC2119 # functions whose arguments may be missing
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"

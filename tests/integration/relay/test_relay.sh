@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# kathikon relay: rows that were committed in PostgreSQL become jobs. One server and one node for all stories;
-# test_relay_killed.sh has the kills.
+# Tests that `kathikon relay` turns committed PostgreSQL rows into jobs. All cases share one server and one node.
+# test_relay_killed.sh covers crashes.
 # shellcheck disable=SC2119 # functions whose arguments may be missing
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# kathikon relay: two relays, the database and the nodes of a cluster of three are killed in turn while orders come in, some of
-# which are rolled back and some committed late. Then each order has its job, and there is no other.
+# Kills two relays, the database and three nodes in turn while orders arrive. Some orders are rolled back and some commit late.
+# Afterwards each committed order must have exactly one job, and no other job may exist.
 #
-#   tests/integration/relay/test_relay_killed.sh [ORDERS]      10000, while each of them is killed; with more, commits are later
+#   tests/integration/relay/test_relay_killed.sh [ORDERS]      default 10000, enough to kill each process; more orders delay commits longer
 # shellcheck disable=SC2119 # functions whose arguments may be missing
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# kathikon relay --spool and the programs that write there: what becomes of files and jobs, rights, full disks.
+# Tests `kathikon relay --spool` and the producers that write to a spool: file and job lifecycle, permissions, and full disks.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$scratch" || exit 1

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Producers with a spool, in three languages, write down each job that enqueue() has taken, while they, two relays and the node are
-# killed in turn, and the node also hangs. Then the cluster has each of these jobs, and none twice.
+# Producers in three languages use a spool and record each job that enqueue() accepted. The producers, two relays and the node
+# are killed in turn, and the node is also paused. Afterwards the cluster must have each recorded job exactly once.
 #
-#   tests/integration/relay/test_spool_killed.sh [ROUNDS]      1
+#   tests/integration/relay/test_spool_killed.sh [ROUNDS]      default 1
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$scratch" || exit 1

@@ -1,5 +1,6 @@
-/* Users and rights on real nodes, at the leader and through another one: log-in, the pass, forwarding in a user's
- * name, revocation. Spoken by hand, since nothing but bytes is to be trusted here. */
+/* test_access.c - Tests users and permissions at the leader and through a follower: login, the
+ * local admin token, forwarding on a user's behalf, and revocation. It sends raw frames, so the
+ * results do not depend on the client library. */
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <stdlib.h>

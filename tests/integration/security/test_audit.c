@@ -1,5 +1,5 @@
-/* The audit log of a real node: each command of the table that changes something has its line before its answer, but for those
- * that no client may send. */
+/* test_audit.c - Tests that a node writes an audit line before it responds to each mutating
+ * command that a client can send. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

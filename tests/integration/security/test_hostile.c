@@ -1,5 +1,6 @@
-/* Hostile input on both ports: one connection is closed, nothing else happens. Cases C79, C80, C85,
- * requests beyond every limit, and a crowd that takes all that a node may give. */
+/* test_hostile.c - Tests that hostile input on either port closes one connection and has no
+ * other effect. It covers cases C79, C80 and C85, requests beyond every limit, and resource
+ * exhaustion. */
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>

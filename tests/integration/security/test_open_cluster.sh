@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# A cluster that other machines can reach, and where anybody may do everything: each leader warns once, however often it is greeted.
-# The nodes listen on all addresses, so they get a network of their own.
+# Tests that each leader warns exactly once if the cluster is reachable from other machines and anonymous clients have full
+# access. The nodes listen on all addresses, so they run in a private network namespace.
 if [ "${1:-}" != apart ]; then
   spaces=(--net)
   [ "$(id -u)" -eq 0 ] || spaces+=(--user --map-root-user)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Three nodes and their clients under TLS, with certificates made as docs/operations/tls.md says: who has none, or a wrong one,
-# is refused, and certificates are replaced while the nodes run.
+# Runs three nodes and their clients with TLS, using certificates created as in docs/operations/tls.md. Missing and wrong
+# certificates are rejected, and certificates are rotated while the nodes run.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1

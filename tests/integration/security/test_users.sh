@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Users and tokens as who runs a cluster handles them: made, shown, given a second token, taken away; by hand and as
-# docs/operations/users.md says. And no token is ever found but where it belongs (case C78).
+# Tests creating, showing and deleting users and rotating their access tokens, directly and by following
+# docs/operations/users.md. No token may appear outside its file (case C78).
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 

@@ -1,5 +1,5 @@
-# cluster.sh - clusters of real nodes for shell tests; sourced after common.sh. A cluster has a name, which is its folder
-# in $scratch: N.conf, N (the data folder) and N.log for each node. Its client ports stand in nodes_NAME.
+# Clusters of real nodes for shell tests. Source this file after common.sh. Each cluster has a directory $scratch/NAME with
+# N.conf, N.log and the data directory N for each node. The variable nodes_NAME holds its client addresses.
 # shellcheck shell=bash
 
 # A busy machine must not cause elections that the test did not ask for.

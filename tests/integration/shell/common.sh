@@ -1,5 +1,5 @@
-# common.sh - what the shell tests share; sourced, not run. Gives them a folder of their own ($scratch), the programs by
-# absolute path ($kathikond, $kathikon), and an end that stops what they started and removes the folder.
+# Helpers that every shell test sources. This file provides a temporary directory ($scratch), the absolute paths $kathikond and
+# $kathikon, and an exit handler that stops the test's processes and removes the directory.
 # shellcheck shell=bash
 set -uo pipefail
 export LC_ALL=C.UTF-8

@@ -1,6 +1,6 @@
-# debian.sh - new systems of Debian for tests; sourced before common.sh, not run. Each is a layer over what debootstrap made, in
-# memory: nothing is left of it when the last process of the test ends, however that ends. What is downloaded is kept in $kept.
-# Wants root and a mirror.
+# Creates fresh Debian systems for tests. Source this file before common.sh. Each system is an in-memory overlay on a
+# debootstrap base, and disappears when the test's last process exits. Downloads are cached in $kept. Requires root and a Debian
+# mirror.
 # shellcheck shell=bash disable=SC2154,SC2016 # common.sh sets $root and $scratch; the words in $() are apt's
 kept=${KTH_SYSTEMS:-/var/cache/kathikon}
 

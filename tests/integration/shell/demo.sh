@@ -1,4 +1,4 @@
-# demo.sh - runs deploy/run-demo and looks at what it said and left; sourced after common.sh. Its words are in $out.
+# Runs deploy/run-demo and checks its output ($out) and leftovers. Source this file after common.sh.
 # shellcheck shell=bash
 out=$scratch/out
 export TMPDIR=$scratch/tmp

@@ -1,5 +1,5 @@
-# postgres.sh - a PostgreSQL server of the test's own, in $scratch/pg; sourced after common.sh. It listens on a socket in that
-# folder alone. As root it runs as nobody, since it refuses to be root's.
+# Runs a private PostgreSQL server in $scratch/pg, which listens only on a socket there. Source this file after common.sh.
+# PostgreSQL does not run as root, so under root it runs as the user `nobody`.
 # shellcheck shell=bash disable=SC2154 # common.sh sets $scratch, $mark and $factor
 
 postgres_bin=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1)

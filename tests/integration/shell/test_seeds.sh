@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# A fresh seed that fails joins the list, and the list fails until the bug is fixed. Scripts stand in for the test programs.
+# Tests that a failing fresh seed is added to the seed list, and that the list fails until the bug is fixed. Stub scripts
+# replace the test programs.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 export KTH_BUILD=$scratch KTH_SEEDS=$scratch/failed.txt

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# What all shell tests count on: one that ends before its end has failed.
+# Tests that a shell test which exits early counts as failed.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 

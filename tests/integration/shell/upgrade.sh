@@ -1,5 +1,5 @@
-# upgrade.sh - the packages of earlier releases on a system of Debian, and what becomes of it with those of this tree; sourced
-# behind debian.sh, not run. Nobody answers a question there: apt has no terminal.
+# Installs an earlier release's Debian packages and upgrades them to this tree's. Source this file after debian.sh. apt runs
+# without a terminal, so no prompt can be answered.
 # shellcheck shell=bash disable=SC2154 # common.sh sets $root, $scratch, $kathikon and $port
 
 # VERSION COMMIT: those whose packages have the settings as a conffile, and the later releases.

@@ -1,8 +1,8 @@
-"""A way to a node that misbehaves by rules.
+"""A proxy in front of a node that injects faults according to rules.
 
-A rule of HTTP: {"on": "/claim", "do": "cut", "times": 1}: the paths that it is for, what it does, and how often, or "for" how many seconds.
-Both begin with the first such request. A rule for "later" does nothing until
-misbehave() is called. The port of the client protocol knows one rule, {"cut": 3}: each third answer is cut off in its middle.
+An HTTP rule looks like {"on": "/claim", "do": "cut", "times": 1}. It names the paths, the action, and either a count
+("times") or a duration in seconds ("for"), starting at the first matching request. A rule marked "later" is inactive until
+misbehave() is called. The client protocol has one rule: {"cut": 3} truncates every third response.
 """
 import asyncio
 import json

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs the rows of rows.json with a worker of each runtime, and judges them by what the histories of their jobs say. See README.md."""
+"""Runs each row of rows.json with a worker of each runtime, and checks the resulting job histories. See README.md."""
 import argparse
 import asyncio
 import contextlib

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# kathikon work and enqueue --jsonl: what commands may do to a job, and what happens to jobs when the node or the worker goes.
-# Cases C46, C74 and C87.
+# Tests `kathikon work` and `enqueue --jsonl`: how a command determines its job's outcome, and what happens when the node or the
+# worker exits. Cases C46, C74 and C87.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# kathikon work when things end badly: workers that are killed, hung up or cut off, machines that cannot run a command, and
-# commands that shout, ask for passwords or leave something behind. One node for all stories.
+# Tests `kathikon work` under failures: killed, hung-up or partitioned workers, commands that cannot start, and commands that
+# flood their output, prompt for passwords or leave processes behind. All cases share one node.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1

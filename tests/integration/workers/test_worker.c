@@ -1,4 +1,5 @@
-/* Workers and a live cluster: killed, paused, cut off, stopped, and with handlers that misbehave. */
+/* test_worker.c - Tests workers on a live cluster when they are killed, paused, partitioned or
+ * stopped, and when their handlers misbehave. */
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>

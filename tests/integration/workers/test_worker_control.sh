@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# An operator wants workers to be quiet, or to stop: by the tool and over HTTP, seen by both; and is told what to do in a
-# cluster whose feature level has no wishes. How workers obey is seen in unit/client/lib/test_wish.c.
+# Tests control requests (quiet and stop) through the CLI and HTTP, including the error on a cluster whose feature level does
+# not support them. tests/unit/client/lib/test_worker_control.c tests how workers react.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 

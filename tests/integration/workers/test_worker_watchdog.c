@@ -1,5 +1,6 @@
-/* The keeper of a program with a worker: what the cluster hears when the program dies, and what is left when it does not. Where
- * the cluster is and who the worker is, the keeper can know only from the worker: the environment says nothing of it. */
+/* test_worker_watchdog.c - Tests a worker's watchdog process: the crash report when the worker
+ * dies, and cleanup after a normal exit. The environment is empty, so the watchdog must get the
+ * cluster's address and the credentials from the worker. */
 #include <dirent.h>
 #include <errno.h>
 #include <signal.h>

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# The workers of all runtimes stand the same misfortunes, and run as services. Arguments are those of workers/rig.py: a runtime, rows.
+# Runs the worker conformance suite for every runtime, and runs the workers as services. Arguments are passed to rig.py to
+# select runtimes and rows.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1

@@ -1,6 +1,6 @@
-/* check.h - promises as checkers: one file each, which watches what it needs and says when its promise is
- * broken (sim_fail()). None of them asks the state machine what is right. What the job model makes of the log is I26
- * alone; the others may take it from the witness. */
+/* check.h - The invariant checkers, one per file. Each calls sim_fail() on a violation, and none
+ * trusts the state machine. I26 alone checks the rules of the job model; the other checkers may
+ * take job states from the oracle. */
 #ifndef KTH_TESTS_SIM_CHECK_CHECK_H
 #define KTH_TESTS_SIM_CHECK_CHECK_H
 

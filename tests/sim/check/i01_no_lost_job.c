@@ -1,4 +1,5 @@
-/* I1: an acknowledged job is in the log, and has ended when all is over. */
+/* i01_no_lost_job.c - I1: every acknowledged job is in the log, and has finished by the end of
+ * the run. */
 #include "tests/sim/sim.h"
 
 static void ended(struct sim *sim, void *self, const struct call *call)

@@ -1,4 +1,5 @@
-/* I2: nothing is stored or given out that was never asked for, and it is what was asked for, to the byte. */
+/* i02_no_phantom.c - I2: every job that is stored or handed out matches a client's request
+ * exactly. */
 #include "tests/sim/sim.h"
 
 static void claimed(struct sim *sim, struct slice body)

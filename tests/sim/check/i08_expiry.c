@@ -1,5 +1,4 @@
-/* I8: once the faults are over nothing that is due on the lease clock waits: no job stays under a lease that has run out,
- * and no session that is silent. */
+/* i08_expiry.c - I8: after the faults end, no expired lease or timed-out session lingers. */
 #include "tests/sim/sim.h"
 
 #define GRACE_MS 2000u

@@ -1,5 +1,6 @@
-/* I9: no lease ends early in the true time of the worker that asked for it, since the lease clock does not run ahead of
- * that (clocks may be wrong by a hundredth). That leases end by this clock is the job model's. */
+/* i09_no_early_expiry.c - I9: no lease expires early in its worker's real time, because the
+ * lease clock never runs ahead (clocks may drift by 1%). I26 checks that leases follow the lease
+ * clock. */
 #include "tests/sim/sim.h"
 
 struct pace { /* the claim since when the clock was slowest */

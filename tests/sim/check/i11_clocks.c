@@ -1,5 +1,5 @@
-/* I11: neither clock of the log goes back, nor hours ahead because one node's clock is: no job is given out before its
- * time. */
+/* i11_clocks.c - I11: the log's two clocks never go backward, and never jump hours ahead because
+ * one node's clock is wrong. So no job is handed out before it is due. */
 #include "tests/sim/sim.h"
 
 #define AHEAD_MS 60000u /* drift alone makes less */

@@ -1,5 +1,5 @@
-/* I12: the leader deals with each occurrence of a schedule once, in its order, soon after it has come, and by the rule for
- * what was missed. (What then becomes of it is the job model's.) */
+/* i12_schedules.c - I12: the leader handles each occurrence of a schedule once, in order and
+ * promptly, and follows the policy for missed occurrences. I26 checks the resulting job. */
 #include "tests/sim/calendar.h"
 #include "tests/sim/sim.h"
 

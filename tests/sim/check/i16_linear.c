@@ -1,5 +1,5 @@
-/* I16: what the clerks saw of their queue can have come from one queue that does one thing after the other. Judged
- * from their questions and answers alone: neither the log nor any node is asked. */
+/* i16_linear.c - I16: the history of the private queue (clients/linear_client.c) is
+ * linearizable. The check uses only requests and responses, not the log or any node's state. */
 #include <stdlib.h>
 
 #include "raft_fsm/base/assert.h"

@@ -1,5 +1,6 @@
-/* I16: every command is answered with what it came to at one place of the log, and that place lies after
- * everything that any client knew when it was asked: the log's order is a linear order of the history. */
+/* i16_log_order.c - I16: the log order is a linearization of the history. Each response is the
+ * command's result at one log position, which follows everything that any client knew when the
+ * command was sent. */
 #include "tests/sim/sim.h"
 
 /* A claim that found nothing may be answered by the leader without an entry. */

@@ -1,5 +1,5 @@
-/* I17, for who follows events: a page has every event after its cursor that was asked for, in the log's order, and
- * leaves out none that was known when it was asked. */
+/* i17_events.c - I17 for events: a page contains every matching event after its cursor, in log
+ * order, and omits none that was known when the page was requested. */
 #include "tests/sim/sim.h"
 
 static bool is_wanted(const struct event_row *event, const struct query_events *query)

@@ -1,5 +1,5 @@
-/* I17: a read of a job shows a state that the job had after everything that any client knew when it was
- * asked; a stale read shows one that it had at some time. */
+/* i17_reads.c - I17: a read returns a job state at least as new as anything that any client knew
+ * when the read was sent. A stale read returns a state that the job had at some time. */
 #include "tests/sim/sim.h"
 
 static bool shows(const struct job_view *view, const struct kth_job *job)

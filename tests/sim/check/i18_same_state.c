@@ -1,5 +1,5 @@
-/* I18: equal entries make equal states: each node comes to the digest of the witness, which is never restored. (That
- * a command does alone what it does in its batch is compared in oracle.c.) */
+/* i18_same_state.c - I18: the same entries produce the same state, so every node reaches the
+ * oracle's digest. oracle.c checks that a command has the same effect alone as in its log entry. */
 #include "node/replica/replica_internal.h"
 #include "tests/sim/sim.h"
 

@@ -1,5 +1,5 @@
-/* I19: what a node would restore from a snapshot of its state is that state, and a node that was restored goes on
- * like one that never was, as the witness: also in what it thinks is due, which is in no digest. */
+/* i19_snapshot.c - I19: restoring a snapshot reproduces the state. A restored node behaves like
+ * the oracle, which is never restored. This includes its due times, which no digest covers. */
 #include "node/replica/replica_internal.h"
 #include "tests/sim/sim.h"
 

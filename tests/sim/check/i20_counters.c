@@ -1,4 +1,4 @@
-/* I20: every counter and index of the state machine equals its own recount. */
+/* i20_counters.c - I20: every counter and index in the state machine matches a full recount. */
 #include "node/replica/replica_internal.h"
 #include "tests/sim/sim.h"
 

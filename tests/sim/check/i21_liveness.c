@@ -1,5 +1,6 @@
-/* I21: with a majority at work and no faults, claimable jobs with a worker that waits for them are given out
- * within a second, and the leader stays. (That all comes to an end in time is sim.c's.) */
+/* i21_liveness.c - I21: with a healthy majority and no faults, a waiting worker receives a
+ * claimable job within a second, and the leader is stable. sim.c checks that the run ends in
+ * time. */
 #include "tests/sim/sim.h"
 
 struct seen {

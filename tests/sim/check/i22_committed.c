@@ -1,5 +1,6 @@
-/* I22: an entry that one node has applied is the same on every node for ever, and of the same term. (One leader a
- * term, and terms and votes that are kept, hold in every test of the cluster in memory: see cluster_mem.c.) */
+/* i22_committed.c - I22: an applied entry has the same content and term on every node, forever.
+ * cluster_mem.c checks in every test that each term has one leader and that terms and votes are
+ * durable. */
 #include "node/replica/replica_internal.h"
 #include "tests/sim/sim.h"
 

@@ -1,4 +1,5 @@
-/* I23: no assertion, no signal, no report of a sanitizer, no leak. Each seed runs in a process of its own. */
+/* i23_no_crash.c - I23: no assertion failure, signal, sanitizer report or leak occurs. Each seed
+ * runs in a separate process. */
 #include <stdio.h>
 #include <sys/wait.h>
 

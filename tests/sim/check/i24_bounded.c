@@ -1,5 +1,5 @@
-/* I24: when all is done a node's disk holds its newest snapshot and, of the log, what is newer, what is kept behind it
- * for others, and a few segments that are not full. */
+/* i24_bounded.c - I24: at the end of a run, a node's disk holds only its newest snapshot, the
+ * later log entries, the entries retained for followers, and a few partly filled segments. */
 #include <string.h>
 
 #include "node/replica/replica_internal.h"

@@ -1,7 +1,8 @@
-/* I25: what is carried out for a guest he was allowed to at some moment between his question and its place in the log. A
- * question that comes after an administrator has had his answer finds the rights as they are since then; and a claim that
- * waits does not outlive them: no command stands in the log more than a few entries behind what forbids it. The rule is
- * that of docs/operations/users.md, written once more. */
+/* i25_permissions.c - I25: a restricted user's command runs only if the user had permission at
+ * some point between the request and its log position. A request sent after an administrator's
+ * change was acknowledged sees the new permissions. A waiting claim does not outlive its
+ * permission: no command appears more than a few log entries after the change that forbids it.
+ * This file reimplements the rules of docs/operations/users.md. */
 #include <stdlib.h>
 #include <string.h>
 

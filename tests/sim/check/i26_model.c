@@ -1,5 +1,5 @@
-/* I26: the state machine does what the rules of the job model say: the model of tests/model has come to the same state by
- * the same log. (That they give the same answers is compared in oracle.c.) */
+/* i26_model.c - I26: the state machine follows the job model, so the model in tests/model
+ * reaches the same state from the same log. oracle.c compares the results of each command. */
 #include "tests/model/compare.h"
 #include "tests/sim/sim.h"
 

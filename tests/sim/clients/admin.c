@@ -1,6 +1,6 @@
-/* admin.c - runs the place: settings of queues, purges, schedules, users, and jobs that are retried, changed, deleted or
- * thrown away in bulk. Once there is peace it puts everything back, again and again, for what it asked for
- * earlier and got no answer to may still come true. */
+/* admin.c - A client that changes queue settings, schedules and users, purges queues, and
+ * retries, changes or deletes jobs singly and in bulk. After the faults end it repeatedly
+ * restores the settings, because an earlier request without a response may still take effect. */
 #include "tests/sim/sim.h"
 
 /* Each draw is a statement of its own, here and below: the order within one is the compiler's. */

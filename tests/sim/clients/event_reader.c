@@ -1,5 +1,5 @@
-/* event_reader.c - follows what happens: from cursor to cursor through the events, and now and then until one job has
- * ended. */
+/* event_reader.c - A client that follows the event stream by cursor, and sometimes waits for one
+ * job to finish. */
 #include "tests/sim/sim.h"
 
 static void wait_for_job(struct actor *actor)

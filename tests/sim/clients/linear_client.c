@@ -1,6 +1,7 @@
-/* linear_client.c - a few users who have one queue for themselves and do everything with it that needs no clock, so that what
- * they saw can be judged by itself (check/i16_linear.c). Nobody else touches their jobs before there is peace; then
- * they go home, and workers see to what they left. */
+/* linear_client.c - Clients ("clerks") that share a private queue and use only operations that
+ * do not depend on time, so that their history can be checked for linearizability
+ * (check/i16_linear.c). No other client touches their jobs until the faults end. Ordinary
+ * workers then finish the remaining jobs. */
 #include "tests/sim/sim.h"
 
 #define RECENT 6u /* they are at a few jobs at a time, and in each other's way */

@@ -1,5 +1,5 @@
-/* operator.c - reads (current and stale), cancels, lists, and offers other jobs under known ids. Gives some
- * requests up, so that nobody ever learns what became of them. */
+/* operator.c - A client that reads (current and stale), cancels and lists jobs, and enqueues
+ * conflicting jobs under known ids. It abandons some requests, so their outcome stays unknown. */
 #include "tests/sim/sim.h"
 
 static void read_job(struct actor *actor, const struct book_job *job, bool stale)

@@ -1,5 +1,5 @@
-/* producer.c - enqueues jobs under ids of its own, and asks again with the same bytes until it is told what
- * became of them. Some wait for others, and some belong together: then it opens a batch and closes it. */
+/* producer.c - A client that enqueues jobs with its own ids and retries until it gets a result.
+ * Some jobs have dependencies, and some belong to a batch that the producer opens and closes. */
 #include "raft_fsm/base/features.h"
 #include "tests/sim/sim.h"
 

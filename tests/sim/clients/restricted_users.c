@@ -1,6 +1,6 @@
-/* restricted_users.c - clients that show a token, and may do only what their rights allow: managers, workers and some that enqueue.
- * The first one is no guest but the warden, who gives all others their rights and takes them away again. All fall silent
- * when there is peace. */
+/* restricted_users.c - Admins, workers and producers ("guests") that authenticate with an access
+ * token and have limited permissions. The first client is an administrator who keeps granting
+ * and revoking those permissions. All of these clients stop when the faults end. */
 #include <stdio.h>
 
 #include "raft_fsm/base/assert.h"

@@ -1,5 +1,6 @@
-/* worker.c - claims jobs and works them off, or fails, puts off and gives back. Before there is peace it also dies,
- * sleeps past its leases, repeats itself and lies about tokens. */
+/* worker.c - A client that claims jobs and completes, fails, snoozes or releases them. While
+ * faults are active it also crashes, outlives its leases, repeats requests and sends wrong lease
+ * tokens. */
 #include "tests/sim/sim.h"
 
 enum step { STEP_OPEN, STEP_CLAIM, STEP_BEAT, STEP_FINISH, STEP_ECHO, STEP_END };

@@ -1,5 +1,5 @@
-/* workload.h - the users of the cluster: producers that enqueue, workers that claim and finish (well or
- * badly), operators that look, cancel and get in the way. Each has one request on its way at a time. */
+/* workload.h - The simulated clients: producers, workers (some of which misbehave) and
+ * operators. Each has at most one request in flight. */
 #ifndef KTH_TESTS_SIM_CLIENTS_WORKLOAD_H
 #define KTH_TESTS_SIM_CLIENTS_WORKLOAD_H
 

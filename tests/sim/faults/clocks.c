@@ -1,4 +1,4 @@
-/* clocks.c - what goes wrong with the nodes' clocks. */
+/* clocks.c - Injects faults into the nodes' clocks. */
 #include "tests/sim/faults/nemesis.h"
 #include "tests/sim/sim.h"
 

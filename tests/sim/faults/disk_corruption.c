@@ -1,8 +1,8 @@
-/* disk_corruption.c - silent damage to the files of one node: bits, pages, lengths, pages in the wrong place or of another
- * time.
+/* disk_corruption.c - Silently corrupts one node's files with flipped bits, wrong lengths, and
+ * damaged, misplaced or stale pages.
  *
- * A log record that was not followed by others yet cannot be told from a torn write, whatever a node does;
- * so the last part of the log is left alone, but by damage_end(). */
+ * A corrupt final log record is indistinguishable from a torn write, so only damage_end()
+ * touches the tail of the log. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,4 +1,4 @@
-/* nemesis.h - what goes wrong: faults of the plan at times drawn from the seed, and their end. */
+/* nemesis.h - Starts and ends the plan's faults at times drawn from the seed. */
 #ifndef KTH_TESTS_SIM_FAULTS_NEMESIS_H
 #define KTH_TESTS_SIM_FAULTS_NEMESIS_H
 

@@ -1,5 +1,6 @@
-/* I27: of two clusters, one of which was forced out of the other, only that one acknowledges anything soon after the first
- * hello between them; and what the other one had acknowledged can be read there, to be brought over. */
+/* split_brain.c - Checks I27. Soon after the first handshake between an old cluster and one
+ * created from it by forced recovery, only the new cluster acknowledges requests. The old
+ * cluster's acknowledged jobs remain readable there, so that they can be copied. */
 #include "tests/sim/faults/split_brain.h"
 
 #include <stdlib.h>

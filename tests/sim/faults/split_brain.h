@@ -1,5 +1,6 @@
-/* split_brain.h - what follows a run in some of the seeds: a lost region that comes back. One node is cut off and made a cluster of
- * its own, the others go on, and clients know all of them. Then the links are mended, one after the other. */
+/* split_brain.h - A final phase for some seeds, in which a lost region returns. One node is
+ * isolated and forced into a new cluster while the others keep running, and clients use both
+ * clusters. The links are then restored one at a time. */
 #ifndef KTH_TESTS_SIM_FAULTS_SPLIT_BRAIN_H
 #define KTH_TESTS_SIM_FAULTS_SPLIT_BRAIN_H
 

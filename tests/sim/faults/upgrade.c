@@ -1,5 +1,5 @@
-/* upgrade.c - while all else goes on one node after the other is stopped, and starts as the new release. Whoever falls
- * and gets up again by itself is new as well. */
+/* upgrade.c - Restarts the nodes one at a time as the new release while the run continues. A
+ * node that crashes also restarts as the new release. */
 #include "tests/sim/faults/upgrade.h"
 
 #include "node/replica/replica_internal.h"

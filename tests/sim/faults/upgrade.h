@@ -1,4 +1,4 @@
-/* upgrade.h - clusters that an older release has founded, and their way to the new one. */
+/* upgrade.h - Simulates the rolling upgrade of a cluster that an older release bootstrapped. */
 #ifndef KTH_TESTS_SIM_FAULTS_UPGRADE_H
 #define KTH_TESTS_SIM_FAULTS_UPGRADE_H
 

@@ -1,7 +1,8 @@
-/* linear.h - is there an order in which a queue could have done all this, one thing after the other, each between
- * its question and its answer? The search of Wing and Gong, with Lowe's memory of where it has been.
+/* linear.h - A linearizability checker that uses the Wing and Gong search with Lowe's
+ * memoization. It looks for a valid sequential order in which each operation takes effect
+ * between its request and its response.
  *
- * What was never answered may have happened at any time after it was asked, or never. */
+ * An operation without a response may take effect at any time after its request, or never. */
 #ifndef KTH_TESTS_SIM_LINEAR_LINEAR_H
 #define KTH_TESTS_SIM_LINEAR_LINEAR_H
 

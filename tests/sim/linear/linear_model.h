@@ -1,6 +1,6 @@
-/* linear_model.h - what one queue does when it is asked one thing after the other: the job model in small, without
- * time. Jobs have a priority; claims take one job under numbers that may be repeated; what comes back goes to
- * the end of its priority. Pure. */
+/* linear_model.h - The sequential specification of one queue, without time. Jobs have
+ * priorities, a claim takes one job and has a repeatable number, and a requeued job goes to the
+ * back of its priority. No I/O. */
 #ifndef KTH_TESTS_SIM_LINEAR_LINEAR_MODEL_H
 #define KTH_TESTS_SIM_LINEAR_LINEAR_MODEL_H
 

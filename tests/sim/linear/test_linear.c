@@ -1,4 +1,5 @@
-/* The judge of histories must itself be seen to tell right from wrong. */
+/* test_linear.c - Tests that the linearizability checker accepts valid histories and rejects
+ * invalid ones. */
 #include <string.h>
 
 #include "raft_fsm/base/status.h"

@@ -1,4 +1,5 @@
-/* Backups handed out piece by piece: asked for again, given up, too many at once. */
+/* test_backups.c - Tests serving backups in chunks: repeated requests, abandoned backups, and
+ * the concurrency limit. */
 #include <stdlib.h>
 
 #include "node/access/caller.h"

@@ -1,4 +1,4 @@
-/* Groups as Linux shows them: version 1, version 2, and what a container sees of either. */
+/* test_cgroup.c - Tests reading cgroups v1 and v2, on a host and inside a container. */
 #include <stdio.h>
 #include <stdlib.h>
 

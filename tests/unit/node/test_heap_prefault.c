@@ -1,4 +1,5 @@
-/* That memory is there before it is used, and that all goes on where the system has another allocator. */
+/* test_heap_prefault.c - Tests that heap pages are faulted in before use, and that other
+ * allocators work. */
 #include <poll.h>
 #include <stdbool.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* When a node looks how many jobs wait, for its history. */
+/* test_history_sampler.c - Tests when a node samples queue lengths for its history. */
 #include "node/service/history_sampler.h"
 #include "node/service/service.h"
 #include "tests/support/cluster_mem.h"

@@ -1,4 +1,5 @@
-/* What the client port is told of a node's replica: who answers a request, and then whether its caller may. */
+/* test_service.c - Tests the service behind the client port: it first decides which node handles
+ * a request, and then whether the caller has permission. */
 #include "node/access/caller.h"
 #include "node/service/service.h"
 #include "tests/support/cluster_mem.h"

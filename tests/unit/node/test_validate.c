@@ -1,4 +1,5 @@
-/* Commands that decode, but that a node rejects before they enter the log. */
+/* test_validate.c - Tests commands that decode, but that a node rejects before they enter the
+ * log. */
 #include <string.h>
 
 #include "node/service/service.h"

@@ -1,4 +1,4 @@
-/* What nodes have said of themselves is kept, with its age, for as many as a cluster may have. */
+/* test_vitals.c - Tests storing node statistics and their age, up to the maximum cluster size. */
 #include "node/service/vitals.h"
 #include "raft_fsm/command/result.h"
 #include "tests/support/test.h"

@@ -1,4 +1,4 @@
-/* every_record.h - the log that the golden values of test_digest.c belong to. */
+/* every_record.h - The fixed log from which the golden values of test_digest.c are computed. */
 #ifndef KTH_TESTS_UNIT_RAFT_FSM_EVERY_RECORD_H
 #define KTH_TESTS_UNIT_RAFT_FSM_EVERY_RECORD_H
 

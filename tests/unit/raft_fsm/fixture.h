@@ -1,6 +1,6 @@
-/* fixture.h - a state machine and short ways to ask it things, for the tests of this folder.
+/* fixture.h - A state machine with helper calls for the tests in this directory.
  *
- * After each entry all invariants are recounted, so that every test is a test of fsm_check() too. */
+ * All invariants are checked after each entry, so every test also exercises fsm_check(). */
 #ifndef KTH_TESTS_UNIT_RAFT_FSM_FIXTURE_H
 #define KTH_TESTS_UNIT_RAFT_FSM_FIXTURE_H
 

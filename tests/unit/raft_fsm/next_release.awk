@@ -1,7 +1,7 @@
-# Prints a header of the state machine as a later release may have it: each struct has a field more at its end. So
-# test_digest.c sees whether anything that replicas must agree on follows from how a struct lies in memory.
+# Simulates a later release by adding a field to the end of each struct in a state machine header. test_digest.c uses the result
+# to show that replicated values do not depend on memory layout.
 #
-# struct rate and struct user_token are no records: they lie inside of one.
+# struct rate and struct user_token are skipped, because they are embedded in other records.
 /^struct [a-z_]+ \{/ { inside = $2 != "rate" && $2 != "user_token" }
 inside && (/^};/ || /\[\];/) { # also before an array without a size, which must be the last
   print "    uint64_t next_release;"

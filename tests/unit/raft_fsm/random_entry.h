@@ -1,8 +1,8 @@
 /* random_entry.h - Generates log entries of random commands, to compare state machines.
  *
- * The commands are drawn so that most of them do something: ids, sessions and queues are few, and
- * tokens are taken from the results of earlier claims (some of them stale by then). Some commands are
- * damaged on purpose. */
+ * Most commands have an effect, because ids, sessions and queues come from small pools and lease
+ * tokens come from earlier claims. Some tokens are stale, and some commands are deliberately
+ * corrupt. */
 #ifndef KTH_TESTS_UNIT_RAFT_FSM_RANDOM_ENTRY_H
 #define KTH_TESTS_UNIT_RAFT_FSM_RANDOM_ENTRY_H
 

@@ -1,4 +1,5 @@
-/* Batches: what scenarios cannot tell: waiting, the room of the table, pages, and what is refused. */
+/* test_batch.c - Tests the batch behavior that scenarios cannot express: waiting, table
+ * capacity, pagination and rejections. */
 #include <string.h>
 
 #include "tests/support/test.h"

@@ -1,4 +1,5 @@
-/* Cancel: at once where nobody works on the job, as a request where somebody does. */
+/* test_cancel.c - Tests that a waiting job is cancelled immediately, and an executing job on
+ * request. */
 #include "tests/support/test.h"
 #include "tests/unit/raft_fsm/fixture.h"
 

@@ -1,4 +1,5 @@
-/* fsm_check() is what all other tests lean on: here it is seen to find each kind of fault. */
+/* test_check.c - Tests that fsm_check(), on which all other tests rely, detects each kind of
+ * corruption. */
 #include <stdlib.h>
 #include <string.h>
 

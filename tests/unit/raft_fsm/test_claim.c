@@ -1,4 +1,4 @@
-/* Claim: order, leases, idempotence by (session, claim number), bounds. */
+/* test_claim.c - Tests claim order, leases, idempotence by session and claim number, and limits. */
 #include <stdlib.h>
 
 #include "tests/support/test.h"

@@ -1,5 +1,5 @@
-/* test_dead.c - runs over the dead-letter set, and purges: bounded work for each command, each job
- * once, whatever happens between two commands (cases C51 and C57). */
+/* test_dead.c - Tests that dead-letter actions and purges do bounded work per command and visit
+ * each job once, whatever happens between commands (cases C51 and C57). */
 #include <stdlib.h>
 
 #include "fixture.h"

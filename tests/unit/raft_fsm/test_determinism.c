@@ -1,4 +1,5 @@
-/* The same entries give the same state; bad bytes give answers and nothing else. */
+/* test_determinism.c - Tests that the same entries produce the same state, and that invalid
+ * bytes only produce error results. */
 #include <stdlib.h>
 
 #include "tests/support/test.h"

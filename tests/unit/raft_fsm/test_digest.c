@@ -1,8 +1,9 @@
-/* The digest, the size of the state and the snapshot of one fixed log are what release 0.1.0 made of them.
+/* test_digest.c - Tests that a fixed log produces the same digest, state size and snapshot as in
+ * release 0.1.0.
  *
- * This program is built twice: with the state machine as it is, and with one whose structs have each got a
- * field more, as a later release may have them (next_release.awk). The same golden values hold for both, so
- * that each opens what the other wrote. */
+ * This program is built twice: normally, and with an extra field in each struct of the state
+ * machine (next_release.awk). Both builds must match the same golden values, so each can open
+ * the other's data. */
 #include <stdlib.h>
 
 #include "raft_fsm/job/job_history.h"

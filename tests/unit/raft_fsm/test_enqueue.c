@@ -1,4 +1,4 @@
-/* Enqueue: idempotent by id, each job of a command for itself, limits that refuse. */
+/* test_enqueue.c - Tests idempotence by id, independent results in a bulk enqueue, and limits. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,4 +1,5 @@
-/* Events: what happened to all jobs, in order, for as long as the ring reaches; and queries that wait. */
+/* test_events.c - Tests the order and retention of events in the ring buffer, and blocking
+ * queries. */
 #include "tests/support/test.h"
 #include "tests/unit/raft_fsm/fixture.h"
 

@@ -1,4 +1,5 @@
-/* The page of the state machine tells what each feature changes. Runs in the root of the source tree. */
+/* test_features.c - Tests that the state machine's README documents every feature. Runs in the
+ * root of the source tree. */
 #include <stdio.h>
 #include <string.h>
 

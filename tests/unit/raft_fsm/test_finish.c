@@ -1,4 +1,5 @@
-/* What the holder of a lease does: complete, fail, snooze, release, extend; fencing; repeats. */
+/* test_finish.c - Tests complete, fail, snooze, release and extend, including fencing and
+ * retries. */
 #include <stdlib.h>
 #include <string.h>
 

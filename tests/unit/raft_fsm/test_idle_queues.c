@@ -1,4 +1,5 @@
-/* Queues that nobody uses lapse once there are many, so that names which came and went take no room. */
+/* test_idle_queues.c - Tests that idle queues expire when there are many, so that short-lived
+ * queue names do not accumulate. */
 #include <stdio.h>
 
 #include "raft_fsm/state/state.h"

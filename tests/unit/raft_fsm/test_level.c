@@ -1,4 +1,4 @@
-/* The feature level: raised once, for good, and known to whoever restores the state. */
+/* test_level.c - Tests that raising the feature level is permanent and survives a restore. */
 #include "tests/support/test.h"
 #include "tests/unit/raft_fsm/fixture.h"
 

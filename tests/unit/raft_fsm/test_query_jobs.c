@@ -1,4 +1,4 @@
-/* Pages of jobs: in order, and good whatever changes between them. */
+/* test_query_jobs.c - Tests that job pagination is ordered and stays correct while jobs change. */
 #include <stdlib.h>
 
 #include "tests/support/test.h"

@@ -1,4 +1,4 @@
-/* Rows of queues and sessions, exact statistics. */
+/* test_query_tables.c - Tests listing queues and sessions, and exact statistics. */
 #include <stdio.h>
 
 #include "tests/support/test.h"

@@ -1,4 +1,5 @@
-/* A state that another cluster begins with: nothing that the old one gave its workers counts. */
+/* test_reset_after_restore.c - Tests that a cluster restored from a backup invalidates the old
+ * cluster's leases and sessions. */
 #include "tests/support/test.h"
 #include "tests/unit/raft_fsm/fixture.h"
 

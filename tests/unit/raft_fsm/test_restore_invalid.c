@@ -1,5 +1,6 @@
-/* A snapshot whose checksums and digest are right, of a state that cannot be: each lie must be found
- * by what it says. The state is falsified in memory, its digest made right again, and then written. */
+/* test_restore_invalid.c - Tests that restore rejects impossible states even if the checksums
+ * and digest are valid. Each test corrupts the state in memory, recomputes the digest and writes
+ * a snapshot. */
 #include <stdlib.h>
 
 #include "raft_fsm/snapshot/snapshot_format.h"

@@ -1,4 +1,4 @@
-/* Schedules: one job for each occurrence, whoever leads and however often it is proposed. */
+/* test_schedule.c - Tests that each occurrence creates one job, however many leaders propose it. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,4 +1,5 @@
-/* Jobs found by text, time and error, and failures grouped: all of them, in bounded pages. */
+/* test_search.c - Tests searching jobs by text, time and error, and grouping failures. Results
+ * must be complete and pages bounded. */
 #include <stdlib.h>
 
 #include "fixture.h"

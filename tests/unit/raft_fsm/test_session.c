@@ -1,4 +1,4 @@
-/* Sessions: opened once, kept alive by what they do, ended by themselves or by a tick. */
+/* test_session.c - Tests opening sessions, keeping them alive, ending them and expiring them. */
 #include "tests/support/test.h"
 #include "tests/unit/raft_fsm/fixture.h"
 

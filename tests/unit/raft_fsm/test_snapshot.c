@@ -1,5 +1,5 @@
-/* Snapshots: what is restored is the same machine, also afterwards; damage is refused; the owner may
- * go on while another thread writes. */
+/* test_snapshot.c - Tests that a restored state machine behaves identically, that corruption is
+ * rejected, and that commands can be applied while another thread writes a snapshot. */
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>

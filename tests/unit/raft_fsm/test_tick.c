@@ -1,5 +1,5 @@
-/* Tick: leases, schedules, retries, retention, tombstones; in bounded steps; the order of what comes
- * back. */
+/* test_tick.c - Tests how ticks handle leases, scheduled jobs, retries, retention and
+ * tombstones, with bounded work and a defined requeue order. */
 #include "tests/support/test.h"
 #include "tests/unit/raft_fsm/fixture.h"
 

@@ -1,4 +1,5 @@
-/* Removed jobs: what is remembered of them takes no job's place, is bounded, and is restored as it was. */
+/* test_tombstones.c - Tests that tombstones are bounded, do not count as jobs, and survive a
+ * restore. */
 #include "raft_fsm/state/state.h"
 #include "tests/support/test.h"
 #include "tests/unit/raft_fsm/fixture.h"

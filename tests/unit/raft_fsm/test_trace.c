@@ -1,4 +1,5 @@
-/* Who gets the trace of a job: whoever asks for it, since programs of earlier releases could not read the job with it. */
+/* test_trace.c - Tests that a job's trace is returned only on request, because clients of
+ * earlier releases cannot decode it. */
 #include "raft_fsm/command/job_options.h"
 #include "tests/support/test.h"
 #include "tests/unit/raft_fsm/fixture.h"

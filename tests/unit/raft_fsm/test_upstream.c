@@ -1,4 +1,4 @@
-/* What came before a job: what it costs beside many others, and who sees which rows. Scenarios have the rest. */
+/* test_upstream.c - Tests the cost and visibility of upstream results. Scenarios cover the rest. */
 #include "raft_fsm/command/job_options.h"
 #include "tests/support/test.h"
 #include "tests/unit/raft_fsm/fixture.h"

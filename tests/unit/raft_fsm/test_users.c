@@ -1,4 +1,5 @@
-/* Users, their rights and tokens: set, found, deleted, limited, and the same after a restore. */
+/* test_users.c - Tests setting, finding, deleting and restoring users, permissions and access
+ * tokens, and their limits. */
 #include <stdio.h>
 
 #include "raft_fsm/snapshot/user_record.h"

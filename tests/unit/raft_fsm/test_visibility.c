@@ -1,4 +1,5 @@
-/* What somebody sees who may not see everything: no word of the rest, in no answer. */
+/* test_visibility.c - Tests that no response reveals anything from queues that the user cannot
+ * see. */
 #include <stdio.h>
 
 #include "raft_fsm/view/visibility.h"

@@ -1,4 +1,4 @@
-// load.mjs enqueue|work JOBS: prints CPU us for each job, and jobs a second.
+// Usage: load.mjs enqueue|work JOBS. Prints CPU microseconds per job, and jobs per second.
 import process from "node:process";
 import {Client} from "../../../../client/javascript/lib/index.js";
 import {Worker} from "../../../../client/javascript/lib/worker.js";

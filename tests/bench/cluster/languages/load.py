@@ -1,4 +1,4 @@
-"""load.py enqueue|work JOBS: prints CPU us for each job, and jobs a second."""
+"""Usage: load.py enqueue|work JOBS. Prints CPU microseconds per job, and jobs per second."""
 import sys
 import threading
 import time

@@ -1,6 +1,8 @@
-# Enqueues for another language and works for one, until a file is there: adds.exs QUEUE_OF_MINE QUEUE_OF_THE_OTHER FILE
+# Enqueues jobs for another language and runs its own jobs, until FILE exists.
 #
-# Prints how many jobs it made once each has ended with the right result, in its first attempt. Then it works on until SIGTERM.
+#   adds.exs OWN_QUEUE OTHER_QUEUE FILE
+#
+# Prints the number of enqueued jobs once all have completed correctly on their first attempt. Then keeps working until SIGTERM.
 defmodule :add do
   use Kathikon.Worker
   @impl true

@@ -1,4 +1,4 @@
-# Runs the files that it is given, with what their tests share: a node of their own, which ends with this program.
+# Runs the given test files with a shared private node, which exits with this program.
 defmodule MyWorker do
   use Kathikon.Worker, queue: :examples
   @impl true

@@ -1,4 +1,4 @@
-// What a client makes of the answers of nodes, and of what is no answer.
+// Tests how the client handles responses from nodes, and missing or malformed responses.
 package kathikon_test
 
 import (

@@ -1,4 +1,4 @@
-// What programs and workers do together, against a real node.
+// Tests producers and workers against a real node.
 package kathikon_test
 
 import (

@@ -1,4 +1,4 @@
-// What computes: in a thread of its own.
+// A CPU-bound handler that runs in a separate thread.
 import process from "node:process";
 
 export default async ({below}, job) => {

@@ -1,4 +1,4 @@
-// What a worker inside a program offers beside its handlers, against a real node.
+// Tests the options of an embedded worker against a real node.
 import assert from "node:assert/strict";
 import {once} from "node:events";
 import process from "node:process";

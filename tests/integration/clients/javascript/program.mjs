@@ -1,4 +1,4 @@
-// A worker as a service has it: program.mjs GRACE_MS
+// A worker that runs as a service. Usage: program.mjs GRACE_MS
 import process from "node:process";
 import {Worker} from "kathikon/worker";
 

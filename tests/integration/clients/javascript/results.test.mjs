@@ -1,4 +1,4 @@
-// What jobs know of those before them, against a real node.
+// Tests upstream results against a real node.
 import assert from "node:assert/strict";
 import process from "node:process";
 import {after, before, test} from "node:test";

@@ -1,4 +1,4 @@
-// Gathers what came before its job; for a thread or a process of its own, too.
+// A handler that collects its job's upstream results. It can also run in a separate thread or process.
 export default async ({partial}, job) => {
   const before = await job.before({partial});
   const made = [];

@@ -1,4 +1,4 @@
-// Producer and worker against a real node.
+// Tests producers and workers against a real node.
 import assert from "node:assert/strict";
 import {spawn} from "node:child_process";
 import {readFileSync, readdirSync} from "node:fs";

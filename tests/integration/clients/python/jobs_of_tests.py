@@ -1,4 +1,4 @@
-"""Tasks that do what handlers do, good ones and bad ones."""
+"""Well-behaved and misbehaving tasks for the worker tests."""
 import asyncio
 import ctypes
 import os

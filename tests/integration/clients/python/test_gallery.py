@@ -1,4 +1,4 @@
-"""Runs the gallery example: one picture fails, is replaced and retried, and the page shows all pictures."""
+"""Runs the gallery recipe with fewer pictures. One picture fails and is fixed manually, and the page then shows them all."""
 import re
 import shutil
 import subprocess

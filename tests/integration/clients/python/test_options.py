@@ -1,4 +1,4 @@
-"""What a program can have run around its handlers, and workers where something is missing, against a real node."""
+"""Tests middleware around handlers, and workers with an incomplete setup, against a real node."""
 import asyncio
 import os
 import signal

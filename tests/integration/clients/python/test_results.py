@@ -1,4 +1,4 @@
-"""What jobs know of those before them, against a real node."""
+"""Tests upstream results against a real node."""
 import asyncio
 import os
 import unittest

@@ -1,4 +1,4 @@
-"""Producer and worker against a real node."""
+"""Tests producers and workers against a real node."""
 import os
 import signal
 import subprocess

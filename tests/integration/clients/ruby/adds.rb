@@ -1,8 +1,10 @@
 # frozen_string_literal: true
 
-# Enqueues for another language and works for it, until a file is there: adds.rb QUEUE_OF_MINE QUEUE_OF_THE_OTHER FILE
+# Enqueues jobs for another language and runs its own jobs, until FILE exists.
 #
-# Prints how many jobs it made once each has ended with the right result, in its first attempt. Then it works on until SIGTERM.
+#   adds.rb OWN_QUEUE OTHER_QUEUE FILE
+#
+# Prints the number of enqueued jobs once all have completed correctly on their first attempt. Then keeps working until SIGTERM.
 require "kathikon/worker"
 
 mine, other, stop = ARGV

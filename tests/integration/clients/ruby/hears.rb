@@ -1,6 +1,6 @@
 # frozen_string_literal: true
 
-# Does a job until somebody cancels it, of which the worker hears from the process beside it.
+# Runs a job until it is cancelled. The worker learns of the cancellation from its watchdog process.
 require "kathikon/worker"
 
 # Waits for that.

@@ -1,4 +1,4 @@
-// A program that has to compile with each common setting of TypeScript: it takes something from each of the package's three modules.
+// Imports from each of the package's three modules. It must compile under every common TypeScript configuration.
 import {Client} from "kathikon";
 import {recorded} from "kathikon/testing";
 import {Attempt, Worker} from "kathikon/worker";

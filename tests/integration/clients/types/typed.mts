@@ -1,4 +1,4 @@
-// What a type checker says of programs: each comment is about a mistake that it has to find.
+// Input for the type checker. Each comment marks an error that the checker must report.
 import {Client, Job, defineJob, newJob} from "kathikon";
 import {Worker} from "kathikon/worker";
 

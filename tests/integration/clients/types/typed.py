@@ -1,4 +1,4 @@
-"""What a type checker says of programs: each comment names a mistake that it has to find."""
+"""Input for the type checker. Each comment marks an error that the checker must report."""
 from kathikon import Client, Job, task
 
 

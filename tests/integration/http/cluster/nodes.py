@@ -1,4 +1,4 @@
-"""The nodes of the cluster under test, to be ended and started again."""
+"""Stops and restarts the nodes of the cluster under test."""
 import atexit
 import contextlib
 import os

@@ -1,4 +1,4 @@
-"""A verb for all jobs that match, in several requests at one node after the other."""
+"""Tests a bulk action whose successive requests go to different nodes."""
 import itertools
 import signal
 import threading

@@ -1,4 +1,4 @@
-"""Nodes come, change their role and go."""
+"""Tests adding nodes, changing their roles and removing them."""
 from api import FOREVER_MS
 from nodes import NODES, Node, NodesTest, within
 

@@ -1,4 +1,4 @@
-"""Events go on at another node, and who was away for too long is told."""
+"""Tests that an event stream resumes on another node, and reports a gap if the client was disconnected for too long."""
 from api import get, store
 from nodes import NODES, NodesTest
 from stream import Stream

@@ -1,4 +1,4 @@
-"""Users of the node under test. Whoever shows no token has no rights there, once close() was called."""
+"""Creates users on the node under test. After close(), anonymous clients have no permissions."""
 import hashlib
 import secrets
 

@@ -1,5 +1,6 @@
-"""All that a request can name beside its own queue, asked for by users of other queues: nobody learns of it, touches it, or keeps
-its owner out. What is expected stands here by hand."""
+"""Tests every kind of object that a request can name, as users of other queues. Such a user must not be able to detect or change
+the object, or lock out its owner. The expected results are written out explicitly.
+"""
 import concurrent.futures
 import uuid
 

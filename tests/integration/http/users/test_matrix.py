@@ -1,5 +1,6 @@
-"""Every route, for everybody. What is expected stands here by hand, from the table of rights alone: who has a verb nowhere may
-not, and who has it for another queue finds nothing under the name or id of one that he may not see."""
+"""Tests every route with every kind of user. The expected results are written out from the table of permissions alone. A user
+without the permission is denied; a user who has it only for another queue gets "not found" for hidden names and ids.
+"""
 import concurrent.futures
 import http.client
 

@@ -1,4 +1,4 @@
-"""What a request names beside its own queue: things of other queues are answered for as if there were none."""
+"""Tests that objects in other users' queues are treated as nonexistent when a request names them."""
 import uuid
 
 from api import ApiTest

@@ -1,4 +1,4 @@
-"""How one says who one is: in a header, with a cookie; and what is never said."""
+"""Tests authentication by header and by cookie, and that secrets are never disclosed."""
 import contextlib
 import json
 import os

@@ -1,4 +1,4 @@
-# The handlers of the package for Elixir: a module for each name, as each of its workers is.
+# The conformance handlers for the Elixir package, with one module per task.
 limits = %{hang: 1, limited: String.to_integer(System.fetch_env!("LONG"))}
 names = [:ok, :odd, :hang, :hog, :slow, :wait, :program, :limited, :crash]
 

@@ -1,4 +1,4 @@
-// The handlers of the package for Go.
+// The conformance handlers for the Go package.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// The handlers of the package for JavaScript.
+// The conformance handlers for the JavaScript package.
 import {spawn} from "node:child_process";
 import {once} from "node:events";
 import {existsSync, writeFileSync} from "node:fs";

@@ -1,4 +1,4 @@
-/* libkathikon.c - the handlers of the library for C. */
+/* libkathikon.c - The conformance handlers for the C library. */
 #include <kathikon/worker.h>
 
 #include <signal.h>

@@ -1,4 +1,4 @@
-"""The handlers of the package for Python."""
+"""The conformance handlers for the Python package."""
 import ctypes
 import os
 import signal

@@ -1,4 +1,4 @@
-# The handlers of the package for Ruby.
+# The conformance handlers for the Ruby package.
 require "fiddle"
 
 QUEUE, STARTED, GRACE = ENV.values_at("QUEUE", "STARTED", "GRACE")

@@ -1,5 +1,5 @@
 #!/bin/sh
-# The handlers of `kathikon work`: commands of a shell.
+# The conformance handlers for `kathikon work`, as shell commands.
 if [ -z "${KATHIKON_JOB_ID-}" ]; then
   exec "$KATHIKON" work --queue "$QUEUE" --concurrency 2 --grace "${GRACE}s" --exec "exec sh '$0'"
 fi

@@ -1,4 +1,4 @@
-// A shop with Express, and a worker in its process; as fastapi_shop.py.
+// An Express shop with an embedded worker, equivalent to fastapi_shop.py.
 import {rmSync, writeFileSync} from "node:fs";
 import {createRequire} from "node:module";
 import process from "node:process";

@@ -1,4 +1,4 @@
-"""A shop with FastAPI, and a worker in its process. An order that comes twice has one job; each fiftieth job has a process of its own."""
+"""A FastAPI shop with an embedded worker. A repeated order creates one job. Every fiftieth job runs in a separate process."""
 import asyncio
 import os
 import time

@@ -1,5 +1,9 @@
-"""Orders at a steady rate: orders.py RATE UNTIL URL... posts them to the shops in turn until the file UNTIL is there, each again and again until
-its shop has taken it. Prints how many each shop has, and how many seconds the slowest took."""
+"""Posts orders to the shops in turn at a steady rate until the file UNTIL exists, retrying each order until it is accepted.
+
+    orders.py RATE UNTIL URL...
+
+Prints the number of orders per shop, and the slowest order's duration in seconds.
+"""
 import http.client
 import itertools
 import os

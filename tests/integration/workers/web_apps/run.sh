@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Two shops, FastAPI and Express, with workers in them, take 50 orders a second, while a leader, another node, a shop, and the process of a
-# handler are killed in turn. Then the job of each order has ended, and there is no other.
+# Two shops (FastAPI and Express) with embedded workers take 50 orders per second while the leader, a follower, a shop and a
+# handler process are killed in turn. Afterwards each order must have one finished job, and no other job may exist.
 #
-#   tests/integration/workers/web_apps/run.sh [SECONDS]      of kills: 30
+#   tests/integration/workers/web_apps/run.sh [SECONDS]      duration of the kills (default 30)
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../shell/common.sh"
 # shellcheck source=tests/integration/shell/cluster.sh

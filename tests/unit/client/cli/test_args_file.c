@@ -1,4 +1,4 @@
-/* A file with the arguments of a job, as editors save it. */
+/* test_args_file.c - Tests reading a job's arguments from files as editors save them. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,5 @@
-/* What the tool reads: commands, flags, values, its configuration; and how its tables fit. */
+/* test_command_line.c - Tests the CLI's parsing of commands, flags, values and configuration,
+ * and the consistency of its tables. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* Lines of `enqueue --jsonl`. */
+/* test_job_line.c - Tests parsing the lines of `enqueue --jsonl`. */
 #include <stdio.h>
 #include <string.h>
 

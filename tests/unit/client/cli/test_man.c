@@ -1,5 +1,5 @@
-/* kathikon(1) describes every command with every flag, and nothing that is not there. Runs in the root of the
- * source tree. */
+/* test_man.c - Tests that kathikon(1) documents exactly the existing commands and flags. Runs in
+ * the root of the source tree. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

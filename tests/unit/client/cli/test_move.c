@@ -1,4 +1,5 @@
-/* The steps of `kathikon cluster move`: from any state on the way it goes on, and always enough nodes vote. */
+/* test_move.c - Tests that `kathikon cluster move` resumes from any intermediate state and
+ * always keeps enough voters. */
 #include <stdio.h>
 #include <string.h>
 

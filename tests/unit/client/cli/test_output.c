@@ -1,4 +1,4 @@
-/* What scripts read with --json, to the byte. */
+/* test_output.c - Tests the exact bytes of the --json output. */
 #include <stdio.h>
 #include <string.h>
 

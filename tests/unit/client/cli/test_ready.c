@@ -1,4 +1,4 @@
-/* `cluster wait`: when a node is ready, by what it says of itself, and how long the command waits. */
+/* test_ready.c - Tests when `cluster wait` considers a node ready, and how long it waits. */
 #include <stdio.h>
 #include <string.h>
 

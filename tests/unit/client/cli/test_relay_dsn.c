@@ -1,4 +1,5 @@
-/* The address of a database is understood as it is written elsewhere, and no error repeats a part of it. */
+/* test_relay_dsn.c - Tests parsing database connection strings, and that errors never quote
+ * them. */
 #include <string.h>
 
 #include "client/cli/relay/relay_dsn.h"

@@ -1,4 +1,4 @@
-/* Rows of the outbox as jobs. */
+/* test_relay_row.c - Tests converting outbox rows to jobs. */
 #include <stdio.h>
 #include <string.h>
 

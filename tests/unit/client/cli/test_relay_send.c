@@ -1,4 +1,4 @@
-/* What becomes of rows by what the cluster says. */
+/* test_relay_send.c - Tests how the cluster's response determines each outbox row's outcome. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,4 +1,4 @@
-/* When the relay ends by itself. */
+/* test_relay_serve.c - Tests the conditions under which the relay exits. */
 #include <stdio.h>
 
 #include "client/cli/relay/relay_serve.h"

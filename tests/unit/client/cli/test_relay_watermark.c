@@ -1,4 +1,4 @@
-/* Where the relay looks for rows. */
+/* test_relay_watermark.c - Tests the watermark from which the relay scans for rows. */
 
 #include "client/cli/relay/relay_watermark.h"
 #include "tests/support/test.h"

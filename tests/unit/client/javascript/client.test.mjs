@@ -1,4 +1,4 @@
-// What is sent, and what is sent again: without a cluster.
+// Tests requests and retries, without a cluster.
 import assert from "node:assert/strict";
 import {Buffer} from "node:buffer";
 import {createServer} from "node:http";

@@ -1,4 +1,4 @@
-// What the engine of a worker does with odd answers: without a cluster.
+// Tests how the worker engine handles unexpected responses, without a cluster.
 import assert from "node:assert/strict";
 import {test} from "node:test";
 import {Invalid, OutcomeUnknown} from "kathikon";

@@ -1,4 +1,4 @@
-// A client with a spool: what it writes when no node takes its jobs.
+// Tests what a client writes to its spool when no node accepts its jobs.
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import {tmpdir} from "node:os";

@@ -1,4 +1,4 @@
-// Traces travel with jobs: with as much of OpenTelemetry as the package uses, and a node that was made up.
+// Tests trace propagation with a minimal OpenTelemetry stub and a fake node.
 import assert from "node:assert/strict";
 import {createServer} from "node:http";
 import {cpSync, mkdirSync, writeFileSync} from "node:fs";

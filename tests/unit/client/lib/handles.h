@@ -1,4 +1,4 @@
-/* handles.h - what the library's tests begin with: a handle, and the simplest calls. */
+/* handles.h - Shared setup for the library's tests: a client handle and simple calls. */
 #ifndef KTH_TESTS_UNIT_CLIENT_LIB_HANDLES_H
 #define KTH_TESTS_UNIT_CLIENT_LIB_HANDLES_H
 

@@ -1,4 +1,4 @@
-/* The asynchronous API on a loop of the test, against nodes that follow a script. */
+/* test_async.c - Tests the asynchronous API on the test's event loop, against scripted nodes. */
 #include <poll.h>
 #include <string.h>
 

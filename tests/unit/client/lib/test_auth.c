@@ -1,4 +1,4 @@
-/* Who a client says it is: whatever kind of handle it has, and wherever the token comes from. */
+/* test_auth.c - Tests authentication for every kind of handle and every source of access tokens. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

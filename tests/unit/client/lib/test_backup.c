@@ -1,4 +1,5 @@
-/* kth_backup() against scripted nodes: which cluster the bytes come from, and when the timeout ends a backup. */
+/* test_backup.c - Tests kth_backup() against scripted nodes: which cluster the data comes from,
+ * and when the backup times out. */
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>

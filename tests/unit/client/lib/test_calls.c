@@ -1,4 +1,4 @@
-/* The public calls against nodes that follow a script: answers that are late, lost, wrong or refused. */
+/* test_calls.c - Tests the public calls against late, lost, invalid and error responses. */
 #include <dirent.h>
 #include <pthread.h>
 #include <stdio.h>

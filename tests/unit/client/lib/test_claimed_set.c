@@ -1,4 +1,4 @@
-/* What a session was given, against what heartbeats find. */
+/* test_claimed_set.c - Tests reconciling a session's claimed jobs with heartbeat results. */
 #include <string.h>
 
 #include "client/lib/core/claimed_set.h"

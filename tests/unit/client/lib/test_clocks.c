@@ -1,5 +1,5 @@
-/* A wall clock that somebody sets while the library waits: clock_gettime() of this program is an hour ahead of the
- * system's, or behind it, so that a time of the one means nothing to the other. */
+/* test_clocks.c - Tests that wall clock changes do not affect the library's waits. This
+ * program's clock_gettime() is an hour ahead of or behind the kernel's clock. */
 
 #include <sys/syscall.h>
 #include <time.h>

@@ -1,4 +1,5 @@
-/* How long a survey of the listed nodes waits for a silent one. */
+/* test_cluster_pin.c - Tests how long a survey of the listed nodes waits for an unresponsive
+ * one. */
 #include <stdio.h>
 
 #include "client/lib/core/cluster_pin.h"

@@ -1,5 +1,5 @@
-/* What a call of the asynchronous API costs must not depend on how many others are open: counted
- * in instructions. */
+/* test_cost.c - Tests that the instruction count of an asynchronous call does not depend on the
+ * number of calls in flight. */
 #include <poll.h>
 #include <semaphore.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
-/* Programs that fork: a handle that was used stays with its process, and a child that tries to use or close it
- * is told so and ends nothing. */
+/* test_forks.c - Tests that a used handle stays with its process. A forked child that uses or
+ * closes the handle gets an error and does not affect the parent. */
 #include <string.h>
 
 #include <pthread.h>

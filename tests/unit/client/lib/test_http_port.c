@@ -1,4 +1,5 @@
-/* A client that was given the address of an HTTP port: it says so, and does not wait for one to become a node. */
+/* test_http_port.c - Tests that a client reports an HTTP port's address as an error instead of
+ * retrying. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,5 +1,5 @@
-/* What operators ask for, against a node that follows a script: fields go out as they were given, and
- * a purge and a run over dead jobs go on where they ended. */
+/* test_inspect.c - Tests the operator calls against a scripted node: fields are sent unchanged,
+ * and purges and dead-letter actions resume where they stopped. */
 #include "tests/support/fake_server.h"
 #include "tests/support/test.h"
 #include "tests/support/use_virtual_clock.h"

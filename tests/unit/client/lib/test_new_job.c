@@ -1,5 +1,5 @@
-/* What a new job says is what the cluster gets: options, packed arguments; and what comes back of it:
- * who holds its unique key, and jobs whose arguments are as they were, or damaged. */
+/* test_new_job.c - Tests that a job's options and compressed arguments reach the cluster, and
+ * that the client handles unique key conflicts and intact or corrupt arguments in responses. */
 #include <string.h>
 
 #include "raft_fsm/command/job_options.h"

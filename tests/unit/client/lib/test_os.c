@@ -1,4 +1,4 @@
-/* Ids are made from random bytes that are taken ahead: no two are the same, whoever makes them. */
+/* test_os.c - Tests that ids from the prefetched random bytes are unique across all callers. */
 #include <string.h>
 
 #include <kathikon/kathikon.h>

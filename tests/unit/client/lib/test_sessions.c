@@ -1,4 +1,4 @@
-/* Sessions stay while their handle lives, and are not mistaken for each other. */
+/* test_sessions.c - Tests that sessions live as long as their handle and are never confused. */
 #include <string.h>
 
 #include <pthread.h>

@@ -1,4 +1,4 @@
-/* Many threads on one handle, and names that nobody answers for. */
+/* test_threads.c - Tests many threads on one handle, and host names that do not resolve. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,4 +1,4 @@
-/* Users as a program sees and changes them: of a token nothing but the hash is sent. */
+/* test_users.c - Tests the user management calls, which send only the hash of an access token. */
 #include <string.h>
 
 #include <kathikon/users.h>

@@ -1,4 +1,5 @@
-/* The worker against a node that follows a script: what it claims, runs, reports and gives back. */
+/* test_worker.c - Tests how the worker claims, runs, reports and releases jobs, against a
+ * scripted node. */
 #include <stdio.h>
 #include <string.h>
 

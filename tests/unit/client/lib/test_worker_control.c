@@ -1,4 +1,5 @@
-/* What an operator wants of workers: heard of, obeyed, and asked for, also of a cluster that knows no wishes. */
+/* test_worker_control.c - Tests sending, receiving and obeying control requests (quiet and
+ * stop), including on a cluster that does not support them. */
 #include <string.h>
 
 #include <pthread.h>

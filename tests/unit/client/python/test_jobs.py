@@ -1,4 +1,4 @@
-"""What is sent for a job, before anything is."""
+"""Tests how jobs are encoded for a request."""
 import asyncio
 import unittest
 from datetime import datetime, timedelta, timezone

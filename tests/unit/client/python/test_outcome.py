@@ -1,4 +1,4 @@
-"""How a job ends: without a cluster or a thread."""
+"""Tests how a job's outcome is determined, without a cluster or threads."""
 import unittest
 
 from kathikon import Discard, Retry, Snooze, Stopped

@@ -1,4 +1,4 @@
-"""Which nodes are asked and by whom, from arguments and the environment."""
+"""Tests reading node addresses and credentials from arguments and the environment."""
 import os
 import tempfile
 import unittest

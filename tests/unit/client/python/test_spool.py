@@ -1,4 +1,4 @@
-"""A client with a spool: what it asks the cluster, and what it writes."""
+"""Tests what a client with a spool sends to the cluster and writes to disk."""
 import asyncio
 import json
 import os

@@ -1,4 +1,4 @@
-"""What OpenTelemetry hears of a job. It is not installed here, so this makes up as much of it as is called."""
+"""Tests the spans that a job reports to OpenTelemetry. The library is not installed here, so the test uses a stub."""
 import json
 import sys
 import unittest

@@ -1,4 +1,4 @@
-"""What is sent again, where and when: against nodes that this test makes up."""
+"""Tests which requests are retried, where and when, against fake nodes."""
 import asyncio
 import contextlib
 import json

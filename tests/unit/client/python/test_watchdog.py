@@ -1,4 +1,4 @@
-"""What the keeper says for a worker that is held up, or gone, against a node that this test makes up."""
+"""Tests what the watchdog process reports for a stalled or dead worker, against a fake node."""
 import contextlib
 import io
 import json

@@ -1,4 +1,5 @@
-/* The audit log as a file: whole lines whatever happens to its disk, and a new file when somebody took the old one away. */
+/* test_audit.c - Tests that the audit log contains only complete lines after disk errors, and is
+ * recreated after rotation. */
 #include "node/access/audit.h"
 
 #include <signal.h>

@@ -1,5 +1,5 @@
-/* What the log says of each command that changes what others have: who, from where, by which token, and to what. What is
- * expected is written by hand. */
+/* test_audit_event.c - Tests the audit event of each administrative command: user, address,
+ * access token and target. The expected lines are written out explicitly. */
 #include "node/access/audit_event.h"
 
 #include "tests/support/golden.h"

@@ -1,4 +1,5 @@
-/* Who may what: every command and query against each right alone. What is expected is written by hand. */
+/* test_authorize.c - Tests every command and query against each single permission. The expected
+ * results are written out explicitly. */
 #include "node/access/authorize.h"
 
 #include "node/access/scoped_ids.h"

@@ -1,4 +1,4 @@
-/* Who is let in, and who may stay. */
+/* test_caller.c - Tests authenticating callers and revalidating connected ones. */
 #include "node/access/access.h"
 
 #include "rpc/net/secret.h"

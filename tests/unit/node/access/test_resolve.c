@@ -1,4 +1,5 @@
-/* Which job or batch an id names after admission, when two teams use the same id. */
+/* test_resolve.c - Tests which job or batch an id names after admission, when two teams use the
+ * same id. */
 #include "node/access/authorize.h"
 #include "node/access/scoped_ids.h"
 #include "raft_fsm/command/job_options.h"

@@ -1,4 +1,4 @@
-/* What a set of rights allows. */
+/* test_rights.c - Tests what a set of permissions allows. */
 #include "node/access/rights.h"
 
 #include "tests/support/test.h"

@@ -1,4 +1,4 @@
-/* What metrics say of users. */
+/* test_user_metrics.c - Tests the metrics about users. */
 #include "node/access/user_metrics.h"
 
 #include "tests/support/prng.h"

@@ -1,4 +1,5 @@
-/* world.h - a state with one job, schedule and batch in each of the queues a and b, and callers with any rights. */
+/* world.h - A fixture with one job, schedule and batch in each of the queues a and b, and
+ * callers with arbitrary permissions. */
 #ifndef KTH_TESTS_UNIT_NODE_ACCESS_WORLD_H
 #define KTH_TESTS_UNIT_NODE_ACCESS_WORLD_H
 

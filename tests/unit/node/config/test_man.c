@@ -1,4 +1,5 @@
-/* The manual pages describe every setting and every exit code. Runs in the root of the source tree. */
+/* test_man.c - Tests that the man pages document every setting and exit code. Runs in the root
+ * of the source tree. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* Files of certificates and keys that people mix up are told apart. */
+/* test_pem_check.c - Tests that commonly confused certificate and key files are recognized. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

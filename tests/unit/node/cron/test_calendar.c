@@ -1,4 +1,5 @@
-/* The calendar keeps zones, and sees when their files change. */
+/* test_calendar.c - Tests that the calendar caches time zones and notices changes to their
+ * files. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>

@@ -1,4 +1,4 @@
-/* Cron text, and when it comes due where clocks change. */
+/* test_cron.c - Tests parsing cron expressions, and their due times across clock changes. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* Zone files are read as what they are, and no byte of them is trusted. */
+/* test_zone.c - Tests parsing valid and corrupt time zone files. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,4 +1,4 @@
-/* zones.h - zone files made by tests, so that they do not depend on the machine's. */
+/* zones.h - Generates time zone files, so that tests do not depend on the installed ones. */
 #ifndef KTH_TESTS_UNIT_NODE_CRON_ZONES_H
 #define KTH_TESTS_UNIT_NODE_CRON_ZONES_H
 

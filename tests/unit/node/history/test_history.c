@@ -1,4 +1,5 @@
-/* What a node remembers of the last two days: in steps, bounded, of the busiest. */
+/* test_history.c - Tests the two-day history: its resolution, its bounds, and that it keeps the
+ * busiest series. */
 #include <stdio.h>
 
 #include "node/history/history.h"

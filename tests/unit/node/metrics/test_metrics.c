@@ -1,5 +1,5 @@
-/* What monitoring is told: bounded, well-formed, described, and all that the alerts ask for. Runs in the root of the
- * source tree. */
+/* test_metrics.c - Tests that the metrics are bounded, well formed and documented, and include
+ * all that the alerts use. Runs in the root of the source tree. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

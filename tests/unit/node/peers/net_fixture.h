@@ -1,4 +1,5 @@
-/* net_fixture.h - several nodes' peers in one loop, and plain sockets that play the stranger. */
+/* net_fixture.h - Runs several nodes' peer transports on one loop, with raw sockets that act as
+ * unknown peers. */
 #ifndef KTH_TESTS_UNIT_NODE_PEERS_NET_FIXTURE_H
 #define KTH_TESTS_UNIT_NODE_PEERS_NET_FIXTURE_H
 

@@ -1,4 +1,4 @@
-/* samples.h - one valid frame of every kind, for the tests of peers and the fuzzer's corpus. */
+/* samples.h - One valid frame of each kind, for the peer tests and the fuzzer's corpus. */
 #ifndef KTH_TESTS_UNIT_NODE_PEERS_SAMPLES_H
 #define KTH_TESTS_UNIT_NODE_PEERS_SAMPLES_H
 

@@ -1,4 +1,4 @@
-/* Frames out of a stream of bytes, wherever it was cut. */
+/* test_frame_reader.c - Tests reassembling frames from a stream that is split at any position. */
 #include <stdlib.h>
 #include <string.h>
 

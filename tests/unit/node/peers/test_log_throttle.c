@@ -1,4 +1,5 @@
-/* Lines for the operator: all of a few, few of a flood. */
+/* test_log_throttle.c - Tests that occasional log lines are all written and floods are
+ * throttled. */
 #include <stdio.h>
 #include <string.h>
 

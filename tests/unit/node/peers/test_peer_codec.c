@@ -1,4 +1,4 @@
-/* The peer codec against itself and against everything that may come instead of a frame. */
+/* test_peer_codec.c - Tests the peer codec with round trips and invalid input. */
 #include <stdlib.h>
 #include <string.h>
 

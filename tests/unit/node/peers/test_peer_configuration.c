@@ -1,4 +1,5 @@
-/* Configurations of libraft: what it encodes passes, what would hurt its decoder does not. */
+/* test_peer_configuration.c - Tests that libraft's configurations are accepted, and that input
+ * which would break its decoder is rejected. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* Nodes that talk to each other over loopback, in one loop. */
+/* test_peers.c - Tests communication between nodes over loopback, on one event loop. */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>

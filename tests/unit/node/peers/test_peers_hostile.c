@@ -1,4 +1,5 @@
-/* Peers against strangers, faulty members and floods: one connection ends, nothing else. */
+/* test_peers_hostile.c - Tests that unknown peers, faulty members and floods only cause their
+ * own connection to close. */
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>

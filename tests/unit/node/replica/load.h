@@ -1,9 +1,9 @@
-/* load.h - clients of a cluster in memory, and what they were promised.
+/* load.h - A client workload for an in-memory cluster, with consistency checks.
  *
- * Producers enqueue, workers claim, complete, fail and snooze, readers read; all of them repeat what got no
- * answer, as the client library does, with the same ids. Promises are checked as answers come: a job
- * is completed under one token only, a read sees what was acknowledged before it was asked. The rest
- * is checked at the end: an acknowledged job is never lost. */
+ * Producers enqueue, readers read, and workers claim, complete, fail and snooze. Like the client
+ * library, they retry with the same ids when they get no response. Each response is checked: a
+ * job completes under only one lease token, and a read sees all earlier acknowledged writes. A
+ * final check verifies that no acknowledged job was lost. */
 #ifndef KTH_TESTS_UNIT_NODE_REPLICA_LOAD_H
 #define KTH_TESTS_UNIT_NODE_REPLICA_LOAD_H
 

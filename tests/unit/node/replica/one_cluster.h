@@ -1,4 +1,4 @@
-/* one_cluster.h - the one cluster that most tests here have, and calls that are over when they return. */
+/* one_cluster.h - The shared in-memory cluster that most tests here use, with synchronous calls. */
 #ifndef KTH_TESTS_UNIT_NODE_REPLICA_ONE_CLUSTER_H
 #define KTH_TESTS_UNIT_NODE_REPLICA_ONE_CLUSTER_H
 

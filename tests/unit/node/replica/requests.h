@@ -1,4 +1,4 @@
-/* requests.h - single commands and queries to nodes of a cluster in memory, for tests of one behaviour. */
+/* requests.h - Sends single commands and queries to the nodes of an in-memory cluster. */
 #ifndef KTH_TESTS_UNIT_NODE_REPLICA_REQUESTS_H
 #define KTH_TESTS_UNIT_NODE_REPLICA_REQUESTS_H
 

@@ -1,4 +1,4 @@
-/* What operators ask of a running cluster: to give the lead to a node, and to take a snapshot. */
+/* test_admin_requests.c - Tests operator requests to transfer leadership and to take a snapshot. */
 #include <string.h>
 
 #include "node/replica/replica_internal.h"

@@ -1,4 +1,5 @@
-/* How members become a cluster once, and what happens to those that are emptied or of another one. */
+/* test_bootstrap.c - Tests that a cluster bootstraps only once, and how it handles wiped nodes
+ * and nodes of another cluster. */
 
 #include "node/replica/replica_internal.h"
 #include "tests/support/test.h"

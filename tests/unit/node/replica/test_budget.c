@@ -1,4 +1,4 @@
-/* How much one turn of the loop does, in steps, whatever clients ask for. */
+/* test_budget.c - Tests that the work per event-loop iteration is bounded for any client load. */
 
 #include "node/replica/replica_internal.h"
 #include "tests/unit/node/replica/one_cluster.h"

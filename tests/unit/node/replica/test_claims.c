@@ -1,4 +1,5 @@
-/* Claims that wait at the leader, ticks and reads: what enters the log, and who is answered when. */
+/* test_claims.c - Tests blocking claims, ticks and reads: what enters the log, and when each
+ * client gets a response. */
 
 #include <stdio.h>
 

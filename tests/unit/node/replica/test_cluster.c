@@ -1,8 +1,11 @@
-/* Hunts with seeds: chaos on network, power and clocks while clients work, then peace, then the promises.
+/* test_cluster.c - Runs clients under random network, power and clock faults, then heals the
+ * cluster and checks the invariants.
  *
- *   test_cluster                     a few dozen seeds, as make check runs it
- *   test_cluster FIRST COUNT [NODES [FOUNDERS]] any seeds; verbose if COUNT is 1. With fewer founders than
- *   nodes the members change all the time. */
+ *   test_cluster                                  a few dozen seeds, as in make check
+ *   test_cluster FIRST COUNT [NODES [FOUNDERS]]   the given seeds; verbose if COUNT is 1
+ *
+ * FOUNDERS is the number of initial members. If it is less than NODES, membership keeps
+ * changing. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
-/* Two stories that a replicated log must survive: figure 8 of the Raft paper (an entry of an earlier term lies on a
- * majority, and may still be lost), and a node that stands for election on what its disk does not have. */
+/* test_elections.c - Tests figure 8 of the Raft paper (an entry from an earlier term can be lost
+ * even though a majority has it), and a candidate whose log is not yet durable. */
 
 #include "node/replica/replica_internal.h"
 #include "tests/unit/node/replica/one_cluster.h"

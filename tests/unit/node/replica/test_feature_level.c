@@ -1,4 +1,5 @@
-/* Feature levels of a cluster: where a new one begins, what stays as it is, and what a leader says. */
+/* test_feature_level.c - Tests a new cluster's feature level, when the level stays unchanged,
+ * and what the leader reports. */
 
 #include "node/replica/replica_internal.h"
 #include "tests/unit/node/replica/one_cluster.h"

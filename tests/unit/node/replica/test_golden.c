@@ -1,5 +1,5 @@
-/* What a release stored is read and written the same for ever: its backup in tests/golden/VERSION, which holds one of
- * everything (tests/releases/golden made it). */
+/* test_golden.c - Tests that each release's backup in tests/golden/VERSION is still read and
+ * written identically. tests/releases/golden created the backups, which hold one of everything. */
 #include <glob.h>
 #include <stdlib.h>
 #include <string.h>

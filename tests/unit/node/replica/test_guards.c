@@ -1,5 +1,6 @@
-/* What libraft gets wrong, or trusts its caller to hold off: each guard by its letter in README.md. Node 1 is
- * real; the words of nodes 2 and 3 are put into its ear by the test, and what it says is caught. */
+/* test_guards.c - Tests each guard against libraft's bugs and unchecked preconditions, by its
+ * letter in node/replica/README.md. Node 1 is real. The test injects the messages of nodes 2 and
+ * 3 and captures the output of node 1. */
 #include <stdlib.h>
 
 #include "node/replica/replica_internal.h"

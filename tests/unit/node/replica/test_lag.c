@@ -1,4 +1,4 @@
-/* For how long a member has been behind, by the leader's notes. */
+/* test_lag.c - Tests how the leader tracks the time for which a member has been lagging. */
 
 #include "node/replica/log/lag.h"
 #include "tests/support/test.h"

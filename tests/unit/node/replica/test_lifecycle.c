@@ -1,4 +1,5 @@
-/* Losing and handing over the lead, stopping, restarts of all, full disks, and turns with nothing to do. */
+/* test_lifecycle.c - Tests leadership loss and transfer, shutdown, full restarts, full disks and
+ * idle event-loop iterations. */
 
 #include "node/replica/replica_internal.h"
 #include "tests/unit/node/replica/one_cluster.h"

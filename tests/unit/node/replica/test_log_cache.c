@@ -1,4 +1,5 @@
-/* Entries in memory: what is forgotten, what never, and who frees it (run under ASan). */
+/* test_log_cache.c - Tests which cached log entries are evicted and which code frees them. Run
+ * it under AddressSanitizer. */
 
 #include <stdlib.h>
 

@@ -1,4 +1,5 @@
-/* Followers that lost the end of their log: how they get it again, and what their vote may not do until then. */
+/* test_lost_tail.c - Tests how followers recover a lost log tail, and how their votes are
+ * restricted until then. */
 
 #include "node/replica/replica_internal.h"
 #include "tests/support/lost_log_tail.h"

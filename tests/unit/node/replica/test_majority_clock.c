@@ -1,4 +1,4 @@
-/* Which clock counts. */
+/* test_majority_clock.c - Tests which wall clock the leader trusts. */
 
 #include "node/replica/time/majority_clock.h"
 #include "tests/support/test.h"

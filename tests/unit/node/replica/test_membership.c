@@ -1,4 +1,5 @@
-/* Members come and go on a running cluster: added, promoted, removed, replaced. */
+/* test_membership.c - Tests adding, promoting, removing and replacing members of a running
+ * cluster. */
 #include <string.h>
 
 #include "node/replica/replica_internal.h"

@@ -1,4 +1,5 @@
-/* Nodes whose cluster is over, since another one was forced out of it: who has to believe that, and what follows. */
+/* test_node_fence.c - Tests which nodes are fenced off after a forced recovery, and how they
+ * behave. */
 #include <string.h>
 
 #include "node/replica/replica_internal.h"

@@ -1,4 +1,5 @@
-/* Each node knows the others by their passes, also after one has begun anew; nodes of the first level say nothing. */
+/* test_node_tokens.c - Tests that nodes learn each other's node tokens, even after a restart,
+ * and that nodes at feature level 1 send none. */
 #include <string.h>
 
 #include "node/replica/replica_internal.h"

@@ -1,4 +1,5 @@
-/* What a write may report once later ones have replaced its entries; clocks and ticks. */
+/* test_pending_writes.c - Tests what a write may report after later writes have replaced its
+ * entries. Also tests clocks and ticks. */
 
 #include "node/replica/log/pending_writes.h"
 #include "node/replica/time/clocks.h"

@@ -1,4 +1,5 @@
-/* Log entries: what gathers in which, in what order they go, and what becomes of those that are lost. */
+/* test_proposer.c - Tests how commands are grouped into log entries, their order, and what
+ * happens to lost entries. */
 
 #include <stdlib.h>
 

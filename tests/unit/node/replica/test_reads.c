@@ -1,5 +1,5 @@
-/* Queries that wait at the leader: answered when there is news, when their time is over, or when it no
- * longer leads; and what a crowd of them costs the others, in steps. */
+/* test_reads.c - Tests blocking queries, which return on a change, a timeout or the loss of
+ * leadership. Also bounds the work that many blocked queries cause. */
 
 #include "node/replica/replica_internal.h"
 #include "tests/support/decoded.h"

@@ -1,4 +1,5 @@
-/* What a node makes of its folder: snapshot and log that fit each other, that do not, and that cannot. */
+/* test_recovery.c - Tests startup from a snapshot and a log that are consistent, inconsistent or
+ * irreconcilable. */
 
 #include "node/replica/replica_internal.h"
 #include "tests/support/disk_mem.h"

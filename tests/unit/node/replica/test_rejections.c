@@ -1,4 +1,4 @@
-/* What a leader refuses, and what becomes of what the core refuses to the leader. */
+/* test_rejections.c - Tests requests that a leader rejects, and proposals that libraft rejects. */
 
 #include "node/replica/replica_internal.h"
 #include "tests/unit/node/replica/one_cluster.h"

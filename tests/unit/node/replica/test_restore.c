@@ -1,4 +1,4 @@
-/* Backups: a cluster that begins with one, and folders that are read from end to end. */
+/* test_restore.c - Tests starting a cluster from a backup, and verifying a whole data directory. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,4 +1,5 @@
-/* What a leader proposes for a schedule that is due: on time, late, and much too late. */
+/* test_schedule_plan.c - Tests what a leader proposes for a due schedule: on time, late and very
+ * late. */
 
 #include "node/replica/time/schedule_plan.h"
 #include "tests/support/test.h"

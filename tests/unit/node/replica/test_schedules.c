@@ -1,4 +1,5 @@
-/* Schedules in a cluster whose leaders come and go: one job for each occurrence. */
+/* test_schedules.c - Tests that each occurrence of a schedule creates one job across leader
+ * changes. */
 #include <stdio.h>
 
 #include "node/replica/replica_internal.h"

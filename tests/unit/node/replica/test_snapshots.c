@@ -1,4 +1,5 @@
-/* Followers whose log ends before the leader's begins, and what may be lost on the way of a snapshot to them. */
+/* test_snapshots.c - Tests sending snapshots to followers that are behind the start of the
+ * leader's log, with message loss. */
 
 #include "node/replica/replica_internal.h"
 #include "tests/support/sanitizers.h"

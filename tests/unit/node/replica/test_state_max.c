@@ -1,4 +1,5 @@
-/* How much memory the state may take: as much as the smallest voter has, on each node alike. */
+/* test_state_max.c - Tests that every node limits the state's memory to that of the smallest
+ * voter. */
 
 #include "node/replica/replica_internal.h"
 #include "tests/unit/node/replica/one_cluster.h"

@@ -1,4 +1,5 @@
-/* What a node says of itself reaches all others, and none that would not know the message. */
+/* test_vitals.c - Tests that node statistics reach every node that supports the message, and no
+ * others. */
 
 #include "node/replica/replica_internal.h"
 #include "tests/unit/node/replica/one_cluster.h"

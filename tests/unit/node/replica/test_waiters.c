@@ -1,4 +1,4 @@
-/* Lines of waiting claims, against a naive list, and deadlines. */
+/* test_waiters.c - Tests the queues of waiting claims and their deadlines against a naive list. */
 
 #include "node/replica/blocking/waiters.h"
 #include "tests/support/prng.h"

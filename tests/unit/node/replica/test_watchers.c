@@ -1,4 +1,4 @@
-/* Queries that are held: who is woken by what, and when their time is over, against a naive list. */
+/* test_watchers.c - Tests the wakeups and timeouts of blocking queries against a naive list. */
 
 #include "node/replica/blocking/watchers.h"
 #include "raft_fsm/command/job.h"

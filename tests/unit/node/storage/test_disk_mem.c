@@ -1,4 +1,5 @@
-/* The disk of the tests must lose what a real one may lose, or the other tests prove nothing. */
+/* test_disk_mem.c - Tests that the in-memory disk loses what a real disk can lose. The crash
+ * tests depend on this. */
 #include <string.h>
 
 #include "tests/unit/node/storage/wal_rig.h"

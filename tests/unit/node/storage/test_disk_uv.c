@@ -1,4 +1,5 @@
-/* The disk on real files, the data folder, and the log on both. */
+/* test_disk_uv.c - Tests the real disk implementation, the data directory, and the log on top of
+ * them. */
 #include <errno.h>
 #include <fcntl.h>
 #include <setjmp.h>

@@ -1,5 +1,6 @@
-/* Which file systems sync what io_uring writes; and that on one that does not, each write to the log is synced all the
- * same: fuse-overlayfs(1) tells all that it is asked for. */
+/* test_file_system.c - Tests the detection of file systems that sync io_uring writes, and that
+ * log writes are still synced on others. fuse-overlayfs(1) logs every operation that it
+ * receives. */
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <signal.h>

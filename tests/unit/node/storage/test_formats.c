@@ -1,5 +1,5 @@
-/* The bytes on disk, held fast: a node must read what an older one of the same version wrote. If
- * one of these fails the format has changed, and its version must change with it. */
+/* test_formats.c - Pins the on-disk formats. If one of these tests fails, a format has changed
+ * and needs a new version number. */
 #include <string.h>
 #include <xxhash.h>
 

@@ -1,4 +1,4 @@
-/* Term and vote, and the identity: what a crash or a damaged file does to them. */
+/* test_meta.c - Tests how the term, vote and node identity survive crashes and corruption. */
 #include <string.h>
 
 #include "node/storage/identity.h"

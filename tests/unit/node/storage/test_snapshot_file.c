@@ -1,4 +1,5 @@
-/* Snapshots on disk: whole or not there, and no damage goes unseen. */
+/* test_snapshot_file.c - Tests that snapshot files are written atomically and corruption is
+ * detected. */
 #include <string.h>
 
 #include "node/storage/snapshot_file.h"

@@ -1,4 +1,4 @@
-/* The log while all goes well, and when the disk fails or is full. */
+/* test_wal.c - Tests the write-ahead log in normal operation and on a failing or full disk. */
 #include <string.h>
 
 #include "node/storage/wal/wal_format.h"

@@ -1,4 +1,5 @@
-/* The log after the disk has changed what was safely written: it refuses, it never shortens. */
+/* test_wal_corruption.c - Tests that corruption of synced data makes the log fail to open, and
+ * never silently truncates it. */
 #include <stdio.h>
 #include <string.h>
 #include <xxhash.h>

@@ -1,4 +1,5 @@
-/* The log after a crash at any moment: nothing that was acknowledged is lost, and it opens. */
+/* test_wal_crash.c - Tests that the log opens after a crash at any point, with every
+ * acknowledged entry. */
 #include "tests/support/sanitizers.h"
 #include "tests/unit/node/storage/wal_script.h"
 

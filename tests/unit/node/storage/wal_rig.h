@@ -1,4 +1,4 @@
-/* wal_rig.h - a log on the in-memory disk, for tests: what recovery told, what became durable. */
+/* wal_rig.h - A log on the in-memory disk that records recovery results and durable writes. */
 #ifndef KTH_TESTS_UNIT_NODE_STORAGE_WAL_RIG_H
 #define KTH_TESTS_UNIT_NODE_STORAGE_WAL_RIG_H
 

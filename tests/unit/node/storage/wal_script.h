@@ -1,5 +1,5 @@
-/* wal_script.h - random work on a log with a plain model beside it, cut off by power failures: what
- * is found afterwards must be what was there after some step, none that was acknowledged missing. */
+/* wal_script.h - Runs random operations and power failures on a log and a simple model. The
+ * recovered log must match the model after some step, and contain every acknowledged entry. */
 #ifndef KTH_TESTS_UNIT_NODE_STORAGE_WAL_SCRIPT_H
 #define KTH_TESTS_UNIT_NODE_STORAGE_WAL_SCRIPT_H
 

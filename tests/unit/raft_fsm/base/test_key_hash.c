@@ -1,4 +1,5 @@
-/* Hashes of ids and names: who does not know the secret cannot make many with the same one. */
+/* test_key_hash.c - Tests that hash collisions of ids and names cannot be forced without the
+ * secret. */
 #include <string.h>
 
 #include "raft_fsm/base/containers/key_hash.h"

@@ -1,4 +1,4 @@
-/* A queue of records: in order, found by their places, and as it was for whoever reads a frozen one. */
+/* test_record_queue.c - Tests the record queue's order, lookup by position, and frozen views. */
 
 #include "raft_fsm/base/containers/record_queue.h"
 #include "tests/support/test.h"

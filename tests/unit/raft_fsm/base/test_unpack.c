@@ -1,4 +1,5 @@
-/* Blocks of LZ4, sound and damaged. Under AddressSanitizer a byte written beyond the end is seen, too. */
+/* test_unpack.c - Tests valid and corrupt LZ4 blocks. AddressSanitizer also catches buffer
+ * overruns. */
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -1,4 +1,5 @@
-/* examples.h - one of each command, query and result, with every field set to a value of its own. */
+/* examples.h - One example of each command, query and result, with a distinct value in every
+ * field. */
 #ifndef KTH_TESTS_UNIT_RAFT_FSM_COMMAND_EXAMPLES_H
 #define KTH_TESTS_UNIT_RAFT_FSM_COMMAND_EXAMPLES_H
 

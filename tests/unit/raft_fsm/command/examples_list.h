@@ -1,4 +1,5 @@
-/* examples_list.h - the names of all examples, each of which is a function here, and a file in tests/golden/command. */
+/* examples_list.h - Lists all examples. Each name is a function here and a file in
+ * tests/golden/command. */
 #ifndef KTH_TESTS_UNIT_RAFT_FSM_COMMAND_EXAMPLES_LIST_H
 #define KTH_TESTS_UNIT_RAFT_FSM_COMMAND_EXAMPLES_LIST_H
 

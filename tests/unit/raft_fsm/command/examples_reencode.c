@@ -1,4 +1,4 @@
-/* examples_reencode.c - what was decoded is encoded again. */
+/* examples_reencode.c - Encodes decoded examples again, for round-trip tests. */
 #include <stdlib.h>
 
 #include "raft_fsm/command/layout.h"

@@ -1,4 +1,4 @@
-/* test_cluster_commands.c - the bounds of what operators may ask of the cluster, and the words. */
+/* test_cluster_commands.c - Tests the limits and error messages of the cluster commands. */
 #include <string.h>
 
 #include "raft_fsm/command/command.h"

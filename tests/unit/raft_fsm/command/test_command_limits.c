@@ -1,4 +1,5 @@
-/* test_command_limits.c - each bound of each field, one below, at and above it, and the words. */
+/* test_command_limits.c - Tests each field just below, at and above its limits, and the error
+ * messages. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,5 @@
-/* The table of commands: what a line says of its command is so. */
+/* test_command_table.c - Tests that each row of the command table describes its command
+ * correctly. */
 
 #include "examples.h"
 #include "raft_fsm/base/text.h"

@@ -1,4 +1,4 @@
-/* What an older cluster takes in the place of commands about traces. */
+/* test_command_traces.c - Tests the fallback commands for clusters that do not support traces. */
 #include "examples.h"
 #include "examples_list.h"
 #include "tests/support/test.h"

@@ -1,4 +1,5 @@
-/* What makes two enqueues the same, and how far that is looked into. */
+/* test_content.c - Tests when two enqueues count as the same job, and the limits of that
+ * comparison. */
 
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/content.h"

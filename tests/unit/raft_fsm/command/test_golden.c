@@ -1,4 +1,4 @@
-/* test_golden.c - what version 1 once wrote is read and written the same for ever. */
+/* test_golden.c - Tests that version 1 of each command is still encoded and decoded identically. */
 #include <stdio.h>
 #include <string.h>
 

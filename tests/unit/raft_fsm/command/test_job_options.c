@@ -1,4 +1,4 @@
-/* Options of a job: what is taken, what is refused, and what is found again. */
+/* test_job_options.c - Tests accepting, rejecting and reading back job options. */
 #include "raft_fsm/command/job_options.h"
 
 #include <string.h>

@@ -1,4 +1,4 @@
-/* Fields of commands about users: each bound, and words that name it. */
+/* test_user_commands.c - Tests the field limits and error messages of the user commands. */
 #include <string.h>
 
 #include "raft_fsm/command/command.h"

@@ -1,4 +1,4 @@
-/* test_backoff.c - delays of failed jobs: the three kinds, their caps, and the jitter. */
+/* test_backoff.c - Tests the three backoff strategies, their caps, and jitter. */
 
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/command/job.h"

@@ -1,4 +1,4 @@
-/* test_rate.c - the token bucket of a queue: whole numbers, no drift, no wrap at its limits. */
+/* test_rate.c - Tests that the rate limit's integer token bucket neither drifts nor overflows. */
 
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/queue/rate.h"

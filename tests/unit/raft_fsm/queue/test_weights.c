@@ -1,4 +1,5 @@
-/* test_weights.c - turns of weighted claims (case C39): shares within 5 %, nobody starves. */
+/* test_weights.c - Tests that weighted claims stay within 5% of their shares and starve no queue
+ * (case C39). */
 
 #include "raft_fsm/queue/weights.h"
 #include "tests/support/test.h"

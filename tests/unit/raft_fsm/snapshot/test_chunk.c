@@ -1,4 +1,5 @@
-/* Chunks by hand: what has a right checksum is still refused for what it says. */
+/* test_chunk.c - Tests that invalid snapshot chunks are rejected even if their checksum is
+ * valid. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,4 +1,4 @@
-/* Which errors are the same one. */
+/* test_error_kind.c - Tests which error messages are grouped together. */
 #include <string.h>
 
 #include "raft_fsm/view/error_kind.h"

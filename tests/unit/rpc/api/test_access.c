@@ -1,4 +1,4 @@
-/* The HTTP port opens nothing that is closed elsewhere. */
+/* test_access.c - Tests that the HTTP port grants no access that the client port denies. */
 
 #include "rpc/api/access.h"
 #include "tests/support/test.h"

@@ -1,4 +1,5 @@
-/* Each token has connections and sessions of its own, and there is an end to how many. */
+/* test_api_clients.c - Tests that each access token has separate connections and sessions,
+ * within limits. */
 #include <stdio.h>
 
 #include "rpc/api/upstream/api_clients.h"

@@ -1,4 +1,4 @@
-/* Each job of a claim is given whole, or goes back. */
+/* test_claim_response.c - Tests that each claimed job is either delivered in full or released. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,4 +1,4 @@
-/* Who asks, as the head of a request says it. */
+/* test_credentials.c - Tests reading credentials from request headers. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* Jobs as tables and people write them in JSON. */
+/* test_new_job.c - Tests parsing JSON jobs as people and spreadsheets write them. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,4 +1,4 @@
-/* What a caller over HTTP is told of each status. */
+/* test_problem.c - Tests the HTTP error response for each status code. */
 
 #include "rpc/api/problem.h"
 #include "tests/support/test.h"

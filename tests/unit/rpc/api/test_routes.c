@@ -1,4 +1,4 @@
-/* Which route a request takes, and the id that a key stands for. */
+/* test_routes.c - Tests route matching, and deriving a job id from a key. */
 
 #include "rpc/api/parse/idempotency_key.h"
 #include "rpc/api/routes.h"

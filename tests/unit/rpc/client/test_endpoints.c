@@ -1,4 +1,4 @@
-/* The nodes that a client knows: what is read, and which of them is tried next. */
+/* test_endpoints.c - Tests parsing node addresses and choosing the next node to try. */
 #include <stdio.h>
 #include <string.h>
 

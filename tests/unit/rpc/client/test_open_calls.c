@@ -1,4 +1,4 @@
-/* Where open calls stand: in line, in a pause, on their way. */
+/* test_open_calls.c - Tests the states of open calls: queued, backing off and in flight. */
 
 #include "rpc/client/open_calls.h"
 #include "tests/support/test.h"

@@ -1,4 +1,5 @@
-/* Arguments are packed where it helps, come back byte for byte, and damage is noticed. */
+/* test_payload.c - Tests that arguments are compressed when that helps, round-trip exactly, and
+ * are checked for corruption. */
 #include <stdlib.h>
 
 #include "raft_fsm/base/limits.h"

@@ -1,4 +1,5 @@
-/* Tokens are taken from files as people and secret stores write them, and leave no trace in memory. */
+/* test_token.c - Tests reading access tokens from files written by people and secret stores, and
+ * wiping them from memory. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* Rights are read as people write them, shown in the same way, and what is none is told with what would be one. */
+/* test_user_rights.c - Tests parsing and formatting permissions, and the hints for invalid ones. */
 #include <string.h>
 
 #include "raft_fsm/command/command.h"

@@ -1,4 +1,5 @@
-/* certificates.h - certificates for a test, made by the script that operators use, in a folder that is gone again. */
+/* certificates.h - Creates test certificates in a temporary directory, using the operators'
+ * script. */
 #ifndef KTH_TESTS_UNIT_RPC_HTTP_CERTIFICATES_H
 #define KTH_TESTS_UNIT_RPC_HTTP_CERTIFICATES_H
 

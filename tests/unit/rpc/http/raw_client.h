@@ -1,6 +1,6 @@
-/* raw_client.h - a client of a server that runs on the test's own loop, with a socket and nothing else between them.
+/* raw_client.h - A raw socket client for an HTTP server that runs on the test's event loop.
  *
- * Whatever waits here turns the loop meanwhile, and fails the test after a deadline. */
+ * Every wait runs the loop, and fails the test after a deadline. */
 #ifndef KTH_TESTS_UNIT_RPC_HTTP_RAW_CLIENT_H
 #define KTH_TESTS_UNIT_RPC_HTTP_RAW_CLIENT_H
 

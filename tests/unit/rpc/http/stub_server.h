@@ -1,16 +1,18 @@
-/* stub_server.h - a server whose answers the test decides by the path that it asks for.
+/* stub_server.h - An HTTP server whose behavior depends on the request path.
  *
- *   /now       answers at once             /late   answers when its deadline has passed
- *   /wait      is kept in owner.waiting    /text   answers with the header X-Text set to the argument `text`
- *   /long      the same for one that may wait for long; answers 503 if it may not
- *   /urgent    answers at once, and is urgent; so is /urgent/take, which is /take
- *   /who       answers with "plain", "encrypted" or "known"
- *   /take      takes at most `max` bytes of the body, and answers with them
- *   /ponder    does the same once owner_take_one() is called
- *   /stream    takes it piece by piece, stops after each if owner.is_slow, and answers with its size
- *   /begin     takes it piece by piece and answers 400 at the first one
- *   /out       answers with a stream: owner.more says how it goes on
- *   any other  answers 404, without taking the body */
+ *   /now       responds immediately
+ *   /late      responds after its deadline
+ *   /wait      is held in owner.waiting
+ *   /long      the same for a long poll; responds 503 if none is allowed
+ *   /text      copies the argument `text` to the header X-Text
+ *   /urgent    responds immediately as an urgent request; /urgent/take is an urgent /take
+ *   /who       responds with "plain", "encrypted" or "known"
+ *   /take      reads at most `max` bytes of the body and echoes them
+ *   /ponder    the same, once owner_take_one() is called
+ *   /stream    reads the body in chunks, pausing if owner.is_slow, and responds with its size
+ *   /begin     reads the body in chunks and responds 400 after the first
+ *   /out       streams a response that owner.more controls
+ *   any other  responds 404 without reading the body */
 #ifndef KTH_TESTS_UNIT_RPC_HTTP_STUB_SERVER_H
 #define KTH_TESTS_UNIT_RPC_HTTP_STUB_SERVER_H
 

@@ -1,4 +1,4 @@
-/* What comes behind the head of a request: taken whole, piece by piece, or not at all. */
+/* test_body.c - Tests request bodies that are read whole, in chunks, or not at all. */
 #include <stdio.h>
 
 #include "tests/support/test.h"

@@ -1,4 +1,4 @@
-/* One request and its answer: at once, later, bit by bit; and whoever hangs up meanwhile. */
+/* test_exchange.c - Tests immediate, deferred and streamed responses, and client disconnects. */
 
 #include <sys/socket.h>
 #include <sys/syscall.h>

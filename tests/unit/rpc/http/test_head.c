@@ -1,6 +1,6 @@
-/* Heads that two programs could read in two ways, and those that everybody reads alike.
+/* test_head.c - Tests that ambiguous request headers are rejected and unambiguous ones accepted.
  *
- * Behind each refused one stands another request, as somebody would hide it: it must never be seen. */
+ * Each rejected request is followed by a smuggled request, which the server must never see. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,4 +1,4 @@
-/* Whoever takes too much or too long, beside those who do not. */
+/* test_limits.c - Tests that oversized and slow requests are limited without affecting others. */
 #include <string.h>
 
 #include <sys/resource.h>

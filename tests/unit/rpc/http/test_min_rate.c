@@ -1,4 +1,4 @@
-/* Whether bytes move as fast as they have to: one below, at and above. */
+/* test_min_rate.c - Tests the minimum transfer rate just below, at and above the limit. */
 
 #include "rpc/http/min_rate.h"
 #include "tests/support/test.h"

@@ -1,4 +1,4 @@
-/* Who may ask: names of the node, and pages of other sites. */
+/* test_origin.c - Tests host name checks and cross-origin requests. */
 #include <string.h>
 
 #include <arpa/inet.h>

@@ -1,4 +1,4 @@
-/* The same server with TLS: what the library does for it must change nothing for those who ask. */
+/* test_tls.c - Tests that the HTTP server behaves the same with TLS. */
 #include <stdlib.h>
 
 #include "tests/support/test.h"

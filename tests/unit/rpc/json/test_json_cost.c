@@ -1,5 +1,5 @@
-/* Ten times as many members cost ten times as much, whichever way they are looked at: counted in
- * instructions. */
+/* test_json_cost.c - Tests that instruction counts grow linearly with the number of object
+ * members, for every access pattern. */
 #include <stdio.h>
 
 #include "rpc/json/json_read.h"

@@ -1,4 +1,4 @@
-/* What is sound JSON, and what its values are. */
+/* test_json_read.c - Tests JSON validation and reading values. */
 #include <string.h>
 
 #include "rpc/json/json_read.h"

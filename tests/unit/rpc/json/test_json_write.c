@@ -1,4 +1,4 @@
-/* What is written, to the byte. */
+/* test_json_write.c - Tests the exact bytes of JSON output. */
 #include <string.h>
 
 #include "rpc/json/json_read.h"

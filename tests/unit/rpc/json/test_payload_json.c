@@ -1,4 +1,5 @@
-/* What producers and commands leave around JSON does not make a text of it. */
+/* test_payload_json.c - Tests that a payload is still recognized as JSON despite the padding
+ * that producers and commands add. */
 #include "rpc/json/payload_json.h"
 #include "tests/support/test.h"
 

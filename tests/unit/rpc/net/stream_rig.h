@@ -1,4 +1,4 @@
-/* stream_rig.h - two ends of a connection over real sockets on loopback, in one loop. */
+/* stream_rig.h - Both ends of a loopback connection on one event loop. */
 #ifndef KTH_TESTS_UNIT_RPC_NET_STREAM_RIG_H
 #define KTH_TESTS_UNIT_RPC_NET_STREAM_RIG_H
 

@@ -1,4 +1,5 @@
-/* Connections to the sockets of one port: handed over a few at a time, and turned away when no descriptor is left. */
+/* test_acceptor.c - Tests that connections are accepted a few at a time, and rejected when no
+ * descriptor is left. */
 #include <sys/resource.h>
 #include <unistd.h>
 

@@ -1,4 +1,4 @@
-/* Addresses as people write them: what is taken, and what a refusal says. */
+/* test_address.c - Tests parsing addresses, and the error messages. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,5 @@
-/* Deadlines on a libuv loop with the virtual clock: never early, soon after, in any number. */
+/* test_deadline.c - Tests on the virtual clock that any number of deadlines fire promptly and
+ * never early. */
 #include <stdlib.h>
 #include <unistd.h>
 

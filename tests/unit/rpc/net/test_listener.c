@@ -1,4 +1,4 @@
-/* The socket of a port: opened, or refused with words. */
+/* test_listener.c - Tests opening a listening socket, and the error messages. */
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>

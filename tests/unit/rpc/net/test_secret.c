@@ -1,4 +1,4 @@
-/* Tokens: what is one, and what is stored of it. */
+/* test_secret.c - Tests validating and hashing access tokens. */
 #include <string.h>
 
 #include "rpc/net/secret.h"

@@ -1,4 +1,4 @@
-/* Streams over real sockets on loopback. */
+/* test_stream.c - Tests streams over real sockets on loopback. */
 #include "stream_rig.h"
 
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* The same streams with TLS: what arrives, and who is let in. */
+/* test_stream_tls.c - Tests data transfer and peer authentication on TLS streams. */
 #include "stream_rig.h"
 #include "tests/support/test.h"
 

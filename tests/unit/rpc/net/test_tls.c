@@ -1,4 +1,5 @@
-/* What the other side may say beside data, as other TLS libraries and long connections do. */
+/* test_tls.c - Tests the non-data TLS records that other libraries and long-lived connections
+ * send. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,4 +1,5 @@
-/* Pieces that wait for a socket: every byte goes once and in order, however the socket takes them. */
+/* test_write_queue.c - Tests that every queued byte is written once and in order despite partial
+ * writes. */
 
 #include <stdlib.h>
 #include <string.h>

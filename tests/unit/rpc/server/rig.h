@@ -1,5 +1,5 @@
-/* rig.h - a server over a fake service, and clients on real sockets, all in one thread: whoever waits
- * turns the loop. All times are those of the virtual clock. */
+/* rig.h - An RPC server with a fake service, and clients on real sockets, on one thread. Every
+ * wait runs the event loop. All times use the virtual clock. */
 #ifndef KTH_TESTS_UNIT_RPC_SERVER_RIG_H
 #define KTH_TESTS_UNIT_RPC_SERVER_RIG_H
 

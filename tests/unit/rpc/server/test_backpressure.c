@@ -1,4 +1,5 @@
-/* Backpressure both ways: requests that are not answered, answers that are not read, memory. */
+/* test_backpressure.c - Tests backpressure from pending requests, unread responses and memory
+ * limits. */
 #include "tests/support/test.h"
 #include "tests/unit/rpc/server/rig.h"
 

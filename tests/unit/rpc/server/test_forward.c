@@ -1,4 +1,5 @@
-/* Forwarding: node 2 follows, node 1 leads; a client of node 2 is served as if it led. */
+/* test_forward.c - Tests that a follower (node 2) transparently forwards requests to the leader
+ * (node 1). */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netdb.h>

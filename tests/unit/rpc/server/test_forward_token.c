@@ -1,4 +1,5 @@
-/* The pass by which a node speaks for its clients goes to no port that speaks TLS. */
+/* test_forward_token.c - Tests that a node never sends its forwarding token to a port that uses
+ * TLS. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>

@@ -1,4 +1,5 @@
-/* Who is let in, when he hears that he is not, and what becomes of those who lose their rights. */
+/* test_handshake.c - Tests authentication, when a rejection is reported, and connected clients
+ * that lose their permissions. */
 #include "rpc/server/handshake.h"
 
 #include "tests/support/test.h"

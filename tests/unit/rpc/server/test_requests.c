@@ -1,4 +1,5 @@
-/* Requests and their answers: pipelining, order, cancel, deadlines, each answered exactly once. */
+/* test_requests.c - Tests pipelining, ordering, cancellation and deadlines. Each request gets
+ * exactly one response. */
 #include "tests/support/test.h"
 #include "tests/unit/rpc/server/rig.h"
 

@@ -1,4 +1,5 @@
-/* Connections: strangers, garbage, limits, deadlines, drain. */
+/* test_server.c - Tests connection handling: unknown protocols, garbage, limits, deadlines and
+ * draining. */
 #include <stdio.h>
 
 #include "tests/support/test.h"

@@ -1,5 +1,6 @@
-/* The worked bytes of rpc/README.md are those that the code writes and reads: blocks "```hex NAME", in which # begins
- * a comment. Runs in the root of the source tree. */
+/* test_readme.c - Tests that the examples in rpc/README.md match the encoder and decoder. The
+ * examples are the "```hex NAME" blocks, in which # starts a comment. Runs in the root of the
+ * source tree. */
 #include <stdio.h>
 #include <stdlib.h>
 

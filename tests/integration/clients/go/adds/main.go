@@ -1,6 +1,7 @@
-// Adds enqueues for another language and works for one, until a file is there: adds QUEUE_OF_MINE QUEUE_OF_THE_OTHER FILE
+// Adds enqueues jobs for another language and runs its own jobs, until FILE exists. Usage: adds OWN_QUEUE OTHER_QUEUE FILE
 //
-// It prints how many jobs it made once each has ended with the right result, in its first attempt. Then it works on until SIGTERM.
+// It prints the number of enqueued jobs once all have completed correctly on their first attempt. Then it keeps working until
+// SIGTERM.
 package main
 
 import (

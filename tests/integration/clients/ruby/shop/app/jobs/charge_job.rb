@@ -1,6 +1,6 @@
 # frozen_string_literal: true
 
-# Is retried, as its bank says.
+# A job that is retried, depending on the bank's response.
 class ChargeJob < ActiveJob::Base
   class Busy < StandardError; end
   class Closed < StandardError; end
