@@ -1,7 +1,7 @@
-"""Makes the package, as pip and `python3 -m build` ask for it (PEP 517 and 660).
+"""Build backend for pip and `python3 -m build` (PEP 517 and PEP 660).
 
-It needs the standard library alone, so an installation downloads nothing, and two builds give the same bytes. Older versions of Python
-get this far too: the metadata tells them what the package needs.
+It uses only the standard library, so installation downloads nothing, and builds are reproducible. The backend also runs
+on older Python versions, so that installers can read the required version from the metadata.
 """
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def build_wheel(wheel_directory: str, config_settings: object = None, metadata_d
 
 
 def build_editable(wheel_directory: str, config_settings: object = None, metadata_directory: object = None) -> str:
-    """For `pip install -e`: Python looks for the modules here."""
+    """Build the wheel for `pip install -e`, which adds this directory to the import path."""
     return _write_wheel(wheel_directory, {"kathikon.pth": f"{HERE}\n".encode()})
 
 

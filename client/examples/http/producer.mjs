@@ -1,14 +1,15 @@
 #!/usr/bin/env node
-// Makes a job: producer.mjs KEY QUEUE WORKER ARGS
+// Enqueue a job: producer.mjs KEY QUEUE WORKER ARGS
 //
-// KEY names this job alone, such as "welcome-4711". The same request under the same key makes one job, so it is sent until it
-// is answered. ARGS are JSON, and reach the worker as they stand here. KATHIKON_HTTP: the nodes, as host:port,host:port.
+// KEY is an idempotency key, such as "welcome-4711". The same key never creates a second job, so the request is safe to
+// retry. WORKER is the task name. ARGS is JSON, which the worker receives unchanged. KATHIKON_HTTP lists the nodes as
+// host:port,host:port.
 import process from "node:process";
 
 const nodes = (process.env.KATHIKON_HTTP || "127.0.0.1:7680").split(",");
 const tries = 60;
 
-// The job's id. 503, 504, 507 and a broken connection want the same request again, at any node.
+// Returns the job's id. After a 503, 504, 507 or connection error, retries the same request on the next node.
 async function makeJob(key, queue, worker, args) {
   const request = {
     method: "POST",
@@ -22,7 +23,7 @@ async function makeJob(key, queue, worker, args) {
       const answer = await response.json();
       if (response.ok) return answer.id;
       why = answer.detail || answer.title;
-      if (response.status < 503) break; // asked again it would be the same
+      if (response.status < 503) break; // a retry would fail the same way
     } catch (error) {
       why = String(error.cause || error);
     }

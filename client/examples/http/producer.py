@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""Makes a job: producer.py KEY QUEUE WORKER ARGS
+"""Enqueue a job: producer.py KEY QUEUE WORKER ARGS
 
-KEY names this job alone, such as "welcome-4711". The same request under the same key makes one job, so it is sent until it is
-answered. ARGS are JSON, and reach the worker as they stand here. KATHIKON_HTTP: the nodes, as host:port,host:port.
+KEY is an idempotency key, such as "welcome-4711". The same key never creates a second job, so the request is safe to
+retry. WORKER is the task name. ARGS is JSON, which the worker receives unchanged. KATHIKON_HTTP lists the nodes as
+host:port,host:port.
 """
 import http.client
 import json
@@ -15,7 +16,7 @@ TRIES = 60
 
 
 def make_job(key: str, queue: str, worker: str, args: str) -> str:
-    """The job's id. 503, 504, 507 and a broken connection want the same request again, at any node."""
+    """Return the job's id. After a 503, 504, 507 or connection error, retry the same request on the next node."""
     body = f'{{"queue": {json.dumps(queue)}, "worker": {json.dumps(worker)}, "args": {args}}}'
     why = ""
     for _ in range(TRIES):
@@ -28,7 +29,7 @@ def make_job(key: str, queue: str, worker: str, args: str) -> str:
                 return str(answer["id"])
             why = answer.get("detail", answer["title"])
             if response.status < 503:
-                break  # asked again it would be the same
+                break  # a retry would fail the same way
         except (OSError, http.client.HTTPException) as error:
             why = str(error)
         finally:

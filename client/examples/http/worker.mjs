@@ -1,15 +1,15 @@
 #!/usr/bin/env node
-// Works on jobs: worker.mjs QUEUE...
+// Process jobs: worker.mjs QUEUE...
 //
-// It holds each job for a minute; work that may take longer extends that (POST /v1/jobs/ID/extend). SIGTERM ends it after the
-// job at hand. KATHIKON_HTTP: the nodes, as host:port,host:port.
+// Each job has a one-minute lease. Longer jobs must extend the lease (POST /v1/jobs/ID/extend). On SIGTERM, the worker
+// finishes its current job and exits. KATHIKON_HTTP lists the nodes as host:port,host:port.
 import process from "node:process";
 
 const nodes = (process.env.KATHIKON_HTTP || "127.0.0.1:7680").split(",");
 const leaseMs = 60000;
 let stopping = false;
 
-// 503, 504, 507 and a broken connection want the same request again, at any node, until the lease is over.
+// POSTs a request. After a 503, 504, 507 or connection error, retries on the next node until the lease expires.
 async function send(path, body) {
   const request = {method: "POST", headers: {"Content-Type": "application/json"}, body: JSON.stringify(body)};
   for (let turn = 0; turn < leaseMs / 1000; turn++) {
@@ -26,15 +26,15 @@ async function send(path, body) {
   throw new Error("no node responded");
 }
 
-// Your work. What it returns is the job's result; what it throws fails the job, which is tried again later. Numbers above 2^53
-// are rounded here: claim with ?payloads=text for args_text, the text as it was sent.
+// Your handler. The return value is the job's result. An exception fails the attempt, and the job is retried later.
+// JSON.parse rounds numbers above 2^53. To get the exact text in args_text, claim with ?payloads=text.
 async function work(job) {
   return {sum: job.args.reduce((sum, number) => sum + number)};
 }
 
 async function run(queues) {
   while (!stopping) {
-    const claim = {queues, lease_ms: leaseMs, wait_ms: 5000}; // so long SIGTERM may have to wait
+    const claim = {queues, lease_ms: leaseMs, wait_ms: 5000}; // the long poll can delay shutdown by 5 s
     const claimed = await send("/v1/jobs/claim", claim);
     if (!claimed.jobs) throw new Error(claimed.detail);
     for (const job of claimed.jobs) {

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Works on jobs: worker.py QUEUE...
+"""Process jobs: worker.py QUEUE...
 
-It holds each job for a minute; work that may take longer extends that (POST /v1/jobs/ID/extend). SIGTERM ends it after the
-job at hand. KATHIKON_HTTP: the nodes, as host:port,host:port.
+Each job has a one-minute lease. Longer jobs must extend the lease (POST /v1/jobs/ID/extend). On SIGTERM, the worker
+finishes its current job and exits. KATHIKON_HTTP lists the nodes as host:port,host:port.
 """
 import http.client
 import json
@@ -14,11 +14,11 @@ from typing import Any
 
 NODES = os.environ.get("KATHIKON_HTTP", "127.0.0.1:7680").split(",")
 LEASE_MS = 60000
-stops: list[int] = []  # signals that came
+stops: list[int] = []  # signals received
 
 
 def send(path: str, body: dict[str, Any]) -> dict[str, Any]:
-    """503, 504, 507 and a broken connection want the same request again, at any node, until the lease is over."""
+    """POST a request. After a 503, 504, 507 or connection error, retry on the next node until the lease expires."""
     for _ in range(LEASE_MS // 1000):
         connection = http.client.HTTPConnection(NODES[0], timeout=60)
         try:
@@ -37,13 +37,13 @@ def send(path: str, body: dict[str, Any]) -> dict[str, Any]:
 
 
 def work(job: dict[str, Any]) -> Any:
-    """Your work. What it returns is the job's result; what it raises fails the job, which is tried again later."""
+    """Your handler. The return value is the job's result. An exception fails the attempt, and the job is retried later."""
     return {"sum": sum(job["args"])}
 
 
 signal.signal(signal.SIGTERM, lambda number, frame: stops.append(number))
 while not stops:
-    claim = {"queues": sys.argv[1:], "lease_ms": LEASE_MS, "wait_ms": 5000}  # so long SIGTERM may have to wait
+    claim = {"queues": sys.argv[1:], "lease_ms": LEASE_MS, "wait_ms": 5000}  # the long poll can delay shutdown by 5 s
     claimed = send("/v1/jobs/claim", claim)
     if "jobs" not in claimed:
         sys.exit(f"worker.py: {claimed.get('detail')}")

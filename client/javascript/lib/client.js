@@ -1,4 +1,4 @@
-// What a program can ask of the cluster.
+// The client: enqueues and manages jobs, batches and schedules. index.d.ts is the API reference.
 import {Buffer} from "node:buffer";
 import process from "node:process";
 import {Conflict, Full, JobFailed, NotFound, OutcomeUnknown, TimeoutError, Unavailable, fromAnswer} from "./errors.js";
@@ -11,14 +11,14 @@ import {here, mayTrace} from "./trace.js";
 import {Transport} from "./transport.js";
 import {numberOf, payload} from "./typed.js";
 
-const groupJobs = 1000; // of a request
+const groupJobs = 1000; // maximum jobs per bulk request
 const groupBytes = 4 << 20;
-const ended = ["completed", "cancelled", "discarded", "succeeded", "failed"]; // jobs and batches
-const waitMs = 30000; // so long an answer may wait; proxies bear that
-const tryMs = 1000; // while no node answers a client with a spool: between two tries, and for each of them
-const withoutTracesMs = 600000; // after a node older than 0.3 has refused one
+const ended = ["completed", "cancelled", "discarded", "succeeded", "failed"]; // final states of jobs and batches
+const waitMs = 30000; // long-poll duration, short enough for proxies
+const tryMs = 1000; // retry interval and timeout while a client with a spool cannot reach the cluster
+const withoutTracesMs = 600000; // how long to omit trace contexts after a node older than 0.3 rejects one
 
-// Jobs and their lines, as much as goes into a request. They are kept until it is answered: a generator cannot be read twice.
+// Yields the jobs and lines of each bulk request. The jobs are kept because a generator cannot be read twice.
 async function* groupsOf(jobs, change) {
   let group = [];
   let lines = [];
@@ -45,17 +45,16 @@ const pause = (ms) => new Promise((resolve) => void setTimeout(resolve, ms));
 const jobPath = (id, verb = "") => `/v1/jobs/${encodeURIComponent(id)}${verb}`;
 
 export class Client {
-  // {url, timeoutMs, token, tokenFile, tls: {ca, cert, key}, spool}; what is missing comes from the environment: KATHIKON_URL, else
-  // KATHIKON_NODES; KATHIKON_TIMEOUT; KATHIKON_TOKEN, else _TOKEN_FILE; KATHIKON_TLS_CA, _CERT, _KEY; KATHIKON_SPOOL.
+  // Takes {url, timeoutMs, token, tokenFile, tls: {ca, cert, key}, spool}. Omitted options come from the environment.
   constructor(options = {}) {
     this.transport = new Transport(settings(options));
     const folder = options.spool || process.env.KATHIKON_SPOOL;
     this.spool = folder ? new Spool(folder) : null;
-    this.awayUntil = 0; // no node has answered, and none is asked before; 0: one has
-    this.tracesFrom = 0; // when nodes may take traces
+    this.awayUntil = 0; // spool without trying the cluster until this time; 0 while the cluster responds
+    this.tracesFrom = 0; // omit trace contexts until this time
   }
 
-  // Connections that are kept do not hold up the end of the program; this closes them at once.
+  // Closes the client's connections. Idle connections do not keep the process alive, so this is optional.
   close() {
     this.transport.close();
   }
@@ -63,9 +62,9 @@ export class Client {
     this.close();
   }
 
-  // Each call takes {signal} among its last options, an AbortSignal. Nobody knows then what became of the call.
+  // Every request method accepts an AbortSignal as {signal}. An aborted request may or may not have been applied.
 
-  // Stores a job, on most nodes when this resolves: (worker's name, args, options), or (a job of newJob()).
+  // Enqueues a job, given (task name, args, options) or a job from newJob(). Resolves once a majority of nodes have it.
   async enqueue(worker, args, options) {
     const {job: given, signal} = asked(worker, args, options);
     const job = this.spool ? dated(given) : given;
@@ -81,8 +80,8 @@ export class Client {
     }
   }
 
-  // Stores any number of jobs, 1,000 with each request. If one is refused the others are stored all the same, up to the end of its
-  // request; then the error names it.
+  // Enqueues any number of jobs, up to 1,000 per request. If the cluster rejects a job, it still stores the other jobs
+  // in that request, and the error names the rejected job.
   async enqueueMany(jobs, {signal} = {}) {
     const made = {new: 0, exists: 0, spooled: 0, duplicates: new Map()};
     const headers = {"Content-Type": "application/x-ndjson"};
@@ -119,12 +118,12 @@ export class Client {
     return made;
   }
 
-  // What the cluster answers; null: it could not be reached, or has no room, and the jobs are spooled. While no node answers, one call a
-  // second tries, and not for long.
+  // Returns the cluster's response, or null if the jobs were spooled because the cluster is unreachable or full. During
+  // an outage, about one call per second probes the cluster with a short timeout.
   async _stored(jobs, send) {
     if (performance.now() < this.awayUntil && (await this._spooled(jobs))) return null;
     const isAway = this.awayUntil > 0;
-    if (isAway) this.awayUntil = performance.now() + 2 * tryMs; // the others spool meanwhile
+    if (isAway) this.awayUntil = performance.now() + 2 * tryMs; // other calls spool in the meantime
     try {
       const answer = await send(isAway ? tryMs : undefined);
       this.awayUntil = 0;
@@ -138,7 +137,8 @@ export class Client {
     }
   }
 
-  // Whether there is a spool that has taken them. A batch may have ended when the relay comes.
+  // Writes jobs to the spool and returns whether that succeeded. Batch members are not spooled, because the batch could
+  // finish before they are relayed.
   async _spooled(jobs) {
     if (!this.spool || jobs.some((job) => job.batch)) return false;
     try {
@@ -150,7 +150,7 @@ export class Client {
     }
   }
 
-  // Sends {trace} along if the program is in one, and nothing to nodes that know no traces.
+  // Calls send() with the current trace context, if any. Retries without the context if the node does not support it.
   async _traced(send) {
     const trace = mayTrace() && performance.now() >= this.tracesFrom ? await here() : undefined;
     if (!trace) return send();
@@ -164,13 +164,13 @@ export class Client {
     return send();
   }
 
-  // All that is known of a job.
+  // Returns the job's full record.
   get(id, options) {
     return this.request("GET", jobPath(id), undefined, undefined, options);
   }
 
-  // What the handler of a job returned, once it has ended. Waits for as long as it takes, if no `timeoutMs` is given. With {coming: true} it
-  // waits also while the cluster does not have the job, which is on its way from a spool.
+  // Waits for a job to finish and returns its result. There is no timeout by default. With {coming: true}, also waits
+  // for a spooled job to reach the cluster.
   async result(id, {coming = false, timeoutMs = Infinity, ...options} = {}) {
     const until = performance.now() + numberOf(timeoutMs, "timeoutMs", {endless: true});
     while (coming) {
@@ -190,7 +190,7 @@ export class Client {
     throw new JobFailed(`job ${id} was ${job.state}: ${last}`, job);
   }
 
-  // A job or a batch once it has ended, or as it is when the time is over.
+  // Waits for a job or batch to finish and returns its record. On timeout, returns the current record.
   async _whenEnded(path, {timeoutMs = Infinity, signal} = {}) {
     const until = performance.now() + numberOf(timeoutMs, "timeoutMs", {endless: true});
     for (;;) {
@@ -200,34 +200,33 @@ export class Client {
     }
   }
 
-  // The job does not run, or is asked to stop if it does. One that has ended stays as it is: Conflict.
+  // Cancels a job, or asks it to stop if it is running. Rejects with Conflict if the job has already finished.
   async cancel(id, options) {
     await this.request("POST", jobPath(id, "/cancel"), {request: true}, undefined, options);
   }
 
-  // A job that failed or was cancelled runs again now.
+  // Retries a failed or cancelled job immediately.
   async retry(id, options) {
     await this.request("POST", jobPath(id, "/retry"), undefined, undefined, options);
   }
 
-  // Removes a job that has ended.
+  // Deletes a finished job.
   async delete(id, options) {
     try {
       await this.request("DELETE", jobPath(id), undefined, undefined, options);
     } catch (error) {
-      if (!(error instanceof NotFound)) throw error; // that is as good, and what a second try finds
+      if (!(error instanceof NotFound)) throw error; // already deleted, possibly by an earlier try of this request
     }
   }
 
-  // Has the cluster make such a job by the calendar: "0 6 * * *" in {zone: "Asia/Tokyo"}. The same name changes the schedule.
+  // Creates or updates a cron schedule, for example "0 6 * * *" with {zone: "Asia/Tokyo"}.
   async schedule(name, cron, job, {zone, missed, skipOverlap, signal} = {}) {
     const body = {cron, zone, missed, skip_overlap: skipOverlap, job: laterBody(job)};
     await this.request("PUT", `/v1/schedules/${encodeURIComponent(name)}`, body, undefined, {signal});
   }
 
-  // Jobs that belong together, and one that follows them when all have ended, also if some failed, unless `when` says
-  // "succeeded" or "failed". With {ifFailed: "wait"} the batch does not end while jobs that failed can be retried. With `fill`, which gets
-  // the batch, it is closed when that is over, and cancelled if it throws.
+  // Opens a batch with an optional callback job, `then`. If `fill` is given, calls it with the batch and then closes
+  // the batch, or cancels the batch if `fill` throws.
   async batch({then, when, ifFailed, note, signal} = {}, fill) {
     const id = newId();
     await this.transport.call("POST", "/v1/batches", {id, when, if_failed: ifFailed, note, job: then && laterBody(then)}, {signal});
@@ -236,7 +235,7 @@ export class Client {
     try {
       await fill(batch);
     } catch (error) {
-      // What was thrown says more than why it cannot be cancelled.
+      // A failure to cancel must not mask the original error.
       await batch.cancel().catch((trouble) => process.emitWarning(`cannot cancel batch ${id}, so it stays open: ${trouble.message}`));
       throw error;
     }
@@ -244,7 +243,7 @@ export class Client {
     return batch;
   }
 
-  // Any other route of the API (`/openapi.yaml` at each node): with the same deadline, tries and errors.
+  // Calls any API route (see `/openapi.yaml` on a node) with the client's usual timeout, retries and errors.
   request(method, path, body, query, {signal} = {}) {
     const headers = method === "POST" ? {"Idempotency-Key": newId()} : {};
     return this.transport.call(method, path, body, {query, headers, signal});
@@ -268,22 +267,22 @@ export class Batch {
     }
     return this.client.enqueueMany(own(), options);
   }
-  // It takes no more jobs: when those that it has have ended, so has the batch.
+  // Closes the batch to new jobs. The batch finishes once all its members have finished.
   async close({signal} = {}) {
     await this.client.transport.call("POST", `/v1/batches/${this.id}/close`, undefined, {signal});
   }
-  // Its state and counts, once it is closed and all its jobs have ended. One that failed is an answer, too.
+  // Waits for the batch to finish and returns its state and counts. A failed batch also resolves.
   async wait(options) {
     const found = await this.client._whenEnded(`/v1/batches/${this.id}`, options);
     if (ended.includes(found.state)) return found;
     const done = `${found.completed} of ${found.members} jobs are completed`;
     throw new TimeoutError(`batch ${this.id} has not finished yet: it is ${found.state}, and ${done}`);
   }
-  // What became of its jobs, as far as they are.
+  // Returns the members' current outcomes, without waiting for them to finish.
   results({signal, ...options} = {}) {
     return paged(members(this.client.transport, this.id, signal), resultsGone, options);
   }
-  // Its jobs that have not ended are cancelled, those that run are asked to stop, and none follows them.
+  // Cancels all unfinished members and asks running members to stop. The callback job does not run.
   async cancel({signal} = {}) {
     await this.client.transport.call("POST", `/v1/batches/${this.id}/cancel`, undefined, {signal});
   }

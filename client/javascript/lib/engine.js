@@ -1,5 +1,5 @@
-// The engine of a worker: one table of the jobs that it holds, on the program's loop. Each heartbeat is compared with it, in both directions, so
-// that no job is forgotten.
+// The worker engine. It keeps a table of claimed jobs and runs on the application's event loop. Every heartbeat
+// response is reconciled with the table in both directions, so neither side can lose track of a job.
 import {AsyncLocalStorage} from "node:async_hooks";
 import {hostname} from "node:os";
 import process from "node:process";
@@ -11,44 +11,47 @@ import {Places} from "./places.js";
 import {before, paged, resultsGone} from "./results.js";
 import {payload} from "./typed.js";
 
-const waitMs = 2000; // so long a claim waits for jobs: one that is lost costs little more
-const busyWaitMs = 1000; // where there have just been some, perhaps with short leases
-const overdueMs = 300; // after that a heartbeat renews, and names, what a lost answer may have had
-const hungMs = 2000; // so much longer than it waits a claim may take
-const strangeMs = 600; // so often the cluster hears of a worker that may have lost an answer
-const beatMs = 20000; // at least so often the cluster hears of a worker
+const waitMs = 2000; // a claim's long-poll time, kept short so that a lost claim costs little
+const busyWaitMs = 1000; // the long-poll time after receiving jobs, in case their leases are short
+const overdueMs = 300; // when a claim response is this late, a heartbeat renews and lists any jobs that it contained
+const hungMs = 2000; // a claim's timeout per node, in addition to its long-poll time
+const strangeMs = 600; // heartbeat interval while a claim response may have been lost
+const beatMs = 20000; // maximum heartbeat interval
 const pauseMsMax = 5000;
-const sayMs = 5000; // so often at most the same trouble is told
-const refusedMs = 60000; // so long a program of its own asks a cluster that refuses it
-const unknownMs = 600000; // so long a job that nobody here knows goes back, for newer workers
+const sayMs = 5000; // minimum interval between identical warnings
+const refusedMs = 60000; // a standalone worker exits after the cluster has rejected it for this long
+const unknownMs = 600000; // jobs with an unknown task name are snoozed, not failed, for this long
 const unknownDelayMs = 10000;
 const progressMs = 500;
-const namesMax = 1000; // that are remembered, of jobs and of troubles
-const longestMs = 2 ** 31 - 1; // Node makes 1 ms of a longer time
+const namesMax = 1000; // maximum number of remembered task names and warnings
+const longestMs = 2 ** 31 - 1; // Node.js turns a longer timer into 1 ms
 
-export const running = new AsyncLocalStorage(); // the job, for what its handler leaves behind
+export const running = new AsyncLocalStorage(); // the current job, for attributing uncaught exceptions
 
 const isOver = (error) => error instanceof NotFound || error.type === "session";
 const isPassing = (error) => error instanceof Unavailable || error instanceof OutcomeUnknown || error.status >= 500;
-const now = () => Number(process.hrtime.bigint() / BigInt(1000000)); // the keeper's clock
+const now = () => Number(process.hrtime.bigint() / BigInt(1000000)); // the same clock as the watchdog's
 const nap = (ms) => new Promise((resolve) => setTimeout(resolve, Math.min(ms, longestMs)));
 
 export class Engine {
-  // lasts: a refusal does not end it. does(name): {run(args, job, trace), timeLimitMs, backoffMs}, or undefined if the name is unknown; run() gives
-  // {outcome, error, value}, which ended(job, ...) gets, too. wish(text): what an operator wants. log(text, level).
+  // lasts: keep running even if the cluster rejects the worker.
+  // does(name): returns {run(args, job, trace), timeLimitMs, backoffMs}, or undefined for an unknown task.
+  // ended(job, end): receives the {outcome, error, value} that run() resolved to.
+  // wish(text): receives control requests.
+  // log(text, level): receives log messages.
   constructor({client, name, concurrency, lasts, does, ended, wish, log}) {
     Object.assign(this, {client, name, concurrency, lasts, does, ended, wish, log, free: concurrency});
-    this.held = new Map(); // by token: {job, since, until, leaseMs, controller}
-    this.strange = new Map(); // by token: since when the cluster says that a job is ours which is not here
-    this.unknown = new Map(); // by name: since when jobs come that nobody here knows
-    this.told = new Map(); // by text: when it was said
-    this.asked = []; // who waits for a change
+    this.held = new Map(); // by lease token: {job, since, until, leaseMs, controller}
+    this.strange = new Map(); // by lease token: when the cluster first listed a job that is not running here
+    this.unknown = new Map(); // by task name: when the unknown task was first seen
+    this.told = new Map(); // by warning: when it was last logged
+    this.asked = []; // callbacks waiting for a state change
     this.session = null;
     this.number = 1;
-    this.count = 0; // of the claim that is not answered yet
-    this.careful = 0; // so many claims ask for a single job
+    this.count = 0; // jobs requested by the pending claim
+    this.careful = 0; // remaining claims that request only one job
     this.waitMs = busyWaitMs;
-    this.overdue = false; // the answer
+    this.overdue = false; // the claim response is late
     this.quiet = false;
     this.over = false;
     this.everyMs = beatMs;
@@ -57,9 +60,9 @@ export class Engine {
     this.places = new Places((words) => this.keeper.tell(words));
   }
 
-  // ---- What others wait for ----
+  // ---- Waiting and warnings ----
 
-  // Resolves once the condition holds, or after that time.
+  // Resolves once the condition holds or `ms` have passed.
   async until(condition, ms) {
     let late = false;
     const timer = ms === undefined ? null : setTimeout(() => this.wake((late = true)), Math.min(ms, longestMs));
@@ -71,7 +74,7 @@ export class Engine {
     for (const resolve of this.asked.splice(0)) resolve();
   }
 
-  // The same trouble is told now and then.
+  // Logs a problem, at most once per `everyMs` for each subject.
   _trouble(about, error, everyMs = sayMs, level = "warning") {
     if (now() < (this.told.get(about) || -Infinity) + everyMs) return;
     if (this.told.size >= namesMax) this.told.clear();
@@ -81,7 +84,7 @@ export class Engine {
 
   // ---- Claims ----
 
-  // Claims until the end. Whatever goes wrong is told, and tried again; only a refusal can end it.
+  // Claims jobs until the engine ends. Errors are logged and retried. Only a rejection by the cluster is thrown.
   async run(queues) {
     await this.keeper.ready;
     let began = false;
@@ -115,12 +118,12 @@ export class Engine {
     this.keeper.tell({everyMs: this.everyMs});
   }
 
-  // A claim keeps its number and its count until it is answered: what a lost answer had comes again, and has its places.
+  // Sends one claim. A retry reuses the sequence number, count and slots, so jobs from a lost response are redelivered.
   async _claim(queues) {
     if (!this.session) await this._openSession();
     const {transport} = this.client;
     const mayAsk = () => {
-      if (this.quiet) return this.count > 0 && this.strange.size > 0; // a lost answer may have had them
+      if (this.quiet) return this.count > 0 && this.strange.size > 0; // fetch the jobs of a lost response
       return this.count > 0 || (this.free > 0 && this.held.size < 2 * this.concurrency);
     };
     await this.until(() => this.over || !this.session || mayAsk());
@@ -153,7 +156,8 @@ export class Engine {
     for (const job of jobs) this._job(job);
   }
 
-  // Jobs have come, and cannot be read. A heartbeat tells which they are: they go back, to come one by one; one that came alone fails.
+  // Recovers from a claim response that cannot be decoded. A heartbeat identifies the jobs, which are released and then
+  // claimed one at a time. A job that cannot be decoded by itself fails permanently.
   async _part(error) {
     const {jobs} = await this.client.transport.call("POST", `/v1/sessions/${this.session.id}/heartbeat`, {});
     const strange = jobs.filter(({token}) => !this.held.has(token));
@@ -164,7 +168,7 @@ export class Engine {
     return [];
   }
 
-  // Claims nothing more; what runs goes on.
+  // Stops claiming jobs. Running jobs continue.
   rest() {
     this.quiet = true;
     if (this.claims) this.claims.abort(new Stopped("quiet"));
@@ -179,9 +183,9 @@ export class Engine {
     this.wake();
   }
 
-  // ---- The keeper ----
+  // ---- The watchdog ----
 
-  // What a new keeper has to know.
+  // Returns the messages that bring a new watchdog up to date.
   _hello() {
     const limits = [...this.held.values()].filter(({limit}) => limit).map(({limit}) => ({limit}));
     return [...(this.session ? [{session: this.session}] : []), {everyMs: this.everyMs}, ...limits];
@@ -191,7 +195,8 @@ export class Engine {
     if (this.over) return;
     if (trouble) {
       this._trouble("heartbeat failed", trouble);
-      // No node for a whole lease. What has held the loop for so long is another matter: then an answer waits behind this word.
+      // Abort jobs whose lease expired with no successful heartbeat. Compare with `sent` rather than the clock, because
+      // after a blocked event loop a successful heartbeat may be queued behind this message.
       for (const {until, controller} of this.held.values()) if (sent > until) controller.abort(new Stopped("lost"));
     }
     if (over && this.session && over === this.session.id) this._lose();
@@ -209,7 +214,7 @@ export class Engine {
     for (const token of this.strange.keys()) if (!theirs.has(token) || this.held.has(token)) this.strange.delete(token);
     for (const [token, {id}] of theirs) {
       if (this.held.has(token)) continue;
-      // Perhaps the answer that had it was lost. Then it comes again with the same claim, which is asked again at once.
+      // The claim response may have been lost. Resending the overdue claim now redelivers the job.
       if (!this.strange.has(token)) {
         this.strange.set(token, sent);
         if (this.overdue) this.claims.abort(new Stopped("lost"));
@@ -222,7 +227,7 @@ export class Engine {
     this.wake();
   }
 
-  // The shortest lease says how often the cluster has to hear of this worker.
+  // Updates the heartbeat interval to a third of the shortest lease.
   _beats() {
     const shortest = Math.min(beatMs, ...[...this.held.values()].map(({leaseMs}) => leaseMs / 3), this.strange.size > 0 ? strangeMs : beatMs);
     if (shortest !== this.everyMs) this.keeper.tell({everyMs: (this.everyMs = shortest)});
@@ -247,7 +252,7 @@ export class Engine {
     held.ended = true;
     this.free += 1;
     this.wake();
-    const completes = end.outcome && end.outcome[0] === "complete"; // which it is once that is stored
+    const completes = end.outcome && end.outcome[0] === "complete"; // "completed" is emitted only after the result is stored
     if (!completes && !end.unknown) this.ended(held.job, end);
     if (end.outcome && held.word) await this._sayProgress(held);
     const stored = end.outcome && (await this._tell(id, token, end.outcome));
@@ -268,7 +273,7 @@ export class Engine {
       meta: payload(claimed, "meta"),
       signal: held.controller.signal,
       before: (options) => paged(before(this.client.transport, claimed.id, held.controller.signal), resultsGone, options),
-      // For people who look: the newest word, twice a second at most. Never fails.
+      // Sends the latest progress, at most twice a second. Never rejects.
       progress: async (percent, note = "") => {
         const first = !held.word && !held.speaks;
         held.word = {percent, note: cut(note, 255)};
@@ -294,17 +299,17 @@ export class Engine {
     );
   }
 
-  // How the attempt ended, {outcome, error, value}: at its time limit at the latest, whatever its handler does.
+  // Runs the handler and returns {outcome, error, value}. Returns at the time limit even if the handler continues.
   async _run({run, timeLimitMs, backoffMs}, claimed, held) {
     const {controller, job} = held;
-    const given = payload(claimed, "args"); // nothing, or no bytes, if it was made by `kathikon enqueue report`
+    const given = payload(claimed, "args"); // missing or empty after `kathikon enqueue report`
     const args = given === undefined || given === null || given === "" ? {} : given;
     const began = now();
     let timer;
     const late = new Promise((resolve) => {
       if (timeLimitMs === Infinity) return;
       held.limit = {id: job.id, token: held.token, at: began + timeLimitMs};
-      this.keeper.tell({limit: held.limit}); // it counts while the loop is held
+      this.keeper.tell({limit: held.limit}); // the watchdog enforces it if the event loop is blocked
       timer = setTimeout(() => {
         controller.abort(new Stopped("time limit"));
         resolve({outcome: ofStop("time limit"), error: controller.signal.reason});
@@ -316,7 +321,7 @@ export class Engine {
     return {...end, outcome: delayed(end.outcome, backoffMs, job.attempt), tookMs: now() - began};
   }
 
-  // Perhaps a newer worker knows it: during a deploy jobs go back, and no attempt counts.
+  // Returns the outcome for an unknown task. During a deploy a newer worker may know the task, so the job is snoozed.
   _unknown({id, worker}) {
     const since = this.unknown.get(worker) || now();
     if (this.unknown.size >= namesMax) this.unknown.clear();
@@ -326,8 +331,8 @@ export class Engine {
     return ["fail", {reason: `this worker has had no handler for ${worker} for ${unknownMs / 60000} minutes`}];
   }
 
-  // Says how it ended until a node has answered, and gives what was stored; null if it is somebody else's. What cannot be stored fails for
-  // good, with the refusal as its reason.
+  // Reports an outcome, retrying until a node responds. Returns the stored outcome, or null if none was stored. An
+  // invalid outcome is reported as a permanent failure instead.
   async _tell(id, token, [verb, words]) {
     let refused = false;
     for (let pause = 100; !this.over; pause = Math.min(2 * pause, pauseMsMax)) {
@@ -349,9 +354,9 @@ export class Engine {
     return null;
   }
 
-  // ---- The end ----
+  // ---- Shutdown ----
 
-  // Ends the session: what is held goes back, and the attempt does not count.
+  // Closes the session, which requeues any remaining jobs without using an attempt.
   async end(lastWordsMs) {
     this.over = true;
     this.wake();

@@ -1,6 +1,6 @@
-// What can go wrong with a call, and what a handler throws to say what becomes of its job.
+// Client errors, and the errors that a handler throws to control its job's outcome.
 
-// Any trouble with a call. `type` is the API's word for it, `status` its HTTP status, if there was an answer.
+// Base class of client errors. `type` is the API error type. `status` is the HTTP status, or 0 without a response.
 export class KathikonError extends Error {
   constructor(text, {type = "", status = 0, field, holder} = {}) {
     super(text);
@@ -12,21 +12,21 @@ export class KathikonError extends Error {
   }
 }
 
-// Nothing was done: no node was reached in time, or none could. Try later, or do without.
+// The request had no effect, because no node was reachable or able to serve it in time. It is safe to retry.
 export class Unavailable extends KathikonError {}
-// Nothing was done: the cluster takes no new jobs. Those that it has can be finished.
+// The request had no effect, because the cluster is at capacity. Workers can still finish existing jobs.
 export class Full extends Unavailable {}
-// It may have been done. `client.enqueue(error.job)` finds out: the same id makes no second job.
+// The request may have been applied. `client.enqueue(error.job)` is safe: the same id never creates a second job.
 export class OutcomeUnknown extends KathikonError {}
-// The request is wrong, and will be the next time. `field` names the key.
+// The request is invalid, so retrying will not help. `field` names the invalid field.
 export class Invalid extends KathikonError {}
-// This client may not.
+// Authentication failed, or the client lacks permission for the request.
 export class Refused extends KathikonError {}
 export class NotFound extends KathikonError {}
-// Things are not as the request wants them; `type` says how, and `holder` who has the unique key.
+// The request conflicts with the cluster's state. `type` gives the reason; `holder` is the job with the unique key.
 export class Conflict extends KathikonError {}
 
-// The job was discarded or cancelled; `job` is all that is known of it, and the text its last error.
+// The job was discarded or cancelled. The message includes its last error, and `job` is its full record.
 export class JobFailed extends KathikonError {
   constructor(text, job) {
     super(text);
@@ -34,10 +34,10 @@ export class JobFailed extends KathikonError {
   }
 }
 
-// Results are missing: their jobs were removed, or this client may not inspect their queues.
+// Results are missing, because their jobs were removed or the client lacks permission to inspect their queues.
 export class ResultsGone extends KathikonError {}
 
-// It has not ended yet.
+// The job or batch did not finish within the timeout.
 export class TimeoutError extends KathikonError {}
 
 function kindOf(status) {
@@ -45,14 +45,14 @@ function kindOf(status) {
   return kinds[status] || (status >= 500 ? KathikonError : Invalid);
 }
 
-// The error for a refusal (application/problem+json).
+// Returns the error for an error response (application/problem+json).
 export function fromAnswer(status, problem) {
   const text = problem.detail || problem.title || `HTTP status ${status}`;
   const type = String(problem.type || "").replace("urn:kathikon:", "");
   return new (kindOf(status))(text, {type, status, field: problem.field, holder: problem.holder});
 }
 
-// Thrown by a handler: the attempt failed. It is tried again after `afterMs`, else as the queue says.
+// A handler throws this to fail the attempt. The job is retried after `afterMs`, or by default after the usual backoff.
 export class Retry extends Error {
   constructor(reason = "", {afterMs} = {}) {
     super(reason);
@@ -61,7 +61,7 @@ export class Retry extends Error {
   }
 }
 
-// Thrown by a handler: not now, but after this delay. Counts no attempt.
+// A handler throws this to run the job again after `delayMs`, without using an attempt.
 export class Snooze extends Error {
   constructor(delayMs) {
     super(`snoozed for ${delayMs} ms`);
@@ -70,7 +70,7 @@ export class Snooze extends Error {
   }
 }
 
-// Thrown by a handler: the job failed for good.
+// A handler throws this to fail the job permanently.
 export class Discard extends Error {
   constructor(reason = "") {
     super(reason);
@@ -78,7 +78,7 @@ export class Discard extends Error {
   }
 }
 
-// Why a handler should stop, as `job.signal.reason`: its message is "cancelled", "lost", "time limit" or "shutdown".
+// The value of `job.signal.reason`. Its message is "cancelled", "lost", "time limit" or "shutdown".
 export class Stopped extends Error {
   constructor(reason) {
     super(reason);

@@ -4,126 +4,156 @@ declare global {
   }
 }
 
-/** The arguments and the result of each worker: `interface Jobs { "mail.send": {args: {to: string}; result: string} }`. */
+/** A task's argument and result types: `interface Jobs { "mail.send": {args: {to: string}; result: string} }`. */
 export interface JobType {
   args: any;
   result: any;
 }
 export type AnyJobs = Record<string, JobType>;
 
-/** How a job is done. For an option that is missing the settings of the queue count, or those of the cluster. */
+/** Job options. An omitted option uses the queue's setting or the cluster's default. */
 export interface Options {
   queue?: string;
-  /** Jobs with a higher priority go first in their queue. */
+  /** Within a queue, jobs with a higher priority run first. */
   priority?: number;
   maxAttempts?: number;
-  /** If the cluster does not hear of a worker for so long, the worker loses the job. */
+  /** How long a worker keeps the job without sending a heartbeat, in milliseconds. */
   leaseMs?: number;
-  /** The job does not run before so long from now. */
+  /** The minimum delay before the job runs, in milliseconds. */
   delayMs?: number;
-  /** The job does not run before this time: a Date, ms since 1970, or a text with its time zone, "2026-12-24T18:00:00+01:00". */
+  /**
+   * The earliest time to run the job: a Date, milliseconds since the epoch, or a string with a time zone, such as
+   * "2026-12-24T18:00:00+01:00".
+   */
   at?: Date | number | string;
   tags?: string[];
   meta?: unknown;
-  /** While a job holds this text, no other job with the same text is made. */
+  /** A unique key. While one job holds the key, no other job with that key is created. */
   unique?: string;
-  /** The job holds the text until it has started, or is done, or until so many ms from now. */
+  /**
+   * When the job releases its unique key: when it starts, when it finishes (the default), or after this many
+   * milliseconds.
+   */
   uniqueUntil?: "start" | "done" | number;
-  /** The new job replaces a holder of the text that still waits. */
+  /** Replace the job that holds the unique key, if that job is still waiting. */
   replace?: boolean;
-  /** A name for this job alone, such as "welcome-4711". A job that is sent twice under one name is done once. */
+  /** An idempotency key, such as "welcome-4711". Sending the same key twice creates only one job. */
   key?: string;
-  /** The job's id, if you have made one. */
+  /** The job's id. By default it is derived from `key`, or random. */
   id?: string;
-  /** Jobs that have to be completed first, or their ids; 64 at most. */
+  /** Up to 64 dependencies (jobs or job ids) that must complete first. */
   after?: Array<string | {readonly id: string}>;
-  /** If one of `after` is not completed: cancel this job, run it, or let it wait. */
+  /** What happens to this job if a dependency does not complete. */
   ifFailed?: "cancel" | "run" | "wait";
   batch?: string;
 }
 
-/** For each call: ends it. Nobody knows then whether it was carried out. */
+/** Options for every request. If `signal` aborts a request, the request may or may not have been applied. */
 export interface CallOptions {
   signal?: AbortSignal;
 }
 
-/** What jobs of one name have in common. `enqueue` and `handle` take it in place of the name. */
+/** A task name with default options. `enqueue` and `handle` accept it instead of a name. */
 export class DefinedJob<Args = any, Result = any> {
   private constructor();
   readonly name: string;
   readonly options: Options;
-  /** For the type checker alone. */
+  /** Exists only for type checking. */
   readonly types?: {args: Args; result: Result};
 }
-/** `const sendMail = defineJob<{to: string}, string>("mail.send", {queue: "mail"})` */
+/**
+ * Defines a task: `const sendMail = defineJob<{to: string}, string>("mail.send", {queue: "mail"})`. Throws TypeError
+ * for an unknown option.
+ */
 export function defineJob<Args = any, Result = any>(name: string, options?: Options): DefinedJob<Args, Result>;
 
 type Names<Jobs> = keyof Jobs & string;
-/** A job that is not sent yet. */
+/** A job that has not been sent yet. `worker` is the task name. */
 export type NewJob<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> =
   | {[Name in Names<Jobs>]: Options & {worker: Name; args?: Jobs[Name]["args"]}}[Names<Jobs>]
   | (Options & {worker: DefinedJob; args?: any});
 
-/** Makes a job with its id, so you can store the id beside what the job belongs to, and send the job again. */
+/** Creates an unsent job with its id assigned, so you can store the id and safely send the job more than once. */
 export function newJob<Args = unknown>(worker: string | DefinedJob<Args>, args?: Args, options?: Options): Options & {worker: string; args: Args; id: string};
 
-/** What became of many jobs. `duplicates` has the id of each job that was not made, and the id of the job that holds its text. */
+/**
+ * The summary of a bulk enqueue. `new` and `exists` count the jobs that were created and already enqueued. `duplicates`
+ * maps the id of each skipped job to the id of the job that holds its unique key.
+ */
 export interface Made {
   new: number;
   exists: number;
-  /** Jobs that wait on this machine's disk, if the client has a spool. */
+  /** The number of jobs written to the local spool. */
   spooled: number;
   duplicates: Map<string, string>;
 }
 
-/** A job in the cluster. */
+/** An enqueued job. */
 export class Job<Result = unknown> {
   readonly id: string;
   readonly state: string;
   /**
-   * `exists`: the job had been sent before. `duplicate`: this is the other job, which holds the unique text. `spooled`: the job is on this
-   * machine's disk, and on its way to the cluster.
+   * - `new`: the job was created.
+   * - `exists`: the same job had already been enqueued.
+   * - `duplicate`: another job holds the unique key, and this object refers to that job.
+   * - `spooled`: the job is in the local spool, waiting to be relayed to the cluster.
    */
   readonly outcome: "new" | "exists" | "duplicate" | "spooled";
-  /** Waits until the job has ended, and gives what its handler returned. Rejects with JobFailed if it was discarded or cancelled. */
+  /**
+   * Waits for the job to finish and resolves to its handler's return value. Rejects with JobFailed if the job was
+   * discarded or cancelled, and with TimeoutError after `timeoutMs` (no limit by default).
+   */
   result(options?: CallOptions & {timeoutMs?: number}): Promise<Result>;
-  /** Cancels the job. If it runs, it is asked to stop. */
+  /** Cancels the job, or asks it to stop if it is running. Rejects with Conflict if the job has already finished. */
   cancel(options?: CallOptions): Promise<void>;
 }
 
 export interface ClientOptions {
-  /** The HTTP addresses of the nodes: `http://queue1:7680,http://queue2:7680`; without it KATHIKON_URL, else KATHIKON_NODES. */
+  /**
+   * Node HTTP addresses, such as `http://queue1:7680,http://queue2:7680`. Default: KATHIKON_URL, then KATHIKON_NODES,
+   * then the node on 127.0.0.1.
+   */
   url?: string;
-  /** No call takes longer than this: 10,000, or KATHIKON_TIMEOUT. */
+  /** The time limit for a request including retries, in milliseconds. Default: KATHIKON_TIMEOUT, or 10,000. */
   timeoutMs?: number;
-  /** Your token, if the cluster has users. */
+  /** The access token, if the cluster has users. Default: KATHIKON_TOKEN. */
   token?: string;
-  /** A file with the token. It is read for each request, so you may replace the token. */
+  /**
+   * A file that contains the access token. It is read for every request, so you can rotate the token. Default:
+   * KATHIKON_TOKEN_FILE.
+   */
   tokenFile?: string;
-  /** Names of files in PEM; without them KATHIKON_TLS_CA, _CERT and _KEY. */
+  /** Paths of PEM files. Default: KATHIKON_TLS_CA, KATHIKON_TLS_CERT and KATHIKON_TLS_KEY. */
   tls?: {ca?: string; cert?: string; key?: string};
   /**
-   * A folder of `kathikon relay --spool`, or KATHIKON_SPOOL. If no node can be reached, or the cluster takes no new jobs, jobs are written there, and calls
-   * resolve. Jobs of a batch are not. Node 18.15 or later.
+   * A directory served by `kathikon relay --spool`. If the cluster is unreachable or full, the client writes new jobs
+   * there instead of rejecting. Batch members are never spooled. Requires Node.js 18.15. Default: KATHIKON_SPOOL.
    */
   spool?: string;
 }
 
-/** A folder that `kathikon relay --spool` hands over, for jobs of a cluster that is far away. */
+/**
+ * A spool directory that `kathikon relay --spool` forwards to the cluster. Use it directly to avoid waiting for a
+ * distant cluster. The constructor throws Invalid if the directory is not writable.
+ */
 export class Spool {
   constructor(folder: string);
-  /** Always writes to the folder, and resolves to the id of the job once it is on this machine's disk. */
+  /** Writes a job to the spool and resolves to its id once it is on disk. Rejects if the disk is more than 90% full. */
   enqueue(worker: string | DefinedJob<any, any>, args?: unknown, options?: Options): Promise<string>;
   enqueue(job: NewJob): Promise<string>;
 }
 
 export class Client<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
   constructor(options?: ClientOptions);
-  /** Closes idle connections. Without this they do not hold up the end of the program either. */
+  /** Closes the client's connections. Idle connections do not keep the process alive, so this is optional. */
   close(): void;
-  /** The same: `using client = new Client()` closes it at the end of the block. */
+  /** Calls `close()`, so that `using client = new Client()` closes the client at the end of the block. */
   [Symbol.dispose](): void;
-  /** Stores a job. When this resolves, the job is on the disks of most nodes. The same job sent again makes no second one. */
+  /**
+   * Enqueues a job, and resolves once a majority of nodes have written it to disk (or it has been spooled). The same id
+   * or `key` never creates a second job. Rejects with Unavailable if the job was not stored, OutcomeUnknown if it may
+   * have been stored, and Invalid or Refused if the cluster rejected it.
+   */
   enqueue<Name extends Names<Jobs>>(
     worker: Name,
     args?: Jobs[Name]["args"],
@@ -131,19 +161,28 @@ export class Client<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
   ): Promise<Job<Jobs[Name]["result"]>>;
   enqueue<Args, Result>(worker: DefinedJob<Args, Result>, args: Args, options?: Options & CallOptions): Promise<Job<Result>>;
   enqueue(job: NewJob<Jobs>, options?: CallOptions): Promise<Job>;
-  /** Stores any number of jobs, 1,000 with each request. */
+  /**
+   * Enqueues any number of jobs, up to 1,000 per request. If the cluster rejects a job, it still stores the other jobs
+   * in that request. The call then rejects with an error that names the job, and sends no more requests.
+   */
   enqueueMany(jobs: Iterable<NewJob<Jobs>> | AsyncIterable<NewJob<Jobs>>, options?: CallOptions): Promise<Made>;
-  /** Everything that the cluster knows about a job. */
+  /** Resolves to the job's full record. Rejects with NotFound if the job does not exist. */
   get(id: string, options?: CallOptions): Promise<any>;
-  /** Waits until a job has ended, and gives what its handler returned. With `coming` it waits also while the job is in a spool. */
+  /**
+   * Waits for a job to finish and resolves to its handler's return value, like `Job.result()`. Set `coming` for a
+   * spooled job, to keep waiting until it reaches the cluster instead of rejecting with NotFound.
+   */
   result(id: string, options?: CallOptions & {timeoutMs?: number; coming?: boolean}): Promise<unknown>;
-  /** Cancels a job. A running job is asked to stop. If it has ended already, this rejects with Conflict. */
+  /** Cancels a job, or asks it to stop if it is running. Rejects with Conflict if the job has already finished. */
   cancel(id: string, options?: CallOptions): Promise<void>;
-  /** Runs a job again, now, that failed or was cancelled. */
+  /** Retries a failed or cancelled job immediately. */
   retry(id: string, options?: CallOptions): Promise<void>;
-  /** Removes a job that has ended. */
+  /** Deletes a finished job. Does nothing if the job does not exist. */
   delete(id: string, options?: CallOptions): Promise<void>;
-  /** Has the cluster make such a job by the calendar. A schedule that has this name already is changed. */
+  /**
+   * Creates or updates a cron schedule that enqueues `job`, for example at "0 6 * * *" in zone "Asia/Tokyo". `missed`
+   * is the policy for missed runs. With `skipOverlap`, a run is skipped while the previous job is unfinished.
+   */
   schedule(
     name: string,
     cron: string,
@@ -151,16 +190,21 @@ export class Client<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
     options?: CallOptions & {zone?: string; missed?: "skip" | "once" | "all"; skipOverlap?: boolean},
   ): Promise<void>;
   /**
-   * Opens a group of jobs. The job in `then` runs when all of them have ended, also if some failed or were cancelled, unless you say
-   * `when: "succeeded"` (only if all were completed) or `when: "failed"` (only if not all were). With `ifFailed: "wait"` (feature level 3) the
-   * batch does not end while jobs that failed can still be retried: it succeeds when they are mended, and fails when they are removed. With
-   * `fill` the batch is closed when that function is done, and cancelled if it throws.
+   * Opens a batch: a group of jobs with an optional callback job, `then`.
+   *
+   * By default the callback job runs once all members have finished, even if some failed or were cancelled. With `when:
+   * "succeeded"` it runs only if all members completed, and with `when: "failed"` only if some did not.
+   *
+   * With `ifFailed: "wait"` (feature level 3), the batch waits for failed members to be retried. It succeeds once they
+   * complete, and fails if they are removed.
+   *
+   * If you pass `fill`, the batch is closed when that function finishes, or cancelled if it throws.
    */
   batch(
     options?: CallOptions & {then?: NewJob<Jobs>; when?: "ended" | "succeeded" | "failed"; ifFailed?: "end" | "wait"; note?: string},
     fill?: (batch: Batch<Jobs>) => unknown,
   ): Promise<Batch<Jobs>>;
-  /** Calls any other route of the API, with the same deadline, tries and errors. */
+  /** Calls any API route with the client's usual timeout, retries and errors, and resolves to the decoded response. */
   request(
     method: string,
     path: string,
@@ -170,7 +214,7 @@ export class Client<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
   ): Promise<any>;
 }
 
-/** An open batch: jobs can join it. */
+/** An open batch, which accepts new members. */
 export class Batch<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
   readonly id: string;
   enqueue<Name extends Names<Jobs>>(
@@ -181,28 +225,31 @@ export class Batch<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
   enqueue<Args, Result>(worker: DefinedJob<Args, Result>, args: Args, options?: Options & CallOptions): Promise<Job<Result>>;
   enqueue(job: NewJob<Jobs>, options?: CallOptions): Promise<Job>;
   enqueueMany(jobs: Iterable<NewJob<Jobs>> | AsyncIterable<NewJob<Jobs>>, options?: CallOptions): Promise<Made>;
-  /** Lets no more jobs join. The batch ends when all its jobs have ended. */
+  /** Closes the batch to new jobs. The batch finishes once all its members have finished. */
   close(options?: CallOptions): Promise<void>;
-  /** Waits until the batch is closed and all its jobs have ended. One that failed is an answer, too: `state` says so. */
+  /**
+   * Waits until the batch is closed and all its members have finished. A failed batch also resolves, so check `state`.
+   * Rejects with TimeoutError after `timeoutMs` (no limit by default).
+   */
   wait(options?: CallOptions & {timeoutMs?: number}): Promise<Counts>;
-  /** What became of the jobs of the batch, as far as they are. */
+  /** Resolves to the members' current outcomes, without waiting for them to finish. */
   results(options?: CallOptions & ResultsOptions): Promise<Results>;
-  /** Cancels the jobs of the batch that have not ended, and asks running ones to stop. The job in `then` does not run. */
+  /** Cancels all unfinished members and asks running members to stop. The callback job does not run. */
   cancel(options?: CallOptions): Promise<void>;
 }
 
-/** What became of a job. */
+/** A job's outcome. */
 export interface Outcome {
   readonly id: string;
   readonly worker: string;
   readonly state: string;
-  /** What its handler returned. */
+  /** The handler's return value. */
   readonly result?: any;
-  /** The text of its last error, unless it was completed. */
+  /** The last error message, if the job did not complete. */
   readonly error?: string;
 }
 
-/** How many jobs a batch has, and what became of them. */
+/** A batch's state and member counts. */
 export interface Counts {
   readonly id: string;
   readonly state: "open" | "closed" | "succeeded" | "failed";
@@ -210,73 +257,79 @@ export interface Counts {
   readonly completed: number;
   readonly cancelled: number;
   readonly discarded: number;
-  /** The first that failed. */
+  /** The first members that failed. */
   readonly failed: Array<{id: string; state: string}>;
 }
 
-/** What became of some jobs. `for await` gives them, and asks for the next page when it gets there. */
+/** Job outcomes. Iterate with `for await`, which fetches pages on demand. */
 export interface Results extends AsyncIterable<Outcome> {
-  /** Of the batch, if they are of one. */
+  /** The batch's state, if the jobs are a batch. */
   readonly state?: Counts["state"];
   readonly counts?: Counts;
-  /** How many jobs are missing; known for sure once the last one has come. */
+  /** The number of missing jobs. It is final only after iteration ends. */
   readonly gone: number;
 }
 export interface ResultsOptions {
-  /** Do without jobs that are missing. Without this, `for await` rejects with ResultsGone. */
+  /** Skip missing jobs. By default, iteration throws ResultsGone if any are missing. */
   partial?: boolean;
 }
 
-/** Any error of a call. */
+/** Base class of client errors. */
 export class KathikonError extends Error {
-  /** The API's word for it. */
+  /** The API error type. */
   readonly type: string;
-  /** The HTTP status, or 0 if there was no answer. */
+  /** The HTTP status, or 0 if there was no response. */
   readonly status: number;
-  /** The key that is wrong. */
+  /** The name of the invalid field. */
   readonly field?: string;
 }
-/** Nothing was done: try later, or do without. */
+/** The request had no effect, because no node was reachable or able to serve it in time. It is safe to retry. */
 export class Unavailable extends KathikonError {}
-/** Nothing was done: the cluster has no room for new jobs. */
+/** The request had no effect, because the cluster is at capacity. */
 export class Full extends Unavailable {}
-/** The call may have been carried out. `client.enqueue(error.job)` finds out, and makes no second job. */
+/**
+ * The request may or may not have been applied. It is safe to retry with `client.enqueue(error.job)`. After
+ * `enqueueMany()`, `job` is the array of jobs in the failed request.
+ */
 export class OutcomeUnknown extends KathikonError {
   readonly job?: any;
 }
-/** The request is wrong, and would be refused again. */
+/** The request is invalid, so retrying will not help. */
 export class Invalid extends KathikonError {}
-/** This client has no right to do that. */
+/** Authentication failed, or the client lacks permission for the request. */
 export class Refused extends KathikonError {}
-/** The cluster does not have what the call names. */
+/** The requested job or other resource does not exist. */
 export class NotFound extends KathikonError {}
-/** The state of the cluster does not allow the call; `type` says why. */
+/** The request conflicts with the cluster's state. `type` gives the reason. */
 export class Conflict extends KathikonError {
-  /** The id of the job that holds the unique text. */
+  /** The id of the job that holds the unique key. */
   readonly holder?: string;
 }
-/** The job was discarded or cancelled. The message is the job's last error. */
+/** The job was discarded or cancelled. The message includes its last error, and `job` is its full record. */
 export class JobFailed extends KathikonError {
   readonly job: any;
 }
-/** Results are missing: their jobs were removed, or this client may not inspect their queues. */
+/** Results are missing, because their jobs were removed or the client lacks permission to inspect their queues. */
 export class ResultsGone extends KathikonError {}
-/** The job has not ended yet. */
+/** The job or batch did not finish within the timeout. */
 export class TimeoutError extends KathikonError {}
 
-/** A handler throws this if its attempt failed. The job runs again after `afterMs`, or when the queue's settings say. */
+/**
+ * Throw this in a handler to fail the current attempt. If the job has attempts left, it is retried after `afterMs`, or
+ * by default after the usual backoff.
+ */
 export class Retry extends Error {
   constructor(reason?: string, options?: {afterMs?: number});
 }
-/** A handler throws this to have its job run later, after `delayMs`. The attempt does not count. */
+/** Throw this in a handler to run the job again after `delayMs`, without using an attempt. */
 export class Snooze extends Error {
   constructor(delayMs: number);
 }
-/** A handler throws this if its job failed and is not to be tried again. */
+/** Throw this in a handler to fail the job permanently, with no more retries. */
 export class Discard extends Error {
   constructor(reason?: string);
 }
-/** Why a handler should stop, as `job.signal.reason`. */
+/** The value of `job.signal.reason`, which explains why the handler should stop. "lost" means the lease was lost. */
 export class Stopped extends Error {
   readonly message: "cancelled" | "lost" | "time limit" | "shutdown";
 }

@@ -1,4 +1,4 @@
-// Jobs as a producer sees them: one to be made, and one that was.
+// Producer-side job types: job definitions, unsent jobs and enqueued jobs.
 import {Buffer} from "node:buffer";
 import {createHash, randomUUID} from "node:crypto";
 import {check} from "./json.js";
@@ -8,7 +8,7 @@ export function newId() {
   return randomUUID().replace(/-/g, "");
 }
 
-// The id that a node makes of an `Idempotency-Key`: the first 16 bytes of its SHA-256, as a UUIDv8.
+// Returns the id that a node derives from an `Idempotency-Key`: the first 16 bytes of its SHA-256, as a UUIDv8.
 export function idOfKey(key) {
   const size = Buffer.byteLength(key);
   if (size < 1 || size > 255) throw new RangeError(`key must be 1 to 255 bytes long, not ${size}`);
@@ -18,7 +18,7 @@ export function idOfKey(key) {
   return digest.toString("hex");
 }
 
-// How the options of a job are called in the API.
+// Maps job options to API field names.
 const names = {
   worker: "worker",
   queue: "queue",
@@ -38,7 +38,7 @@ const names = {
 };
 
 const counts = ["priority", "maxAttempts"];
-const durations = ["leaseMs", "delayMs"]; // a program computes them, and so they may have fractions
+const durations = ["leaseMs", "delayMs"]; // rounded, because computed durations may be fractional
 
 function idsOf(jobs) {
   if (!Array.isArray(jobs)) throw new TypeError("after takes an array of jobs or job ids, not a single value");
@@ -57,7 +57,7 @@ function valueOf(option, value) {
   return value;
 }
 
-// What jobs of one name have in common: `enqueue` and `handle` take it in place of the name.
+// A task name with default options. `enqueue` and `handle` accept it instead of a name.
 export class DefinedJob {
   constructor(name, options) {
     Object.assign(this, {name, options});
@@ -65,13 +65,13 @@ export class DefinedJob {
 }
 
 export function defineJob(name, options = {}) {
-  laterBody({worker: name, ...options}); // so that a mistyped option is found here
+  laterBody({worker: name, ...options}); // validates the options early
   return new DefinedJob(name, {...options});
 }
 
 const whole = (job) => (job.worker instanceof DefinedJob ? {...job.worker.options, ...job, worker: job.worker.name} : job);
 
-// The body of a job that the cluster makes later by itself, under an id of its own. A mistyped option is an error.
+// Returns a job's body without an id, as a schedule or a batch's callback job needs. Throws on an unknown option.
 export function laterBody(given, body = {}) {
   const job = whole(given);
   for (const [option, value] of Object.entries(job)) {
@@ -86,7 +86,7 @@ export function laterBody(given, body = {}) {
   return body;
 }
 
-// A job that is not sent yet. It has its id already, so that it can be stored beside what it belongs to, and sent again.
+// Returns an unsent job with its id assigned, so the caller can store the id and safely send the job more than once.
 export function newJob(worker, args = {}, options = {}) {
   return withId({worker, args, ...options});
 }
@@ -96,7 +96,7 @@ export function withId(given) {
   return job.id ? job : {...job, id: job.key ? idOfKey(job.key) : newId()};
 }
 
-// What enqueue() was given, (name, args, options) or (job, options), as a job and the signal that ends the call.
+// Normalizes the arguments of enqueue(), either (name, args, options) or (job, options), to {job, signal}.
 export function asked(worker, args, options) {
   if (typeof worker === "object" && !(worker instanceof DefinedJob)) return {job: withId(worker), signal: args && args.signal};
   const {signal, ...rest} = options || {};
@@ -107,8 +107,7 @@ export function newBody(job) {
   return laterBody(job, {id: job.id});
 }
 
-// A job that the cluster has. `outcome`: new; exists, if it was sent before; duplicate: then this is the job that holds the
-// unique key; or spooled: it is on this machine's disk, and on its way.
+// An enqueued job. `outcome` is "new", "exists", "duplicate" or "spooled"; see index.d.ts.
 export class Job {
   constructor(client, {id, state = "", outcome}) {
     Object.defineProperty(this, "client", {value: client});
@@ -116,11 +115,11 @@ export class Job {
     this.state = state;
     this.outcome = outcome;
   }
-  // What its handler returned, once it has ended.
+  // Waits for the job to finish and returns its handler's return value.
   result(options) {
     return this.client.result(this.id, {coming: this.outcome === "spooled", ...options});
   }
-  // It does not run, or is asked to stop if it does.
+  // Cancels the job, or asks it to stop if it is running.
   cancel(options) {
     return this.client.cancel(this.id, options);
   }

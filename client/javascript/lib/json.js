@@ -1,6 +1,6 @@
-// JSON that is what was given: no text where a date was, no null where a number was, nothing left out in silence.
+// Strict JSON encoding. It rejects values that JSON.stringify would silently change, such as a Date or NaN.
 
-// Throws TypeError for what is no JSON.
+// Throws TypeError if the value cannot be represented in JSON.
 export function check(value, path) {
   if (value === null || typeof value === "string" || typeof value === "boolean" || Number.isFinite(value)) return;
   if (Array.isArray(value)) {
@@ -18,14 +18,15 @@ export function check(value, path) {
   throw new TypeError(`${path} is not JSON serializable: it is ${what}`);
 }
 
-// The text of a value for the cluster. Half an emoji, as `text.slice(0, 20)` leaves it, cannot be stored: a mark takes its place.
+// Encodes a value as JSON. The cluster cannot store a lone surrogate, which `text.slice(0, 20)` can leave behind, so
+// each one becomes U+FFFD.
 export function textOf(value) {
   const text = JSON.stringify(value);
   if (!text.includes("\\ud")) return text;
   return text.replace(/\\(\\|ud[89a-f][0-9a-f]{2})/g, (all, what) => (what === "\\" ? all : "\ufffd"));
 }
 
-// The same for a payload, once it is checked. A key whose value is undefined is no key, as everywhere.
+// Validates and encodes a payload. Properties whose value is undefined are omitted, as usual.
 export function toJson(value, name = "args") {
   check(value, name);
   return textOf(value);

@@ -1,16 +1,18 @@
-// The keeper: a process beside the worker's. It renews the leases while handlers hold the loop, hears what operators wish, and has the last
-// word when the worker's process dies.
+// The watchdog process. It renews leases even while a handler blocks the event loop, polls for control requests, and
+// reports a crash if the worker's process dies.
 import {spawn} from "node:child_process";
 import process from "node:process";
 import {Worker as Thread} from "node:worker_threads";
 import {authorization, notShown} from "./secret.js";
 
-// In the environment of a second program: one that finds it there was started in place of the keeper, as a program in a single file is.
+// Set in the environment of helper processes. In a single-executable application, starting a helper runs the
+// application again, and Worker uses this variable to detect that and exit.
 export const mark = "KTH_JS_SECOND";
 const toStartMs = 15000;
-const againMs = 500; // before another one is started
+const againMs = 500; // delay before restarting the watchdog
 
-// Runs in that process, from its text, so that no bundler has to find a file: nothing in it may be of this module.
+// The watchdog's entry point. It is evaluated from its source so that bundlers need no extra file. It must therefore
+// not refer to anything else in this module.
 function keeps(require, whoIs, whyNot) {
   const {parentPort} = require("node:worker_threads");
   const {Buffer} = require("node:buffer");
@@ -18,29 +20,29 @@ function keeps(require, whoIs, whyNot) {
   const web = {true: require("node:https"), false: require("node:http")};
   const port = parentPort || process;
   const parent = process.ppid;
-  const blockedMs = 5000; // so long handlers may hold the loop before we say it
-  const hangsMs = 600000; // after that nothing moves any more
-  const wishMs = 20000; // so often the session is asked for
-  const askMs = 1000; // so often the loop is asked whether it moves
-  const lateMs = 1000; // after its time limit a job is failed from here
+  const blockedMs = 5000; // warn when the event loop has been blocked for this long
+  const hangsMs = 600000; // fail all jobs when it stays blocked for this long
+  const wishMs = 20000; // interval between polls for control requests
+  const askMs = 1000; // interval between pings to the worker's event loop
+  const lateMs = 1000; // the watchdog fails a job this long after its time limit
   const lastWordsMs = 30000;
-  const limits = new Map(); // by token: {id, at}
-  const groups = new Set(); // of the processes that handlers have
-  const greeted = new Set(); // nodes that speak plain HTTP, so that a token may go there
+  const limits = new Map(); // by lease token: {id, at}
+  const groups = new Set(); // process groups of handler processes
+  const greeted = new Set(); // nodes confirmed to use plain HTTP, which may be sent the access token
   let settings, agents, session, last;
   let first = 0;
   let everyMs = wishMs;
   let beatAt = 0;
   let wishAt = 0;
   let askAt = 0;
-  let asked = 0; // since when the loop owes an answer
+  let asked = 0; // when the ping that awaits a reply was sent, or 0
   let warned = false;
   let ending = false;
 
   const another = () => (first = (first + 1) % settings.nodes.length);
   const heard = () => ([asked, warned, askAt] = [0, false, now() + askMs]);
-  const warn = () => ([asked, warned] = [now(), true]); // and says no more before it has lasted for long
-  // The clock of the machine, which the worker reads, too.
+  const warn = () => ([asked, warned] = [now(), true]); // restarts the timer, which now runs until hangsMs
+  // The system's monotonic clock, which the worker also uses.
   const now = () => Number(process.hrtime.bigint() / BigInt(1000000));
   const say = (words) => (parentPort ? parentPort.postMessage(words) : process.connected && process.send(words, () => undefined));
   const jobsOf = (answer) => JSON.parse(answer.text).jobs;
@@ -73,7 +75,7 @@ function keeps(require, whoIs, whyNot) {
     });
   }
 
-  // As transport.js has it: before a token goes out in clear text, the node answers without it.
+  // Sends one request. As in transport.js, probes without the access token before sending it unencrypted.
   async function post(node, method, path, text, ms) {
     const who = whoIs(fs, settings.secret);
     if (who.Authorization && !node.tls && !greeted.has(node)) {
@@ -85,7 +87,7 @@ function keeps(require, whoIs, whyNot) {
     return exchange(node, method, path, text, who, ms);
   }
 
-  // The answer of the first node that has one, within `ms`.
+  // Tries the nodes in turn and returns the first response below status 500. Throws after `ms`.
   async function send(method, path, body, ms) {
     const until = now() + ms;
     const {nodes} = settings;
@@ -109,7 +111,7 @@ function keeps(require, whoIs, whyNot) {
 
   const fail = (id, token, reason) => send("POST", `/v1/jobs/${id}/fail`, {token, reason}, lastWordsMs);
 
-  // Asks for a session, and passes the answer on. What no node knows any more is over.
+  // Sends a request about the session and returns the response. On failure, notifies the worker and returns null.
   async function ask(method, path, body) {
     const sent = now();
     const {id} = session;
@@ -133,7 +135,7 @@ function keeps(require, whoIs, whyNot) {
     return answer ? answer.jobs : [];
   }
 
-  // Asking is a sign of life; another number is another session.
+  // Polls for control requests, which also keeps the session alive. A changed number means that the session expired.
   async function wishes() {
     wishAt = now() + wishMs;
     const {id, number, who} = session;
@@ -142,7 +144,7 @@ function keeps(require, whoIs, whyNot) {
     else if (answer && answer.wish) say({wish: answer.wish});
   }
 
-  // Says once that the loop is held, and fails what it has when that lasts.
+  // Pings the worker's event loop. Warns once if the loop is blocked, and fails all jobs if it stays blocked.
   async function watchLoop() {
     if (!asked && now() >= askAt) {
       asked = now();
@@ -159,7 +161,7 @@ function keeps(require, whoIs, whyNot) {
     }
   }
 
-  // One that was stopped (Ctrl+Z, a debugger) does not work: others may have its jobs.
+  // Returns whether Ctrl+Z or a debugger has suspended the worker. Its leases should then be left to expire.
   function isStopped() {
     try {
       return !parentPort && /\) [Tt] /.test(fs.readFileSync(`/proc/${parent}/stat`, "latin1"));
@@ -168,18 +170,18 @@ function keeps(require, whoIs, whyNot) {
     }
   }
 
-  // The worker's process is gone. If a stray exception has named its job, the others are not to blame.
+  // Reports the worker's crash. If an uncaught exception came from one job, fails that job and releases the others.
   async function end() {
     if (ending) return;
     ending = true;
-    // What reads the worker's errors from a pipe is not to wait for this process, too.
+    // Close stderr, so that a process reading the worker's stderr from a pipe does not wait for the watchdog.
     fs.closeSync(2);
-    fs.openSync(require("node:os").devNull, "w"); // takes that place
+    fs.openSync(require("node:os").devNull, "w"); // reuses file descriptor 2
     for (const group of groups) {
       try {
         process.kill(-group, "SIGKILL");
       } catch {
-        // it has ended
+        // the group has already exited
       }
     }
     if (session) {
@@ -197,7 +199,7 @@ function keeps(require, whoIs, whyNot) {
   const gone = () => end().catch(() => process.exit(1));
 
   function tick() {
-    if (!parentPort && process.ppid !== parent) gone(); // forks of the worker may hold the connection open
+    if (!parentPort && process.ppid !== parent) gone(); // a fork of the worker may hold the IPC channel open
     if (ending || !session || (asked && now() > asked + askMs && isStopped())) return;
     for (const [token, {id, at}] of limits) {
       if (now() < at + lateMs) continue;
@@ -235,7 +237,8 @@ function keeps(require, whoIs, whyNot) {
   say({ready: true});
 }
 
-// Starts it, and again if it dies. `said` gets its words; `hello` gives those that a new one has to hear.
+// Starts the watchdog and restarts it if it exits. `said` receives its messages. `hello` returns the messages that
+// bring a new watchdog up to date.
 export class Keeper {
   constructor(settings, {said, hello, log}) {
     Object.assign(this, {said, hello, log, over: false, alone: false, groups: new Set()});
@@ -253,7 +256,7 @@ export class Keeper {
       this._listen(thread);
       return;
     }
-    // The text goes another way than the command line, which `pkill -f kathikon` reads.
+    // Send the source over IPC, so that `pkill -f kathikon` does not match the command line.
     const script = 'process.once("message", (text) => eval(text))';
     const env = {...process.env, NODE_OPTIONS: "", [mark]: "1"};
     const child = spawn(process.execPath, ["-e", script], {
@@ -302,7 +305,7 @@ export class Keeper {
     this.send(words);
   }
 
-  // The worker ends in order: there are no last words.
+  // Stops the watchdog after a graceful shutdown, without a crash report.
   end() {
     this.over = true;
     this.send({bye: true});

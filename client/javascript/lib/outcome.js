@@ -1,26 +1,26 @@
-// What becomes of a job, by how its handler ended: a verb of the API and its words.
+// Maps a handler's return value or error to a job outcome: an API verb and its request body.
 import {Buffer} from "node:buffer";
 import {toJson} from "./json.js";
 
-const reasonBytes = 4096; // the cluster keeps no more
-const resultBytes = 65536; // and takes no more
+const reasonBytes = 4096; // the cluster's limit on a failure reason
+const resultBytes = 65536; // the cluster's limit on a result
 
 const ours = new URL(".", import.meta.url).href;
 
-// At most so many bytes. Half an emoji, which is no UTF-8, becomes a mark in its place.
+// Truncates a string to `bytes` bytes of UTF-8 at a character boundary. A lone surrogate becomes U+FFFD.
 export function cut(text, bytes) {
   const all = Buffer.from(String(text));
   return all.length <= bytes ? all.toString() : all.subarray(0, bytes).toString().replace(/\uFFFD+$/, "");
 }
 
-// `TypeError: text`, by which failures are grouped, then where it was, the innermost place first.
+// Formats a failure reason: a line like `TypeError: text`, which groups failures, then the stack, innermost first.
 export function reasonOf(error) {
   if (!(error instanceof Error) && !(error && error.name)) return cut(`Error: ${String(error)}`, reasonBytes);
   const frames = String(error.stack || "").split("\n").filter((line) => /^\s+at /.test(line) && !line.includes(ours));
   return cut([`${error.name}: ${error.message}`, ...frames].join("\n"), reasonBytes);
 }
 
-// What cannot be stored fails for good: it would be the same again.
+// Returns the outcome for a return value. A value that cannot be stored fails the job permanently.
 export function ofResult(value) {
   if (value === undefined || value === null) return ["complete", {}];
   let size;
@@ -35,14 +35,14 @@ export function ofResult(value) {
   return ["complete", {result: value}];
 }
 
-// How one ends that stopped because it was told to. null: nothing is to be said, the job is not ours any more.
+// Returns the outcome for a handler that stopped on request, or null if the lease is lost.
 export function ofStop(reason) {
   if (reason === "cancelled") return ["fail", {reason, confirm_cancel: true}];
   if (reason === "time limit") return ["fail", {reason}];
   return reason === "shutdown" ? ["release", {}] : null;
 }
 
-// How an attempt ends that threw this. By name, since an error of a thread has lost its class.
+// Returns the outcome for a thrown error. Errors are matched by name, because an error from a thread loses its class.
 export function ofError(error, signal, discardOn = []) {
   if (signal.aborted && (error === signal.reason || (error && error.name === "AbortError"))) return ofStop(signal.reason.message);
   const name = error && error.name;
@@ -57,7 +57,7 @@ export function ofError(error, signal, discardOn = []) {
   return ["fail", {reason: reasonOf(error), ...(forGood ? {permanent: true} : {})}];
 }
 
-// With the time until the next attempt, by the handler's options: a list, or a function of the attempt.
+// Returns the outcome with a retry delay from `backoffMs`, which is a list or a function of the attempt number.
 export function delayed(outcome, backoffMs, attempt) {
   if (!outcome || backoffMs === undefined) return outcome;
   const [verb, words] = outcome;

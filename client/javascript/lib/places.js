@@ -1,5 +1,6 @@
-// Where handlers run that are modules: a thread each, or a process with all that it starts. One that is to stop is ended at once, in a busy
-// loop too. A thread is kept for the next job of the same module; a process is not, so that nothing of a job outlives it.
+// Executors for handler modules: a worker thread or a child process for each running job. Either can be terminated
+// immediately, even in a busy loop. A thread is reused for the module's next job. A process is not reused, so nothing
+// that a job starts outlives the job.
 import {spawn} from "node:child_process";
 import {readFileSync, readdirSync} from "node:fs";
 import process from "node:process";
@@ -7,13 +8,14 @@ import {Worker as Thread} from "node:worker_threads";
 import {mark} from "./keeper.js";
 import {paged} from "./results.js";
 
-// Runs there, from its text, so that no bundler has to find a file: nothing in it may be of this module.
+// The entry point of the thread or process. It is evaluated from its source so that bundlers need no extra file. It
+// must therefore not refer to anything else in this module.
 function runs(require, name, resultsOf) {
   const {parentPort} = require("node:worker_threads");
   const port = parentPort || process;
   const say = (words) => (parentPort ? parentPort.postMessage(words) : process.send(words));
   const progress = async (percent, note = "") => say({progress: [percent, note]});
-  const asked = new Map(); // by number: who waits for a page of what came before
+  const asked = new Map(); // by request number: pending requests for pages of upstream results
   let count = 0;
   const ask = (cursor) =>
     new Promise((resolve, reject) => {
@@ -23,7 +25,7 @@ function runs(require, name, resultsOf) {
   const gone = (message) => Object.assign(new Error(message), {name: "ResultsGone"});
   const before = (options) => resultsOf(ask, gone, options);
   delete process.env[name];
-  // By /proc, what this thread starts can be told from what others do.
+  // The thread's /proc path distinguishes its child processes from those of other threads.
   const task = parentPort && process.platform === "linux" ? require("node:fs").readlinkSync("/proc/thread-self") : null;
   say({task});
   port.on("message", async ({module, args, job, asked: number, page, refused}) => {
@@ -50,11 +52,11 @@ function kill(pid) {
   try {
     process.kill(pid, "SIGKILL");
   } catch {
-    // it has ended
+    // the process has already exited
   }
 }
 
-// Ends the programs that a thread has started, and theirs. Where there is no /proc they live on.
+// Kills all descendant processes of a thread. Does nothing on systems without /proc.
 function killChildren(task) {
   let pids;
   try {
@@ -67,14 +69,14 @@ function killChildren(task) {
     try {
       tasks = readdirSync(`/proc/${pid}/task`);
     } catch {
-      // it has ended
+      // the process has already exited
     }
     for (const one of tasks) killChildren(`${pid}/task/${one}`);
     kill(pid);
   }
 }
 
-// The options of this program's `node`, without those that are for its own text and debugger.
+// Returns this process's Node.js options, except those for inline scripts, debugging, tests and watch mode.
 function optionsOfNode() {
   const left = [];
   for (let i = 0; i < process.execArgv.length; i++) {
@@ -86,7 +88,7 @@ function optionsOfNode() {
 }
 
 class Place {
-  // asProcess: with a group of its own, which the keeper hears of.
+  // With asProcess, starts a process in a new process group and registers the group with the watchdog.
   constructor(module, asProcess, tell) {
     Object.assign(this, {module, asProcess, tell, alive: true, task: null});
     const text = `(${runs})(require, ${JSON.stringify(mark)}, ${paged})`;
@@ -100,7 +102,7 @@ class Place {
       this.there = new Thread(text, {eval: true, name: "kathikon handler"});
     }
     this.there.unref();
-    this.there.on("error", () => undefined); // run() hears of it
+    this.there.on("error", () => undefined); // run() handles errors
     this.there.on("exit", () => this.end());
   }
 
@@ -109,7 +111,7 @@ class Place {
     else this.there.postMessage(words);
   }
 
-  // A page of what came before, for a place that has no client.
+  // Fetches a page of upstream results for the thread or process, which has no client.
   async _answer({ask: asked, cursor}, pages) {
     try {
       this._send({asked, page: await pages(cursor)});
@@ -118,7 +120,8 @@ class Place {
     }
   }
 
-  // What the handler returns; rejects with what it threw, or says how its place ended. pages(cursor): of what came before.
+  // Resolves to the handler's return value. Rejects if the handler throws or its thread or process exits. pages(cursor)
+  // fetches upstream results.
   run(args, {id, worker, queue, attempt, maxAttempts, tags, batch, meta, signal, progress}, pages) {
     const {there} = this;
     const facts = {id, worker, queue, attempt, maxAttempts, tags, batch, meta};
@@ -148,7 +151,7 @@ class Place {
     });
   }
 
-  // With all that it has started.
+  // Terminates the thread or process, and all processes that it started.
   end() {
     if (!this.alive) return undefined;
     this.alive = false;

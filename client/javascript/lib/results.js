@@ -1,11 +1,11 @@
-// What became of jobs, page by page: of those that came before one, and of those of a batch.
+// Paginated job outcomes: a job's upstream results, or the results of a batch.
 import {ResultsGone} from "./errors.js";
 import {payload} from "./typed.js";
 
-const pageJobs = 1000; // a node ends a page before, if their results are large
+const pageJobs = 1000; // a node returns fewer jobs per page if the results are large
 
-// What programs get of `ask(cursor)`, which gives a page. Places of handlers run this from its text (places.js): nothing in it may be of this
-// module. `gone(text)` makes the error for results that are missing.
+// Returns a Results object that fetches pages with `ask(cursor)`. `gone(text)` creates the error for missing results.
+// places.js evaluates this function's source, so it must not refer to anything else in this module.
 export async function paged(ask, gone, {partial = false} = {}) {
   const first = await ask(null);
   const results = {
@@ -14,7 +14,7 @@ export async function paged(ask, gone, {partial = false} = {}) {
     gone: first.gone,
     async *[Symbol.asyncIterator]() {
       for (let page = first; ; page = await ask(page.cursor)) {
-        // In between a page also counts what was removed after it had been given.
+        // Skip the check on middle pages, whose count includes jobs that were removed after they were returned.
         if (page === first || page.cursor === null) {
           results.gone = page.gone;
           if (page.missing && !partial) throw gone(page.missing);
@@ -43,7 +43,7 @@ function missingOf({kind, gone}) {
 
 const pageOf = ({jobs, ...page}) => ({...page, outcomes: jobs.map(outcomeOf), missing: missingOf(page)});
 
-// Asks for what came before a job.
+// Returns a function that fetches pages of a job's upstream results.
 export function before(transport, id, signal) {
   return async (cursor) => {
     const query = {limit: pageJobs, ...(cursor === null ? {} : {cursor})};
@@ -51,7 +51,7 @@ export function before(transport, id, signal) {
   };
 }
 
-// Asks for the jobs of a batch. A cursor is the node's, and how many jobs are still to come.
+// Returns a function that fetches pages of a batch's jobs. Its cursor pairs the node's cursor with the jobs remaining.
 export function members(transport, id, signal) {
   const get = (path, query) => transport.call("GET", path, undefined, {query, signal});
   return async (cursor) => {
@@ -65,7 +65,7 @@ export function members(transport, id, signal) {
   };
 }
 
-// They are members, too, and no jobs.
+// Counts the nested batches, which are members of the batch but are not listed as jobs.
 async function batchesIn(get, id) {
   let count = 0;
   for (let at = {}; ; ) {

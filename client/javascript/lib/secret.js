@@ -1,17 +1,18 @@
-// Who a client says it is: a user's token, in a header of each request, and nowhere else.
+// Access tokens: reads and validates the token, which is sent only in the Authorization header.
 
-// {Authorization}, or {} without a token. A file is read each time, so that it may be replaced while the program runs; one that holds no
-// token, perhaps for the moment, leaves the last good one. The keeper gets the text of this function: nothing in it may be of this module.
+// Returns {Authorization}, or {} without an access token. A token file is read on every call, so the token can be
+// rotated at run time. While the file is invalid, the last valid token is used. The watchdog evaluates this function's
+// source, so it must not refer to anything else in this module.
 export function authorization(fs, secret = {}) {
   const {token, file, where = "token"} = secret;
   let text = token;
   try {
     if (file) {
-      if (!fs.statSync(file).isFile()) throw new Error(`${file} is not a regular file`); // a pipe could be read once
+      if (!fs.statSync(file).isFile()) throw new Error(`${file} is not a regular file`); // a pipe could be read only once
       text = fs.readFileSync(file, "utf8").replace(/^\ufeff/, "");
     }
     if (text === undefined) return {};
-    // Whatever else is there, perhaps by mistake, is no node's business.
+    // Never send anything but an access token, because the value could be an unrelated secret.
     if (!/^kth[!-~]{1,509}$/.test(text.trim())) throw new Error(`${file || where} does not contain a valid access token`);
     secret.good = {Authorization: `Bearer ${text.trim()}`};
   } catch (error) {
@@ -20,18 +21,18 @@ export function authorization(fs, secret = {}) {
   return secret.good;
 }
 
-// {token} or {file}: what was given, else what the environment has.
+// Returns {token}, {file} or {} from the options, falling back to the environment.
 export function secretOf({token, tokenFile}, environment) {
   if (token) return {token};
   if (tokenFile) return {file: tokenFile};
   const named = environment.KATHIKON_TOKEN || "";
-  // Digits are the number of a lease, which `kathikon work` gives to its commands under the same name. Its own user's token is then
-  // in KATHIKON_USER_TOKEN, which is read last: what a command sets by itself counts.
+  // `kathikon work` passes a numeric lease token to its commands in KATHIKON_TOKEN, so ignore digits. It passes its
+  // access token in KATHIKON_USER_TOKEN, which is read last so that a command can override it.
   if (!/^\d*$/.test(named)) return {token: named, where: "KATHIKON_TOKEN"};
   if (environment.KATHIKON_TOKEN_FILE) return {file: environment.KATHIKON_TOKEN_FILE};
   return environment.KATHIKON_USER_TOKEN ? {token: environment.KATHIKON_USER_TOKEN, where: "KATHIKON_USER_TOKEN"} : {};
 }
 
-// Why a node gets no token. The keeper gets the text of this, too.
+// Returns the error message for a withheld access token. The watchdog also evaluates this function's source.
 export const notShown = ({host, port}) =>
   `${host}:${port} did not respond as a node over plain HTTP, so the access token was not sent; if it uses TLS, specify https://`;

@@ -1,4 +1,4 @@
-// Where the nodes are and how they are reached: from arguments, else from the environment.
+// Connection settings, from options or the environment.
 import {X509Certificate, createPrivateKey} from "node:crypto";
 import fs from "node:fs";
 import process from "node:process";
@@ -7,21 +7,21 @@ import {authorization, secretOf} from "./secret.js";
 import {numberOf} from "./typed.js";
 
 const clientPort = 7600;
-export const aboveClientPort = 80; // HTTP, unless it was set
-const usualTimeoutMs = 10000; // longer than a fail-over, shorter than the 30 s after which web servers end a request
+export const aboveClientPort = 80; // the default HTTP port is the client port plus this offset
+const usualTimeoutMs = 10000; // longer than a failover, shorter than the typical 30 s timeout of a web server
 const units = {ms: 1, s: 1000, m: 60000, h: 3600000, d: 86400000};
 
-// The node of a test, while there is one: clients without a url of their own use it, whatever the environment says.
+// The node that testing.js started, if any. It overrides the environment for clients created without a url.
 export const instead = {nodes: null};
 
-// `30s`, `500ms`, `2m`: as the `kathikon` tool reads them.
+// Parses a duration in the CLI's format, such as `30s`, `500ms` or `2m`, and returns milliseconds.
 export function parseDuration(text, name) {
   const found = /^\s*(\d+)(ms|s|m|h|d)\s*$/.exec(text);
   if (!found) throw new Invalid(`${name}: expected a number with a unit (ms, s, m, h or d), such as 30s, not ${JSON.stringify(text)}`, {field: name});
   return Number(found[1]) * units[found[2]];
 }
 
-// The nodes of `http://a:7680,http://b:7680`. What has no scheme is plain HTTP, at `port` if it has none either.
+// Parses a list such as `http://a:7680,http://b:7680`. An address without a scheme defaults to HTTP and `port`.
 export function parseUrl(text, port = clientPort + aboveClientPort) {
   const parts = text.split(",").map((part) => part.trim()).filter(Boolean);
   if (parts.length === 0) throw new Invalid("the URL contains no node address", {field: "url"});
@@ -38,22 +38,22 @@ export function parseUrl(text, port = clientPort + aboveClientPort) {
       throw new Invalid(`${part} is not a valid node address (example: http://queue1:7680)`, {field: "url"});
     }
     const usual = bare ? port : tls ? 443 : 80;
-    // URL drops a port that is its scheme's own.
+    // URL omits a port that is the scheme's default.
     const given = url.port || (/:0*80$/.test(part) ? 80 : usual);
     return {host: url.hostname.replace(/^\[|\]$/g, ""), port: Number(given), tls};
   });
 }
 
-// The HTTP addresses of the nodes in KATHIKON_NODES, which names their client ports.
+// Parses KATHIKON_NODES, which lists client ports, and returns the nodes' HTTP addresses.
 export function parseNative(text, tls) {
   const nodes = parseUrl(text, clientPort).map(({host, port}) => ({host, port: port + aboveClientPort, tls, clientPort: port}));
   if (nodes.every((node) => node.port < 65536)) return nodes;
   throw new Invalid("KATHIKON_NODES: the HTTP port (client port + 80) exceeds 65535; set KATHIKON_URL to the nodes' HTTP addresses", {field: "url"});
 }
 
-// With the cluster's own authority the purpose of a node's certificate counts and not its name, as in libkathikon: those
-// certificates need no host names. Else it is the system's authorities, and names. Contents of the files, so that a thread can
-// have them.
+// Reads and validates the TLS files, and returns their contents so that they can be passed to the watchdog. With the
+// cluster's CA, connections verify a certificate's purpose but not its host name, as libkathikon does, because node
+// certificates need no host names. Otherwise they use the system CAs and verify host names.
 function readTls({ca, cert, key}) {
   const checked = (field, file, check) => {
     if (!file) return undefined;
@@ -72,7 +72,7 @@ function readTls({ca, cert, key}) {
   };
 }
 
-// What was given, and the environment for the rest.
+// Builds the settings from the options, falling back to the environment.
 export function settings({url, timeoutMs, token, tokenFile, tls = {}} = {}, environment = process.env) {
   const files = {
     ca: tls.ca || environment.KATHIKON_TLS_CA,
@@ -92,13 +92,13 @@ export function settings({url, timeoutMs, token, tokenFile, tls = {}} = {}, envi
     tls: nodes.some((node) => node.tls) ? readTls(files) : undefined,
   };
   const secret = secretOf({token, tokenFile}, environment);
-  // Not enumerable, so that who prints a client does not print it.
+  // The property is not enumerable, so logging a client does not reveal its access token.
   Object.defineProperty(found, "secret", {get: () => (isTested() ? {} : secret)});
-  whoIs(found); // so that who gives it hears what is wrong
+  whoIs(found); // report an invalid token right away
   return found;
 }
 
-// The header that says who the client is.
+// Returns the Authorization header, if any. Throws Invalid if the access token is unusable.
 export function whoIs({secret}) {
   try {
     return authorization(fs, secret);

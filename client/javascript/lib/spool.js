@@ -1,4 +1,4 @@
-// Jobs on this machine's own disk, for `kathikon relay --spool` to hand over. docs/guides/spool.md has the format of the files.
+// Writes jobs to a local spool for `kathikon relay --spool`. See docs/guides/spool.md for the file format.
 import {Buffer} from "node:buffer";
 import {randomBytes} from "node:crypto";
 import fs from "node:fs";
@@ -9,15 +9,15 @@ import {textOf} from "./json.js";
 import {numberOf} from "./typed.js";
 
 const fileJobs = 1000;
-const freeShare = 10; // less than a tenth of the file system: nothing is spooled
+const freeShare = 10; // stop spooling when less than 1/10 of the file system is free
 
-// A job with a time instead of a delay, which would begin anew with each try: then it would be another job.
+// Returns the job with its delay converted to an absolute time, so that every resend describes the same job.
 export function dated(job) {
   if (job.delayMs === undefined || job.delayMs === null || job.at !== undefined) return job;
   return {...job, delayMs: undefined, at: Date.now() + Math.round(numberOf(job.delayMs, "delayMs"))};
 }
 
-// The same content as over HTTP. There `meta` is any JSON, but in a file of the `kathikon` tool it is a text.
+// Encodes a job as a spool line. It matches the HTTP body, except that `meta` is encoded as a string.
 function lineOf(job) {
   const {meta, ...body} = newBody(job);
   if (meta !== undefined) body.meta_base64 = Buffer.from(textOf(meta)).toString("base64");
@@ -34,7 +34,7 @@ async function synced(name, flags, mode, does) {
   }
 }
 
-// A folder that a relay hands over. enqueue() always writes there, for jobs of a cluster that is far away.
+// A spool directory that a relay forwards to the cluster. Use it directly to avoid waiting for a distant cluster.
 export class Spool {
   constructor(folder) {
     try {
@@ -46,7 +46,7 @@ export class Spool {
     this.lastMs = 0;
   }
 
-  // Resolves to the id of the job once it is on this machine's disk.
+  // Writes a job to the spool and resolves to its id once it is on disk.
   async enqueue(worker, args, options) {
     const job = withId(typeof worker === "object" && args === undefined ? worker : {worker, args, ...options});
     if (job.batch) throw new Invalid("batch: batch members cannot be spooled, because the batch may finish before they are relayed", {field: "batch"});
@@ -54,7 +54,7 @@ export class Spool {
     return job.id;
   }
 
-  // Writes jobs without a delay, in files that are there as a whole or not at all. Rejects if the disk is nearly full.
+  // Writes jobs to files, each atomically. Pass the jobs through dated() first. Rejects if the disk is nearly full.
   async write(jobs) {
     const disk = await fs.promises.statfs(this.folder);
     if (disk.bavail < Math.floor(disk.blocks / freeShare) || disk.ffree < Math.floor(disk.files / freeShare)) {
@@ -65,12 +65,12 @@ export class Spool {
   }
 
   async _write(text) {
-    this.lastMs = Math.max(Date.now(), this.lastMs + 1); // so that jobs keep their order
+    this.lastMs = Math.max(Date.now(), this.lastMs + 1); // increasing names keep the jobs in order
     const name = `${String(this.lastMs).padStart(13, "0")}-${randomBytes(8).toString("hex")}.jobs`;
     const hidden = path.join(this.folder, `.${name}`);
     try {
       await synced(hidden, "wx", 0o600, async (file) => {
-        await file.chmod(0o640); // the relay may be another user of the folder's group, whatever the umask is
+        await file.chmod(0o640); // override the umask: the relay may be another user in the group
         await file.writeFile(text);
       });
       await fs.promises.rename(hidden, path.join(this.folder, name));

@@ -1,18 +1,21 @@
 import {Options} from "./index.js";
 import {Worker} from "./worker.js";
 
-/** The jobs that were enqueued, as a worker would get them. */
+/** The recorded jobs, in enqueue order and as a worker would receive them. */
 export interface Recorded extends Array<Options & {worker: string; args: any; id: string}> {
-  /** Runs the jobs, and further ones that they enqueue, by the handlers of this worker. */
+  /** Runs the recorded jobs inline with the worker's handlers, including any jobs that they enqueue. */
   run(worker: Worker<any>): Promise<void>;
-  /** What else would have changed the cluster: batches, schedules, and jobs that were cancelled, retried or deleted. */
+  /** All other write requests: batches, schedules, and job cancellations, retries and deletions. */
   readonly calls: Array<{method: string; path: string; body?: any}>;
 }
-/** While `test` runs, nothing of this program reaches a node. Jobs go into the list that `test` gets; a call that needs a real answer rejects. */
+/** Records all clients' requests instead of sending them while `test` runs. A call that needs a real response rejects. */
 export function recorded<Result>(test: (jobs: Recorded) => Promise<Result>): Promise<Result>;
 
 /**
- * Starts a real node in a folder of its own. Until `stop()` all clients use it that were made without `url`. `program`: the path of
- * kathikond; without it $KATHIKOND, or the one in the PATH.
+ * Starts a single-node cluster in a temporary directory. Until `stop()`, all clients created without a `url` use it.
+ *
+ * - `program`: the path of kathikond. Default: $KATHIKOND, then kathikond on the PATH.
+ * - `settings`: extra lines for the node's configuration file.
+ * - `timeoutMs`: how long to wait for startup. Default: 30,000.
  */
 export function node(options?: {program?: string; settings?: string; timeoutMs?: number}): Promise<{url: string; stop(): Promise<void>}>;

@@ -1,4 +1,4 @@
-// For the tests of programs that use this: enqueues that are written down, and a real node.
+// Test helpers for applications: record enqueued jobs, or start a real node. testing.d.ts is the API reference.
 import {spawn} from "node:child_process";
 import {mkdtempSync, openSync, closeSync, readFileSync, writeFileSync} from "node:fs";
 import {tmpdir} from "node:os";
@@ -9,10 +9,10 @@ import {Job, asked, newBody, withId} from "./job.js";
 import {instead, parseUrl} from "./settings.js";
 import {Transport} from "./transport.js";
 
-// Jobs in the order in which they were enqueued, as a worker would get them: after a trip through JSON.
+// The recorded jobs, in enqueue order. Their arguments have been through JSON, as a worker would receive them.
 class Recorded extends Array {
   static get [Symbol.species]() {
-    return Array; // of what map() and others give
+    return Array; // map() and similar methods return plain arrays
   }
   constructor(...all) {
     super(...all);
@@ -22,7 +22,7 @@ class Recorded extends Array {
     this.push({...job, args: JSON.parse(JSON.stringify(newBody(job))).args});
     return job;
   }
-  // Runs them, and those that they enqueue meanwhile, by the handlers of this worker. Errors reach the test.
+  // Runs the recorded jobs inline with the worker's handlers, including any jobs that they enqueue. Errors propagate.
   async run(worker) {
     const {signal} = new AbortController();
     for (const job of this) {
@@ -36,15 +36,15 @@ class Recorded extends Array {
 
 const nothingBefore = () => Promise.reject(new Error("before() needs a cluster; node() starts one"));
 
-// Calls beside enqueue() whose answers say nothing: of batches, schedules, and verbs for a job.
+// Requests that can be recorded because the client ignores their responses.
 const mute = [
   /^POST \/v1\/batches(\/[^/]+\/(close|cancel))?$/,
   /^PUT \/v1\/schedules\/[^/]+$/,
   /^(POST \/v1\/jobs\/[^/]+\/(cancel|retry)|DELETE \/v1\/jobs\/[^/]+)$/,
 ];
 
-// While `test(jobs)` runs nothing of this program reaches a node: enqueued jobs are written down in `jobs`, what else would have changed the
-// cluster in `jobs.calls`, and what needs a real answer throws.
+// Records all clients' requests while `test(jobs)` runs. Enqueued jobs go into `jobs` and other writes into
+// `jobs.calls`. A call that needs a real response throws.
 export async function recorded(test) {
   const jobs = new Recorded();
   const {enqueue, enqueueMany} = Client.prototype;
@@ -71,8 +71,8 @@ export async function recorded(test) {
   }
 }
 
-// A cluster of one on a port that the system chooses: {url, stop()}. `program`: kathikond; else $KATHIKOND, or the one of the PATH.
-// While it runs, clients without a url of their own use it. Process and folder go away with stop(), and also if this program is killed.
+// Starts a single-node cluster on a free port and returns {url, stop()}. Clients created without a url use it. The node
+// and its directory are removed by stop(), or if this process is killed.
 export async function node({program = process.env.KATHIKOND || "kathikond", settings = "", timeoutMs = 30000} = {}) {
   const folder = mkdtempSync(join(tmpdir(), "kathikon-node-"));
   const conf = join(folder, "conf");
@@ -86,7 +86,7 @@ export async function node({program = process.env.KATHIKOND || "kathikond", sett
   let ended = "";
   child.on("exit", () => (ended = "kathikond exited"));
   child.on("error", (error) => (ended = error.message));
-  // Ends the node when this process does, however that was: then its input ends.
+  // This guard kills the node when its stdin closes, which happens however this process exits.
   const script = 'cat >/dev/null; [ -z "$0" ] || kill -KILL "$0" 2>/dev/null; rm -rf -- "$1"';
   const guard = spawn("/bin/sh", ["-c", script, String(child.pid || ""), folder], {stdio: ["pipe", "ignore", "ignore"], detached: true});
   const before = instead.nodes;

@@ -1,11 +1,11 @@
-// Traces, if the program has OpenTelemetry: a span for each job, child of the one in which it was enqueued.
-const stateBytes = 512; // as much as everybody has to pass on
-let api; // null if there is none
+// Optional OpenTelemetry tracing. Each attempt gets a span whose parent is the span that enqueued the job.
+const stateBytes = 512; // the tracestate size that W3C Trace Context asks every system to propagate
+let api; // null if OpenTelemetry is not installed
 const loaded = import("@opentelemetry/api").then((found) => (api = found), () => (api = null));
 
 export const mayTrace = () => api !== null;
 
-// Where the program is, for the cluster to keep: a W3C `traceparent`, and behind a blank its `tracestate`. undefined: in no trace.
+// Returns the current `traceparent`, followed by a space and the `tracestate` if it fits, or undefined outside a trace.
 export async function here() {
   await loaded;
   if (!api) return undefined;
@@ -15,7 +15,7 @@ export async function here() {
   return traceparent && tracestate && tracestate.length <= stateBytes ? `${traceparent} ${tracestate}` : traceparent;
 }
 
-// Runs an attempt in a span of its own. `does` gives {error}, if there was one.
+// Runs an attempt in a new span. If the callback's result has an `error`, records it in the span.
 export async function traced(job, trace, does) {
   await loaded;
   if (!api) return does();

@@ -1,7 +1,7 @@
-// One request, sent until it is answered: connections, which node is asked, and what is sent again.
+// HTTP connections, request retries and failover between nodes.
 //
-// Every request may be sent again, since the cluster knows it again: what is made by its id, a claim by its number, the end of an
-// attempt by its token.
+// Every request is safe to resend, because the cluster detects repeats. It recognizes a create request by its id, a
+// claim by its sequence number, and an outcome by its lease token.
 import {Buffer} from "node:buffer";
 import http from "node:http";
 import https from "node:https";
@@ -10,35 +10,36 @@ import {textOf} from "./json.js";
 import {notShown} from "./secret.js";
 import {aboveClientPort, whoIs} from "./settings.js";
 
-const pauseMs = 50; // before the second try; doubles up to a second
+const pauseMs = 50; // initial retry backoff; doubles up to pauseMsMax
 const pauseMsMax = 1000;
-const silenceMs = 4000; // so long a node may be silent before another one is asked; doubles when all were asked
-const listenMs = 1000; // a node that holds a request is silent: so often another one finds out whether it hangs
-const longestMs = 600000; // so long a node takes at most, whatever it is told
-const forTheWayMs = 500; // so much earlier than we the node gives up, and can still say that nothing was done
-const atOnce = 16384; // bytes that a connection takes at once: the least that Linux gives one to begin with (tcp_wmem)
-const idleMax = 32; // connections that are kept
+const silenceMs = 4000; // response timeout before trying another node; doubles after each round of all nodes
+const listenMs = 1000; // interval between liveness probes during a long poll
+const longestMs = 600000; // the longest timeout that a node accepts
+const forTheWayMs = 500; // the node's timeout is this much shorter than ours, so it can still report that nothing was applied
+const atOnce = 16384; // a body up to this size fits in Linux's default socket send buffer (tcp_wmem)
+const idleMax = 32; // maximum idle connections per node
 
-// When a request is sent again, and for how long each try may take. Knows neither sockets nor a clock.
+// The retry policy for one request: backoff and per-try timeouts. It does no I/O and reads no clock.
 export class Tries {
   constructor(nodes, untilMs, waitUntilMs, chance = Math.random) {
     Object.assign(this, {nodes, untilMs, waitUntilMs, chance, failed: 0});
   }
-  // So long the node may hold the request until there is something to tell.
+  // Returns the remaining long-poll time.
   waitMs(nowMs) {
     return Math.max(0, this.waitUntilMs - nowMs);
   }
-  // So long the node may be silent beside that. It may hang: if there is another one, that is asked soon.
+  // Returns the response timeout, excluding long-poll time. It is short if there is another node to try.
   patienceMs(nowMs) {
     const most = this.toSendMs(nowMs);
     return this.nodes === 1 ? most : Math.min(most, silenceMs * 2 ** Math.floor(this.failed / this.nodes));
   }
-  // So long the request may be on its way: half of what is left, if there is another node to ask.
+  // Returns the send timeout: the time remaining, or half of it if there is another node to try.
   toSendMs(nowMs) {
     const left = Math.max(this.untilMs - Math.max(nowMs, this.waitUntilMs), 1);
     return Math.min(this.nodes > 1 ? left / 2 : left, longestMs);
   }
-  // Before the next try; null if there is no time for one. A node's wish counts when all were asked.
+  // Returns the backoff before the next try, or null if time has run out. Retry-After applies only after each full
+  // round of nodes.
   pauseMs(nowMs, retryAfterMs) {
     let pause = Math.min(pauseMs * 2 ** this.failed, pauseMsMax) * (0.5 + this.chance() / 2);
     this.failed += 1;
@@ -47,7 +48,7 @@ export class Tries {
   }
 }
 
-// Resolves after `ms`, or to what `sooner` gives before; rejects at once when the signal says so.
+// Resolves after `ms`, or earlier with the value of the promise `sooner`. Rejects when the signal is aborted.
 export function sleep(ms, signal, sooner) {
   return new Promise((resolve, reject) => {
     if (signal && signal.aborted) {
@@ -76,11 +77,12 @@ export function sleep(ms, signal, sooner) {
   });
 }
 
-// Whether this came from a client port: its answers begin with their size, 1 KiB at most (rpc/README.md).
+// Returns whether the bytes came from a client port, whose responses start with a size of at most 1 KiB
+// (rpc/README.md).
 const isFrame = (bytes) => Boolean(bytes) && bytes.length >= 4 && bytes.readUInt32LE(0) <= 1024;
 const wrongPort = (text) => ({error: new Invalid(text, {field: "url"}), wrongPort: true});
 
-// Whether a node gave this answer, and no proxy on the way: the API speaks JSON, but for a backup; metrics and probes do not.
+// Returns whether the response came from a node rather than a proxy. Only backups, metrics and probes are not JSON.
 function isOfANode(path, {statusCode, headers}) {
   const type = String(headers["content-type"]).split(";")[0];
   if (statusCode >= 300) return type === "application/problem+json";
@@ -90,13 +92,13 @@ function isOfANode(path, {statusCode, headers}) {
 export class Transport {
   constructor(settings) {
     this.settings = settings;
-    this.first = Math.floor(Math.random() * settings.nodes.length); // stays while that works
-    // autoSelectFamily: Node.js 18 tries only the first address of a name without it.
+    this.first = Math.floor(Math.random() * settings.nodes.length); // the node to try first; changes only on failure
+    // Without autoSelectFamily, Node.js 18 tries only the first address of a host name.
     const kept = {keepAlive: true, maxFreeSockets: idleMax, autoSelectFamily: true};
-    this.heard = new Map(); // by node: {at, lives}, when it was last asked whether it lives, and the answer
-    this.greeted = new Map(); // by node: true if it speaks plain HTTP, so that a token may go there; or the answer that is to say it
+    this.heard = new Map(); // by node: {at, lives}, the time and result of the last liveness probe
+    this.greeted = new Map(); // by node: true once confirmed to use plain HTTP, or the pending probe
     this.plain = new http.Agent(kept);
-    // See settings.js: the purpose of a certificate, not its name.
+    // With the cluster's CA, skip the host name check; see readTls() in settings.js.
     const named = settings.tls && settings.tls.ca ? {checkServerIdentity: () => undefined} : {};
     this.secure = new https.Agent({...kept, ...settings.tls, ...named});
   }
@@ -106,8 +108,8 @@ export class Transport {
     this.secure.destroy();
   }
 
-  // What the cluster answers. `body`: an object, or a text as it is. `waitMs`: the node may hold the request for so long until
-  // there is something to tell; `timeoutMs` is for all else. `signal` ends it, and nobody knows then what became of it.
+  // Sends a request, with retries, and returns the decoded response. `body` is an object or a raw string. `waitMs` is
+  // the long-poll time, which does not count toward `timeoutMs`. If `signal` aborts, the outcome is unknown.
   async call(method, path, body, {query = {}, headers = {}, timeoutMs = this.settings.timeoutMs, waitMs = 0, signal} = {}) {
     const {nodes} = this.settings;
     const start = performance.now();
@@ -115,7 +117,7 @@ export class Transport {
     let at = this.first % nodes.length;
     let maybeDone = false;
     let heard = null;
-    const wrong = new Set(); // nodes whose other port was given
+    const wrong = new Set(); // nodes configured with the wrong port
     for (;;) {
       const now = performance.now();
       const held = Math.round(tries.waitMs(now));
@@ -136,7 +138,7 @@ export class Transport {
       if (answer.wrongPort && wrong.add(at).size === nodes.length) throw trouble;
       if (answer.status && answer.status !== 503 && answer.status !== 504) throw trouble;
       if (answer.sent || answer.status === 504) maybeDone = true;
-      if (heard === null || !answer.silent) heard = trouble; // silence says less than an earlier error
+      if (heard === null || !answer.silent) heard = trouble; // prefer an earlier error to a timeout
       const pause = tries.pauseMs(performance.now(), answer.retryAfterMs || 0);
       if (pause === null) {
         const text = `request timed out; last error: ${heard.message}`;
@@ -148,7 +150,8 @@ export class Transport {
     }
   }
 
-  // One answer, or {error, sent, silent}. A kept connection that the node had closed is no trouble: a new one is made at once.
+  // Sends one try to one node and returns the response or {error, sent, silent}. If the node has closed a pooled
+  // connection, retries immediately on another.
   async _try(node, method, target, body, headers, times, signal) {
     const text = body === undefined || typeof body === "string" ? body : textOf(body);
     const all = {...headers, ...whoIs(this.settings)};
@@ -159,12 +162,12 @@ export class Transport {
       if (answer.error) this.greeted.delete(node);
       if (signal && signal.aborted) throw signal.reason;
       if (answer.refused && node.clientPort) return (await this._checkClientPort(node, signal)) || answer;
-      if (!answer.stale || (greets && !trouble)) return answer; // what has just greeted us was no old connection
+      if (!answer.stale || (greets && !trouble)) return answer; // the probe's connection cannot be stale
     }
   }
 
-  // Before a token goes out in clear text: a node answers without it, and a port that speaks TLS does not. Calls that wait share the
-  // answer. Null, or what is wrong.
+  // Probes without the access token before sending it unencrypted. Concurrent calls share one probe. Returns null if a
+  // node responds, and otherwise the failure.
   async _greet(node, {ms}, signal) {
     if (!this.greeted.has(node)) {
       const asked = this._send(node, "GET", "/v1", undefined, {}, {ms: silenceMs}).then((answer) => {
@@ -179,7 +182,7 @@ export class Transport {
     return answer.sent && !answer.stale ? {error: new KathikonError(notShown(node)), silent: answer.silent} : answer;
   }
 
-  // Nobody listens where HTTP should be. If the port in KATHIKON_NODES speaks HTTP, it is the wrong one.
+  // After a refused connection, returns an error if the port in KATHIKON_NODES is really the HTTP port.
   async _checkClientPort({host, tls, clientPort}, signal) {
     const answer = await this._send({host, tls, port: clientPort}, "GET", "/healthz", undefined, {}, {ms: 1000}, signal);
     if (!answer.status) return null;
@@ -187,7 +190,7 @@ export class Transport {
     return wrongPort(`${host}:${clientPort} is a node's HTTP port; KATHIKON_NODES needs its client port (${usual} by default)`);
   }
 
-  // Whether the node says anything. All calls that wait share what was found within the last second.
+  // Resolves to whether the node responds to a probe. All waiting calls share the result for one second.
   _lives(node) {
     const known = this.heard.get(node);
     if (known && performance.now() - known.at < listenMs) return known.lives;
@@ -196,14 +199,14 @@ export class Transport {
     return lives;
   }
 
-  // ms: so long the node may be silent. toSendMs: so long the request may be on its way. listens: the node is asked now and then whether
-  // it lives.
+  // Performs one HTTP exchange. `ms` is the receive timeout and `toSendMs` the send timeout. With `listens`, probes the
+  // node periodically while waiting.
   _send(node, method, path, text, headers, {ms, toSendMs = ms, listens = false}, signal) {
     if (text !== undefined) {
       headers["Content-Length"] = Buffer.byteLength(text);
       if (!headers["Content-Type"]) headers["Content-Type"] = "application/json";
     }
-    const isLong = headers["Content-Length"] > atOnce; // it may be on its way for a while
+    const isLong = headers["Content-Length"] > atOnce; // a large body may take a while to send
     return new Promise((resolve) => {
       const options = {host: node.host, port: node.port, method, path, headers};
       const request = node.tls ? https.request({...options, agent: this.secure}) : http.request({...options, agent: this.plain});
@@ -220,7 +223,7 @@ export class Transport {
       const within = (time) => {
         if (over) return;
         if (time === allowed) {
-          timer.refresh(); // cheaper than a new one
+          timer.refresh(); // cheaper than creating a timer
           return;
         }
         clearTimeout(timer);
@@ -254,7 +257,7 @@ export class Transport {
         };
         if (socket.connecting) {
           socket.once(node.tls ? "secureConnect" : "connect", connected);
-          socket.once("end", () => this.greeted.delete(node)); // who starts next on this port may speak TLS
+          socket.once("end", () => this.greeted.delete(node)); // the next server on this port may use TLS
         } else connected();
       });
       if (isLong) request.on("finish", () => within(ms));

@@ -1,11 +1,11 @@
-// What people type and save: what can only mean one thing is taken, what may mean two is refused with its cause and its cure.
+// Lenient parsing of user input. Unambiguous values are accepted, and ambiguous values are rejected with advice.
 import {Buffer} from "node:buffer";
 
-// So many milliseconds since 1970 are a day to five years; as seconds they are of our time.
+// Detects a timestamp in seconds. As milliseconds, these values would fall between 1970 and 1974.
 const isOfSeconds = (ms) => ms > 1e8 && ms < 1.5e11;
 const iso = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)? ?(Z|[+-]\d\d:?\d\d)$/i;
 
-// The ms since 1970 of a Date, of such a number, or of a text with its time zone.
+// Returns milliseconds since the epoch, given a Date, a number, or an ISO 8601 string with a time zone.
 export function timeOf(value, name) {
   const text = typeof value === "string" ? value.trim() : "";
   if (text && !iso.test(text)) {
@@ -19,7 +19,7 @@ export function timeOf(value, name) {
   return Math.round(ms);
 }
 
-// A number, or a text that is a plain one, as the environment has it.
+// Returns a number, given a number or an integer string such as an environment variable. `endless` allows Infinity.
 export function numberOf(value, name, {endless = false} = {}) {
   const found = typeof value === "string" && /^\s*-?\d+\s*$/.test(value) ? Number(value) : value;
   if (typeof found === "number" && (Number.isFinite(found) || (endless && found === Infinity))) return found;
@@ -32,8 +32,9 @@ function decoded(bytes) {
   return mark === "\xfe\xff" ? Buffer.from(bytes).swap16().toString("utf16le") : "";
 }
 
-// `args`, `result` or `meta` of an answer: JSON, a text, bytes, or undefined. Shells and editors leave white space or a byte-order mark around
-// JSON, or write UTF-16; the API then has it as a text or as bytes.
+// Returns a job's `args`, `result` or `meta` as decoded JSON, a string, a Buffer or undefined. Shells and editors may
+// add whitespace or a byte-order mark to JSON, or write UTF-16. The API returns such payloads as text or bytes, so this
+// function tries to parse them as JSON.
 export function payload(job, name) {
   if (name in job) return job[name];
   const bytes = job[`${name}_base64`] === undefined ? undefined : Buffer.from(job[`${name}_base64`], "base64");

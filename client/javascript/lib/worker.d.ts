@@ -1,21 +1,24 @@
 import {AnyJobs, Client, DefinedJob, JobType, Results, ResultsOptions} from "./index.js";
 
-/** A job while this worker holds it. */
+/** One attempt to run a job, as passed to its handler. `worker` is the task name. */
 export interface Attempt {
   readonly id: string;
   readonly worker: string;
   readonly queue: string;
-  /** The number of this attempt; the first is 1. */
+  /** The attempt number, starting at 1. */
   readonly attempt: number;
   readonly maxAttempts: number;
   readonly tags: string[];
   readonly batch?: string;
   readonly meta: unknown;
-  /** Aborted when the handler should stop; `fetch` and others take it. Its reason is a `Stopped`. */
+  /** Aborted when the handler should stop. Pass it to `fetch` and similar APIs. Its reason is a `Stopped`. */
   readonly signal: AbortSignal;
-  /** Tells people who look at the job how far it is. This never rejects: the next call says it again. */
+  /** Reports the job's progress, from 0 to 100 percent. Updates are sent in the background, and this never rejects. */
   progress(percent: number, note?: string): Promise<void>;
-  /** What came before this job: the jobs of the batch that it follows, or those in its option `after`. */
+  /**
+   * Resolves to the upstream results: the outcomes of this job's `after` dependencies, or of the batch for which it is
+   * the callback job.
+   */
   before(options?: ResultsOptions): Promise<Results>;
 }
 
@@ -24,42 +27,48 @@ export type Handler<Type extends JobType = JobType> = (args: Type["args"], job: 
 export interface WorkerOptions<Jobs extends Record<keyof Jobs, JobType>> {
   client?: Client<Jobs>;
   /**
-   * Where the jobs come from. `["mail=5", "default=1"]` takes five jobs of mail for each one of default. Without it: the queues of the
-   * handled jobs that defineJob() made, and `default` for others.
+   * The queues to serve. With weights, `["mail=5", "default=1"]` claims five jobs from mail for each job from default.
+   * Default: each handled task's queue from defineJob(), or `default` for a task that has none.
    */
   queues?: string[];
-  /** How many jobs run at once: 4. */
+  /** The maximum number of jobs that run at once. Default: 4. */
   concurrency?: number;
-  /** How long running jobs may take to end when the worker stops: 8,000. `docker stop` kills after 10,000. */
+  /**
+   * How long running jobs have to finish at shutdown, in milliseconds. Default: 8,000, because `docker stop` kills the
+   * process after 10 seconds.
+   */
   graceMs?: number;
-  /** Called for each job; it has to call `next`. */
+  /** Middleware that wraps each job. It must call `next`. */
   around?: (job: Attempt, next: () => Promise<void>) => Promise<void>;
   /**
-   * A transaction around each job. It has to call `next`, which rejects if the job fails: roll back then. If the transaction itself
-   * fails, so does the job.
+   * Wraps each job in a transaction. It must call `next`, and roll back if `next` rejects. If the transaction itself
+   * fails, the job fails.
    */
   transaction?: (job: Attempt, next: () => Promise<void>) => Promise<void>;
-  /** The name under which operators see the worker. */
+  /** The worker name that operators see. Default: the program's file name. */
   name?: string;
-  /** Gets the lines that the worker logs, one for each job among them. Without it all but "info" goes to stderr. */
+  /** Receives log messages, including one for each job. By default, warnings and errors go to stderr. */
   log?: (text: string, level: "info" | "warning" | "error") => void;
 }
 
 export interface HandlerOptions {
-  /** The job fails after so long. */
+  /** Fail an attempt that runs longer than this many milliseconds, and abort its signal. Default: no limit. */
   timeLimitMs?: number;
-  /** Errors that fail the job for good. */
+  /** Error classes that fail the job permanently. */
   discardOn?: Array<new (...args: any[]) => Error>;
-  /** How long a job that failed waits for its second attempt, the third, and so on: a list, or a function of the attempt that failed. */
+  /**
+   * Retry delays in milliseconds, replacing the queue's backoff. Pass a list, whose last delay repeats, or a function
+   * of the failed attempt's number.
+   */
   backoffMs?: number[] | ((attempt: number) => number);
-  /** A module gets a process of its own. When the job ends, everything that it has started ends, too. */
+  /** Run a handler module in a separate process. Any processes that it starts are killed when the job ends. */
   process?: boolean;
 }
 
-/** A worker. `failed` is for errors that handlers did not foresee, so not for Retry, Snooze and Discard. */
+/** Claims and runs jobs. The `failed` event reports unexpected errors, so Retry, Snooze and Discard do not emit it. */
 export class Worker<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
   constructor(options?: WorkerOptions<Jobs>);
-  /** Says what runs the jobs of this name: a function, or the URL of a module, which gets a thread of its own. */
+  /** Registers a task's handler: a function, or the URL of a module whose default export runs in a separate thread. */
   handle<Name extends keyof Jobs & string>(name: Name, handler: Handler<Jobs[Name]> | URL, options?: HandlerOptions): this;
   handle<Args, Result>(
     job: DefinedJob<Args, Result>,
@@ -68,17 +77,20 @@ export class Worker<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
   ): this;
   on(event: "completed", listener: (job: Attempt, result: any) => void): this;
   on(event: "failed", listener: (job: Attempt, error: Error) => void): this;
-  /** Trouble of the worker's own. Without a listener it is logged. */
+  /** Emitted for an error in the worker itself. Without a listener, the error is logged. */
   on(event: "error", listener: (error: Error) => void): this;
   off(event: "completed" | "failed" | "error", listener: (...about: any[]) => void): this;
-  /** Works until SIGTERM, SIGINT, SIGHUP or stop(). After a signal it ends the process, at the latest when the grace time is over. */
+  /**
+   * Processes jobs until SIGTERM, SIGINT, SIGHUP or stop(), then shuts down gracefully. After a signal, the process
+   * exits by the end of the grace period. Rejects if the cluster rejects the worker.
+   */
   run(): Promise<void>;
-  /** Works inside a program until end(), and leaves signals and the process alone. */
+  /** Runs the worker inside an application until end(). It does not handle signals or exit the process. */
   start(): this;
-  /** Ends what start() began. Resolves when the jobs have ended, or have gone back after the grace time. */
+  /** Shuts down gracefully after start(). Resolves once all jobs have finished or been requeued after the grace period. */
   end(): Promise<void>;
-  /** The same without waiting; ends run(), too. */
+  /** Starts a graceful shutdown without waiting for it. This also stops run(). */
   stop(): void;
-  /** Takes no more jobs; running ones go on. */
+  /** Stops claiming jobs. Running jobs continue. */
   quiet(): void;
 }

@@ -1,4 +1,4 @@
-// A worker, as a program has it: its handlers, its events, and its end.
+// The public worker API: handlers, events and shutdown. worker.d.ts is the API reference.
 import {EventEmitter} from "node:events";
 import process from "node:process";
 import tty from "node:tty";
@@ -12,18 +12,16 @@ import {before} from "./results.js";
 import {traced} from "./trace.js";
 import {numberOf} from "./typed.js";
 
-const toTidyUpMs = 2000; // at the end of the grace time, for handlers that are told to stop
-const lastWordsMs = 1000; // for the end of the session
-const longestMs = 2 ** 31 - 1; // Node makes 1 ms of a longer time
+const toTidyUpMs = 2000; // the last part of the grace period, in which aborted handlers can clean up
+const lastWordsMs = 1000; // timeout for closing the session
+const longestMs = 2 ** 31 - 1; // Node.js turns a longer timer into 1 ms
 const signals = ["SIGTERM", "SIGINT", "SIGHUP"];
-const meant = ["Retry", "Snooze", "Discard"]; // by these a handler speaks; they are no trouble
+const meant = ["Retry", "Snooze", "Discard"]; // deliberate control flow, which does not emit "failed"
 
 const asError = (thrown) => thrown || new Error(String(thrown));
 
 export class Worker extends EventEmitter {
-  // queues: ["mail=5", "default=1"], five jobs to one; without it those of the jobs that have a handler. concurrency: so many jobs at once.
-  // graceMs: for what runs when it is to end; `docker stop` kills after 10 s. around(job, next): for each job. transaction(job, next): the
-  // same, and what next() threw counts, even if it is swallowed. log(text, level): where words go; without it all but "info" to stderr.
+  // See WorkerOptions in worker.d.ts. The default grace period is below the 10 s after which `docker stop` kills.
   constructor({client, queues, concurrency = 4, graceMs = 8000, around, transaction, name, log} = {}) {
     super();
     if (queues !== undefined && !Array.isArray(queues)) throw new TypeError("queues must be an array of names, not a single string");
@@ -35,14 +33,13 @@ export class Worker extends EventEmitter {
     this.name = name || process.argv.slice(1, 2).join("").split("/").pop() || "node";
     this.handlers = new Map();
     this.isStopping = false;
-    this.hurries = false; // no grace
+    this.hurries = false; // skip the grace period
     this.isQuiet = false;
-    this.engine = null; // while it works
+    this.engine = null; // set while the worker runs
   }
 
-  // What does the jobs of this name: a function (args, job), or the URL of a module whose default export is one, and which gets a thread of
-  // its own, or with {process: true} a process. timeLimitMs: it fails after so long. discardOn: these errors fail it for good. backoffMs: until
-  // the next attempt, [10_000, 60_000] or a function of the attempt.
+  // Registers a task's handler: a function (args, job), or the URL of a module whose default export is such a function.
+  // A module runs in a separate thread, or with {process: true} in a separate process.
   handle(job, handler, {timeLimitMs = Infinity, discardOn = [], backoffMs, process: asProcess = false} = {}) {
     const {name, options} = job instanceof DefinedJob ? job : {name: job, options: {}};
     if (typeof handler !== "function" && !(handler instanceof URL)) throw new TypeError(`${name}: the handler must be a function or the URL of a module`);
@@ -52,12 +49,13 @@ export class Worker extends EventEmitter {
     return this;
   }
 
-  // Works until SIGTERM, SIGINT, SIGHUP or stop(). A second signal ends it at once. After a signal the process ends when the grace time is
-  // over, whatever handlers have left.
+  // Processes jobs until SIGTERM, SIGINT, SIGHUP or stop(). A second signal skips the grace period. After a signal, the
+  // process exits at the end of the grace period even if handlers have left work pending.
   async run() {
     let since = 0;
     const stop = (name) => {
-      if (name === "SIGHUP" && (since || ![0, 1, 2].some((fd) => tty.isatty(fd)))) return; // as after `nohup`, which Node forgets
+      // Ignore a repeated SIGHUP, and SIGHUP without a terminal, because Node.js undoes the effect of `nohup`.
+      if (name === "SIGHUP" && (since || ![0, 1, 2].some((fd) => tty.isatty(fd)))) return;
       this.hurries = since > 0;
       since = since || performance.now();
       this.stop();
@@ -72,21 +70,21 @@ export class Worker extends EventEmitter {
     }
   }
 
-  // Works inside a program, whose signals and process are its own, until end().
+  // Runs the worker inside an application until end(). It does not handle signals or exit the process.
   start() {
-    this.lasting = setInterval(() => undefined, 1 << 30); // the program goes on when an operator ends the worker
+    this.lasting = setInterval(() => undefined, 1 << 30); // keeps the process alive if an operator stops the worker
     this.working = this._work(true);
     this.working.catch((error) => this._error(error));
     return this;
   }
 
-  // Resolves when it has ended: nothing more is claimed, and what runs has the grace time.
+  // Shuts down gracefully and resolves when the worker has stopped.
   async end() {
     this.stop();
     await this.working;
   }
 
-  // Ends run(): nothing more is claimed, and what runs has the grace time.
+  // Starts a graceful shutdown: stops claiming jobs, and gives running jobs the grace period to finish.
   stop() {
     clearInterval(this.lasting);
     this._stop();
@@ -97,7 +95,7 @@ export class Worker extends EventEmitter {
     if (this.engine) this.engine.wake();
   }
 
-  // Claims nothing more; what runs goes on.
+  // Stops claiming jobs. Running jobs continue.
   quiet() {
     this.isQuiet = true;
     if (this.engine) this.engine.rest();
@@ -117,21 +115,21 @@ export class Worker extends EventEmitter {
     });
     this.engine = engine;
     if (this.isQuiet) engine.rest();
-    // A stray exception ends the process, unless the program has another mind. The keeper hears whose it was.
+    // An uncaught exception ends the process unless the application handles it. Tell the watchdog which job threw it.
     const stray = (error) => {
       if (process.listenerCount("uncaughtException") > 0 || process.hasUncaughtExceptionCaptureCallback()) return;
       const job = running.getStore();
       engine.keeper.tell({last: {job: job && job.id, reason: reasonOf(error)}});
     };
     process.on("uncaughtExceptionMonitor", stray);
-    const alive = setInterval(() => undefined, 1 << 30); // a worker without jobs is no reason to end
+    const alive = setInterval(() => undefined, 1 << 30); // keeps the process alive while the worker is idle
     try {
       await Promise.race([engine.run(queues), engine.until(() => this.isStopping)]);
     } finally {
       await this._finish(engine);
       clearInterval(alive);
       process.removeListener("uncaughtExceptionMonitor", stray);
-      [this.engine, this.isStopping] = [null, false]; // it may begin again
+      [this.engine, this.isStopping] = [null, false]; // the worker can be started again
     }
   }
 
@@ -155,18 +153,18 @@ export class Worker extends EventEmitter {
     else this.quiet();
   }
 
-  // ---- A job ----
+  // ---- Running a job ----
 
   _does(name) {
     const known = this.handlers.get(name);
     return known && {...known, run: (args, job, trace) => traced(job, trace, () => this._attempt(known, args, job))};
   }
 
-  // How it ended: {outcome, value, error}. Never rejects.
+  // Runs one attempt and returns {outcome, value, error}. Never rejects.
   async _attempt({handler, asProcess, discardOn}, args, job) {
     const isModule = handler instanceof URL;
     const end = {};
-    let unfit; // thrown because of a result that cannot be stored
+    let unfit; // the error thrown for a result that cannot be stored
     const does = async () => {
       try {
         end.value = await (isModule ? this.engine.places.run(handler, asProcess, args, job, before(this.client.transport, job.id, job.signal)) : handler(args, job));
@@ -188,7 +186,7 @@ export class Worker extends EventEmitter {
       return undefined;
     };
     try {
-      // A module's failure has never shown in around().
+      // For compatibility, around() does not see errors from a handler module.
       const next = isModule ? () => within().catch(() => undefined) : within;
       await (this.around ? this.around(job, next) : next());
       if (!end.error && !end.outcome) end.outcome = ["fail", {reason: "around() or transaction() did not call next()"}];
@@ -214,7 +212,7 @@ export class Worker extends EventEmitter {
     }
   }
 
-  // What a listener throws is its own trouble, and not the worker's.
+  // Emits an event. An exception from a listener is logged and does not affect the worker.
   _emit(event, ...about) {
     try {
       this.emit(event, ...about);
@@ -223,7 +221,7 @@ export class Worker extends EventEmitter {
     }
   }
 
-  // Trouble of the worker's own: told to the listeners, or logged, and never thrown.
+  // Passes an error in the worker itself to the "error" listeners, or logs it if there are none. Never throws.
   _error(error, text = `kathikon: ${error && error.stack}`) {
     if (this.listenerCount("error") > 0) this._emit("error", error instanceof Error ? error : new Error(text));
     else this.log(text, "error");

@@ -1,4 +1,4 @@
-"""Kathikon: jobs for a replicated queue, and workers that do them."""
+"""Client and worker for Kathikon, a replicated job queue."""
 from .attempt import Attempt, current
 from .client import Batch, Client
 from .errors import (

@@ -1,4 +1,4 @@
-"""python3 -m kathikon MODULE...: a worker for the tasks of these modules."""
+"""Worker command: `python3 -m kathikon MODULE...` runs the tasks defined in the given modules."""
 from __future__ import annotations
 
 import argparse
@@ -38,7 +38,7 @@ def main() -> int:
 
 if __name__ == "__main__":
     code = main()
-    # What a handler left, such as a thread that waits, does not keep the process; exit handlers have a second.
+    # Force an exit after one second. Exit handlers can run, but a thread left by a job cannot keep the process alive.
     last = threading.Timer(1.0, os._exit, (code,))
     last.daemon = True
     last.start()

@@ -1,4 +1,4 @@
-"""A job while a worker of this process holds it: what its handler can ask and say."""
+"""The running job, as its handler sees it."""
 from __future__ import annotations
 
 import threading
@@ -18,9 +18,10 @@ async def _no_pages(on_loop: bool, cursor: Any) -> dict[str, Any]:
 
 
 class Attempt:
-    """One try of a job.
+    """One attempt to run a job. A handler gets it from `current()`.
 
-    stop_reason: None, or why the handler should stop: "cancelled" by somebody, "lost" to another worker, "time limit", "shutdown".
+    `worker` is the task name, and `attempt` counts from 1. `stop_reason` is None until the handler should stop. It then
+    becomes "cancelled", "lost" (the lease was lost), "time limit" or "shutdown".
     """
 
     def __init__(self, job: Mapping[str, Any], say: Callable[[int, str], None], pages: Pages = _no_pages) -> None:
@@ -33,36 +34,45 @@ class Attempt:
         self.batch: str | None = job.get("batch")
         self.args: Any = job.get("args")
         self.meta: Any = job.get("meta")
-        self.trace: str | None = job.get("trace")  # where it was sent from, as OpenTelemetry writes it
+        self.trace: str | None = job.get("trace")  # the producer's W3C trace context
         self.stop_reason: str | None = None
-        self.pages = pages  # of what came before
+        self.pages = pages  # fetches pages of upstream results
         self._say = say
         self._lock = threading.Lock()
         self._ends: list[Callable[[], object]] = []
 
     def facts(self) -> dict[str, Any]:
-        """All that another process has to know to make the same."""
+        """Return the fields that a child process needs to rebuild this attempt."""
         return {name: getattr(self, name) for name in FACTS}
 
     def check(self) -> None:
-        """Raises `Stopped` if the handler should stop. The handler may tidy up, and lets the exception pass."""
+        """Raise `Stopped` if the handler should stop. The handler may clean up, but should let the exception propagate."""
         if self.stop_reason is not None:
             raise Stopped(self.stop_reason)
 
     def progress(self, percent: int, note: str = "") -> None:
-        """Tells people who look at the job how far it is. This never raises an error: the next call says it again."""
+        """Report the job's progress, from 0 to 100 percent, with an optional note.
+
+        Progress is sent in the background. A failed update does not raise an exception.
+        """
         self._say(percent, note)
 
     def before(self, partial: bool = False) -> Results:
-        """What came before this job: the jobs of the batch that it follows, or those in its option `after`. If some are missing, iterating
-        raises ResultsGone, unless `partial` is true. In an async handler use before_async() and `async for`."""
+        """Return the upstream results: the outcomes of this job's `after` dependencies, or of the batch for which it is
+        the callback job.
+
+        If any results are missing, iteration raises ResultsGone unless `partial` is true. In an async handler, use
+        `before_async()` and `async for`.
+        """
         return Results(self.pages, now(self.pages(False, None)), partial)
 
     async def before_async(self, partial: bool = False) -> Results:
         return Results(self.pages, await self.pages(True, None), partial)
 
     def stop(self, reason: str) -> None:
-        """Tells the handler to stop. `lost` comes after all others, since nothing that it says counts any more."""
+        """Ask the handler to stop. The reason "lost" overrides any other, because the outcome can no longer be
+        reported.
+        """
         with self._lock:
             if self.stop_reason is not None and reason != "lost":
                 return
@@ -72,7 +82,7 @@ class Attempt:
             end()
 
     def when_stopped(self, end: Callable[[], object]) -> None:
-        """Has `end` called once the handler should stop, at once if that is so already."""
+        """Register a callback for when the handler should stop. If it should stop already, call the callback now."""
         with self._lock:
             if self.stop_reason is None:
                 self._ends.append(end)
@@ -84,7 +94,7 @@ running: ContextVar[Attempt] = ContextVar("kathikon.attempt")
 
 
 def current() -> Attempt:
-    """The job that this handler works on. Outside of a handler this raises LookupError."""
+    """Return the job that the calling handler is running. Raises LookupError outside a handler."""
     try:
         return running.get()
     except LookupError:

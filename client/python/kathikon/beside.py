@@ -1,4 +1,4 @@
-"""The worker's side of its keeper (keeper.py): starts the process, and again if it dies."""
+"""The worker's connection to its watchdog process (keeper.py). Starts the watchdog and restarts it if it exits."""
 from __future__ import annotations
 
 import asyncio
@@ -16,14 +16,16 @@ from .settings import Settings
 
 log = logging.getLogger("kathikon")
 
-ASK = 20.0  # so often an operator's wish is asked for
-READY = 5.0  # by then it has begun
-MARK = "KATHIKON_KEEPER"  # in its environment. Where sys.executable is no Python, the worker's own program has begun a second time
+ASK = 20.0  # seconds between polls for control requests
+READY = 5.0  # startup timeout in seconds
+# Set in the watchdog's environment. If sys.executable is not a Python interpreter, starting the watchdog runs the
+# application again, and Worker uses this variable to detect that and exit.
+MARK = "KATHIKON_KEEPER"
 START = "import json; text, given = json.loads(open(0, 'rb', 0, closefd=False).readline()); exec(text); Keeper(0, 1, **given).run()"
 
 
 class Beside:
-    """For the loop of the engine."""
+    """Manages the watchdog. Use it only from the engine's event loop."""
 
     def __init__(self, settings: Settings) -> None:
         self._given: dict[str, Any] = {
@@ -32,13 +34,13 @@ class Beside:
             "ask": ASK,
         }
         self._process: subprocess.Popen[bytes] | None = None
-        self._alone = False  # no second process can be had
+        self._alone = False  # no process can be started, so the watchdog runs in a thread
         self._to: asyncio.WriteTransport | None = None
         self._from: asyncio.ReadTransport | None = None
         self._lines: asyncio.StreamReader | None = None
 
     async def listen(self) -> dict[str, Any]:
-        """What it says next."""
+        """Return the watchdog's next message, starting the watchdog if necessary."""
         if self._lines is None:
             return await self._start()
         line = await self._lines.readline()
@@ -55,7 +57,7 @@ class Beside:
             self._to.write(json.dumps(words).encode() + b"\n")
 
     def close(self, at_once: bool = True) -> None:
-        """Else it says the last word by itself."""
+        """Close the pipes. With `at_once`, kill the watchdog; otherwise it closes the session and exits by itself."""
         for pipe in (self._to, self._from):
             if pipe is not None:
                 pipe.close()

@@ -1,4 +1,4 @@
-"""What a program can ask of the cluster."""
+"""The client: enqueues and manages jobs, batches and schedules."""
 from __future__ import annotations
 
 import functools
@@ -21,24 +21,29 @@ from .transport import Transport, to_json
 
 log = logging.getLogger("kathikon")
 R = TypeVar("R")
-GROUP = 1000  # jobs of a request
+GROUP = 1000  # maximum jobs per bulk request
 GROUP_BYTES = 4 << 20
 LINES = {"Content-Type": "application/x-ndjson"}
-ENDED = {"completed", "cancelled", "discarded", "succeeded", "failed"}  # jobs and batches
-WAIT = 30.0  # so long an answer may wait; proxies bear that
-TRY = 1.0  # while no node answers a client with a spool: between two tries, and for each of them
+ENDED = {"completed", "cancelled", "discarded", "succeeded", "failed"}  # final states of jobs and batches
+WAIT = 30.0  # long-poll duration in seconds, short enough for proxies
+TRY = 1.0  # retry interval and timeout, in seconds, while a client with a spool cannot reach the cluster
 
 
 class Client:
-    """The way to the cluster. Any number of threads may share a client, and a forked process may go on with its parent's.
+    """A client for a Kathikon cluster. It is thread-safe, and a forked process can keep using it.
 
-    url: the HTTP addresses of the nodes, such as `http://queue1:7680,http://queue2:7680`. timeout: no call takes longer than this; 10 s.
-    token, or token_file: your token, if the cluster has users. tls_ca, tls_cert, tls_key: files in PEM. What is not given comes from the
-    environment: KATHIKON_URL, else KATHIKON_NODES; KATHIKON_TIMEOUT; KATHIKON_TOKEN, else KATHIKON_TOKEN_FILE; KATHIKON_TLS_CA, _CERT
-    and _KEY.
+    Arguments that are omitted come from the environment variables in parentheses.
 
-    spool: a folder of `kathikon relay --spool`; KATHIKON_SPOOL. If no node can be reached, or the cluster takes no new jobs, jobs are written there, and
-    calls return. Jobs of a batch are not.
+    url: node HTTP addresses, such as `http://queue1:7680,http://queue2:7680` (KATHIKON_URL, then KATHIKON_NODES). The
+    default is the node on 127.0.0.1.
+    timeout: the time limit for a request including retries, in seconds or as a timedelta (KATHIKON_TIMEOUT). The
+    default is 10 seconds.
+    token, token_file: the access token, or a file that contains it (KATHIKON_TOKEN, then KATHIKON_TOKEN_FILE).
+    tls_ca, tls_cert, tls_key: paths of PEM files (KATHIKON_TLS_CA, KATHIKON_TLS_CERT, KATHIKON_TLS_KEY).
+    spool: a directory served by `kathikon relay --spool` (KATHIKON_SPOOL). If the cluster is unreachable or full, the
+    client writes new jobs there instead of raising an error. Batch members are never spooled.
+
+    Raises Invalid if an address, access token or file is unusable.
     """
 
     def __init__(
@@ -56,11 +61,11 @@ class Client:
         self._traces_from = 0.0
         spool = spool or os.environ.get("KATHIKON_SPOOL")
         self._spool = Spool(spool) if spool else None
-        self._away_until = 0.0  # no node has answered, and none is asked before; 0: one has
+        self._away_until = 0.0  # spool without trying the cluster until this time; 0 while the cluster responds
         self.transport = Transport(settings(url, timeout, tls_ca, tls_cert, tls_key, token, token_file))
 
     def close(self) -> None:
-        """Closes the connections that are kept. At the end of a `with` or `async with` block that happens by itself."""
+        """Close idle connections. A `with` or `async with` block does this automatically."""
         self.transport.close()
 
     def __enter__(self) -> Client:
@@ -76,11 +81,15 @@ class Client:
         self.close()
 
     def enqueue(self, job: NewJob[R]) -> Job[R]:
-        """Stores a job. When this returns, the job is on the disks of most nodes. The same job sent again makes no second one."""
+        """Enqueue a job, and return once a majority of nodes have written it to disk (or it has been spooled).
+
+        Sending the same NewJob again never creates a second job. Raises Unavailable if the job was not stored,
+        OutcomeUnknown if it may have been stored, and Invalid or Refused if the cluster rejected it.
+        """
         return now(self._enqueue(self.transport.blocking, job))
 
     async def enqueue_async(self, job: NewJob[R]) -> Job[R]:
-        """The same in async code. It can be cancelled; then the job may have been stored."""
+        """Async version of `enqueue()`. If the call is cancelled, the job may still have been stored."""
         return await self._enqueue(await self.transport.streams(), job)
 
     async def _enqueue(self, way: Way, job: NewJob[R]) -> Job[R]:
@@ -104,22 +113,28 @@ class Client:
         return Job(answer["id"], answer["state"], answer["outcome"], self)
 
     def _rests(self) -> bool:
-        """Whether no node answered a moment ago: then the spool is enough."""
+        """Return whether the cluster was unreachable so recently that jobs should go straight to the spool."""
         return time.monotonic() < self._away_until
 
     def _try_time(self) -> float | None:
-        """How long a try may take. While no node answers, one call a second tries, and not for long; the others rest meanwhile."""
+        """Return the timeout for the next request, or None for the default.
+
+        During an outage, one call at a time probes the cluster with a short timeout while the other calls spool.
+        """
         if not self._away_until:
             return None
         self._away_until = time.monotonic() + 2 * TRY
         return TRY
 
     def _spooled(self, jobs: list[NewJob[Any]], error: errors.Error | None = None) -> bool:
-        """Writes jobs to the spool, if there is one that takes them. A batch may have ended when the relay comes."""
+        """Write jobs to the spool and return whether that succeeded.
+
+        Batch members are not spooled, because the batch could finish before they are relayed.
+        """
         if self._spool is None or any(job.options.batch is not None for job in jobs):
             return False
         if error is not None:
-            self._away_until = 0.0 if isinstance(error, errors.Full) else time.monotonic() + TRY  # who is full has answered
+            self._away_until = 0.0 if isinstance(error, errors.Full) else time.monotonic() + TRY  # a full cluster is still reachable
         try:
             self._spool.write(jobs)
         except OSError as trouble:
@@ -138,7 +153,7 @@ class Client:
         return await self.transport.ask(way, "POST", "/v1/jobs", job.body(), timeout=timeout)
 
     def _sender(self) -> str | None:
-        """What jobs say of the span in which they are sent. Nodes of 0.2 and before refuse that; then none says it for a minute."""
+        """Return the trace context for new jobs. Nodes of 0.2 and older reject it; it is then omitted for a minute."""
         return trace.here() if time.monotonic() >= self._traces_from else None
 
     def _refuses_traces(self, why: str) -> bool:
@@ -148,8 +163,11 @@ class Client:
         return refuses
 
     def enqueue_many(self, jobs: Iterable[NewJob[Any]]) -> Made:
-        """Stores any number of jobs, 1,000 with each request. If the cluster refuses a job, it stores the others of that request all the
-        same; then this raises an error that names the job, and sends no further requests."""
+        """Enqueue any number of jobs, up to 1,000 per request, and return a summary.
+
+        If the cluster rejects a job, it still stores the other jobs in that request. This method then raises an error
+        that names the rejected job, and sends no more requests.
+        """
         new = exists = spooled = 0
         duplicates: dict[str, str] = {}
         for group, body in _groups(jobs if self._spool is None else map(dated, jobs), self._sender()):
@@ -183,13 +201,17 @@ class Client:
         return Made(new, exists, duplicates, spooled)
 
     def get(self, id: str) -> dict[str, Any]:
-        """Everything that the cluster knows about a job."""
+        """Return the job's full record. Raises NotFound if the job does not exist."""
         job: dict[str, Any] = self.request("GET", f"/v1/jobs/{quote(id, '')}")
         return job
 
     def result(self, id: str, timeout: float | timedelta | None = None, *, coming: bool = False) -> Any:
-        """Waits until a job has ended, and returns what its handler returned. Without a `timeout` it waits for as long as that takes.
-        coming: the job is on its way from a spool, so wait also while the cluster does not have it."""
+        """Wait for a job to finish and return its handler's return value.
+
+        `timeout` is in seconds or a timedelta; by default there is no limit. Raises JobFailed if the job was discarded
+        or cancelled, and TimeoutError if the timeout expires. Set `coming` for a spooled job, to keep waiting until it
+        reaches the cluster instead of raising NotFound.
+        """
         return now(self._result(self.transport.blocking, id, timeout, coming))
 
     async def result_async(self, id: str, timeout: float | timedelta | None = None, *, coming: bool = False) -> Any:
@@ -215,7 +237,7 @@ class Client:
         raise errors.JobFailed(f"job {id} was {job['state']}: {last}", job)
 
     async def _when_ended(self, way: Way, path: str, timeout: float | timedelta | None) -> dict[str, Any]:
-        """A job or a batch once it has ended, or as it is when the time is over."""
+        """Wait for a job or batch to finish and return its record. On timeout, return the current record."""
         until = None if timeout is None else time.monotonic() + seconds(timeout, "timeout")
         while True:
             wait = WAIT if until is None else min(WAIT, max(0.0, until - time.monotonic()))
@@ -224,49 +246,56 @@ class Client:
                 return found
 
     def cancel(self, id: str) -> None:
-        """Cancels a job. A running job is asked to stop. If the job has ended already, it stays as it is, and this raises Conflict."""
+        """Cancel a job, or ask it to stop if it is running. Raises Conflict if the job has already finished."""
         self.request("POST", f"/v1/jobs/{quote(id, '')}/cancel", {"request": True})
 
     def retry(self, id: str) -> None:
-        """Runs a job again, now, that failed or was cancelled."""
+        """Retry a failed or cancelled job immediately."""
         self.request("POST", f"/v1/jobs/{quote(id, '')}/retry")
 
     def delete(self, id: str) -> None:
-        """Removes a job that has ended."""
+        """Delete a finished job. Does nothing if the job does not exist."""
         try:
             self.request("DELETE", f"/v1/jobs/{quote(id, '')}")
         except errors.NotFound:
-            pass  # as good, and what a second try finds
+            pass  # already deleted, possibly by an earlier try of this request
 
     def schedule(self, name: str, cron: str, job: NewJob[Any], *, zone: str = "", missed: str = "", skip_overlap: bool = False) -> None:
-        """Has the cluster make such a job by the calendar: "0 6 * * *" in "Asia/Tokyo". An existing schedule of this name is changed."""
+        """Create or update a cron schedule that enqueues `job`, for example at "0 6 * * *" in zone "Asia/Tokyo".
+
+        `missed` is the policy for missed runs: "skip", "once" or "all". With `skip_overlap`, a run is skipped while the
+        previous job is unfinished.
+        """
         wanted = {"cron": cron, "zone": zone, "missed": missed, "skip_overlap": skip_overlap}
         self.request("PUT", f"/v1/schedules/{quote(name, '')}", {**{k: v for k, v in wanted.items() if v}, "job": job.later()})
 
     def batch(self, then: NewJob[Any] | None = None, *, when: str | None = None, if_failed: str | None = None,
               note: str | None = None) -> Batch:
-        """Opens a group of jobs. The job in `then` runs when all of them have ended, also if some failed or were cancelled,
-        unless you say when="succeeded" (only if all were completed) or when="failed" (only if not all were).
+        """Open a batch: a group of jobs with an optional callback job, `then`.
 
             with client.batch(then=publish.job()) as batch:
                 batch.enqueue_many(resize.job(path) for path in paths)
 
-        If the block raises an exception, the jobs of the group are cancelled, and the job in `then` does not run.
+        By default the callback job runs once all members have finished, even if some failed or were cancelled. With
+        when="succeeded" it runs only if all members completed, and with when="failed" only if some did not. If the
+        block raises an exception, the members are cancelled and the callback job does not run.
 
-        With if_failed="wait" (feature level 3) the batch does not end while jobs that failed can still be retried: it succeeds when they
-        are mended, and fails when they are removed.
+        With if_failed="wait" (feature level 3), the batch waits for failed members to be retried. It succeeds once they
+        complete, and fails if they are removed.
         """
         return Batch(self, then, {"when": when, "if_failed": if_failed, "note": note})
 
     def request(self, method: str, path: str, body: Any = None, query: Mapping[str, Any] | None = None) -> Any:
-        """Calls any other route of the API (each node lists them under `/openapi.yaml`), with the same deadline, tries and errors. The
-        segments of `path` have to be quoted."""
+        """Call any API route with the client's usual timeout, retries and errors, and return the decoded response.
+
+        Each node lists its routes at `/openapi.yaml`. The caller must URL-encode the segments of `path`.
+        """
         headers = {"Idempotency-Key": new_id()} if method == "POST" else None
         return self.transport.call(method, path, body, query=query, headers=headers)
 
 
 class Batch:
-    """An open batch. A `with` block closes the batch at its end, and cancels it if the block raises an exception."""
+    """An open batch. A `with` block closes the batch on exit, or cancels it if the block raises an exception."""
 
     def __init__(self, client: Client, then: NewJob[Any] | None, options: Mapping[str, str | None]) -> None:
         self.id = new_id()
@@ -281,16 +310,19 @@ class Batch:
         return self._client.enqueue_many(self._own(job) for job in jobs)
 
     def close(self) -> None:
-        """Lets no more jobs join. The batch ends when all its jobs have ended."""
+        """Close the batch to new jobs. The batch finishes once all its members have finished."""
         self._client.transport.call("POST", f"/v1/batches/{self.id}/close")
 
     def cancel(self) -> None:
-        """Cancels the jobs of the batch that have not ended, and asks running ones to stop. The job in `then` does not run."""
+        """Cancel all unfinished members and ask running members to stop. The callback job does not run."""
         self._client.transport.call("POST", f"/v1/batches/{self.id}/cancel")
 
     def wait(self, timeout: float | timedelta | None = None) -> dict[str, Any]:
-        """Waits until the batch is closed and all its jobs have ended. Returns its `state`, which is "succeeded" or "failed", and how many of
-        its `members` were `completed`, `cancelled` and `discarded`. Raises TimeoutError if it has not ended after `timeout`."""
+        """Wait until the batch is closed and all its members have finished, and return its record.
+
+        The record has `state` ("succeeded" or "failed") and the counts `members`, `completed`, `cancelled` and
+        `discarded`. Raises TimeoutError after `timeout` (seconds or a timedelta; no limit by default).
+        """
         return now(self._wait(self._client.transport.blocking, timeout))
 
     async def wait_async(self, timeout: float | timedelta | None = None) -> dict[str, Any]:
@@ -304,8 +336,10 @@ class Batch:
         return found
 
     def results(self, partial: bool = False) -> Results:
-        """What became of the jobs of the batch, as far as they are. If some are missing, iterating raises ResultsGone, unless `partial` is
-        true."""
+        """Return the members' current outcomes, without waiting for them to finish.
+
+        If any results are missing, iteration raises ResultsGone unless `partial` is true.
+        """
         pages = members(self._client.transport, self.id)
         return Results(pages, now(pages(False, None)), partial)
 
@@ -325,12 +359,12 @@ class Batch:
             return
         try:
             self.cancel()
-        except errors.Error as trouble:  # what the block raised says more
+        except errors.Error as trouble:  # do not mask the block's exception
             log.warning("cannot cancel batch %s, so it stays open: %s", self.id, trouble)
 
 
 def _groups(jobs: Iterable[NewJob[Any]], sender: str | None) -> Iterator[tuple[list[NewJob[Any]], bytes]]:
-    """Jobs and their lines, as much as goes into a request. They are kept until it is answered: a generator cannot be read twice."""
+    """Yield the jobs and body of each bulk request. The jobs are kept because a generator cannot be read twice."""
     group: list[NewJob[Any]] = []
     lines: list[bytes] = []
     size = 0
@@ -348,5 +382,5 @@ def _groups(jobs: Iterable[NewJob[Any]], sender: str | None) -> Iterator[tuple[l
 
 @functools.cache
 def default() -> Client:
-    """The client that the environment describes, for all tasks of the program."""
+    """Return the default client, which is configured from the environment and shared by all tasks."""
     return Client()

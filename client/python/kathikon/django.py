@@ -1,4 +1,4 @@
-"""What Django needs in a program that serves no requests."""
+"""Django integration for workers, which run outside Django's request cycle."""
 from __future__ import annotations
 
 import functools
@@ -17,14 +17,14 @@ def is_used() -> bool:
 
 
 def set_up() -> None:
-    """Before anything imports models."""
+    """Initialize Django if the application uses it. Call this before importing any models."""
     if is_used():
         importlib.import_module("django").setup()
 
 
 @contextmanager
 def for_each_job(job: Attempt) -> Iterator[None]:
-    """Django closes old connections to the database before and after each request; here it does for each job."""
+    """Close stale database connections before and after each job, as Django does for each request."""
     if not is_used():
         yield
         return

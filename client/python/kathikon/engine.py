@@ -1,7 +1,8 @@
-"""The engine of a worker: one thread with one event loop, and the one table of what the worker holds.
+"""The worker engine: one thread whose event loop owns the table of claimed jobs.
 
-Nobody else touches the table, so there are no locks. Each answer to a heartbeat is compared with it, both ways: so neither side can
-forget a job. `_forever` and `_job` catch all that may go wrong; there is no other place for an exception to go.
+No other thread touches the table, so it needs no locks. Every heartbeat response is reconciled with the table in both
+directions, so neither the worker nor the cluster can lose track of a job. `_forever` and `_job` catch all exceptions.
+Durations are in seconds.
 """
 from __future__ import annotations
 
@@ -32,58 +33,63 @@ from .transport import Transport
 
 log = logging.getLogger("kathikon")
 
-WAIT = 1.5  # so long a claim waits for a job, and so long then for its answer: a node that hangs costs 3 s
-SILENCE = 4.0  # so long any other answer may take, before it is asked again
-BEAT = 20.0  # at least so often the cluster hears of a worker
-PAUSE, PAUSE_MAX = 0.1, 5.0  # after a turn that failed; doubles
-PATIENCE = 60.0  # so long a program works on whom the cluster refuses
-AGAIN = 10.0  # an unknown kind of job goes back for so long, ...
-GIVE_UP = 600.0  # ... until this worker has known of it for so long: perhaps a release that knows it is on its way
-TO_TIDY_UP = 2.0  # at the end of the grace time, for handlers that are told to stop
-LAST_WORD = 1.0  # so long the program waits for the cluster at its end
-SOON = 0.5  # so often progress is told; and the last moment of handlers when somebody wants the end at once
+WAIT = 1.5  # a claim's long-poll time, and also its response timeout, so a hung node costs 3 s
+SILENCE = 4.0  # timeout for all other requests
+BEAT = 20.0  # maximum heartbeat interval
+PAUSE, PAUSE_MAX = 0.1, 5.0  # exponential backoff after an error
+PATIENCE = 60.0  # a standalone worker exits after the cluster has rejected it for this long
+AGAIN = 10.0  # a job with an unknown task name is snoozed for this long
+GIVE_UP = 600.0  # such jobs start to fail after this long, which leaves time to deploy a worker that knows the task
+TO_TIDY_UP = 2.0  # the last part of the grace period, in which stopped handlers can clean up
+LAST_WORD = 1.0  # timeout for closing the session at shutdown
+SOON = 0.5  # interval between progress updates, and the cleanup time in a forced shutdown
 
 
 class Engine:
-    """`do` runs a handler, and `trouble` hears what people should know; both are called in threads. `embedded`: in a program that does
-    more than this, and so goes on whatever the cluster says. `loop`: the program's, for async handlers."""
+    """Claims jobs, runs them and reports their outcomes.
+
+    `do` runs a handler, and `trouble` receives errors for `on_error`. Both are called in pool threads. An `embedded`
+    worker is part of a larger application, so it keeps running even if the cluster rejects it. `loop` is the
+    application's event loop for async handlers, if any.
+    """
 
     def __init__(self, settings: Settings, name: str, queues: list[str], concurrency: int, grace: float, embedded: bool,
                  loop: asyncio.AbstractEventLoop | None, do: Callable[[Attempt], Outcome | None],
                  trouble: Callable[[BaseException, Attempt | None], None]) -> None:
         self.over = threading.Event()
-        self.error: errors.Error | None = None  # why it ended by itself
+        self.error: errors.Error | None = None  # the error that stopped the engine
         self.loop: asyncio.AbstractEventLoop = asyncio.SelectorEventLoop()
         self.coroutines = Coroutines(loop)
         self.processes = Processes(partial(self.call, self._tell))
         self._threads = Threads(self.loop)
-        self._transport = Transport(replace(settings, secret=LastGood(settings.secret), named=True))  # it stays there
+        # named: testing.node() must not redirect it
+        self._transport = Transport(replace(settings, secret=LastGood(settings.secret), named=True))
         self._beside = Beside(settings)
         self._who = {"name": cut(name, 64), "host": cut(socket.gethostname(), 64), "pid": os.getpid()}
         self._queues, self._concurrency, self._grace, self._embedded = queues, concurrency, grace, embedded
         self._do, self._trouble = do, trouble
-        self._tasks: set[asyncio.Future[Any]] = set()  # a loop forgets those that nobody holds
+        self._tasks: set[asyncio.Future[Any]] = set()  # the event loop holds only weak references to tasks
         self._changed = asyncio.Event()
         self._quiet = self._stopping = self._at_once = False
         self._wish: str | None = None
         self._held: dict[str, Held] = {}
-        self._busy = 0  # places
+        self._busy = 0  # slots in use
         self._hung: set[asyncio.Future[Outcome | None]] = set()
         self._session: str | None = None
-        self._opened = 0  # its number: another one is another session
-        self._number = self._asked = 0  # of the claim that is not answered yet, and how many jobs it asks for
-        self._careful = 0  # so many claims ask for one job
+        self._opened = 0  # the session's number, or 0; a new number means a new session
+        self._number = self._asked = 0  # the pending claim's sequence number and job count
+        self._careful = 0  # remaining claims that request only one job
         self._waiting: asyncio.Future[Any] | None = None
-        self._strange: dict[str, int] = {}  # jobs that the cluster alone knows, and the claim that may bring them
-        self._heard_at = 0.0  # when the last heartbeat that was answered had been sent
+        self._strange: dict[str, int] = {}  # lease tokens known only to the cluster, and the claim that may deliver them
+        self._heard_at = 0.0  # when the last successful heartbeat was sent
         self._served = False
         self._refused_at: float | None = None
         self._every = BEAT
-        self._kept = False  # whether somebody renews leases
+        self._kept = False  # whether the watchdog is renewing leases
         self._warned: dict[str, float] = {}
-        self._unknown: dict[str, float] = {}  # since when jobs of that name come
+        self._unknown: dict[str, float] = {}  # when each unknown task name was first seen
 
-    # ---- For all threads, and signal handlers ----
+    # ---- Safe to call from any thread or signal handler ----
 
     def start(self) -> None:
         threading.Thread(target=self._run, name="kathikon engine", daemon=True).start()
@@ -95,7 +101,7 @@ class Engine:
         self.call(self._be_quiet)
 
     def hear_signals(self, numbers: bytes) -> None:
-        """On the loop. A terminal that is closed says so more than once: the second SIGHUP is no wish for haste."""
+        """Handle signals, on the event loop. A closing terminal repeats SIGHUP, so SIGHUP never forces a shutdown."""
         for number in numbers:
             if number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
                 self._stop(at_once=self._stopping and number != signal.SIGHUP)
@@ -104,7 +110,7 @@ class Engine:
         try:
             self.loop.call_soon_threadsafe(function)
         except RuntimeError:
-            pass  # it has ended
+            pass  # the loop is closed
 
     def _run(self) -> None:
         try:
@@ -114,7 +120,7 @@ class Engine:
             self.loop.close()
             self.over.set()
 
-    # ---- From the first claim to the last word ----
+    # ---- Lifecycle ----
 
     async def _work(self) -> None:
         log.info("serving queues %s with concurrency %d", ", ".join(self._queues), self._concurrency)
@@ -156,7 +162,7 @@ class Engine:
             await self._change(until - self.loop.time())
 
     async def _change(self, seconds: float | None = None) -> None:
-        """Until something has changed, or so long."""
+        """Wait until the engine's state changes or the timeout expires."""
         self._changed.clear()
         try:
             async with asyncio.timeout(seconds):
@@ -180,10 +186,10 @@ class Engine:
         task.add_done_callback(self._tasks.discard)
         return task
 
-    # ---- What goes wrong ----
+    # ---- Error handling ----
 
     async def _forever(self, turn: Callable[[], Awaitable[None]]) -> None:
-        """No fault ends what a worker lives by, and none makes it run hot."""
+        """Call the function repeatedly. Errors cause a backoff and never end the loop."""
         pause = PAUSE
         while True:
             try:
@@ -205,7 +211,7 @@ class Engine:
             pause = min(2 * pause, PAUSE_MAX)
 
     def _refuse(self, error: errors.Error) -> None:
-        """The cluster answers, and does not want us. Later on that may be over soon: a token is being replaced."""
+        """Handle a rejection by the cluster. After startup it may be temporary, as during token rotation."""
         now = time.monotonic()
         self._refused_at = self._refused_at or now
         if not self._embedded and (not self._served or now >= self._refused_at + PATIENCE):
@@ -215,12 +221,12 @@ class Engine:
 
     def _end(self, error: errors.Error) -> None:
         self.error = self.error or error
-        if self._embedded:  # else run() raises it
+        if self._embedded:  # otherwise run() raises the error
             log.error("shutting down: %s", error)
         self._stop()
 
     def _warn(self, what: str, seconds: float, text: str, *words: object, level: int = logging.WARNING) -> bool:
-        """Not more often than that."""
+        """Log a message at most once per `seconds` for each key. Return whether it was logged."""
         now = time.monotonic()
         if now < self._warned.get(what, -math.inf) + seconds:
             return False
@@ -236,10 +242,10 @@ class Engine:
     async def _ask(self, method: str, path: str, body: Any = None, timeout: float = SILENCE, wait: float = 0.0) -> Any:
         return await self._transport.ask(await self._transport.streams(), method, path, body, timeout=timeout, wait=wait)
 
-    # ---- Getting jobs ----
+    # ---- Claiming jobs ----
 
     async def _claim(self) -> None:
-        """One claim. It keeps its number and its count until it is answered: what a lost answer had comes again."""
+        """Send one claim. A retry reuses the sequence number and count, so jobs from a lost response are redelivered."""
         if not self._opened:
             self._session = self._session or new_id()
             self._opened = (await self._ask("PUT", f"/v1/sessions/{self._session}", self._who))["number"]
@@ -255,19 +261,19 @@ class Engine:
         self._waiting = self._begin(self._ask("POST", "/v1/jobs/claim", words, WAIT, 0.0 if self._quiet else WAIT))
         await asyncio.wait([self._waiting])
         waiting, self._waiting = self._waiting, None
-        if waiting.cancelled():  # it is asked again at once
+        if waiting.cancelled():  # the next call resends the claim immediately
             return
         try:
             jobs = waiting.result()["jobs"]
         except errors.Error:
             raise
-        except Exception as error:  # whatever a reader may raise
+        except Exception as error:  # the decoder can raise any exception
             return await self._part(error)
         self._number, self._asked = self._number + 1, 0
         self._served, self._refused_at = True, None
         new = [self._take(job) for job in jobs]
         if any(held.limit_at is not None or held.lease / 3 < self._every for held in new):
-            self._tell()  # before the first handler begins, and perhaps never lets go of the interpreter
+            self._tell()  # do this before a handler starts, because the handler may never release the GIL
 
     def _take(self, job: dict[str, Any]) -> Held:
         held = self._held[job["token"]] = Held(job, lambda held: self.call(lambda: self._begin(self._tell_progress(held))))
@@ -279,7 +285,11 @@ class Engine:
         return held
 
     async def _part(self, error: Exception) -> None:
-        """Jobs have come, and cannot be read. The heartbeat says which they are: they go back, and come one by one."""
+        """Recover from a claim response that cannot be decoded.
+
+        A heartbeat identifies the jobs, which are released and then claimed one at a time. A job that cannot be decoded
+        by itself fails permanently.
+        """
         found = await self._ask("POST", f"/v1/sessions/{self._session}/heartbeat")
         strange = [job for job in found["jobs"] if job["token"] not in self._held]
         log.error("cannot decode %d claimed jobs: %s", len(strange), error)
@@ -290,10 +300,10 @@ class Engine:
         self._careful = 2 * len(strange) + 1
         self._number, self._asked = self._number + 1, 0
 
-    # ---- A job ----
+    # ---- Running a job ----
 
     async def _job(self, held: Held) -> None:
-        """From its claim until the cluster knows how it ended. Its place is free before that."""
+        """Run a claimed job and report its outcome. The slot is freed before the report is sent."""
         attempt = held.attempt
         try:
             outcome = await self._outcome(held)
@@ -315,7 +325,7 @@ class Engine:
 
     async def _outcome(self, held: Held) -> Outcome | None:
         attempt = held.attempt
-        if self._quiet:  # of a claim whose answer came late
+        if self._quiet:  # the claim response arrived after the worker went quiet
             return "release", {}
         task = tasks.get(attempt.worker)
         if task is None:
@@ -327,14 +337,14 @@ class Engine:
         outcome = "fail", {"reason": "time limit"}
         attempt.stop("time limit")
         self._report_trouble(Failed(outcome), attempt)
-        self._hung.add(work)  # until it heeds that: its place is taken by another thread
+        self._hung.add(work)  # another thread takes over the slot until this handler stops
         work.add_done_callback(self._hung.discard)
         if len(self._hung) > self._concurrency:
             self._end(errors.Error(f"{len(self._hung)} handlers are still running after their time limit"))
         return task.with_backoff(attempt.attempt, outcome)
 
     def _nobody(self, name: str) -> Outcome:
-        """During a deploy new kinds of jobs come before the workers that know them."""
+        """Return the outcome for an unknown task. During a deploy, new tasks can arrive before their workers."""
         now = time.monotonic()
         if len(self._unknown) >= 1000:
             self._unknown.clear()
@@ -345,7 +355,7 @@ class Engine:
         return "snooze", {"delay_ms": round(AGAIN * 1000)}
 
     async def _say(self, id: str, token: str, verb: str, words: dict[str, Any]) -> None:
-        """How a job ended, until that is answered. What is refused is said once more, as a failure that quotes the refusal."""
+        """Report an outcome, retrying until a node responds. An invalid outcome is reported as a permanent failure."""
         pause, refused = PAUSE, False
         while True:
             if "reason" in words:
@@ -366,7 +376,7 @@ class Engine:
                     return
 
     async def _tell_progress(self, held: Held) -> None:
-        """From the first word on the newest one, as often as people can read it."""
+        """Send the latest progress at regular intervals until the handler finishes."""
         while held.works:
             if held.word is not held.told:
                 await self._say_progress(held)
@@ -385,7 +395,7 @@ class Engine:
     # ---- Leases ----
 
     async def _listen(self) -> None:
-        """One line of the keeper. Each is answered, so that it sees whether anything moves here."""
+        """Handle one message from the watchdog. Always reply, so that the watchdog can detect a blocked worker."""
         said = await self._beside.listen()
         self._tell()
         if not self._kept:
@@ -403,7 +413,7 @@ class Engine:
             self._lose_session()
 
     def _tell(self) -> None:
-        """The keeper hears the whole each time, so that no line depends on another one."""
+        """Send the worker's full state to the watchdog, so that no message depends on an earlier one."""
         self._every = min([BEAT, *(held.lease / 3 for held in self._held.values())])
         self._beside.tell({
             "session": self._session if self._opened else None,
@@ -417,7 +427,7 @@ class Engine:
         })
 
     def _compare(self, at: float, jobs: list[dict[str, Any]]) -> None:
-        """What the cluster says that we hold, with what we know. A claim may have overtaken the heartbeat, either way."""
+        """Reconcile a heartbeat's job list with the table. A claim may have raced with the heartbeat."""
         self._heard_at = at
         theirs = {job["token"]: job for job in jobs}
         for token, held in self._held.items():
@@ -428,7 +438,7 @@ class Engine:
                 held.lose("the lease expired")
         strange = {token: self._strange.get(token, 0) for token in theirs.keys() - self._held.keys()}
         for token, claim in strange.items():
-            if claim == 0:  # perhaps its answer was on the way
+            if claim == 0:  # the claim response may still be in flight
                 strange[token] = self._number
                 if self._waiting:
                     self._waiting.cancel()
@@ -445,7 +455,7 @@ class Engine:
             held.lose("the worker's session expired")
 
     def _obey(self, wish: str | None) -> None:
-        """What an operator wants."""
+        """Apply a control request (quiet or stop)."""
         if wish is not None and wish != self._wish:
             self._wish = wish
             log.info("received a control request: %s", wish)
@@ -456,10 +466,10 @@ class Engine:
 
 
 def is_over(error: errors.Error) -> bool:
-    """Whether this answer says that the session is no more."""
+    """Return whether the error means that the session no longer exists."""
     return isinstance(error, errors.NotFound) or error.type == "session"
 
 
 def is_no_answer(error: errors.Error) -> bool:
-    """Whether no node has said what becomes of the request."""
+    """Return whether the request got no definitive response, so that it should be retried."""
     return isinstance(error, (errors.Unavailable, errors.OutcomeUnknown)) or error.status >= 500

@@ -1,4 +1,4 @@
-"""The errors of calls, and the exceptions by which a handler says what becomes of its job."""
+"""Client errors, and the exceptions that a handler raises to control its job's outcome."""
 from __future__ import annotations
 
 from datetime import timedelta
@@ -6,7 +6,7 @@ from typing import Any
 
 
 class Error(Exception):
-    """Any error of a call. `type` is the API's word for it; `status` is the HTTP status, or 0 if there was no answer."""
+    """Base class of client errors. `type` is the API error type. `status` is the HTTP status, or 0 without a response."""
 
     def __init__(self, text: str, type: str = "", status: int = 0, field: str | None = None) -> None:
         super().__init__(text)
@@ -16,39 +16,46 @@ class Error(Exception):
 
 
 class Unavailable(Error):
-    """Nothing was done: no node was reached in time, or no node could do it. Try later, or do without."""
+    """The request had no effect, because no node was reachable or able to serve it in time. It is safe to retry."""
 
 
 class Full(Unavailable):
-    """Nothing was done: the cluster has no room for new jobs. Workers can still finish the jobs that it has."""
+    """The request had no effect, because the cluster is at capacity. Workers can still finish existing jobs."""
 
 
 class OutcomeUnknown(Error):
-    """The call may have been carried out. `client.enqueue(error.job)` finds out: the same id makes no second job."""
+    """The request may or may not have been applied.
+
+    It is safe to retry with `client.enqueue(error.job)`, because the same id never creates a second job. After
+    `enqueue_many()`, `job` is the list of jobs in the failed request.
+    """
 
     job: Any = None
 
 
 class Invalid(Error, ValueError):
-    """The request is wrong, and would be refused again. `field` names the key that is wrong."""
+    """The request is invalid, so retrying will not help. `field` names the invalid field."""
 
 
 class Refused(Error):
-    """This client has no right to do that."""
+    """Authentication failed, or the client lacks permission for the request."""
 
 
 class NotFound(Error):
-    """The cluster does not have what the call names."""
+    """The requested job or other resource does not exist."""
 
 
 class Conflict(Error):
-    """The state of the cluster does not allow the call. `type` says why; `holder` is the id of the job that holds the unique key."""
+    """The request conflicts with the cluster's state.
+
+    `type` gives the reason. For a duplicate, `holder` is the id of the job that holds the unique key.
+    """
 
     holder: str | None = None
 
 
 class JobFailed(Error):
-    """The job was discarded or cancelled. The text is the job's last error; `job` has everything that the cluster knows about the job."""
+    """The job was discarded or cancelled. The message includes its last error, and `job` is its full record."""
 
     def __init__(self, text: str, job: dict[str, Any]) -> None:
         super().__init__(text)
@@ -56,11 +63,11 @@ class JobFailed(Error):
 
 
 class ResultsGone(Error):
-    """Results are missing: their jobs were removed, or this client may not inspect their queues."""
+    """Results are missing, because their jobs were removed or the client lacks permission to inspect their queues."""
 
 
 def from_answer(status: int, problem: dict[str, Any]) -> Error:
-    """The error for a refusal (application/problem+json)."""
+    """Return the exception for an error response (application/problem+json)."""
     kind: type[Error] = Invalid
     if status in (401, 403):
         kind = Refused
@@ -84,8 +91,11 @@ def from_answer(status: int, problem: dict[str, Any]) -> Error:
 
 
 class Retry(Exception):
-    """A handler raises this if its attempt failed. The job runs again after `after` (seconds or a timedelta), or when the queue's settings
-    say."""
+    """Raise this in a handler to fail the current attempt.
+
+    If the job has attempts left, it is retried after `after` (seconds or a timedelta), or by default after the usual
+    backoff.
+    """
 
     def __init__(self, reason: str = "", after: float | timedelta | None = None) -> None:
         super().__init__(reason)
@@ -93,7 +103,7 @@ class Retry(Exception):
 
 
 class Snooze(Exception):
-    """A handler raises this to have its job run later, after `delay`. The attempt does not count."""
+    """Raise this in a handler to run the job again after `delay` (seconds or a timedelta), without using an attempt."""
 
     def __init__(self, delay: float | timedelta) -> None:
         super().__init__(f"snoozed for {delay}")
@@ -101,8 +111,8 @@ class Snooze(Exception):
 
 
 class Discard(Exception):
-    """A handler raises this if its job failed and is not to be tried again."""
+    """Raise this in a handler to fail the job permanently, with no more retries."""
 
 
 class Stopped(BaseException):
-    """`current().check()` raises this in a handler that should stop. It is no `Exception`, so `except Exception` lets it pass."""
+    """Raised by `current().check()` when the handler should stop. `except Exception` does not catch it."""

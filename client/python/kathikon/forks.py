@@ -1,7 +1,7 @@
-"""Ends a handler's fork when it leaves the handler.
+"""Terminates a process forked by a handler when that process leaves the handler.
 
-After os.fork() both processes return through the worker's code. The child must not get there: it would commit the job's transaction,
-report on the job, or run the event loop of the other handlers.
+After os.fork(), both processes would return into the worker's code. The child must not, because it would commit the
+job's transaction, report the job's outcome, or run the other handlers' event loop.
 """
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from typing import Any, NoReturn
 
 
 class Boundary:
-    """A `with` block that only the process that created it can leave. A fork exits there."""
+    """A `with` block that only the creating process can leave. A forked child exits at the end of the block."""
 
     def __init__(self) -> None:
         self._pid = os.getpid()
@@ -29,13 +29,13 @@ class Boundary:
 
 
 async def guarded(handler: Coroutine[Any, Any, Any]) -> Any:
-    """Awaits an async handler inside a Boundary, on the thread in which the handler may fork."""
+    """Await an async handler inside a Boundary, on the thread where the handler may fork."""
     with Boundary():
         return await handler
 
 
 def _exit(error: BaseException) -> NoReturn:
-    """Exits as the interpreter does after this exception, but without the atexit functions, which belong to the worker."""
+    """Exit as the interpreter would after this exception, but skip the worker's atexit functions."""
     code = 1
     try:
         if not isinstance(error, SystemExit):
@@ -45,7 +45,7 @@ def _exit(error: BaseException) -> NoReturn:
         else:
             print(error.code, file=sys.stderr)
         for stream in (sys.stdout, sys.stderr):
-            with suppress(AttributeError, OSError, ValueError):  # None, broken or closed
+            with suppress(AttributeError, OSError, ValueError):  # the stream may be None, broken or closed
                 stream.flush()
         if isinstance(error, KeyboardInterrupt):
             signal.signal(signal.SIGINT, signal.SIG_DFL)

@@ -1,4 +1,4 @@
-"""A job while a worker holds it, as its engine sees it."""
+"""The engine's record of a claimed job."""
 from __future__ import annotations
 
 import logging
@@ -13,28 +13,28 @@ log = logging.getLogger("kathikon")
 
 
 class Held:
-    """By the token that this claim of it has."""
+    """A job that this worker has claimed, identified by its lease token."""
 
     def __init__(self, job: dict[str, Any], first_word: Callable[[Held], None]) -> None:
-        args = payload(job, "args")  # nothing, or no bytes, if it was made by `kathikon enqueue report`
+        args = payload(job, "args")  # missing or empty after `kathikon enqueue report`
         self.attempt = Attempt({**job, "args": {} if args in (None, "") else args, "meta": payload(job, "meta")}, self._progress)
         self.token: str = job["token"]
         self.lease = job["lease_ms"] / 1000
         self.since = time.monotonic()
         self.limit_at: float | None = None
         self.works = True
-        self.word: tuple[int, str] | None = None  # its newest progress
-        self.told: tuple[int, str] | None = None  # and what the cluster knows of that
+        self.word: tuple[int, str] | None = None  # the latest progress
+        self.told: tuple[int, str] | None = None  # the progress last sent to the cluster
         self._first_word = first_word
 
     def _progress(self, percent: int, note: str) -> None:
-        """In the handler's thread, which does not wait for anything."""
+        """Record progress without blocking. Runs in the handler's thread."""
         first, self.word = self.word is None, (percent, note)
         if first:
             self._first_word(self)
 
     def lose(self, why: str) -> None:
-        """Somebody else may have it: its handler is told."""
+        """Ask the handler to stop, because the lease is lost and another worker may have the job."""
         if self.works and self.attempt.stop_reason != "lost":
             log.warning("job %s (%s) lost its lease and will be retried: %s", self.attempt.id, self.attempt.worker, why)
             self.attempt.stop("lost")

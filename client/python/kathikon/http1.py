@@ -1,6 +1,7 @@
-"""HTTP/1.1 for threads that wait, and for event loops: connections, and one request with its answer.
+"""A minimal HTTP/1.1 client with connection pooling, for blocking and async callers.
 
-Both ways run the same coroutines. Those of `Blocking` never wait for an event loop, so that `now()` can run them without one.
+Both kinds of caller share the same coroutines. With `Blocking` the coroutines never suspend, so `now()` can run them
+without an event loop. Durations are in seconds.
 """
 from __future__ import annotations
 
@@ -18,23 +19,23 @@ from typing import Any, NamedTuple, Protocol, TypeVar
 from .settings import ABOVE_CLIENT_PORT, Node, Settings
 
 R = TypeVar("R")
-IDLE_MAX = 32  # connections that are kept for each node
-LISTEN = 1.0  # a node that holds a request is silent: so often another request finds out whether it hangs
-GREET = 4.0  # so long a node may take to say that it speaks plain HTTP
+IDLE_MAX = 32  # maximum idle connections per node
+LISTEN = 1.0  # interval between liveness probes during a long poll
+GREET = 4.0  # timeout for the probe that checks for plain HTTP
 HEAD_MAX = 1 << 16
-FRAME = rb"(?s).[\0-\4]\0\0"  # how an answer of the client port begins: with its size, 1 KiB at most (rpc/README.md)
+FRAME = rb"(?s).[\0-\4]\0\0"  # a response from the client port starts with its size, at most 1 KiB (rpc/README.md)
 
 
 class Unreached(Exception):
-    """No connection: nothing was sent."""
+    """The connection failed, so the request was not sent."""
 
 
 class Unanswered(Exception):
-    """The request was sent, and nobody knows what became of it."""
+    """The request was sent but got no response, so its outcome is unknown."""
 
 
 class WrongPort(Unreached):
-    """This is the node's other port: nothing was done there, nor will be."""
+    """The address is the wrong port of a node. The request had no effect, and retrying will not help."""
 
 
 class Request(NamedTuple):
@@ -42,22 +43,22 @@ class Request(NamedTuple):
     target: str
     headers: Mapping[str, str]
     body: bytes
-    seconds: float  # the node may be silent for so long, ...
-    to_send: float  # ... and the request so long on its way
-    lives: Callable[[], Awaitable[bool]] | None = None  # finds out whether a silent node hangs
+    seconds: float  # receive timeout
+    to_send: float  # send timeout
+    lives: Callable[[], Awaitable[bool]] | None = None  # checks whether a silent node is still alive
 
 
 class Answer(NamedTuple):
     status: int
     reason: str
-    headers: dict[str, str]  # names in small letters
+    headers: dict[str, str]  # names are lowercase
     body: bytes
 
     def kind(self) -> str:
         return self.headers.get("content-type", "").partition(";")[0].strip().lower()
 
     def is_json(self) -> bool:
-        """As the API of a node speaks it, and pages of a proxy do not."""
+        """Return whether the content type is the API's JSON, as opposed to a proxy's error page."""
         return self.kind() == ("application/json" if self.status < 300 else "application/problem+json")
 
     def content(self) -> Any:
@@ -65,7 +66,7 @@ class Answer(NamedTuple):
 
 
 def now(work: Coroutine[Any, Any, R]) -> R:
-    """Runs what never waits for an event loop."""
+    """Run a coroutine that never suspends, without an event loop, and return its result."""
     try:
         work.send(None)
     except StopIteration as end:
@@ -75,7 +76,7 @@ def now(work: Coroutine[Any, Any, R]) -> R:
 
 
 class Stream(Protocol):
-    """Bytes to and from a node. After a TimeoutError of receive() it may be called again."""
+    """A byte stream to a node. receive() can be called again after a TimeoutError."""
 
     async def send(self, data: bytes, seconds: float) -> None: ...
     async def receive(self, seconds: float) -> bytes: ...
@@ -84,22 +85,22 @@ class Stream(Protocol):
 
 
 class Way:
-    """Connections, and which are kept for the next request. Any number of threads may share it."""
+    """A thread-safe connection pool. Subclasses provide blocking or async I/O."""
 
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
         self._idle: dict[Node, list[Stream]] = {}
-        self._greeted: set[Node] = set()  # they speak plain HTTP, so that a token may go there
+        self._greeted: set[Node] = set()  # nodes confirmed to use plain HTTP, which may be sent the access token
 
     async def pause(self, seconds: float) -> None:
         raise NotImplementedError
 
     async def aside(self, call: Callable[..., R], *arguments: Any) -> R:
-        """Runs what waits for a disk, without holding up an event loop."""
+        """Call a function that blocks on disk I/O without blocking the event loop."""
         return call(*arguments)
 
     async def _look_up(self, node: Node, seconds: float) -> list[Any]:
-        """As getaddrinfo() gives them."""
+        """Resolve the node's addresses and return them in getaddrinfo() format."""
         raise NotImplementedError
 
     async def _open(self, node: Node, address: Any, seconds: float) -> Stream:
@@ -112,14 +113,14 @@ class Way:
                 idle.pop().close()
 
     async def send(self, node: Node, request: Request) -> Answer:
-        """One answer. A kept connection that the node had closed is no trouble: the next one is taken, at last a new one."""
+        """Send a request and return the response. If the node has closed a pooled connection, retry on another."""
         idle = self._idle.setdefault(node, [])
         while True:
             greets = "Authorization" in request.headers and not node.tls and node not in self._greeted
             if greets:
                 await self._greet(node, min(request.seconds, GREET))
             try:
-                stream, kept = idle.pop(), not greets  # what has just greeted us is no old connection
+                stream, kept = idle.pop(), not greets  # the probe's connection cannot be stale
             except IndexError:
                 stream, kept = await self._connect(node, request.seconds), False
             again = False
@@ -134,15 +135,15 @@ class Way:
                     raise Unanswered(str(error)) from None
             except (OSError, ValueError) as error:
                 raise Unanswered(str(error) or type(error).__name__) from None
-            finally:  # also if it was cancelled: the node sees the end, and lets go of what waits
+            finally:  # also on cancellation: closing the connection makes the node drop the pending request
                 if again:
                     idle.append(stream)
                 else:
                     stream.close()
-                    self._greeted.discard(node)  # who starts next on this port may speak TLS
+                    self._greeted.discard(node)  # the next server on this port may use TLS
 
     async def _greet(self, node: Node, seconds: float) -> None:
-        """Before a token goes out in clear text: a node answers without it, and a port that speaks TLS does not."""
+        """Probe without the access token before sending it unencrypted. Raises Unreached unless a node responds."""
         with contextlib.suppress(Unanswered):
             if (await self.send(node, Request("GET", "/v1", {}, b"", seconds, seconds))).is_json():
                 self._greeted.add(node)
@@ -150,7 +151,7 @@ class Way:
         raise Unreached("did not respond as a node over plain HTTP, so the access token was not sent; if it uses TLS, specify https://")
 
     async def _connect(self, node: Node, seconds: float) -> Stream:
-        """All addresses of a name share the time, so that a name costs its time-out once."""
+        """Connect to a node. All addresses of its host name share one timeout."""
         until = time.monotonic() + seconds
         try:
             found = await self._look_up(node, seconds)
@@ -161,7 +162,7 @@ class Way:
                     if not further:
                         raise
             raise OSError(f"{node.host} has no address")
-        except OSError as error:  # asyncio has other words for the most frequent one
+        except OSError as error:  # asyncio words "connection refused" differently, so normalize the message
             refused = isinstance(error, ConnectionRefusedError) and os.strerror(error.errno)
             raise Unreached(refused or str(error) or type(error).__name__) from error
 
@@ -208,7 +209,7 @@ async def _exchange(stream: Stream, node: Node, request: Request) -> Answer:
         body = b"".join(parts)
     elif "content-length" in said or status in ("204", "304") or request.method == "HEAD":
         body = await read(0 if request.method == "HEAD" else int(said.get("content-length", 0)))
-    else:  # as long as the connection
+    else:  # the body ends when the connection closes
         said["connection"], parts = "close", [data]
         while part := await stream.receive(request.seconds):
             parts.append(part)
@@ -219,7 +220,7 @@ async def _exchange(stream: Stream, node: Node, request: Request) -> Answer:
 
 
 async def _first(stream: Stream, request: Request) -> bytes:
-    """Its beginning. While it does not come, `lives` finds out whether the node hangs."""
+    """Return the first bytes of the response. While waiting, probe the node to detect a hang."""
     until = time.monotonic() + request.seconds
     while True:
         try:
@@ -240,11 +241,11 @@ async def _more(stream: Stream, seconds: float) -> bytes:
     return data
 
 
-# ---- In threads ----
+# ---- Blocking I/O ----
 
 
 class Blocking(Way):
-    """`sleep` is a test's."""
+    """A pool of blocking sockets. Tests can replace `sleep`."""
 
     def __init__(self, settings: Settings, sleep: Callable[[float], None] = time.sleep) -> None:
         super().__init__(settings)
@@ -284,24 +285,24 @@ class _Socket:
         return self._connection.recv(1 << 18)
 
     def has_ended(self) -> bool:
-        """Nothing is asked: what can be read is the end."""
+        """Return whether the node closed the connection. An idle connection is readable only at EOF."""
         return is_readable(self._connection)
 
 
 def is_readable(source: int | socket.socket, seconds: float = 0.0) -> bool:
-    """Whether there is something to read, or its end, within that time."""
-    if not hasattr(select, "poll"):  # eventlet takes it away
+    """Return whether data or EOF arrives within the given time."""
+    if not hasattr(select, "poll"):  # eventlet removes poll()
         return bool(select.select([source], [], [], seconds)[0])
     poll = select.poll()
     poll.register(source, select.POLLIN)
     return bool(poll.poll(seconds * 1000))
 
 
-# ---- On an event loop ----
+# ---- Async I/O ----
 
 
 class Streams(Way):
-    """For one event loop."""
+    """A pool of asyncio streams for one event loop."""
 
     async def open(self) -> Streams:
         self._end = self._close_with_loop()
@@ -309,7 +310,7 @@ class Streams(Way):
         return self
 
     async def _close_with_loop(self) -> AsyncGenerator[None, None]:
-        """asyncio.run() closes each generator that has begun on its loop, before it closes the loop itself."""
+        """Close the pool with the loop. asyncio.run() closes all started async generators before it closes the loop."""
         try:
             yield
         finally:

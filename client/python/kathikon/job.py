@@ -1,4 +1,4 @@
-"""Jobs as a producer sees them: one to be made, and one that was."""
+"""Producer-side job types: options, unsent jobs and enqueued jobs."""
 from __future__ import annotations
 
 import hashlib
@@ -21,7 +21,7 @@ def new_id() -> str:
 
 
 def id_of_key(key: str) -> str:
-    """The id that a node makes of an `Idempotency-Key`: the first 16 bytes of its SHA-256, as a UUIDv8."""
+    """Return the id that a node derives from an `Idempotency-Key`: the first 16 bytes of its SHA-256, as a UUIDv8."""
     data = key.encode()
     if not 0 < len(data) <= 255:
         raise ValueError(f"key must be 1 to 255 bytes long, not {len(data)}")
@@ -45,15 +45,19 @@ def _ids(jobs: Sequence[str | Job[Any] | NewJob[Any]]) -> list[str]:
 
 @dataclass(frozen=True)
 class Options:
-    """How a job is done. For an option that is None the settings of the queue count, or those of the cluster.
+    """Job options. An option left as None uses the queue's setting or the cluster's default.
 
-    delay, at: the job does not run before this time: seconds or a timedelta from now, or a datetime with its zone.
-    lease: if the cluster does not hear of a worker for so long, the worker loses the job.
-    unique: while a job holds this text, no other job with the same text is made. The job holds the text until it is done, or until it has
-    started (`unique_until="start"`), or until so many seconds have passed. With `replace` the new job replaces a holder that still waits.
-    key: a name for this job alone, such as "welcome-4711". A job that is sent twice under one name is done once.
-    after: jobs that have to be completed first, or their ids; 64 at most. If one of them is not, `if_failed` says what happens: "cancel" this job, "run" it,
-    or let it "wait".
+    Durations are in seconds or timedeltas.
+
+    priority: within a queue, jobs with a higher priority run first.
+    delay, at: the earliest time to run the job, as a duration from now or a timezone-aware datetime.
+    lease: how long a worker keeps the job without sending a heartbeat.
+    unique: a unique key. While one job holds the key, no other job with that key is created.
+    unique_until: when the job releases its unique key: "done" (the default), "start", or after a duration.
+    replace: replace the job that holds the unique key, if that job is still waiting.
+    key: an idempotency key, such as "welcome-4711". Sending the same key twice creates only one job.
+    after: up to 64 dependencies (jobs or job ids) that must complete first.
+    if_failed: what happens to this job if a dependency does not complete: "cancel", "run" or "wait".
     """
 
     queue: str | None = None
@@ -73,7 +77,7 @@ class Options:
     batch: str | None = None
 
     def body(self) -> dict[str, Any]:
-        """The keys that were set, in the words of the API."""
+        """Return the options that are set, keyed by their API field names."""
         until = self.unique_until
         if isinstance(self.tags, str):
             raise TypeError("tags takes a list of strings, not a single string")
@@ -98,7 +102,10 @@ class Options:
 
 @dataclass(frozen=True)
 class NewJob(Generic[R]):
-    """A job that is not sent yet. It has its id already, so you can store the id beside what the job belongs to, and send the job again."""
+    """A job that has not been sent yet. `worker` is the task name.
+
+    The id is assigned on creation, so you can store it with your own data and safely send the job more than once.
+    """
 
     worker: str
     args: Mapping[str, Any]
@@ -110,21 +117,26 @@ class NewJob(Generic[R]):
             object.__setattr__(self, "id", id_of_key(self.options.key) if self.options.key else new_id())
 
     def with_options(self, **options: Any) -> NewJob[R]:
-        """The same job with other options. It keeps its id, unless the options have a `key`."""
+        """Return a copy with the given options changed. The copy keeps the id unless the options include `key`."""
         return replace(self, options=replace(self.options, **options), id="" if "key" in options else self.id)
 
     def body(self) -> dict[str, Any]:
         return {"id": self.id, **self.later()}
 
     def later(self) -> dict[str, Any]:
-        """For a job that the cluster makes later by itself, under an id of its own."""
+        """Return the body without an id, as a template for a schedule or a batch's callback job."""
         return {"worker": self.worker, **self.options.body(), "args": self.args}
 
 
 @dataclass
 class Job(Generic[R]):
-    """A job in the cluster. `outcome` is "new"; "exists" if the job had been sent before; "duplicate": then this is the other job, which
-    holds the unique key; or "spooled": then the job is on this machine's disk, and on its way to the cluster."""
+    """An enqueued job. `outcome` is one of:
+
+    "new": the job was created.
+    "exists": the same job had already been enqueued.
+    "duplicate": another job holds the unique key, and this object refers to that job.
+    "spooled": the job is in the local spool, waiting to be relayed to the cluster.
+    """
 
     id: str
     state: str
@@ -132,8 +144,11 @@ class Job(Generic[R]):
     client: Client = field(repr=False, compare=False)
 
     def result(self, timeout: float | timedelta | None = None) -> R:
-        """Waits until the job has ended, and returns what its handler returned. Raises JobFailed if the job was discarded or cancelled, and
-        TimeoutError if it has not ended after `timeout`."""
+        """Wait for the job to finish and return its handler's return value.
+
+        Raises JobFailed if the job was discarded or cancelled, and TimeoutError after `timeout` (seconds or a
+        timedelta; no limit by default).
+        """
         value: R = self.client.result(self.id, timeout, coming=self.outcome == "spooled")
         return value
 
@@ -142,14 +157,17 @@ class Job(Generic[R]):
         return value
 
     def cancel(self) -> None:
-        """Cancels the job. If it runs, it is asked to stop."""
+        """Cancel the job, or ask it to stop if it is running. Raises Conflict if the job has already finished."""
         self.client.cancel(self.id)
 
 
 @dataclass(frozen=True)
 class Made:
-    """What became of many jobs: how many were `new`, how many `exists` had been sent before, and how many were `spooled`, if the client has
-    a spool. `duplicates` has the id of each job that was not made, and the id of the job that holds its unique key."""
+    """The summary of a bulk enqueue.
+
+    `new`, `exists` and `spooled` count the jobs that were created, already enqueued, and written to the spool.
+    `duplicates` maps the id of each skipped job to the id of the job that holds its unique key.
+    """
 
     new: int
     exists: int

@@ -1,8 +1,11 @@
-"""The process beside a worker: it renews leases also while a handler holds the interpreter, and speaks for a worker that cannot.
+"""The watchdog process. It renews leases even while a handler holds the GIL, and reports a crashed or hung worker.
 
-The engine starts it by this text: one file with the standard library alone, whose command line names nothing that `pkill -f` looks for.
-Each line of the worker has all there is to know: {"session", "number", "who", "headers", "every", "ends", "groups", "limits"}. Each line to
-the worker is answered by one of these, so that the keeper sees when the worker is held up.
+The worker sends this file's source to a new interpreter, so the file may import only the standard library. That also
+keeps the command line free of anything that `pkill -f` would match.
+
+The two processes exchange JSON lines. Each line from the worker holds its full state: {"session", "number", "who",
+"headers", "every", "ends", "groups", "limits"}. The worker replies to every line from the watchdog, so a missing reply
+means that the worker is blocked. Durations are in seconds.
 """
 from __future__ import annotations
 
@@ -17,34 +20,34 @@ import sys
 import time
 from typing import Any
 
-LOOK = 0.5  # so often it looks whether the worker lives
-SILENCE = 4.0  # so long a node may be silent
-HELD_UP = 5.0  # then people are told
-HANGS = 600.0  # and then none of its jobs can be said to move
-LAST_WORDS = 60.0  # by then the cluster has ended the session itself
+LOOK = 0.5  # interval between checks that the worker is alive
+SILENCE = 4.0  # maximum response timeout
+HELD_UP = 5.0  # warn when the worker has been blocked for this long
+HANGS = 600.0  # fail all jobs when the worker has been blocked for this long
+LAST_WORDS = 60.0  # how long to retry the crash report; by then the session has expired anyway
 
 
 class Keeper:
-    """`parent`: the worker's process, or 0 if this runs in a thread of it. `ask`: so often an operator's wish is asked for."""
+    """The watchdog. `parent` is the worker's pid, or 0 in a thread. `ask` is the poll interval for control requests."""
 
     def __init__(self, read: int, write: int, parent: int, nodes: list[list[Any]], tls: list[str | None], ask: float) -> None:
         self.read, self.write, self.parent, self.nodes, self.tls, self.ask = read, write, parent, nodes, tls, ask
         self.worker: dict[str, Any] = {}
         self.out = b""
-        self.unheard: float | None = None  # since then the worker owes an answer
+        self.unheard: float | None = None  # when the message that awaits a reply was sent
         self.warned = False
         self.sent_at = self.asked_at = 0.0
 
     def run(self) -> None:
         if self.parent:
-            for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):  # sent to all of a service; the worker decides
+            for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):  # systemd signals every process; the worker decides
                 signal.signal(number, signal.SIG_IGN)
         os.set_blocking(self.write, False)
         self.say(ready=True)
         heard = b""
         with selectors.DefaultSelector() as pipe:
             pipe.register(self.read, selectors.EVENT_READ)
-            while not self.parent or os.getppid() == self.parent:  # a fork of the worker may hold the pipe open
+            while not self.parent or os.getppid() == self.parent:  # do not rely on EOF: a fork may hold the pipe open
                 if pipe.select(0.01 if self.out else min(LOOK, max(0.0, self.due() - time.monotonic()))):
                     data = os.read(self.read, 1 << 16)
                     if not data:
@@ -81,14 +84,14 @@ class Keeper:
         return self.sent_at + min(float(self.worker["every"]), self.ask) if self.worker.get("session") else float("inf")
 
     def is_stopped(self) -> bool:
-        """By SIGSTOP or a debugger: then nothing is done, and others shall have its jobs."""
+        """Return whether SIGSTOP or a debugger has suspended the worker. Its leases should then be left to expire."""
         try:
             with open(f"/proc/{self.parent}/stat", "rb") as stat:
                 return stat.read().rpartition(b")")[2].split()[0] in (b"T", b"t")
         except OSError:
             return False
 
-    # ---- What the cluster is told ----
+    # ---- Requests to the cluster ----
 
     def beat(self) -> None:
         self.sent_at = now = time.monotonic()
@@ -108,11 +111,11 @@ class Keeper:
                 self.stand_in(now - self.unheard, said["jobs"])
             self.say(at=now, jobs=said["jobs"], wish=wish)
         except ConnectionError as error:
-            self.sent_at = now - max(0.0, self.worker["every"] - 1)  # again in a second
+            self.sent_at = now - max(0.0, self.worker["every"] - 1)  # retry in one second
             self.say(trouble=str(error))
 
     def stand_in(self, held_up: float, jobs: list[dict[str, Any]]) -> None:
-        """For a worker that is held up."""
+        """Enforce time limits for a blocked worker, and warn or fail its jobs if it stays blocked."""
         if held_up >= HELD_UP and not self.warned:
             self.warned = True
             print(f"kathikon: a handler has blocked the worker for {held_up:.0f} s; consider process=True", file=sys.stderr, flush=True)
@@ -141,7 +144,7 @@ class Keeper:
             self.call("POST", "/v1/jobs/fail", {"jobs": rows})
 
     def call(self, method: str, path: str, body: Any = None) -> tuple[int, dict[str, Any]]:
-        """What a node says; a ConnectionError if none does. Each is asked once, first the one that answered last."""
+        """Try each node once, starting with the last that responded. Return (status, body) or raise ConnectionError."""
         trouble = ""
         for _ in self.nodes:
             host, port, tls = self.nodes[0]
@@ -165,7 +168,7 @@ class Keeper:
         raise ConnectionError(trouble)
 
     def context(self) -> ssl.SSLContext:
-        """As settings.py has it."""
+        """Return a TLS context with the same rules as settings.tls_context()."""
         authority, certificate, key = self.tls
         context = ssl.create_default_context(cafile=authority)
         context.check_hostname = authority is None
@@ -175,12 +178,12 @@ class Keeper:
 
 
 def is_of_a_node(answer: http.client.HTTPResponse) -> bool:
-    """And of no proxy."""
+    """Return whether the response came from a node rather than a proxy."""
     return answer.headers.get_content_type() == f"application/{'problem+' if answer.status >= 300 else ''}json"
 
 
 def greet(way: http.client.HTTPConnection) -> None:
-    """Before a token goes out in clear text: a node answers without it, and a port that speaks TLS does not."""
+    """Probe without the access token before sending it unencrypted. Raises ConnectionError unless a node responds."""
     way.connect()
     with contextlib.suppress(OSError, http.client.HTTPException):
         way.request("GET", "/v1")
@@ -193,11 +196,11 @@ def greet(way: http.client.HTTPConnection) -> None:
 
 
 def end_session(leader: int) -> None:
-    """Kills what this process has started, and itself: its group, then those who have a group of their own in its session."""
+    """Kill a session leader's process group, then any other processes in its session."""
     try:
         os.killpg(leader, signal.SIGKILL)
     except OSError:
-        pass  # it is over
+        pass  # the group has already exited
     for name in filter(str.isdigit, os.listdir("/proc") if os.path.isdir("/proc") else []):
         try:
             with open(f"/proc/{name}/stat", "rb") as stat:

@@ -1,4 +1,4 @@
-"""What becomes of a job, by how its handler ended: a verb of the API and its words."""
+"""Maps a handler's return value or exception to a job outcome: an API verb and its request body."""
 from __future__ import annotations
 
 import inspect
@@ -15,8 +15,8 @@ from .transport import to_json
 if TYPE_CHECKING:
     from .task import Task
 
-REASON_BYTES = 4096  # the cluster keeps no more
-RESULT_BYTES = 65536  # and takes no more
+REASON_BYTES = 4096  # the cluster's limit on a failure reason
+RESULT_BYTES = 65536  # the cluster's limit on a result
 
 OURS = str(Path(__file__).parent)
 
@@ -24,8 +24,10 @@ Outcome = tuple[str, dict[str, Any]]
 
 
 class Failed(Exception):
-    """A job has not succeeded, and the exception that says so is not here: it was in another process, or there was none. `outcome`:
-    what becomes of the job. `meant`: the handler wanted it."""
+    """Signals an unsuccessful attempt that has no local exception, such as a failure in a child process.
+
+    `outcome` is the outcome to report. `meant` is true if the handler chose that outcome deliberately.
+    """
 
     def __init__(self, outcome: Outcome | None, meant: bool = False) -> None:
         super().__init__(outcome[1].get("reason", outcome[0]) if outcome else "lost")
@@ -34,12 +36,12 @@ class Failed(Exception):
 
 
 def is_meant(error: BaseException) -> bool:
-    """Whether a handler says by this what it wants, and nothing is wrong."""
+    """Return whether the exception is deliberate control flow, such as Retry, rather than an unexpected error."""
     return isinstance(error, (errors.Retry, errors.Snooze, errors.Discard, errors.Stopped)) or isinstance(error, Failed) and error.meant
 
 
 def of_call(task: Task[Any, Any, Any], attempt: Attempt, wait: Callable[[Coroutine[Any, Any, Any]], Any]) -> Outcome:
-    """Runs the handler; `wait` runs what an async one returns. What is no success is raised."""
+    """Run the handler and return its successful outcome, or raise. `wait` runs an async handler's coroutine."""
     if not isinstance(attempt.args, dict):
         raise Failed(("fail", {"reason": "the job's arguments must be a JSON object keyed by parameter name", "permanent": True}))
     with forks.Boundary():
@@ -53,7 +55,7 @@ def of_call(task: Task[Any, Any, Any], attempt: Attempt, wait: Callable[[Corouti
 
 
 def of_result(value: Any) -> Outcome:
-    """What cannot be stored fails for good: it would be the same again."""
+    """Return the outcome for a return value. A value that cannot be stored fails the job permanently."""
     if value is None:
         return "complete", {}
     try:
@@ -66,7 +68,7 @@ def of_result(value: Any) -> Outcome:
 
 
 def of_error(error: BaseException, attempt: Attempt, discard_on: tuple[type[Exception], ...] = ()) -> Outcome | None:
-    """How an attempt ends that raised this. None: nothing is to be said, since the job is not ours any more."""
+    """Return the outcome for an exception, or None if the lease is lost and there is nothing to report."""
     if isinstance(error, Failed):
         return error.outcome
     if isinstance(error, errors.Stopped):
@@ -82,7 +84,7 @@ def of_error(error: BaseException, attempt: Attempt, discard_on: tuple[type[Exce
 
 
 def of_stop(reason: str | None) -> Outcome | None:
-    """How one ends that stopped because it was told to."""
+    """Return the outcome for a handler that stopped on request, or None if the lease is lost."""
     if reason == "cancelled":
         return "fail", {"reason": "cancelled", "confirm_cancel": True}
     if reason == "time limit":
@@ -91,7 +93,7 @@ def of_stop(reason: str | None) -> Outcome | None:
 
 
 def reason_of(error: BaseException) -> str:
-    """`ValueError: text`, by which failures are grouped, then where it was, the innermost place first."""
+    """Format a failure reason: a line like `ValueError: text`, which groups failures, then the stack, innermost first."""
     first = traceback.format_exception_only(type(error), error)[-1].strip()
     frames = [frame for frame in traceback.extract_tb(error.__traceback__) if not frame.filename.startswith(OURS)]
     places = [f"  {frame.filename}:{frame.lineno} in {frame.name}" for frame in reversed(frames)]
@@ -99,5 +101,5 @@ def reason_of(error: BaseException) -> str:
 
 
 def cut(text: str, most: int) -> str:
-    """Whole letters in at most so many bytes of UTF-8. What is no letter, as in names of files with another encoding, becomes `?`."""
+    """Truncate to `most` bytes of UTF-8 at a character boundary. Unencodable characters become `?`."""
     return text.encode("utf-8", "replace")[:most].decode("utf-8", "ignore")

@@ -1,4 +1,4 @@
-"""Where handlers run: threads, an event loop for coroutines, and processes."""
+"""Executors for handlers: a thread pool, an event loop for coroutines, and a process pool."""
 from __future__ import annotations
 
 import asyncio
@@ -25,20 +25,20 @@ from .outcome import Failed, Outcome, is_meant, of_call, of_error, of_stop
 if TYPE_CHECKING:
     from .task import Task
 
-LOOK = 0.1  # so often it is looked whether a silent process lives
+LOOK = 0.1  # seconds between checks that a child process is alive
 
 Work = Callable[[], Outcome | None]
 
 
 class Threads:
-    """As many as there is work at once. Each is kept for the next job, with what its handlers keep in it."""
+    """A thread pool that grows on demand. Threads are reused, so thread-local state survives between jobs."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
         self._idle: list[queue.SimpleQueue[tuple[Work, asyncio.Future[Outcome | None]] | None]] = []
 
     def run(self, work: Work) -> asyncio.Future[Outcome | None]:
-        """Called on the loop, which hears of the end."""
+        """Run `work` in a thread and return a future for its outcome. Call this on the engine's event loop."""
         end: asyncio.Future[Outcome | None] = self._loop.create_future()
         if not self._idle:
             self._idle.append(queue.SimpleQueue())
@@ -47,7 +47,7 @@ class Threads:
         return end
 
     def close(self) -> None:
-        """Ends those that are idle."""
+        """Stop the idle threads."""
         for place in self._idle:
             place.put(None)
 
@@ -56,11 +56,11 @@ class Threads:
             work, end = given
             try:
                 outcome = work()
-            except BaseException as error:  # such as one that cannot be shown as text
+            except BaseException as error:  # for example, an exception whose __str__ raises
                 outcome = "fail", {"reason": type(error).__name__}
             try:
                 self._loop.call_soon_threadsafe(self._ended, place, end, outcome)
-            except RuntimeError:  # the worker has ended, and the job is somebody else's
+            except RuntimeError:  # the worker has stopped and no longer holds the job
                 return
 
     def _ended(self, place: Any, end: asyncio.Future[Outcome | None], outcome: Outcome | None) -> None:
@@ -69,7 +69,10 @@ class Threads:
 
 
 class Coroutines:
-    """One loop for all async handlers, so that their connections live on: the application's, or else a thread's of our own."""
+    """Runs all async handlers on one event loop, so they can share connections.
+
+    It uses the application's loop if there is one, and otherwise starts a loop in a dedicated thread.
+    """
 
     def __init__(self, loop: asyncio.AbstractEventLoop | None) -> None:
         self._loop = loop
@@ -77,7 +80,7 @@ class Coroutines:
         self._lock = threading.Lock()
 
     def wait(self, work: Coroutine[Any, Any, Any]) -> Any:
-        """Runs it from a thread. If the job should stop, it is cancelled, and may tidy up."""
+        """Run a coroutine on the loop and block until it finishes. The coroutine is cancelled if the job should stop."""
         with self._lock:
             if self._loop is None:
                 self._loop = asyncio.new_event_loop()
@@ -108,7 +111,7 @@ class Coroutines:
 
 
 class Processes:
-    """One for each handler that wants it, kept for the next job. `changed` is called when there are other `leaders`."""
+    """A pool of reusable child processes for tasks with process=True. Calls `changed` whenever `leaders` changes."""
 
     def __init__(self, changed: Callable[[], object]) -> None:
         self.leaders: set[int] = set()
@@ -116,7 +119,7 @@ class Processes:
         self._idle: list[Child] = []
 
     def run(self, task: Task[Any, Any, Any], attempt: Attempt) -> Outcome:
-        """Raises `Failed` for what is no success."""
+        """Run the job in a child process and return its successful outcome. Raises `Failed` otherwise."""
         child = self._take()
         try:
             return child.run(task, attempt)
@@ -145,13 +148,16 @@ class Processes:
         self._changed()
 
     def close(self) -> None:
-        """Ends those that are idle."""
+        """Terminate the idle processes."""
         while self._idle:
             self._idle.pop().end()
 
 
 class Child:
-    """A new process and no fork, which talks in lines of JSON. It leads a session, so that what it starts ends with it."""
+    """A new interpreter (not a fork) that communicates in JSON lines.
+
+    The child is a session leader, so its descendants can be killed with it.
+    """
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
@@ -187,7 +193,7 @@ class Child:
                 else:
                     raise Failed(said["outcome"] and (said["outcome"][0], said["outcome"][1]), said["meant"])
         except ConnectionError:
-            pass  # it has ended
+            pass  # the child has exited
         finally:
             with self._lock:
                 self._at_work = None
@@ -198,7 +204,7 @@ class Child:
         raise Failed(("fail", {"reason": f"its process ended: {how}"}))
 
     def _next(self) -> Any:
-        """What it says next, or None if it has ended. Its side of the pipe may live on, in a fork of it."""
+        """Return the child's next message, or None if it has exited. A fork of the child may keep the pipe open."""
         while b"\n" not in self._said:
             if is_readable(self._pipe, LOOK):
                 data = self._pipe.recv(1 << 16)
@@ -212,7 +218,7 @@ class Child:
 
     def _stop(self, attempt: Attempt) -> None:
         with self._lock:
-            if self._at_work is attempt:  # it may work on the next one already
+            if self._at_work is attempt:  # the child may already be running the next job
                 end_session(self.pid)
 
     def end(self) -> int:
@@ -226,7 +232,7 @@ def _write(pipe: socket.socket, what: Any) -> None:
 
 
 def _page(attempt: Attempt, cursor: str | None) -> dict[str, Any]:
-    """Of what came before, for a process that has no client."""
+    """Fetch a page of upstream results for a child process, which has no client."""
     try:
         return {"page": now(attempt.pages(False, cursor))}
     except errors.Error as error:
@@ -235,7 +241,7 @@ def _page(attempt: Attempt, cursor: str | None) -> dict[str, Any]:
 
 @signals.caught()  # a service manager signals all processes of a service, and the worker decides when this one exits
 def main() -> None:
-    """The other side: runs what comes, one after the other, until the worker ends."""
+    """Run jobs one at a time until the worker exits. This is the child process's entry point."""
     pipe = socket.socket(fileno=int(sys.argv[1]))
     pipe.set_inheritable(False)
     django.set_up()

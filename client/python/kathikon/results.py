@@ -1,4 +1,4 @@
-"""What became of jobs, page by page: of those that came before one, and of those of a batch."""
+"""Paginated job outcomes: a job's upstream results, or the results of a batch."""
 from __future__ import annotations
 
 import base64
@@ -11,15 +11,17 @@ from .errors import ResultsGone
 from .http1 import Way, now
 from .transport import Transport
 
-PAGE = 1000  # jobs; a node ends a page before, if their results are large
+PAGE = 1000  # jobs per page; a node returns fewer if the results are large
 
-# Gives the page at a cursor, None for the first. True: an event loop runs here, and goes on meanwhile.
+# Fetches the page at a cursor (None for the first page). The flag is true if the caller runs on an event loop.
 Pages = Callable[[bool, Any], Coroutine[Any, Any, dict[str, Any]]]
 
 
 @dataclass(frozen=True)
 class Outcome:
-    """What became of a job. `result` is what its handler returned; `error` is the text of its last error, unless it was completed."""
+    """A job's outcome. `result` is the handler's return value. `error` is the last error of a job that did not
+    complete.
+    """
 
     id: str
     worker: str
@@ -29,11 +31,12 @@ class Outcome:
 
 
 class Results:
-    """What became of some jobs: iterating gives an `Outcome` for each, and asks for the next page when it gets there. In async code use
-    `async for`.
+    """An iterable of `Outcome` objects that fetches pages on demand. In async code, use `async for`.
 
-    state, counts: of the batch, if they are of one: "succeeded" or "failed", and how many jobs were `completed`, `cancelled` and `discarded`.
-    gone: how many jobs are missing; known for sure once the last one has come.
+    state: the batch's state, such as "succeeded" or "failed". None if the jobs are not a batch.
+    counts: the batch's record, with the counts `completed`, `cancelled` and `discarded`. None if the jobs are not a
+    batch.
+    gone: the number of missing jobs. It is final only after iteration ends.
     """
 
     def __init__(self, pages: Pages, first: dict[str, Any], partial: bool) -> None:
@@ -59,7 +62,7 @@ class Results:
                 yield one
 
     def _outcomes(self, page: dict[str, Any]) -> Iterator[Outcome]:
-        # In between a page also counts what was removed after it had been given.
+        # Skip the check on middle pages, whose count includes jobs that were removed after they were returned.
         if page is self._first or page["cursor"] is None:
             self.gone = page["gone"]
             if not self._partial and page["kind"] == "nothing":
@@ -71,7 +74,7 @@ class Results:
 
 
 def before(transport: Transport, id: str) -> Pages:
-    """What came before a job."""
+    """Return a function that fetches pages of a job's upstream results."""
     async def pages(on_loop: bool, cursor: Any) -> dict[str, Any]:
         way = await transport.streams() if on_loop else transport.blocking
         query = {"limit": PAGE} if cursor is None else {"limit": PAGE, "cursor": cursor}
@@ -81,7 +84,9 @@ def before(transport: Transport, id: str) -> Pages:
 
 
 def members(transport: Transport, id: str) -> Pages:
-    """The jobs of a batch. A cursor is the node's, and how many jobs are still to come."""
+    """Return a function that fetches pages of a batch's jobs. Its cursor pairs the node's cursor with the jobs
+    remaining.
+    """
     async def pages(on_loop: bool, cursor: Any) -> dict[str, Any]:
         way = await transport.streams() if on_loop else transport.blocking
         batch = await transport.ask(way, "GET", f"/v1/batches/{id}") if cursor is None else None
@@ -97,7 +102,7 @@ def members(transport: Transport, id: str) -> Pages:
 
 
 async def _batches_in(transport: Transport, way: Way, id: str) -> int:
-    """They are members, too, and no jobs."""
+    """Count the nested batches, which are members of the batch but are not listed as jobs."""
     count = 0
     at: dict[str, str] = {}
     while True:
@@ -114,7 +119,7 @@ def _outcome(job: Mapping[str, Any]) -> Outcome:
 
 
 def payload(job: Mapping[str, Any], name: str) -> Any:
-    """`args`, `result` or `meta` of an answer: JSON, a text, bytes, or None."""
+    """Return a job's `args`, `result` or `meta` as decoded JSON, a string, bytes or None."""
     if f"{name}_base64" in job:
         return base64.b64decode(job[f"{name}_base64"])
     return job.get(name, job.get(f"{name}_text"))

@@ -1,4 +1,4 @@
-"""Where the nodes are and how they are reached: from arguments, else from the environment."""
+"""Connection settings, from arguments or the environment."""
 from __future__ import annotations
 
 import os
@@ -14,19 +14,19 @@ from .errors import Invalid
 from .secret import Secret, plain
 
 CLIENT_PORT = 7600
-ABOVE_CLIENT_PORT = 80  # HTTP, unless it was set
-TIMEOUT = 10.0  # longer than a fail-over, shorter than the 30 s after which web servers end a request
+ABOVE_CLIENT_PORT = 80  # the default HTTP port is the client port plus this offset
+TIMEOUT = 10.0  # seconds; longer than a failover, shorter than the typical 30 s timeout of a web server
 UNITS = {"ms": 0.001, "s": 1.0, "sec": 1.0, "m": 60.0, "min": 60.0, "h": 3600.0, "d": 86400.0, "w": 604800.0}
 
 
 @dataclass(frozen=True)
 class Node:
-    """One address of the cluster."""
+    """A node's HTTP address."""
 
     host: str
     port: int
     tls: bool = False
-    client_port: int | None = field(default=None, compare=False)  # in KATHIKON_NODES, if `port` was derived from that
+    client_port: int | None = field(default=None, compare=False)  # the KATHIKON_NODES port that `port` was derived from
 
     def __str__(self) -> str:
         return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
@@ -34,18 +34,18 @@ class Node:
 
 @dataclass(frozen=True)
 class Settings:
-    """All that a connection needs to know."""
+    """Resolved connection settings."""
 
     nodes: tuple[Node, ...]
     timeout: float = TIMEOUT
     tls: ssl.SSLContext | None = None
     files: tuple[str | None, str | None, str | None] = (None, None, None)  # tls_ca, tls_cert, tls_key
-    named: bool = True  # and not what the environment says
+    named: bool = True  # the URL was passed explicitly, not taken from the environment
     secret: Secret = field(default_factory=Secret, repr=False)
 
 
 def seconds(value: float | timedelta, name: str) -> float:
-    """A duration in seconds; TypeError or ValueError for what is none."""
+    """Return a duration in seconds. Raises TypeError or ValueError if it is invalid."""
     if isinstance(value, timedelta):
         value = value.total_seconds()
     if isinstance(value, bool) or not isinstance(value, (int, float)):
@@ -56,13 +56,13 @@ def seconds(value: float | timedelta, name: str) -> float:
 
 
 def milliseconds(value: float | timedelta, name: str) -> int:
-    """The same, as the API wants it; what is not zero stays more than that."""
+    """Return a duration in whole milliseconds. A positive duration never rounds down to zero."""
     exact = seconds(value, name) * 1000
     return max(round(exact), 1 if exact > 0 else 0)
 
 
 def parse_duration(text: str, name: str) -> float:
-    """`30s`, `500ms`, `2m`: as the `kathikon` tool reads them."""
+    """Parse a duration in the CLI's format, such as `30s`, `500ms` or `2m`, and return seconds."""
     found = re.fullmatch(rf"(\d+)\s*({'|'.join(UNITS)})", plain(text))
     if found is None:
         raise Invalid(f"{name}: expected a number with a unit (ms, s, m, h or d), such as 30s, not {text!r}", field=name)
@@ -70,11 +70,11 @@ def parse_duration(text: str, name: str) -> float:
 
 
 def parse_url(text: str, port: int = CLIENT_PORT + ABOVE_CLIENT_PORT) -> tuple[Node, ...]:
-    """The nodes of `http://a:7680,http://b:7680`. What has no scheme is plain HTTP, at `port` if it has none either."""
+    """Parse a list such as `http://a:7680,http://b:7680`. An address without a scheme defaults to HTTP and `port`."""
     nodes = []
     for part in filter(None, re.split(r"[\s,;]+", plain(text))):
         bare = "://" not in part
-        shown = part.rpartition("@")[2]  # there may be a password before it
+        shown = part.rpartition("@")[2]  # keep any password out of error messages
         try:
             url = urlsplit(f"http://{part}" if bare else part)
             host, given = url.hostname, url.port
@@ -91,7 +91,7 @@ def parse_url(text: str, port: int = CLIENT_PORT + ABOVE_CLIENT_PORT) -> tuple[N
 
 
 def parse_native(text: str, tls: bool) -> tuple[Node, ...]:
-    """The HTTP addresses of the nodes in KATHIKON_NODES, which names their client ports."""
+    """Parse KATHIKON_NODES, which lists client ports, and return the nodes' HTTP addresses."""
     nodes = tuple(Node(node.host, node.port + ABOVE_CLIENT_PORT, tls, node.port) for node in parse_url(text, CLIENT_PORT))
     if any(node.port > 65535 for node in nodes):
         raise Invalid("KATHIKON_NODES: the HTTP port (client port + 80) exceeds 65535; set KATHIKON_URL to the nodes' HTTP addresses", field="url")
@@ -99,8 +99,11 @@ def parse_native(text: str, tls: bool) -> tuple[Node, ...]:
 
 
 def tls_context(authority: str | None, certificate: str | None, key: str | None) -> ssl.SSLContext:
-    """With the cluster's own authority the purpose of a node's certificate counts and not its name, as in libkathikon: those
-    certificates need no host names. Else it is the system's authorities, and names."""
+    """Return a TLS context.
+
+    With the cluster's CA, verify a certificate's purpose but not its host name, as libkathikon does, because node
+    certificates need no host names. Otherwise use the system CAs and verify host names.
+    """
     with _naming("tls_ca", authority):
         context = ssl.create_default_context(ssl.Purpose.SERVER_AUTH, cafile=authority)
     context.check_hostname = authority is None
@@ -112,7 +115,7 @@ def tls_context(authority: str | None, certificate: str | None, key: str | None)
 
 @contextmanager
 def _naming(field: str, file: str | None) -> Iterator[None]:
-    """Python's own words about a file that cannot be used do not say which."""
+    """Convert TLS file errors to Invalid and add the file name, which Python's messages omit."""
     try:
         yield
     except ssl.SSLError as error:
@@ -131,7 +134,7 @@ def settings(
     token_file: str | None = None,
     environment: Mapping[str, str] = os.environ,
 ) -> Settings:
-    """What was given, and the environment for the rest."""
+    """Build the settings from the arguments, falling back to the environment."""
     environment = {name: plain(text) for name, text in environment.items() if name.startswith("KATHIKON_")}
     authority = tls_ca or environment.get("KATHIKON_TLS_CA") or None
     certificate = tls_cert or environment.get("KATHIKON_TLS_CERT") or None

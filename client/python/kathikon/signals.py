@@ -1,8 +1,9 @@
-"""Catches the shutdown signals for one process, without passing that on to its forks.
+"""Catches the shutdown signals in one process, without affecting its forks.
 
-A fork inherits signal handlers and the wakeup file descriptor. A child that kept ours would survive the SIGTERM with which multiprocessing
-terminates it, and would report that signal to the worker, which would shut down. So each fork gets the previous handlers back. The signals
-are blocked until then, because the parent can send one before the child has run its first instruction.
+A fork inherits signal handlers and the wakeup file descriptor. A child that kept them would survive the SIGTERM that
+multiprocessing uses to terminate it. It would also forward that signal to the worker, which would shut down. Each fork
+therefore restores the previous handlers. The signals are blocked until then, because the parent can send one before the
+child starts running.
 """
 from __future__ import annotations
 
@@ -15,17 +16,17 @@ from types import FrameType
 from typing import Any
 
 _previous: dict[signal.Signals, Any] = {}  # the handlers that caught() has replaced
-_forking = threading.local()  # `mask`: the signal mask of a thread from before its fork
+_forking = threading.local()  # `mask` is the thread's signal mask before the fork
 
 
 @contextmanager
 def caught(wakeup_fd: int = -1) -> Iterator[None]:
-    """Keeps SIGTERM, SIGINT and SIGHUP from ending this process, and writes their numbers to `wakeup_fd`. For the main thread only."""
+    """Catch SIGTERM, SIGINT and SIGHUP, and write their numbers to `wakeup_fd`. Call only from the main thread."""
     numbers = [signal.SIGTERM, signal.SIGINT]
-    if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:  # nohup
+    if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:  # keep ignoring SIGHUP under nohup
         numbers.append(signal.SIGHUP)
     for number in numbers:
-        _previous[number] = signal.signal(number, _do_nothing) or signal.SIG_DFL  # None stands for a handler that C code installed
+        _previous[number] = signal.signal(number, _do_nothing) or signal.SIG_DFL  # None means that C code installed the handler
     previous_fd = signal.set_wakeup_fd(wakeup_fd, warn_on_full_buffer=False)
     try:
         yield
@@ -34,14 +35,14 @@ def caught(wakeup_fd: int = -1) -> Iterator[None]:
 
 
 def _do_nothing(number: int, frame: FrameType | None) -> None:
-    """Unlike SIG_IGN, a handler is not inherited by the programs that a task executes."""
+    """Ignore a signal. Unlike SIG_IGN, a handler is not inherited by programs that a task executes."""
 
 
 def _restore(wakeup_fd: int) -> None:
     signal.set_wakeup_fd(wakeup_fd)
     while _previous:
         number, handler = _previous.popitem()
-        if signal.getsignal(number) is _do_nothing:  # else the application has installed its own since
+        if signal.getsignal(number) is _do_nothing:  # keep a handler that the application installed later
             signal.signal(number, handler)
 
 

@@ -1,4 +1,4 @@
-"""Jobs on this machine's own disk, for `kathikon relay --spool` to hand over. docs/guides/spool.md has the format of the files."""
+"""Writes jobs to a local spool for `kathikon relay --spool`. See docs/guides/spool.md for the file format."""
 from __future__ import annotations
 
 import base64
@@ -17,11 +17,14 @@ from .transport import to_json
 
 R = TypeVar("R")
 FILE_JOBS = 1000
-FREE_SHARE = 10  # less than a tenth of the file system: nothing is spooled
+FREE_SHARE = 10  # stop spooling when less than 1/10 of the file system is free
 
 
 class Spool:
-    """A folder that a relay hands over. `enqueue()` always writes there, for jobs of a cluster that is far away."""
+    """A spool directory that a relay forwards to the cluster. Use it directly to avoid waiting for a distant cluster.
+
+    Raises Invalid if `folder` is not a writable directory.
+    """
 
     def __init__(self, folder: str) -> None:
         if not os.path.isdir(folder) or not os.access(folder, os.W_OK | os.X_OK):
@@ -30,12 +33,17 @@ class Spool:
         self._last_ms = 0
 
     def enqueue(self, job: NewJob[Any]) -> str:
-        """Returns the id of the job once it is on this machine's disk."""
+        """Write a job to the spool and return its id once it is on disk.
+
+        Raises Invalid for a batch member, and OSError if the write fails or the disk is more than 90% full.
+        """
         self.write([dated(job)])
         return job.id
 
     def write(self, jobs: Sequence[NewJob[Any]]) -> None:
-        """Writes jobs without a delay, in files that are there as a whole or not at all. OSError if the disk is nearly full."""
+        """Write jobs to files, each atomically. Pass the jobs through dated() first. Raises OSError if the disk is
+        nearly full.
+        """
         if any(job.options.batch is not None for job in jobs):
             raise Invalid("batch: batch members cannot be spooled, because the batch may finish before they are relayed", field="batch")
         disk = os.statvfs(self.folder)
@@ -46,12 +54,12 @@ class Spool:
             self._write(b"".join(part))
 
     def _write(self, text: bytes) -> None:
-        self._last_ms = max(time.time_ns() // 1_000_000, self._last_ms + 1)  # so that jobs keep their order
+        self._last_ms = max(time.time_ns() // 1_000_000, self._last_ms + 1)  # increasing names keep the jobs in order
         name = f"{self._last_ms:013}-{secrets.token_hex(8)}.jobs"
         hidden = os.path.join(self.folder, f".{name}")
         try:
             with open(hidden, "xb") as file:
-                os.fchmod(file.fileno(), 0o640)  # the relay may be another user of the folder's group, whatever the umask is
+                os.fchmod(file.fileno(), 0o640)  # override the umask: the relay may be another user in the group
                 file.write(text)
                 file.flush()
                 os.fdatasync(file.fileno())
@@ -68,7 +76,7 @@ class Spool:
 
 
 def dated(job: NewJob[R]) -> NewJob[R]:
-    """The job with a time instead of a delay, which would begin anew with each try: then it would be another job."""
+    """Return the job with its delay converted to an absolute time, so that every resend describes the same job."""
     delay = job.options.delay
     if delay is None or job.options.at is not None:
         return job
@@ -76,7 +84,7 @@ def dated(job: NewJob[R]) -> NewJob[R]:
 
 
 def line(job: NewJob[Any]) -> bytes:
-    """The same content as over HTTP. There `meta` is any JSON, but in a file of the `kathikon` tool it is a text."""
+    """Encode a job as a spool line. It matches the HTTP body, except that `meta` is encoded as a string."""
     body = job.body()
     if "meta" in body:
         body["meta_base64"] = base64.b64encode(to_json(body.pop("meta"))).decode()

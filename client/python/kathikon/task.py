@@ -1,4 +1,4 @@
-"""`@task`: a function that can also be sent."""
+"""The `@task` decorator, which turns a function into a task that can be enqueued."""
 from __future__ import annotations
 
 import functools
@@ -17,8 +17,8 @@ from .settings import milliseconds, seconds
 log = logging.getLogger("kathikon")
 
 P = ParamSpec("P")
-C = TypeVar("C")  # what a call returns: for an async function a coroutine
-R = TypeVar("R")  # what the job's result is
+C = TypeVar("C")  # the return type of a direct call; a coroutine for an async function
+R = TypeVar("R")  # the job's result type
 
 
 Backoff = Sequence[float | timedelta] | Callable[[int], float | timedelta]
@@ -26,7 +26,7 @@ Backoff = Sequence[float | timedelta] | Callable[[int], float | timedelta]
 
 @dataclass(frozen=True)
 class Manner:
-    """How a worker of ours runs a task; no other has to know."""
+    """Handler options. They apply only inside the worker and are not sent to the cluster."""
 
     time_limit: float | None = None
     discard_on: tuple[type[Exception], ...] = ()
@@ -35,7 +35,7 @@ class Manner:
 
 
 class Task(Generic[P, C, R]):
-    """A function with a name that producers and workers share. A plain call runs the function here and now."""
+    """A handler function with a name that producers and workers share. Calling the task runs the function directly."""
 
     def __init__(self, name: str, function: Callable[P, C], options: Options, manner: Manner) -> None:
         self.name = name
@@ -53,11 +53,11 @@ class Task(Generic[P, C, R]):
         return self.function(*args, **kwargs)
 
     def options(self, **options: Any) -> Task[P, C, R]:
-        """The same task with other options. `Options` explains them."""
+        """Return a copy of the task with the given job options changed. See `Options`."""
         return Task(self.name, self.function, replace(self.defaults, **options), self.manner)
 
     def job(self, *args: P.args, **kwargs: P.kwargs) -> NewJob[R]:
-        """Makes a job with its id, and does not send it yet."""
+        """Return a NewJob with these arguments, without enqueuing it."""
         named: dict[str, Any] = {}
         for name, value in self._signature.bind(*args, **kwargs).arguments.items():
             if self._signature.parameters[name].kind is inspect.Parameter.VAR_KEYWORD:
@@ -67,14 +67,14 @@ class Task(Generic[P, C, R]):
         return NewJob(self.name, named, self.defaults)
 
     def enqueue(self, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
-        """Stores a job, by the client that the environment describes. When this returns, the job is on the disks of most nodes."""
+        """Enqueue a job with the default client, which is configured from the environment. See `Client.enqueue()`."""
         return default().enqueue(self.job(*args, **kwargs))
 
     async def enqueue_async(self, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
         return await default().enqueue_async(self.job(*args, **kwargs))
 
     def with_backoff(self, attempt: int, outcome: Outcome | None) -> Outcome | None:
-        """How that attempt ended, and when the next one comes, unless the handler has said so."""
+        """Return the outcome with the task's retry delay added, unless the handler chose a delay."""
         backoff = self.manner.backoff
         if backoff is None or outcome is None or outcome[0] != "fail" or {"permanent", "retry_in_ms", "confirm_cancel"} & outcome[1].keys():
             return outcome
@@ -87,9 +87,9 @@ class Task(Generic[P, C, R]):
 
 
 class Decorator(Protocol):
-    """What `task(...)` returns."""
+    """The decorator that `task(...)` returns."""
 
-    @overload  # an async function is a function too, so the first that fits counts
+    @overload  # an async function matches both overloads, so this one must come first
     def __call__(  # type: ignore[misc]
         self, function: Callable[P, Coroutine[Any, Any, R]], /
     ) -> Task[P, Coroutine[Any, Any, R], R]: ...
@@ -110,12 +110,18 @@ def task(
     backoff: Backoff | None = None,
     **options: Any,
 ) -> Decorator:
-    """Makes a function a task: `@task("mail.send", queue="mail", max_attempts=5)`.
+    """Register a function as a task: `@task("mail.send", queue="mail", max_attempts=5)`.
 
-    time_limit: a job that runs for longer fails, and its handler is told to stop. discard_on: a job that fails with one of these exceptions
-    is not tried again. process: the handler runs in a process of its own; for handlers that compute for long or may crash. backoff: when a
-    job that failed is tried again: `[10, 60, 600]`, of which the last one counts for all further attempts, or a function of the number of
-    the attempt that failed. All other arguments are `Options` of the task's jobs.
+    Durations are in seconds or timedeltas.
+
+    time_limit: fail an attempt that runs longer than this, and ask its handler to stop. There is no limit by default.
+    discard_on: exception types that fail the job permanently.
+    process: run the handler in a separate process. Use this for handlers that are CPU-bound or may crash.
+    backoff: retry delays, replacing the queue's backoff. Pass a list such as `[10, 60, 600]`, whose last delay repeats,
+    or a function of the failed attempt's number.
+
+    All other arguments are default `Options` for the task's jobs. Raises ValueError if another function already uses
+    the name.
     """
     if not isinstance(name, str) or not name:
         raise TypeError('a task needs a name, as in @task("mail.send")')

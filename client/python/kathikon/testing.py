@@ -1,12 +1,12 @@
-"""For the tests of your program: a list of the jobs that it enqueues, and a real node.
+"""Test helpers for applications: record enqueued jobs, or start a real node.
 
-with recorded() as jobs:            # no server is needed
-    sign_up("ada@example.org")
-assert jobs[0].args == {"to": "ada@example.org"}
-jobs.run()                          # runs them here and now; exceptions reach the test
+    with recorded() as jobs:            # needs no server
+        sign_up("ada@example.org")
+    assert jobs[0].args == {"to": "ada@example.org"}
+    jobs.run()                          # runs the jobs inline; exceptions propagate to the test
 
-with node():                        # a real kathikond, in a folder of its own; the environment describes it
-    assert send_mail.enqueue("ada@example.org").outcome == "new"
+    with node():                        # starts kathikond in a temporary directory
+        assert send_mail.enqueue("ada@example.org").outcome == "new"
 """
 from __future__ import annotations
 
@@ -36,8 +36,10 @@ from .transport import Transport, all_transports, to_json
 
 
 class Recorded(list[NewJob[Any]]):
-    """The jobs in the order in which they were enqueued. Their arguments went through JSON, as a worker would get them. `calls` has what
-    else the program asked for, such as batches, schedules and cancels: a method, a path and a body each."""
+    """The recorded jobs, in enqueue order. Their arguments have been through JSON, as a worker would receive them.
+
+    `calls` lists all other requests, such as batches, schedules and cancellations, as (method, path, body) tuples.
+    """
 
     def __init__(self) -> None:
         super().__init__()
@@ -48,7 +50,7 @@ class Recorded(list[NewJob[Any]]):
         self.append(NewJob(job.worker, body["args"], job.options, job.id))
 
     def run(self) -> None:
-        """Runs the jobs, and further ones that they enqueue."""
+        """Run the recorded jobs inline, including any jobs that they enqueue. Exceptions propagate to the caller."""
         for job in self:
             facts = {"id": job.id, "worker": job.worker, "queue": job.options.queue or "default", "attempt": 1, "max_attempts": 1,
                      "tags": list(job.options.tags or ()), "args": job.args, "meta": job.options.meta}
@@ -63,8 +65,10 @@ class Recorded(list[NewJob[Any]]):
 
 @contextmanager
 def recorded() -> Iterator[Recorded]:
-    """In this block no client of the program reaches a cluster. The jobs go into the list that the block gets, and other calls into its
-    `calls`. What needs a real answer, such as a job's result, raises a RuntimeError."""
+    """Record all clients' requests instead of sending them, and yield a `Recorded` list.
+
+    A call that needs a real response, such as waiting for a result, raises RuntimeError.
+    """
     jobs = Recorded()
 
     async def enqueue(client: Client, way: Way, job: NewJob[Any]) -> Job[Any]:
@@ -90,9 +94,15 @@ def recorded() -> Iterator[Recorded]:
 
 @contextmanager
 def node(program: str | None = None, settings: str = "", timeout: float = 30.0) -> Iterator[str]:
-    """Starts a cluster of one node, on a port that the system chooses, and gives its URL. Inside the block it serves tasks, and all clients
-    that were given no `url`. At the end of the block the node and its folder are removed, also if this program is killed. `program`: the
-    path of kathikond; without it $KATHIKOND, or the kathikond in the PATH."""
+    """Start a single-node cluster on a free port and yield its URL.
+
+    Inside the block, tasks and all clients created without a `url` use this node. The node and its directory are
+    removed when the block ends, or if this process is killed.
+
+    program: the path of kathikond. The default is $KATHIKOND, then kathikond on the PATH.
+    settings: extra lines for the node's configuration file.
+    timeout: seconds to wait for startup before raising TimeoutError. Raises RuntimeError if the node exits first.
+    """
     folder = Path(tempfile.mkdtemp(prefix="kathikon-node-"))
     (folder / "conf").write_text(f"election_timeout = 100\n{settings}\n")
     environment = {name: value for name, value in os.environ.items() if not name.startswith("KATHIKON_")}
@@ -104,7 +114,7 @@ def node(program: str | None = None, settings: str = "", timeout: float = 30.0) 
             [program, "--config", folder / "conf", "--data", folder / "data", *addresses],
             stdin=subprocess.DEVNULL, stderr=log, env=environment,
         )
-    # Ends the node when this process does, however that was: then its input ends.
+    # This guard kills the node when its stdin closes, which happens however this process exits.
     guard = subprocess.Popen(
         ["/bin/sh", "-c", 'cat >/dev/null; kill -KILL "$0" 2>/dev/null; rm -rf -- "$1"', str(process.pid), folder],
         stdin=subprocess.PIPE,

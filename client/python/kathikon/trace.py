@@ -1,4 +1,4 @@
-"""OpenTelemetry, if the program has it: a span for each job, which is a child of the one in which it was sent."""
+"""Optional OpenTelemetry tracing. Each attempt gets a span whose parent is the span that enqueued the job."""
 from __future__ import annotations
 
 import functools
@@ -9,7 +9,7 @@ from typing import Any
 
 from .attempt import Attempt
 
-TRACE_BYTES = 640  # the cluster takes no more
+TRACE_BYTES = 640  # the cluster's limit on a trace context
 
 
 @functools.cache
@@ -21,7 +21,9 @@ def _api() -> tuple[Any, Any] | None:
 
 
 def here() -> str | None:
-    """For a job that is sent now: the `traceparent` of this span, with its `tracestate` behind a space."""
+    """Return the current `traceparent`, followed by a space and the `tracestate` if it fits. Return None outside a
+    trace.
+    """
     api = _api()
     said: dict[str, str] = {}
     if api is not None:
@@ -32,7 +34,7 @@ def here() -> str | None:
 
 @contextmanager
 def span(attempt: Attempt) -> Iterator[Callable[[BaseException], None]]:
-    """Around a job. The block gets a function for what the job fails with."""
+    """Open a span for an attempt, and yield a function that records an exception in the span."""
     api = _api()
     if api is None:
         yield lambda error: None

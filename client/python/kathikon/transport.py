@@ -1,7 +1,7 @@
-"""One request, sent until it is answered: which node is asked, and what is sent again.
+"""Request retries and failover between nodes.
 
-Every request may be sent again, since the cluster knows it again: what is made by its id, a claim by its number, the end of an
-attempt by its token.
+Every request is safe to resend, because the cluster detects repeats. It recognizes a create request by its id, a claim
+by its sequence number, and an outcome by its lease token. Durations are in seconds.
 """
 from __future__ import annotations
 
@@ -21,15 +21,15 @@ from . import errors
 from .http1 import LISTEN, Answer, Blocking, Request, Streams, Unanswered, Unreached, Way, WrongPort, now
 from .settings import ABOVE_CLIENT_PORT, Node, Settings
 
-PAUSE = 0.05  # before the second try; doubles up to a second
+PAUSE = 0.05  # initial retry backoff; doubles up to PAUSE_MAX
 PAUSE_MAX = 1.0
-SILENCE = 4.0  # so long a node may be silent before another one is asked; doubles when all were asked
-LONGEST = 600.0  # so long a node takes at most, whatever it is told
-FOR_THE_WAY = 0.5  # so much earlier than we the node gives up, and can still say that nothing was done
+SILENCE = 4.0  # response timeout before trying another node; doubles after each round of all nodes
+LONGEST = 600.0  # the longest timeout that a node accepts
+FOR_THE_WAY = 0.5  # the node's timeout is this much shorter than ours, so it can still report that nothing was applied
 
 
 class Tries:
-    """When a request is sent again, and for how long each try may take. Knows neither sockets nor a clock."""
+    """The retry policy for one request: backoff and per-try timeouts. It does no I/O and reads no clock."""
 
     def __init__(self, nodes: int, until: float, wait_until: float, chance: Callable[[], float]) -> None:
         self.nodes = nodes
@@ -39,21 +39,24 @@ class Tries:
         self.failed = 0
 
     def wait(self, now: float) -> float:
-        """So long the node may hold the request until there is something to tell."""
+        """Return the remaining long-poll time."""
         return max(0.0, self.wait_until - now)
 
     def patience(self, now: float) -> float:
-        """So long the node may be silent beside that. It may hang: if there is another one, that is asked soon."""
+        """Return the response timeout, excluding long-poll time. It is short if there is another node to try."""
         most = self.to_send(now)
         return most if self.nodes == 1 else min(most, SILENCE * 2.0 ** (self.failed // self.nodes))
 
     def to_send(self, now: float) -> float:
-        """So long the request may be on its way: half of what is left, if there is another node to ask."""
+        """Return the send timeout: the time remaining, or half of it if there is another node to try."""
         left = max(self.until - max(now, self.wait_until), 0.001)
         return min(left / 2 if self.nodes > 1 else left, LONGEST)
 
     def pause(self, now: float, retry_after: float) -> float | None:
-        """Before the next try; None if there is no time for one. A node's wish counts when all were asked."""
+        """Return the backoff before the next try, or None if time has run out.
+
+        Retry-After applies only after each full round of nodes.
+        """
         pause = min(PAUSE * 2**self.failed, PAUSE_MAX) * (0.5 + self.chance() / 2)
         self.failed += 1
         if self.failed % self.nodes == 0:
@@ -62,7 +65,7 @@ class Tries:
 
 
 def is_of_a_node(target: str, answer: Answer) -> bool:
-    """Whether a node gave this answer, and no proxy on the way: the API speaks JSON, but for a backup; metrics and probes do not."""
+    """Return whether the response came from a node rather than a proxy. Only backups, metrics and probes are not JSON."""
     is_other = not target.startswith("/v1/") or target.startswith("/v1/cluster/backup?")
     return answer.is_json() or (answer.status < 300 and is_other)
 
@@ -76,7 +79,7 @@ def refusal(answer: Answer) -> errors.Error:
 
 
 def to_json(value: Any) -> bytes:
-    """Without blanks, as JavaScript writes it. TypeError for what is no JSON: it shall not become a text in silence."""
+    """Encode compact JSON, as JavaScript does. Raises TypeError rather than silently converting a value to a string."""
     _check_keys(value)
     try:
         return json.dumps(value, separators=(",", ":"), ensure_ascii=False, allow_nan=False).encode()
@@ -96,7 +99,7 @@ def _check_keys(value: Any) -> None:
 
 
 class Transport:
-    """The way to the cluster, for any number of threads and event loops. It has no thread itself."""
+    """Sends requests to the cluster for any number of threads and event loops. It starts no threads."""
 
     def __init__(
         self,
@@ -110,12 +113,12 @@ class Transport:
         self._loops: dict[asyncio.AbstractEventLoop, Streams] = {}
         self._clock = clock
         self._chance = chance
-        self._first = random.randrange(len(settings.nodes))  # stays while that works
-        self._heard: dict[Node, float] = {}  # when a node last said that it lives
+        self._first = random.randrange(len(settings.nodes))  # the node to try first; changes only on failure
+        self._heard: dict[Node, float] = {}  # when each node last passed a liveness probe
         _transports.add(self)
 
     async def streams(self) -> Streams:
-        """The way for the event loop that runs here. It has connections of its own."""
+        """Return the connection pool for the running event loop."""
         loop = asyncio.get_running_loop()
         if loop not in self._loops:
             for old in [old for old in list(self._loops) if old.is_closed()]:
@@ -124,18 +127,18 @@ class Transport:
         return self._loops[loop]
 
     def close(self) -> None:
-        """Closes the connections that are kept."""
+        """Close idle connections."""
         self.blocking.close()
         for loop, streams in list(self._loops.items()):
             try:
                 loop.call_soon_threadsafe(streams.close)
             except RuntimeError:
-                pass  # the loop is closed, and so are they
+                pass  # the loop has closed, and its connections with it
 
     __del__ = close
 
     def call(self, method: str, path: str, body: Any = None, **more: Any) -> Any:
-        """What the cluster answers; `ask()` has the arguments."""
+        """Send a request, blocking, and return the decoded response. See `ask()` for the arguments."""
         return now(self.ask(self.blocking, method, path, body, **more))
 
     async def ask(
@@ -150,8 +153,10 @@ class Transport:
         timeout: float | None = None,
         wait: float = 0.0,
     ) -> Any:
-        """What the cluster answers. `body`: anything that is JSON, or bytes as they are. `wait`: the node may hold the request for
-        so long until there is something to tell; `timeout` is for all else."""
+        """Send a request, with retries, and return the decoded response.
+
+        `body` is a JSON value or raw bytes. `wait` is the long-poll time, which does not count toward `timeout`.
+        """
         nodes = self.settings.nodes
         start = self._clock()
         tries = Tries(len(nodes), start + wait + (self.settings.timeout if timeout is None else timeout), start + wait, self._chance)
@@ -193,7 +198,7 @@ class Transport:
                     done = "maybe"
                 wish = answer.headers.get("retry-after", "")
                 retry_after = float(wish) if wish.isdigit() else 0.0
-            if heard is None or self._clock() - moment < held + patience:  # silence says less than an earlier error
+            if heard is None or self._clock() - moment < held + patience:  # prefer an earlier error to a timeout
                 heard = trouble
             pause = tries.pause(self._clock(), retry_after)
             if pause is None:
@@ -205,7 +210,7 @@ class Transport:
 
     async def _try(self, way: Way, node: Node, method: str, target: str, body: Any, headers: Mapping[str, str] | None,
                    seconds: float, to_send: float = 0.0) -> Answer:
-        """One answer of this node. If it takes long and there are others, the node is asked now and then whether it lives."""
+        """Send one try to one node. If the wait is long and there are other nodes, probe this node periodically."""
         sent = {**(headers or {}), **self.settings.secret.headers()}
         if body is not None and not isinstance(body, bytes):
             body = to_json(body)
@@ -222,7 +227,7 @@ class Transport:
         return answer
 
     async def _lives(self, way: Way, node: Node) -> bool:
-        """Whether the node says anything. All calls that wait share what was found within the last second."""
+        """Return whether the node responds to a probe. All waiting calls share a successful result for one second."""
         if self._clock() - self._heard.get(node, -math.inf) >= LISTEN:
             try:
                 await self._try(way, node, "GET", "/healthz", None, None, 2 * LISTEN)
@@ -232,7 +237,7 @@ class Transport:
         return True
 
     async def _check_client_port(self, way: Way, given: Node) -> None:
-        """Nobody listens where HTTP should be. If the port in KATHIKON_NODES speaks HTTP, it is the wrong one."""
+        """After a refused connection, raise WrongPort if the port in KATHIKON_NODES is really the HTTP port."""
         try:
             await self._try(way, given, "GET", "/healthz", None, None, 1.0)
         except (Unreached, Unanswered):
@@ -245,12 +250,12 @@ _transports: weakref.WeakSet[Transport] = weakref.WeakSet()
 
 
 def all_transports() -> list[Transport]:
-    """Of this program."""
+    """Return all transports in this process."""
     return list(_transports)
 
 
 def _after_fork() -> None:
-    """In the child: the connections are the parent's, which goes on with them. Those of event loops stay: a child has a loop of its own."""
+    """Close the child's copies of the parent's blocking connections. Async pools belong to the parent's loops."""
     for transport in all_transports():
         transport.blocking.close()
 

@@ -1,4 +1,4 @@
-"""A worker as a program sees it. The engine does its work; here is what runs around each handler, and what signals mean."""
+"""The public worker API, with handler middleware and signal handling. engine.py does the rest."""
 from __future__ import annotations
 
 import asyncio
@@ -24,20 +24,27 @@ from .trace import span
 
 log = logging.getLogger("kathikon")
 
-GRACE = 8.0  # `docker stop` kills after 10
+GRACE = 8.0  # seconds; `docker stop` kills the process after 10
 
 
 class Worker:
-    """Runs the jobs of all tasks that this program defines.
+    """Runs jobs for all tasks defined in this process.
 
-    queues: where the jobs come from; without it, the queues that the tasks name. `["mail=5", "default=1"]` takes five jobs of mail for each
-    one of default. concurrency: how many jobs run at once. grace: how long running jobs may take to end when the worker stops. around: a
-    context manager that is entered for each job, for tracing or for connections. transaction: the same, but it sees what a handler raises,
-    as a transaction of a database has to; if the commit fails, so does the job. on_error: called with each exception and its job, which is
-    None for trouble of the worker itself; not for Retry, Snooze and Discard.
+    Use `run()` for a standalone worker. To embed a worker in an application, use `with Worker():`, which runs until the
+    block ends and installs no signal handlers. With `async with Worker():`, async handlers run on the application's
+    event loop.
 
-    `run()` is a program of its own. Inside another one, `with Worker():` works until the block ends, and leaves signals alone. After
-    `async with Worker():` async handlers run on the loop of the application.
+    client: the Client to use. The default is configured from the environment.
+    queues: the queues to serve, by default those of the tasks. With weights, `["mail=5", "default=1"]` claims five jobs
+    from mail for each job from default.
+    concurrency: the maximum number of jobs that run at once.
+    grace: how long running jobs have to finish at shutdown, in seconds or as a timedelta.
+    around: returns a context manager to enter for each job, for example to manage connections.
+    transaction: like `around`, but the context manager sees the handler's exception, so it can roll back. If the commit
+    fails, the job fails.
+    on_error: called with each exception and its job, except for Retry, Snooze and Discard. The job is None for an error
+    in the worker itself.
+    name: the worker name that operators see. The default is the program's file name.
     """
 
     def __init__(
@@ -74,10 +81,14 @@ class Worker:
         self._engine: Engine | None = None
         self._stopped = False
 
-    # ---- What a program calls ----
+    # ---- Public methods ----
 
     def run(self) -> None:
-        """Works until SIGTERM, SIGINT, SIGHUP or stop(). A second SIGTERM or SIGINT ends the worker at once."""
+        """Process jobs until SIGTERM, SIGINT, SIGHUP or `stop()`, then shut down gracefully.
+
+        A second SIGTERM or SIGINT skips the grace period. Call this from the main thread. Raises Error if the cluster
+        rejects the worker or too many handlers hang.
+        """
         engine = self._engine_with(embedded=False)
         with _signals(engine):
             self._start(engine)
@@ -86,14 +97,16 @@ class Worker:
             raise engine.error
 
     def stop(self) -> None:
-        """Ends run(): the worker takes no more jobs, and running ones have the grace time, unless this is called again. Any thread or
-        signal handler may do that."""
+        """Start a graceful shutdown: stop claiming jobs, and give running jobs the grace period to finish.
+
+        A second call skips the grace period. It is safe to call from any thread or signal handler.
+        """
         at_once, self._stopped = self._stopped, True
         if self._engine is not None:
             self._engine.stop(at_once)
 
     def quiet(self) -> None:
-        """Takes no more jobs; running ones go on."""
+        """Stop claiming jobs. Running jobs continue."""
         if self._engine is not None:
             self._engine.quiet()
 
@@ -111,13 +124,13 @@ class Worker:
         return self
 
     async def __aexit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
-        """The loop goes on meanwhile: handlers run there."""
+        """Shut down without blocking the event loop, because handlers are still running on it."""
         if self._engine is not None:
             self._engine.stop()
             while not self._engine.over.is_set():
                 await asyncio.sleep(0.01)
 
-    # ---- How it begins and ends ----
+    # ---- Startup ----
 
     def _engine_with(self, embedded: bool, loop: asyncio.AbstractEventLoop | None = None) -> Engine:
         settings = self.client.transport.settings
@@ -129,7 +142,7 @@ class Worker:
         if self._stopped:
             engine.stop()
 
-    # ---- Around a handler, in its thread ----
+    # ---- Running a handler, in its thread ----
 
     def _do(self, attempt: Attempt) -> Outcome | None:
         task = tasks[attempt.worker]
@@ -140,7 +153,7 @@ class Worker:
             try:
                 with self.around(attempt) if self.around else nullcontext():
                     outcome, error = self._handle(task, attempt)
-            except BaseException as raised:  # of `around`
+            except BaseException as raised:  # raised by `around`
                 outcome, error = of_error(raised, attempt), raised
             if error is not None and not is_meant(error):
                 failed(error)
@@ -149,7 +162,7 @@ class Worker:
         return outcome
 
     def _handle(self, task: Task[Any, Any, Any], attempt: Attempt) -> tuple[Outcome | None, BaseException | None]:
-        """What becomes of the job, and what was raised. That counts also if the transaction swallows it."""
+        """Return the job's outcome and exception. The handler's exception counts even if the transaction suppresses it."""
         raised: BaseException | None = None
         try:
             with self.transaction(attempt) if self.transaction else nullcontext():
@@ -158,11 +171,11 @@ class Worker:
                     if task.manner.process:
                         return self._engine.processes.run(task, attempt), None
                     return of_call(task, attempt, self._engine.coroutines.wait), None
-                except BaseException as error:  # a SystemExit of a handler ends its job and not the worker
+                except BaseException as error:  # SystemExit in a handler ends the job, not the worker
                     raised = error
                     raise
         except BaseException as error:
-            raised = raised or error  # else of the commit
+            raised = raised or error  # if the handler succeeded, the commit failed
         assert raised is not None
         return of_error(raised, attempt, task.manner.discard_on), raised
 
@@ -177,7 +190,7 @@ class Worker:
 
 @contextmanager
 def _signals(engine: Engine) -> Iterator[None]:
-    """The engine reads from a pipe which signals have come: this thread, in which their handlers run, does nothing but wait."""
+    """Forward signals to the engine through a socket pair, because the main thread only waits."""
     heard, told = socket.socketpair()
     with heard, told:
         told.setblocking(False)
