@@ -150,11 +150,11 @@ TEST(each_metric_is_written_once_and_described_and_nothing_else)
         (void)snprintf(head, sizeof(head), "# TYPE %s ", name);
         const char *first = strstr(text, head);
         if (first == NULL || strstr(first + 1, head) != NULL) fail_msg("%s: not once", name);
-        (void)snprintf(head, sizeof(head), "\n| `%s", name);
+        (void)snprintf(head, sizeof(head), "\n| `%s`", name);
         const char *row = strstr(page, head);
-        if (row == NULL || strchr("`{", row[strlen(head)]) == NULL) {
-            fail_msg("docs/reference/metrics.md does not describe %s", name);
-        }
+        (void)snprintf(head, sizeof(head), "\n| `%s{", name);
+        if (row == NULL) row = strstr(page, head);
+        if (row == NULL) fail_msg("docs/reference/metrics.md does not describe %s", name);
         /* The row must end with the metric's type and help text. */
         char cells[512];
         const char *type = first + strlen("# TYPE ") + strlen(name) + 1;
