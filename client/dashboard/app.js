@@ -106,9 +106,9 @@ function lose(error) {
 
 // Loads the current user, and checks whether there is any user to sign in as. That check requires full access.
 async function load_identity(signal) {
-  site.me = await get(["whoami"], null, signal);
-  const list = !site.me.token && may("cluster") && await get(["users"], {limit: 2}, signal);
-  site.has_users = !list || list.users.some(({name}) => name !== "anonymous");
+  const me = await get(["whoami"], null, signal);
+  const list = !me.token && me.rights.includes("cluster") && await get(["users"], {limit: 2}, signal).catch(() => null);
+  Object.assign(site, {me, has_users: !list || list.users.some(({name}) => name !== "anonymous")});
 }
 
 async function look(signal) {

@@ -39,20 +39,19 @@ export const batches = {
 
 const PAGE = 25;
 const REST_FACTOR = 20; // Filtering a large batch is slow, so the next search waits this many times as long as the last one took.
-let members = {}; // The last page: {key, jobs, next, loaded_ms, stale_ms}.
+const members = {}; // The last page: {key, jobs, next, loaded_ms, stale_ms}.
 
 const state_of = (at) => (Object.hasOwn(STATES, at.query.state) ? at.query.state : "");
 
 async function load_members(at, signal) {
   const key = link(at.path, at.query);
   const start_ms = Date.now();
-  if (members.key === key && start_ms < members.stale_ms && changed_ms < members.loaded_ms) return members;
+  if (members.key === key && start_ms < members.stale_ms && changed_ms < members.loaded_ms) return {...members};
   const position = {cursor: at.query.cursor, skip: Math.max(0, parseInt(at.query.skip) || 0)};
   const {jobs, next} = await find_members({batch: at.path[1], state: state_of(at)}, PAGE, position, signal);
   const stale_ms = start_ms + REST_FACTOR * (Date.now() - start_ms);
   const rows = await Promise.all(jobs.map(async (job) => ({...job, preview: await load_preview(job, signal)})));
-  members = {key, jobs: rows, next, loaded_ms: start_ms, stale_ms};
-  return members;
+  return {...Object.assign(members, {key, jobs: rows, next, loaded_ms: start_ms, stale_ms})};
 }
 
 function outcome(job) {

@@ -28,7 +28,8 @@ export async function load_preview(row, signal) {
 // Replaces args_start with the real arguments in each row that starts with an Active Job envelope. Returns the rows.
 export async function unwrap_previews(rows, signal) {
   await Promise.all(rows.filter((row) => /^\s*\{\s*"job_class"/.test(row.args_start || "")).map(async (row) => {
-    row.args_start = (await load_preview(row, signal)).args || row.args_start;
+    const {args} = await load_preview(row, signal);
+    if (args) Object.assign(row, {args_start: args});
   }));
   return rows;
 }

@@ -44,15 +44,19 @@ export function match_workers(sessions, claims) {
 
 let loaded_ms = 0;
 
+function store(serving) {
+  site.serving = serving;
+  loaded_ms = Date.now();
+}
+
 // Updates site.serving. Sets it to null if the user cannot inspect all queues, or if the leader does not respond.
 export async function load_serving(signal) {
   if (!site.me || !site.cluster || !may("inspect", "*") || Math.abs(Date.now() - loaded_ms) < FRESH_MS) return;
   try {
-    site.serving = is_led(site.cluster) ? match_workers(...await Promise.all([load_rows(get, ["sessions"], "sessions", signal),
-      load_rows(get_from_leader, ["sessions", "queues"], "queues", signal)])) : null;
+    store(is_led(site.cluster) ? match_workers(...await Promise.all([load_rows(get, ["sessions"], "sessions", signal),
+      load_rows(get_from_leader, ["sessions", "queues"], "queues", signal)])) : null);
   } catch (error) {
     if (error.name === "AbortError") throw error;
-    site.serving = null;
+    store(null);
   }
-  loaded_ms = Date.now();
 }
