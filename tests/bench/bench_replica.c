@@ -24,7 +24,7 @@ struct load {
     uint64_t jobs; /* submitted so far */
     uint64_t answered;
     struct proposal *free;
-    struct proposal proposals[8 * JOBS_MAX]; /* more than can be on their way */
+    struct proposal proposals[8 * JOBS_MAX]; /* More than can be in flight. */
 };
 
 static struct load load;

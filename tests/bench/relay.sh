@@ -20,8 +20,8 @@ postgres_make 'fsync = on'
 postgres_start
 postgres_database
 
-# cpu_us PID: what the process has used, with its children, those that have ended as well. proc(5): fields 14 to 17 of stat, of
-# which the name in brackets may have blanks.
+# cpu_us PID: prints the CPU time of the process and its children, including exited ones. It reads fields 14 to 17 of stat
+# (proc(5)), where the process name in parentheses may contain spaces.
 cpu_us() {
   local pid
   for pid in "$1" $(pgrep -P "$1"); do sed 's/.*) //' "/proc/$pid/stat" 2>/dev/null; done |

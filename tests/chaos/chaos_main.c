@@ -115,7 +115,8 @@ static int job_run_apart(struct job *job, uint64_t ms)
 static const char *const load_flags[] = {
     [LOAD_LEDGER] = "", [LOAD_DEAD] = "--dead ", [LOAD_USERS] = "--users "};
 
-/* False: it failed, and said why; its folder stays. */
+/* Runs one fault set. On failure, prints the reason, keeps the run's directory and returns
+ * false. */
 static bool run_one_set(const struct set *set, const struct run_options *options)
 {
     struct job job = {.set = set, .options = options};

@@ -109,7 +109,7 @@ static void *places_make(void *context)
     return net;
 }
 
-/* ---- Packets on their way ---- */
+/* ---- Packets in flight ---- */
 
 static bool before(const struct waiting *a, const struct waiting *b)
 {

@@ -15,7 +15,8 @@ struct power_loss {
     unsigned undone;
 };
 
-/* @data: the node's folder; @shim: the path in SHIM_VARIABLE. Requires: the process is dead. */
+/* @data is the node's data directory, and @shim is the path in SHIM_VARIABLE. The node's process
+ * must have exited. */
 void power_fail(const char *data, const char *shim, bool all, struct prng *prng,
                 struct power_loss *loss_out);
 

@@ -49,7 +49,7 @@ static uint64_t seconds_of(const struct set *set, const struct run_options *opti
     return options->seconds == 0 ? set->seconds : options->seconds;
 }
 
-/* Up to here nothing was promised to anybody: a failure is one of the rig. */
+/* No guarantee has been tested before this point, so an earlier failure is a bug in the harness. */
 static void strike(struct field *field, const struct set *set, const struct run_options *options,
                    struct nemesis_tally *tally)
 {

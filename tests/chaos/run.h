@@ -17,7 +17,7 @@ struct run_options {
     bool verbose;
 };
 
-/* Prints its figures in one line. A promise that is broken ends the process, with words. */
+/* Runs @set and prints one line of statistics. If a guarantee is violated, prints it and exits. */
 void run_set(const struct set *set, const struct run_options *options);
 
 #endif

@@ -34,7 +34,8 @@ static void shim_path(const struct field *field, char path[PROCESS_PATH_MAX])
     (void)snprintf(path, PROCESS_PATH_MAX, "%s/shim.so", field->cluster.folder);
 }
 
-/* LD_PRELOAD cannot name a folder with a space or a colon in it, as the project's may have: it names a link. */
+/* Links to the shim, because LD_PRELOAD cannot contain a path with a space or a colon, and the
+ * project's path might. */
 static void shim_link(const struct field *field)
 {
     char shim[PROCESS_PATH_MAX];
@@ -94,7 +95,7 @@ static void network_open(struct field *field, const struct field_options *option
     }
 }
 
-/* Programs are found from any folder. */
+/* Makes the programs' path independent of the working directory. */
 static void build_resolve(void)
 {
     const char *build = getenv("KTH_BUILD");

@@ -55,7 +55,8 @@ struct field {
 
 /* Starts nothing yet. Before the first thread of the process, which is in other namespaces from then on. */
 void field_open(struct field *field, const struct field_options *options);
-void field_close(struct field *field); /* after a failure the folder stays: do not call it then */
+/* Do not call this after a failure, so that the directory is kept. */
+void field_close(struct field *field);
 
 void field_start(struct field *field, unsigned node); /* nothing happens if it runs */
 void field_start_all(struct field *field);
@@ -75,7 +76,7 @@ void field_resume(struct field *field, unsigned node);
 void field_disk_fill(struct field *field, unsigned node);
 void field_disk_drain(struct field *field, unsigned node);
 
-/* The disk of @node is as fast and as sound as at first. */
+/* Restores the disk of @node to its normal speed and reliability. */
 void field_disk_mend(struct field *field, unsigned node);
 
 /* Throws the data of @node away, and has the others take it in as a new one: now, or by field_heal() at the

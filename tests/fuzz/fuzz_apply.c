@@ -13,7 +13,7 @@
 #define STEPS_MAX    48u
 #define SNAPSHOT_MAX (32u << 20)
 #define RESULTS_MAX  (64u << 20)
-#define RAW          0xe0u /* a control byte from here on: the batch stands in the input */
+#define RAW          0xe0u /* From this control byte up, the input contains a raw log entry. */
 #define QUERY        0xf0u /* and from here on a query does */
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -67,7 +67,7 @@ static void make_batch(struct run *run, struct reader *input, uint8_t control, s
         return;
     }
     prng_init(&run->commands.prng, read_u32(input));
-    commands_batch(&run->commands, run->model, batch);
+    commands_entry(&run->commands, run->model, batch);
     change(input, batch, control % 4 == 3 ? 1 + control / 4 % 3 : 0);
 }
 

@@ -156,7 +156,8 @@ static const char *skip_empty(const char *at, const char *end)
     return at;
 }
 
-/* What stands behind the head at @at; NULL: there is none, or a doubt. */
+/* Returns the position after the request head at @at, or NULL if the head is missing or
+ * ambiguous. */
 static const char *read_head(const char *at, const char *end, struct head *head)
 {
     size_t size = 0;
@@ -172,7 +173,7 @@ static const char *read_head(const char *at, const char *end, struct head *head)
     return NULL;
 }
 
-/* How many requests somebody sees who stops at the first doubt. */
+/* Counts the requests that a parser sees if it stops at the first ambiguity. */
 static unsigned count_strictly(const char *at, size_t size)
 {
     unsigned count = 0;

@@ -10,8 +10,9 @@
 /* A value of jansson's tree. */
 struct json_t;
 
-/* *@value_out: the tree, or NULL for a text that is unsound; referee_free() it. False: jansson cannot tell, since it
- * refuses what is sound: numbers that it cannot hold, and keys with a zero. */
+/* Sets *@value_out to the parsed tree, or to NULL for invalid JSON. Free the tree with
+ * referee_free(). Returns false if jansson cannot decide, because it rejects some valid input:
+ * numbers that it cannot represent, and keys that contain NUL. */
 bool referee_judge(const uint8_t *text, size_t size, struct json_t **value_out);
 void referee_free(struct json_t *value);
 

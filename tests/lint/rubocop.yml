@@ -6,9 +6,9 @@ Security:
   Enabled: true
 Lint:
   Enabled: true
-Lint/InheritException: # what a plain rescue is to let pass
+Lint/InheritException: # These exceptions must pass through a plain rescue.
   Enabled: false
-Lint/RescueException: # whatever a handler raises belongs to its job
+Lint/RescueException: # Any exception from a handler fails only its job.
   Enabled: false
 Layout:
   Enabled: true
@@ -16,5 +16,5 @@ Layout/EmptyLineAfterGuardClause:
   Enabled: false
 Layout/LineLength:
   Max: 150
-Lint/AmbiguousBlockAssociation: # `assert_equal 3, sum { 3 }` says what it means
+Lint/AmbiguousBlockAssociation: # `assert_equal 3, sum { 3 }` is unambiguous.
   Enabled: false

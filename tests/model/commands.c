@@ -502,7 +502,8 @@ static void put_operate(struct commands *commands, struct buffer *to)
     }
 }
 
-/* A command whose bytes were damaged, framed soundly: both sides must refuse or apply it alike. */
+/* Appends a corrupt command with valid framing. The model and the state machine must treat it
+ * identically. */
 static void damage(struct commands *commands, struct buffer *to, size_t begin)
 {
     size_t size = to->size - begin;
@@ -575,7 +576,7 @@ static uint64_t move_clock(struct commands *commands, uint64_t now, uint64_t due
     return now + below(commands, 400);
 }
 
-void commands_batch(struct commands *commands, const struct model *model, struct buffer *batch)
+void commands_entry(struct commands *commands, const struct model *model, struct buffer *batch)
 {
     struct entry_header header = {.count = (uint32_t)below(commands, 7)};
     uint64_t due_ms = model_due_wall_ms(model);

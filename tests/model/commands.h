@@ -12,7 +12,7 @@
 struct commands {
     struct prng prng;
     uint64_t ids;     /* jobs made so far: ids are numbered */
-    uint64_t wall_ms; /* what the next batch says; may be behind what it said before */
+    uint64_t wall_ms; /* Time of the next log entry; it may go backward. */
     uint64_t lease_ms;
     uint32_t level;     /* to which the cluster is to rise now */
     struct buffer last; /* a command that may be sent once more */
@@ -21,8 +21,8 @@ struct commands {
 void commands_init(struct commands *commands, uint64_t seed);
 void commands_release(struct commands *commands);
 
-/* Makes the next batch into @batch. */
-void commands_batch(struct commands *commands, const struct model *model, struct buffer *batch);
+/* Generates the next log entry into @entry. */
+void commands_entry(struct commands *commands, const struct model *model, struct buffer *entry);
 
 /* Appends a command about a schedule. */
 void commands_put_schedule(struct commands *commands, const struct model *model, struct buffer *to);
@@ -33,7 +33,7 @@ void commands_put_user(struct commands *commands, struct buffer *to);
 /* The same about a batch. */
 void commands_put_batch(struct commands *commands, const struct model *model, struct buffer *to);
 
-/* Appends an enqueue of @spec as a member of a batch, by somebody who works on another one. */
+/* Appends a command that adds @spec to a batch on behalf of an executing member. */
 void commands_put_add(struct commands *commands, const struct model *model,
                       const struct job_spec *spec, struct buffer *to);
 

@@ -34,7 +34,8 @@ static struct kth_id some_batch(struct commands *commands, const struct model *m
     return new_batch(commands, model);
 }
 
-/* Somebody who works on a job, mostly on a member of a batch, whose id goes to *@batch. */
+/* Picks the lease of an executing job, usually a batch member, and stores the batch's id in
+ * *@batch. */
 static struct batch_member_lease some_insider(struct commands *commands, const struct model *model,
                                               struct kth_id *batch)
 {

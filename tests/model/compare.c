@@ -102,7 +102,7 @@ bool compare_results(struct slice fsm_results, struct slice model_results)
             return false;
         }
         if (!same_result(a, b)) {
-            SAY("in result %u of the batch", i);
+            SAY("in result %u of the log entry", i);
             return false;
         }
     }

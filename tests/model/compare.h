@@ -6,7 +6,7 @@
 
 #include "tests/model/model.h"
 
-/* The results of one batch. */
+/* Compares the results of one log entry. */
 bool compare_results(struct slice fsm_results, struct slice model_results);
 
 /* Queues in which a job became claimable since the last call, and when a tick is due. */

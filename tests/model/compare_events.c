@@ -4,7 +4,8 @@
 #include "raft_fsm/base/assert.h"
 #include "tests/model/compare.h"
 
-/* The queue that is shown with event @at: the one that has its place now, or had it last and lapsed. */
+/* Returns the queue shown with event @at: the queue in that slot, or the expired queue that last
+ * had the slot. */
 static struct slice queue_of(const struct model *model, uint64_t at)
 {
     const struct model_queue *queue = &model->queues[model->event_queues[at]];
@@ -84,7 +85,7 @@ bool compare_events(const struct fsm *fsm, const struct model *model)
     query.job = model->events[model->event_count - 1].job;
     same = same && same_event_pages(fsm, model, query, oldest);
     query.job = (struct kth_id){{0}};
-    query.queue = queue_of(model, oldest); /* a queue that lapsed is most likely there */
+    query.queue = queue_of(model, oldest); /* An expired queue is most likely to appear here. */
     same = same && same_event_pages(fsm, model, query, oldest);
     if (!same)
         (void)fprintf(stderr, "the events differ: fsm %" PRIu64 ", model %" PRIu64 "\n",

@@ -52,9 +52,10 @@ struct model_queue {
     uint64_t parts; /* of the rate limit's bucket, at parts_at_ms on the lease clock */
     uint64_t parts_at_ms;
     uint64_t served;
-    uint64_t expiry_ms;        /* when it may lapse if nobody uses it; 0: not known */
+    uint64_t expiry_ms;        /* When the queue may expire if it stays idle; 0 if unknown. */
     struct pause_result pause; /* since_ms 0: nobody has said who paused it */
-    struct slice lapsed_name; /* it lapsed; the place stays its own while events with it are kept */
+    /* Name of the expired queue, which keeps its slot while events refer to it. */
+    struct slice lapsed_name;
 };
 
 struct model_schedule {

@@ -56,7 +56,8 @@ void model_remove(struct model *model, struct model_job *job);
 
 /* More than three quarters of the places are taken. */
 bool model_room_is_short(const struct model *model);
-/* The completed job that is to go for want of room, and when; NULL and UINT64_MAX: there is room. */
+/* Returns the next completed job to evict, and when. Gives NULL and UINT64_MAX if there is
+ * enough capacity. */
 struct model_job *model_keep_crowded(const struct model *model, uint64_t *due_out);
 
 /* The finished job that its queue is to remove first, and when; NULL: none. */
@@ -104,7 +105,7 @@ struct model_queue *model_queue_place(const struct model *model, struct slice na
 /* The queue is new, or a job left it: if it has none, its time begins. */
 void model_queue_left(struct model *model, struct slice name);
 
-/* The idle queue that lapses first, and when; NULL and UINT64_MAX: none is to. */
+/* Returns the next idle queue to expire, and when. Gives NULL and UINT64_MAX if there is none. */
 struct model_queue *model_queue_idle(const struct model *model, uint64_t *due_out);
 void model_queue_lapse(struct model *model, struct model_queue *queue);
 
@@ -148,7 +149,8 @@ struct slice model_content(struct model *model, struct slice content);
 /* The same for jobs that are made later; both may be empty. */
 bool model_same_job(struct model *model, struct slice job, struct slice other);
 
-/* The id of a job that the cluster makes: @id, or another one if that has gone to somebody. At level 1 always @id. */
+/* Returns the id for a job that the cluster creates: @id, or another id if @id is taken. At
+ * level 1 it is always @id. */
 struct kth_id model_free_id(const struct model *model, struct kth_id id);
 
 /* True if a batch that runs keeps @id for its completion job. */

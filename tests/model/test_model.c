@@ -32,7 +32,7 @@ struct run {
     struct model *model;
     struct commands commands;
     struct fsm_options bounds;
-    struct buffer *log; /* the batch of each index, from 1 */
+    struct buffer *log; /* The entry at each index, starting at 1. */
     uint64_t index;
     struct fsm_snapshot *snapshot;
 };
@@ -104,7 +104,7 @@ static void step(struct run *run, struct buffer *results, struct buffer *expecte
 {
     struct buffer *batch = &run->log[run->index];
     buffer_init(batch, KTH_ENTRY_BYTES_MAX);
-    commands_batch(&run->commands, run->model, batch);
+    commands_entry(&run->commands, run->model, batch);
     run->index++;
     buffer_clear(results);
     buffer_clear(expected);

@@ -2,7 +2,7 @@
 # attributes.
 
 /^# [0-9]+ "/ {
-  is_ours = /\/kathikon\/[a-z_]+\.h"/ # the path may have blanks
+  is_ours = /\/kathikon\/[a-z_]+\.h"/ # The path may contain spaces.
   next
 }
 is_ours { text = text " " $0 }

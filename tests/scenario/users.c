@@ -101,7 +101,8 @@ static void show_rights(struct slice rights, char *to, size_t size)
     }
 }
 
-/* Each of @wanted, with commas between them, is a token of @user, and each finds him; there are no others. */
+/* Checks that @user has exactly the tokens in the comma-separated list @wanted, and that each
+ * token resolves to @user. */
 static void want_tokens(struct world *world, const struct user_row *user, const char *wanted)
 {
     unsigned count = 0;

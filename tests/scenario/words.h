@@ -9,8 +9,8 @@
 #define WORDS_MAX      128u
 #define LINE_MAX_BYTES 4096u
 
-/* A line, cut at blanks; "quoted text" is one word without its quotes, key="quoted text" too. What
- * follows "=>" is what the line expects. */
+/* A line split at whitespace. "quoted text" and key="quoted text" are single words, without the
+ * quotes. The words after "=>" are the expected result. */
 struct words {
     char text[LINE_MAX_BYTES];
     char *word[WORDS_MAX];

@@ -20,7 +20,8 @@ struct door { /* of a node, for as long as it lives */
  * may be carried out, as @call->request is then. */
 enum kth_status door_admit(struct sim *sim, struct call *call);
 
-/* The end of a turn of the node: hangs up on who has lost his token, or has other rights than he came with. */
+/* Called at the end of a node's event-loop iteration. Disconnects clients whose access token was
+ * revoked or whose permissions changed. */
 void door_review(struct sim *sim, uint64_t node);
 
 void doors_release(struct sim *sim);

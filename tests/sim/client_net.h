@@ -53,7 +53,7 @@ struct request {
 void port_init(struct port *port, struct sim *sim, uint64_t seed);
 void port_release(struct port *port);
 
-/* Sends it; @request->bytes are copied. Requires: it is not on its way. */
+/* Sends @request, which must not be in flight. Copies @request->bytes. */
 void port_ask(struct port *port, struct request *request);
 
 /* Node @node ends its connection to @client, with all that waits there. */

@@ -22,11 +22,11 @@ struct call {
     uint32_t client;
     uint16_t type; /* enum command_type */
     bool stale;    /* asked of one node alone */
-    uint8_t guest; /* in whose name; 0: of somebody who may do everything */
+    uint8_t guest; /* The restricted user; 0 for an unrestricted client. */
     uint64_t node;
     uint64_t begin_ms;
     uint64_t begin_index; /* all clients together knew then that the log was applied up to here */
-    uint64_t begin_order; /* both count what was asked and answered, by anybody */
+    uint64_t begin_order; /* Both count the requests and responses of all clients. */
     uint64_t end_order;
     uint64_t end_ms;
     enum call_outcome outcome;

@@ -68,7 +68,7 @@ static void draw_replica(struct plan *plan, struct prng *prng)
     replica->waiters_max = 1000;
     if (prng_percent(prng, 30)) {
         replica->fsm.retention_ms = spread(prng, 1000, 20000);
-        replica->fsm.queues_kept = 1; /* and queues lapse */
+        replica->fsm.queues_kept = 1; /* Make idle queues expire. */
         replica->fsm.queue_idle_ms = 100;
     }
     if (prng_percent(prng, 30)) replica->fsm.dedup_window_ms = 120000;

@@ -33,10 +33,10 @@
     X(DRIFT, "drift")         /* clocks run fast or slow */                                   \
     X(FULL, "full")           /* disks fill up, and are freed again */                        \
     X(SLOW_DISK, "slow-disk") /* up to seconds for a sync */                                  \
-    X(EIO, "eio")             /* a read, write or sync fails, once or for ever */             \
+    X(EIO, "eio")             /* a read, write or sync fails, once or permanently */          \
     X(DAMAGE, "damage")       /* bits, pages, lengths of files on a minority */               \
     X(LOST_END, "lost-end")   /* a log loses what was synced last, and a majority has it */   \
-    X(TRANSFER, "transfer")   /* the lead is handed over */                                   \
+    X(TRANSFER, "transfer")   /* leadership is transferred */                                 \
     X(WORKERS, "workers")     /* workers die, stall past their lease, lie */
 
 enum sim_fault {

@@ -44,7 +44,7 @@ plant() { # NAME FILE
     }' "$plants" "$copy/$2.sound"
 }
 
-# Prints what stands behind the word in the plant's lines.
+# Prints the value after WORD in the lines of the plant NAME.
 field() { # NAME WORD
   awk -v plant="$1" -v word="$2" '
     $1 == "plant" { on = $2 == plant }

@@ -64,7 +64,7 @@ static bool chaos_is_over(struct cluster *cluster, void *context)
 static bool is_drained(struct cluster *cluster, void *context)
 {
     const struct sim *sim = context;
-    /* What somebody asked for and gave up may still come. */
+    /* An abandoned request may still take effect. */
     if (cluster_now_ms(cluster) < sim->peace_ms + LATE_MS) return false;
     if (!workload_is_produced(sim)) return false;
     if (sim->history.answers < sim->plan.operations) return false; /* if chaos allowed for little */
@@ -74,7 +74,7 @@ static bool is_drained(struct cluster *cluster, void *context)
     return book_open(&sim->book) == 0;
 }
 
-/* Every node that is sound has all that the witness has. */
+/* Returns true if every healthy node has caught up with the oracle. */
 static bool have_all(struct cluster *cluster, void *context)
 {
     const struct sim *sim = context;

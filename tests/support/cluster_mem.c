@@ -446,7 +446,7 @@ void cluster_rejoin(struct cluster *cluster, uint64_t id)
     struct error err;
     uint32_t files = 0;
     KTH_ASSERT(node->replica == NULL);
-    disk_mem_limit(node->disk, UINT64_MAX); /* whoever does this makes room for it */
+    disk_mem_limit(node->disk, UINT64_MAX); /* An operator who does this also frees disk space. */
     enum kth_status status = quarantine_data_dir(disk_mem_disk(node->disk), id,
                                                  prng_u64(&cluster->prng) | 1, &files, &err);
     if (status != KTH_OK) cluster_fail(cluster, "cannot rejoin: %s", err.text);

@@ -97,7 +97,7 @@ void cluster_crash_later(struct cluster *cluster, uint64_t id, uint64_t calls);
 /* Ends a node in order. */
 void cluster_stop(struct cluster *cluster, uint64_t id);
 
-/* Throws its data folder away. Requires: it is down. */
+/* Deletes the node's data directory. The node must be down. */
 void cluster_wipe(struct cluster *cluster, uint64_t id);
 
 /* The same, so that the node asks to be taken in again (storage/aside.h). Requires: it is down. */
@@ -129,8 +129,8 @@ const char *cluster_note(const struct cluster *cluster, uint64_t id, const char 
 /* How often the power of any node failed. */
 uint64_t cluster_crashes(const struct cluster *cluster);
 
-/* From now on the node may stop by itself or refuse to start (its disk was damaged or fails); it is then
- * down until somebody starts it. Without it that is a fault. */
+/* Allows the node to stop by itself or fail to start, for example after disk damage. It then
+ * stays down until the test starts it. Without this call, either event is a test failure. */
 void cluster_allow_failure(struct cluster *cluster, uint64_t id, bool allowed);
 
 /* True if the last start of the node failed, and it was allowed to. */
@@ -162,7 +162,7 @@ void cluster_cut(struct cluster *cluster, uint64_t from, uint64_t to, bool cut);
 void cluster_isolate(struct cluster *cluster, uint64_t id); /* both ways, from all */
 void cluster_heal(struct cluster *cluster);
 void cluster_clog(struct cluster *cluster, uint64_t from, uint64_t to, uint64_t ms);
-/* The connections break, with what is on its way, and are opened anew. */
+/* Breaks the connections, dropping the frames in flight, and reopens them. */
 void cluster_reset(struct cluster *cluster, uint64_t from, uint64_t to);
 
 /* Called with each frame that is sent; false: it is lost. For tests of one message. NULL: none. */

@@ -308,7 +308,7 @@ struct slice cluster_net_frame(struct cluster_net *net, const struct cluster_eve
     return frame;
 }
 
-/* All links are tried all the time: whoever is not welcome is told so. */
+/* Every link is retried continuously, so an unwelcome node receives its rejection. */
 static void op_dial(struct net *endpoint, uint64_t to, const char *address)
 {
     (void)endpoint;

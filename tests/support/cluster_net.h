@@ -13,7 +13,7 @@ enum cluster_event_kind {
     CLUSTER_DOWN,    /* @from learns that its link to @to is broken */
     CLUSTER_HANG_UP, /* @from wants no connection with @to any more */
     CLUSTER_DISK,    /* work of node @to in lane @channel is done */
-    CLUSTER_CALL,    /* somebody wanted to be called */
+    CLUSTER_CALL,    /* A timer callback is due. */
 };
 
 struct cluster_event {

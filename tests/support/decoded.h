@@ -5,7 +5,8 @@
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/command.h"
 
-/* Requires: it is sound. Good until the next call, or until @bytes go. */
+/* @bytes must be a valid command. The result is valid until the next call, or until @bytes is
+ * freed. */
 static inline const struct command *decoded(struct slice bytes)
 {
     static struct command command;

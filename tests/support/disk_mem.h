@@ -23,7 +23,7 @@
 
 struct disk_mem;
 
-/* An empty folder with power on and no limit. Requires of _free(): all files are closed. */
+/* Creates an empty, powered disk without a size limit. Close all files before freeing it. */
 struct disk_mem *disk_mem_new(void);
 void disk_mem_free(struct disk_mem *mem); /* NULL is fine; drops work that waits */
 struct disk *disk_mem_disk(struct disk_mem *mem);

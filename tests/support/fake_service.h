@@ -30,9 +30,9 @@ struct fake_service {
     size_t stale_body_bytes; /* size of the body of a stale answer */
     bool busy;               /* stale queries have to wait */
     const char *stranger;    /* who is not let in, or no more; NULL: nobody */
-    enum kth_status refusal; /* what he is told */
+    enum kth_status refusal; /* The error that the client receives. */
     uint64_t rights_index;
-    bool behind; /* it may not know yet who somebody is */
+    bool behind; /* The node may not know about a new user yet. */
     bool over;   /* it will never serve again, and says why */
     uint32_t caller_count;
     uint32_t login_count; /* those that failed included */

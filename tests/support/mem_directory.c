@@ -13,7 +13,7 @@ struct mem_saved { /* what a sector held when it was last synced */
 
 enum step_kind { STEP_CREATE, STEP_RENAME, STEP_REMOVE };
 
-struct mem_step { /* a change of the folder that sync_dir() has not made durable */
+struct mem_step { /* A directory operation that sync_dir() has not yet made durable. */
     enum step_kind kind;
     char from[DISK_NAME_MAX];
     char to[DISK_NAME_MAX];
@@ -159,7 +159,7 @@ static void inode_tear(struct mem_inode *inode, enum disk_mem_tear tear, struct 
     mem_inode_sync(inode);
 }
 
-/* ---- The folder ---- */
+/* ---- The directory ---- */
 
 /* The place of @text, or where it belongs. */
 static size_t name_place(const struct mem_names *names, const char *text, bool *found_out)

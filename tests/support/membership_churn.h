@@ -27,7 +27,7 @@ struct keeper {
 };
 
 void keeper_init(struct keeper *keeper, struct cluster *cluster, uint64_t seed);
-void keeper_release(struct keeper *keeper); /* withdraws what is on its way */
+void keeper_release(struct keeper *keeper); /* Cancels any request in flight. */
 
 /* To be called every few ms of virtual time. */
 void keeper_turn(struct keeper *keeper, bool peace);

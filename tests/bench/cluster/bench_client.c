@@ -56,7 +56,7 @@ struct producer {
     double ended;      /* ... and after those jobs */
 };
 
-/* One job on its way after the other. */
+/* A slot that has one job in flight at a time. */
 struct place {
     struct producer *producer;
     struct kth_new_job job;
@@ -182,7 +182,8 @@ int main(int argc, char **argv)
     uint64_t jobs = argc > 1 ? strtoull(argv[1], NULL, 10) : 100000;
     PROCESS_CHECK(jobs > 0);
     (void)cluster_up(&cluster, 3, NULL);
-    for (unsigned i = 0; i < RUNS; i++) { /* whoever comes second finds more jobs there */
+    /* The client that runs second finds more jobs in the cluster. */
+    for (unsigned i = 0; i < RUNS; i++) {
         if (i % 2 == 0) measure(&cluster, jobs, &frames, run_frames);
         measure(&cluster, jobs, &library, run_library);
         if (i % 2 != 0) measure(&cluster, jobs, &frames, run_frames);

@@ -39,8 +39,9 @@ static uint64_t proc_resident_kib(pid_t pid)
     return number;
 }
 
-/* Bytes that the disk under the cluster's folder was given, by anybody; 0: it is no plain disk. What
- * /proc/PID/io says is no use: a file system with large folios counts 1 MiB for a write of 4 KiB. */
+/* Returns the bytes that all processes have written to the cluster's disk, or 0 if it is not a
+ * plain disk. /proc/PID/io is unsuitable, because a file system with large folios counts a 4 KiB
+ * write as 1 MiB. */
 static uint64_t disk_written(const struct bench *bench)
 {
     char path[64];

@@ -15,7 +15,7 @@ static void transfer(struct field *field, struct strike *strike)
     kth_client_close(client, 0);
 }
 
-/* A node loses its data folder, and is taken in again as a new one. */
+/* Wipes a node's data directory and adds the node again as a new member. */
 static void replace(struct field *field, struct strike *strike)
 {
     unsigned node = strike_pick(field, strike, "replaced by an empty one:");

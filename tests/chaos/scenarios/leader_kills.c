@@ -164,7 +164,7 @@ static bool kills_at_any_time(const struct bar_options *options)
     bar_load(&ledger, &field, 2, 2, 500);
     unsigned early = 0;
     for (unsigned i = 0; i < options->count; i++) {
-        /* Also while it starts. */
+        /* Sometimes the node is killed during startup. */
         bool wait = prng_percent(&field.prng, 80);
         if (wait) {
             ledger_wait_progress(&ledger, ledger_acked(&ledger), 1, 30000);

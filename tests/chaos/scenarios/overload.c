@@ -186,7 +186,8 @@ static void tls_make(char *conf, size_t size)
                    ca, folder, folder);
 }
 
-/* A user "crowd" who may enqueue, and nothing else; whoever shows no token may do everything still, as this rig does. */
+/* Creates the user "crowd", who may only enqueue. Anonymous clients, including this harness,
+ * keep full access. */
 static void crowd_user(const struct field *field, char token_out[KTH_TOKEN_SIZE])
 {
     struct kth_user_change change;

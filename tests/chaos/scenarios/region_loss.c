@@ -27,7 +27,7 @@ struct round {
     uint64_t lost_ms;     /* the old region was */
     uint64_t returned_ms; /* the old nodes started again */
     uint64_t done_there;  /* jobs that the old region completed, and nobody heard of it */
-    uint64_t back_ms;     /* somebody served again after so long */
+    uint64_t back_ms;     /* Time until a node served requests again. */
     uint64_t gone;        /* jobs */
     uint64_t gone_ms;     /* the first of them was acknowledged so long before the loss */
 };
@@ -278,7 +278,8 @@ static uint64_t log_end(const struct field *field, unsigned node)
     return self.last_index;
 }
 
-/* The old nodes start with their old data, and have heard of the new cluster. From then on they do nothing, whoever asks. */
+/* Restarts the old nodes with their old data. Once they learn of the new cluster, they must not
+ * serve any request. */
 static void region_returns(struct round *round)
 {
     struct field *field = round->field;

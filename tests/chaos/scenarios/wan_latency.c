@@ -37,7 +37,7 @@ static void both_ways(struct field *field, unsigned a, unsigned b, uint32_t dela
     net_link(field->net, b, a, &trouble);
 }
 
-/* Clients stand beside place @beside. */
+/* The clients are located next to place @beside. */
 static void place_all(struct field *field, const struct layout *layout, unsigned leader,
                       unsigned beside)
 {

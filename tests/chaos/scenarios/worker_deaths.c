@@ -35,7 +35,7 @@ struct leases {
     uint32_t made_max;
     uint32_t done;
     uint64_t claims;
-    uint64_t again; /* claims of jobs that somebody else had had */
+    uint64_t again; /* Claims of jobs that another worker held before. */
     uint64_t early;
     uint64_t late_max_ms; /* after the end of the lease */
     uint64_t stale;       /* completions by the dead that were refused... */
@@ -121,7 +121,7 @@ static void completed(struct leases *leases, const struct kth_claimed_list *list
     (void)pthread_mutex_unlock(&leases->lock);
 }
 
-/* The dead one reports its work after all, once somebody else has the job. */
+/* Sends a dead worker's late report after another worker has claimed the job. */
 static void haunt(struct leases *leases, struct kth_client *client, struct undead *undead)
 {
     if (undead->token == 0) return;

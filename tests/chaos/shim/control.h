@@ -9,8 +9,8 @@
 #include <stdatomic.h>
 #include <stdint.h>
 
-/* Names the file with the page; the diary is beside it, with ".diary" behind its name, and files that were
- * removed lie in the folder with ".graves" behind it. */
+/* Holds the path of the control page. The undo log is at that path plus ".diary", and removed
+ * files are kept in the directory at that path plus ".graves". */
 #define SHIM_VARIABLE "KTH_CHAOS_SHIM"
 #define SHIM_DIARY    ".diary"
 #define SHIM_GRAVES   ".graves"

@@ -40,7 +40,7 @@ static struct {
     uint64_t number; /* of the last entry */
     struct {
         uint64_t number;
-        uint64_t file; /* 0: a change of the folder */
+        uint64_t file; /* 0 for a directory operation. */
     } open[OPEN_MAX];
     unsigned open_count;
     uint64_t buried[BURIED_MAX];

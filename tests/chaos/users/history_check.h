@@ -6,7 +6,7 @@
 #include "tests/sim/sim.h"
 
 struct judge_options {
-    const char *data;       /* folder of a node that has stopped, with its whole log */
+    const char *data;       /* Data directory of a stopped node that has its complete log. */
     uint64_t index;         /* that all nodes had applied in the end... */
     uint64_t digest;        /* ...and came to */
     bool clocks_were_right; /* the stamps in the log are true times */

@@ -15,7 +15,7 @@ struct attempt { /* a client's way to one node; there is one for each client, al
     struct sim *sim;
     struct dial dial;
     uint64_t node;           /* that it is connected with, or was */
-    struct request *request; /* on its way; NULL: none */
+    struct request *request; /* The request in flight, or NULL. */
     bool sent;               /* `call` is open */
     size_t call;
     uint64_t request_id;

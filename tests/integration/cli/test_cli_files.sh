@@ -162,7 +162,7 @@ grep -q 'scanned 20000 jobs, found 0' screen || fail "it does not say how far it
 grep -q ' rare ' screen || fail "nothing was found: $(cat screen)"
 passed 'one job among very many is found'
 
-# What nobody but the last of 20,100 dead jobs said, in words that are not English.
+# Only the last of 20,100 dead jobs has this error text, which is not English.
 /usr/bin/python3 - "$page" <<'END' || fail 'the jobs do not fail'
 import json
 import sys

@@ -7,7 +7,7 @@
 cd "$root" || exit 1
 said=$scratch/said
 
-# says CODE WORDS ARGUMENT...: the tool ends with that code and has these words on stderr.
+# says CODE TEXT ARGUMENT...: checks that the CLI exits with CODE and prints TEXT to stderr.
 says() {
   local wanted=$1 words=$2 code
   shift 2

@@ -82,7 +82,7 @@ expect_text "$scratch/said" ': 0 new, 0 already existed'
 expect_text "$scratch/said" 'it was saved in'
 passed 'lines for which there is no room are refused'
 
-# ---- A job comes after the one that it waits for, also if they do not fit one request ----
+# ---- A job follows its dependency, even if the two do not fit in one request ----
 export KATHIKON_NODES=$first_node
 for i in {1..40}; do
   printf '{"worker":"w","queue":"chain","id":"%032x","args":"%s"%s}\n' "$i" "$(noise 60000 "$i")" \

@@ -12,7 +12,7 @@ work() { # COMMAND: runs one job
   unless_hung "$kathikon" work --exec "$1" --queue follow --max-jobs 1 >/dev/null 2>&1
 }
 
-# Somebody has a connection to the node.
+# Succeeds if a client is connected to the node.
 is_connected() {
   ss -Htn state established "dport = :$port" | grep -q .
 }

@@ -38,7 +38,7 @@ with Worker():
 runs_python from_git "git+file://$scratch/tree#subdirectory=client/python"
 runs_python editable -e "$scratch/tree/client/python"
 
-# The wheel is the same each time, also if it is made from the archive of sources.
+# The wheel is reproducible, even when it is built from the source archive.
 quietly /usr/bin/python3 -m pip wheel --no-deps -w "$scratch/first" "$scratch/tree/client/python"
 (cd "$scratch/tree/client/python" && quietly /usr/bin/python3 -B -c "import backend; backend.build_sdist('$scratch')") || exit 1
 quietly /usr/bin/python3 -m pip wheel --no-deps -w "$scratch/second" "$(echo "$scratch"/kathikon-*.tar.gz)"
@@ -47,7 +47,7 @@ runs_python wheel "$(echo "$scratch"/first/kathikon-*.whl)"
 [ -e "$(echo "$scratch"/wheel/lib/python3*/site-packages/kathikon/py.typed)" ] || fail 'a type checker sees no types in the wheel'
 git -C "$scratch/tree" status --porcelain --ignored | grep -v __pycache__ && fail 'a build leaves files in the tree'
 
-# runs_javascript FOLDER WHAT: installs it there, then a worker does a job.
+# runs_javascript DIRECTORY PACKAGE: installs the package in the directory, and has a worker run a job.
 runs_javascript() {
   mkdir "$scratch/$1"
   echo '{"private": true, "type": "module"}' >"$scratch/$1/package.json"

@@ -85,7 +85,7 @@ ids=$(for nodes in "$nodes_old" "$nodes_fresh"; do grep -ho 'cluster=[0-9a-f]*' 
 [ "$ids" = 2 ] || fail 'the new cluster has the id of the old one'
 passed 'a new cluster of three begins with the backup, while the old one goes on'
 
-# ---- Data folders are read from end to end ----
+# ---- Verifying whole data directories ----
 node_stop fresh 1
 "$kathikond" --verify "$scratch/fresh/1" >"$scratch/out" || fail 'verify a folder'
 expect_text "$scratch/out" intact

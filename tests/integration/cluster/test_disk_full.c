@@ -202,8 +202,8 @@ TEST(c59_a_follower_with_a_full_disk_stops_nobody)
 
 /* ---- Quotas ---- */
 
-/* No write succeeds, not even one into space that was taken long ago; and nothing says how much is free. What was on its
- * way is stored once one does. */
+/* Every write fails, even to space that is already allocated, and the free space is unknown.
+ * Pending entries are stored once a write succeeds. */
 TEST(a_node_that_may_write_nothing_lives_on)
 {
     struct cluster cluster;

@@ -134,7 +134,7 @@ TEST(c65_one_node_grows_to_five_of_which_each_is_replaced_and_shrinks_to_one)
         add(&rig, node);
     }
     for (unsigned node = 0; node < NODES; node++) {
-        empty_and_replace(&rig, node); /* whoever leads among them */
+        empty_and_replace(&rig, node); /* This may be the current leader. */
     }
     cluster_wait_equal(&rig.cluster, LONG_MS);
     struct kth_client *old = client_of_two(&rig.cluster);
@@ -142,7 +142,7 @@ TEST(c65_one_node_grows_to_five_of_which_each_is_replaced_and_shrinks_to_one)
         remove_leader(&rig, left);
     }
     struct kth_stats stats;
-    assert_int_equal(kth_stats(old, &stats), KTH_OK); /* whoever is left */
+    assert_int_equal(kth_stats(old, &stats), KTH_OK); /* Any remaining node can respond. */
     kth_client_close(old, 0);
     ledger_drain(&rig.ledger, LONG_MS);
     ledger_verify(&rig.ledger);
@@ -152,7 +152,7 @@ TEST(c65_one_node_grows_to_five_of_which_each_is_replaced_and_shrinks_to_one)
     cluster_free(&rig.cluster);
 }
 
-/* Two of three are lost for good. */
+/* Two of three nodes are lost permanently. */
 TEST(the_last_node_goes_on_alone_when_it_is_forced_to)
 {
     struct cluster cluster;

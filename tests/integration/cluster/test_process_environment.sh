@@ -8,7 +8,7 @@ ended() {
   ! grep -q '^State:[[:space:]]*[^Z[:space:]]' "/proc/$1/status" 2>/dev/null
 }
 
-# start_alone: a node of its own folder on $port, with the standard files of the caller.
+# start_alone: starts a node on $port with a separate directory and the caller's standard descriptors.
 start_alone() {
   env "$mark=1" "$kathikond" --data "$scratch/$port" --listen_client "127.0.0.1:$port" &
   node=$!

@@ -245,8 +245,8 @@ TEST(a_follower_that_lost_its_last_record_counts_again)
     cluster_free(&cluster);
 }
 
-/* Three nodes with 2,000 jobs in the log, of which a follower was killed: that one is returned, with its folder and
- * the three segments or more in it. */
+/* Starts three nodes, writes 2,000 jobs to the log and kills a follower. Returns that follower,
+ * with its data directory and at least three log segments. */
 static unsigned kill_with_segments(struct cluster *cluster, char data[PROCESS_PATH_MAX],
                                    char names[FILES_MAX][64])
 {

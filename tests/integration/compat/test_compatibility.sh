@@ -78,8 +78,8 @@ settings() {
 kept flags
 kept settings
 
-# ---- What nodes and the tool print, of the same jobs ----
-# Every key with the type of its value, and the exit code; then what monitoring reads.
+# ---- Output of the nodes and the CLI for the same jobs ----
+# Lists every key with the type of its value, the exit code, and then the monitoring output.
 answers() {
   local words id lost batch later=
   export KATHIKON_NODES=${nodes[$1]}

@@ -61,8 +61,8 @@ are_equal() {
   [ "$(wc -l <<<"$states")" = 1 ]
 }
 
-# leads_and_sends N TO PROGRAM: node N gets the lead, and node TO, which is away meanwhile and runs PROGRAM then, a snapshot. On a
-# busy machine the lead may go elsewhere in between: then once more.
+# leads_and_sends N TO PROGRAM: makes node N the leader and has it send a snapshot to node TO, which is stopped meanwhile and
+# restarts as PROGRAM. Retries if leadership moves in between, as it may on a busy machine.
 leads_and_sends() {
   for _ in {1..5}; do
     "$kathikon" cluster transfer "$1" >/dev/null 2>&1
@@ -80,7 +80,7 @@ everything() { # PREFIX LIBRARIES
   LD_LIBRARY_PATH=$2 "$scratch/fill" "$1" >"$scratch/out" 2>&1 || fail "$(cat "$scratch/out")"
 }
 
-# A producer gives a trace to the HTTP port of node 1, whoever leads: it is shown as WANTED.
+# Enqueues a job with a trace through node 1's HTTP port, whichever node is the leader, and checks that the trace is WANTED.
 trace_is() { # WANTED
   local http id client=${nodes_c%%,*}
   http=127.0.0.1:$((${client##*:} + 80))/v1/jobs
@@ -150,7 +150,7 @@ within 30 all_done || fail "of $acked jobs not all are completed: $("$kathikon" 
 agree
 passed "two releases at work together, and back: $acked jobs, none refused, none lost; all nodes agree"
 
-# ---- The level rises, for good ----
+# ---- Raising the feature level is permanent ----
 within 10 offers "$level" || fail 'the cluster does not say that it could rise'
 "$kathikon" cluster status >"$scratch/out"
 expect_text "$scratch/out" 'kathikon cluster upgrade'

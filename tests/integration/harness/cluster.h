@@ -28,7 +28,8 @@ struct cluster {
     char proxy_list[256]; /* as list, through the proxies */
 };
 
-/* Makes folder and configuration files; starts nothing. @extra: more lines for each file, or NULL. */
+/* Creates the directory and the configuration files without starting any node. @extra is added
+ * to each file, and may be NULL. */
 void cluster_init(struct cluster *cluster, unsigned count, const char *extra);
 
 /* The same for nodes that have addresses of their own, and whose processes will be there
@@ -54,8 +55,9 @@ void cluster_found_by(struct cluster *cluster, unsigned founders);
 /* Where other nodes reach @node. */
 void cluster_peer_address(const struct cluster *cluster, unsigned node, char address[32]);
 
-/* Puts a proxy before each node, which names it as its own address for clients: whoever begins with
- * proxy_list stays behind the proxies, and the functions below go past them. Before the first start. */
+/* Puts a proxy in front of each node, which advertises the proxy as its client address. Clients
+ * that start from proxy_list always use the proxies, but the functions below bypass them. Call
+ * this before the first start. */
 void cluster_add_proxies(struct cluster *cluster);
 
 void cluster_start(struct cluster *cluster, unsigned node);
@@ -63,7 +65,8 @@ void cluster_start_all(struct cluster *cluster);
 void cluster_kill(struct cluster *cluster, unsigned node); /* kill -9 */
 void cluster_stop(struct cluster *cluster,
                   unsigned node); /* SIGTERM; fails unless it exits with 0 */
-void cluster_wipe(struct cluster *cluster, unsigned node); /* its data folder; it does not run */
+/* Removes the data directory of a stopped node. */
+void cluster_wipe(struct cluster *cluster, unsigned node);
 
 /* kathikond with @option (and @value, or NULL) for a node that does not run; its exit code. What it said is
  * in @output. */

@@ -9,7 +9,8 @@
  * it is root. Before the first thread. False: this machine does not let us. */
 bool disks_enter(void);
 
-/* Makes the folder @path a disk of @size ("40m"). Failures end the test. */
+/* Mounts a file system of @size (such as "40m") on the directory @path. Any error fails the
+ * test. */
 void disk_mount(const char *path, const char *size);
 void disk_unmount(const char *path);
 

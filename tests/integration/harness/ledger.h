@@ -12,8 +12,8 @@ struct ledger_options {
     uint32_t pause_us;     /* of a producer between two jobs */
     uint32_t lease_ms;     /* 0: 10 s */
     unsigned poll_percent; /* so many workers ask without waiting for jobs */
-    /* So many jobs are refused for good by who gets them first; then they are retried from the dead-letter
-     * set. */
+    /* Percentage of jobs that their first worker discards. They are then retried from the
+     * dead-letter set. */
     unsigned dead_percent;
 };
 

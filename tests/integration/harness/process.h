@@ -33,7 +33,7 @@ double cpu_seconds(void); /* that this process has taken */
 /* "build/release/NAME", from the variable KTH_BUILD or beside this program. */
 void program_path(const char *name, char path[PROCESS_PATH_MAX]);
 
-/* What looks for a program in the PATH, as libkathikon does for the tool, finds that of this build first. */
+/* Puts this build first in PATH, so that libkathikon finds this build's CLI. */
 void programs_into_path(void);
 
 /* Starts @argv (ends with NULL) with stdout and stderr appended to @log. */
@@ -53,7 +53,7 @@ void process_kill(struct process *process);
 int command_run(const char *const *argv, const char *input, char *output, size_t output_size,
                 char *errors, size_t errors_size, uint64_t ms);
 
-/* How many lines of the file hold @text; 0 also if there is no such file. */
+/* Returns the number of lines in the file that contain @text, or 0 if the file does not exist. */
 unsigned file_count(const char *path, const char *text);
 bool file_contains(const char *path, const char *text);
 

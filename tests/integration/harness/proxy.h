@@ -17,8 +17,9 @@ enum proxy_mode {
     PROXY_SILENT,  /* nothing passes, as on a network that is split; it goes on after that */
 };
 
-/* All of that meets clients alone: what other nodes pass on to this one goes through, and so does a client of
- * this name, for whoever watches: it may be led to a proxy, too. */
+/* These faults affect only clients. Requests forwarded by other nodes pass through, and so does
+ * a client with this name. Observers use the name, because they too may be redirected to a
+ * proxy. */
 #define PROXY_PASS_NAME "past-proxy"
 
 /* Ends the program if the system has no socket or thread. */

@@ -6,7 +6,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-/* LD_PRELOAD cannot name a folder with a space in it, as the project's may have: it names a link. */
+/* Uses a link to the shim, because LD_PRELOAD cannot contain a path with a space, and the
+ * project's path might. */
 static void enter(void *context)
 {
     const char *folder = context;

@@ -10,7 +10,7 @@ PROBLEM = "application/problem+json"
 
 
 def expand(root, node):
-    """A copy without references: what they lead to stands in their place."""
+    """Returns a copy in which each reference is replaced by its target."""
     if isinstance(node, list):
         return [expand(root, item) for item in node]
     if not isinstance(node, dict):

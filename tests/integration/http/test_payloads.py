@@ -4,7 +4,7 @@ import json
 
 from api import JSON, LINES, ApiTest, get, post, send
 
-# What a reader of JSON would change: large numbers, forms of numbers, blanks, order, repeated keys, escapes.
+# Values that a JSON parser would alter: large numbers, number formats, whitespace, key order, duplicate keys and escapes.
 VALUES = (
     '{"id":1970670598291982290, "z":1.50,"a":-0 ,\t"e":1E+2, "a":[ ], "s":"\\u00e4\\/,}\\"{ä" }',
     "18446744073709551616", "null", '""', "[[],{}]", '[1,\n 2]',

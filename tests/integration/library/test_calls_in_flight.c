@@ -14,7 +14,7 @@
 #include "tests/integration/harness/every_call.h"
 #include "tests/support/test.h"
 
-/* The lead stays where it is until a round takes it away. */
+/* Keeps the leader stable until a round removes it. */
 #define CONF      "election_timeout = 1000\n"
 #define CALL_MS   30000u /* far beyond what a fail-over takes */
 #define CALLS_MAX 64u

@@ -70,7 +70,7 @@ check_source() { # SUITE
   rm -r "$scratch/$1/source"
 }
 
-# The container's folder of `make dist`: what its Containerfile says is done in a system that begins as Debian's image does.
+# Runs the steps of the Containerfile from `make dist` on a system that resembles Debian's container image.
 check_container() { # SUITE
   local folder=$scratch/dist/container image=$1-image instruction words user=root
   local -a environment=() entry=()

@@ -27,7 +27,7 @@ done
 shift $((OPTIND - 1))
 [ $# -gt 0 ] || set -- make run
 
-# source_to FOLDER: this tree as it is now, in a clone.
+# source_to DIRECTORY: creates a clone with the current contents of this tree.
 source_to() {
   if git rev-parse --git-dir >/dev/null 2>&1; then
     git clone -q --no-checkout "$root" "$1" && git -C "$1" reset -q || return 1

@@ -83,7 +83,7 @@ expect_code 0
 expect_nothing_left
 passed 'what it says to do by hand works'
 
-# ---- A node that dies is a failure with words ----
+# ---- The demo fails with an error message if a node dies ----
 
 demo_in_background JOBS="$scratch/endless"
 # Only after the demo has killed its leader: two dead nodes would be a different failure.

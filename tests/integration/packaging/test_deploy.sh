@@ -14,7 +14,7 @@ for file in deploy/config/*.conf; do
   "$kathikond" --config "$file" --check-config >"$scratch/out" 2>&1 || fail "$file: $(cat "$scratch/out")"
 done
 
-# One that is shipped, as it is but for ports and folder, which belong to this test.
+# Uses a shipped configuration, changing only the ports and the data directory.
 pick_port
 env "$mark=1" "$kathikond" --config deploy/config/single.conf --data "$scratch/single" \
   --listen_client "127.0.0.1:$port" --listen_http 127.0.0.1:0 2>"$scratch/single.log" &
@@ -84,7 +84,7 @@ expect_end 69 http_port_refused --data "$scratch/x" --listen_client 127.0.0.1:0 
 kill -TERM "$busy"
 wait "$busy" || fail "exit code $? after SIGTERM instead of 0"
 
-# A killed process holds its folder and its ports until its last thread is gone, and whoever starts the next does not wait.
+# A killed process holds its data directory and ports until its last thread exits, and the next process may start before that.
 for end in folder port; do
   rm -f "$scratch/busy.log" "$scratch/next.log" # what the last ones said
   env "$mark=1" "$kathikond" --data "$scratch/busy" --listen_client "127.0.0.1:$port" 2>"$scratch/busy.log" &
@@ -102,7 +102,7 @@ for end in folder port; do
   wait "$busy" 2>/dev/null
 done
 
-# Each event that the sources log stands in the page, and no other. Their names are written there with "event=" before them.
+# The documented log events must match those in the sources, where each name follows "event=".
 grep -rhoE --include='*.c' '"event=[a-z_]+' node rpc | sed 's/"event=//' | sort -u >"$scratch/logged"
 grep '^| .event=' "$events" | cut -d '|' -f 2 | grep -oE 'event=[a-z_]+' | sed 's/event=//' | sort >"$scratch/explained"
 [ "$(wc -l <"$scratch/logged")" -gt 50 ] || fail 'the sources log hardly anything'
@@ -112,7 +112,7 @@ passed 'exit codes, events and files are those that the pages explain'
 
 # ---- make install ----
 
-# A path below this folder, for make takes a blank in a path for its end.
+# Use a relative path, because make cannot handle a space in a path.
 env -u MAKEFLAGS make -s install "BUILD=$(realpath --relative-to=. "${build%/*}")" "VARIANT=${build##*/}" DESTDIR="$scratch/root" PREFIX=/opt/kathikon >"$scratch/out" 2>&1 ||
   fail "make install: $(cat "$scratch/out")"
 to=$scratch/root/opt/kathikon

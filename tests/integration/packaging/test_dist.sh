@@ -14,7 +14,7 @@ quietly() {
   "$@" >"$scratch/said" 2>&1 || fail "$*: $(tail -n 20 "$scratch/said")"
 }
 
-# In the place of the Debian packages, which take a minute to make and to check: deb_check.sh has real ones.
+# Placeholders replace the Debian packages, which take a minute to build and check. deb_check.sh tests the real ones.
 mkdir "$scratch/deb"
 for package in kathikon kathikond libkathikon1 libkathikon-dev; do echo "$package" >"$scratch/deb/${package}_${version}_all.deb"; done
 deploy/container/fit >"$scratch/deb/Containerfile"

@@ -3,7 +3,7 @@
 # /usr and the built programs. ../machine has the driver and the fake ssh, sudo and systemctl. `make debcheck` does the same on
 # fresh systems with the Debian packages.
 
-# The second half runs in namespaces of its own: no mount is there for whoever removes the folders.
+# The second half runs in private namespaces, so its mounts are gone when the directories are removed.
 if [ "${1:-}" = mounted ]; then
   set -e
   for at in "$2" "$2"/machines/*; do
@@ -33,7 +33,7 @@ echo 0.1.0 >/var/lib/version
 SH
 chmod +x "$bin"/*
 
-machine() { # FOLDER
+machine() { # machine DIRECTORY: creates a simulated machine.
   local name
   mkdir -p "$1"/{usr,proc,dev,tmp,run/systemd/system,root,etc/kathikon,etc/systemd/system,etc/ssl,var/log,var/lib}
   for name in bin sbin lib lib64; do [ ! -L "/$name" ] || cp -P "/$name" "$1/$name"; done

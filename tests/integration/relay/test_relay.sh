@@ -311,7 +311,7 @@ sql "INSERT INTO kathikon_outbox (worker) VALUES ('served')"
 ) || fail "the settings of the service are refused: $start: $(cat "$scratch/said")"
 expect_text "$scratch/said" 'new=1'
 if command -v systemd-analyze >/dev/null; then
-  ln -s "$build" "$scratch/bin" # whose path may have blanks
+  ln -s "$build" "$scratch/bin" # The build's path may contain spaces.
   sed "s|/usr/local/bin|$scratch/bin|; /^Documentation=/d" "$unit" >"$scratch/kathikon-relay@app.service"
   systemd-analyze verify "$scratch/kathikon-relay@app.service" >"$scratch/out" 2>&1 || fail "the unit: $(cat "$scratch/out")"
   [ ! -s "$scratch/out" ] || fail "the unit: $(cat "$scratch/out")"

@@ -31,7 +31,7 @@ has() { # NUMBER
   "$kathikon" show "$(id_of "$1")" >/dev/null 2>&1
 }
 
-# ---- Producers want a folder that a relay has made ----
+# ---- Producers need a directory that a relay has created ----
 
 "$kathikon" enqueue w --spool "$spool" 2>said
 [ $? -eq 2 ] || fail "there is no folder, and enqueue says $(cat said)"
@@ -124,7 +124,7 @@ has 2 || fail 'a job that was mended does not come'
 rm -r "$spool/refused"
 passed 'each answer of the cluster has its end, and refused jobs go back mended'
 
-# ---- A job may wait for one before it, also if they do not fit one request ----
+# ---- A job may depend on an earlier one, even if the two do not fit in one request ----
 
 for i in 1 2 3; do
   line "30$i" ",\"args_text\":\"$(head -c 900000 /dev/zero | tr '\0' x)\"$([ "$i" = 1 ] || printf ',"after":["%s"]' "$(id_of "30$((i - 1))")")"

@@ -278,11 +278,11 @@ TEST(nobody_gets_work_of_another_queue_by_its_session)
     assert_int_equal(ask(&raw, claim("vault", 7, 0)), KTH_OK);
     size_t with_job = answer_size;
     assert_int_equal(ask(&raw, claim("a", 7, 0)), KTH_OK);
-    assert_int_equal(answer_size, with_job); /* so it is, for who may */
+    assert_int_equal(answer_size, with_job); /* A user with permission sees the job. */
     raw_close(&raw);
     assert_int_equal(log_in(&raw, follower, token), KTH_OK);
     assert_int_equal(ask(&raw, claim("a", 7, 0)), KTH_ERR_SESSION);
-    assert_int_equal(ask(&raw, session(7)), KTH_OK); /* one of his own */
+    assert_int_equal(ask(&raw, session(7)), KTH_OK); /* The user's own session. */
     assert_int_equal(ask(&raw, claim("a", 7, 0)), KTH_OK);
     assert_true(answer_size < with_job);
     raw_close(&raw);
@@ -388,7 +388,7 @@ static void hold(struct raw *raw, unsigned node, const char *token, uint8_t id)
     struct buffer *command;
     assert_int_equal(log_in(raw, node, token), KTH_OK);
     assert_int_equal(ask(raw, session(id)), KTH_OK);
-    assert_int_equal(ask(raw, events(0)), KTH_OK); /* he sees what was */
+    assert_int_equal(ask(raw, events(0)), KTH_OK); /* The user sees earlier events. */
     send_command(raw, HELD_CLAIM, claim("roam.empty", id, 60000));
     command = fresh();
     command_encode_query_wait(command, &(struct query_wait){.id = {{'j', 50}}, .wait_ms = 60000});
@@ -436,7 +436,7 @@ TEST(who_loses_his_rights_after_a_fail_over_is_out_everywhere)
     }
     assert_int_equal(ask_as(left[1], admin, cancel(51)), KTH_OK); /* nobody had it */
 
-    /* The one that was away knows him with his rights, and lets him do nothing with them. */
+    /* The node that was down knows the user and the permissions, and still rejects the request. */
     enum kth_status status;
     cluster_start(&cluster, leader);
     wait_for(KTH_OK, leader, admin);

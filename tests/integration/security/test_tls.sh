@@ -154,7 +154,7 @@ within 10 check_fails || fail 'an expired certificate passes the check' # it is 
 expect_text "$scratch/out" 'expired'
 cp "$scratch/kept/node-1.crt" "$scratch/kept/node-1.key" "$certs/"
 
-# Root may read everything; the user to whom the data folder belongs may not.
+# Root can read every file, but the owner of the data directory cannot.
 user=$(id -un)
 mkdir "$scratch/home"
 if [ "$(id -u)" -eq 0 ]; then

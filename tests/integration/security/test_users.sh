@@ -4,7 +4,7 @@
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 
-# node NAME [LEVEL]: starts one that pretends to know no more than LEVEL, and has the tool talk to it.
+# node NAME [LEVEL]: starts a node that supports feature levels only up to LEVEL, and points the CLI at it.
 node() {
   pick_port
   env "$mark=1" ${2:+KTH_PRETEND_LEVEL=$2} "$kathikond" --data "$scratch/$1.data" --listen_client "127.0.0.1:$port" \
@@ -12,7 +12,7 @@ node() {
   export KATHIKON_NODES=127.0.0.1:$port
   "$kathikon" stats >/dev/null || fail 'the node does not answer'
 }
-# refused CODE WORDS COMMAND...: the tool ends with CODE, says WORDS and prints nothing.
+# refused CODE TEXT COMMAND...: checks that the CLI exits with CODE, prints TEXT to stderr and prints nothing to stdout.
 refused() {
   local wanted=$1 words=$2 code=0
   shift 2
@@ -139,7 +139,7 @@ export KATHIKON_TOKEN_FILE=$scratch/page/admin.token
   fail "the page leaves: $(row .)"
 passed 'the commands of docs/operations/users.md'
 
-# ---- Each may what his rights say, and hears at once what to do if he may not ----
+# ---- Users can do what their permissions allow, and otherwise get immediate advice ----
 as() { # USER COMMAND...
   local user=$1
   shift

@@ -18,7 +18,7 @@ if [ ! -x "$kathikond" ] || [ ! -x "$kathikon" ]; then
   exit 1
 fi
 scratch=$(mktemp -d "${TMPDIR:-/tmp}/kathikon-shell-XXXXXX") || exit 1
-# Settings of whoever runs the tests are not for the programs under test.
+# Hide the caller's own settings from the programs under test.
 while IFS= read -r name; do unset "$name"; done < <(compgen -e KATHIKON_)
 
 # The ids of the processes that carry the mark.
@@ -134,7 +134,7 @@ listens() {
   [ -n "$(ss -Htln "sport = :$1")" ]
 }
 
-# blocks PAGE FOLDER: writes the blocks that name a file into it; those marked `sh run` into run.sh.
+# blocks PAGE DIRECTORY: writes each code block that names a file into DIRECTORY. Blocks marked `sh run` go to run.sh.
 blocks() {
   awk -v to="$2/" '/^```/ { file = /^```[a-z]+ [a-z_.]+$/ ? ($2 == "run" ? "run.sh" : $2) : ""; next } file { print >(to file) }' "$1"
 }

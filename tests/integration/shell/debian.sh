@@ -4,8 +4,8 @@
 # shellcheck shell=bash disable=SC2154,SC2016 # common.sh sets $root and $scratch; the words in $() are apt's
 kept=${KTH_SYSTEMS:-/var/cache/kathikon}
 
-# own_namespaces ARGUMENT...: goes on in namespaces of the test's own, which take its mounts and processes with them. Its files
-# are in memory that is mounted there, the scratch folder of common.sh among them.
+# own_namespaces ARGUMENT...: continues the test in private namespaces, which clean up its mounts and processes on exit. The
+# test's files, including $scratch, are on an in-memory file system mounted there.
 own_namespaces() {
   if [ -z "${KTH_NAMESPACES:-}" ]; then
     [ "$(id -u)" -eq 0 ] || { echo "$0 wants root: it makes systems and mounts them"; exit 1; }
@@ -57,7 +57,8 @@ system_new() {
   cp /etc/resolv.conf /etc/hosts "$scratch/$1/etc/"
 }
 
-# packages_take NAME SUITE: the system need not download what an earlier one did. Copies, for apt locks the folder that it uses.
+# packages_take NAME SUITE: gives the system the packages that earlier systems downloaded. They are copied, because apt locks
+# its cache directory.
 packages_take() {
   flock "$kept/$2" cp -r "$kept/$2/packages/." "$scratch/$1/var/cache/apt/archives"
 }
@@ -69,8 +70,8 @@ packages_keep() {
     packages_keep "$kept/$2" "$scratch/$1/var/cache/apt/archives"
 }
 
-# inside NAME COMMAND...: as root, with the PATH of root. Its root folder is that of the whole mount namespace: after chroot(2) the kernel
-# allows nobody a user namespace (unshare(2)), which tests and browsers ask for.
+# inside NAME COMMAND...: runs the command in the system as root, with root's PATH. The system is the root of the mount
+# namespace, because after chroot(2) the kernel denies the user namespaces (unshare(2)) that tests and browsers need.
 inside() {
   unshare --mount --propagation private bash -c 'cd "$1" && mkdir -p .host && pivot_root . .host && cd / && umount -l .host && shift && exec "$@"' \
     inside "$scratch/$1" /usr/bin/env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root DEBIAN_FRONTEND=noninteractive LC_ALL=C "${@:2}"

@@ -37,7 +37,7 @@ expect_nothing_left() {
   [ -z "$(ls -A "$TMPDIR")" ] || fail "left in TMPDIR: $(ls -A "$TMPDIR")"
 }
 
-# The folder that a failed demo has kept and named; removed.
+# Checks that a failed demo kept its directory and printed the path, and then removes the directory.
 expect_folder_kept() {
   local kept
   within 5 none_marked || fail "these processes are left: $(marked | tr '\n' ' ')"

@@ -110,7 +110,7 @@ class Node:
 
 
 def story(job):
-    """What has become of a job since it was made: "claimed, failed: time limit". What failed for good is "discarded"."""
+    """Returns a job's history after its enqueue, such as "claimed, failed: time limit". A permanent failure is "discarded"."""
     reasons = {error["attempt"]: error["reason"] for error in job["errors"]}
     attempt = 0
     words = []
@@ -159,7 +159,7 @@ class Run:
             ports = {name: [proxy.hung, *some] for name, some in ports.items()}
         env = environment(
             KATHIKON=BUILD / "kathikon",
-            PATH=f"{BUILD}:{os.environ['PATH']}",  # libkathikon starts the tool
+            PATH=f"{BUILD}:{os.environ['PATH']}",  # libkathikon starts the CLI.
             KATHIKON_URL=",".join(f"http://127.0.0.1:{port}" for port in ports["http"]),
             KATHIKON_NODES=",".join(f"127.0.0.1:{port}" for port in ports["client"]),
             QUEUE=self.queue, STARTED=self.started, GRACE=self.row.get("grace", HOUR),

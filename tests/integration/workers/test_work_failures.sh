@@ -52,7 +52,7 @@ within 10 has_state "$killed" retryable || fail "the job waits for its lease: it
 "$kathikon" cancel "$killed" >/dev/null
 passed 'what a command started ends with a worker that is killed, and its job fails at once'
 
-# ---- A closed terminal; somebody who does not want to wait ----
+# ---- A closed terminal, and a user who does not wait for shutdown ----
 
 job=$(enqueue hangup --lease 1h)
 start_worker --exec "$long" --queue hangup --grace 0s
@@ -167,7 +167,7 @@ job=$(enqueue default --args served)
 ) || fail "the settings of the service are refused: $start"
 [ "$(field "$job" .result)" = served ] || fail 'the service does not do its job'
 if command -v systemd-analyze >/dev/null; then
-  ln -s "$build" "$scratch/bin" # whose path may have blanks
+  ln -s "$build" "$scratch/bin" # The build's path may contain spaces.
   sed "s|/usr/local/bin|$scratch/bin|; /^Documentation=/d" "$unit" >"$scratch/kathikon-work@mail.service"
   systemd-analyze verify "$scratch/kathikon-work@mail.service" >"$scratch/out" 2>&1 || fail "the unit: $(cat "$scratch/out")"
   [ ! -s "$scratch/out" ] || fail "the unit: $(cat "$scratch/out")"

@@ -204,7 +204,8 @@ static void c07_a_job_that_kills_its_worker_is_discarded_and_the_others_are_done
         if (over) {
             assert_int_equal(job->attempts, 3);
             struct kth_bytes reason = job->errors[job->error_count - 1].reason;
-            /* Where the tool is in the PATH, that says it before the lease is over. */
+            /* If the CLI is in PATH, its watchdog process reports the crash before the lease
+             * expires. */
             assert_true(memmem(reason.data, reason.size, "lease", 5) != NULL ||
                         memmem(reason.data, reason.size, "process ended", 13) != NULL);
         }

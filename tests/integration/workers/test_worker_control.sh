@@ -4,7 +4,7 @@
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 
-# node NAME [LEVEL]: starts one that pretends to know no more than LEVEL, and has the tool talk to it. Sets web.
+# node NAME [LEVEL]: starts a node that supports feature levels only up to LEVEL, and points the CLI at it. Sets web.
 node() {
   local client
   pick_port
@@ -16,7 +16,7 @@ node() {
   export KATHIKON_NODES=127.0.0.1:$client
   "$kathikon" stats >/dev/null || fail 'the node does not answer'
 }
-# refused CODE WORDS COMMAND...: the tool ends with CODE, and says WORDS.
+# refused CODE TEXT COMMAND...: checks that the CLI exits with CODE and reports TEXT.
 refused() {
   local wanted=$1 words=$2 code=0
   shift 2

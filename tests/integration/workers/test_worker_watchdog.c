@@ -41,7 +41,7 @@ static int setup(void **state)
     client = tls_node_client(&node);
     assert_int_equal(kth_token_new(token), KTH_OK);
     set_user("admin", "cluster", token);
-    kth_client_close(client, 0); /* who is connected stays who he was */
+    kth_client_close(client, 0); /* An open connection keeps its identity. */
     client = tls_node_client(&node);
     assert_int_equal(kth_client_set_token(client, token), KTH_OK);
     set_user("anonymous", "none", NULL);

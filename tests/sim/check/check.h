@@ -48,8 +48,8 @@ void checks_node(struct sim *sim, uint64_t id, const struct replica *r);
 void checks_watch(struct sim *sim);
 void checks_end(struct sim *sim);
 
-/* i23_no_crash.c: judges how the process of a seed ended, which waitpid() tells; @reported: it told what came of it.
- * False: something is wrong, and stands in @fault. */
+/* i23_no_crash.c: checks the waitpid() status of a seed's process. @reported is true if the
+ * process reported a result. On a violation, describes it in @fault and returns false. */
 bool check_i23_no_crash(int wait_status, bool reported, char *fault, size_t fault_size);
 
 extern const struct checker check_i01_no_lost_job;

@@ -10,15 +10,16 @@
 #include "tests/sim/sim.h"
 
 #define RIGHTS_BYTES 96u
-/* Beside those on their way, of which the leader knows what became only when it has applied them: one that gathers
- * commands, and those that are not the leader's own. */
+/* Slack beyond the entries in flight, whose effect the leader knows only after applying them. It
+ * covers the entry that is still collecting commands, and entries that this leader did not
+ * propose. */
 #define ENTRIES_MORE 4u
 
 enum { ENQUEUE = 2, CLAIM = 4, MANAGE = 8 }; /* the letters of a right */
 
 struct rights_version { /* of a user, from entry @index on */
     uint64_t index;
-    size_t size; /* 0: none, or nobody is let in with his token */
+    size_t size; /* 0 if there is none, or the user's token is not accepted. */
     uint8_t bytes[RIGHTS_BYTES];
 };
 
@@ -117,7 +118,8 @@ static bool may(const struct span *span, uint8_t verb, struct slice queue)
     return had(span, verb, &queue);
 }
 
-/* Goes by the queue in which it was; what is not there is only for who may do it everywhere. */
+/* Decides by the queue that the job was in. A nonexistent job requires the permission on all
+ * queues. */
 static bool may_job(struct sim *sim, const struct span *span, uint8_t verb, const struct kth_id *id)
 {
     const struct book_job *job = book_job_find(&sim->book, id);
@@ -225,7 +227,7 @@ static void follow_calls(struct memory *memory, struct history *history)
     }
 }
 
-/* If somebody who may do everything has asked for the same. */
+/* Returns true if an unrestricted client sent the same command. */
 static bool is_of_others(struct history *history, struct slice request)
 {
     for (size_t i = 0; i < history->count; i++) {
@@ -235,7 +237,8 @@ static bool is_of_others(struct history *history, struct slice request)
     return false;
 }
 
-/* A guest who asked for this and was never allowed to; NULL: nobody, or somebody else was. */
+/* Returns the call of a restricted user who sent this command without ever having permission.
+ * Returns NULL if there is none, or if another sender had permission. */
 static const struct call *culprit(struct sim *sim, const struct memory *memory,
                                   const struct fact *fact)
 {

@@ -104,7 +104,7 @@ static void enqueue(struct actor *actor)
         book_schedule_job(BOOK_SCHEDULES_MAX, job);
         job->queue = (uint8_t)prng_below(&actor->prng, sim->plan.queues);
         if (prng_percent(&actor->prng, 50)) {
-            job->key = 9; /* which all guests want, each in a space of his rights */
+            job->key = 9; /* All restricted users ask for this key, each in its own namespace. */
             job->key_until = KTH_UNIQUE_DONE;
             book_job_options(&sim->book, job);
         }
@@ -135,7 +135,8 @@ static void producer_begin(struct actor *actor)
 
 /* ---- Beginnings ---- */
 
-/* Before there are users everybody may do everything. So the guests come when the warden knows that there are. */
+/* Until users exist, every client has full access. So the restricted users start only after the
+ * administrator has confirmed that they exist. */
 static void ordered(struct actor *actor, const struct result_header *header)
 {
     static void (*const kinds[])(struct actor * actor) = {producer_begin, worker_start,
@@ -149,7 +150,7 @@ static void ordered(struct actor *actor, const struct result_header *header)
 
 static void gave_up(struct actor *actor)
 {
-    actor_pause(actor, WARDEN_MS_MAX); /* not reached: nobody refuses him anything */
+    actor_pause(actor, WARDEN_MS_MAX); /* Not reached: the administrator is never denied. */
 }
 
 void guest_start(struct actor *actor)

@@ -54,7 +54,7 @@ static void claim(struct actor *actor)
         claim.lease_ms = (uint32_t)prng_between(prng, KTH_LEASE_MS_MIN, sim->plan.lease_ms_max);
     }
     uint32_t first = (uint32_t)prng_below(prng, sim->plan.queues);
-    /* Of a guest's, one that he may not claim from is enough to refuse all. */
+    /* A restricted user's claim is rejected if any one of its queues is forbidden. */
     uint32_t queues_max = actor->request.guest != 0 ? 1 : sim->plan.queues;
     claim.queue_count = (uint16_t)prng_between(prng, 1, queues_max);
     for (uint32_t i = 0; i < claim.queue_count; i++) {

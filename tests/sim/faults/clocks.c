@@ -81,7 +81,8 @@ void clocks_drift(struct nemesis *n)
     cluster_drift(n->sim->cluster, id, (int32_t)prng_below(&n->prng, 20001) - 10000);
 }
 
-/* A clock that was once ahead is ahead in the log for good; all go by that one from now on. */
+/* Once a clock has been ahead, the log's time stays ahead. So all nodes follow that clock from
+ * now on. */
 void clocks_set(struct nemesis *n)
 {
     struct cluster *cluster = n->sim->cluster;

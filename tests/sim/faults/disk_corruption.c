@@ -67,7 +67,7 @@ void damage_remember(struct sim *sim, struct prng *prng, uint64_t id, struct pag
     memcpy(past_out->bytes, bytes.data + past_out->offset, past_out->size);
 }
 
-/* A page of any file in the place of another one, as a write that went astray leaves it. */
+/* Overwrites a page with a page from any file, as a misdirected write would. */
 static void misdirect(struct disk_mem *disk, struct prng *prng, const char *from, const char *to,
                       uint64_t page)
 {

@@ -144,7 +144,7 @@ static void do_isolate(struct nemesis *n)
 static void do_one_way(struct nemesis *n)
 {
     uint64_t id = nemesis_victim(n);
-    bool all = prng_percent(&n->prng, 40); /* deaf or mute to everybody */
+    bool all = prng_percent(&n->prng, 40); /* Cut the link to or from every node. */
     bool out = prng_percent(&n->prng, 50);
     uint64_t only = nemesis_any_node(n);
     for (uint64_t other = 1; other <= n->sim->plan.node_count; other++) {
@@ -237,14 +237,15 @@ static void do_slow_disk(struct nemesis *n)
     cluster_slow_disk(n->sim->cluster, nemesis_victim(n), ms);
 }
 
-/* Room for one more node that is lost for good, a majority being sound. */
+/* Returns true if a healthy majority would remain after losing node @id permanently. */
 static bool may_lose(const struct nemesis *n, uint64_t id)
 {
     uint64_t lost = n->damaged | 1ull << id;
     return (uint32_t)__builtin_popcountll(lost) * 2 < n->sim->plan.node_count;
 }
 
-/* Once: the node ends and may be started again. For ever: its disk takes nothing any more. */
+/* Injects an I/O error. After a transient error the node exits and may restart. After a
+ * permanent error its disk accepts no more writes. */
 static void do_eio(struct nemesis *n)
 {
     uint64_t id = nemesis_victim(n);
@@ -434,8 +435,8 @@ static void choose_outside(struct nemesis *n)
     }
 }
 
-/* Nodes that lost data get a new disk if theirs is broken, and are rebuilt from the others: all or none, for one that
- * stays away for good stands in the way of the next change of members. */
+/* Rebuilds the nodes that lost data from the others, replacing broken disks. It rebuilds all or
+ * none, because a permanently missing node would block the next membership change. */
 static void rebuild(struct nemesis *n)
 {
     struct cluster *cluster = n->sim->cluster;

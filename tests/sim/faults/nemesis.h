@@ -57,8 +57,9 @@ void nemesis_end(struct nemesis *nemesis);
 /* Heals the others too. */
 void nemesis_reunite(struct nemesis *nemesis);
 
-/* In peace, again and again: starts what is down and sound, such as a node that was still being stopped, and
- * sets clocks to the log's, which may have been moved on by an entry that nobody had applied yet. */
+/* Call repeatedly after the faults end. Starts healthy nodes that are down, such as one that was
+ * still stopping. Also advances the clocks to the log's time, which a newly applied entry may
+ * have moved. */
 void nemesis_keep_peace(struct nemesis *nemesis);
 
 uint64_t nemesis_any_node(struct nemesis *nemesis);

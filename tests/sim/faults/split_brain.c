@@ -13,7 +13,7 @@
 
 #define SHOTS_MAX 2048u
 #define STEP_MS   20u
-#define MEND_MS   3000u /* the last link is mended by then */
+#define MEND_MS   3000u /* The last link is restored by this time. */
 #define HELLO_MS  1000u /* a connection is tried again much sooner */
 #define LEAD_MS   20000u
 

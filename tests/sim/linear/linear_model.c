@@ -62,7 +62,7 @@ static void mark_given(struct linear_state *state, const struct linear_op *op)
     *mask |= 1ull << (*highest - op->claim_no);
 }
 
-/* The token that somebody saw is that of the job's last lease. */
+/* Returns true if the observed lease token is that of the job's latest lease. */
 static bool is_token(struct linear_job *job, uint64_t token)
 {
     if (job->token == 0 && job->state != 0 && job->token_past > 0 && token >= job->token_past) {
@@ -82,7 +82,8 @@ static bool claim_again(struct linear_state *state, const struct linear_op *op)
 static bool claim(struct linear_state *state, const struct linear_op *op)
 {
     bool answered = op->end != UINT64_MAX;
-    /* A leader may say that there is nothing without asking anybody: that is no promise. */
+    /* A leader may return an empty claim without consulting the other nodes, so that result
+     * guarantees nothing. */
     if (answered && !op->answer.any) return true;
     if (was_given(state, op)) return !answered || claim_again(state, op);
     if (state->paused || state->line_count == 0) return !answered;

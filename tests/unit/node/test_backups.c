@@ -256,7 +256,7 @@ TEST(a_piece_whose_answer_was_lost_is_given_again)
     fetch_free(&again);
 }
 
-/* Whoever waits for it would wait until somebody makes room. */
+/* Without an error, the client would wait until an operator frees disk space. */
 TEST(a_disk_without_room_for_the_snapshot_is_told_of)
 {
     struct fetch fetch;

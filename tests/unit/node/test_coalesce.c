@@ -74,7 +74,8 @@ TEST(it_does_not_wait_longer_than_the_pace)
 {
     uint64_t now_ns = uv_hrtime();
     assert_false(waits_behind(now_ns, false));
-    assert_false(waits_behind(now_ns + COALESCE_PACE_NS, true)); /* two are on their way now */
+    /* Two entries are now in flight. */
+    assert_false(waits_behind(now_ns + COALESCE_PACE_NS, true));
     assert_true(waits_behind(now_ns + COALESCE_PACE_NS + 1, true));
     assert_int_equal(uv_run(&loop, UV_RUN_ONCE), 0); /* the loop turns again by itself */
     assert_false(waits_behind(now_ns + COALESCE_PACE_NS + 1, true));

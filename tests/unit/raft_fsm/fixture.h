@@ -120,11 +120,12 @@ void fx_check(struct fixture *fx);
 /* Writes a snapshot of @fsm to @to. */
 void fx_snapshot(struct fsm *fsm, struct buffer *to);
 
-/* Takes the records of @snapshot out of their chunks, and puts them into sound ones. */
+/* These functions extract the records from the chunks of @snapshot, and wrap records in valid
+ * chunks. */
 void fx_unwrap(struct slice snapshot, struct buffer *records);
 void fx_wrap(struct slice records, struct buffer *snapshot);
 
-/* A state machine restored from @bytes, which must be sound. */
+/* Restores a state machine from @bytes, which must be a valid snapshot. */
 struct fsm *fx_restore(const struct fsm_options *options, struct slice bytes);
 
 /* What a restore says to @bytes, which may be anything. */

@@ -134,7 +134,7 @@ TEST(the_table_of_batches_has_a_limit_of_its_own)
     fx_check(fx);
 }
 
-/* Refused with words that have @part in them. */
+/* Checks that the command is rejected with a message that contains @part. */
 static void refuses(struct fixture *fx, const struct command_batch_open *open, const char *part)
 {
     char text[256] = "";

@@ -136,7 +136,7 @@ static void a_field_of_a_later_release_is_in_the_digest_once_it_is_not_zero(void
     assert_int_not_equal(fsm_digest(fsm), GOLDEN_DIGEST);
 }
 
-/* Whoever adds a field and forgets the snapshot hears of it from the first restore. */
+/* If a new field is left out of the snapshot, the first restore detects that. */
 static void a_field_that_no_snapshot_carries_is_missed_by_the_restore(void **state)
 {
     struct fixture *fx = *state;

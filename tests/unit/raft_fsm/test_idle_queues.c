@@ -288,7 +288,7 @@ static void tick(void *context)
     (void)fsm_apply(fx->fsm, fx->index + 1, buffer_slice(&fx->entry), NULL);
 }
 
-/* What a tick costs that has one queue lapse while @count of them are there. */
+/* Returns the cost of a tick that expires one of @count queues. */
 static uint64_t cost_among(uint32_t count, uint64_t count_max)
 {
     struct fixture *fx = begin(2, 16);

@@ -133,7 +133,7 @@ TEST(a_sessions_cursor_is_good_wherever_its_hint_points)
         assert_int_equal(fx_open(fx, n), n);
     }
     assert_int_equal(fx_end(fx, 2), KTH_OK);
-    assert_int_equal(fx_open(fx, 7), 7);     /* in the place of number 2 */
+    assert_int_equal(fx_open(fx, 7), 7);     /* This reuses the slot of session 2. */
     assert_int_equal(fx_end(fx, 4), KTH_OK); /* whose place is empty */
     for (uint32_t hint = 0; hint < 10; hint++) {
         assert_int_equal(sessions_after(fx, 2, hint, &first), 4);

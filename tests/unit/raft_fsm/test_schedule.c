@@ -147,7 +147,7 @@ TEST(c26_a_second_leader_fires_into_the_void)
     assert_int_equal(fx_result(fx, 2).status, KTH_ERR_STATE);
     assert_int_equal(fire_with(fx, &fire), KTH_ERR_STATE);
     assert_true(fx_stats(fx).enqueued == 1);
-    /* Also if somebody removes the schedule and sets it again in between. */
+    /* This holds even if the schedule is deleted and recreated in between. */
     command_encode_schedule_name(fx_next(fx), COMMAND_SCHEDULE_DELETE, slice_text("s"));
     assert_int_equal(fx_apply(fx), KTH_OK);
     assert_int_equal(fire_with(fx, &fire), KTH_ERR_STATE);
@@ -211,7 +211,8 @@ TEST(an_occurrence_is_skipped_while_the_last_one_runs)
     assert_true(fx_stats(fx).enqueued == 2);
 }
 
-/* The nightly import still runs, and somebody tries it by hand: that job ends soon, the import does not. */
+/* The nightly import is still running when an operator triggers a manual run, which finishes
+ * first. */
 TEST(a_run_by_hand_hides_no_job_that_still_runs)
 {
     struct fixture *fx = *state;
@@ -325,7 +326,7 @@ TEST(a_run_by_hand_is_done_once_paused_or_not)
     assert_int_equal(row_of(fx, "s").past_count, 1);
     assert_int_equal(row_of(fx, "s").past[0].outcome, SCHEDULE_OUTCOME_BY_HAND);
     assert_int_equal(fx_enqueue(fx, 78), KTH_OK);
-    run.id = fx_id(78); /* somebody else's job */
+    run.id = fx_id(78); /* The id belongs to another job. */
     command_encode_schedule_run(fx_next(fx), &run);
     assert_int_equal(fx_apply(fx), KTH_ERR_CONFLICT);
     run.name = slice_text("nobody");

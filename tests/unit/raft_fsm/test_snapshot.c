@@ -64,7 +64,8 @@ TEST_ALONE(a_restored_machine_goes_on_exactly_as_the_one_it_was_taken_from)
             random_entry_learn(&entry, buffer_slice(&a.results));
         }
         fx_snapshot(a.fsm, &bytes);
-        /* Whoever restores it may begin states under other bounds: this one keeps its own. */
+        /* The restored state keeps its own limits, even if the restoring node is configured with
+         * others. */
         machine_init(&b, fx_restore(NULL, buffer_slice(&bytes)));
         assert_int_equal(fsm_applied_index(b.fsm), 200);
         assert_int_equal(fsm_digest(a.fsm), fsm_digest(b.fsm));
@@ -181,8 +182,8 @@ TEST(any_changed_or_missing_byte_is_refused)
 
 /* --- damage that has a right checksum: what an attacker or a bug would write --- */
 
-/* The bounds of the state, and its size, stand in the head between the core and the digest. They are what they
- * are, and only the checksum covers them. */
+/* The state's limits and size are in the header, between the core and the digest. They cannot be
+ * validated, so only the checksum covers them. */
 static bool is_judged(size_t at)
 {
     const size_t bounds = RECORD_FRAME_BYTES + CORE_WORDS * 8;

@@ -58,7 +58,7 @@ TEST(enqueues_go_on_however_many_ids_are_remembered)
     fixture_free(fx);
 }
 
-/* As many jobs a minute as there are places, and none of them deleted by anybody. */
+/* Each minute, as many jobs arrive as there are slots, and no client deletes any. */
 TEST(enqueues_go_on_while_completed_jobs_wait_for_a_minute)
 {
     struct fsm_options options;

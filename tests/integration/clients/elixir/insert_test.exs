@@ -1,5 +1,5 @@
 defmodule InsertTest do
-  # What a producer asks of a cluster, against a real node.
+  # Tests enqueuing jobs against a real node.
   use ExUnit.Case, async: true
   alias Kathikon.{Client, Error, Job}
 

@@ -5,7 +5,7 @@ defmodule MyWorker do
   def perform(job), do: {:ok, job.args}
 end
 
-# In the place of the package of that name: passes its events on to the test that waits for them.
+# Replaces the telemetry package, and forwards its events to the waiting test.
 defmodule :telemetry do
   def execute(event, measured, about) do
     if pid = Process.whereis(:listens), do: send(pid, {event, measured, about})

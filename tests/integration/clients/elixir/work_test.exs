@@ -1,5 +1,5 @@
 defmodule Asks do
-  # Does what the test says.
+  # A task whose behavior the test controls.
   use Kathikon.Worker, queue: :asks, max_attempts: 2
   @impl true
   def perform(job) do
@@ -18,7 +18,7 @@ defmodule Slowly do
 end
 
 defmodule WorkTest do
-  # What becomes of jobs, by what `perform/1` does, against a real node.
+  # Tests how the result of `perform/1` determines the outcome of a job, against a real node.
   use ExUnit.Case, async: false
   alias Kathikon.Error
 

@@ -20,7 +20,8 @@ import (
 	"kathikon"
 )
 
-// server answers in turn as these functions do, the last one for ever, and counts. Whoever has a token asks for GET /v1 first.
+// server counts requests and responds with these functions in turn, repeating the last one. A client with an access token
+// sends GET /v1 first.
 type server struct {
 	*httptest.Server
 	mu        sync.Mutex

@@ -36,7 +36,7 @@ def within(seconds, condition):
 
 
 def begun(client, job):
-    """Whether its handler runs: a job is `executing` before its worker has read that he got it."""
+    """Returns whether the job's handler is running. A job is `executing` before its worker has read the claim's response."""
     return "progress" in client.get(job.id)
 
 

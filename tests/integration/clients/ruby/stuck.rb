@@ -3,7 +3,7 @@
 require "fiddle"
 require "kathikon"
 
-# Is in a library that hears of nothing.
+# A task that is stuck in an uninterruptible library call.
 class Stuck
   include Kathikon::Task
   task "stuck", queue: "stuck"

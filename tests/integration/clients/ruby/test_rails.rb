@@ -10,7 +10,7 @@ FileUtils.touch(ENV["CHARGED"] = "#{SHOP}/charged")
 require "#{SHOP}/config/environment"
 require "kathikon/testing"
 
-# An application on Rails: its producer is this test, and its jobs are done by the worker program.
+# Tests a Rails application. This test enqueues the jobs, and the worker program runs them.
 class RailsTest < Minitest::Test
   PACKAGE = File.expand_path("../../../../client/ruby", __dir__)
   there, done = Thread::Queue.new, Thread::Queue.new

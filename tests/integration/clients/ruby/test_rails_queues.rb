@@ -5,7 +5,7 @@ require "fileutils"
 require "open3"
 require_relative "worker_process"
 
-# Which queues the worker of a Rails application serves.
+# Tests which queues the worker of a Rails application serves.
 class RailsQueuesTest < Minitest::Test
   include WorkerProcess
 

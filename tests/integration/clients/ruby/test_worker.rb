@@ -44,7 +44,7 @@ class WorkerTest < Minitest::Test
   def job(**options) = Kathikon::NewJob.new("nobody", { n: 1 }, queue: "rest", **options)
 
   def until_it
-    sleep 0.01 until yield # whoever runs this test ends what hangs
+    sleep 0.01 until yield # The test runner stops the test if this hangs.
   end
 
   def test_a_job_that_is_sent_twice_is_made_once

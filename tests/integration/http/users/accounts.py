@@ -34,7 +34,7 @@ class People:
         self.admin = self.make("admin", "cluster")
 
     def make(self, name, *rights):
-        """A user with these rights; his token."""
+        """Creates a user with these permissions, and returns the access token."""
         token = new_token()
         good(self.send("PUT", f"/v1/users/{name}", {"rights": rights}))
         good(self.send("POST", f"/v1/users/{name}/tokens", {"hash": hash_of(token)}))

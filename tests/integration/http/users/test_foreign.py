@@ -10,7 +10,7 @@ from accounts import People, bearer, good
 OWNER = "enqueue,claim,manage:fb*"
 # A letter of a row for each, all on the queues fa*; the last has no rights.
 USERS = {"enqueue": ["enqueue:fa*"], "inspect": ["inspect:fa*"], "claim": ["claim:fa*"], "manage": ["manage:fa*"], "none": []}
-MARK = "of-the-owner"  # stands in all that belongs to the owner
+MARK = "of-the-owner"  # This marker appears in all of the owner's data.
 
 # . done, or answered with rows of one's own   x may not (403)   ? there is no such thing (404)
 # c there is no such session (409)   - has to sign in (401)

@@ -93,10 +93,10 @@ GET    /v1/events                             -.xx..xx....-
 GET    /v1/events?queue=a                     -.xx..xx....-
 GET    /v1/users                              -...........-
 GET    /v1/users/all                          -??????????.-
-PUT    /v1/users/somebody                     -xxxxxxxxxx.-  {{"rights": ["inspect:c"]}}
-POST   /v1/users/somebody/tokens              -xxxxxxxxxx.-  {{"hash": "{'12' * 32}"}}
-DELETE /v1/users/somebody/tokens/12121212     -xxxxxxxxxx.-
-DELETE /v1/users/somebody                     -xxxxxxxxxx.-
+PUT    /v1/users/newcomer                     -xxxxxxxxxx.-  {{"rights": ["inspect:c"]}}
+POST   /v1/users/newcomer/tokens              -xxxxxxxxxx.-  {{"hash": "{'12' * 32}"}}
+DELETE /v1/users/newcomer/tokens/12121212     -xxxxxxxxxx.-
+DELETE /v1/users/newcomer                     -xxxxxxxxxx.-
 GET    /v1/whoami                             -...........-
 POST   /v1/login                              .............  {{"token": "%TOKEN%"}}
 DELETE /v1/login                              .............
@@ -172,7 +172,7 @@ class MatrixTest(ApiTest):
             connection.close()
 
     def column(self, user):
-        """Who is not let in is told so after half a second: all his requests wait at once."""
+        """A failed authentication is delayed by half a second, so these requests are sent concurrently."""
         rows = ROWS.strip().splitlines()
         if USERS[user]:
             return self.several(user, rows)

@@ -21,7 +21,7 @@ class NamesTest(ApiTest):
         return self.people.send(method, target, body, Authorization="Bearer " + self.tokens[user])
 
     def alike(self, method, target, make, own):
-        """What the user of one queue is told of a thing of the other is what he is told of none, but for its id."""
+        """Checks that an object in another user's queue gets the same response as a nonexistent one, apart from its id."""
         told = []
         for thing in (own, uuid.uuid4().hex):
             answer = self.ask("a", method, target, make(thing))

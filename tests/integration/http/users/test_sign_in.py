@@ -129,7 +129,7 @@ class SignInTest(ApiTest):
         ask = {"queues": [self.queue], "wait_ms": FOREVER_MS}
         answer = self.while_it_waits(lambda: post("/v1/jobs/claim", ask, bearer(token)),
                                      lambda: good(send("DELETE", "/v1/users/worker/tokens/" + hash_of(token)[:8])))
-        self.refused(answer, 504, "unknown")  # a job may have been on its way: who asks again is told
+        self.refused(answer, 504, "unknown")  # A job may have been in flight, so the outcome is unknown until the client retries.
         self.refused(post("/v1/jobs/claim", ask, bearer(token)), 401, "not_signed_in")
 
     def test_a_token_that_expires_ends_the_claim_that_waits(self):

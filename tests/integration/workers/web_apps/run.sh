@@ -59,7 +59,7 @@ kill_one() { # KIND
   handler) within 30 kill_handler || fail 'no handler runs' ;;
   esac
 }
-# What a killed shop has left in the folder is no process of ours any more.
+# A file that a killed shop left in the directory no longer names one of our processes.
 kill_handler() {
   local file
   for file in "$scratch"/handlers/*; do

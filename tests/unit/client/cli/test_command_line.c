@@ -354,7 +354,7 @@ TEST(a_table_is_cut_to_the_terminal_but_never_its_ids_and_numbers)
                              "0123456789  title…  12\n");
 }
 
-/* What would be without effect is refused before anybody is asked: there is no node. */
+/* A flag that would have no effect is rejected before any request is sent, so no node is needed. */
 TEST(a_flag_that_means_nothing_beside_the_others_is_refused)
 {
     static const struct {

@@ -52,7 +52,8 @@ static size_t voters(const struct cluster *cluster)
     return count;
 }
 
-/* Each step as a word: "+4 !4 -1" gives 4 a vote, then the lead, and takes the vote of 1. */
+/* Each word is a step. "+4 !4 -1" promotes node 4, transfers leadership to it, and demotes node
+ * 1. */
 static void expect_steps(struct cluster *cluster, const char *nodes, const char *steps)
 {
     struct move move;

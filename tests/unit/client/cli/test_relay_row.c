@@ -112,7 +112,8 @@ TEST(a_line_that_would_be_another_job_each_time_is_refused)
     }
 }
 
-/* If this fails, a row that was on its way during an upgrade is refused as another job. */
+/* If this test fails, a row that is in flight during an upgrade is rejected as a conflicting
+ * job. */
 TEST(a_row_is_the_same_bytes_in_every_release)
 {
     const struct relay_row rows[] = {

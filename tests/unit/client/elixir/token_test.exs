@@ -1,5 +1,5 @@
 defmodule TokenTest do
-  # Where a token goes, by what ports answer that write down what they get.
+  # Tests where an access token is sent, using fake servers that record their requests.
   use ExUnit.Case, async: true
   alias Kathikon.{Client, HTTP}
 

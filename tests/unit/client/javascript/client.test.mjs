@@ -25,8 +25,9 @@ const factor = Number(process.env.KTH_TIME_FACTOR || 1);
 const hangMs = 60000 * factor; // the timeout of calls that must get an answer
 const shortMs = 500 * factor; // the timeout of calls that must run out of time, after one try at least
 
-// A node that answers each request with the next of its answers: [status, body], where a text is a page of a proxy; null for a cut
-// connection, "hang", or bytes as they are. Whoever has a token asks for GET /v1 first: `greetings` has the headers of these.
+// A fake node that uses the next answer for each request. An answer is [status, body] (a string body imitates a proxy's page),
+// null to cut the connection, "hang", or raw bytes. A client with an access token sends GET /v1 first, and `greetings`
+// collects the headers of those requests.
 async function madeUpNode(t, ...answers) {
   const requests = [];
   const greetings = [];

@@ -685,8 +685,8 @@ TEST(success_is_never_told_without_an_answer_for_each_job)
 
 /* ---- Hostile answers ---- */
 
-/* A good answer with a few bytes changed; in half of the cases the frame around it is sound, so that what
- * is inside is read. */
+/* Sends a valid response with a few bytes changed. Half of the time the frame stays valid, so
+ * that the client parses the payload. */
 static void hostile(struct fake_server *server, const struct fake_request *request, uint32_t number,
                     struct fake_reply *reply)
 {

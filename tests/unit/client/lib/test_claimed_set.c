@@ -38,7 +38,7 @@ TEST(a_job_is_known_by_its_id_and_token)
 {
     struct claimed_set given = {0};
     add(&given, 1, 1, 10);
-    add(&given, 2, 7, 10); /* claimed again by somebody under 2, say */
+    add(&given, 2, 7, 10); /* For example, another worker claimed it under token 2. */
     assert_int_equal(find(&given, 20, (const uint64_t[]){3, 2, 1, 0}), 1);
     claimed_set_release(&given);
 }

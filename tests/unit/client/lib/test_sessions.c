@@ -15,7 +15,7 @@
 #define SIGN_MS (TTL_MS / 3)
 #define WAIT_MS 1500u
 
-/* What the server's thread does; set while no request is on its way. */
+/* Controls the server's thread. Set it only while no request is in flight. */
 static struct {
     uint64_t number;        /* of sessions that are opened */
     struct kth_id ended;    /* this one is not open */
@@ -217,8 +217,8 @@ static void *beat(void *client)
     return NULL;
 }
 
-/* Heartbeats of two sessions: one has ended, the other's answer is late, and meanwhile a claim opens a new
- * session in the place of the first. */
+/* Two sessions send heartbeats. One has ended and the other's response is late, while a claim
+ * opens a new session that replaces the first. */
 TEST(a_late_heartbeat_does_not_forget_the_next_session)
 {
     struct fake_server *server = *state;

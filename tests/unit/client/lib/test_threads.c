@@ -254,7 +254,7 @@ static void busy_once(struct fake_server *server, const struct fake_request *req
 {
     no_end_in_sight(server, request, number, reply);
     if (request->type != COMMAND_ENQUEUE || number > 0) return;
-    (void)usleep(100000); /* the wait stands in line by then */
+    (void)usleep(100000); /* By then the wait call is queued. */
     reply->action = FAKE_ERROR;
     reply->error = (struct wire_error){.status = KTH_ERR_OVERLOADED, .text = slice_text("busy")};
 }

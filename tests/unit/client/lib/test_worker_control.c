@@ -185,7 +185,7 @@ TEST(a_worker_claims_nothing_more_when_it_is_to_be_quiet)
     wait_asked(1);
     assert_true(atomic_load(&node.between) > 0);
     atomic_store(&node.wish, SESSION_WISH_QUIET);
-    wait_asked(3); /* it is told, the claim that was on its way is over, and there is no other */
+    wait_asked(3); /* The worker is notified, its pending claim ends, and it sends no other. */
     assert_int_equal(atomic_load(&node.between), 0);
     kth_worker_stop(worker);
     worker_end(worker, thread);

@@ -58,8 +58,9 @@ def stop_listening(listener):
 
 
 class MadeUpNode:
-    """Answers each request with the next of its answers: (status, body), where a text is a page of a proxy; None for a cut connection, "hang",
-    bytes as they are, or a function that gives one of these when it is time. Whoever has a token asks for GET /v1 first."""
+    """A fake node that uses the next answer for each request. An answer is (status, body), where a string body imitates a
+    proxy's page; None to cut the connection; "hang"; raw bytes; or a function that returns one of these. A client with an
+    access token sends GET /v1 first."""
 
     def __init__(self, *answers, closes=0):
         self.answers = list(answers)

@@ -5,7 +5,7 @@ require "kathikon/claim_queues"
 require "minitest/autorun"
 require "minitest/mock"
 
-# Which optional queues a worker keeps.
+# Tests which optional queues a worker keeps.
 class ClaimQueuesTest < Minitest::Test
   def run = Kathikon.stub(:logger, Logger.new(File::NULL)) { super }
 

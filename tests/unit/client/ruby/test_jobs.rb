@@ -3,7 +3,7 @@
 require "kathikon/worker"
 require "minitest/autorun"
 
-# Jobs before they are sent, and what becomes of them.
+# Tests how jobs are encoded, and how their outcomes are determined.
 class JobsTest < Minitest::Test
   # Fails as it is told.
   class Fragile

@@ -4,7 +4,7 @@ require "kathikon"
 require "minitest/autorun"
 require "tempfile"
 
-# What arguments and the environment say.
+# Tests reading settings from arguments and the environment.
 class SettingsTest < Minitest::Test
   def of(environment = {}, **given) = Kathikon::Settings.new(**given, environment: environment)
 

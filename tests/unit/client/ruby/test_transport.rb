@@ -4,15 +4,15 @@ require "kathikon"
 require "minitest/autorun"
 require "socket"
 
-# What is sent again, where and when: against nodes that this test makes up.
+# Tests which requests are retried, where and when, against fake nodes.
 class TransportTest < Minitest::Test
   PROBLEM = "application/problem+json"
   FACTOR = Integer(ENV.fetch("KTH_TIME_FACTOR", 1))
   HANG = 60 * FACTOR # the timeout of calls that must get an answer
   SHORT = 0.5 * FACTOR # the timeout of calls that must run out of time, after one try at least
 
-  # Answers each request with the next of its answers: a status, a type and a body each, :cut or :hang. Whoever has a token asks for
-  # GET /v1 first. Gives its address.
+  # Starts a fake node and returns its address. Each request gets the next answer: a status, type and body, or :cut or :hang.
+  # A client with an access token sends GET /v1 first.
   def node(*answers)
     server = TCPServer.new("127.0.0.1", 0)
     (@servers ||= []) << server

@@ -3,11 +3,11 @@
 require "kathikon/keeper"
 require "minitest/autorun"
 
-# What the process beside a worker says in its place.
+# Tests what the watchdog process reports on a worker's behalf.
 class KeeperTest < Minitest::Test
   JOBS = [{ "id" => "1", "token" => "11" }, { "id" => "2", "token" => "22" }].freeze
 
-  # Answers in the cluster's place, and keeps what was said.
+  # A fake cluster that records its requests.
   class Cluster
     attr_reader :said
 

@@ -122,7 +122,7 @@ TEST(a_full_disk_tears_no_line_and_what_is_missing_is_told)
     room = (struct rlimit){.rlim_cur = whole + 20, .rlim_max = all.rlim_max};
     assert_int_equal(setrlimit(RLIMIT_FSIZE, &room), 0);
     assert_int_equal(delete_queue("b", "ok", NULL), KTH_ERR_IO);
-    assert_int_equal(delete_queue("c", "ok", NULL), KTH_OK); /* that was said */
+    assert_int_equal(delete_queue("c", "ok", NULL), KTH_OK); /* The problem was already logged. */
     assert_int_equal(setrlimit(RLIMIT_FSIZE, &all), 0);
     assert_int_equal(strlen(read_all(path)), whole);
     assert_int_equal(delete_queue("d", "ok", NULL), KTH_OK);

@@ -41,7 +41,7 @@ static const char *words_of(uint16_t type)
     return NULL;
 }
 
-/* Whoever stores jobs, works on them, or leads, has no line for each. */
+/* Enqueuing, processing jobs and the leader's own commands are not logged individually. */
 static bool is_work(uint8_t verb)
 {
     return verb == COMMAND_VERB_ENQUEUE || verb == COMMAND_VERB_CLAIM ||

@@ -120,14 +120,14 @@ static struct slice job_for(struct sample *sample, const char *queue)
     return buffer_slice(&sample->job);
 }
 
-/* What stands in @sample->bytes, decoded. */
+/* Decodes @sample->bytes. */
 static void read_back(struct sample *sample)
 {
     assert_false(sample->bytes.failed);
     assert_int_equal(command_decode(buffer_slice(&sample->bytes), &sample->command, NULL), KTH_OK);
 }
 
-/* Puts a command into @sample, in the place of the last one. */
+/* Encodes a command into @sample, replacing the previous one. */
 #define ENCODE(sample, name, ...)                             \
     do {                                                      \
         buffer_release(&(sample)->bytes);                     \
@@ -563,7 +563,7 @@ TEST(each_field_that_names_something_has_its_right)
 
 /* ---- Nothing leaks ---- */
 
-/* Carries out what was admitted of @sample, for who may do all on a alone. */
+/* Applies the admitted form of @sample for a user whose permissions cover only queue a. */
 static struct slice outcome(const struct sample *sample)
 {
     struct buffer own;
@@ -626,7 +626,7 @@ static const char *space_in(struct slice bytes)
     return text;
 }
 
-/* The same of @type by a user with @rights, who names @named himself. */
+/* The same for @type, sent by a user with @rights who requests the namespace @named. */
 static const char *space_of(uint16_t type, const char *rights, const char *named)
 {
     struct sample sample = {.command = {.type = type}};
@@ -673,13 +673,14 @@ TEST(a_unique_key_is_asked_for_in_the_space_of_its_user)
     static const uint16_t types[] = {COMMAND_ENQUEUE, COMMAND_BATCH_ADD, COMMAND_SCHEDULE_SET};
     for (size_t i = 0; i < 3; i++) {
         assert_string_equal(space_of(types[i], "manage,enqueue:a*", NULL), "a*");
-        assert_string_equal(space_of(types[i], "manage,enqueue:a", "b*"), "a"); /* not as he says */
+        /* The requested namespace is ignored. */
+        assert_string_equal(space_of(types[i], "manage,enqueue:a", "b*"), "a");
         assert_null(space_of(types[i], "manage,enqueue:*", NULL));
         assert_null(space_of(types[i], "manage,enqueue:*", "b*"));
     }
 }
 
-/* ---- Ids that somebody else has ---- */
+/* ---- Ids that another user has taken ---- */
 
 /* Carries @sample out for @rights, if it is admitted as @expected. Returns its only status. */
 static enum kth_status done_by(const char *rights, const struct sample *sample, char expected)

@@ -56,7 +56,7 @@ TEST(other_rights_or_a_revoked_token_make_him_another)
     world_user("ada", "claim:a", 0);
     give_token("ada", 0);
     struct caller *ada = by_token();
-    world_user("bob", "claim:a", 0); /* not his business */
+    world_user("bob", "claim:a", 0); /* This change concerns another user. */
     assert_true(caller_is_still_valid(ada, world, WORLD_MS));
     world_user("ada", "claim:b", 0);
     assert_false(caller_is_still_valid(ada, world, WORLD_MS));

@@ -50,7 +50,7 @@ static int remove_file(void **state)
     return 0;
 }
 
-/* In the place of the last one. */
+/* Writes the configuration file, replacing the previous one. */
 static const char *with_file(const char *text)
 {
     static char arguments[128];

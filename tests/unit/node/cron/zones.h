@@ -16,7 +16,7 @@ struct zones_change {
 size_t zones_file(uint8_t to[ZONES_FILE_MAX], const int32_t *offsets, uint32_t offset_count,
                   const struct zones_change *changes, uint32_t change_count, const char *rule);
 
-/* A zone that follows @rule for ever. */
+/* Builds a zone that always follows @rule. */
 void zones_of_rule(struct zone *zone, const char *rule);
 
 #define RULE_BERLIN    "CET-1CEST,M3.5.0,M10.5.0/3"

@@ -168,7 +168,7 @@ TEST(a_reader_who_has_stopped_holds_up_nobody)
 {
     bool heard = false;
     log_start(&log_under_test);
-    (void)alarm(hang_ms() / 1000);          /* else this waits for ever */
+    (void)alarm(hang_ms() / 1000);          /* Without the alarm, a failure would hang. */
     while (log_under_test.dropped < 1000) { /* until the pipe is full, and what waits for it too */
         log_write(&log_under_test, LOG_LEVEL_ERROR, "node", "event=before");
     }

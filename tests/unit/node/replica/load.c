@@ -267,7 +267,7 @@ static void completed(struct client *client, struct slice body)
         cluster_fail(load->cluster, "a complete has no result");
         return;
     }
-    if (item.status != KTH_OK) return; /* its lease was over: somebody else has the job */
+    if (item.status != KTH_OK) return; /* The lease expired, and another worker has the job. */
     struct load_job *job = job_find(load, &done->id);
     if (job->completed_token != 0 && job->completed_token != done->token) {
         cluster_fail(load->cluster, "a job was completed under the tokens %llu and %llu",

@@ -13,7 +13,7 @@ struct load;
 
 struct load *load_new(struct cluster *cluster, uint32_t producers, uint32_t workers,
                       uint32_t readers);
-void load_free(struct load *load); /* withdraws what is on its way */
+void load_free(struct load *load); /* Cancels any requests in flight. */
 
 /* Lets each client do what it is ready for. To be called every few ms of virtual time. */
 void load_turn(struct load *load);

@@ -24,7 +24,8 @@ int cluster_end(void **state);
 /* The node behind @id in a ring of three. */
 uint64_t other_than(uint64_t id);
 
-/* Each asks whoever leads, and fails the test if no answer comes. */
+/* Each function sends a request to the current leader, and fails the test if no response
+ * arrives. */
 struct ask done_session(uint32_t session);
 struct ask done_enqueue(uint32_t job, const char *queue);
 struct ask done_enqueue_large(uint32_t job, size_t args_bytes);

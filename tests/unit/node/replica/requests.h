@@ -35,7 +35,8 @@ void ask_enqueue(struct ask *ask, struct cluster *cluster, uint64_t node, uint32
 /* With arguments that cannot be compressed. */
 void ask_enqueue_large(struct ask *ask, struct cluster *cluster, uint64_t node, uint32_t job,
                        size_t args_bytes, uint64_t schedule_in_ms);
-/* Jobs @first to @last, of 400 bytes each, one after the other at whoever leads, until each is acknowledged. */
+/* Enqueues the 400-byte jobs @first to @last in sequence at the current leader, retrying each
+ * until it is acknowledged. */
 void ask_enqueue_many(struct cluster *cluster, uint32_t first, uint32_t last);
 /* Fails the test if the leader does not know all jobs from @first to @last. */
 void ask_all_there(struct cluster *cluster, uint32_t first, uint32_t last);

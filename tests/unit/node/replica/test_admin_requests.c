@@ -93,7 +93,8 @@ TEST(a_snapshot_without_room_for_it_fails_at_once_and_with_words)
     assert_int_equal(ask.result, KTH_OK);
 }
 
-/* Whoever asked is told so from time to time, and asks again; that is not another one. */
+/* The client gets periodic interim responses and retries. A retry does not start another
+ * snapshot. */
 TEST(a_snapshot_may_take_longer_than_a_request)
 {
     unsigned asked = 0;

@@ -124,7 +124,8 @@ TEST(a_repeated_claim_gets_the_same_jobs_though_nothing_is_claimable)
     struct ask again;
     done_enqueue(1, "jobs");
     ask_claim(&claim, cluster, leader, 1, 1, 0, "jobs");
-    ask_claim(&again, cluster, leader, 1, 1, 10000, "jobs"); /* while the first is on its way */
+    /* The first claim is still in flight. */
+    ask_claim(&again, cluster, leader, 1, 1, 10000, "jobs");
     assert_true(ask_wait(&claim, 1000));
     assert_int_equal(claim.count, 1);
     assert_true(ask_wait(&again, 1000));

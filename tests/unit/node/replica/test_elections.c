@@ -194,7 +194,7 @@ TEST(figure_8_with_an_entry_of_the_leaders_own_term_it_is_there_for_good)
 
 /* ---- What is not on disk ---- */
 
-/* Whoever asks for votes has on disk what it says that it has. */
+/* Checks that a candidate has made durable the log that it advertises. */
 static bool check_votes(void *context, uint64_t from, uint64_t to, const uint8_t *frame,
                         size_t size)
 {
@@ -226,7 +226,8 @@ TEST(nobody_is_elected_on_entries_that_are_not_on_disk)
     assert_int_equal(index, ask_last_index(cluster, leader));
     assert_true(raft_of(slow)->last_stored < index);
     assert_int_equal(ask.answers, 0); /* one disk is no majority */
-    /* The one that has it in memory only must neither lead with it nor let somebody lead without it. */
+    /* A node that has the entry only in memory must neither become leader with it nor elect a
+     * leader that lacks it. */
     cluster_crash(cluster, leader, DISK_MEM_KEEP_NONE);
     cluster_heal(cluster);
     cluster_run(cluster, 5000);

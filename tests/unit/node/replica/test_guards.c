@@ -49,7 +49,7 @@ static void mute(void)
 {
     memset(said_count, 0, sizeof(said_count));
     cluster_filter(cluster, catch_all, NULL);
-    cluster_run(cluster, 20); /* what was on its way arrives */
+    cluster_run(cluster, 20); /* Deliver the messages in flight. */
 }
 
 /* Lets node 1 hear @message from @from. */

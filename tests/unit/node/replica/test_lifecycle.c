@@ -16,7 +16,7 @@ static int setup(void **state)
     return 0;
 }
 
-/* ---- The lead ---- */
+/* ---- Leadership ---- */
 
 TEST(what_was_in_flight_when_the_lead_was_lost_is_answered_by_what_became_of_it)
 {
@@ -80,8 +80,7 @@ TEST(an_old_leader_that_stays_cut_off_soon_says_that_it_does_not_know)
     struct ask ask;
     cluster_isolate(cluster, leader);
     ask_enqueue(&ask, cluster, leader, 1, "jobs");
-    assert_true(
-        ask_wait(&ask, 4000)); /* one election time-out until it gives up the lead, two more */
+    assert_true(ask_wait(&ask, 4000)); /* One election timeout to step down, and then two more. */
     assert_int_equal(ask.status, KTH_ERR_UNKNOWN);
 }
 

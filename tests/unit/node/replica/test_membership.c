@@ -161,7 +161,7 @@ TEST(c65_an_emptied_node_votes_again_only_after_it_was_replaced)
 {
     begin(3, 5);
     enqueue(1);
-    uint64_t victim = ask_leader(cluster); /* its own lead goes with its folder */
+    uint64_t victim = ask_leader(cluster); /* Wiping the leader also ends its leadership. */
     cluster_crash(cluster, victim, DISK_MEM_KEEP_ALL);
     cluster_wipe(cluster, victim);
     cluster_start(cluster, victim);
@@ -170,7 +170,7 @@ TEST(c65_an_emptied_node_votes_again_only_after_it_was_replaced)
     assert_false(cluster_replica(cluster, victim)->raft_started);
     assert_int_equal(done_change(CLUSTER_REPLACE, victim).result, KTH_OK);
     assert_within(20000, has_vote_with_new_folder(victim));
-    /* Its old folder, should somebody put it back, is not taken for the new one. */
+    /* If the old data directory is put back, it is not mistaken for the new one. */
     struct replica *replica = cluster_replica(cluster, ask_leader(cluster));
     struct peer_hello old = {.cluster_id = replica->bootstrap.cluster_id,
                              .from = victim,
@@ -212,7 +212,7 @@ TEST(a_standby_stays_one_until_it_is_wanted_otherwise)
     struct ask ask;
     begin(3, 50);
     enqueue(1);
-    uint64_t chosen = ask_leader(cluster); /* hands the lead over first */
+    uint64_t chosen = ask_leader(cluster); /* The node transfers leadership first. */
     assert_int_equal(done_change(CLUSTER_STANDBY, chosen).result, KTH_OK);
     assert_within(5000, has_no_vote(chosen));
     assert_int_not_equal(ask_leader(cluster), chosen);
@@ -227,7 +227,7 @@ TEST(a_standby_stays_one_until_it_is_wanted_otherwise)
     assert_true(ask.result == KTH_OK && !ask.changed);
     cluster_stop(cluster, chosen);
     cluster_run(cluster, 500);
-    cluster_rejoin(cluster, chosen); /* its new folder is that of a standby too */
+    cluster_rejoin(cluster, chosen); /* Its new data directory is also a standby's. */
     cluster_start(cluster, chosen);
     assert_within(20000, is_member_with_new_folder(chosen));
     cluster_run(cluster, 5000);
@@ -249,7 +249,8 @@ static uint64_t stop_a_new_standby(uint64_t seed)
     return standby;
 }
 
-/* It is out, and cannot come in before all voters know of that: whoever asks for it by then, it stays what it was. */
+/* The node was removed and cannot rejoin until every voter knows that. It keeps its role,
+ * whichever node then asks to add it. */
 TEST(a_standby_that_is_rebuilt_while_a_voter_is_down_stays_one)
 {
     uint64_t chosen = stop_a_new_standby(51);
@@ -450,7 +451,8 @@ static void count_turns(void *context, uint64_t id)
     before = answered;
 }
 
-/* Whoever asks for much at once gets it over some turns of the loop, between which all else goes on. */
+/* A burst of large queries is answered over several event-loop iterations, so that other work
+ * continues. */
 TEST(answers_to_queries_are_bounded_in_each_turn)
 {
     on_turn = count_turns;
@@ -592,7 +594,8 @@ TEST(a_leader_whose_removal_came_to_nothing_is_listened_to)
     assert_within(5000, has_the_leaders_log(first));
 }
 
-/* What it got first is a log, or a snapshot, of the time when the folder that it replaces was the only voter. */
+/* The node first receives a log or snapshot from a time when its previous data directory was the
+ * only voter. */
 TEST(a_folder_does_not_take_the_vote_of_the_one_that_it_replaced)
 {
     for (uint32_t jobs = 1; jobs <= 201; jobs += 200) {

@@ -94,7 +94,7 @@ TEST(a_lost_region_that_comes_back_neither_votes_nor_serves)
         assert_out_of_service(id, 6);
         assert_non_null(cluster_note(cluster, id, "event=left_behind"));
     }
-    /* Nor after another start, without anybody who tells them. */
+    /* The same holds after a restart, even if no node repeats the news. */
     cluster_crash(cluster, FORCED, DISK_MEM_KEEP_ALL);
     for (uint64_t id = 1; id <= 3; id++) {
         cluster_crash(cluster, id, DISK_MEM_KEEP_NONE);
@@ -104,7 +104,7 @@ TEST(a_lost_region_that_comes_back_neither_votes_nor_serves)
     for (uint64_t id = 1; id <= 3; id++) {
         assert_out_of_service(id, 6);
     }
-    /* One comes home with an empty folder. */
+    /* One node rejoins with an empty data directory. */
     cluster_start(cluster, FORCED);
     cluster_crash(cluster, 1, DISK_MEM_KEEP_ALL);
     cluster_rejoin(cluster, 1);
@@ -113,7 +113,7 @@ TEST(a_lost_region_that_comes_back_neither_votes_nor_serves)
     ask_all_there(cluster, 1, 9);
 }
 
-/* As after a cut between two regions: the old leader has commands on their way, and clients. */
+/* As after a partition between regions, the old leader has clients and commands in flight. */
 TEST(a_leader_that_hears_of_it_acknowledges_nothing_any_more)
 {
     struct ask way;

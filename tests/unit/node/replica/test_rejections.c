@@ -23,7 +23,7 @@ static void core_refuses(bool on)
     raft_set_capacity_threshold(&replica->raft, on ? UINT16_MAX : 0);
 }
 
-/* As many entries as there may be are on their way: what comes now gathers in the next one. */
+/* Fills the window of entries in flight, so that further commands collect in the next entry. */
 static void fill_the_flight(void)
 {
     static struct ask asks[4];

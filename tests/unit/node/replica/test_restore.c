@@ -166,7 +166,7 @@ TEST(a_damaged_backup_is_refused_and_leaves_the_folder_new)
     cluster_free(fresh);
 }
 
-/* ---- Reading a folder from end to end ---- */
+/* ---- Verifying a whole data directory ---- */
 
 static enum kth_status verify(struct disk_mem *mem, struct verified *verified)
 {

@@ -164,7 +164,8 @@ TEST(c26_leaders_that_die_around_each_tick_make_no_second_job)
     assert_true(enqueued(leader) == row.jobs);
 }
 
-/* The plan is made while another entry is on its way, and the clock is set back before it gets its own. */
+/* The occurrence is planned while another entry is in flight, and the clock is set back before
+ * the occurrence gets an entry. */
 TEST(c24_a_clock_that_jumps_there_and_back_passes_over_nothing)
 {
     set("s", "100s", SCHEDULE_MISSED_SKIP);
@@ -172,7 +173,7 @@ TEST(c24_a_clock_that_jumps_there_and_back_passes_over_nothing)
     leader = ask_leader(cluster);
     uint64_t wall_ms = cluster_wall_ms(cluster);
     int64_t ahead_ms = (int64_t)(3600 * SECOND_MS + 90 * SECOND_MS - wall_ms % (100 * SECOND_MS));
-    struct ask asks[8]; /* more than may be on their way */
+    struct ask asks[8]; /* More than can be in flight. */
     for (uint32_t i = 0; i < 8; i++) {
         ask_enqueue(&asks[i], cluster, leader, i + 1, "jobs");
     }

@@ -340,8 +340,8 @@ TEST(what_came_of_a_snapshot_goes_when_the_log_will_do)
 
 /* ---- Disks are slow ---- */
 
-/* Each piece of work takes up to five seconds, on both sides. Whoever waited for it would lose the lead, or call
- * for another. */
+/* Each disk operation takes up to five seconds on both nodes. A node that blocked on one would
+ * lose leadership or start an election. */
 TEST(nobody_waits_for_a_disk_while_a_snapshot_goes_over)
 {
     uint64_t follower = follower_far_behind(10);

@@ -23,7 +23,7 @@ static void hear(void *context, uint64_t from, struct slice vitals)
     heard++;
 }
 
-/* The leader, who has applied all there is, tells, and what is on its way arrives. */
+/* Has the up-to-date leader send its statistics, and delivers the messages in flight. */
 static void tell(uint32_t told[CLUSTER_THREE + 1])
 {
     (void)ask_leader(cluster);

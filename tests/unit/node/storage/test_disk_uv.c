@@ -27,7 +27,7 @@
 #define KILLS         40u
 
 struct rig {
-    char folder[64]; /* a temporary folder; the data folder is "data" in it */
+    char folder[64]; /* A temporary directory that contains the data directory "data". */
     char path[80];
     uv_loop_t loop;
     struct data_dir dir;
@@ -339,7 +339,7 @@ static void work_that_yields_is_nice_to_other_threads(void **state)
     assert_int_equal(nice_of_work(*state, false), own);
 }
 
-/* ---- The data folder ---- */
+/* ---- The data directory ---- */
 
 static bool on_nfs;    /* locks are as NFS has them */
 static int lock_error; /* what taking one fails with; 0: it does not */

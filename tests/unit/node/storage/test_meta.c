@@ -60,7 +60,7 @@ TEST(a_crash_at_any_call_leaves_the_old_vote_or_the_new_one)
                 bool is_new = meta.term == 10 && meta.voted_for == 3;
                 bool is_old = meta.term == before && meta.voted_for == before;
                 assert_true(is_new || (is_old && !done));
-                /* Mended: it can be written and opened again. */
+                /* After the repair, the file can be written and opened again. */
                 assert_int_equal(meta_write(&meta, 11, 0, &err), KTH_OK);
                 assert_int_equal(meta_open(&meta, disk_mem_disk(mem), &err), KTH_OK);
                 assert_int_equal(meta.term, 11);

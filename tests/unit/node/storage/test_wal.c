@@ -147,7 +147,8 @@ LOG_TEST(compaction_frees_whole_segments_and_recycles_them)
     assert_int_equal(rig->note_count, 0);
 }
 
-/* File systems that copy on write, and quotas, may refuse for want of space also what would give some back. */
+/* When space is short, copy-on-write file systems and quotas may reject even operations that
+ * would free space. */
 LOG_TEST(old_segments_that_cannot_be_removed_yet_are_no_gap_in_the_log)
 {
     for (uint64_t n = 1; n <= 40; n++) {

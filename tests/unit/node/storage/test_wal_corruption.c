@@ -44,7 +44,7 @@ static bool whole(const struct wal_rig *rig)
     return true;
 }
 
-/* Opens, wants it refused with words that name @name and say what to do. */
+/* Checks that opening the log fails with a message that names @name and says what to do. */
 static void refused(struct wal_rig *rig, const char *name)
 {
     assert_int_equal(rig_open(rig), KTH_ERR_CORRUPT);

@@ -14,7 +14,7 @@ LOG_TEST(a_crash_at_any_call_loses_nothing_that_was_acknowledged)
     for (uint64_t n = 1; n <= 400; n += SANITIZED ? 7 : 1) {
         for (size_t t = 0; t < 4; t++) {
             struct script *script = script_new(5);
-            if (n > 30) { /* the first calls make the folder */
+            if (n > 30) { /* The first calls create the directory. */
                 assert_int_equal(rig_open(script->rig), KTH_OK);
                 script_work(script, 1);
             }
@@ -28,7 +28,7 @@ LOG_TEST(a_crash_at_any_call_loses_nothing_that_was_acknowledged)
     }
 }
 
-/* One folder that lives through many crashes, some of them while it recovers from the last one. */
+/* One data directory survives many crashes, some of them during recovery from the previous one. */
 LOG_TEST(crash_after_crash_the_log_is_whole)
 {
     for (uint64_t seed = 1; seed <= iterations(60, 10); seed++) {

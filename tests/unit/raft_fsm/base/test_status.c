@@ -3,7 +3,7 @@
 #include "raft_fsm/base/status.h"
 #include "tests/support/test.h"
 
-/* The numbers stand in logs and on wires: this copy of the list makes a change of one fail. */
+/* The numbers appear in logs and on the wire. This copy of the list catches any change to them. */
 TEST(numbers_and_names_never_change)
 {
     static const struct {

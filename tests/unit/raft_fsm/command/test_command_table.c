@@ -5,7 +5,8 @@
 #include "raft_fsm/base/text.h"
 #include "tests/support/test.h"
 
-/* One for each word of the column `object`: true if it stands in the field that the line names. */
+/* One macro for each value of the `object` column. Each is true if the object is in the field
+ * that the table row names. */
 #define FOUND_NOTHING(body, field)  true
 #define FOUND_TOTALS(body, field)   true
 #define FOUND_JOB(body, field)      (!kth_id_is_zero(&command->body.field))

@@ -20,7 +20,8 @@ static int teardown(void **state)
     return 0;
 }
 
-/* What decoding says to what was encoded last; @word stands in its text unless it is KTH_OK. */
+/* Decodes the last encoded command and checks the status. Unless it is KTH_OK, the error message
+ * must contain @word. */
 static void expect(enum kth_status expected, const char *word)
 {
     struct command command;
@@ -77,7 +78,7 @@ TEST(a_right_has_verbs_and_one_pattern)
     const struct {
         uint8_t verbs;
         struct slice pattern;
-        const char *word; /* NULL: it is sound */
+        const char *word; /* NULL if the input is valid. */
     } cases[] = {
         {1, slice_text("*"), NULL},          {15, slice_text("mail.*"), NULL},
         {2, slice_text("mail"), NULL},       {8, slice_of(longest, KTH_PATTERN_MAX), NULL},

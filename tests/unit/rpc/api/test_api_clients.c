@@ -64,7 +64,7 @@ TEST(who_shows_the_same_token_is_the_same)
     assert_false(api_client_is_anonymous(first));
     assert_int_equal(api_clients.count, 3);
     api_client_unref(first);
-    assert_int_equal(api_clients.count, 3); /* he came twice */
+    assert_int_equal(api_clients.count, 3); /* The same client connected twice. */
     api_client_unref(first);
     api_client_unref(other);
     api_client_unref(nobody);
@@ -121,7 +121,7 @@ TEST(who_ends_work_is_let_in_beside_a_crowd)
     }
 }
 
-/* One whose jobs lie in a session is kept for as long as nobody else wants his place. */
+/* A client with jobs in a session is kept until another client needs its slot. */
 TEST(who_was_away_for_the_longest_time_makes_room)
 {
     static struct api_client *all[API_CLIENTS_MAX];

@@ -58,7 +58,7 @@ static bool write_answer(unsigned damaged, size_t room)
     return claim_response_write(buffer_slice(&claimed), false, &response, &back);
 }
 
-/* The tokens of the jobs in the answer, which is sound to its last byte. */
+/* Returns the lease tokens of the jobs in the response, which must be entirely valid. */
 static const char *given(void)
 {
     static const char *const top[] = {"jobs"};

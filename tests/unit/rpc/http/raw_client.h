@@ -60,7 +60,7 @@ struct answer *guest_ask(const char *text);
 void guest_until(bool (*condition)(void));
 void guest_turn(unsigned times);
 
-/* Sees that the loop comes to rest: whoever waits costs nothing. */
+/* Checks that the event loop goes idle, so that waiting clients cost no CPU. */
 void guest_expect_rest(void);
 
 /* @body: NULL: any. */

@@ -1,4 +1,5 @@
-/* A field that is over its limit is rejected, and its bytes never reach the caller. */
+/* test_fields.c - Tests that a field over its limit is rejected, and that its bytes never reach
+ * the caller. */
 #include "rpc/json/fields.h"
 #include "tests/support/test.h"
 

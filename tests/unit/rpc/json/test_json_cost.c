@@ -41,8 +41,8 @@ static void look(void *context)
 
 TEST(cost_grows_with_the_text_alone)
 {
-    static const char *const ends[] = {"}",
-                                       "]"}; /* a sound text, and one with a fault at its end */
+    static const char *const ends[] = {
+        "}", "]"}; /* A valid document, and one with an error at its end. */
     for (unsigned i = 0; i < 2; i++) {
         struct text few;
         struct text many;

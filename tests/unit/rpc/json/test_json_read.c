@@ -11,7 +11,7 @@ static bool is_sound(const char *text)
     return json_check(slice_text(text), JSON_DEPTH, &value, &err) == KTH_OK;
 }
 
-/* The value of @text, which is sound. */
+/* Returns the value of @text, which must be valid JSON. */
 static struct slice value_of(const char *text)
 {
     struct slice value;

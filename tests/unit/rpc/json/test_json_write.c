@@ -61,7 +61,7 @@ TEST(test_texts_are_safe_in_any_page)
     buffer_release(&to);
 }
 
-/* Whatever bytes there are: as base64 they come back, and as text they are sound. */
+/* Any bytes round-trip as base64, and produce valid JSON when written as text. */
 TEST(test_bytes_come_back)
 {
     uint8_t bytes[256];

@@ -162,7 +162,7 @@ static void on_prepare_write(uv_prepare_t *prepare)
     assert_true(stream_write(&fixture->client.stream, letters(10), 10));
 }
 
-/* Whoever writes just before the loop waits must not wait with it. */
+/* Data written just before the event loop blocks must not be delayed until the loop wakes. */
 TEST(a_write_after_the_flush_of_this_turn_does_not_wait_for_an_event)
 {
     uv_prepare_t late;

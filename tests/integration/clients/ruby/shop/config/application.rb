@@ -4,7 +4,7 @@ require "rails"
 require "active_job/railtie"
 require "kathikon"
 
-# As `rails new` makes it, without what this test does not need.
+# The application that `rails new` generates, reduced to what this test needs.
 class Shop < Rails::Application
   config.load_defaults Rails::VERSION::STRING.to_f
   config.root = File.expand_path("..", __dir__)
