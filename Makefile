@@ -1,8 +1,8 @@
-# Kathikon: the only makefile. Objects lie under build/<variant>/, sources are found by wildcard, so a new file needs no
-# line here. The targets that people use are listed by `make help`.
+# Builds Kathikon. Objects go to build/<variant>/. Sources are found by wildcard, so a new file needs no line here. `make help`
+# lists the main targets.
 #
 #   VARIANT=release|debug|asan|tsan|fuzz|coverage   CC=gcc|clang   DEVELOPER=1 (warnings are errors)   V=1 (show commands)
-#   BUILD=build (where everything goes)        CFLAGS, CPPFLAGS, LDFLAGS: added last
+#   BUILD=build (output directory)             CFLAGS, CPPFLAGS, LDFLAGS: added last
 
 VARIANT   ?= release
 BUILD     ?= build
@@ -12,14 +12,14 @@ PREFIX    ?= /usr/local
 B         := $(BUILD)/$(VARIANT)
 PARALLEL  ?= $(shell nproc)
 
-# Both compilers are at work in each `make check`: clang makes what runs under the sanitizers.
+# `make check` uses both compilers, because clang builds the sanitizer variants.
 ifeq ($(origin CC),default)
   CC := $(if $(filter asan fuzz,$(VARIANT)),clang,gcc)
 endif
 
-# On Debian the packages that the goals need are installed first, by a file that is included here: when make has made such a
-# file, it reads the makefiles anew. So whatever stands in them may ask for a compiler, a header or a tool. Elsewhere the
-# installation is yours to do. The goals below need only some of the packages; a file below $(B) needs those of `make test`.
+# On Debian, make first installs the packages that the goals need. The installation is the recipe of an included file, so make
+# restarts afterwards and the rest of the makefiles can rely on compilers, headers and tools. On other systems, install the
+# packages yourself. The goals below need only a subset; a file under $(B) needs the packages of `make test`.
 RUN_GOALS  := all run install deb $(B)/kathikon $(B)/kathikond
 TEST_GOALS := test unit sim $(foreach g,test unit sim,ready-$g run-$g) $(B)/%
 NEED := $(if $(filter-out $(RUN_GOALS),$(MAKECMDGOALS)),test,run)
@@ -27,8 +27,8 @@ ifneq ($(filter-out $(RUN_GOALS) $(TEST_GOALS),$(MAKECMDGOALS))$(findstring clan
   NEED := check
 endif
 ifneq ($(filter-out clean help docs,$(or $(MAKECMDGOALS),all)),)
-  # Without the condition make -n, -q and -t would install, too; and a stamp that is older than its source, by a wrong clock,
-  # would have make begin for ever.
+  # This condition keeps make -n, -q and -t from installing packages. It also prevents endless restarts if a wrong clock makes the
+  # stamp look older than its source.
   ONLY_LOOKS := $(foreach f,n q t,$(findstring $f,$(filter-out -%,$(firstword $(MAKEFLAGS)))))
   ifeq ($(MAKE_RESTARTS)$(strip $(ONLY_LOOKS)),)
     include $(BUILD)/installed/$(NEED)
@@ -50,7 +50,7 @@ else
   say = @printf '  %-6s %s\n'
 endif
 MAKEFLAGS += --no-print-directory --no-builtin-rules
-# A sub-make that builds uses all cores, unless the caller already chose how many.
+# A building sub-make uses all cores, unless the caller passed -j.
 PARALLEL_MAKE = $(MAKE) $(if $(findstring -j,$(MAKEFLAGS)),,-j$(PARALLEL))
 
 # ---- Flags ----
@@ -70,7 +70,7 @@ HARDEN_LINK := -pie -Wl,-z,relro,-z,now -Wl,-z,noexecstack -Wl,--as-needed
 
 ifeq ($(VARIANT),release)
   VARIANT_CFLAGS := -O2 -g -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3
-  # These warnings follow the optimiser, and are wrong too often in the instrumented variants.
+  # These warnings depend on the optimizer, and give too many false positives in the instrumented variants.
   WARN += -Wnull-dereference
   ifeq ($(IS_CLANG),0)
     WARN += -Wstringop-overflow=4 -Wstack-usage=16384
@@ -78,7 +78,7 @@ ifeq ($(VARIANT),release)
 else ifeq ($(VARIANT),debug)
   VARIANT_CFLAGS := -O0 -g3
 else ifeq ($(VARIANT),asan)
-  # Reports want lines, and nothing else of -g.
+  # Sanitizer reports need only line numbers, so -g1 is enough.
   VARIANT_CFLAGS := -O1 -g1 -fno-omit-frame-pointer -fsanitize=address,undefined -fno-sanitize-recover=all \
     -ftrivial-auto-var-init=pattern
 else ifeq ($(VARIANT),fuzz)
@@ -88,7 +88,7 @@ else ifeq ($(VARIANT),tsan)
 else ifeq ($(VARIANT),coverage)
   VARIANT_CFLAGS := -O0 -g --coverage
 else
-  $(error VARIANT=$(VARIANT) is not known; it is one of release, debug, asan, tsan, fuzz, coverage)
+  $(error unknown VARIANT=$(VARIANT); use release, debug, asan, tsan, fuzz or coverage)
 endif
 
 WERROR       := $(if $(filter 1,$(DEVELOPER)),-Werror)
@@ -133,7 +133,7 @@ AT_cli     := $(AT_client) cli
 AT_all     := $(AT_node) client cli
 AT_users   := $(filter-out server,$(AT_replica)) client
 
-# Libraries of others, by layer; --as-needed drops what a program does not use.
+# Third-party libraries by layer. --as-needed drops those that a program does not use.
 LIBS_fsm     := -llz4 -lxxhash
 LIBS_wire    := $(LIBS_fsm)
 LIBS_net     := -luv -lgnutls $(LIBS_wire) -lpthread
@@ -143,7 +143,7 @@ LIBS_client  := $(LIBS_net)
 LIBS_cli     := $(LIBS_client)
 LIBS_server  := -lmicrohttpd $(LIBS_net)
 LIBS_storage := -luring $(LIBS_server)
-# Static, and only the version that we tested: a later upstream changes who owns memory under the same number.
+# libraft is linked statically and pinned, because later upstream code changes memory ownership under the same version number.
 LIBS_peers   := -l:libraft.a $(LIBS_storage)
 LIBS_replica := $(LIBS_peers)
 LIBS_node    := -linih -lsystemd $(LIBS_replica)
@@ -155,7 +155,7 @@ LIBS_users   := $(LIBS_replica)
 EXAMPLES := $(patsubst client/examples/%.c,$(B)/examples/%,$(wildcard client/examples/*.c))
 PROGRAMS := $(if $(wildcard node/main.c),$(B)/kathikond) $(if $(SRC_cli),$(B)/kathikon)
 
-# A test is a test_*.c; the other files of its folder are linked with each test in that folder.
+# Each test_*.c is a test program. The other C files in its directory are linked into it.
 tests_in    = $(sort $(shell find $(1) -name 'test_*.c' 2>/dev/null))
 helpers_of  = $(filter-out $(dir $(1))test_% $(dir $(1))bench_%,$(filter-out %_main.c,$(wildcard $(dir $(1))*.c)))
 UNIT_SRC        := $(call tests_in,tests/unit)
@@ -176,7 +176,7 @@ CHAOS       := $(call programs_of,$(CHAOS_SRC) $(CHAOS_USERS)) $(B)/tests/chaos/
 BENCH       := $(call programs_of,$(BENCH_SRC))
 SCENARIOS   := $(sort $(shell find tests/scenario -name '*.txt' 2>/dev/null))
 
-# The layer of a unit test is its folder under tests/unit.
+# A unit test's directory under tests/unit determines its layer.
 layer_of = $(firstword $(foreach p,raft_fsm/%:fsm rpc/wire/%:wire rpc/net/%:net rpc/client/%:rpc rpc/json/%:json rpc/%:server node/storage/%:storage \
   node/peers/%:peers node/replica/%:replica node/%:node client/cli/%:cli client/%:client,$(if $(filter tests/unit/$(firstword \
   $(subst :, ,$(p))),$(1)),$(lastword $(subst :, ,$(p))))) all)
@@ -188,39 +188,39 @@ layer_of = $(firstword $(foreach p,raft_fsm/%:fsm rpc/wire/%:wire rpc/net/%:net 
 all: $(PROGRAMS)
 
 help:
-	@echo 'make               the programs: $(B)/kathikond and $(B)/kathikon'
-	@echo 'make run           a cluster of three at work, on this machine; JOBS=FILE takes your jobs'
-	@echo 'make test          the first tests to run: about five minutes, including the build'
-	@echo 'make check         what must pass before a commit: at most 15 minutes, including make test'
-	@echo 'make check-long    the remaining tests of CI: language packages, browser, packaging, slow linters'
-	@echo 'make explore       fresh random seeds and fuzzing; an input that fails joins the fixed set'
-	@echo 'make unit          only the unit, model and scenario tests'
-	@echo 'make integration   only the tests of the node and the CLI with real processes; make integration-long: the others'
-	@echo 'make sim N=10000   a whole cluster in a simulator, with that many seeds'
-	@echo 'make chaos         real clusters under kills, partitions, power cuts, full disks: ten minutes; chaos-long: hours'
-	@echo 'make soak          three nodes at work for two hours with a fault every five minutes: SOAK_MINUTES=120 SOAK_RATE=10000'
+	@echo 'make               build $(B)/kathikond and $(B)/kathikon'
+	@echo 'make run           run a three-node demo cluster on this machine; JOBS=FILE uses your own jobs'
+	@echo 'make test          run the core tests: about five minutes, including the build'
+	@echo 'make check         run everything that must pass before a commit: at most 15 minutes, including make test'
+	@echo 'make check-long    run the remaining CI tests: language packages, browser, packaging, slow linters'
+	@echo 'make explore       try fresh random seeds, fuzz, and run the full static analysis; failing inputs become tests'
+	@echo 'make unit          run only the unit, model and scenario tests'
+	@echo 'make integration   run only the integration tests of the node and the CLI (make integration-long: the others)'
+	@echo 'make sim N=10000   run the deterministic cluster simulator with N seeds'
+	@echo 'make chaos         inject kills, partitions, power failures and full disks: ten minutes (make chaos-long: hours)'
+	@echo 'make soak          load three nodes for two hours, with a fault every five minutes; SOAK_MINUTES=120 SOAK_RATE=10000'
 	@echo 'make lint format   run the fast linters (make lint-long: the slow ones); format the C sources'
 	@echo 'make docs          regenerate the tables in docs/reference from the source code'
-	@echo 'make asan tsan valgrind coverage   the unit tests under that tool'
-	@echo 'make fuzz T=apply  one fuzzer for FUZZ_SECONDS=60; T is one of: $(FUZZERS)'
-	@echo 'make bench         figures for this machine; make bench-peers: beside those of other queues'
-	@echo 'make install       DESTDIR= PREFIX=/usr/local'
-	@echo 'make installcheck  installs into a folder of its own, and builds and runs the examples with that'
-	@echo 'make deb           Debian packages, in $(BUILD)/deb; make debcheck tries them in new systems of Debian 12 and 13'
-	@echo 'make dist          all that a release consists of, in $(BUILD)/dist'
+	@echo 'make asan tsan valgrind coverage   run the unit tests under that tool'
+	@echo 'make fuzz T=apply  run one fuzzer for FUZZ_SECONDS=60; T is one of: $(FUZZERS)'
+	@echo 'make bench         run the benchmarks (make bench-peers: compare with other queue systems)'
+	@echo 'make install       install under PREFIX=/usr/local, with an optional DESTDIR'
+	@echo 'make installcheck  install into a scratch directory, then build and run the examples against it'
+	@echo 'make deb           build the Debian packages in $(BUILD)/deb (make debcheck: test them on fresh Debian 12 and 13)'
+	@echo 'make dist          build all release artifacts in $(BUILD)/dist'
 	@echo 'make clean         remove $(BUILD)/'
 
 # ---- Compile and link ----
 
-# Objects are made again when the compiler or a flag changes. -Werror is left out: it does not change an object.
+# Objects are rebuilt when the compiler or a flag changes. -Werror is excluded, because it does not affect the output.
 STAMP := $(B)/flags
 FLAGS := $(CC) $(KTH_CFLAGS) $(CPPFLAGS) $(CFLAGS) $(HARDEN_LINK) $(LDFLAGS)
 $(STAMP): FORCE
 	@mkdir -p $(@D)
 	@printf '%s\n' '$(FLAGS)' | cmp -s - $@ || printf '%s\n' '$(FLAGS)' > $@
 
-# Some headers of the state machine are part of the client library's face. Users see them as <kathikon/x.h>: copies that
-# include each other by that name and may be used from C++.
+# Some state machine headers are part of the library's public API. Users get copies as <kathikon/x.h>, with rewritten includes and
+# extern "C" guards.
 SHARED := raft_fsm/base/status.h raft_fsm/base/job_id.h raft_fsm/command/job.h raft_fsm/command/queue_settings.h
 PUBLIC := $(addprefix $(BUILD)/include/kathikon/,$(notdir $(wildcard $(SHARED))))
 define public_rule
@@ -251,7 +251,7 @@ $(B)/embedded/dashboard/%.gz: $(B)/embedded/dashboard/%
 $(B)/rpc/api/handlers/dashboard.o: $(PAGES:client/%=$(B)/embedded/%) $(PAGES:client/%=$(B)/embedded/%.gz)
 $(B)/rpc/api/handlers/dashboard.o: private KTH_CFLAGS += -Wa,-I$(B)
 
-# $(1): layer. The list of members is written down, so that a file that goes away leaves the archive too.
+# $(1): layer. The member list is stored in a file, so that deleting a source file also rebuilds the archive.
 define archive_rule
 $(B)/lib$(1).list: FORCE
 	@mkdir -p $$(@D)
@@ -273,8 +273,8 @@ $(B)/kathikon: $(B)/client/cli/main.o $(call archives,$(AT_cli))
 	$(say) LINK $@
 	$(call link,$(LIBS_cli))
 
-# $(1): source of a test program, $(2): layer, $(3): further sources. Tests link assert_mock.o before the archives, so
-# that assert.o stays out of them; all else is as shipped.
+# $(1): source of a test program, $(2): layer, $(3): extra sources. Tests link assert_mock.o before the archives, so that it
+# replaces assert.o. Everything else is the production code.
 define test_rule
 $(B)/$(1:.c=): $(B)/$(1:.c=.o) $(call objects,$(call helpers_of,$(1)) $(3)) $(call archives,support $(AT_$(2)))
 	$$(say) LINK $$@
@@ -292,8 +292,8 @@ $(foreach t,$(INTEGRATION_SRC),$(eval $(call test_rule,$(t),client,$(HARNESS))))
 $(B)/tests/integration/library/test_alloc_failure: private LDFLAGS += $(patsubst %,-Wl$(comma)--wrap=%,malloc calloc realloc free)
 $(foreach t,$(BENCH_SRC),$(eval $(call test_rule,$(t),all,$(if $(filter tests/bench/cluster/%,$(t)),$(HARNESS) tests/bench/histogram.c))))
 
-# One test is built a second time with the state machine of a later release, whose structs have grown: see test_digest.c.
-# base/ and command/ know none of them, and are linked as they are.
+# test_digest.c is built a second time with larger state machine structs, to simulate a later release. base/ and command/ do not
+# use those structs, so they are linked unchanged.
 NEXT         := $(B)/next
 NEXT_SRC     := tests/unit/raft_fsm/test_digest.c
 NEXT_TEST    := $(B)/tests/next/test_digest
@@ -312,17 +312,17 @@ $(NEXT_TEST): $(patsubst %.c,$(NEXT)/%.o,$(filter-out raft_fsm/base/% raft_fsm/c
 	$(say) LINK $@
 	$(call link,-lcmocka $(LIBS_fsm))
 
-# The load on other queues, for comparison.
+# The load generator for other queue systems.
 PEER_LOAD := $(B)/tests/bench/peers/peer_load
 $(PEER_LOAD): $(call objects,$(wildcard tests/bench/peers/*.c) tests/bench/histogram.c) $(call archives,fsm)
 	$(say) LINK $@
 	$(call link)
 $(foreach t,$(CHAOS_SRC),$(eval $(call test_rule,$(t),client,$(call files,tests/chaos/faults tests/chaos/scenarios) $(HARNESS))))
-# The simulator's users and checkers, in a world of their own: see tests/chaos/users/world.h.
+# The simulator's clients and checkers, linked to run against real nodes. See tests/chaos/users/world.h.
 USERS_OF_SIM := $(filter-out $(addprefix tests/sim/,faults/% auth_gateway.c client_net.c sim.c),$(SIM_PARTS))
 $(foreach t,$(CHAOS_USERS),$(eval $(call test_rule,$(t),users,$(USERS_OF_SIM) $(RULES) tests/integration/harness/process.c)))
 
-# What the chaos rig loads into the nodes.
+# The fault-injection library that the chaos tests preload into nodes.
 $(B)/tests/chaos/shim.so: $(wildcard tests/chaos/shim/*.[ch]) $(STAMP)
 	@mkdir -p $(@D)
 	$(say) LINK $@
@@ -331,7 +331,7 @@ $(B)/tests/chaos/shim.so: $(wildcard tests/chaos/shim/*.[ch]) $(STAMP)
 # Each fuzz target is linked twice: with libFuzzer (VARIANT=fuzz), and with a driver that replays its corpus in every test run.
 FUZZERS     := $(patsubst tests/fuzz/fuzz_%.c,%,$(wildcard tests/fuzz/fuzz_*.c))
 FUZZ_REPLAY := $(FUZZERS:%=$(B)/tests/fuzz/replay_%)
-# $(1): target, $(2): layer, $(3): further sources, $(4): further libraries.
+# $(1): target, $(2): layer, $(3): extra sources, $(4): extra libraries.
 define fuzz_rule
 $(B)/tests/fuzz/fuzz_$(1): private LDFLAGS += -fsanitize=fuzzer
 $(B)/tests/fuzz/replay_$(1): $(B)/tests/fuzz/replay_main.o
@@ -346,7 +346,7 @@ $(eval $(call fuzz_rule,http,server))
 $(eval $(call fuzz_rule,json,json,tests/fuzz/json_reference.c,-ljansson))
 $(eval $(call fuzz_rule,peer,peers,tests/unit/node/peers/samples.c))
 
-# Whatever includes libraft waits for the check of its version.
+# Objects that include libraft's header depend on the version check.
 RAFT_OBJ := $(call objects,$(SRC_peers) $(SRC_replica) $(SRC_node) $(wildcard node/main.c) $(SIM_SRC) $(BENCH_SRC) $(CHAOS_USERS) \
   $(filter tests/unit/node/%,$(UNIT_SRC)) tests/fuzz/fuzz_peer.c)
 $(RAFT_OBJ): | $(BUILD)/libraft.ok
@@ -356,16 +356,16 @@ $(BUILD)/libraft.ok: $(wildcard /usr/include/raft.h)
 	  'int main(void) { printf("%d\n", raft_version_number()); return raft_version_number() != 2201; }' > $(@D)/libraft.c
 	@if $(CC) -D_GNU_SOURCE $(CPPFLAGS) $(@D)/libraft.c -l:libraft.a -luv -llz4 -o $(@D)/libraft 2>$(@D)/libraft.log && \
 	  $(@D)/libraft > $@; then :; else \
-	  echo "libraft 0.22.1 is needed (found: $$(dpkg-query -W -f '$${Version}' libraft-dev 2>/dev/null || echo none))." \
-	    "Older ones lose committed jobs, later ones are not tested. Run deploy/install-deps, then make again." >&2; \
+	  echo "libraft 0.22.1 is required (found: $$(dpkg-query -W -f '$${Version}' libraft-dev 2>/dev/null || echo none))." \
+	    "Older versions lose committed jobs, and newer ones are untested. Run deploy/install-deps, then run make again." >&2; \
 	  rm -f $@; exit 1; fi
 
 -include $(shell find $(B) -name '*.d' 2>/dev/null)
 
-# ---- What people call ----
+# ---- Main targets ----
 
-# Needs nothing but GNU make and git: installs, builds, then shows a cluster at work. JOBS=FILE on the command line
-# reaches the script in its environment.
+# Installs the dependencies, builds, and runs the demo cluster. It requires only GNU make and git. JOBS=FILE on the command line
+# reaches the script through the environment.
 run:
 	+@$(PARALLEL_MAKE) all
 	@KTH_BUILD=$(B) deploy/run-demo
@@ -376,8 +376,8 @@ format:
 docs:
 	@docs/generate.py
 
-# The library for users, static: one object with all that it needs of ours, in which only the names of its face are
-# visible. What it needs of others stands in libkathikon.pc.
+# The static client library is one object that contains all of our code that it needs, and exports only the public API.
+# libkathikon.pc lists its third-party dependencies.
 LIBKATHIKON := $(B)/libkathikon.a
 $(LIBKATHIKON): $(call archives,$(AT_client))
 	$(say) AR $@
@@ -386,14 +386,14 @@ $(LIBKATHIKON): $(call archives,$(AT_client))
 	$(Q)objcopy --wildcard --keep-global-symbol='kth_*' $(B)/kathikon.o
 	$(Q)rm -f $@ && ar rcsD $@ $(B)/kathikon.o
 
-# The examples use it as any program does: with nothing but the installed headers and that archive.
+# The examples are built like any user program, with only the public headers and the static library.
 $(B)/examples/%: client/examples/%.c $(LIBKATHIKON) $(PUBLIC) $(wildcard client/include/kathikon/*.h)
 	@mkdir -p $(@D)
 	$(say) LINK $@
 	$(Q)$(CC) -std=c11 -D_GNU_SOURCE -Wall -Wextra $(WERROR) $(VARIANT_CFLAGS) -Iclient/include -I$(BUILD)/include $(CFLAGS) $< \
 	  $(LIBKATHIKON) $(LDFLAGS) -lxxhash -llz4 -luv -lgnutls -lpthread -o $@
 
-# And shared: objects of their own, for any address; the map lists what is exported, by version.
+# The shared library has separate position-independent objects. The version script lists its exported symbols.
 VERSION := $(shell sed -n 's/^\#define KTH_VERSION "\(.*\)"/\1/p' client/include/kathikon/kathikon.h)
 SONAME  := libkathikon.so.1
 LIBREAL := $(SONAME).$(firstword $(subst ~, ,$(VERSION)))
@@ -408,7 +408,7 @@ $(B)/$(LIBREAL): $(patsubst %.c,$(B)/pic/%.o,$(SRC_pic)) client/lib/libkathikon.
 	  $(filter-out -pie,$(HARDEN_LINK)) $(VARIANT_CFLAGS) $(filter %.o,$^) $(LDFLAGS) $(LIBS_client) -o $@
 	$(Q)ln -sf $(@F) $(@D)/$(SONAME)
 
-# The pages of functions are made from the headers.
+# The man pages for functions are generated from the headers.
 MAN     := $(wildcard client/man/*.[1357] node/man/*.[578])
 PAGES   := $(BUILD)/man/links
 $(PAGES): client/man/pages.awk client/man/pages.txt $(wildcard client/include/kathikon/*.h) $(PUBLIC)
@@ -424,7 +424,7 @@ install: all $(LIBKATHIKON) $(B)/$(LIBREAL) $(PUBLIC) $(PAGES)
 	  $(TO)/lib/sysusers.d $(TO)/lib/tmpfiles.d $(TO)/include/kathikon $(TO)/share/bash-completion/completions \
 	  $(TO)/share/zsh/vendor-completions
 	install -m 755 $(B)/kathikond $(B)/kathikon $(TO)/bin
-	[ $(TO)/sbin -ef $(TO)/bin ] || ln -sf ../bin/kathikond $(TO)/sbin/kathikond # where 0.1.0 had it
+	[ $(TO)/sbin -ef $(TO)/bin ] || ln -sf ../bin/kathikond $(TO)/sbin/kathikond # the path in release 0.1.0
 	sed 's|deploy/tls/make-certs|kathikon-make-certs|' deploy/tls/make-certs > $(TO)/bin/kathikon-make-certs
 	install -m 644 $(LIBKATHIKON) $(LIBTO)/libkathikon.a
 	install -m 644 $(B)/$(LIBREAL) $(LIBTO)/$(LIBREAL)
@@ -455,31 +455,31 @@ install: all $(LIBKATHIKON) $(B)/$(LIBREAL) $(PUBLIC) $(PAGES)
 	chmod 644 $(LIBTO)/pkgconfig/libkathikon.pc $(LIBTO)/cmake/kathikon/*.cmake \
 	  $(addprefix $(TO)/lib/systemd/system/,$(notdir $(UNITS))) \
 	  $(TO)/share/bash-completion/completions/kathikon $(TO)/share/zsh/vendor-completions/_kathikon
-	@# The loader finds a new library only after ldconfig, and only in the folders that /etc/ld.so.conf names.
+	@# The loader finds a new library only after ldconfig, and only in the directories listed in /etc/ld.so.conf.
 	@[ -n '$(DESTDIR)' ] || { PATH=$$PATH:/sbin; ldconfig 2>/dev/null; ldconfig -p | grep -qF ' $(LIBDIR)/$(SONAME)'; } || \
-	  echo 'Programs that use libkathikon want LD_LIBRARY_PATH=$(LIBDIR), for ldconfig does not look there.'
+	  echo 'Programs that use libkathikon need LD_LIBRARY_PATH=$(LIBDIR), because ldconfig does not search that directory.'
 
-# Installs into a folder of its own, builds the examples with what is there, and runs them.
+# Installs into a scratch directory, then builds and runs the examples against that installation.
 installcheck:
 	@rm -rf $(BUILD)/installcheck
 	+@$(MAKE) -s install DESTDIR=$(BUILD)/installcheck
 	@CC='$(CC)' deploy/install-check $(BUILD)/installcheck '$(PREFIX)' '$(LIBDIR)'
 
-# Debian packages of this tree, in $(BUILD)/deb.
+# Builds the Debian packages in $(BUILD)/deb.
 deb: all
 	@deploy/deb/build '$(BUILD)' '$(VERSION)'
-# Installs them into new systems of Debian 12 and 13, and makes a cluster of three there; wants root, and a mirror.
+# Installs the packages on fresh Debian 12 and 13 systems and sets up a three-node cluster. Requires root and a Debian mirror.
 debcheck: deb
 	@tests/integration/packaging/deb_check.sh '$(BUILD)/deb'
 	@tests/integration/packaging/three_nodes_check.sh '$(BUILD)/deb'
 
-# All that a release consists of, in $(BUILD)/dist.
+# Builds all release artifacts in $(BUILD)/dist.
 dist: deb
 	@deploy/dist/build '$(BUILD)' '$(VERSION)' '$(B)'
 
 clean:
 	rm -rf $(BUILD)
 
-# ---- Tests, lint and figures ----
+# ---- Tests, linters and benchmarks ----
 
 include tests/check.mk

@@ -1,18 +1,18 @@
 # Tests and linters; included by the Makefile. Each goal is one dependency graph, so compilers, linters and tests run in parallel,
 # and a test that passed runs again only if something that it reads has changed. A test's output is kept in build/<variant>/logs:
-# in NAME.log if it passed, which is also its stamp, and otherwise in NAME.failed. `rm -r build/*/logs` makes all tests run again.
+# in NAME.log if it passed, which is also its stamp, and otherwise in NAME.failed. `rm -r build/*/logs` reruns all tests.
 #
-# A goal that people call, such as `test`, makes `run-test` and then prints how many tests passed.
+# A top-level goal such as `test` makes `run-test` and then prints how many tests passed.
 
 GOALS := test check check-long unit integration integration-long sim asan tsan valgrind chaos_short counts lint lint-long
-# Tests mostly wait, so four jobs for each core keep the cores busy.
+# Tests spend most of their time waiting, so four jobs per core keep the cores busy.
 SIDE_BY_SIDE = $(MAKE) $(if $(findstring -j,$(MAKEFLAGS)),,-j$(shell expr 4 \* $(PARALLEL))) $(if $(filter 1,$(KEEP_GOING)),-k)
 $(GOALS):
 	@mkdir -p $(BUILD) && : > $(BUILD)/results
 	+@$(SIDE_BY_SIDE) ready-$@ && $(SIDE_BY_SIDE) run-$@; tests/run.sh --sum $(BUILD)/results $$?
 
-# The three tiers. Tests that mostly wait come first, so that compilers and linters fill their pauses. Make would put off a test
-# whose program is still being built until it has started everything else, so `ready-GOAL` builds those programs beforehand.
+# The three tiers. Tests that mostly wait start first, so that compilers and linters use the idle time. Make would postpone a test
+# whose program is still building until everything else has started, so `ready-GOAL` builds those programs first.
 $(GOALS:%=ready-%):
 	@:
 run-test: run-integration-first run-unit run-sim-first run-lint-first
@@ -22,7 +22,7 @@ run-check-long: $(if $(filter 0,$(shell id -u)),run-new_machine) run-integration
 
 # ---- One test ----
 
-# Tests find the programs through KTH_BUILD. Beside many others each may need a little longer.
+# Tests find the programs through KTH_BUILD. KTH_TIME_FACTOR extends their deadlines, because many tests run at once.
 TEST_ENV := KTH_BUILD=$(B) KTH_TIME_FACTOR=$(or $(KTH_TIME_FACTOR),4)
 WRAPPER  :=
 ifeq ($(VARIANT),asan)
@@ -33,9 +33,9 @@ else ifeq ($(VARIANT),tsan)
 endif
 TEST = $(TEST_ENV) V=$(V) RESULTS=$(BUILD)/results tests/run.sh -w '$(WRAPPER)'
 
-# The stamps of test programs and scripts.
+# Returns the stamp files of the given test programs and scripts.
 passed = $(patsubst %,$(B)/logs/%.log,$(patsubst $(B)/%,%,$(1)))
-# The files below the given paths that tests may read, without the C sources.
+# `texts` returns the files under the given paths that tests may read, excluding C sources.
 TEXTS := $(shell find README.md client deploy docs node rpc tests -type f ! -name '*.[ch]' 2>/dev/null)
 texts  = $(filter $(addsuffix %,$(1)),$(TEXTS))
 
@@ -50,7 +50,7 @@ $(FAST): $(call texts,tests/golden node/man client/man deploy/monitoring docs/re
 
 $(call passed,$(SCENARIO)): $(SCENARIO) $(SCENARIOS)
 	@$(TEST) $@ $< $(SCENARIOS)
-# How many mutated inputs follow the corpus of a fuzz target; each count takes a second or two.
+# The number of mutated inputs to run after a fuzz target's corpus. Each count takes a second or two.
 ROUNDS_json  := 200000
 ROUNDS_admit := 10000
 ROUNDS_peer  := 20000
@@ -63,7 +63,7 @@ tests: $(UNIT) $(NEXT_TEST) $(MODEL) $(SCENARIO) $(FUZZ_REPLAY) $(SIM) $(INTEGRA
 SHARED_BY_VARIANTS := $(PUBLIC) $(PAGES) $(BUILD)/libraft.ok
 run-tsan:
 	+@$(MAKE) VARIANT=tsan run-unit
-# Made by the other compiler, which sees other mistakes.
+# The asan variant is built with clang, which also reports different warnings than gcc.
 run-asan: | $(SHARED_BY_VARIANTS)
 	+@$(MAKE) VARIANT=asan run-unit
 run-valgrind:
@@ -72,7 +72,7 @@ run-valgrind:
 
 # ---- The simulator ----
 
-# Commits are gated on the seeds 1 to 200. The stamp sim/FIRST+COUNT.log stands for a range of them.
+# Commits are gated on seeds 1 to 200. The stamp sim/FIRST+COUNT.log represents a range of seeds.
 SIM_MAIN := $(filter %/sim_main,$(SIM))
 N        ?= 200
 SIM_SEED ?= 1
@@ -84,21 +84,21 @@ run-sim: $(B)/logs/sim/$(SIM_SEED)+$(N).log
 $(B)/logs/sim/%.log: $(SIM_MAIN)
 	@$(TEST) -t 7200 $@ $< --seed $(subst +, --count ,$*) --jobs $(PARALLEL)
 
-# That it finds what it must: faults planted into a copy of the tree, each found within so many seeds.
+# Injects known bugs into a copy of the tree. The simulator must find each within 500 seeds.
 sim-planted:
 	@tests/sim/planted.sh $(BUILD)/planted 500
 
-# The same with builds of its own, also without optimisation.
+# Checks that gcc and clang, with and without optimization, produce the same simulation traces.
 sim-same:
 	+@for how in 'gcc release' 'gcc debug' 'clang release' 'clang debug'; do set -- $$how; \
 	  $(PARALLEL_MAKE) -s DEVELOPER=0 CC=$$1 VARIANT=$$2 BUILD=$(BUILD)/same/$$1 \
 	    $(BUILD)/same/$$1/$$2/tests/sim/sim_main || exit 1; done
 	@tests/sim/same.sh $(foreach b,gcc/release gcc/debug clang/release clang/debug,$(BUILD)/same/$b/tests/sim/sim_main) && \
-	  echo 'all four: the same'
+	  echo 'all four builds produce the same traces'
 
-# ---- Real processes ----
+# ---- Integration tests ----
 
-# The scripts with the given names. A name that matches none is an error, so that no test drops out unnoticed.
+# Returns the scripts with the given names. An unknown name is an error, so that no test is skipped unnoticed.
 scripts = $(foreach s,$(1),$(or $(wildcard tests/integration/*/test_$s.sh),$(if $(wildcard tests/integration),$(error no test_$s.sh))))
 # The tests of `make test`. They need only the packages of `deploy/install-deps --test`.
 FIRST_SCRIPTS  := $(call scripts,http_api jobs_operate golden readme)
@@ -107,11 +107,11 @@ FIRST_PROGRAMS := $(addprefix $(B)/tests/integration/,cluster/test_failover libr
 LONG_SCRIPTS := $(call scripts,relay_killed spool_killed workers clients clients_failover client_elixir client_go client_packages \
   client_ruby dashboard relay outbox_page http_proxy syscall_filters runbooks demo demo_shutdown deploy dist manifests)
 ALL_SCRIPTS  := $(filter-out $(call scripts,compatibility upgrade package_compatibility),$(sort $(wildcard tests/integration/*/test_*.sh)))
-ifneq ($(VARIANT),release) # most long ones test scripts, pages and other programs, which no sanitizer watches
+ifneq ($(VARIANT),release) # Most long tests cover scripts, pages and other programs, which sanitizers cannot check.
   ALL_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,readme seeds),$(ALL_SCRIPTS)) \
     $(call scripts,workers client_go client_ruby relay)
 endif
-ifeq ($(wildcard .git),) # it reads from git, and a source archive has no history
+ifeq ($(wildcard .git),) # This test reads from git, and a source archive has no history.
   ALL_SCRIPTS := $(filter-out $(call scripts,client_packages),$(ALL_SCRIPTS))
 endif
 ready-test ready-check: $(PROGRAMS) $(FIRST_PROGRAMS)
@@ -125,7 +125,7 @@ $(call passed,$(INTEGRATION)): $(PROGRAMS)
 $(call passed,$(ALL_SCRIPTS)): $(B)/logs/%.log: % $(PROGRAMS) $(call texts,tests/integration/shell tests/integration/http)
 	@$(TEST) -t 900 $@ $< $(ARGUMENTS)
 $(call passed,$(filter-out $(FIRST_SCRIPTS),$(ALL_SCRIPTS))): $(EXAMPLES)
-# A script runs again when a file changes whose path it names. A long one can read any file, and some install all that is built.
+# A script reruns when any file that it mentions by path changes. A long test can read any file, and some install the whole build.
 paths_in = $(filter README.md client/% deploy/% docs/% node/% rpc/% tests/%,$(subst ", ,$(subst ', ,$(subst $$, ,$(subst *, , \
   $(subst $$root/, ,$(file <$(1))))))))
 $(foreach s,$(ALL_SCRIPTS),$(eval $(call passed,$(s)): $(call texts,$(call paths_in,$(s)))))
@@ -149,7 +149,8 @@ run-new_machine: $(PROGRAMS)
 
 # ---- Earlier releases ----
 
-# They come from git, so a source archive has none. Each release, and each language package, is a separate test.
+# Earlier releases are built from git, so these tests are skipped in a source archive. Each release and each language package is a
+# separate test.
 RELEASES := $(if $(wildcard .git),$(shell tests/releases/build --list | cut -d ' ' -f 1))
 RELEASED := $(RELEASES:%=$(BUILD)/releases/%.built)
 ready-check-long: $(RELEASED)
@@ -157,7 +158,7 @@ $(RELEASED): $(BUILD)/releases/%.built: tests/releases/build
 	@mkdir -p $(@D)
 	$(say) MAKE "release $*"
 	@$< '$(BUILD)' $* > $@
-# $(1): script, $(2): its argument, $(3): further prerequisites.
+# $(1): script, $(2): its argument, $(3): extra prerequisites.
 define compatibility_rule
 run-integration-long: $(B)/logs/tests/integration/compat/test_$(1)-$(2).log
 $(B)/logs/tests/integration/compat/test_$(1)-$(2).log: $(call scripts,$(1)) $(PROGRAMS) $(3) \
@@ -178,7 +179,7 @@ run-asan-long: $(SIM_MAIN) | $(SHARED_BY_VARIANTS) $(RELEASED) $(B)/$(LIBREAL)
 run-sim-same:
 	@$(TEST) -t 1800 $(B)/logs/same.log tests/sim/same.sh $(foreach b,release asan,$(BUILD)/$b/tests/sim/sim_main)
 
-# Real clusters under faults. `make check` and `make check-long` use seed 1; the other goals print a fresh seed first.
+# The chaos tests. `make check` and `make check-long` use seed 1; the other goals pick a fresh seed and print it.
 CHAOS_SEED  ?= $(shell date +%s)
 CHAOS_RUN    = $(TEST_ENV) $(firstword $(CHAOS)) --seed $(CHAOS_SEED)
 CHAOS_SHORT := $(addprefix run-chaos-,broken killed users)
@@ -196,7 +197,7 @@ chaos: $(PROGRAMS) $(CHAOS)
 	@$(CHAOS_RUN) --count 1 region
 chaos-bars: $(PROGRAMS) $(CHAOS)
 	@$(CHAOS_RUN) bars
-# Further settings, SOAK_RATE among them, it takes from the environment: see tests/chaos/README.md.
+# The soak test reads its other settings, such as SOAK_RATE, from the environment. See tests/chaos/README.md.
 SOAK_MINUTES ?= 120
 soak: $(PROGRAMS) $(CHAOS)
 	@$(CHAOS_RUN) --count $(SOAK_MINUTES) soak
@@ -206,7 +207,7 @@ chaos-long: $(PROGRAMS) $(CHAOS)
 	@$(CHAOS_RUN) --users canary own dqlite
 	@$(CHAOS_RUN) --count 120 region
 
-# ---- Fresh seeds, and the ones that once failed ----
+# ---- Fresh seeds and regression seeds ----
 
 SEEDED := $(PROGRAMS) $(SIM_MAIN) $(MODEL) $(CHAOS)
 run-seeds: $(B)/logs/seeds.log
@@ -220,7 +221,7 @@ explore:
 	+@for target in $(FUZZERS); do $(MAKE) fuzz T=$$target || exit 1; done
 	@ANALYZER_NODES=225000 $(LINT) analyzer
 
-# libFuzzer writes an input that fails into the corpus, which `make test` replays. Other new inputs stay in the build directory.
+# libFuzzer writes a failing input to the corpus, which `make test` replays. Other new inputs stay in the build directory.
 T            ?= apply
 FUZZ_SECONDS ?= 60
 fuzz:
@@ -268,10 +269,10 @@ $(BUILD)/lint/%.c.analyzed: $(B)/%.o .clang-tidy tests/lint/run.sh
 	$(say) READ $*.c
 	@$(LINT) analyzer -- $*.c && touch $@
 
-# ---- Figures ----
+# ---- Coverage and benchmarks ----
 
-# Lines that no unit test reaches: of the state machine, where none but asserts are wanted, and of libkathikon, whose unit tests have
-# a mock for a cluster. The integration tests reach more of that.
+# Lists the lines that no unit test reaches. In the state machine, only assertions should be unreached. The unit tests of
+# libkathikon use a mock cluster, and the integration tests cover more of that library.
 COVERED ?= raft_fsm client/lib
 coverage:
 	@rm -rf $(BUILD)/coverage/logs; find $(BUILD)/coverage -name '*.gcda' -delete 2>/dev/null || true
@@ -280,10 +281,11 @@ coverage:
 	  find $(BUILD)/coverage/$$part -name '*.gcno' -exec gcov -t {} + 2>/dev/null | awk -F: -v part="$$part" \
 	    '$$3 == "Source" { own = index($$4, part "/") == 1; file = $$4 } !own { next } $$1 + 0 > 0 { hit++ } \
 	     /^ *#####/ && !/KTH_ASSERT/ { print file ":" $$2 + 0 ":" $$3; n++ } \
-	     END { printf "%s: %d lines reached, %d not\n", part, hit, n }'; \
+	     END { printf "%s: %d lines covered, %d not covered\n", part, hit, n }'; \
 	done
 
-# All phases, as JSON lines in $(BUILD)/bench and as tables; about twelve minutes. BENCH_SECONDS: of a phase.
+# Runs all benchmarks in about twelve minutes, and writes JSON lines and tables to $(BUILD)/bench. BENCH_SECONDS is the duration
+# of one phase.
 BENCH_SECONDS ?= 2
 BENCH_RUNS    ?= 3
 BENCH_TO      := $(BUILD)/bench
@@ -298,8 +300,8 @@ bench: $(PROGRAMS) $(BENCH) $(B)/tests/chaos/shim.so
 	@tests/bench/report.py --plots $(BENCH_TO) $(BENCH_TO)/*.jsonl
 	@tests/bench/report.py $(BENCH_TO)/*.jsonl | tee $(BENCH_TO)/tables.md
 
-# The same phases on other queues, which are installed for it, and on ours in turns, since the machine's speed changes; about ten
-# minutes.
+# Installs other queue systems and runs the same phases on them, in about ten minutes. The runs alternate with Kathikon's, because
+# the machine's speed varies.
 bench-peers: $(PROGRAMS) $(BENCH) $(PEER_LOAD) $(B)/tests/chaos/shim.so
 	@mkdir -p $(BENCH_TO); rm -f $(BENCH_TO)/nodes-[13].jsonl $(BENCH_TO)/peers.jsonl
 	@for run in $$(seq $(BENCH_RUNS)); do \
@@ -308,7 +310,7 @@ bench-peers: $(PROGRAMS) $(BENCH) $(PEER_LOAD) $(B)/tests/chaos/shim.so
 	done
 	@tests/bench/report.py $(BENCH_TO)/*.jsonl | tee $(BENCH_TO)/tables.md
 
-# What jobs out of a database transaction cost, beside a queue in the same database; a minute or two.
+# Compares the outbox relay with a queue table in the same database. It takes a minute or two.
 bench-relay: $(PROGRAMS)
 	@$(TEST_ENV) tests/bench/relay.sh
 
@@ -318,6 +320,6 @@ bench-results:
 	+@$(MAKE) bench-peers
 	@tests/bench/report.py --publish . $(BENCH_TO)/*.jsonl
 
-# Instructions repeat, times do not: what grew since the table was written fails.
+# Fails if an instruction count has grown beyond the recorded table. Unlike timings, the counts are exactly repeatable.
 run-counts: $(B)/tests/bench/bench_codec
 	@CC='$(CC)' KTH_BUILD=$(B) tests/bench/counts.sh

@@ -10,7 +10,7 @@
 set -uo pipefail
 
 if [ "${1:-}" = --sum ]; then
-  # What fails before a test ran is a failure too.
+  # A build failure counts as a failed test.
   [ "$3" -eq 0 ] || grep -q '^FAIL' "$2" || echo 'FAIL make' >>"$2"
   awk '{ n[$1]++ } END { if (NR) printf "%d passed, %d failed\n", n["pass"], n["FAIL"]; else print "nothing to run: no test has changed" }' "$2"
   exit "$3"
@@ -25,7 +25,7 @@ while getopts t:w: option; do
   esac
 done
 shift $((OPTIND - 1))
-log=${1:?the file for the log is missing}
+log=${1:?missing argument: LOG}
 shift
 name=${log#build/}
 name=${name/\/logs\///}
@@ -34,26 +34,26 @@ out=${log%.log}.failed
 mkdir -p "$(dirname "$log")"
 rm -f "$log"
 
-# Others write at the same time: what is said here is said at once.
+# Prints the report in a single write, because other tests print concurrently.
 say() {
   [ -z "${RESULTS:-}" ] || printf '%s %s\n' "$1" "$name" >>"$RESULTS"
   printf '%s\n' "${@:2}"
 }
 
 start=$(date +%s%N)
-# timeout puts the program into a process group of its own, so an interrupt has to be handed on.
+# timeout runs the program in a separate process group, so interrupts must be forwarded.
 timeout -k 10 "$limit" "${wrapper[@]}" "$@" >"$out" 2>&1 &
 child=$!
 trap 'kill "$child" 2>/dev/null; wait "$child"; exit 130' INT TERM HUP
 wait "$child"
 code=$?
-# The fields 16 and 17 are the processor time of the children, in hundredths of a second. It is what a test adds to CI.
+# Fields 16 and 17 hold the children's CPU time in hundredths of a second, which is the test's cost to CI.
 read -ra stat </proc/$$/stat
 printf -v took '%d ms, %d ms of CPU' $((($(date +%s%N) - start) / 1000000)) $(((stat[15] + stat[16]) * 10))
 
 if [ "$code" -ne 0 ]; then
   [ "$code" -ne 124 ] || printf 'stopped after %s s\n' "$limit" >>"$out"
-  say FAIL "$(cat "$out")" "FAIL  $name (exit $code after $took; again: $*)"
+  say FAIL "$(cat "$out")" "FAIL  $name (exit $code after $took; to rerun: $*)"
   exit 1
 fi
 cases=$(awk '/test\(s\) run\.$/ { n += $(NF - 2) } END { if (n) print n " tests, " }' "$out")

@@ -4,7 +4,7 @@
 
 function trim(s) { gsub(/^[ \t]+|[ \t]+$/, "", s); return s }
 
-# The line without strings, characters and comments; in_comment lasts over lines.
+# Returns the line without string literals, character literals and comments. in_comment carries over between lines.
 function code_of(line,   out, c, rest) {
     out = ""
     while (line != "") {
@@ -23,7 +23,7 @@ function code_of(line,   out, c, rest) {
     }
     return out
 }
-# True if the file lies in one of the folders of @places, which may leave some out: "node !node/replica/".
+# Returns true if the file is in one of the directories of @places, which may have exclusions: "node !node/replica/".
 function is_there(places,   list, n, i, there) {
     n = split(places, list, " ")
     for (i = 1; i <= n; i++) {
@@ -48,7 +48,7 @@ function search(line, kind,   words, n, i, w) {
 NR == FNR {
     if ($0 ~ /^(#|$)/) next
     n = split($0, field, "|")
-    if (n != 4) { printf "%s:%d: four fields are wanted\n", FILENAME, FNR; bad = 1; next }
+    if (n != 4) { printf "%s:%d: expected four fields\n", FILENAME, FNR; bad = 1; next }
     w = trim(field[1])
     where[w] = trim(field[2]); kinds[w] = trim(field[3]); instead[w] = trim(field[4])
     next

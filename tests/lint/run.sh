@@ -7,7 +7,7 @@
 #
 # `make lint` builds first, and skips per-file checks for unchanged files. BUILD is the build directory (default build), and CC
 # is the compiler (default gcc).
-# shellcheck disable=SC2317 # the checks are called by their names
+# shellcheck disable=SC2317 # The checks are called indirectly, by name.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 2
 export LC_ALL=C.UTF-8
@@ -18,46 +18,45 @@ cache=$build/lint
 cc=${CC:-gcc}
 cores=$(nproc)
 include_flags="-I. -Iclient/include -I$build/include"
-only= # the files that were named
+only= # The files named on the command line.
 
 all_checks='format layers headers banned phrases markdown cases commands size spelling plants scripts python elixir golang ruby javascript man pages calls symbols circles binary asserts cppcheck tidy analyzer'
 
-# Prints the files of the project that match the arguments of find, one a line.
+# Prints the project's files that match the given find arguments, one per line.
 files() {
   find . \( -path ./.git -o -path ./build -o -path "./${build#./}" \) -prune -o -type f \( "$@" \) -print | sed 's|^\./||' | sort
 }
 c_files() {
   files \( -name '*.c' -o -name '*.h' \)
 }
-# Sources and headers of the product, without the tests.
+# Prints the product's files with the given extension, excluding tests.
 product() {
   [ -z "$only" ] || { printf '%s\n' "$only"; return; }
   files -name "*.$1" | grep -E '^(raft_fsm|rpc|node|client)/'
 }
-# Runs a command on the files that come on stdin; nothing to do is fine.
+# Runs a command on the files listed on stdin. An empty list succeeds.
 each() {
   xargs -r -d '\n' "$@"
 }
 
-# Calls a function on each file that comes on stdin, on all cores.
+# Calls a function on each file listed on stdin, using all cores.
 one_by_one() {
   export cc include_flags
   export -f "${1?}"
-  # shellcheck disable=SC2016 # for the inner shell
+  # shellcheck disable=SC2016 # The inner shell expands these.
   each -n 1 -P "$cores" bash -c 'set -o pipefail; "$0" "$1"' "$1"
 }
 
-# The layout and the list of clang-tidy's checks differ from one version to the next; another than Debian 12's would ask
-# for changes that this one refuses.
+# Formatting and clang-tidy's checks differ between versions, and two versions can demand conflicting changes. So these checks run
+# only with Debian 12's version.
 clang_version=14
 is_tested_version() {
   "$1" --version | grep -q "version $clang_version\." && return 0
-  printf '(left out: written for %s %s, which is not here)\n' "$1" "$clang_version"
+  printf '(skipped: requires %s %s)\n' "$1" "$clang_version"
   return 1
 }
 
-# What the other readers are called, and the versions that the sources please: Debian 12's. Another one finds other things:
-# it says them, and nobody has to please it.
+# The other linters, with the Debian 12 versions that the sources pass. Findings from any other version are only warnings.
 declare -A readers=([cppcheck]='cppcheck 2.10' [spelling]='codespell 2.2' [scripts]='shellcheck 0.9' [python]='mypy 1.0' [elixir]='elixir 1.14' [ruby]='rubocop 1.39')
 may_fail() { # CHECK
   local reader version
@@ -65,11 +64,11 @@ may_fail() { # CHECK
   [ -z "$reader" ] || command "$reader" --version 2>&1 | grep -qE "(^|[^0-9.])${version//./\\.}([^0-9]|\$)"
 }
 
-# clang-format tears a type from its name if the comment behind them is too long for the line.
+# clang-format splits a type from its name if the trailing comment is too long, so look for that too.
 format() {
   local torn bad=0
   torn=$(c_files | each grep -nE '^ +(const )?(struct [a-z_]+|unsigned|bool|char|int|size_t|u?int[0-9]+_t)$')
-  [ -z "$torn" ] || { printf '%s: a type without a name; shorten the comment\n' "$torn"; bad=1; }
+  [ -z "$torn" ] || { printf '%s: a type is split from its name; shorten the comment\n' "$torn"; bad=1; }
   is_tested_version clang-format || return "$bad"
   c_files | each clang-format --dry-run -Werror || bad=1
   return "$bad"
@@ -79,14 +78,14 @@ layers() {
   c_files | each awk -f tests/lint/layers.awk tests/lint/layers.txt
 }
 
-# Every header compiles alone, and twice; those that users include, as C++ too.
+# Every header must compile alone and tolerate double inclusion. Public headers must also compile as C++.
 headers_one() {
   local warn='-Wall -Wextra -Wpedantic -Werror' bad=0
   case $1 in
-  tests/*) set -- "$1" -include stdarg.h -include stddef.h -include setjmp.h -include stdint.h ;; # cmocka.h wants these
+  tests/*) set -- "$1" -include stdarg.h -include stddef.h -include setjmp.h -include stdint.h ;; # cmocka.h needs these.
   esac
-  # shellcheck disable=SC2086 # lists of flags
-  # The last line is for headers of macros alone: ISO C wants at least one declaration.
+  # shellcheck disable=SC2086 # These variables hold lists of flags.
+  # The declaration is for macro-only headers, because ISO C forbids an empty translation unit.
   printf '#include "%s"\n#include "%s"\nextern int kth_lint;\n' "$1" "$1" |
     $cc -std=c11 -D_GNU_SOURCE $include_flags $warn "${@:2}" -fsyntax-only -xc - || bad=1
   case $1 in
@@ -112,7 +111,7 @@ phrases() {
     each /usr/bin/python3 -B tests/lint/phrases.py tests/lint/phrases.txt
 }
 
-# One title in a file; every relative link leads somewhere, and every `function()` that pages about the sources name is in them.
+# Each page must have one title and no dead relative links. Every `function()` that it names must exist in the sources.
 markdown() {
   local bad=0 word place target name
   while read -r word place target; do
@@ -132,7 +131,7 @@ markdown() {
   return "$bad"
 }
 
-# Every case that a test names is explained in tests/CASES.md, and has a test.
+# The cases that tests name must match the list in tests/CASES.md.
 cases() {
   local named explained
   [ -e tests/CASES.md ] || return 0
@@ -142,20 +141,20 @@ cases() {
   } | sort -u)
   explained=$(sed -n 's/^| \(C[0-9][0-9]\) .*/\1/p' tests/CASES.md | sort -u)
   [ "$named" = "$explained" ] && return 0
-  printf 'tests/CASES.md: %s: no test names it, or no line here explains it\n' \
+  printf 'tests/CASES.md: %s: missing from this list, or not named by any test\n' \
     "$(sort <<<"$named"$'\n'"$explained" | uniq -u | xargs)"
   return 1
 }
 
-# The page of layouts has each command and query, and its result.
+# The page of wire layouts must list each command and query, and its result.
 commands() {
   local page=raft_fsm/command/README.md type number layouts results bad=0
   [ -e raft_fsm/command/command_table.h ] || return 0
   layouts=$(sed '/^## Results/,$d' "$page")
   results=$(sed '1,/^## Results/d' "$page" | grep -oE '^\| [A-Z_, ]+ \|')
   while read -r type number; do
-    [[ $layouts =~ [*\ ]$number\ ${type#COMMAND_}[*,\ ] ]] || { printf '%s: it lacks %s %s\n' "$page" "$number" "$type"; bad=1; }
-    [[ $results =~ \ ${type#COMMAND_}[,\ ] ]] || { printf '%s: it lacks the result of %s\n' "$page" "$type"; bad=1; }
+    [[ $layouts =~ [*\ ]$number\ ${type#COMMAND_}[*,\ ] ]] || { printf '%s: missing %s %s\n' "$page" "$number" "$type"; bad=1; }
+    [[ $results =~ \ ${type#COMMAND_}[,\ ] ]] || { printf '%s: missing the result of %s\n' "$page" "$type"; bad=1; }
   done < <(sed -nE 's/^ +X\(([A-Z_]+), ([0-9]+), .*/\1 \2/p' raft_fsm/command/command_table.h)
   return "$bad"
 }
@@ -164,12 +163,12 @@ size() {
   local large pages package lines bad=0
   large=$(files -size +500k)
   [ -z "$large" ] || { printf '%s: larger than 500 KB\n' "$large"; bad=1; }
-  # All pages of the dashboard load within 100 ms over a line of 5 Mbit/s: compressed, as browsers get them.
+  # The compressed dashboard must load within 100 ms at 5 Mbit/s.
   # shellcheck disable=SC2016 # The inner shell expands $0.
   pages=$(files -path './client/dashboard/*' ! -name '*.md' ! -name '*.sed' |
     each -n 1 sh -c 'sed -f client/dashboard/strip.sed "$0" | gzip -9nc' | wc -c)
-  [ "$pages" -le $((5000000 / 8 / 10)) ] || { printf 'client/dashboard: %d bytes if compressed, more than 62,500\n' "$pages"; bad=1; }
-  # Whoever runs a package may read it first. Its helpers for tests do not count.
+  [ "$pages" -le $((5000000 / 8 / 10)) ] || { printf 'client/dashboard: %d bytes compressed, more than 62,500\n' "$pages"; bad=1; }
+  # A language package should be small enough to review before use. Its test helpers do not count.
   for package in elixir go ruby; do
     lines=$(files -path "./client/$package/*" ! -name '*.md' ! -name LICENSE ! -path '*test*' | each cat | grep -cvE '^[[:space:]]*($|#|//)')
     [ "$lines" -le 1600 ] || { printf 'client/%s: %d lines of code, more than 1,600\n' "$package" "$lines"; bad=1; }
@@ -181,7 +180,7 @@ spelling() {
   files ! -name LICENSE ! -path '*/corpus/*' | each codespell --ignore-words=tests/lint/spelling.txt
 }
 
-# What the simulator's planted faults replace is still there, once.
+# Each string that the simulator's injected bugs replace must occur exactly once.
 plants() {
   [ ! -e tests/sim/plants.txt ] || awk '
     function rest(line) { sub(/^[a-z]+ */, "", line); return line }
@@ -192,24 +191,24 @@ plants() {
       count = 0
       while ((getline line <file) > 0) if (index(line, text)) count++
       close(file)
-      if (count != 1) { printf "tests/sim/plants.txt: %s: not once in %s: %s\n", plant, file, text; bad = 1 }
+      if (count != 1) { printf "tests/sim/plants.txt: %s: expected exactly one match in %s: %s\n", plant, file, text; bad = 1 }
     }
     END { exit bad }' tests/sim/plants.txt
 }
 
-# Beside what shellcheck knows: if the time of a `read -t` is over before it begins, bash 5.2 may leave SIGCHLD blocked, and
-# then no process ends any more for that shell. `read -t 0`, which only looks, is fine.
+# Runs shellcheck, and also rejects `read -t`. If the timeout expires before the read starts, bash 5.2 may leave SIGCHLD blocked
+# and never see another child exit. `read -t 0`, which only polls, is safe.
 scripts() {
   local all timed
   all=$(files -size -500k | each grep -lE -m1 '^#!.*\b(ba)?sh\b' | while IFS= read -r script; do
     head -1 "$script" | grep -q '^#!' && printf '%s\n' "$script"
   done)
   timed=$(grep -v '^tests/lint/' <<<"$all" | each grep -nHE '\bread( -[a-su-z]+)* -[a-su-z]*t *[^ 0]' | grep -v ':[0-9]*: *#')
-  [ -z "$timed" ] || printf '%s\n  read -t with a time may hang; sleep, then read -t 0\n' "$timed"
+  [ -z "$timed" ] || printf '%s\n  read -t with a timeout may hang; use sleep and then read -t 0\n' "$timed"
   each shellcheck -x <<<"$all" && [ -z "$timed" ]
 }
 
-# Names that are nowhere, imports that nobody uses; and types, for what is no test. Each file is a program of its own.
+# Finds undefined names and unused imports, and type-checks everything except tests. Each file is checked separately.
 python() {
   local bad=0
   files -name '*.py' | each pyflakes3 || bad=1
@@ -217,30 +216,30 @@ python() {
   return "$bad"
 }
 
-# The layout, and what the compiler lets pass.
+# Checks formatting, and runs go vet.
 golang() {
   local odd bad=0
   odd=$(files -name '*.go' | each gofmt -l)
-  [ -z "$odd" ] || { printf '%s: not laid out as gofmt does it\n' "$odd"; bad=1; }
+  [ -z "$odd" ] || { printf '%s: not formatted with gofmt\n' "$odd"; bad=1; }
   GOCACHE=$(realpath -m "$build/go")
   export GOCACHE GOPROXY=off
   [ ! -e client/go ] || (cd client/go && go vet ./...) || bad=1
   return "$bad"
 }
 
-# NODE_PATH: where Debian has its modules. Its own Node.js looks there by itself, others do not.
+# NODE_PATH points to Debian's modules, which only Debian's own Node.js finds by default.
 javascript() {
   files -name '*.js' -o -name '*.mjs' |
     NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs each eslint -f unix --no-eslintrc -c tests/lint/eslint.json
 }
 
-# Mistakes that Ruby does not see before a line runs, and the layout.
+# Checks formatting, and finds mistakes that Ruby would report only at run time.
 ruby() {
   files -name '*.rb' -o -name '*.gemspec' -o -path '*/exe/*' | each rubocop --config tests/lint/rubocop.yml --cache false --format emacs
 }
 
-# The layout, what the compiler warns of, and whether functions keep to their types. For that dialyzer has to know the modules that are
-# called most; the whole of OTP would take it minutes.
+# Checks formatting, compiler warnings and type specs. Dialyzer loads only the most used modules, because all of OTP takes
+# minutes.
 elixir() {
   local bad=0 made beams
   made=$(realpath -m "$cache/elixir")
@@ -261,7 +260,7 @@ man() {
   files -name '*.[1358]' | each mandoc -T lint -W warning
 }
 
-# differs FILE1 FILE2 WORDS: names each line that is in the first sorted file alone.
+# differs FILE1 FILE2 MESSAGE: prints each line that is only in the first sorted file, and succeeds if there is one.
 differs() {
   local line found=1
   while IFS= read -r line; do
@@ -271,7 +270,7 @@ differs() {
   return "$found"
 }
 
-# What the headers of the library declare, what it exports, the pages of its functions and the list of codes say the same.
+# The library's headers, exported symbols, man pages and status codes must be consistent.
 pages() {
   local to bad=0
   to=$(mktemp -d) || return 1
@@ -280,27 +279,27 @@ pages() {
   sort "$to/functions" >"$to/declared"
   sed -n 's/^ *\(kth_[a-z_0-9]*\);$/\1/p' client/lib/libkathikon.map | sort >"$to/exported"
   differs "$to/declared" "$to/exported" 'in a header, but not in client/lib/libkathikon.map' && bad=1
-  differs "$to/exported" "$to/declared" 'in client/lib/libkathikon.map, but in no header' && bad=1
+  differs "$to/exported" "$to/declared" 'in client/lib/libkathikon.map, but not in any header' && bad=1
   sed -n 's/^ *X(\(ERR_[A-Z_]*\|OK\), [0-9]*, .*/KTH_\1/p' raft_fsm/base/status.h | sort >"$to/codes"
   sed -n 's/^\.It Dv //p' client/man/libkathikon.3 | sed 's/ , /\n/g' | sort >"$to/explained"
-  differs "$to/codes" "$to/explained" 'a code that client/man/libkathikon.3 does not explain' && bad=1
-  differs "$to/explained" "$to/codes" 'explained by client/man/libkathikon.3, but no code' && bad=1
+  differs "$to/codes" "$to/explained" 'a status code that client/man/libkathikon.3 does not document' && bad=1
+  differs "$to/explained" "$to/codes" 'documented in client/man/libkathikon.3, but not a status code' && bad=1
   rm -rf -- "$to"
   return "$bad"
 }
 
-# Each function that asks the cluster is tried while the cluster fails. Not those that administer it, and not kth_find(),
-# which kth_list() calls.
+# Each library function that contacts the cluster must be tested under faults. The exceptions are the administrative functions,
+# and kth_find(), which kth_list() calls.
 calls() {
   local tried=tests/integration/harness/every_call.c name bad=0
   while read -r name; do
-    grep -qsw "$name" "$tried" || { printf '%s: no line in %s tries it\n' "$name" "$tried"; bad=1; }
+    grep -qsw "$name" "$tried" || { printf '%s: not tested in %s\n' "$name" "$tried"; bad=1; }
   done < <(cat client/include/kathikon/*.h | tr -s '\n ' ' ' | grep -oE 'kth_[a-z_]+\(struct kth_client \*client\b' | sed 's/(.*//' |
     grep -vE '^kth_(client_.*|cluster_.*|users?|user_.*|backup|upgrade|find)$')
   return "$bad"
 }
 
-# The state machine reaches nothing outside but the symbols on the list.
+# The state machine may use only the external symbols on the allowlist.
 symbols() {
   local archive=$programs/libfsm.a outside
   if [ ! -e "$archive" ]; then
@@ -315,7 +314,7 @@ symbols() {
     END { for (s in wanted) if (!(s in defined) && !(s in allowed)) print wanted[s] " " s }
   ' tests/lint/raft_fsm_symbols.allow - | sort)
   [ -z "$outside" ] && return 0
-  printf '%s: raft_fsm reaches outside (see tests/lint/raft_fsm_symbols.allow)\n' "$outside"
+  printf '%s: raft_fsm may not use this symbol (see tests/lint/raft_fsm_symbols.allow)\n' "$outside"
   return 1
 }
 
@@ -338,13 +337,13 @@ circles() {
           if (part[2] in home && home[part[2]] != part[1]) print part[1], home[part[2]]
         }
       }' | sort -u | tsort 2>&1 >/dev/null) && continue
-    printf '%s: these call each other in a circle: %s\n' "$unit" "$(sed -n 's/^tsort: \(.*\)\.o$/\1.c/p' <<<"$circle" | xargs)"
+    printf '%s: call cycle between these files: %s\n' "$unit" "$(sed -n 's/^tsort: \(.*\)\.o$/\1.c/p' <<<"$circle" | xargs)"
     bad=1
   done
   return "$bad"
 }
 
-# The programs themselves say whether the hardening flags reached the linker.
+# Inspects the binaries to confirm that the hardening flags reached the linker.
 binary() {
   local program bad=0 facts wanted
   for program in "$programs/kathikond" "$programs/kathikon"; do
@@ -363,24 +362,25 @@ binary() {
   return "$bad"
 }
 
-# A condition without a side effect leaves no trace when KTH_ASSERT becomes what assert.h says: the optimiser drops it, and
-# with it the name of a variable that is nowhere. Needs the conditions' functions in sight: static, or inline in a header.
+# Assertions must have no side effects. With KTH_PROVE_ASSERTS_PURE, the optimizer removes a pure condition together with its
+# reference to an undefined variable (see assert.h). Functions in the condition must therefore be static or inline.
 asserts_one() {
   local found
-  # Counted, not looked for with -q: that would end the compiler's output early, and with it the compiler.
+  # Count the matches instead of using grep -q, which would close the pipe early and kill the compiler.
   # shellcheck disable=SC2086
   found=$($cc -std=c11 -D_GNU_SOURCE $include_flags -w -O2 -DKTH_PROVE_ASSERTS_PURE -S -o - "$1" |
     grep -c kth_assert_has_a_side_effect)
   [ "${found:-0}" -eq 0 ] && return 0
-  printf '%s: an assertion does work, or calls what may\n' "$1"
+  printf '%s: an assertion has a side effect, or calls a function that might\n' "$1"
   return 1
 }
 asserts() {
   { product c | each grep -l KTH_ASSERT || true; } | one_by_one asserts_one
 }
 
-# Switched off: both checks for uninitialised variables (wrong on variables that a function in another file fills; the
-# compilers, valgrind and the pattern of the asan variant look for these) and unused members (wrong on headers).
+# Both checks for uninitialized variables are disabled, because they are wrong about variables that another file's function fills
+# in. The compilers, valgrind and the asan variant cover those bugs. The check for unused members is disabled because it is wrong
+# about headers.
 cppcheck() {
   mkdir -p "$cache/cppcheck"
   # shellcheck disable=SC2086
@@ -390,14 +390,14 @@ cppcheck() {
     -D_GNU_SOURCE $include_flags
 }
 
-# clang-tidy's own checks are quick; clang's analyzer, which follows each path through a function, takes twenty times as long.
+# Runs only clang-tidy's own checks. The path-sensitive analyzer takes twenty times as long, so it is a separate check.
 tidy_one() {
   # shellcheck disable=SC2086
   clang-tidy --quiet --checks='-clang-analyzer-*' "$1" -- -std=c11 -D_GNU_SOURCE $include_flags 2>/dev/null
 }
 # The analyzer spends most of its time on the few functions whose paths it cannot exhaust with any budget. ANALYZER_NODES is that budget
 # for each function; `make explore` raises it to clang's default. A stamp outside the clone records each file that passed, under a hash
-# of everything that the result depends on, so only changed files are analyzed again. Removing that directory forgets them.
+# of everything that the result depends on, so only changed files are analyzed again. Remove that directory to analyze everything.
 analyzer_one() {
   local passed=${XDG_CACHE_HOME:-$HOME/.cache}/kathikon/analyzer budget=max-nodes=${ANALYZER_NODES:-30000} hash
   # shellcheck disable=SC2086
@@ -406,7 +406,7 @@ analyzer_one() {
   [ ! -e "$passed/${hash%% *}" ] || return 0
   # shellcheck disable=SC2086
   clang-tidy --quiet "$1" -- -std=c11 -D_GNU_SOURCE $include_flags -Xclang -analyzer-config -Xclang "$budget" 2>/dev/null || return 1
-  { mkdir -p "$passed" && : >"$passed/${hash%% *}"; } 2>/dev/null || true # without a cache the file is read again
+  { mkdir -p "$passed" && : >"$passed/${hash%% *}"; } 2>/dev/null || true # Without a cache, the file is analyzed every time.
 }
 tidy() {
   is_tested_version clang-tidy || return 0
@@ -430,7 +430,7 @@ for check in "${checks[@]}"; do
   case " $all_checks " in
   *" $check "*) ;;
   *)
-    printf 'lint: no check is called %s; there are: %s\n' "$check" "$all_checks" >&2
+    printf 'lint: unknown check %s; the checks are: %s\n' "$check" "$all_checks" >&2
     exit 2
     ;;
   esac
@@ -438,7 +438,7 @@ for check in "${checks[@]}"; do
   if output=$("$check" 2>&1); then
     [ -n "$only" ] || printf 'lint  %-10s ok%s (%d s)\n' "$check" "${output:+ $output}" $((SECONDS - start))
   elif ! may_fail "$check"; then
-    printf '%s\nlint  %-10s warns, for it was written for %s, which is not here\n' "$output" "$check" "${readers[$check]}"
+    printf '%s\nlint  %-10s warns only, because the installed version is not %s\n' "$output" "$check" "${readers[$check]}"
   else
     printf '%s\nlint  %-10s FAIL\n' "$output" "$check"
     failed=1

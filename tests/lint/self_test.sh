@@ -73,7 +73,7 @@ printf '.Dd January 1, 2025\n.Dt LIB 3\n.Os\n.Sh NAME\n.Nm lib\n.Nd sums\n.Bl -t
 printf '# Title\n\nSee [the list](tests/lint/layers.txt).\n' >"$clean/README.md"
 printf '.Dd January 1, 2025\n.Dt PAGE 1\n.Os\n.Sh NAME\n.Nm page\n.Nd nothing\n' >"$clean/node/page.1"
 
-# The archive and the program of a tree, without the warnings as errors: the checks must find what the compiler lets pass.
+# Builds a tree's archive and program without -Werror, because the checks must find what the compiler accepts.
 build() {
   make -s -C "$1" build/release/libfsm.a build/release/kathikond >"$1/make.log" 2>&1
 }
@@ -87,40 +87,40 @@ say() {
 if ! build "$clean" || ! tests=$("$clean/tests/lint/run.sh" 2>&1); then
   cat "$clean/make.log"
   printf '%s\n' "${tests:-}"
-  say 'the clean project does not pass; the faults below it say nothing'
+  say 'the clean project fails, so injecting violations would prove nothing'
   exit 1
 fi
 
-# fault CHECK 'what is planted' 'commands, run inside a copy of the clean project' 'words that the check must say'
+# fault CHECK DESCRIPTION COMMANDS TEXT: runs COMMANDS in a copy of the clean project, and expects CHECK to fail and print TEXT.
 planted=0
 fault() {
   local tree=$work/fault output
-  ! grep -q "^lint  $1 .*(left out:" <<<"$tests" || return 0
+  ! grep -q "^lint  $1 .*(skipped:" <<<"$tests" || return 0
   rm -rf "$tree"
   cp -R "$clean" "$tree"
-  (cd "$tree" && eval "$3") || say "cannot plant: $2"
+  (cd "$tree" && eval "$3") || say "cannot inject: $2"
   case $1 in symbols | binary) build "$tree" || say "cannot build: $2 ($(tail -1 "$tree/make.log"))" ;; esac
   planted=$((planted + 1))
   if output=$("$tree/tests/lint/run.sh" "$1" 2>&1) && ! grep -q "^lint  $1 *warns" <<<"$output"; then
     say "check $1 does not find: $2"
   elif ! grep -qF -- "$4" <<<"$output"; then
-    say "check $1 fails on '$2' without saying '$4' but: $output"
+    say "check $1 fails on '$2' without printing '$4'; it printed: $output"
   fi
 }
-add() { # a line at the end of a file
+add() { # Appends a line to a file.
   printf '%b\n' "$2" >>"$1"
 }
 
-fault format 'a line laid out by hand' "add node/main.c 'int   x;'" 'node/main.c'
-fault format 'a type that its comment tore from the name' \
-  "add node/a.h 'struct a {\n    int\n        b; /* long */\n};'" 'a type without a name'
+fault format 'a misformatted line' "add node/main.c 'int   x;'" 'node/main.c'
+fault format 'a type split from its name by a long comment' \
+  "add node/a.h 'struct a {\n    int\n        b; /* long */\n};'" 'a type is split from its name'
 fault layers 'the protocol includes the state machine' \
   "add rpc/wire/a.h '#include \"raft_fsm/fsm.h\"'" 'rpc/wire may not include raft_fsm/fsm.h'
 fault layers 'the client includes the state machine' \
   "add client/lib/a.c '#include \"raft_fsm/view/view.h\"'" 'client/lib may not include raft_fsm/view/view.h'
 fault layers 'the state machine includes the protocol' \
   "add raft_fsm/a.c '#include \"rpc/wire/frame.h\"'" 'raft_fsm may not include rpc/wire/frame.h'
-fault layers 'the node looks into the state machine' \
+fault layers 'the node includes an internal header of the state machine' \
   "add node/a.c '#include \"raft_fsm/job/job.h\"'" 'node may not include raft_fsm/job/job.h'
 fault layers 'libraft outside of the replica' \
   "mkdir node/storage; add node/storage/a.h '#include <raft.h>'" 'node/storage may not include <raft.h>'
@@ -136,13 +136,13 @@ fault layers 'a cycle in the list of layers' \
 fault layers 'an overfull directory' "for n in {1..33}; do add rpc/wire/\$n.h ''; done" 'rpc/wire has more than 32 source files'
 fault headers 'a header that needs another' "add rpc/wire/a.h 'uint8_t wire_version(void);'" 'uint8_t'
 fault headers 'a header without a guard' "add rpc/wire/a.h 'struct frame { int length; };'" 'redefinition'
-fault headers 'a public header that is no C++' \
+fault headers 'a public header that is not valid C++' \
   "sed -i 's/int a, int b/int new, int class/' client/include/kathikon/sum.h" 'client/include/kathikon/sum.h'
 fault banned 'an unbounded copy' "add node/main.c 'void f(char *a) { strcpy(a, a); }'" "'strcpy' is not used here"
 fault banned 'a float in the state machine' "add raft_fsm/base/sum.c 'float f;'" "'float' is not used here"
 fault banned 'a clock in the state machine' "add raft_fsm/base/sum.c '#include <time.h>'" "'time' is not used here"
-fault banned 'an open end' "add node/main.c '/* TO''DO: later */'" "'TO""DO' is not used here"
-fault banned 'a door beside the one that is watched' "add node/http_thread.c 'void f(void) { replica_submit(); }'" "'replica_submit' is not used here"
+fault banned 'a to-do comment' "add node/main.c '/* TO''DO: later */'" "'TO""DO' is not used here"
+fault banned 'a call that bypasses authorization' "add node/http_thread.c 'void f(void) { replica_submit(); }'" "'replica_submit' is not used here"
 fault phrases 'a phrase wrapped across the lines of a comment' "add node/main.c '/* It stops for\n * good. */'" \
   "node/main.c:7: instead of 'for good'"
 fault phrases 'a phrase in a page' "add README.md 'Whoever asks.'" "README.md:4: instead of 'Whoever'"
@@ -157,99 +157,99 @@ fault size 'a large file' 'head -c 600000 /dev/zero >blob' 'blob: larger than'
 fault size 'a package with much code' 'mkdir -p client/go && seq 1601 >client/go/long.go' 'client/go: 1601 lines of code'
 fault spelling 'a typing error' "add README.md 'Te''h end.'" 'README.md'
 fault cases 'a case that no page explains' "add tests/test_sum.c '/* C99: sums */'; echo '| C01 | x | y |' >tests/CASES.md" 'C01 C99'
-fault commands 'a command whose layout no page tells' \
+fault commands 'a command with an undocumented layout' \
   "mkdir raft_fsm/command; echo '    X(COMMAND_SUM, 7, sum, sum)' >raft_fsm/command/command_table.h; echo '| 6 OTHER |' >raft_fsm/command/README.md" \
-  'it lacks 7 COMMAND_SUM'
-fault commands 'a command whose result no page tells' \
+  'missing 7 COMMAND_SUM'
+fault commands 'a command with an undocumented result' \
   "mkdir raft_fsm/command; echo '    X(COMMAND_SUM, 7, sum, sum)' >raft_fsm/command/command_table.h; echo '| 7 SUM | u8 |' >raft_fsm/command/README.md" \
-  'it lacks the result of COMMAND_SUM'
-fault plants 'a planted fault that fits no more' \
-  "mkdir tests/sim; printf 'plant odd\nfile node/main.c\nfrom no such text\nto x\n' >tests/sim/plants.txt" 'odd: not once in node/main.c'
+  'missing the result of COMMAND_SUM'
+fault plants 'an injected bug that no longer applies' \
+  "mkdir tests/sim; printf 'plant odd\nfile node/main.c\nfrom no such text\nto x\n' >tests/sim/plants.txt" 'odd: expected exactly one match in node/main.c'
 fault scripts 'an unquoted variable' "printf '#!/bin/sh\nrm \$1/x\n' >node/start" 'SC2086'
-fault scripts 'a read that may hang' "printf '#!/bin/bash\nread -r -t 1 line\necho \"\$line\"\n' >node/start" 'read -t with a time'
-fault python 'an import that nobody uses' "add client/a.py 'import os'" "'os' imported but unused"
+fault scripts 'a read that may hang' "printf '#!/bin/bash\nread -r -t 1 line\necho \"\$line\"\n' >node/start" 'read -t with a timeout'
+fault python 'an unused import' "add client/a.py 'import os'" "'os' imported but unused"
 fault python 'a function without types' "add client/a.py 'def f(a):\n    return a'" 'missing a type annotation'
-fault golang 'a line laid out by hand' "add client/a.go 'package a\n\nvar  a = 1'" 'client/a.go: not laid out'
+fault golang 'a misformatted line' "add client/a.go 'package a\n\nvar  a = 1'" 'client/a.go: not formatted'
 fault golang 'a line that does nothing' \
   "mkdir client/go; cd client/go; add go.mod 'module a'; add a.go 'package a\n\nvar a int\n\nfunc f() { a = a }'" 'self-assignment'
-fault javascript 'a name that is nowhere' "add client/a.mjs 'nothing();'" "'nothing' is not defined"
-fault ruby 'a variable that nobody reads' "add client/a.rb 'a = 1'" 'Useless assignment'
+fault javascript 'an undefined name' "add client/a.mjs 'nothing();'" "'nothing' is not defined"
+fault ruby 'an unused variable' "add client/a.rb 'a = 1'" 'Useless assignment'
 elixir_project="mkdir -p client/elixir/lib; cd client/elixir; echo '[]' >.formatter.exs"
-fault elixir 'a line laid out by hand' "$elixir_project; add lib/a.ex 'x  = 1'" 'client/elixir/lib/a.ex'
-fault elixir 'a variable that nobody uses' "$elixir_project; add lib/a.ex 'defmodule A do\n  def a(b), do: 1\nend'
+fault elixir 'a misformatted line' "$elixir_project; add lib/a.ex 'x  = 1'" 'client/elixir/lib/a.ex'
+fault elixir 'an unused variable' "$elixir_project; add lib/a.ex 'defmodule A do\n  def a(b), do: 1\nend'
   add mix.exs 'defmodule A.MixProject do\n  use Mix.Project\n  def project, do: [app: :a, version: \"1.0.0\"]\nend'" '"b" is unused'
 fault man 'an unknown macro in a page' "add node/page.1 '.Xyzzy'" 'page.1'
 fault pages 'a function without a page' "sed -i 's/^int kth_sum/int kth_less(int a);\n&/' client/include/kathikon/sum.h" 'kth_less is on no page'
-fault pages 'a function without words' "sed -i '/^.. The sum/d' client/include/kathikon/sum.h" 'kth_sum() has no comment'
-fault pages 'a page about nothing' "add client/man/pages.txt 'kth_less | less | kth_less'" 'kth_less, which no header declares'
+fault pages 'a function without a comment' "sed -i '/^.. The sum/d' client/include/kathikon/sum.h" 'kth_sum() has no comment'
+fault pages 'a page for a nonexistent function' "add client/man/pages.txt 'kth_less | less | kth_less'" 'kth_less, which no header declares'
 fault pages 'a function that is not exported' "sed -i '/kth_sum;/d' client/lib/libkathikon.map" 'kth_sum: in a header, but not in'
-fault pages 'an export that is not there' "sed -i 's/kth_sum;/&\n    kth_less;/' client/lib/libkathikon.map" 'kth_less: in client/lib/libkathikon.map, but'
+fault pages 'an export without a declaration' "sed -i 's/kth_sum;/&\n    kth_less;/' client/lib/libkathikon.map" 'kth_less: in client/lib/libkathikon.map, but'
 fault calls 'a function that no test calls while nodes fail' \
-  "sed -i 's/^int kth_sum/int kth_ask(struct kth_client *client);\n&/' client/include/kathikon/sum.h" 'kth_ask: no line in'
-fault pages 'a code without words' "sed -i 's/X(OK, 0, \"success\")/& X(ERR_ODD, 2, \"odd\")/;s/ X(ERR_ODD/\\\\\n    X(ERR_ODD/' raft_fsm/base/status.h" \
-  'KTH_ERR_ODD: a code that'
+  "sed -i 's/^int kth_sum/int kth_ask(struct kth_client *client);\n&/' client/include/kathikon/sum.h" 'kth_ask: not tested in'
+fault pages 'an undocumented status code' "sed -i 's/X(OK, 0, \"success\")/& X(ERR_ODD, 2, \"odd\")/;s/ X(ERR_ODD/\\\\\n    X(ERR_ODD/' raft_fsm/base/status.h" \
+  'KTH_ERR_ODD: a status code that'
 fault symbols 'the state machine reads the environment' \
   "add raft_fsm/base/sum.c 'char *getenv(const char *); char *e(void);\nchar *e(void) { return getenv(\"A\"); }'" 'getenv'
 fault symbols 'the state machine prints' \
   "add raft_fsm/base/sum.c 'int puts(const char *); int e(void);\nint e(void) { return puts(\"A\"); }'" 'puts'
 fault circles 'two files that call each other' \
   "for f in 'a b' 'b a'; do set -- \$f; echo \"int \$2(void); int \$1(void); int \$1(void) { return \$2(); }\" | cc -xc -c -o \$1.o -; done; \
-  ar rc build/release/libcli.a a.o b.o" 'libcli.a: these call each other in a circle: a.c b.c'
+  ar rc build/release/libcli.a a.o b.o" 'libcli.a: call cycle between these files: a.c b.c'
 fault circles 'two files of rpc/server that call each other' \
   "mkdir -p {.,build/release}/rpc/server; for f in 'a b' 'b a'; do set -- \$f; \
   echo \"int \$2(void); int \$1(void); int \$1(void) { return \$2(); }\" >rpc/server/\$1.c; \
-  cc -c -o build/release/rpc/server/\$1.o rpc/server/\$1.c; done" 'rpc/server: these call each other in a circle: a.c b.c'
+  cc -c -o build/release/rpc/server/\$1.o rpc/server/\$1.c; done" 'rpc/server: call cycle between these files: a.c b.c'
 fault binary 'a program at a fixed address' "sed -i 's/-pie /-no-pie /' Makefile" 'DYN'
 fault binary 'lazy binding' "sed -i 's/-Wl,-z,relro,-z,now/-Wl,-z,lazy/' Makefile" 'BIND_NOW'
 fault binary 'no read-only relocations' "sed -i 's/-Wl,-z,relro,-z,now/-Wl,-z,norelro/' Makefile" 'GNU_RELRO'
 fault binary 'an executable stack' "sed -i 's/noexecstack/execstack/' Makefile" 'GNU_STACK'
-fault asserts 'an assertion that does work' \
+fault asserts 'an assertion with a side effect' \
   "cp '$PWD/raft_fsm/base/assert.h' raft_fsm/base; add node/main.c '#include \"raft_fsm/base/assert.h\"\nvoid g(int *n);\nvoid g(int *n) { KTH_ASSERT(++*n > 0); }'" \
-  'node/main.c: an assertion does work'
+  'node/main.c: an assertion has a side effect'
 fault cppcheck 'a read past the end' "add node/main.c 'int f(void) { int a[2] = {0}; return a[2]; }'" 'arrayIndexOutOfBounds'
-fault tidy 'an assertion that does work' \
+fault tidy 'an assertion with a side effect' \
   "add node/main.c '#define KTH_ASSERT(c) ((c) ? (void)0 : f(0))\nvoid f(int n);\nvoid f(int n) { KTH_ASSERT(n++ > 0); }'" \
   'bugprone-assert-side-effect'
 fault analyzer 'a null pointer on one path' \
   "add node/main.c 'int f(int n); int f(int n) { int *p = n > 3 ? &n : (int *)0; return *p; }'" 'core.NullDereference'
-fault analyzer 'a null pointer from a header, below a file that passed before' \
+fault analyzer 'a null pointer from a header, in a file that passed before' \
   "sed -i 's/^uint32_t sum_capped.*/&\n#undef UINT32_MAX\n#define UINT32_MAX (*(uint32_t *)0)/' raft_fsm/base/sum.h" \
   'core.NullDereference'
 fault tidy 'recursion' "add node/main.c 'int f(int n) { return n > 0 ? f(n - 1) : 0; }'" 'misc-no-recursion'
 
-# What passed is not read again, but for a header that changed.
+# A file that passed is checked again only if it or one of its headers changes.
 reads() {
   make -C "$clean" build/lint/node/main.c.ok 2>&1
 }
-reads >/dev/null || say "make does not have a file read: $(reads)"
-! grep -qF LINT <<<"$(reads)" || say 'a file is read again that has not changed'
+reads >/dev/null || say "make fails to lint a file: $(reads)"
+! grep -qF LINT <<<"$(reads)" || say 'an unchanged file is linted again'
 add "$clean/raft_fsm/base/sum.h" 'static inline int f(int n) { return n > 0 ? f(n - 1) : 0; }'
-grep -q '^lint  tidy .*(left out:' <<<"$tests" || grep -qF 'misc-no-recursion' <<<"$(reads)" ||
-  say 'a file is not read again whose header changed'
-"$clean/tests/lint/run.sh" nonsense >/dev/null 2>&1 && say 'an unknown check is no error'
+grep -q '^lint  tidy .*(skipped:' <<<"$tests" || grep -qF 'misc-no-recursion' <<<"$(reads)" ||
+  say 'a file is not linted again after its header changed'
+"$clean/tests/lint/run.sh" nonsense >/dev/null 2>&1 && say 'an unknown check is accepted'
 
-# The runner of the tests.
+# The test runner.
 export RESULTS=$work/results
-tests/run.sh "$work/good.log" true >/dev/null || say 'a test that passes is a failure'
+tests/run.sh "$work/good.log" true >/dev/null || say 'a passing test is reported as failed'
 [ -e "$work/good.log" ] || say 'a test that passed leaves no stamp'
-tests/run.sh "$work/bad.log" sh -c 'echo words; exit 1' >"$work/said" && say 'a test that fails is no failure'
-grep -qF words "$work/said" || say "the runner does not show why: $(cat "$work/said")"
+tests/run.sh "$work/bad.log" sh -c 'echo words; exit 1' >"$work/said" && say 'a failing test is reported as passed'
+grep -qF words "$work/said" || say "the runner does not print a failing test's output: $(cat "$work/said")"
 [ ! -e "$work/bad.log" ] || say 'a test that failed is not run again'
-output=$(tests/run.sh -t 1 "$work/long.log" sleep 20) && say 'a test that never ends is no failure'
-grep -qF 'stopped after 1 s' <<<"$output" || say "the runner does not say what it stopped: $output"
+output=$(tests/run.sh -t 1 "$work/long.log" sleep 20) && say 'a hanging test is reported as passed'
+grep -qF 'stopped after 1 s' <<<"$output" || say "the runner does not report the timeout: $output"
 output=$(tests/run.sh --sum "$RESULTS" 2) && say 'the sum hides a failure'
-[ "$output" = '1 passed, 2 failed' ] || say "the runner does not count: $output"
+[ "$output" = '1 passed, 2 failed' ] || say "the runner's totals are wrong: $output"
 : >"$RESULTS"
-output=$(tests/run.sh --sum "$RESULTS" 2) && say 'a build that fails is no failure'
-[ "$output" = '0 passed, 1 failed' ] || say "a build that fails does not count: $output"
+output=$(tests/run.sh --sum "$RESULTS" 2) && say 'a failed build is reported as passed'
+[ "$output" = '0 passed, 1 failed' ] || say "a failed build is not counted: $output"
 unset RESULTS
 
-# The build refuses another libraft, and says what to do.
+# The build must reject another version of libraft, and say what to do.
 mkdir -p "$work/old"
 printf 'static inline int raft_version_number(void)\n{\n    return 1500;\n}\n' >"$work/old/raft.h"
 rm -f "$clean/build/libraft.ok"
 output=$(make -s -C "$clean" CPPFLAGS="-I$work/old" build/libraft.ok 2>&1) && say 'an older libraft is accepted'
-grep -qF 'Run deploy/install-deps' <<<"$output" || say "the refusal of libraft does not say what to do: $output"
+grep -qF 'Run deploy/install-deps' <<<"$output" || say "the libraft version error does not say what to do: $output"
 
-[ "$failed" -ne 0 ] || printf 'lint  self-test ok, %d planted faults found (%d s)\n' "$planted" "$SECONDS"
+[ "$failed" -ne 0 ] || printf 'lint  self-test ok, %d injected violations found (%d s)\n' "$planted" "$SECONDS"
 exit "$failed"
