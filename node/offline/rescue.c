@@ -171,8 +171,9 @@ static void explain(const struct config *config, const struct identity *identity
         stderr,
         "kathikond: nothing was changed. Use forced recovery only if a majority of voters is\n"
         "permanently lost.\n"
-        "Node %llu of cluster %016llx would become a new single-node cluster.\n"
-        "Its log goes up to entry %llu of term %llu, and the last change was at %s.\n"
+        "Node %llu of cluster %016llx would become a new single-node cluster. Its log goes\n"
+        /* Scripts written from the runbook of 0.3.0 look for a line that starts like this. */
+        "up to entry %llu of term %llu, and the last change was at %s.\n"
         "Jobs acknowledged after that point will be lost, and earlier jobs may run again.\n"
         "Run this command on every surviving node. Choose the node with the highest term and,\n"
         "among those, the highest entry. The other nodes must not run with their old data: run\n"
