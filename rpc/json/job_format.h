@@ -21,7 +21,7 @@
 enum job_format {
     JOB_FORMAT_HTTP,      /* A request or a response. */
     JOB_FORMAT_HTTP_TEXT, /* For writing: a response that never shows a payload as verbatim JSON. */
-    JOB_FORMAT_IMPORT,    /* For reading: another cluster's response. Ignores unknown keys. */
+    JOB_FORMAT_IMPORT,    /* For job_read_imported(): another cluster's response. */
     JOB_FORMAT_LINE,      /* A line of `enqueue --jsonl` or of a spool file. */
     JOB_FORMAT_OPTIONS,   /* For reading: the outbox's `options`, a line with only the options. */
     JOB_FORMAT_DUMP,      /* A line of `cluster dump`. Ignores unknown keys. */
@@ -34,6 +34,17 @@ enum job_format {
  * @object. */
 bool job_read(struct slice object, enum job_format format, struct buffer *texts,
               struct job_fields *job, struct field_error *error_out);
+
+/* The parts of an imported job that still apply. */
+struct job_import_parts {
+    bool unique; /* The unique key and its options. */
+    bool after;  /* The dependencies and if_failed. */
+};
+
+/* Like job_read(), for a job from another cluster's response. Ignores unknown keys, the batch and
+ * the parts that @parts leaves out, even if their values are invalid. */
+bool job_read_imported(struct slice object, struct job_import_parts parts, struct buffer *texts,
+                       struct job_fields *job, struct field_error *error_out);
 
 /* Adds everything but the id and the arguments of @job to the open object in @out. */
 void job_write(struct json_out *out, const struct job_fields *job, enum job_format format);

@@ -1,6 +1,7 @@
 /* job_read.c - Reads a job's definition in any of the formats of job_format.h. */
 #include <string.h>
 
+#include "raft_fsm/base/assert.h"
 #include "rpc/json/job_format.h"
 #include "rpc/json/user_input.h"
 
@@ -73,6 +74,14 @@ static bool is_line(enum job_format format)
 static void reject(struct fields *fields, enum key key, const char *reason)
 {
     field_error_set(&fields->fault, KTH_ERR_INVALID, keys[key], "%s: %s", keys[key], reason);
+}
+
+/* Treats the keys from @first to @last as absent. */
+static void ignore_keys(struct fields *fields, enum key first, enum key last)
+{
+    for (enum key key = first; key <= last; key++) {
+        fields->values[key] = slice_of(NULL, 0);
+    }
 }
 
 /* ---- Single values. Each function leaves its target unchanged if the key is absent. ---- */
@@ -280,29 +289,47 @@ static void require_dump_keys(struct fields *fields)
     }
 }
 
+static bool read_job(struct fields *fields, enum job_format format, struct job_fields *job,
+                     struct field_error *error_out)
+{
+    if (format != JOB_FORMAT_OPTIONS) read_spec(fields, format, &job->spec);
+    if (format == JOB_FORMAT_HTTP || format == JOB_FORMAT_LINE) {
+        read_schedule(fields, format, &job->spec);
+        read_member_lease(fields, &job->member_lease);
+    }
+    read_options(fields, format, job);
+    if (fields->texts->failed) {
+        fields->fault.status = KTH_OK; /* Any earlier error was only a consequence. */
+        field_error_set(&fields->fault, KTH_ERR_NOMEM, NULL, "out of memory while reading the job");
+    }
+    *error_out = fields->fault;
+    return fields->fault.status == KTH_OK;
+}
+
 bool job_read(struct slice object, enum job_format format, struct buffer *texts,
               struct job_fields *job, struct field_error *error_out)
 {
     struct fields fields;
-    if (format == JOB_FORMAT_IMPORT || format == JOB_FORMAT_DUMP) {
+    KTH_ASSERT(format != JOB_FORMAT_IMPORT);
+    if (format == JOB_FORMAT_DUMP) {
         fields_init_shown(&fields, object, keys, ALL_KEYS, texts);
+        require_dump_keys(&fields);
     } else if (is_line(format)) {
         fields_init(&fields, object, keys, format == JOB_FORMAT_LINE ? LINE_KEYS : OPTIONS_KEYS,
                     texts);
     } else {
         fields_init(&fields, object, keys, HTTP_KEYS, texts);
     }
-    if (format == JOB_FORMAT_DUMP) require_dump_keys(&fields);
-    if (format != JOB_FORMAT_OPTIONS) read_spec(&fields, format, &job->spec);
-    if (format == JOB_FORMAT_HTTP || format == JOB_FORMAT_LINE) {
-        read_schedule(&fields, format, &job->spec);
-        read_member_lease(&fields, &job->member_lease);
-    }
-    read_options(&fields, format, job);
-    if (texts->failed) {
-        fields.fault.status = KTH_OK; /* Any earlier error was only a consequence. */
-        field_error_set(&fields.fault, KTH_ERR_NOMEM, NULL, "out of memory while reading the job");
-    }
-    *error_out = fields.fault;
-    return fields.fault.status == KTH_OK;
+    return read_job(&fields, format, job, error_out);
+}
+
+bool job_read_imported(struct slice object, struct job_import_parts parts, struct buffer *texts,
+                       struct job_fields *job, struct field_error *error_out)
+{
+    struct fields fields;
+    fields_init_shown(&fields, object, keys, HTTP_KEYS, texts);
+    ignore_keys(&fields, BATCH, BATCH);
+    if (!parts.unique) ignore_keys(&fields, UNIQUE_KEY, UNIQUE_REPLACE);
+    if (!parts.after) ignore_keys(&fields, AFTER, IF_FAILED);
+    return read_job(&fields, JOB_FORMAT_IMPORT, job, error_out);
 }

@@ -46,41 +46,61 @@ enum state { SCHEDULED, RETRYABLE, AVAILABLE, EXECUTING };
 /* How far a job had come in the other cluster. */
 struct progress {
     size_t state; /* enum state; a higher number for a finished job. */
-    uint64_t attempts;
     uint64_t age_ms;
-    uint64_t available_at_ms;
+    uint64_t due_at_ms;     /* 0 unless the job was scheduled or retryable. */
+    uint16_t attempts_left; /* 0 if the job has no max_attempts or no attempt left. */
+    bool last_run;          /* The last attempt was running. */
+    bool holds_key;         /* A unique key, if the job has one, was still held. */
 };
+
+/* Returns false if a unique key with the raw JSON value @until had been released. */
+static bool holds_key(struct slice until, bool started, uint64_t age_ms)
+{
+    uint64_t span_ms = 0;
+    if (json_whole(until, &span_ms)) return span_ms > age_ms;
+    return !started || !slice_equal(until, slice_text("\"start\""));
+}
 
 static struct progress read_progress(struct slice object, struct buffer *texts,
                                      struct field_error *fault_out)
 {
-    enum { ID, STATE, ATTEMPTS, INSERTED_AT_MS, AVAILABLE_AT_MS, KEYS };
-    static const char *const keys[KEYS] = {"id", "state", "attempts", "inserted_at_ms",
-                                           "available_at_ms"};
+    enum { ID, STATE, ATTEMPTS, MAX_ATTEMPTS, INSERTED_AT_MS, AVAILABLE_AT_MS, UNTIL, KEYS };
+    static const char *const keys[KEYS] = {"id",           "state",          "attempts",
+                                           "max_attempts", "inserted_at_ms", "available_at_ms",
+                                           "unique_until"};
     static const char *const states[] = {"scheduled", "retryable", "available", "executing",
                                          "completed", "cancelled", "discarded", NULL};
     struct fields fields;
-    struct progress progress;
+    struct progress progress = {.due_at_ms = 0};
     uint64_t now_ms = os_wall_ms();
     fields_init_shown(&fields, object, keys, KEYS, texts);
     field_need(&fields, ID);
     field_need(&fields, STATE);
     progress.state = field_word(&fields, STATE, states, 0);
-    progress.attempts = field_number(&fields, ATTEMPTS, 0, UINT32_MAX, 0);
-    progress.available_at_ms = field_number(&fields, AVAILABLE_AT_MS, 0, KTH_TIME_MS_MAX, 0);
+    if (progress.state <= RETRYABLE) {
+        progress.due_at_ms = field_number(&fields, AVAILABLE_AT_MS, 0, KTH_TIME_MS_MAX, 0);
+    }
+    bool runs = progress.state == EXECUTING;
+    uint64_t attempts = field_number(&fields, ATTEMPTS, 0, UINT32_MAX, 0);
+    uint16_t max_attempts = (uint16_t)field_number(&fields, MAX_ATTEMPTS, 1, KTH_ATTEMPTS_MAX, 0);
+    if (max_attempts > 0) {
+        progress.attempts_left = imported_job_attempts(max_attempts, attempts, runs);
+        progress.last_run = progress.attempts_left == 0;
+    }
     uint64_t inserted_at_ms = field_number(&fields, INSERTED_AT_MS, 0, KTH_TIME_MS_MAX, now_ms);
     progress.age_ms = now_ms > inserted_at_ms ? now_ms - inserted_at_ms : 0;
+    progress.holds_key = holds_key(fields.values[UNTIL], attempts > 0 || runs, progress.age_ms);
     *fault_out = fields.fault;
     return progress;
 }
 
-/* Drops a unique key that the job no longer held, and shortens a span to what was left of it. */
-static void trim_unique(struct job_unique *unique, const struct progress *progress)
+/* Shortens the span of a unique key to what was left of it, or drops the key if nothing was. */
+static void trim_unique(struct job_unique *unique, uint64_t age_ms)
 {
-    bool started = progress->attempts > 0 || progress->state == EXECUTING;
-    if (unique->until == KTH_UNIQUE_SPAN && unique->span_ms > progress->age_ms) {
-        unique->span_ms -= progress->age_ms;
-    } else if (unique->until == KTH_UNIQUE_SPAN || (unique->until == KTH_UNIQUE_START && started)) {
+    if (unique->until != KTH_UNIQUE_SPAN) return;
+    if (unique->span_ms > age_ms) {
+        unique->span_ms -= age_ms;
+    } else {
         unique->key = slice_of(NULL, 0);
     }
 }
@@ -90,25 +110,18 @@ bool imported_job_read(struct slice object, struct buffer *texts, struct buffer 
 {
     struct job_fields job = {.tag_count = 0};
     struct progress progress = read_progress(object, texts, fault_out);
-    if (fault_out->status != KTH_OK) return false;
-    if (!job_read(object, JOB_FORMAT_IMPORT, texts, &job, fault_out)) return false;
-    if (progress.state > EXECUTING) return false;
+    if (fault_out->status != KTH_OK || progress.state > EXECUTING) return false;
 
-    struct job_spec *spec = &job.spec;
-    uint16_t left =
-        imported_job_attempts(spec->max_attempts, progress.attempts, progress.state == EXECUTING);
-    bool last_run = spec->max_attempts > 0 && left == 0;
-    if (spec->max_attempts > 0 && left > 0) spec->max_attempts = left;
-    if (progress.state <= RETRYABLE) spec->schedule_at_ms = progress.available_at_ms;
-    if (progress.state != SCHEDULED) job.after_count = 0;
-    job.batch = (struct kth_id){{0}}; /* The batch does not exist in this cluster. */
-    trim_unique(&job.unique, &progress);
-    if (last_run) {
-        spec->schedule_at_ms = IMPORTED_JOB_NEVER_MS;
-        job.unique.key = slice_of(NULL, 0);
-    }
+    const struct job_import_parts parts = {
+        .unique = progress.holds_key && !progress.last_run,
+        .after = progress.state == SCHEDULED && !progress.last_run,
+    };
+    if (!job_read_imported(object, parts, texts, &job, fault_out)) return false;
+    if (progress.attempts_left > 0) job.spec.max_attempts = progress.attempts_left;
+    job.spec.schedule_at_ms = progress.last_run ? IMPORTED_JOB_NEVER_MS : progress.due_at_ms;
+    trim_unique(&job.unique, progress.age_ms);
     if (!encode(&job, memory, fault_out)) return false;
-    *job_out = (struct imported_job){.spec = job.spec, .last_run = last_run};
+    *job_out = (struct imported_job){.spec = job.spec, .last_run = progress.last_run};
     return true;
 }
 

@@ -51,3 +51,44 @@ TEST(cells_of_a_table_are_what_they_mean)
         assert_string_equal(read_job(cases[i][0]), cases[i][1]);
     }
 }
+
+/* Imports a job with the extra @keys. Returns the invalid field, "finished", or "" on success. */
+static const char *import_job(const char *keys)
+{
+    char text[256];
+    struct buffer texts;
+    struct buffer memory;
+    struct imported_job job;
+    struct field_error fault = {.status = KTH_OK};
+    (void)snprintf(text, sizeof text,
+                   "{\"id\":\"000102030405060708090a0b0c0d0e0f\",\"worker\":\"w\",%s}", keys);
+    buffer_init(&texts, sizeof text);
+    buffer_init(&memory, sizeof text + NEW_JOB_MEMORY);
+    assert_true(buffer_reserve(&texts, sizeof text));
+    assert_true(buffer_reserve(&memory, sizeof text + NEW_JOB_MEMORY));
+    bool good = imported_job_read(slice_text(text), &texts, &memory, &job, &fault);
+    buffer_release(&texts);
+    buffer_release(&memory);
+    if (good) return job.spec.options.size == 0 ? "" : "has options";
+    return fault.status == KTH_OK ? "finished" : fault.field;
+}
+
+TEST(an_import_ignores_the_values_that_no_longer_apply)
+{
+    static const char *const cases[][2] = {
+        {"\"state\":\"completed\",\"unique_key\":\"k\",\"unique_until\":0,\"tags\":1", "finished"},
+        {"\"state\":\"available\",\"batch\":\"\",\"available_at_ms\":\"\"", ""},
+        {"\"state\":\"available\",\"if_failed\":\"run\"", ""},
+        {"\"state\":\"retryable\",\"after\":\"\",\"if_failed\":0", ""},
+        {"\"state\":\"available\",\"unique_key\":\"k\",\"unique_until\":0", ""},
+        {"\"state\":\"executing\",\"unique_until\":\"start\"", ""},
+        {"\"state\":\"executing\",\"max_attempts\":1,\"unique_key\":5", ""},
+        {"\"state\":\"executing\",\"unique_key\":\"k\"", "has options"},
+        {"\"state\":\"available\",\"unique_key\":5", "unique_key"},
+        {"\"state\":\"scheduled\",\"after\":\"\"", "after"},
+        {"\"state\":\"scheduled\",\"available_at_ms\":\"\"", "available_at_ms"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        assert_string_equal(import_job(cases[i][0]), cases[i][1]);
+    }
+}
