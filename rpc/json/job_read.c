@@ -289,6 +289,21 @@ static void require_dump_keys(struct fields *fields)
     }
 }
 
+static bool is_array(const struct fields *fields, enum key key)
+{
+    return field_is_given(fields, key) && json_type(fields->values[key]) == JSON_ARRAY;
+}
+
+/* Operators edit dumps before they load them, so values that have no effect are not errors. */
+static void ignore_unused_dump_keys(struct fields *fields)
+{
+    ignore_keys(fields, BATCH, BATCH); /* A dump does not contain the batches themselves. */
+    ignore_keys(fields, ARGS_TEXT, ARGS_BASE64);
+    ignore_keys(fields, field_is_given(fields, META) ? META_TEXT : META, META_BASE64);
+    if (!is_array(fields, TAGS)) ignore_keys(fields, TAGS, TAGS);
+    if (!is_array(fields, AFTER)) ignore_keys(fields, AFTER, IF_FAILED);
+}
+
 static bool read_job(struct fields *fields, enum job_format format, struct job_fields *job,
                      struct field_error *error_out)
 {
@@ -314,6 +329,7 @@ bool job_read(struct slice object, enum job_format format, struct buffer *texts,
     if (format == JOB_FORMAT_DUMP) {
         fields_init_shown(&fields, object, keys, ALL_KEYS, texts);
         require_dump_keys(&fields);
+        ignore_unused_dump_keys(&fields);
     } else if (is_line(format)) {
         fields_init(&fields, object, keys, format == JOB_FORMAT_LINE ? LINE_KEYS : OPTIONS_KEYS,
                     texts);

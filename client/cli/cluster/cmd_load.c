@@ -291,7 +291,6 @@ static enum kth_status load_job(struct load *load, struct dump_line *line, bool 
         return invalid_line(load, "attempts or available_at_ms is missing or not a number");
     }
     load->traces[load->count] = line->job.trace;
-    job->batch = (struct kth_id){{0}}; /* A dump does not contain batches. */
     load->members += line->values[DUMP_BATCH].size > 0;
     if (load->round == FIRST) {
         buffer_put(&load->awaited, job->after, job->after_count * sizeof(id));

@@ -1,4 +1,5 @@
 /* Tests that each format of a job's JSON is written as released, and reads back as the same job. */
+#include <stdio.h>
 #include <string.h>
 
 #include "rpc/json/job_format.h"
@@ -93,4 +94,19 @@ TEST(a_dump_may_have_unknown_and_unset_values_but_no_missing_ones)
             "{\"queue\":\"q\",\"worker\":\"w\",\"priority\":0,\"max_attempts\":0,\"lease_ms\":0}",
             JOB_FORMAT_DUMP, JOB_FORMAT_LINE),
         "args is missing");
+}
+
+TEST(an_edited_dump_loads_as_it_did_in_0_3_0)
+{
+    static const char *const edits[] = {"\"if_failed\":1", "\"after\":null,\"if_failed\":1",
+                                        "\"meta\":null", "\"batch\":\"\"", "\"tags\":\"\""};
+    for (size_t i = 0; i < sizeof edits / sizeof *edits; i++) {
+        char json[256];
+        (void)snprintf(json, sizeof json,
+                       "{\"queue\":\"q\",\"worker\":\"w\",\"args\":\"\",\"priority\":0,"
+                       "\"max_attempts\":0,\"lease_ms\":0,%s}",
+                       edits[i]);
+        assert_string_equal(convert(json, JOB_FORMAT_DUMP, JOB_FORMAT_LINE),
+                            "{\"queue\":\"q\",\"worker\":\"w\"}");
+    }
 }
