@@ -10,19 +10,19 @@ const nodes = (process.env.KATHIKON_HTTP || "127.0.0.1:7680").split(",");
 const tries = 60;
 
 // Returns the job's id. After a 503, 504, 507 or connection error, retries the same request on the next node.
-async function makeJob(key, queue, worker, args) {
+async function enqueue(key, queue, worker, args) {
   const request = {
     method: "POST",
     headers: {"Content-Type": "application/json", "Idempotency-Key": key},
     body: `{"queue": ${JSON.stringify(queue)}, "worker": ${JSON.stringify(worker)}, "args": ${args}}`,
   };
   let why = "";
-  for (let turn = 0; turn < tries; turn++) {
+  for (let attempt = 0; attempt < tries; attempt++) {
     try {
       const response = await fetch(`http://${nodes[0]}/v1/jobs`, request);
-      const answer = await response.json();
-      if (response.ok) return answer.id;
-      why = answer.detail || answer.title;
+      const reply = await response.json();
+      if (response.ok) return reply.id;
+      why = reply.detail || reply.title;
       if (response.status < 503) break; // a retry would fail the same way
     } catch (error) {
       why = String(error.cause || error);
@@ -33,7 +33,7 @@ async function makeJob(key, queue, worker, args) {
   throw new Error(why);
 }
 
-makeJob(...process.argv.slice(2)).then(
+enqueue(...process.argv.slice(2)).then(
   (id) => console.log(id),
   (error) => {
     console.error(`producer.mjs: ${error.message}`);

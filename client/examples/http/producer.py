@@ -15,7 +15,7 @@ NODES = os.environ.get("KATHIKON_HTTP", "127.0.0.1:7680").split(",")
 TRIES = 60
 
 
-def make_job(key: str, queue: str, worker: str, args: str) -> str:
+def enqueue(key: str, queue: str, worker: str, args: str) -> str:
     """Return the job's id. After a 503, 504, 507 or connection error, retry the same request on the next node."""
     body = f'{{"queue": {json.dumps(queue)}, "worker": {json.dumps(worker)}, "args": {args}}}'
     why = ""
@@ -24,10 +24,10 @@ def make_job(key: str, queue: str, worker: str, args: str) -> str:
         try:
             connection.request("POST", "/v1/jobs", body, {"Content-Type": "application/json", "Idempotency-Key": key})
             response = connection.getresponse()
-            answer = json.load(response)
+            reply = json.load(response)
             if response.status < 300:
-                return str(answer["id"])
-            why = answer.get("detail", answer["title"])
+                return str(reply["id"])
+            why = reply.get("detail", reply["title"])
             if response.status < 503:
                 break  # a retry would fail the same way
         except (OSError, http.client.HTTPException) as error:
@@ -43,6 +43,6 @@ if __name__ == "__main__":
     if len(sys.argv) != 5:
         sys.exit(__doc__)
     try:
-        print(make_job(*sys.argv[1:]))
+        print(enqueue(*sys.argv[1:]))
     except RuntimeError as error:
         sys.exit(f"producer.py: {error}")

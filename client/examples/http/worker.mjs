@@ -12,11 +12,11 @@ let stopping = false;
 // POSTs a request. After a 503, 504, 507 or connection error, retries on the next node until the lease expires.
 async function send(path, body) {
   const request = {method: "POST", headers: {"Content-Type": "application/json"}, body: JSON.stringify(body)};
-  for (let turn = 0; turn < leaseMs / 1000; turn++) {
+  for (let attempt = 0; attempt < leaseMs / 1000; attempt++) {
     try {
       const response = await fetch(`http://${nodes[0]}${path}`, request);
-      const answer = await response.json();
-      if (response.status < 503) return answer;
+      const reply = await response.json();
+      if (response.status < 503) return reply;
     } catch (error) {
       console.error(String(error.cause || error));
     }
@@ -38,12 +38,12 @@ async function run(queues) {
     const claimed = await send("/v1/jobs/claim", claim);
     if (!claimed.jobs) throw new Error(claimed.detail);
     for (const job of claimed.jobs) {
-      const [verb, words] = await work(job).then(
+      const [verb, fields] = await work(job).then(
         (result) => ["complete", {result}],
         (error) => ["fail", {reason: String(error)}],
       );
-      const answer = await send(`/v1/jobs/${job.id}/${verb}`, {token: job.token, ...words});
-      console.log(job.id, answer.state || answer.detail);
+      const reply = await send(`/v1/jobs/${job.id}/${verb}`, {token: job.token, ...fields});
+      console.log(job.id, reply.state || reply.detail);
     }
   }
 }

@@ -24,9 +24,9 @@ def send(path: str, body: dict[str, Any]) -> dict[str, Any]:
         try:
             connection.request("POST", path, json.dumps(body), {"Content-Type": "application/json"})
             response = connection.getresponse()
-            answer: dict[str, Any] = json.load(response)
+            reply: dict[str, Any] = json.load(response)
             if response.status < 503:
-                return answer
+                return reply
         except (OSError, http.client.HTTPException) as error:
             print(error, file=sys.stderr)
         finally:
@@ -49,8 +49,8 @@ while not stops:
         sys.exit(f"worker.py: {claimed.get('detail')}")
     for job in claimed["jobs"]:
         try:
-            verb, words = "complete", {"result": work(job)}
+            verb, fields = "complete", {"result": work(job)}
         except Exception as error:
-            verb, words = "fail", {"reason": repr(error)}
-        answer = send(f"/v1/jobs/{job['id']}/{verb}", {"token": job["token"], **words})
-        print(job["id"], answer.get("state", answer.get("detail")), flush=True)
+            verb, fields = "fail", {"reason": repr(error)}
+        reply = send(f"/v1/jobs/{job['id']}/{verb}", {"token": job["token"], **fields})
+        print(job["id"], reply.get("state", reply.get("detail")), flush=True)

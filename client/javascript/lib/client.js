@@ -1,8 +1,8 @@
 // The client: enqueues and manages jobs, batches and schedules. index.d.ts is the API reference.
 import {Buffer} from "node:buffer";
 import process from "node:process";
-import {Conflict, Full, JobFailed, NotFound, OutcomeUnknown, TimeoutError, Unavailable, fromAnswer} from "./errors.js";
-import {Job, asked, laterBody, newBody, newId, withId} from "./job.js";
+import {Conflict, Full, JobFailed, NotFound, OutcomeUnknown, TimeoutError, Unavailable, fromResponse} from "./errors.js";
+import {Job, parseEnqueueArgs, laterBody, newBody, newId, withId} from "./job.js";
 import {textOf} from "./json.js";
 import {members, paged, resultsGone} from "./results.js";
 import {settings} from "./settings.js";
@@ -11,15 +11,15 @@ import {here, mayTrace} from "./trace.js";
 import {Transport} from "./transport.js";
 import {numberOf, payload} from "./typed.js";
 
-const groupJobs = 1000; // maximum jobs per bulk request
-const groupBytes = 4 << 20;
+const bulkJobs = 1000; // maximum jobs per bulk request
+const bulkBytes = 4 << 20;
 const ended = ["completed", "cancelled", "discarded", "succeeded", "failed"]; // final states of jobs and batches
 const waitMs = 30000; // long-poll duration, short enough for proxies
-const tryMs = 1000; // retry interval and timeout while a client with a spool cannot reach the cluster
+const probeMs = 1000; // retry interval and timeout while a client with a spool cannot reach the cluster
 const withoutTracesMs = 600000; // how long to omit trace contexts after a node older than 0.3 rejects one
 
 // Yields the jobs and lines of each bulk request. The jobs are kept because a generator cannot be read twice.
-async function* groupsOf(jobs, change) {
+async function* bulkRequests(jobs, change) {
   let group = [];
   let lines = [];
   let size = 0;
@@ -27,7 +27,7 @@ async function* groupsOf(jobs, change) {
     const job = change(withId(one));
     const line = textOf(newBody(job));
     const bytes = Buffer.byteLength(line) + 1;
-    if (group.length === groupJobs || (group.length > 0 && size + bytes > groupBytes)) {
+    if (group.length === bulkJobs || (group.length > 0 && size + bytes > bulkBytes)) {
       yield {group, lines};
       [group, lines, size] = [[], [], 0];
     }
@@ -38,7 +38,7 @@ async function* groupsOf(jobs, change) {
   if (group.length > 0) yield {group, lines};
 }
 
-const hasNoTraces = (text) => /^trace: no such key/.test(text);
+const rejectsTraces = (text) => /^trace: no such key/.test(text);
 
 const pause = (ms) => new Promise((resolve) => void setTimeout(resolve, ms));
 
@@ -66,13 +66,13 @@ export class Client {
 
   // Enqueues a job, given (task name, args, options) or a job from newJob(). Resolves once a majority of nodes have it.
   async enqueue(worker, args, options) {
-    const {job: given, signal} = asked(worker, args, options);
+    const {job: given, signal} = parseEnqueueArgs(worker, args, options);
     const job = this.spool ? dated(given) : given;
     const body = newBody(job);
     try {
-      const answer = await this._stored([job], (timeoutMs) =>
+      const reply = await this._storeOrSpool([job], (timeoutMs) =>
         this._traced((trace) => this.transport.call("POST", "/v1/jobs", {...body, ...trace}, {signal, timeoutMs})));
-      return new Job(this, answer || {id: job.id, outcome: "spooled"});
+      return new Job(this, reply || {id: job.id, outcome: "spooled"});
     } catch (error) {
       if (error instanceof Conflict && error.type === "duplicate") return new Job(this, {id: error.holder, outcome: "duplicate"});
       if (error instanceof OutcomeUnknown) error.job = job;
@@ -85,26 +85,26 @@ export class Client {
   async enqueueMany(jobs, {signal} = {}) {
     const made = {new: 0, exists: 0, spooled: 0, duplicates: new Map()};
     const headers = {"Content-Type": "application/x-ndjson"};
-    for await (const {group, lines} of groupsOf(jobs, this.spool ? dated : (job) => job)) {
+    for await (const {group, lines} of bulkRequests(jobs, this.spool ? dated : (job) => job)) {
       const textOfAll = (trace) => (trace ? lines.map((line) => `${line.slice(0, -1)},${JSON.stringify(trace).slice(1)}`) : lines).join("\n");
-      let answer;
+      let reply;
       try {
-        answer = await this._stored(group, (timeoutMs) =>
+        reply = await this._storeOrSpool(group, (timeoutMs) =>
           this._traced((trace) => this.transport.call("POST", "/v1/jobs", textOfAll(trace), {headers, signal, timeoutMs})));
       } catch (error) {
         if (error instanceof OutcomeUnknown) error.job = group;
         throw error;
       }
-      if (!answer) {
+      if (!reply) {
         made.spooled += group.length;
         continue;
       }
-      made.new += answer.new;
-      made.exists += answer.exists;
-      for (const problem of answer.errors) {
+      made.new += reply.new;
+      made.exists += reply.exists;
+      for (const problem of reply.errors) {
         const job = group[problem.line - 1];
-        const error = fromAnswer(problem.status, problem);
-        if (error instanceof Full && (await this._spooled([job]))) {
+        const error = fromResponse(problem.status, problem);
+        if (error instanceof Full && (await this._trySpool([job]))) {
           made.spooled++;
           continue;
         }
@@ -120,26 +120,26 @@ export class Client {
 
   // Returns the cluster's response, or null if the jobs were spooled because the cluster is unreachable or full. During
   // an outage, about one call per second probes the cluster with a short timeout.
-  async _stored(jobs, send) {
-    if (performance.now() < this.awayUntil && (await this._spooled(jobs))) return null;
-    const isAway = this.awayUntil > 0;
-    if (isAway) this.awayUntil = performance.now() + 2 * tryMs; // other calls spool in the meantime
+  async _storeOrSpool(jobs, send) {
+    if (performance.now() < this.awayUntil && (await this._trySpool(jobs))) return null;
+    const isOffline = this.awayUntil > 0;
+    if (isOffline) this.awayUntil = performance.now() + 2 * probeMs; // other calls spool in the meantime
     try {
-      const answer = await send(isAway ? tryMs : undefined);
+      const reply = await send(isOffline ? probeMs : undefined);
       this.awayUntil = 0;
-      return answer;
+      return reply;
     } catch (error) {
-      const mayWait = error instanceof Unavailable || error instanceof OutcomeUnknown;
-      if (!this.spool || !mayWait) throw error;
-      this.awayUntil = error instanceof Full ? 0 : performance.now() + tryMs;
-      if (await this._spooled(jobs)) return null;
+      const canSpool = error instanceof Unavailable || error instanceof OutcomeUnknown;
+      if (!this.spool || !canSpool) throw error;
+      this.awayUntil = error instanceof Full ? 0 : performance.now() + probeMs;
+      if (await this._trySpool(jobs)) return null;
       throw error;
     }
   }
 
   // Writes jobs to the spool and returns whether that succeeded. Batch members are not spooled, because the batch could
   // finish before they are relayed.
-  async _spooled(jobs) {
+  async _trySpool(jobs) {
     if (!this.spool || jobs.some((job) => job.batch)) return false;
     try {
       await this.spool.write(jobs);
@@ -155,10 +155,10 @@ export class Client {
     const trace = mayTrace() && performance.now() >= this.tracesFrom ? await here() : undefined;
     if (!trace) return send();
     try {
-      const answer = await send({trace});
-      if (!answer.errors || !answer.errors.some(({detail}) => hasNoTraces(detail))) return answer;
+      const reply = await send({trace});
+      if (!reply.errors || !reply.errors.some(({detail}) => rejectsTraces(detail))) return reply;
     } catch (error) {
-      if (!hasNoTraces(error.message)) throw error;
+      if (!rejectsTraces(error.message)) throw error;
     }
     this.tracesFrom = performance.now() + withoutTracesMs;
     return send();
@@ -180,10 +180,10 @@ export class Client {
       } catch (error) {
         if (!(error instanceof NotFound || error instanceof Unavailable)) throw error;
         if (performance.now() >= until) throw new TimeoutError(`job ${id} has not reached the cluster yet: ${error.message}`);
-        await pause(Math.min(tryMs, Math.max(0, until - performance.now())));
+        await pause(Math.min(probeMs, Math.max(0, until - performance.now())));
       }
     }
-    const job = await this._whenEnded(jobPath(id), {...options, timeoutMs: Math.max(0, until - performance.now())});
+    const job = await this._waitFinished(jobPath(id), {...options, timeoutMs: Math.max(0, until - performance.now())});
     if (job.state === "completed") return payload(job, "result");
     if (!ended.includes(job.state)) throw new TimeoutError(`job ${id} has not finished yet: it is ${job.state}`);
     const last = job.errors.length > 0 ? job.errors[job.errors.length - 1].reason : "no error was reported";
@@ -191,7 +191,7 @@ export class Client {
   }
 
   // Waits for a job or batch to finish and returns its record. On timeout, returns the current record.
-  async _whenEnded(path, {timeoutMs = Infinity, signal} = {}) {
+  async _waitFinished(path, {timeoutMs = Infinity, signal} = {}) {
     const until = performance.now() + numberOf(timeoutMs, "timeoutMs", {endless: true});
     for (;;) {
       const left = Math.max(0, until - performance.now());
@@ -236,7 +236,7 @@ export class Client {
       await fill(batch);
     } catch (error) {
       // A failure to cancel must not mask the original error.
-      await batch.cancel().catch((trouble) => process.emitWarning(`cannot cancel batch ${id}, so it stays open: ${trouble.message}`));
+      await batch.cancel().catch((failure) => process.emitWarning(`cannot cancel batch ${id}, so it stays open: ${failure.message}`));
       throw error;
     }
     await batch.close({signal});
@@ -257,7 +257,7 @@ export class Batch {
     this.id = id;
   }
   enqueue(worker, args, options) {
-    const {job, signal} = asked(worker, args, options);
+    const {job, signal} = parseEnqueueArgs(worker, args, options);
     return this.client.enqueue({...job, batch: this.id}, {signal});
   }
   enqueueMany(jobs, options) {
@@ -273,7 +273,7 @@ export class Batch {
   }
   // Waits for the batch to finish and returns its state and counts. A failed batch also resolves.
   async wait(options) {
-    const found = await this.client._whenEnded(`/v1/batches/${this.id}`, options);
+    const found = await this.client._waitFinished(`/v1/batches/${this.id}`, options);
     if (ended.includes(found.state)) return found;
     const done = `${found.completed} of ${found.members} jobs are completed`;
     throw new TimeoutError(`batch ${this.id} has not finished yet: it is ${found.state}, and ${done}`);

@@ -7,7 +7,7 @@ import {Invalid, KathikonError, NotFound, OutcomeUnknown, Refused, Stopped, Unav
 import {newId} from "./job.js";
 import {Keeper} from "./keeper.js";
 import {cut, delayed, ofStop, reasonOf} from "./outcome.js";
-import {Places} from "./places.js";
+import {Executors} from "./places.js";
 import {before, paged, resultsGone} from "./results.js";
 import {payload} from "./typed.js";
 
@@ -15,49 +15,49 @@ const waitMs = 2000; // a claim's long-poll time, kept short so that a lost clai
 const busyWaitMs = 1000; // the long-poll time after receiving jobs, in case their leases are short
 const overdueMs = 300; // when a claim response is this late, a heartbeat renews and lists any jobs that it contained
 const hungMs = 2000; // a claim's timeout per node, in addition to its long-poll time
-const strangeMs = 600; // heartbeat interval while a claim response may have been lost
+const untrackedBeatMs = 600; // heartbeat interval while a claim response may have been lost
 const beatMs = 20000; // maximum heartbeat interval
 const pauseMsMax = 5000;
-const sayMs = 5000; // minimum interval between identical warnings
-const refusedMs = 60000; // a standalone worker exits after the cluster has rejected it for this long
+const warnIntervalMs = 5000; // minimum interval between identical warnings
+const rejectedMs = 60000; // a standalone worker exits after the cluster has rejected it for this long
 const unknownMs = 600000; // jobs with an unknown task name are snoozed, not failed, for this long
 const unknownDelayMs = 10000;
 const progressMs = 500;
 const namesMax = 1000; // maximum number of remembered task names and warnings
-const longestMs = 2 ** 31 - 1; // Node.js turns a longer timer into 1 ms
+const maxMs = 2 ** 31 - 1; // Node.js turns a longer timer into 1 ms
 
 export const running = new AsyncLocalStorage(); // the current job, for attributing uncaught exceptions
 
-const isOver = (error) => error instanceof NotFound || error.type === "session";
-const isPassing = (error) => error instanceof Unavailable || error instanceof OutcomeUnknown || error.status >= 500;
+const isSessionGone = (error) => error instanceof NotFound || error.type === "session";
+const isTransient = (error) => error instanceof Unavailable || error instanceof OutcomeUnknown || error.status >= 500;
 const now = () => Number(process.hrtime.bigint() / BigInt(1000000)); // the same clock as the watchdog's
-const nap = (ms) => new Promise((resolve) => setTimeout(resolve, Math.min(ms, longestMs)));
+const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, Math.min(ms, maxMs)));
 
 export class Engine {
-  // lasts: keep running even if the cluster rejects the worker.
+  // embedded: keep running even if the cluster rejects the worker.
   // does(name): returns {run(args, job, trace), timeLimitMs, backoffMs}, or undefined for an unknown task.
   // ended(job, end): receives the {outcome, error, value} that run() resolved to.
   // wish(text): receives control requests.
   // log(text, level): receives log messages.
-  constructor({client, name, concurrency, lasts, does, ended, wish, log}) {
-    Object.assign(this, {client, name, concurrency, lasts, does, ended, wish, log, free: concurrency});
+  constructor({client, name, concurrency, embedded, does, ended, wish, log}) {
+    Object.assign(this, {client, name, concurrency, embedded, does, ended, wish, log, free: concurrency});
     this.held = new Map(); // by lease token: {job, since, until, leaseMs, controller}
-    this.strange = new Map(); // by lease token: when the cluster first listed a job that is not running here
+    this.untracked = new Map(); // by lease token: when the cluster first listed a job that is not running here
     this.unknown = new Map(); // by task name: when the unknown task was first seen
-    this.told = new Map(); // by warning: when it was last logged
-    this.asked = []; // callbacks waiting for a state change
+    this.warnedAt = new Map(); // by warning: when it was last logged
+    this.waiters = []; // callbacks waiting for a state change
     this.session = null;
     this.number = 1;
     this.count = 0; // jobs requested by the pending claim
-    this.careful = 0; // remaining claims that request only one job
+    this.singleClaims = 0; // remaining claims that request only one job
     this.waitMs = busyWaitMs;
     this.overdue = false; // the claim response is late
     this.quiet = false;
     this.over = false;
     this.everyMs = beatMs;
-    const said = (words) => this._said(words);
-    this.keeper = new Keeper(client.transport.settings, {said, hello: () => this._hello(), log});
-    this.places = new Places((words) => this.keeper.tell(words));
+    const said = (fields) => this._onWatchdogMessage(fields);
+    this.keeper = new Keeper(client.transport.settings, {said, hello: () => this._watchdogState(), log});
+    this.executors = new Executors((fields) => this.keeper.tell(fields));
   }
 
   // ---- Waiting and warnings ----
@@ -65,20 +65,20 @@ export class Engine {
   // Resolves once the condition holds or `ms` have passed.
   async until(condition, ms) {
     let late = false;
-    const timer = ms === undefined ? null : setTimeout(() => this.wake((late = true)), Math.min(ms, longestMs));
-    while (!condition() && !late) await new Promise((resolve) => this.asked.push(resolve));
+    const timer = ms === undefined ? null : setTimeout(() => this.wake((late = true)), Math.min(ms, maxMs));
+    while (!condition() && !late) await new Promise((resolve) => this.waiters.push(resolve));
     clearTimeout(timer);
   }
 
   wake() {
-    for (const resolve of this.asked.splice(0)) resolve();
+    for (const resolve of this.waiters.splice(0)) resolve();
   }
 
   // Logs a problem, at most once per `everyMs` for each subject.
-  _trouble(about, error, everyMs = sayMs, level = "warning") {
-    if (now() < (this.told.get(about) || -Infinity) + everyMs) return;
-    if (this.told.size >= namesMax) this.told.clear();
-    this.told.set(about, now());
+  _warn(about, error, everyMs = warnIntervalMs, level = "warning") {
+    if (now() < (this.warnedAt.get(about) || -Infinity) + everyMs) return;
+    if (this.warnedAt.size >= namesMax) this.warnedAt.clear();
+    this.warnedAt.set(about, now());
     this.log(`kathikon: ${about}: ${error instanceof KathikonError ? error.message : error.stack || error}`, level, error);
   }
 
@@ -88,21 +88,21 @@ export class Engine {
   async run(queues) {
     await this.keeper.ready;
     let began = false;
-    let refusedAt = 0;
+    let rejectedAt = 0;
     for (let pause = 100; !this.over; ) {
       try {
         await this._claim(queues);
-        [pause, began, refusedAt] = [100, true, 0];
+        [pause, began, rejectedAt] = [100, true, 0];
         continue;
       } catch (error) {
         if (this.over) return;
-        if (isOver(error)) this._lose();
-        else if (error instanceof KathikonError && !isPassing(error)) {
-          refusedAt = refusedAt || now();
-          if (!this.lasts && (!began || now() > refusedAt + refusedMs)) throw error;
-          this._trouble("the cluster rejected this worker", error, refusedMs, "error");
+        if (isSessionGone(error)) this._lose();
+        else if (error instanceof KathikonError && !isTransient(error)) {
+          rejectedAt = rejectedAt || now();
+          if (!this.embedded && (!began || now() > rejectedAt + rejectedMs)) throw error;
+          this._warn("the cluster rejected this worker", error, rejectedMs, "error");
           pause = pauseMsMax;
-        } else this._trouble("cannot claim jobs", error);
+        } else this._warn("cannot claim jobs", error);
       }
       await this.until(() => this.over, pause);
       pause = Math.min(2 * pause, pauseMsMax);
@@ -122,15 +122,15 @@ export class Engine {
   async _claim(queues) {
     if (!this.session) await this._openSession();
     const {transport} = this.client;
-    const mayAsk = () => {
-      if (this.quiet) return this.count > 0 && this.strange.size > 0; // fetch the jobs of a lost response
+    const canClaim = () => {
+      if (this.quiet) return this.count > 0 && this.untracked.size > 0; // fetch the jobs of a lost response
       return this.count > 0 || (this.free > 0 && this.held.size < 2 * this.concurrency);
     };
-    await this.until(() => this.over || !this.session || mayAsk());
+    await this.until(() => this.over || !this.session || canClaim());
     if (this.over || !this.session) return;
     if (this.count === 0) {
-      this.careful = Math.max(0, this.careful - 1);
-      this.count = this.careful > 0 ? 1 : this.free;
+      this.singleClaims = Math.max(0, this.singleClaims - 1);
+      this.count = this.singleClaims > 0 ? 1 : this.free;
       this.free -= this.count;
     }
     const body = {queues, count: this.count, session: this.session.id, number: this.number};
@@ -144,7 +144,7 @@ export class Engine {
     } catch (error) {
       if (signal.aborted) return;
       if (error instanceof KathikonError) throw error;
-      jobs = await this._part(error);
+      jobs = await this._recoverUndecodable(error);
     } finally {
       clearTimeout(overdue);
       this.overdue = false;
@@ -158,25 +158,25 @@ export class Engine {
 
   // Recovers from a claim response that cannot be decoded. A heartbeat identifies the jobs, which are released and then
   // claimed one at a time. A job that cannot be decoded by itself fails permanently.
-  async _part(error) {
+  async _recoverUndecodable(error) {
     const {jobs} = await this.client.transport.call("POST", `/v1/sessions/${this.session.id}/heartbeat`, {});
-    const strange = jobs.filter(({token}) => !this.held.has(token));
-    this._trouble(`cannot decode ${strange.length} claimed jobs`, error, 0, "error");
+    const untracked = jobs.filter(({token}) => !this.held.has(token));
+    this._warn(`cannot decode ${untracked.length} claimed jobs`, error, 0, "error");
     const alone = ["fail", {reason: `its worker cannot read it: ${error.message}`, permanent: true}];
-    await Promise.all(strange.map(({id, token}) => this._tell(id, token, this.count === 1 ? alone : ["release", {}])));
-    this.careful = 2 * strange.length + 1;
+    await Promise.all(untracked.map(({id, token}) => this._reportOutcome(id, token, this.count === 1 ? alone : ["release", {}])));
+    this.singleClaims = 2 * untracked.length + 1;
     return [];
   }
 
   // Stops claiming jobs. Running jobs continue.
-  rest() {
+  stopClaiming() {
     this.quiet = true;
     if (this.claims) this.claims.abort(new Stopped("quiet"));
     this.wake();
   }
 
   _lose() {
-    this._trouble("the worker's session expired", "its jobs have lost their leases", 0);
+    this._warn("the worker's session expired", "its jobs have lost their leases", 0);
     this.session = null;
     this.keeper.tell({session: null});
     for (const {controller} of this.held.values()) controller.abort(new Stopped("lost"));
@@ -186,50 +186,50 @@ export class Engine {
   // ---- The watchdog ----
 
   // Returns the messages that bring a new watchdog up to date.
-  _hello() {
+  _watchdogState() {
     const limits = [...this.held.values()].filter(({limit}) => limit).map(({limit}) => ({limit}));
     return [...(this.session ? [{session: this.session}] : []), {everyMs: this.everyMs}, ...limits];
   }
 
-  _said({jobs, id, sent, over, wish, trouble}) {
+  _onWatchdogMessage({jobs, id, sent, over, wish, trouble}) {
     if (this.over) return;
     if (trouble) {
-      this._trouble("heartbeat failed", trouble);
+      this._warn("heartbeat failed", trouble);
       // Abort jobs whose lease expired with no successful heartbeat. Compare with `sent` rather than the clock, because
       // after a blocked event loop a successful heartbeat may be queued behind this message.
       for (const {until, controller} of this.held.values()) if (sent > until) controller.abort(new Stopped("lost"));
     }
     if (over && this.session && over === this.session.id) this._lose();
     if (wish) this.wish(wish);
-    if (jobs && this.session && id === this.session.id) this._compare(new Map(jobs.map((job) => [job.token, job])), sent);
+    if (jobs && this.session && id === this.session.id) this._reconcile(new Map(jobs.map((job) => [job.token, job])), sent);
   }
 
-  _compare(theirs, sent) {
+  _reconcile(theirs, sent) {
     for (const [token, held] of this.held) {
       const job = theirs.get(token);
       if (job) held.until = sent + held.leaseMs;
       if (job && job.cancel_requested) held.controller.abort(new Stopped("cancelled"));
       if (!job && held.since < sent && !held.ended) held.controller.abort(new Stopped("lost"));
     }
-    for (const token of this.strange.keys()) if (!theirs.has(token) || this.held.has(token)) this.strange.delete(token);
+    for (const token of this.untracked.keys()) if (!theirs.has(token) || this.held.has(token)) this.untracked.delete(token);
     for (const [token, {id}] of theirs) {
       if (this.held.has(token)) continue;
       // The claim response may have been lost. Resending the overdue claim now redelivers the job.
-      if (!this.strange.has(token)) {
-        this.strange.set(token, sent);
+      if (!this.untracked.has(token)) {
+        this.untracked.set(token, sent);
         if (this.overdue) this.claims.abort(new Stopped("lost"));
-      } else if (sent > this.strange.get(token) + 2 * (waitMs + hungMs)) {
-        this._trouble(`job ${id}`, "the cluster assigned it to this worker, but it is not running here", 0, "error");
-        this._tell(id, token, ["fail", {reason: "the worker lost track of the job"}]);
+      } else if (sent > this.untracked.get(token) + 2 * (waitMs + hungMs)) {
+        this._warn(`job ${id}`, "the cluster assigned it to this worker, but it is not running here", 0, "error");
+        this._reportOutcome(id, token, ["fail", {reason: "the worker lost track of the job"}]);
       }
     }
-    this._beats();
+    this._updateHeartbeat();
     this.wake();
   }
 
   // Updates the heartbeat interval to a third of the shortest lease.
-  _beats() {
-    const shortest = Math.min(beatMs, ...[...this.held.values()].map(({leaseMs}) => leaseMs / 3), this.strange.size > 0 ? strangeMs : beatMs);
+  _updateHeartbeat() {
+    const shortest = Math.min(beatMs, ...[...this.held.values()].map(({leaseMs}) => leaseMs / 3), this.untracked.size > 0 ? untrackedBeatMs : beatMs);
     if (shortest !== this.everyMs) this.keeper.tell({everyMs: (this.everyMs = shortest)});
   }
 
@@ -238,8 +238,8 @@ export class Engine {
   async _job(claimed) {
     const {id, token, lease_ms: leaseMs} = claimed;
     const controller = new AbortController();
-    const held = {id, token, leaseMs, controller, since: now(), until: now() + leaseMs, ended: false, word: null, limit: null};
-    held.job = this._facts(claimed, held);
+    const held = {id, token, leaseMs, controller, since: now(), until: now() + leaseMs, ended: false, pendingProgress: null, limit: null};
+    held.job = this._attemptOf(claimed, held);
     this.held.set(token, held);
     if (leaseMs / 3 < this.everyMs) this.keeper.tell({everyMs: (this.everyMs = leaseMs / 3)});
     let end;
@@ -254,14 +254,14 @@ export class Engine {
     this.wake();
     const completes = end.outcome && end.outcome[0] === "complete"; // "completed" is emitted only after the result is stored
     if (!completes && !end.unknown) this.ended(held.job, end);
-    if (end.outcome && held.word) await this._sayProgress(held);
-    const stored = end.outcome && (await this._tell(id, token, end.outcome));
+    if (end.outcome && held.pendingProgress) await this._sendProgress(held);
+    const stored = end.outcome && (await this._reportOutcome(id, token, end.outcome));
     if (completes) this.ended(held.job, {...end, outcome: stored});
     this.held.delete(token);
     this.wake();
   }
 
-  _facts(claimed, held) {
+  _attemptOf(claimed, held) {
     return {
       id: claimed.id,
       worker: claimed.worker,
@@ -275,27 +275,27 @@ export class Engine {
       before: (options) => paged(before(this.client.transport, claimed.id, held.controller.signal), resultsGone, options),
       // Sends the latest progress, at most twice a second. Never rejects.
       progress: async (percent, note = "") => {
-        const first = !held.word && !held.speaks;
-        held.word = {percent, note: cut(note, 255)};
+        const first = !held.pendingProgress && !held.sendingProgress;
+        held.pendingProgress = {percent, note: cut(note, 255)};
         if (first) this._progress(held);
       },
     };
   }
 
   async _progress(held) {
-    held.speaks = true;
-    while (held.word && !held.ended) {
-      await this._sayProgress(held);
-      await nap(progressMs);
+    held.sendingProgress = true;
+    while (held.pendingProgress && !held.ended) {
+      await this._sendProgress(held);
+      await sleep(progressMs);
     }
-    held.speaks = false;
+    held.sendingProgress = false;
   }
 
-  async _sayProgress(held) {
-    const body = {token: held.token, ...held.word};
-    held.word = null;
+  async _sendProgress(held) {
+    const body = {token: held.token, ...held.pendingProgress};
+    held.pendingProgress = null;
     await this.client.transport.call("POST", `/v1/jobs/${held.id}/progress`, body, {timeoutMs: waitMs}).catch((error) =>
-      this._trouble(`job ${held.id}: progress was not stored`, error),
+      this._warn(`job ${held.id}: progress was not stored`, error),
     );
   }
 
@@ -313,7 +313,7 @@ export class Engine {
       timer = setTimeout(() => {
         controller.abort(new Stopped("time limit"));
         resolve({outcome: ofStop("time limit"), error: controller.signal.reason});
-      }, Math.min(timeLimitMs, longestMs));
+      }, Math.min(timeLimitMs, maxMs));
     });
     const end = await Promise.race([running.run(job, run, args, job, claimed.trace), late]);
     clearTimeout(timer);
@@ -326,28 +326,28 @@ export class Engine {
     const since = this.unknown.get(worker) || now();
     if (this.unknown.size >= namesMax) this.unknown.clear();
     this.unknown.set(worker, since);
-    this._trouble(`no handler for task ${worker}`, `requeuing job ${id}`, refusedMs);
+    this._warn(`no handler for task ${worker}`, `requeuing job ${id}`, rejectedMs);
     if (now() < since + unknownMs) return ["snooze", {delay_ms: unknownDelayMs}];
     return ["fail", {reason: `this worker has had no handler for ${worker} for ${unknownMs / 60000} minutes`}];
   }
 
   // Reports an outcome, retrying until a node responds. Returns the stored outcome, or null if none was stored. An
   // invalid outcome is reported as a permanent failure instead.
-  async _tell(id, token, [verb, words]) {
+  async _reportOutcome(id, token, [verb, fields]) {
     let refused = false;
     for (let pause = 100; !this.over; pause = Math.min(2 * pause, pauseMsMax)) {
       try {
-        await this.client.transport.call("POST", `/v1/jobs/${id}/${verb}`, {token, ...words});
-        return [verb, words];
+        await this.client.transport.call("POST", `/v1/jobs/${id}/${verb}`, {token, ...fields});
+        return [verb, fields];
       } catch (error) {
         if (error instanceof Invalid && !refused) {
-          this._trouble(`job ${id}: the cluster rejected the outcome`, error, 0);
+          this._warn(`job ${id}: the cluster rejected the outcome`, error, 0);
           refused = true;
-          [verb, words] = ["fail", {reason: cut(`the cluster rejected the outcome: ${error.message}`, 4096), permanent: true}];
+          [verb, fields] = ["fail", {reason: cut(`the cluster rejected the outcome: ${error.message}`, 4096), permanent: true}];
           continue;
         }
-        this._trouble(`job ${id}: cannot report the outcome`, error);
-        if (!isPassing(error) && !(error instanceof Refused)) return null;
+        this._warn(`job ${id}: cannot report the outcome`, error);
+        if (!isTransient(error) && !(error instanceof Refused)) return null;
       }
       await this.until(() => this.over, pause);
     }
@@ -357,17 +357,17 @@ export class Engine {
   // ---- Shutdown ----
 
   // Closes the session, which requeues any remaining jobs without using an attempt.
-  async end(lastWordsMs) {
+  async end(closeTimeoutMs) {
     this.over = true;
     this.wake();
     if (this.claims) this.claims.abort(new Stopped("quiet"));
     if (this.session) {
       const path = `/v1/sessions/${this.session.id}`;
-      await this.client.transport.call("DELETE", path, undefined, {timeoutMs: lastWordsMs}).catch((error) =>
-        this._trouble("cannot close the session; its jobs will be requeued when their leases expire", error, 0),
+      await this.client.transport.call("DELETE", path, undefined, {timeoutMs: closeTimeoutMs}).catch((error) =>
+        this._warn("cannot close the session; its jobs will be requeued when their leases expire", error, 0),
       );
     }
     this.keeper.end();
-    await this.places.end();
+    await this.executors.end();
   }
 }

@@ -46,7 +46,7 @@ function kindOf(status) {
 }
 
 // Returns the error for an error response (application/problem+json).
-export function fromAnswer(status, problem) {
+export function fromResponse(status, problem) {
   const text = problem.detail || problem.title || `HTTP status ${status}`;
   const type = String(problem.type || "").replace("urn:kathikon:", "");
   return new (kindOf(status))(text, {type, status, field: problem.field, holder: problem.holder});

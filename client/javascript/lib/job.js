@@ -97,7 +97,7 @@ export function withId(given) {
 }
 
 // Normalizes the arguments of enqueue(), either (name, args, options) or (job, options), to {job, signal}.
-export function asked(worker, args, options) {
+export function parseEnqueueArgs(worker, args, options) {
   if (typeof worker === "object" && !(worker instanceof DefinedJob)) return {job: withId(worker), signal: args && args.signal};
   const {signal, ...rest} = options || {};
   return {job: newJob(worker, args, rest), signal};

@@ -3,17 +3,17 @@
 import {spawn} from "node:child_process";
 import process from "node:process";
 import {Worker as Thread} from "node:worker_threads";
-import {authorization, notShown} from "./secret.js";
+import {authorization, tokenWithheld} from "./secret.js";
 
 // Set in the environment of helper processes. In a single-executable application, starting a helper runs the
 // application again, and Worker uses this variable to detect that and exit.
 export const mark = "KTH_JS_SECOND";
-const toStartMs = 15000;
-const againMs = 500; // delay before restarting the watchdog
+const startTimeoutMs = 15000;
+const restartMs = 500; // delay before restarting the watchdog
 
 // The watchdog's entry point. It is evaluated from its source so that bundlers need no extra file. It must therefore
 // not refer to anything else in this module.
-function keeps(require, whoIs, whyNot) {
+function watchdogMain(require, authHeader, withheldMessage) {
   const {parentPort} = require("node:worker_threads");
   const {Buffer} = require("node:buffer");
   const fs = require("node:fs");
@@ -22,30 +22,30 @@ function keeps(require, whoIs, whyNot) {
   const parent = process.ppid;
   const blockedMs = 5000; // warn when the event loop has been blocked for this long
   const hangsMs = 600000; // fail all jobs when it stays blocked for this long
-  const wishMs = 20000; // interval between polls for control requests
-  const askMs = 1000; // interval between pings to the worker's event loop
+  const controlPollMs = 20000; // interval between polls for control requests
+  const pingMs = 1000; // interval between pings to the worker's event loop
   const lateMs = 1000; // the watchdog fails a job this long after its time limit
-  const lastWordsMs = 30000;
+  const crashReportMs = 30000;
   const limits = new Map(); // by lease token: {id, at}
   const groups = new Set(); // process groups of handler processes
-  const greeted = new Set(); // nodes confirmed to use plain HTTP, which may be sent the access token
+  const plainHttp = new Set(); // nodes confirmed to use plain HTTP, which may be sent the access token
   let settings, agents, session, last;
   let first = 0;
-  let everyMs = wishMs;
+  let everyMs = controlPollMs;
   let beatAt = 0;
-  let wishAt = 0;
-  let askAt = 0;
-  let asked = 0; // when the ping that awaits a reply was sent, or 0
+  let controlPollAt = 0;
+  let pingAt = 0;
+  let pingSentAt = 0; // when the ping that awaits a reply was sent, or 0
   let warned = false;
   let ending = false;
 
-  const another = () => (first = (first + 1) % settings.nodes.length);
-  const heard = () => ([asked, warned, askAt] = [0, false, now() + askMs]);
-  const warn = () => ([asked, warned] = [now(), true]); // restarts the timer, which now runs until hangsMs
+  const nextNode = () => (first = (first + 1) % settings.nodes.length);
+  const heard = () => ([pingSentAt, warned, pingAt] = [0, false, now() + pingMs]);
+  const warn = () => ([pingSentAt, warned] = [now(), true]); // restarts the timer, which now runs until hangsMs
   // The system's monotonic clock, which the worker also uses.
   const now = () => Number(process.hrtime.bigint() / BigInt(1000000));
-  const say = (words) => (parentPort ? parentPort.postMessage(words) : process.connected && process.send(words, () => undefined));
-  const jobsOf = (answer) => JSON.parse(answer.text).jobs;
+  const notify = (fields) => (parentPort ? parentPort.postMessage(fields) : process.connected && process.send(fields, () => undefined));
+  const jobsOf = (reply) => JSON.parse(reply.text).jobs;
 
   function exchange(node, method, path, text, who, ms) {
     return new Promise((resolve, reject) => {
@@ -53,7 +53,7 @@ function keeps(require, whoIs, whyNot) {
       const options = {host: node.host, port: node.port, method, path, headers, agent: agents[node.tls], autoSelectFamily: true};
       const failed = (error) => {
         clearTimeout(late);
-        greeted.delete(node);
+        plainHttp.delete(node);
         reject(error);
       };
       const request = web[node.tls].request(options, (response) => {
@@ -69,7 +69,7 @@ function keeps(require, whoIs, whyNot) {
         });
       });
       const late = setTimeout(() => request.destroy(new Error("no response")), ms);
-      request.on("socket", (socket) => socket.connecting && socket.once("end", () => greeted.delete(node)));
+      request.on("socket", (socket) => socket.connecting && socket.once("end", () => plainHttp.delete(node)));
       request.on("error", failed);
       request.end(text);
     });
@@ -77,12 +77,12 @@ function keeps(require, whoIs, whyNot) {
 
   // Sends one request. As in transport.js, probes without the access token before sending it unencrypted.
   async function post(node, method, path, text, ms) {
-    const who = whoIs(fs, settings.secret);
-    if (who.Authorization && !node.tls && !greeted.has(node)) {
+    const who = authHeader(fs, settings.secret);
+    if (who.Authorization && !node.tls && !plainHttp.has(node)) {
       await exchange(node, "GET", "/v1", "", {}, ms).catch((error) => {
-        throw error.code === "ECONNREFUSED" ? error : new Error(whyNot(node));
+        throw error.code === "ECONNREFUSED" ? error : new Error(withheldMessage(node));
       });
-      greeted.add(node);
+      plainHttp.add(node);
     }
     return exchange(node, method, path, text, who, ms);
   }
@@ -93,35 +93,35 @@ function keeps(require, whoIs, whyNot) {
     const {nodes} = settings;
     for (let failed = 0; ; failed++) {
       const left = Math.max(until - now(), 1);
-      const patience = nodes.length > 1 ? Math.min(left / 2, 4000) : left;
+      const timeoutMs = nodes.length > 1 ? Math.min(left / 2, 4000) : left;
       let why;
       try {
-        const answer = await post(nodes[first], method, `${path}?timeout_ms=${Math.round(patience)}`, JSON.stringify(body), patience + 500);
-        if (answer.status < 500) return answer;
-        why = answer.text;
+        const reply = await post(nodes[first], method, `${path}?timeout_ms=${Math.round(timeoutMs)}`, JSON.stringify(body), timeoutMs + 500);
+        if (reply.status < 500) return reply;
+        why = reply.text;
       } catch (error) {
         why = error.message || error.code;
       }
-      another();
+      nextNode();
       const pause = Math.min(50 * 2 ** failed, 1000);
       if (now() + pause >= until) throw new Error(why);
       await new Promise((resolve) => setTimeout(resolve, pause));
     }
   }
 
-  const fail = (id, token, reason) => send("POST", `/v1/jobs/${id}/fail`, {token, reason}, lastWordsMs);
+  const fail = (id, token, reason) => send("POST", `/v1/jobs/${id}/fail`, {token, reason}, crashReportMs);
 
   // Sends a request about the session and returns the response. On failure, notifies the worker and returns null.
   async function ask(method, path, body) {
     const sent = now();
     const {id} = session;
     try {
-      const answer = await send(method, `/v1/sessions/${id}${path}`, body, Math.max(everyMs, 1000));
-      if (answer.status < 300) return {sent, ...JSON.parse(answer.text)};
-      if (answer.status === 404 || answer.status === 409) say({over: id});
-      else say({trouble: answer.text, sent});
+      const reply = await send(method, `/v1/sessions/${id}${path}`, body, Math.max(everyMs, 1000));
+      if (reply.status < 300) return {sent, ...JSON.parse(reply.text)};
+      if (reply.status === 404 || reply.status === 409) notify({over: id});
+      else notify({trouble: reply.text, sent});
     } catch (error) {
-      say({trouble: error.message, sent});
+      notify({trouble: error.message, sent});
     }
     return null;
   }
@@ -129,28 +129,28 @@ function keeps(require, whoIs, whyNot) {
   async function beat() {
     beatAt = Infinity;
     const {id} = session;
-    const answer = await ask("POST", "/heartbeat", {});
-    if (answer) say({...answer, id});
+    const reply = await ask("POST", "/heartbeat", {});
+    if (reply) notify({...reply, id});
     beatAt = now() + everyMs;
-    return answer ? answer.jobs : [];
+    return reply ? reply.jobs : [];
   }
 
   // Polls for control requests, which also keeps the session alive. A changed number means that the session expired.
-  async function wishes() {
-    wishAt = now() + wishMs;
+  async function pollControl() {
+    controlPollAt = now() + controlPollMs;
     const {id, number, who} = session;
-    const answer = await ask("PUT", "", who);
-    if (answer && answer.number !== number) say({over: id});
-    else if (answer && answer.wish) say({wish: answer.wish});
+    const reply = await ask("PUT", "", who);
+    if (reply && reply.number !== number) notify({over: id});
+    else if (reply && reply.wish) notify({wish: reply.wish});
   }
 
   // Pings the worker's event loop. Warns once if the loop is blocked, and fails all jobs if it stays blocked.
   async function watchLoop() {
-    if (!asked && now() >= askAt) {
-      asked = now();
-      say({ask: true});
+    if (!pingSentAt && now() >= pingAt) {
+      pingSentAt = now();
+      notify({ask: true});
     }
-    const held = asked ? now() - asked : 0;
+    const held = pingSentAt ? now() - pingSentAt : 0;
     if (held < (warned ? hangsMs : blockedMs)) return;
     const hangs = warned;
     warn();
@@ -186,13 +186,13 @@ function keeps(require, whoIs, whyNot) {
     }
     if (session) {
       const path = `/v1/sessions/${session.id}`;
-      const jobs = jobsOf(await send("POST", `${path}/heartbeat`, {}, lastWordsMs)) || [];
+      const jobs = jobsOf(await send("POST", `${path}/heartbeat`, {}, crashReportMs)) || [];
       const named = last && jobs.some(({id}) => id === last.job);
       await Promise.all(jobs.map(({id, token}) => {
-        if (named && id !== last.job) return send("POST", `/v1/jobs/${id}/release`, {token}, lastWordsMs);
+        if (named && id !== last.job) return send("POST", `/v1/jobs/${id}/release`, {token}, crashReportMs);
         return fail(id, token, last ? last.reason : "the worker's process ended");
       }));
-      await send("DELETE", path, {}, lastWordsMs);
+      await send("DELETE", path, {}, crashReportMs);
     }
     process.exit();
   }
@@ -200,48 +200,48 @@ function keeps(require, whoIs, whyNot) {
 
   function tick() {
     if (!parentPort && process.ppid !== parent) gone(); // a fork of the worker may hold the IPC channel open
-    if (ending || !session || (asked && now() > asked + askMs && isStopped())) return;
+    if (ending || !session || (pingSentAt && now() > pingSentAt + pingMs && isStopped())) return;
     for (const [token, {id, at}] of limits) {
       if (now() < at + lateMs) continue;
       limits.delete(token);
-      fail(id, token, "time limit").catch((error) => say({trouble: error.message}));
+      fail(id, token, "time limit").catch((error) => notify({trouble: error.message}));
     }
-    watchLoop().catch((error) => say({trouble: error.message}));
-    if (now() >= wishAt) wishes();
+    watchLoop().catch((error) => notify({trouble: error.message}));
+    if (now() >= controlPollAt) pollControl();
     if (now() >= beatAt) beat();
   }
 
-  port.on("message", (words) => {
-    if (words.settings) {
-      settings = words.settings;
+  port.on("message", (fields) => {
+    if (fields.settings) {
+      settings = fields.settings;
       const {tls} = settings;
       const named = tls && tls.ca ? {checkServerIdentity: () => undefined} : {};
       agents = {true: new web.true.Agent({keepAlive: true, ...tls, ...named}), false: new web.false.Agent({keepAlive: true})};
     }
-    if ("session" in words) [session, wishAt] = [words.session, now() + wishMs];
-    if (words.everyMs) [everyMs, beatAt] = [words.everyMs, Math.min(beatAt, now() + words.everyMs)];
-    if (words.beat) beatAt = Math.min(beatAt, now());
-    if (words.limit) limits.set(words.limit.token, words.limit);
-    if (words.ended) limits.delete(words.ended);
-    if (words.group) groups.add(words.group);
-    if (words.noGroup) groups.delete(words.noGroup);
-    if (words.last) last = words.last;
-    if (words.heard) heard();
-    if (words.bye) process.exit();
+    if ("session" in fields) [session, controlPollAt] = [fields.session, now() + controlPollMs];
+    if (fields.everyMs) [everyMs, beatAt] = [fields.everyMs, Math.min(beatAt, now() + fields.everyMs)];
+    if (fields.beat) beatAt = Math.min(beatAt, now());
+    if (fields.limit) limits.set(fields.limit.token, fields.limit);
+    if (fields.ended) limits.delete(fields.ended);
+    if (fields.group) groups.add(fields.group);
+    if (fields.noGroup) groups.delete(fields.noGroup);
+    if (fields.last) last = fields.last;
+    if (fields.heard) heard();
+    if (fields.bye) process.exit();
   });
   if (!parentPort) {
     process.on("disconnect", gone);
     for (const name of ["SIGTERM", "SIGINT", "SIGHUP"]) process.on(name, () => undefined);
   }
   setInterval(tick, 200);
-  say({ready: true});
+  notify({ready: true});
 }
 
 // Starts the watchdog and restarts it if it exits. `said` receives its messages. `hello` returns the messages that
 // bring a new watchdog up to date.
 export class Keeper {
   constructor(settings, {said, hello, log}) {
-    Object.assign(this, {said, hello, log, over: false, alone: false, groups: new Set()});
+    Object.assign(this, {said, hello, log, over: false, inThread: false, groups: new Set()});
     const {nodes, tls, secret} = settings;
     this.settings = {nodes, tls, secret};
     this.ready = new Promise((resolve) => (this.isReady = resolve));
@@ -249,10 +249,10 @@ export class Keeper {
   }
 
   _start() {
-    const text = `(${keeps})(require, ${authorization}, ${notShown})`;
-    if (this.alone) {
+    const text = `(${watchdogMain})(require, ${authorization}, ${tokenWithheld})`;
+    if (this.inThread) {
       const thread = new Thread(text, {eval: true, name: "kathikon keeper"});
-      this.send = (words) => thread.postMessage(words);
+      this.send = (fields) => thread.postMessage(fields);
       this._listen(thread);
       return;
     }
@@ -262,7 +262,7 @@ export class Keeper {
     const child = spawn(process.execPath, ["-e", script], {
       detached: true, stdio: ["ignore", "ignore", "inherit", "ipc"], serialization: "advanced", env,
     });
-    this.send = (words) => child.connected && child.send(words, () => undefined);
+    this.send = (fields) => child.connected && child.send(fields, () => undefined);
     this.send(text);
     this._listen(child);
     child.channel.unref();
@@ -270,26 +270,26 @@ export class Keeper {
 
   _listen(one) {
     let ready = false;
-    const late = setTimeout(() => one.kill && one.kill("SIGKILL"), toStartMs);
+    const late = setTimeout(() => one.kill && one.kill("SIGKILL"), startTimeoutMs);
     const ended = () => {
       clearTimeout(late);
       if (this.over || one.ended) return;
       one.ended = true;
-      if (!ready && !this.alone) {
-        this.alone = true;
+      if (!ready && !this.inThread) {
+        this.inThread = true;
         this.log("kathikon: cannot start the watchdog process; if the worker is killed, its jobs will wait until their leases expire", "warning");
       }
-      setTimeout(() => this.over || this._start(), againMs).unref();
+      setTimeout(() => this.over || this._start(), restartMs).unref();
     };
-    one.on("message", (words) => {
-      if (words.ready) {
+    one.on("message", (fields) => {
+      if (fields.ready) {
         ready = true;
         clearTimeout(late);
         this.send({settings: this.settings});
         for (const each of [...this.hello(), ...[...this.groups].map((group) => ({group}))]) this.send(each);
         this.isReady();
-      } else if (words.ask) this.send({heard: true});
-      else this.said(words);
+      } else if (fields.ask) this.send({heard: true});
+      else this.said(fields);
     });
     one.on("exit", ended);
     one.on("error", (error) => {
@@ -299,10 +299,10 @@ export class Keeper {
     one.unref();
   }
 
-  tell(words) {
-    if (words.group) this.groups.add(words.group);
-    if (words.noGroup) this.groups.delete(words.noGroup);
-    this.send(words);
+  tell(fields) {
+    if (fields.group) this.groups.add(fields.group);
+    if (fields.noGroup) this.groups.delete(fields.noGroup);
+    this.send(fields);
   }
 
   // Stops the watchdog after a graceful shutdown, without a crash report.

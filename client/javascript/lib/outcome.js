@@ -5,7 +5,7 @@ import {toJson} from "./json.js";
 const reasonBytes = 4096; // the cluster's limit on a failure reason
 const resultBytes = 65536; // the cluster's limit on a result
 
-const ours = new URL(".", import.meta.url).href;
+const packageUrl = new URL(".", import.meta.url).href;
 
 // Truncates a string to `bytes` bytes of UTF-8 at a character boundary. A lone surrogate becomes U+FFFD.
 export function cut(text, bytes) {
@@ -16,7 +16,7 @@ export function cut(text, bytes) {
 // Formats a failure reason: a line like `TypeError: text`, which groups failures, then the stack, innermost first.
 export function reasonOf(error) {
   if (!(error instanceof Error) && !(error && error.name)) return cut(`Error: ${String(error)}`, reasonBytes);
-  const frames = String(error.stack || "").split("\n").filter((line) => /^\s+at /.test(line) && !line.includes(ours));
+  const frames = String(error.stack || "").split("\n").filter((line) => /^\s+at /.test(line) && !line.includes(packageUrl));
   return cut([`${error.name}: ${error.message}`, ...frames].join("\n"), reasonBytes);
 }
 
@@ -53,15 +53,15 @@ export function ofError(error, signal, discardOn = []) {
     return ["fail", {reason: cut(error.message || "Retry", reasonBytes), ...later}];
   }
   if (name === "Discard") return ["fail", {reason: cut(error.message || "Discard", reasonBytes), permanent: true}];
-  const forGood = discardOn.some((kind) => error instanceof kind || name === kind.name);
-  return ["fail", {reason: reasonOf(error), ...(forGood ? {permanent: true} : {})}];
+  const isPermanent = discardOn.some((kind) => error instanceof kind || name === kind.name);
+  return ["fail", {reason: reasonOf(error), ...(isPermanent ? {permanent: true} : {})}];
 }
 
 // Returns the outcome with a retry delay from `backoffMs`, which is a list or a function of the attempt number.
 export function delayed(outcome, backoffMs, attempt) {
   if (!outcome || backoffMs === undefined) return outcome;
-  const [verb, words] = outcome;
-  if (verb !== "fail" || words.permanent || words.confirm_cancel || "retry_in_ms" in words) return outcome;
+  const [verb, fields] = outcome;
+  if (verb !== "fail" || fields.permanent || fields.confirm_cancel || "retry_in_ms" in fields) return outcome;
   const ms = typeof backoffMs === "function" ? backoffMs(attempt) : backoffMs[Math.min(attempt, backoffMs.length) - 1];
-  return [verb, Number.isFinite(ms) ? {...words, retry_in_ms: Math.max(0, Math.round(ms))} : words];
+  return [verb, Number.isFinite(ms) ? {...fields, retry_in_ms: Math.max(0, Math.round(ms))} : fields];
 }

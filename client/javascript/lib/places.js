@@ -10,24 +10,24 @@ import {paged} from "./results.js";
 
 // The entry point of the thread or process. It is evaluated from its source so that bundlers need no extra file. It
 // must therefore not refer to anything else in this module.
-function runs(require, name, resultsOf) {
+function executorMain(require, name, resultsOf) {
   const {parentPort} = require("node:worker_threads");
   const port = parentPort || process;
-  const say = (words) => (parentPort ? parentPort.postMessage(words) : process.send(words));
-  const progress = async (percent, note = "") => say({progress: [percent, note]});
+  const notify = (fields) => (parentPort ? parentPort.postMessage(fields) : process.send(fields));
+  const progress = async (percent, note = "") => notify({progress: [percent, note]});
   const asked = new Map(); // by request number: pending requests for pages of upstream results
   let count = 0;
   const ask = (cursor) =>
     new Promise((resolve, reject) => {
       asked.set((count += 1), {resolve, reject});
-      say({ask: count, cursor});
+      notify({ask: count, cursor});
     });
   const gone = (message) => Object.assign(new Error(message), {name: "ResultsGone"});
   const before = (options) => resultsOf(ask, gone, options);
   delete process.env[name];
   // The thread's /proc path distinguishes its child processes from those of other threads.
   const task = parentPort && process.platform === "linux" ? require("node:fs").readlinkSync("/proc/thread-self") : null;
-  say({task});
+  notify({task});
   port.on("message", async ({module, args, job, asked: number, page, refused}) => {
     if (number) {
       const {resolve, reject} = asked.get(number);
@@ -38,12 +38,12 @@ function runs(require, name, resultsOf) {
     }
     try {
       const handler = (await import(module)).default;
-      say({value: await handler(args, {...job, progress, before})});
+      notify({value: await handler(args, {...job, progress, before})});
     } catch (error) {
       const {name: kind = "Error", message = String(error), stack = ""} = error || {};
       const own = {};
       for (const key of ["afterMs", "delayMs"]) if (error && key in error) own[key] = error[key];
-      say({error: {name: kind, message, stack, ...own}});
+      notify({error: {name: kind, message, stack, ...own}});
     }
   });
 }
@@ -87,32 +87,32 @@ function optionsOfNode() {
   return left;
 }
 
-class Place {
+class Executor {
   // With asProcess, starts a process in a new process group and registers the group with the watchdog.
   constructor(module, asProcess, tell) {
     Object.assign(this, {module, asProcess, tell, alive: true, task: null});
-    const text = `(${runs})(require, ${JSON.stringify(mark)}, ${paged})`;
+    const text = `(${executorMain})(require, ${JSON.stringify(mark)}, ${paged})`;
     if (asProcess) {
-      this.there = spawn(process.execPath, [...optionsOfNode(), "-e", text], {
+      this.runner = spawn(process.execPath, [...optionsOfNode(), "-e", text], {
         detached: true, stdio: ["ignore", "inherit", "inherit", "ipc"], serialization: "advanced", env: {...process.env, [mark]: "1"},
       });
-      if (this.there.channel) this.there.channel.unref();
-      if (this.there.pid) tell({group: this.there.pid});
+      if (this.runner.channel) this.runner.channel.unref();
+      if (this.runner.pid) tell({group: this.runner.pid});
     } else {
-      this.there = new Thread(text, {eval: true, name: "kathikon handler"});
+      this.runner = new Thread(text, {eval: true, name: "kathikon handler"});
     }
-    this.there.unref();
-    this.there.on("error", () => undefined); // run() handles errors
-    this.there.on("exit", () => this.end());
+    this.runner.unref();
+    this.runner.on("error", () => undefined); // run() handles errors
+    this.runner.on("exit", () => this.end());
   }
 
-  _send(words) {
-    if (this.asProcess) this.there.send(words, () => undefined);
-    else this.there.postMessage(words);
+  _send(fields) {
+    if (this.asProcess) this.runner.send(fields, () => undefined);
+    else this.runner.postMessage(fields);
   }
 
   // Fetches a page of upstream results for the thread or process, which has no client.
-  async _answer({ask: asked, cursor}, pages) {
+  async _sendPage({ask: asked, cursor}, pages) {
     try {
       this._send({asked, page: await pages(cursor)});
     } catch ({name, message, type, status}) {
@@ -123,28 +123,28 @@ class Place {
   // Resolves to the handler's return value. Rejects if the handler throws or its thread or process exits. pages(cursor)
   // fetches upstream results.
   run(args, {id, worker, queue, attempt, maxAttempts, tags, batch, meta, signal, progress}, pages) {
-    const {there} = this;
+    const {runner} = this;
     const facts = {id, worker, queue, attempt, maxAttempts, tags, batch, meta};
     return new Promise((resolve, reject) => {
       const stop = () => this.end();
       const done = (settle, value) => {
         signal.removeEventListener("abort", stop);
-        there.removeListener("message", hear).removeListener("error", failed).removeListener("exit", ended);
+        runner.removeListener("message", onMessage).removeListener("error", failed).removeListener("exit", ended);
         settle(value);
       };
-      const hear = (said) => {
-        if ("task" in said) this.task = said.task;
-        else if (said.progress) progress(...said.progress);
-        else if (said.ask) this._answer(said, pages);
-        else if (said.error) done(reject, Object.assign(new Error(said.error.message), said.error));
-        else done(resolve, said.value);
+      const onMessage = (received) => {
+        if ("task" in received) this.task = received.task;
+        else if (received.progress) progress(...received.progress);
+        else if (received.ask) this._sendPage(received, pages);
+        else if (received.error) done(reject, Object.assign(new Error(received.error.message), received.error));
+        else done(resolve, received.value);
       };
       const failed = (error) => done(reject, error);
       const ended = (code, by) => {
         const how = this.asProcess ? `its process ended: ${by || `exit code ${code}`}` : `the handler's thread exited: exit code ${code}`;
         done(reject, signal.aborted ? signal.reason : Object.assign(new Error(how), {name: "Ended"}));
       };
-      there.on("message", hear).on("error", failed).on("exit", ended);
+      runner.on("message", onMessage).on("error", failed).on("exit", ended);
       signal.addEventListener("abort", stop);
       if (signal.aborted) stop();
       else this._send({module: this.module, args, job: facts});
@@ -157,33 +157,33 @@ class Place {
     this.alive = false;
     if (!this.asProcess) {
       if (this.task) killChildren(this.task);
-      return this.there.terminate();
+      return this.runner.terminate();
     }
-    if (!this.there.pid) return undefined;
-    kill(-this.there.pid);
-    this.tell({noGroup: this.there.pid});
+    if (!this.runner.pid) return undefined;
+    kill(-this.runner.pid);
+    this.tell({noGroup: this.runner.pid});
     return undefined;
   }
 }
 
-export class Places {
+export class Executors {
   constructor(tell) {
     Object.assign(this, {tell, idle: []});
   }
 
   async run(url, asProcess, args, job, pages) {
     const at = asProcess ? -1 : this.idle.findIndex((one) => one.alive && one.module === url.href);
-    const place = at < 0 ? new Place(url.href, asProcess, this.tell) : this.idle.splice(at, 1)[0];
+    const executor = at < 0 ? new Executor(url.href, asProcess, this.tell) : this.idle.splice(at, 1)[0];
     try {
-      return await place.run(args, job, pages);
+      return await executor.run(args, job, pages);
     } finally {
-      if (asProcess) place.end();
+      if (asProcess) executor.end();
       this.idle = this.idle.filter((one) => one.alive);
-      if (place.alive) this.idle.push(place);
+      if (executor.alive) this.idle.push(executor);
     }
   }
 
   end() {
-    return Promise.all(this.idle.splice(0).map((place) => place.end()));
+    return Promise.all(this.idle.splice(0).map((executor) => executor.end()));
   }
 }

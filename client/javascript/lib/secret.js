@@ -34,5 +34,5 @@ export function secretOf({token, tokenFile}, environment) {
 }
 
 // Returns the error message for a withheld access token. The watchdog also evaluates this function's source.
-export const notShown = ({host, port}) =>
+export const tokenWithheld = ({host, port}) =>
   `${host}:${port} did not respond as a node over plain HTTP, so the access token was not sent; if it uses TLS, specify https://`;

@@ -7,12 +7,12 @@ import {authorization, secretOf} from "./secret.js";
 import {numberOf} from "./typed.js";
 
 const clientPort = 7600;
-export const aboveClientPort = 80; // the default HTTP port is the client port plus this offset
+export const httpPortOffset = 80; // the default HTTP port is the client port plus this offset
 const usualTimeoutMs = 10000; // longer than a failover, shorter than the typical 30 s timeout of a web server
 const units = {ms: 1, s: 1000, m: 60000, h: 3600000, d: 86400000};
 
 // The node that testing.js started, if any. It overrides the environment for clients created without a url.
-export const instead = {nodes: null};
+export const testOverride = {nodes: null};
 
 // Parses a duration in the CLI's format, such as `30s`, `500ms` or `2m`, and returns milliseconds.
 export function parseDuration(text, name) {
@@ -22,7 +22,7 @@ export function parseDuration(text, name) {
 }
 
 // Parses a list such as `http://a:7680,http://b:7680`. An address without a scheme defaults to HTTP and `port`.
-export function parseUrl(text, port = clientPort + aboveClientPort) {
+export function parseUrl(text, port = clientPort + httpPortOffset) {
   const parts = text.split(",").map((part) => part.trim()).filter(Boolean);
   if (parts.length === 0) throw new Invalid("the URL contains no node address", {field: "url"});
   return parts.map((part) => {
@@ -46,7 +46,7 @@ export function parseUrl(text, port = clientPort + aboveClientPort) {
 
 // Parses KATHIKON_NODES, which lists client ports, and returns the nodes' HTTP addresses.
 export function parseNative(text, tls) {
-  const nodes = parseUrl(text, clientPort).map(({host, port}) => ({host, port: port + aboveClientPort, tls, clientPort: port}));
+  const nodes = parseUrl(text, clientPort).map(({host, port}) => ({host, port: port + httpPortOffset, tls, clientPort: port}));
   if (nodes.every((node) => node.port < 65536)) return nodes;
   throw new Invalid("KATHIKON_NODES: the HTTP port (client port + 80) exceeds 65535; set KATHIKON_URL to the nodes' HTTP addresses", {field: "url"});
 }
@@ -83,10 +83,10 @@ export function settings({url, timeoutMs, token, tokenFile, tls = {}} = {}, envi
   const nodes = given ? parseUrl(given) : parseNative(environment.KATHIKON_NODES || "127.0.0.1", Boolean(files.ca));
   const text = environment.KATHIKON_TIMEOUT;
   const usual = text ? parseDuration(text, "KATHIKON_TIMEOUT") : usualTimeoutMs;
-  const isTested = () => !url && instead.nodes !== null;
+  const isTested = () => !url && testOverride.nodes !== null;
   const found = {
     get nodes() {
-      return isTested() ? instead.nodes : nodes;
+      return isTested() ? testOverride.nodes : nodes;
     },
     timeoutMs: timeoutMs === undefined ? usual : numberOf(timeoutMs, "timeoutMs", {endless: true}),
     tls: nodes.some((node) => node.tls) ? readTls(files) : undefined,
@@ -94,12 +94,12 @@ export function settings({url, timeoutMs, token, tokenFile, tls = {}} = {}, envi
   const secret = secretOf({token, tokenFile}, environment);
   // The property is not enumerable, so logging a client does not reveal its access token.
   Object.defineProperty(found, "secret", {get: () => (isTested() ? {} : secret)});
-  whoIs(found); // report an invalid token right away
+  authHeader(found); // report an invalid token right away
   return found;
 }
 
 // Returns the Authorization header, if any. Throws Invalid if the access token is unusable.
-export function whoIs({secret}) {
+export function authHeader({secret}) {
   try {
     return authorization(fs, secret);
   } catch (error) {

@@ -5,8 +5,8 @@ import {tmpdir} from "node:os";
 import {join} from "node:path";
 import process from "node:process";
 import {Client} from "./client.js";
-import {Job, asked, newBody, withId} from "./job.js";
-import {instead, parseUrl} from "./settings.js";
+import {Job, parseEnqueueArgs, newBody, withId} from "./job.js";
+import {testOverride, parseUrl} from "./settings.js";
 import {Transport} from "./transport.js";
 
 // The recorded jobs, in enqueue order. Their arguments have been through JSON, as a worker would receive them.
@@ -37,7 +37,7 @@ class Recorded extends Array {
 const nothingBefore = () => Promise.reject(new Error("before() needs a cluster; node() starts one"));
 
 // Requests that can be recorded because the client ignores their responses.
-const mute = [
+const recordable = [
   /^POST \/v1\/batches(\/[^/]+\/(close|cancel))?$/,
   /^PUT \/v1\/schedules\/[^/]+$/,
   /^(POST \/v1\/jobs\/[^/]+\/(cancel|retry)|DELETE \/v1\/jobs\/[^/]+)$/,
@@ -51,7 +51,7 @@ export async function recorded(test) {
   const {call} = Transport.prototype;
   const restore = () => Object.assign(Transport.prototype, {call}) && Object.assign(Client.prototype, {enqueue, enqueueMany});
   Client.prototype.enqueue = async function (...given) {
-    const job = jobs.take(asked(...given).job);
+    const job = jobs.take(parseEnqueueArgs(...given).job);
     return new Job(this, {id: job.id, state: "available", outcome: "new"});
   };
   Client.prototype.enqueueMany = async function (many) {
@@ -60,7 +60,7 @@ export async function recorded(test) {
     return {new: jobs.length - before, exists: 0, spooled: 0, duplicates: new Map()};
   };
   Transport.prototype.call = async function (method, path, body) {
-    if (!mute.some((known) => known.test(`${method} ${path}`))) throw new Error(`${method} ${path} needs a real response, which recorded() cannot provide; use node()`);
+    if (!recordable.some((known) => known.test(`${method} ${path}`))) throw new Error(`${method} ${path} needs a real response, which recorded() cannot provide; use node()`);
     jobs.calls.push({method, path, body});
     return {};
   };
@@ -89,26 +89,26 @@ export async function node({program = process.env.KATHIKOND || "kathikond", sett
   // This guard kills the node when its stdin closes, which happens however this process exits.
   const script = 'cat >/dev/null; [ -z "$0" ] || kill -KILL "$0" 2>/dev/null; rm -rf -- "$1"';
   const guard = spawn("/bin/sh", ["-c", script, String(child.pid || ""), folder], {stdio: ["pipe", "ignore", "ignore"], detached: true});
-  const before = instead.nodes;
+  const before = testOverride.nodes;
   let mine;
   const stop = () =>
     new Promise((resolve) => {
-      if (instead.nodes === mine) instead.nodes = before;
+      if (testOverride.nodes === mine) testOverride.nodes = before;
       guard.on("exit", resolve);
       guard.stdin.end();
     });
   const until = performance.now() + timeoutMs;
   for (;;) {
-    const said = readFileSync(join(folder, "log"), "utf8");
-    const port = / event=ready .*http_port=(\d+)/.exec(said);
-    if (port && said.includes("event=leader_ready")) {
+    const output = readFileSync(join(folder, "log"), "utf8");
+    const port = / event=ready .*http_port=(\d+)/.exec(output);
+    if (port && output.includes("event=leader_ready")) {
       const url = `http://127.0.0.1:${port[1]}`;
-      instead.nodes = mine = parseUrl(url);
+      testOverride.nodes = mine = parseUrl(url);
       return {url, stop};
     }
     if (ended || performance.now() > until) {
       await stop();
-      throw new Error(`${ended || "timed out waiting for kathikond to start"}: ${said.trim().split("\n").pop()}`);
+      throw new Error(`${ended || "timed out waiting for kathikond to start"}: ${output.trim().split("\n").pop()}`);
     }
     await new Promise((resolve) => setTimeout(resolve, 10));
   }

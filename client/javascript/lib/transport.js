@@ -5,43 +5,43 @@
 import {Buffer} from "node:buffer";
 import http from "node:http";
 import https from "node:https";
-import {Invalid, KathikonError, OutcomeUnknown, Unavailable, fromAnswer} from "./errors.js";
+import {Invalid, KathikonError, OutcomeUnknown, Unavailable, fromResponse} from "./errors.js";
 import {textOf} from "./json.js";
-import {notShown} from "./secret.js";
-import {aboveClientPort, whoIs} from "./settings.js";
+import {tokenWithheld} from "./secret.js";
+import {httpPortOffset, authHeader} from "./settings.js";
 
 const pauseMs = 50; // initial retry backoff; doubles up to pauseMsMax
 const pauseMsMax = 1000;
-const silenceMs = 4000; // response timeout before trying another node; doubles after each round of all nodes
-const listenMs = 1000; // interval between liveness probes during a long poll
-const longestMs = 600000; // the longest timeout that a node accepts
-const forTheWayMs = 500; // the node's timeout is this much shorter than ours, so it can still report that nothing was applied
-const atOnce = 16384; // a body up to this size fits in Linux's default socket send buffer (tcp_wmem)
+const responseTimeoutMs = 4000; // response timeout before trying another node; doubles after each round of all nodes
+const livenessMs = 1000; // interval between liveness probes during a long poll
+const maxMs = 600000; // the longest timeout that a node accepts
+const transitMarginMs = 500; // the node's timeout is this much shorter than ours, so it can still report that nothing was applied
+const sendBufferBytes = 16384; // a body up to this size fits in Linux's default socket send buffer (tcp_wmem)
 const idleMax = 32; // maximum idle connections per node
 
 // The retry policy for one request: backoff and per-try timeouts. It does no I/O and reads no clock.
-export class Tries {
-  constructor(nodes, untilMs, waitUntilMs, chance = Math.random) {
-    Object.assign(this, {nodes, untilMs, waitUntilMs, chance, failed: 0});
+export class RetryPolicy {
+  constructor(nodes, untilMs, waitUntilMs, rand = Math.random) {
+    Object.assign(this, {nodes, untilMs, waitUntilMs, rand, failed: 0});
   }
   // Returns the remaining long-poll time.
   waitMs(nowMs) {
     return Math.max(0, this.waitUntilMs - nowMs);
   }
   // Returns the response timeout, excluding long-poll time. It is short if there is another node to try.
-  patienceMs(nowMs) {
+  receiveMs(nowMs) {
     const most = this.toSendMs(nowMs);
-    return this.nodes === 1 ? most : Math.min(most, silenceMs * 2 ** Math.floor(this.failed / this.nodes));
+    return this.nodes === 1 ? most : Math.min(most, responseTimeoutMs * 2 ** Math.floor(this.failed / this.nodes));
   }
   // Returns the send timeout: the time remaining, or half of it if there is another node to try.
   toSendMs(nowMs) {
     const left = Math.max(this.untilMs - Math.max(nowMs, this.waitUntilMs), 1);
-    return Math.min(this.nodes > 1 ? left / 2 : left, longestMs);
+    return Math.min(this.nodes > 1 ? left / 2 : left, maxMs);
   }
   // Returns the backoff before the next try, or null if time has run out. Retry-After applies only after each full
   // round of nodes.
   pauseMs(nowMs, retryAfterMs) {
-    let pause = Math.min(pauseMs * 2 ** this.failed, pauseMsMax) * (0.5 + this.chance() / 2);
+    let pause = Math.min(pauseMs * 2 ** this.failed, pauseMsMax) * (0.5 + this.rand() / 2);
     this.failed += 1;
     if (this.failed % this.nodes === 0) pause = Math.max(pause, Math.min(retryAfterMs, pauseMsMax));
     return nowMs + pause < this.untilMs ? pause : null;
@@ -83,7 +83,7 @@ const isFrame = (bytes) => Boolean(bytes) && bytes.length >= 4 && bytes.readUInt
 const wrongPort = (text) => ({error: new Invalid(text, {field: "url"}), wrongPort: true});
 
 // Returns whether the response came from a node rather than a proxy. Only backups, metrics and probes are not JSON.
-function isOfANode(path, {statusCode, headers}) {
+function isFromNode(path, {statusCode, headers}) {
   const type = String(headers["content-type"]).split(";")[0];
   if (statusCode >= 300) return type === "application/problem+json";
   return type === "application/json" || !path.startsWith("/v1") || path.startsWith("/v1/cluster/backup?");
@@ -95,8 +95,8 @@ export class Transport {
     this.first = Math.floor(Math.random() * settings.nodes.length); // the node to try first; changes only on failure
     // Without autoSelectFamily, Node.js 18 tries only the first address of a host name.
     const kept = {keepAlive: true, maxFreeSockets: idleMax, autoSelectFamily: true};
-    this.heard = new Map(); // by node: {at, lives}, the time and result of the last liveness probe
-    this.greeted = new Map(); // by node: true once confirmed to use plain HTTP, or the pending probe
+    this.probes = new Map(); // by node: {at, alive}, the time and result of the last liveness probe
+    this.plainHttp = new Map(); // by node: true once confirmed to use plain HTTP, or the pending probe
     this.plain = new http.Agent(kept);
     // With the cluster's CA, skip the host name check; see readTls() in settings.js.
     const named = settings.tls && settings.tls.ca ? {checkServerIdentity: () => undefined} : {};
@@ -113,35 +113,35 @@ export class Transport {
   async call(method, path, body, {query = {}, headers = {}, timeoutMs = this.settings.timeoutMs, waitMs = 0, signal} = {}) {
     const {nodes} = this.settings;
     const start = performance.now();
-    const tries = new Tries(nodes.length, start + waitMs + timeoutMs, start + waitMs);
+    const tries = new RetryPolicy(nodes.length, start + waitMs + timeoutMs, start + waitMs);
     let at = this.first % nodes.length;
     let maybeDone = false;
-    let heard = null;
+    let lastError = null;
     const wrong = new Set(); // nodes configured with the wrong port
     for (;;) {
       const now = performance.now();
       const held = Math.round(tries.waitMs(now));
-      const patience = tries.patienceMs(now);
-      const asked = {...query, timeout_ms: Math.round(Math.max(patience - forTheWayMs, patience / 2))};
+      const responseMs = tries.receiveMs(now);
+      const asked = {...query, timeout_ms: Math.round(Math.max(responseMs - transitMarginMs, responseMs / 2))};
       let content = body;
       if (waitMs && method === "GET") asked.wait_ms = held;
       else if (waitMs) content = {...body, wait_ms: held};
       const target = `${path}?${Object.entries(asked).map((pair) => pair.map(encodeURIComponent).join("=")).join("&")}`;
-      const ms = held + patience;
-      const times = {ms, toSendMs: tries.toSendMs(now), listens: ms > silenceMs && nodes.length > 1};
-      const answer = await this._try(nodes[at], method, target, content, headers, times, signal);
-      if (answer.status >= 200 && answer.status < 300) {
+      const ms = held + responseMs;
+      const times = {ms, toSendMs: tries.toSendMs(now), checksLiveness: ms > responseTimeoutMs && nodes.length > 1};
+      const reply = await this._try(nodes[at], method, target, content, headers, times, signal);
+      if (reply.status >= 200 && reply.status < 300) {
         this.first = at;
-        return answer.content();
+        return reply.content();
       }
-      const trouble = answer.error || fromAnswer(answer.status, answer.problem());
-      if (answer.wrongPort && wrong.add(at).size === nodes.length) throw trouble;
-      if (answer.status && answer.status !== 503 && answer.status !== 504) throw trouble;
-      if (answer.sent || answer.status === 504) maybeDone = true;
-      if (heard === null || !answer.silent) heard = trouble; // prefer an earlier error to a timeout
-      const pause = tries.pauseMs(performance.now(), answer.retryAfterMs || 0);
+      const failure = reply.error || fromResponse(reply.status, reply.problem());
+      if (reply.wrongPort && wrong.add(at).size === nodes.length) throw failure;
+      if (reply.status && reply.status !== 503 && reply.status !== 504) throw failure;
+      if (reply.sent || reply.status === 504) maybeDone = true;
+      if (lastError === null || !reply.silent) lastError = failure; // prefer an earlier error to a timeout
+      const pause = tries.pauseMs(performance.now(), reply.retryAfterMs || 0);
       if (pause === null) {
-        const text = `request timed out; last error: ${heard.message}`;
+        const text = `request timed out; last error: ${lastError.message}`;
         if (maybeDone && method !== "GET") throw new OutcomeUnknown(text, {type: "unknown"});
         throw new Unavailable(text, {type: "unavailable"});
       }
@@ -154,59 +154,59 @@ export class Transport {
   // connection, retries immediately on another.
   async _try(node, method, target, body, headers, times, signal) {
     const text = body === undefined || typeof body === "string" ? body : textOf(body);
-    const all = {...headers, ...whoIs(this.settings)};
+    const all = {...headers, ...authHeader(this.settings)};
     for (;;) {
-      const greets = all.Authorization && !node.tls && this.greeted.get(node) !== true;
-      const trouble = greets && (await this._greet(node, times, signal));
-      const answer = trouble || (await this._send(node, method, target, text, all, times, signal));
-      if (answer.error) this.greeted.delete(node);
+      const needsProbe = all.Authorization && !node.tls && this.plainHttp.get(node) !== true;
+      const failure = needsProbe && (await this._probePlainHttp(node, times, signal));
+      const reply = failure || (await this._send(node, method, target, text, all, times, signal));
+      if (reply.error) this.plainHttp.delete(node);
       if (signal && signal.aborted) throw signal.reason;
-      if (answer.refused && node.clientPort) return (await this._checkClientPort(node, signal)) || answer;
-      if (!answer.stale || (greets && !trouble)) return answer; // the probe's connection cannot be stale
+      if (reply.refused && node.clientPort) return (await this._checkClientPort(node, signal)) || reply;
+      if (!reply.stale || (needsProbe && !failure)) return reply; // the probe's connection cannot be stale
     }
   }
 
   // Probes without the access token before sending it unencrypted. Concurrent calls share one probe. Returns null if a
   // node responds, and otherwise the failure.
-  async _greet(node, {ms}, signal) {
-    if (!this.greeted.has(node)) {
-      const asked = this._send(node, "GET", "/v1", undefined, {}, {ms: silenceMs}).then((answer) => {
-        if (answer.status) this.greeted.set(node, true);
-        else this.greeted.delete(node);
-        return answer;
+  async _probePlainHttp(node, {ms}, signal) {
+    if (!this.plainHttp.has(node)) {
+      const asked = this._send(node, "GET", "/v1", undefined, {}, {ms: responseTimeoutMs}).then((reply) => {
+        if (reply.status) this.plainHttp.set(node, true);
+        else this.plainHttp.delete(node);
+        return reply;
       });
-      this.greeted.set(node, asked);
+      this.plainHttp.set(node, asked);
     }
-    const answer = (await sleep(ms, signal, this.greeted.get(node))) || {sent: true, silent: true};
-    if (answer.status) return null;
-    return answer.sent && !answer.stale ? {error: new KathikonError(notShown(node)), silent: answer.silent} : answer;
+    const reply = (await sleep(ms, signal, this.plainHttp.get(node))) || {sent: true, silent: true};
+    if (reply.status) return null;
+    return reply.sent && !reply.stale ? {error: new KathikonError(tokenWithheld(node)), silent: reply.silent} : reply;
   }
 
   // After a refused connection, returns an error if the port in KATHIKON_NODES is really the HTTP port.
   async _checkClientPort({host, tls, clientPort}, signal) {
-    const answer = await this._send({host, tls, port: clientPort}, "GET", "/healthz", undefined, {}, {ms: 1000}, signal);
-    if (!answer.status) return null;
-    const usual = clientPort - aboveClientPort;
+    const reply = await this._send({host, tls, port: clientPort}, "GET", "/healthz", undefined, {}, {ms: 1000}, signal);
+    if (!reply.status) return null;
+    const usual = clientPort - httpPortOffset;
     return wrongPort(`${host}:${clientPort} is a node's HTTP port; KATHIKON_NODES needs its client port (${usual} by default)`);
   }
 
   // Resolves to whether the node responds to a probe. All waiting calls share the result for one second.
-  _lives(node) {
-    const known = this.heard.get(node);
-    if (known && performance.now() - known.at < listenMs) return known.lives;
-    const lives = this._send(node, "GET", "/healthz", undefined, {}, {ms: 2 * listenMs}).then(({status}) => Boolean(status));
-    this.heard.set(node, {at: performance.now(), lives});
-    return lives;
+  _isAlive(node) {
+    const known = this.probes.get(node);
+    if (known && performance.now() - known.at < livenessMs) return known.alive;
+    const alive = this._send(node, "GET", "/healthz", undefined, {}, {ms: 2 * livenessMs}).then(({status}) => Boolean(status));
+    this.probes.set(node, {at: performance.now(), alive});
+    return alive;
   }
 
-  // Performs one HTTP exchange. `ms` is the receive timeout and `toSendMs` the send timeout. With `listens`, probes the
+  // Performs one HTTP exchange. `ms` is the receive timeout and `toSendMs` the send timeout. With `checksLiveness`, probes the
   // node periodically while waiting.
-  _send(node, method, path, text, headers, {ms, toSendMs = ms, listens = false}, signal) {
+  _send(node, method, path, text, headers, {ms, toSendMs = ms, checksLiveness = false}, signal) {
     if (text !== undefined) {
       headers["Content-Length"] = Buffer.byteLength(text);
       if (!headers["Content-Type"]) headers["Content-Type"] = "application/json";
     }
-    const isLong = headers["Content-Length"] > atOnce; // a large body may take a while to send
+    const isLong = headers["Content-Length"] > sendBufferBytes; // a large body may take a while to send
     return new Promise((resolve) => {
       const options = {host: node.host, port: node.port, method, path, headers};
       const request = node.tls ? https.request({...options, agent: this.secure}) : http.request({...options, agent: this.plain});
@@ -217,7 +217,7 @@ export class Transport {
         silent = true;
         request.destroy(new Error("no response"));
       };
-      const listen = listens && setInterval(() => this._lives(node).then((lives) => lives || over || late()), listenMs);
+      const listen = checksLiveness && setInterval(() => this._isAlive(node).then((alive) => alive || over || late()), livenessMs);
       let timer = setTimeout(late, ms);
       let allowed = ms;
       const within = (time) => {
@@ -231,18 +231,18 @@ export class Transport {
         allowed = time;
       };
       let over = false;
-      const done = (answer) => {
+      const done = (reply) => {
         over = true;
         clearTimeout(timer);
         clearInterval(listen);
         if (signal) signal.removeEventListener("abort", stop);
-        resolve(answer);
+        resolve(reply);
       };
       const failed = (error) => {
         const stale = request.reusedSocket && (error.code === "ECONNRESET" || error.code === "EPIPE");
         const where = `${node.host}:${node.port}`;
         if (isFrame(error.rawPacket)) {
-          const usual = node.port + aboveClientPort;
+          const usual = node.port + httpPortOffset;
           done(wrongPort(`${where} is a node's client port; use its HTTP port (${usual} by default)`));
         } else {
           const refused = error.code === "ECONNREFUSED";
@@ -257,7 +257,7 @@ export class Transport {
         };
         if (socket.connecting) {
           socket.once(node.tls ? "secureConnect" : "connect", connected);
-          socket.once("end", () => this.greeted.delete(node)); // the next server on this port may use TLS
+          socket.once("end", () => this.plainHttp.delete(node)); // the next server on this port may use TLS
         } else connected();
       });
       if (isLong) request.on("finish", () => within(ms));
@@ -272,7 +272,7 @@ export class Transport {
         response.on("end", () => {
           const {statusCode, statusMessage} = response;
           const what = `HTTP status ${statusCode} (${statusMessage}) did not come from a node`;
-          if (isOfANode(path, response)) done(new Answer(response, Buffer.concat(parts)));
+          if (isFromNode(path, response)) done(new Reply(response, Buffer.concat(parts)));
           else done({error: new KathikonError(`${node.host}:${node.port}: ${what}`), sent});
         });
       });
@@ -282,7 +282,7 @@ export class Transport {
   }
 }
 
-class Answer {
+class Reply {
   constructor(response, bytes) {
     this.status = response.statusCode;
     this.json = String(response.headers["content-type"]).includes("json");

@@ -12,11 +12,11 @@ import {before} from "./results.js";
 import {traced} from "./trace.js";
 import {numberOf} from "./typed.js";
 
-const toTidyUpMs = 2000; // the last part of the grace period, in which aborted handlers can clean up
-const lastWordsMs = 1000; // timeout for closing the session
-const longestMs = 2 ** 31 - 1; // Node.js turns a longer timer into 1 ms
+const cleanupMs = 2000; // the last part of the grace period, in which aborted handlers can clean up
+const closeTimeoutMs = 1000; // timeout for closing the session
+const maxMs = 2 ** 31 - 1; // Node.js turns a longer timer into 1 ms
 const signals = ["SIGTERM", "SIGINT", "SIGHUP"];
-const meant = ["Retry", "Snooze", "Discard"]; // deliberate control flow, which does not emit "failed"
+const deliberate = ["Retry", "Snooze", "Discard"]; // deliberate control flow, which does not emit "failed"
 
 const asError = (thrown) => thrown || new Error(String(thrown));
 
@@ -33,7 +33,7 @@ export class Worker extends EventEmitter {
     this.name = name || process.argv.slice(1, 2).join("").split("/").pop() || "node";
     this.handlers = new Map();
     this.isStopping = false;
-    this.hurries = false; // skip the grace period
+    this.forced = false; // skip the grace period
     this.isQuiet = false;
     this.engine = null; // set while the worker runs
   }
@@ -56,7 +56,7 @@ export class Worker extends EventEmitter {
     const stop = (name) => {
       // Ignore a repeated SIGHUP, and SIGHUP without a terminal, because Node.js undoes the effect of `nohup`.
       if (name === "SIGHUP" && (since || ![0, 1, 2].some((fd) => tty.isatty(fd)))) return;
-      this.hurries = since > 0;
+      this.forced = since > 0;
       since = since || performance.now();
       this.stop();
     };
@@ -65,14 +65,14 @@ export class Worker extends EventEmitter {
       await this._work(false);
     } finally {
       for (const name of signals) process.removeListener(name, stop);
-      const left = this.hurries ? 0 : this.graceMs - (performance.now() - since);
-      if (since) setTimeout(() => process.exit(), Math.min(Math.max(left, lastWordsMs), longestMs)).unref();
+      const left = this.forced ? 0 : this.graceMs - (performance.now() - since);
+      if (since) setTimeout(() => process.exit(), Math.min(Math.max(left, closeTimeoutMs), maxMs)).unref();
     }
   }
 
   // Runs the worker inside an application until end(). It does not handle signals or exit the process.
   start() {
-    this.lasting = setInterval(() => undefined, 1 << 30); // keeps the process alive if an operator stops the worker
+    this.keepAlive = setInterval(() => undefined, 1 << 30); // keeps the process alive if an operator stops the worker
     this.working = this._work(true);
     this.working.catch((error) => this._error(error));
     return this;
@@ -86,7 +86,7 @@ export class Worker extends EventEmitter {
 
   // Starts a graceful shutdown: stops claiming jobs, and gives running jobs the grace period to finish.
   stop() {
-    clearInterval(this.lasting);
+    clearInterval(this.keepAlive);
     this._stop();
   }
 
@@ -98,23 +98,23 @@ export class Worker extends EventEmitter {
   // Stops claiming jobs. Running jobs continue.
   quiet() {
     this.isQuiet = true;
-    if (this.engine) this.engine.rest();
+    if (this.engine) this.engine.stopClaiming();
   }
 
-  async _work(lasts) {
+  async _work(embedded) {
     if (process.env[mark]) process.exit(); // see keeper.js
     if (this.handlers.size === 0) throw new Error("no handlers are registered; call handle() first");
     const {client, name, concurrency} = this;
     const queues = this.queues || [...new Set([...this.handlers.values()].map(({queue}) => queue))];
     const engine = new Engine({
-      client, name, concurrency, lasts,
+      client, name, concurrency, embedded,
       log: (text, level, error) => (level === "error" ? this._error(error, text) : this.log(text, level)),
-      does: (job) => this._does(job),
+      does: (job) => this._handlerFor(job),
       ended: (job, end) => this._ended(job, end),
-      wish: (wish) => this._wish(wish),
+      wish: (wish) => this._applyControl(wish),
     });
     this.engine = engine;
-    if (this.isQuiet) engine.rest();
+    if (this.isQuiet) engine.stopClaiming();
     // An uncaught exception ends the process unless the application handles it. Tell the watchdog which job threw it.
     const stray = (error) => {
       if (process.listenerCount("uncaughtException") > 0 || process.hasUncaughtExceptionCaptureCallback()) return;
@@ -134,18 +134,18 @@ export class Worker extends EventEmitter {
   }
 
   async _finish(engine) {
-    const done = () => engine.held.size === 0 || this.hurries;
-    const toTidyUp = Math.min(toTidyUpMs, this.graceMs / 2);
-    engine.rest();
+    const done = () => engine.held.size === 0 || this.forced;
+    const cleanup = Math.min(cleanupMs, this.graceMs / 2);
+    engine.stopClaiming();
     this.log(`kathikon: shutting down; running jobs: ${engine.held.size}`, "info");
-    await engine.until(done, this.graceMs - toTidyUp);
+    await engine.until(done, this.graceMs - cleanup);
     for (const {controller} of engine.held.values()) controller.abort(new Stopped("shutdown"));
-    await engine.until(done, toTidyUp);
+    await engine.until(done, cleanup);
     if (engine.held.size > 0) this.log(`kathikon: requeuing unfinished jobs: ${engine.held.size}`, "info");
-    await engine.end(lastWordsMs);
+    await engine.end(closeTimeoutMs);
   }
 
-  _wish(wish) {
+  _applyControl(wish) {
     if (wish === this.wish) return;
     this.wish = wish;
     this.log(`kathikon: received a control request: ${wish}`, "info");
@@ -155,7 +155,7 @@ export class Worker extends EventEmitter {
 
   // ---- Running a job ----
 
-  _does(name) {
+  _handlerFor(name) {
     const known = this.handlers.get(name);
     return known && {...known, run: (args, job, trace) => traced(job, trace, () => this._attempt(known, args, job))};
   }
@@ -164,12 +164,12 @@ export class Worker extends EventEmitter {
   async _attempt({handler, asProcess, discardOn}, args, job) {
     const isModule = handler instanceof URL;
     const end = {};
-    let unfit; // the error thrown for a result that cannot be stored
+    let resultError; // the error thrown for a result that cannot be stored
     const does = async () => {
       try {
-        end.value = await (isModule ? this.engine.places.run(handler, asProcess, args, job, before(this.client.transport, job.id, job.signal)) : handler(args, job));
+        end.value = await (isModule ? this.engine.executors.run(handler, asProcess, args, job, before(this.client.transport, job.id, job.signal)) : handler(args, job));
         end.outcome = ofResult(end.value);
-        if (end.outcome[0] === "fail") throw (unfit = new TypeError(end.outcome[1].reason.replace(/^\w+: /, "")));
+        if (end.outcome[0] === "fail") throw (resultError = new TypeError(end.outcome[1].reason.replace(/^\w+: /, "")));
       } catch (error) {
         end.error = asError(error);
         throw end.error;
@@ -193,19 +193,19 @@ export class Worker extends EventEmitter {
     } catch (error) {
       end.error = asError(error);
     }
-    if (end.error && end.error !== unfit) end.outcome = ofError(end.error, job.signal, discardOn);
+    if (end.error && end.error !== resultError) end.outcome = ofError(end.error, job.signal, discardOn);
     return end;
   }
 
   _ended(job, {outcome, error, value, tookMs}) {
     const what = `kathikon: job ${job.id} (${job.worker})`;
-    const [verb, words] = outcome || [];
+    const [verb, fields] = outcome || [];
     if (verb === "complete") {
       this.log(`${what} done in ${(tookMs / 1000).toFixed(2)} s`, "info");
       this._emit("completed", job, value);
-    } else if (verb === "fail" && !words.confirm_cancel) {
-      this.log(`${what} failed, attempt ${job.attempt} of ${job.maxAttempts}: ${words.reason}`, "warning");
-      if (!error || !meant.includes(error.name)) this._emit("failed", job, error || new Error(words.reason));
+    } else if (verb === "fail" && !fields.confirm_cancel) {
+      this.log(`${what} failed, attempt ${job.attempt} of ${job.maxAttempts}: ${fields.reason}`, "warning");
+      if (!error || !deliberate.includes(error.name)) this._emit("failed", job, error || new Error(fields.reason));
     } else {
       const went = {fail: "was cancelled", snooze: "was snoozed", release: "was requeued"};
       this.log(`${what} ${went[verb] || "lost its lease"}`, "info");

@@ -10,7 +10,7 @@ from .errors import Stopped
 from .http1 import now
 from .results import Pages, Results
 
-FACTS = "id", "worker", "queue", "attempt", "max_attempts", "tags", "batch", "args", "meta"
+FIELDS = "id", "worker", "queue", "attempt", "max_attempts", "tags", "batch", "args", "meta"
 
 
 async def _no_pages(on_loop: bool, cursor: Any) -> dict[str, Any]:
@@ -24,7 +24,7 @@ class Attempt:
     becomes "cancelled", "lost" (the lease was lost), "time limit" or "shutdown".
     """
 
-    def __init__(self, job: Mapping[str, Any], say: Callable[[int, str], None], pages: Pages = _no_pages) -> None:
+    def __init__(self, job: Mapping[str, Any], on_progress: Callable[[int, str], None], pages: Pages = _no_pages) -> None:
         self.id: str = job["id"]
         self.worker: str = job["worker"]
         self.queue: str = job["queue"]
@@ -37,13 +37,13 @@ class Attempt:
         self.trace: str | None = job.get("trace")  # the producer's W3C trace context
         self.stop_reason: str | None = None
         self.pages = pages  # fetches pages of upstream results
-        self._say = say
+        self._on_progress = on_progress
         self._lock = threading.Lock()
-        self._ends: list[Callable[[], object]] = []
+        self._stop_callbacks: list[Callable[[], object]] = []
 
     def facts(self) -> dict[str, Any]:
         """Return the fields that a child process needs to rebuild this attempt."""
-        return {name: getattr(self, name) for name in FACTS}
+        return {name: getattr(self, name) for name in FIELDS}
 
     def check(self) -> None:
         """Raise `Stopped` if the handler should stop. The handler may clean up, but should let the exception propagate."""
@@ -55,7 +55,7 @@ class Attempt:
 
         Progress is sent in the background. A failed update does not raise an exception.
         """
-        self._say(percent, note)
+        self._on_progress(percent, note)
 
     def before(self, partial: bool = False) -> Results:
         """Return the upstream results: the outcomes of this job's `after` dependencies, or of the batch for which it is
@@ -77,17 +77,17 @@ class Attempt:
             if self.stop_reason is not None and reason != "lost":
                 return
             self.stop_reason = reason
-            ends, self._ends = self._ends, []
-        for end in ends:
-            end()
+            callbacks, self._stop_callbacks = self._stop_callbacks, []
+        for callback in callbacks:
+            callback()
 
-    def when_stopped(self, end: Callable[[], object]) -> None:
+    def when_stopped(self, callback: Callable[[], object]) -> None:
         """Register a callback for when the handler should stop. If it should stop already, call the callback now."""
         with self._lock:
             if self.stop_reason is None:
-                self._ends.append(end)
+                self._stop_callbacks.append(callback)
                 return
-        end()
+        callback()
 
 
 running: ContextVar[Attempt] = ContextVar("kathikon.attempt")

@@ -16,30 +16,30 @@ from .settings import Settings
 
 log = logging.getLogger("kathikon")
 
-ASK = 20.0  # seconds between polls for control requests
-READY = 5.0  # startup timeout in seconds
+CONTROL_POLL = 20.0  # seconds between polls for control requests
+START_TIMEOUT = 5.0  # startup timeout in seconds
 # Set in the watchdog's environment. If sys.executable is not a Python interpreter, starting the watchdog runs the
 # application again, and Worker uses this variable to detect that and exit.
-MARK = "KATHIKON_KEEPER"
+WATCHDOG_MARKER = "KATHIKON_KEEPER"
 START = "import json; text, given = json.loads(open(0, 'rb', 0, closefd=False).readline()); exec(text); Keeper(0, 1, **given).run()"
 
 
-class Beside:
+class WatchdogLink:
     """Manages the watchdog. Use it only from the engine's event loop."""
 
     def __init__(self, settings: Settings) -> None:
-        self._given: dict[str, Any] = {
+        self._config: dict[str, Any] = {
             "nodes": [[node.host, node.port, node.tls] for node in settings.nodes],
             "tls": [file and os.path.abspath(file) for file in settings.files],
-            "ask": ASK,
+            "ask": CONTROL_POLL,
         }
         self._process: subprocess.Popen[bytes] | None = None
-        self._alone = False  # no process can be started, so the watchdog runs in a thread
+        self._in_thread = False  # no process can be started, so the watchdog runs in a thread
         self._to: asyncio.WriteTransport | None = None
         self._from: asyncio.ReadTransport | None = None
         self._lines: asyncio.StreamReader | None = None
 
-    async def listen(self) -> dict[str, Any]:
+    async def receive(self) -> dict[str, Any]:
         """Return the watchdog's next message, starting the watchdog if necessary."""
         if self._lines is None:
             return await self._start()
@@ -49,12 +49,12 @@ class Beside:
             self.close()
             await asyncio.sleep(0.1)
             return await self._start()
-        said: dict[str, Any] = json.loads(line)
-        return said
+        message: dict[str, Any] = json.loads(line)
+        return message
 
-    def tell(self, words: dict[str, Any]) -> None:
+    def send(self, fields: dict[str, Any]) -> None:
         if self._to is not None and not self._to.is_closing():
-            self._to.write(json.dumps(words).encode() + b"\n")
+            self._to.write(json.dumps(fields).encode() + b"\n")
 
     def close(self, at_once: bool = True) -> None:
         """Close the pipes. With `at_once`, kill the watchdog; otherwise it closes the session and exits by itself."""
@@ -67,19 +67,19 @@ class Beside:
             self._process.wait()
 
     async def _start(self) -> dict[str, Any]:
-        if not self._alone:
+        if not self._in_thread:
             try:
                 return await self._start_process()
             except (OSError, ValueError, TimeoutError) as error:
                 self.close()
-                self._alone = True
+                self._in_thread = True
                 log.warning("cannot start the watchdog process (%s); a handler that holds the GIL may lose its lease",
                             str(error) or type(error).__name__)
         theirs, ours = os.pipe()
         ours_from, theirs_to = os.pipe()
 
         def run() -> None:
-            Keeper(theirs, theirs_to, 0, **self._given).run()
+            Keeper(theirs, theirs_to, 0, **self._config).run()
             os.close(theirs)
             os.close(theirs_to)
         threading.Thread(target=run, name="kathikon keeper", daemon=True).start()
@@ -89,17 +89,17 @@ class Beside:
         text = (pkgutil.get_data(__package__, "keeper.py") or b"").decode()
         self._process = subprocess.Popen(
             [sys.executable, "-I", "-S", "-c", START], bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-            start_new_session=True, env={**os.environ, MARK: "1"},
+            start_new_session=True, env={**os.environ, WATCHDOG_MARKER: "1"},
         )
         assert self._process.stdin is not None and self._process.stdout is not None
-        self._process.stdin.write(json.dumps([text, {**self._given, "parent": os.getpid()}]).encode() + b"\n")
-        async with asyncio.timeout(READY):
+        self._process.stdin.write(json.dumps([text, {**self._config, "parent": os.getpid()}]).encode() + b"\n")
+        async with asyncio.timeout(START_TIMEOUT):
             return await self._connect(self._process.stdin, self._process.stdout)
 
-    async def _connect(self, to: IO[bytes], heard: IO[bytes]) -> dict[str, Any]:
+    async def _connect(self, to: IO[bytes], source: IO[bytes]) -> dict[str, Any]:
         loop = asyncio.get_running_loop()
         lines = self._lines = asyncio.StreamReader(limit=1 << 26)
-        self._from, _ = await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(lines), heard)
+        self._from, _ = await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(lines), source)
         self._to, _ = await loop.connect_write_pipe(asyncio.BaseProtocol, to)
         first: dict[str, Any] = json.loads(await lines.readline())
         return first

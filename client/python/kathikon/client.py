@@ -12,7 +12,7 @@ from typing import Any, TypeVar
 from urllib.parse import quote
 
 from . import errors, trace
-from .http1 import Way, now
+from .http1 import Pool, now
 from .job import Job, Made, NewJob, new_id
 from .results import Results, members, payload
 from .settings import seconds, settings
@@ -21,12 +21,12 @@ from .transport import Transport, to_json
 
 log = logging.getLogger("kathikon")
 R = TypeVar("R")
-GROUP = 1000  # maximum jobs per bulk request
-GROUP_BYTES = 4 << 20
-LINES = {"Content-Type": "application/x-ndjson"}
-ENDED = {"completed", "cancelled", "discarded", "succeeded", "failed"}  # final states of jobs and batches
-WAIT = 30.0  # long-poll duration in seconds, short enough for proxies
-TRY = 1.0  # retry interval and timeout, in seconds, while a client with a spool cannot reach the cluster
+BULK_JOBS = 1000  # maximum jobs per bulk request
+BULK_BYTES = 4 << 20
+NDJSON = {"Content-Type": "application/x-ndjson"}
+FINISHED = {"completed", "cancelled", "discarded", "succeeded", "failed"}  # final states of jobs and batches
+LONG_POLL = 30.0  # long-poll duration in seconds, short enough for proxies
+PROBE_INTERVAL = 1.0  # retry interval and timeout, in seconds, while a client with a spool cannot reach the cluster
 
 
 class Client:
@@ -61,7 +61,7 @@ class Client:
         self._traces_from = 0.0
         spool = spool or os.environ.get("KATHIKON_SPOOL")
         self._spool = Spool(spool) if spool else None
-        self._away_until = 0.0  # spool without trying the cluster until this time; 0 while the cluster responds
+        self._offline_until = 0.0  # spool without trying the cluster until this time; 0 while the cluster responds
         self.transport = Transport(settings(url, timeout, tls_ca, tls_cert, tls_key, token, token_file))
 
     def close(self) -> None:
@@ -92,41 +92,41 @@ class Client:
         """Async version of `enqueue()`. If the call is cancelled, the job may still have been stored."""
         return await self._enqueue(await self.transport.streams(), job)
 
-    async def _enqueue(self, way: Way, job: NewJob[R]) -> Job[R]:
+    async def _enqueue(self, pool: Pool, job: NewJob[R]) -> Job[R]:
         if self._spool is not None:
             job = dated(job)
-        if self._rests() and await way.aside(self._spooled, [job]):
+        if self._is_offline() and await pool.offload(self._try_spool, [job]):
             return Job(job.id, "", "spooled", self)
         try:
-            answer = await self._store(way, job)
+            response = await self._store(pool, job)
         except errors.Conflict as error:
             if error.type != "duplicate" or error.holder is None:
                 raise
             return Job(error.holder, "", "duplicate", self)
         except (errors.Unavailable, errors.OutcomeUnknown) as error:
-            if self._spool is not None and await way.aside(self._spooled, [job], error):
+            if self._spool is not None and await pool.offload(self._try_spool, [job], error):
                 return Job(job.id, "", "spooled", self)
             if isinstance(error, errors.OutcomeUnknown):
                 error.job = job
             raise
-        self._away_until = 0.0
-        return Job(answer["id"], answer["state"], answer["outcome"], self)
+        self._offline_until = 0.0
+        return Job(response["id"], response["state"], response["outcome"], self)
 
-    def _rests(self) -> bool:
+    def _is_offline(self) -> bool:
         """Return whether the cluster was unreachable so recently that jobs should go straight to the spool."""
-        return time.monotonic() < self._away_until
+        return time.monotonic() < self._offline_until
 
-    def _try_time(self) -> float | None:
+    def _probe_timeout(self) -> float | None:
         """Return the timeout for the next request, or None for the default.
 
         During an outage, one call at a time probes the cluster with a short timeout while the other calls spool.
         """
-        if not self._away_until:
+        if not self._offline_until:
             return None
-        self._away_until = time.monotonic() + 2 * TRY
-        return TRY
+        self._offline_until = time.monotonic() + 2 * PROBE_INTERVAL
+        return PROBE_INTERVAL
 
-    def _spooled(self, jobs: list[NewJob[Any]], error: errors.Error | None = None) -> bool:
+    def _try_spool(self, jobs: list[NewJob[Any]], error: errors.Error | None = None) -> bool:
         """Write jobs to the spool and return whether that succeeded.
 
         Batch members are not spooled, because the batch could finish before they are relayed.
@@ -134,33 +134,33 @@ class Client:
         if self._spool is None or any(job.options.batch is not None for job in jobs):
             return False
         if error is not None:
-            self._away_until = 0.0 if isinstance(error, errors.Full) else time.monotonic() + TRY  # a full cluster is still reachable
+            self._offline_until = 0.0 if isinstance(error, errors.Full) else time.monotonic() + PROBE_INTERVAL  # a full cluster is still reachable
         try:
             self._spool.write(jobs)
-        except OSError as trouble:
-            log.warning("cannot spool %d jobs: %s", len(jobs), trouble)
+        except OSError as failure:
+            log.warning("cannot spool %d jobs: %s", len(jobs), failure)
             return False
         return True
 
-    async def _store(self, way: Way, job: NewJob[Any]) -> Any:
-        sender, timeout = self._sender(), self._try_time()
-        if sender is not None:
+    async def _store(self, pool: Pool, job: NewJob[Any]) -> Any:
+        context, timeout = self._trace_context(), self._probe_timeout()
+        if context is not None:
             try:
-                return await self.transport.ask(way, "POST", "/v1/jobs", {**job.body(), "trace": sender}, timeout=timeout)
+                return await self.transport.ask(pool, "POST", "/v1/jobs", {**job.body(), "trace": context}, timeout=timeout)
             except errors.Invalid as error:
-                if not self._refuses_traces(str(error)):
+                if not self._rejects_traces(str(error)):
                     raise
-        return await self.transport.ask(way, "POST", "/v1/jobs", job.body(), timeout=timeout)
+        return await self.transport.ask(pool, "POST", "/v1/jobs", job.body(), timeout=timeout)
 
-    def _sender(self) -> str | None:
+    def _trace_context(self) -> str | None:
         """Return the trace context for new jobs. Nodes of 0.2 and older reject it; it is then omitted for a minute."""
         return trace.here() if time.monotonic() >= self._traces_from else None
 
-    def _refuses_traces(self, why: str) -> bool:
-        refuses = why.startswith("trace: ")
-        if refuses:
+    def _rejects_traces(self, why: str) -> bool:
+        rejects = why.startswith("trace: ")
+        if rejects:
             self._traces_from = time.monotonic() + 60
-        return refuses
+        return rejects
 
     def enqueue_many(self, jobs: Iterable[NewJob[Any]]) -> Made:
         """Enqueue any number of jobs, up to 1,000 per request, and return a summary.
@@ -170,34 +170,34 @@ class Client:
         """
         new = exists = spooled = 0
         duplicates: dict[str, str] = {}
-        for group, body in _groups(jobs if self._spool is None else map(dated, jobs), self._sender()):
-            if self._rests() and self._spooled(group):
+        for group, body in _bulk_requests(jobs if self._spool is None else map(dated, jobs), self._trace_context()):
+            if self._is_offline() and self._try_spool(group):
                 spooled += len(group)
                 continue
             try:
-                answer = self.transport.call("POST", "/v1/jobs", body, headers=LINES, timeout=self._try_time())
-                if any(self._refuses_traces(problem["detail"]) for problem in answer["errors"]):
-                    answer = self.transport.call("POST", "/v1/jobs", b"\n".join(to_json(job.body()) for job in group), headers=LINES)
+                response = self.transport.call("POST", "/v1/jobs", body, headers=NDJSON, timeout=self._probe_timeout())
+                if any(self._rejects_traces(problem["detail"]) for problem in response["errors"]):
+                    response = self.transport.call("POST", "/v1/jobs", b"\n".join(to_json(job.body()) for job in group), headers=NDJSON)
             except (errors.Unavailable, errors.OutcomeUnknown) as error:
-                if self._spooled(group, error):
+                if self._try_spool(group, error):
                     spooled += len(group)
                     continue
                 if isinstance(error, errors.OutcomeUnknown):
                     error.job = group
                 raise
-            self._away_until = 0.0
-            new += answer["new"]
-            exists += answer["exists"]
-            for problem in answer["errors"]:
+            self._offline_until = 0.0
+            new += response["new"]
+            exists += response["exists"]
+            for problem in response["errors"]:
                 job = group[problem["line"] - 1]
-                refusal = errors.from_answer(problem["status"], problem)
-                if isinstance(refusal, errors.Full) and self._spooled([job], refusal):
+                rejection = errors.from_response(problem["status"], problem)
+                if isinstance(rejection, errors.Full) and self._try_spool([job], rejection):
                     spooled += 1
                     continue
-                if not isinstance(refusal, errors.Conflict) or refusal.type != "duplicate" or refusal.holder is None:
-                    refusal.args = (f"job {job.id} ({job.worker}): {refusal}",)
-                    raise refusal
-                duplicates[job.id] = refusal.holder
+                if not isinstance(rejection, errors.Conflict) or rejection.type != "duplicate" or rejection.holder is None:
+                    rejection.args = (f"job {job.id} ({job.worker}): {rejection}",)
+                    raise rejection
+                duplicates[job.id] = rejection.holder
         return Made(new, exists, duplicates, spooled)
 
     def get(self, id: str) -> dict[str, Any]:
@@ -217,32 +217,32 @@ class Client:
     async def result_async(self, id: str, timeout: float | timedelta | None = None, *, coming: bool = False) -> Any:
         return await self._result(await self.transport.streams(), id, timeout, coming)
 
-    async def _result(self, way: Way, id: str, timeout: float | timedelta | None, coming: bool) -> Any:
+    async def _result(self, pool: Pool, id: str, timeout: float | timedelta | None, coming: bool) -> Any:
         path = f"/v1/jobs/{quote(id, '')}"
         until = None if timeout is None else time.monotonic() + seconds(timeout, "timeout")
         while coming:
             try:
-                await self.transport.ask(way, "GET", path)
+                await self.transport.ask(pool, "GET", path)
                 coming = False
             except (errors.NotFound, errors.Unavailable) as error:
                 if until is not None and time.monotonic() >= until:
                     raise TimeoutError(f"job {id} has not reached the cluster yet: {error}") from None
-                await way.pause(TRY if until is None else max(0.0, min(TRY, until - time.monotonic())))
-        job = await self._when_ended(way, path, None if until is None else max(0.0, until - time.monotonic()))
+                await pool.pause(PROBE_INTERVAL if until is None else max(0.0, min(PROBE_INTERVAL, until - time.monotonic())))
+        job = await self._wait_finished(pool, path, None if until is None else max(0.0, until - time.monotonic()))
         if job["state"] == "completed":
             return payload(job, "result")
-        if job["state"] not in ENDED:
+        if job["state"] not in FINISHED:
             raise TimeoutError(f"job {id} has not finished yet: it is {job['state']}")
         last = job["errors"][-1]["reason"] if job["errors"] else "no error was reported"
         raise errors.JobFailed(f"job {id} was {job['state']}: {last}", job)
 
-    async def _when_ended(self, way: Way, path: str, timeout: float | timedelta | None) -> dict[str, Any]:
+    async def _wait_finished(self, pool: Pool, path: str, timeout: float | timedelta | None) -> dict[str, Any]:
         """Wait for a job or batch to finish and return its record. On timeout, return the current record."""
         until = None if timeout is None else time.monotonic() + seconds(timeout, "timeout")
         while True:
-            wait = WAIT if until is None else min(WAIT, max(0.0, until - time.monotonic()))
-            found: dict[str, Any] = await self.transport.ask(way, "GET", path, wait=wait)
-            if found["state"] in ENDED or (until is not None and time.monotonic() >= until):
+            wait = LONG_POLL if until is None else min(LONG_POLL, max(0.0, until - time.monotonic()))
+            found: dict[str, Any] = await self.transport.ask(pool, "GET", path, wait=wait)
+            if found["state"] in FINISHED or (until is not None and time.monotonic() >= until):
                 return found
 
     def cancel(self, id: str) -> None:
@@ -304,10 +304,10 @@ class Batch:
         client.transport.call("POST", "/v1/batches", {key: value for key, value in wanted.items() if value is not None})
 
     def enqueue(self, job: NewJob[R]) -> Job[R]:
-        return self._client.enqueue(self._own(job))
+        return self._client.enqueue(self._as_member(job))
 
     def enqueue_many(self, jobs: Iterable[NewJob[Any]]) -> Made:
-        return self._client.enqueue_many(self._own(job) for job in jobs)
+        return self._client.enqueue_many(self._as_member(job) for job in jobs)
 
     def close(self) -> None:
         """Close the batch to new jobs. The batch finishes once all its members have finished."""
@@ -328,9 +328,9 @@ class Batch:
     async def wait_async(self, timeout: float | timedelta | None = None) -> dict[str, Any]:
         return await self._wait(await self._client.transport.streams(), timeout)
 
-    async def _wait(self, way: Way, timeout: float | timedelta | None) -> dict[str, Any]:
-        found = await self._client._when_ended(way, f"/v1/batches/{self.id}", timeout)
-        if found["state"] not in ENDED:
+    async def _wait(self, pool: Pool, timeout: float | timedelta | None) -> dict[str, Any]:
+        found = await self._client._wait_finished(pool, f"/v1/batches/{self.id}", timeout)
+        if found["state"] not in FINISHED:
             raise TimeoutError(f"batch {self.id} has not finished yet: it is {found['state']}, and {found['completed']} of {found['members']} jobs "
                                "are completed")
         return found
@@ -347,7 +347,7 @@ class Batch:
         pages = members(self._client.transport, self.id)
         return Results(pages, await pages(True, None), partial)
 
-    def _own(self, job: NewJob[R]) -> NewJob[R]:
+    def _as_member(self, job: NewJob[R]) -> NewJob[R]:
         return job.with_options(batch=self.id)
 
     def __enter__(self) -> Batch:
@@ -359,18 +359,18 @@ class Batch:
             return
         try:
             self.cancel()
-        except errors.Error as trouble:  # do not mask the block's exception
-            log.warning("cannot cancel batch %s, so it stays open: %s", self.id, trouble)
+        except errors.Error as failure:  # do not mask the block's exception
+            log.warning("cannot cancel batch %s, so it stays open: %s", self.id, failure)
 
 
-def _groups(jobs: Iterable[NewJob[Any]], sender: str | None) -> Iterator[tuple[list[NewJob[Any]], bytes]]:
+def _bulk_requests(jobs: Iterable[NewJob[Any]], context: str | None) -> Iterator[tuple[list[NewJob[Any]], bytes]]:
     """Yield the jobs and body of each bulk request. The jobs are kept because a generator cannot be read twice."""
     group: list[NewJob[Any]] = []
     lines: list[bytes] = []
     size = 0
     for job in jobs:
-        line = to_json(job.body() if sender is None else {**job.body(), "trace": sender})
-        if len(group) == GROUP or (group and size + len(line) > GROUP_BYTES):
+        line = to_json(job.body() if context is None else {**job.body(), "trace": context})
+        if len(group) == BULK_JOBS or (group and size + len(line) > BULK_BYTES):
             yield group, b"\n".join(lines)
             group, lines, size = [], [], 0
         group.append(job)

@@ -21,8 +21,8 @@ from typing import Any
 
 from . import errors
 from .attempt import Attempt
-from .beside import Beside
-from .held import Held
+from .beside import WatchdogLink
+from .held import ClaimedJob
 from .job import new_id
 from .outcome import REASON_BYTES, Failed, Outcome, cut, reason_of
 from .places import Coroutines, Processes, Threads
@@ -33,59 +33,59 @@ from .transport import Transport
 
 log = logging.getLogger("kathikon")
 
-WAIT = 1.5  # a claim's long-poll time, and also its response timeout, so a hung node costs 3 s
-SILENCE = 4.0  # timeout for all other requests
-BEAT = 20.0  # maximum heartbeat interval
+CLAIM_WAIT = 1.5  # a claim's long-poll time, and also its response timeout, so a hung node costs 3 s
+REQUEST_TIMEOUT = 4.0  # timeout for all other requests
+HEARTBEAT_MAX = 20.0  # maximum heartbeat interval
 PAUSE, PAUSE_MAX = 0.1, 5.0  # exponential backoff after an error
-PATIENCE = 60.0  # a standalone worker exits after the cluster has rejected it for this long
-AGAIN = 10.0  # a job with an unknown task name is snoozed for this long
-GIVE_UP = 600.0  # such jobs start to fail after this long, which leaves time to deploy a worker that knows the task
-TO_TIDY_UP = 2.0  # the last part of the grace period, in which stopped handlers can clean up
-LAST_WORD = 1.0  # timeout for closing the session at shutdown
-SOON = 0.5  # interval between progress updates, and the cleanup time in a forced shutdown
+REJECTED_MAX = 60.0  # a standalone worker exits after the cluster has rejected it for this long
+UNKNOWN_SNOOZE = 10.0  # a job with an unknown task name is snoozed for this long
+UNKNOWN_MAX = 600.0  # such jobs start to fail after this long, which leaves time to deploy a worker that knows the task
+CLEANUP_TIME = 2.0  # the last part of the grace period, in which stopped handlers can clean up
+CLOSE_TIMEOUT = 1.0  # timeout for closing the session at shutdown
+SHORT_WAIT = 0.5  # interval between progress updates, and the cleanup time in a forced shutdown
 
 
 class Engine:
     """Claims jobs, runs them and reports their outcomes.
 
-    `do` runs a handler, and `trouble` receives errors for `on_error`. Both are called in pool threads. An `embedded`
+    `do` runs a handler, and `on_error` receives errors. Both are called in pool threads. An `embedded`
     worker is part of a larger application, so it keeps running even if the cluster rejects it. `loop` is the
     application's event loop for async handlers, if any.
     """
 
     def __init__(self, settings: Settings, name: str, queues: list[str], concurrency: int, grace: float, embedded: bool,
                  loop: asyncio.AbstractEventLoop | None, do: Callable[[Attempt], Outcome | None],
-                 trouble: Callable[[BaseException, Attempt | None], None]) -> None:
+                 on_error: Callable[[BaseException, Attempt | None], None]) -> None:
         self.over = threading.Event()
         self.error: errors.Error | None = None  # the error that stopped the engine
         self.loop: asyncio.AbstractEventLoop = asyncio.SelectorEventLoop()
         self.coroutines = Coroutines(loop)
-        self.processes = Processes(partial(self.call, self._tell))
+        self.processes = Processes(partial(self.call, self._sync_watchdog))
         self._threads = Threads(self.loop)
         # named: testing.node() must not redirect it
         self._transport = Transport(replace(settings, secret=LastGood(settings.secret), named=True))
-        self._beside = Beside(settings)
-        self._who = {"name": cut(name, 64), "host": cut(socket.gethostname(), 64), "pid": os.getpid()}
+        self._watchdog = WatchdogLink(settings)
+        self._identity = {"name": cut(name, 64), "host": cut(socket.gethostname(), 64), "pid": os.getpid()}
         self._queues, self._concurrency, self._grace, self._embedded = queues, concurrency, grace, embedded
-        self._do, self._trouble = do, trouble
+        self._do, self._on_error = do, on_error
         self._tasks: set[asyncio.Future[Any]] = set()  # the event loop holds only weak references to tasks
         self._changed = asyncio.Event()
-        self._quiet = self._stopping = self._at_once = False
-        self._wish: str | None = None
-        self._held: dict[str, Held] = {}
+        self._quiet = self._stopping = self._forced = False
+        self._control: str | None = None
+        self._held: dict[str, ClaimedJob] = {}
         self._busy = 0  # slots in use
         self._hung: set[asyncio.Future[Outcome | None]] = set()
         self._session: str | None = None
-        self._opened = 0  # the session's number, or 0; a new number means a new session
-        self._number = self._asked = 0  # the pending claim's sequence number and job count
-        self._careful = 0  # remaining claims that request only one job
+        self._session_number = 0  # the session's number, or 0; a new number means a new session
+        self._claim_number = self._claim_count = 0  # the pending claim's sequence number and job count
+        self._single_claims = 0  # remaining claims that request only one job
         self._waiting: asyncio.Future[Any] | None = None
-        self._strange: dict[str, int] = {}  # lease tokens known only to the cluster, and the claim that may deliver them
-        self._heard_at = 0.0  # when the last successful heartbeat was sent
+        self._untracked: dict[str, int] = {}  # lease tokens known only to the cluster, and the claim that may deliver them
+        self._heartbeat_at = 0.0  # when the last successful heartbeat was sent
         self._served = False
-        self._refused_at: float | None = None
-        self._every = BEAT
-        self._kept = False  # whether the watchdog is renewing leases
+        self._rejected_at: float | None = None
+        self._heartbeat_interval = HEARTBEAT_MAX
+        self._watchdog_ready = False  # whether the watchdog is renewing leases
         self._warned: dict[str, float] = {}
         self._unknown: dict[str, float] = {}  # when each unknown task name was first seen
 
@@ -100,7 +100,7 @@ class Engine:
     def quiet(self) -> None:
         self.call(self._be_quiet)
 
-    def hear_signals(self, numbers: bytes) -> None:
+    def handle_signals(self, numbers: bytes) -> None:
         """Handle signals, on the event loop. A closing terminal repeats SIGHUP, so SIGHUP never forces a shutdown."""
         for number in numbers:
             if number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
@@ -124,33 +124,33 @@ class Engine:
 
     async def _work(self) -> None:
         log.info("serving queues %s with concurrency %d", ", ".join(self._queues), self._concurrency)
-        for turn in (self._claim, self._listen):
-            self._begin(self._forever(turn))
+        for step in (self._claim, self._read_watchdog):
+            self._spawn(self._forever(step))
         while not self._stopping:
-            await self._change()
+            await self._wait_for_change()
         self._be_quiet()
         if self._held:
             log.info("shutting down; %d running jobs have %g s to finish", len(self._held), self._grace)
-        to_tidy_up = min(TO_TIDY_UP, self._grace / 2)
-        await self._until_idle(self._grace - to_tidy_up)
+        cleanup_time = min(CLEANUP_TIME, self._grace / 2)
+        await self._until_idle(self._grace - cleanup_time)
         for held in self._held.values():
             held.attempt.stop("shutdown")
-        await self._until_idle(to_tidy_up)
-        if self._at_once:
-            self._at_once = False
-            await self._until_idle(SOON)
+        await self._until_idle(cleanup_time)
+        if self._forced:
+            self._forced = False
+            await self._until_idle(SHORT_WAIT)
         left = len(self._held)
         self._held.clear()
         for task in self._tasks:
             task.cancel()
-        if self._opened:
+        if self._session_number:
             try:
-                await self._ask("DELETE", f"/v1/sessions/{self._session}", timeout=LAST_WORD)
-                self._opened = 0
+                await self._request("DELETE", f"/v1/sessions/{self._session}", timeout=CLOSE_TIMEOUT)
+                self._session_number = 0
             except errors.Error as error:
                 log.warning("cannot close the session; the watchdog will keep trying for a minute: %s", error)
-        self._tell()
-        self._beside.close(at_once=not self._opened)
+        self._sync_watchdog()
+        self._watchdog.close(at_once=not self._session_number)
         self.processes.close()
         self.coroutines.close()
         self._threads.close()
@@ -158,10 +158,10 @@ class Engine:
 
     async def _until_idle(self, seconds: float) -> None:
         until = self.loop.time() + seconds
-        while self._held and not self._at_once and self.loop.time() < until:
-            await self._change(until - self.loop.time())
+        while self._held and not self._forced and self.loop.time() < until:
+            await self._wait_for_change(until - self.loop.time())
 
-    async def _change(self, seconds: float | None = None) -> None:
+    async def _wait_for_change(self, seconds: float | None = None) -> None:
         """Wait until the engine's state changes or the timeout expires."""
         self._changed.clear()
         try:
@@ -171,7 +171,7 @@ class Engine:
             pass
 
     def _stop(self, at_once: bool = False) -> None:
-        self._stopping, self._at_once = True, self._at_once or at_once
+        self._stopping, self._forced = True, self._forced or at_once
         self._changed.set()
 
     def _be_quiet(self) -> None:
@@ -180,7 +180,7 @@ class Engine:
         if self._waiting:
             self._waiting.cancel()
 
-    def _begin(self, work: Coroutine[Any, Any, Any]) -> asyncio.Future[Any]:
+    def _spawn(self, work: Coroutine[Any, Any, Any]) -> asyncio.Future[Any]:
         task = asyncio.ensure_future(work)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
@@ -188,36 +188,36 @@ class Engine:
 
     # ---- Error handling ----
 
-    async def _forever(self, turn: Callable[[], Awaitable[None]]) -> None:
+    async def _forever(self, step: Callable[[], Awaitable[None]]) -> None:
         """Call the function repeatedly. Errors cause a backoff and never end the loop."""
         pause = PAUSE
         while True:
             try:
-                await turn()
+                await step()
                 pause = PAUSE
                 continue
             except errors.Error as error:
-                if is_over(error):
+                if is_session_gone(error):
                     self._lose_session()
-                elif is_no_answer(error):
+                elif is_transient(error):
                     self._warn("cluster", 5, "no response from the cluster: %s", error)
                 else:
-                    self._refuse(error)
+                    self._handle_rejection(error)
                     pause = PAUSE_MAX
             except Exception as error:
                 log.exception("internal error in the worker; continuing")
-                self._report_trouble(error)
+                self._report_error(error)
             await asyncio.sleep(pause)
             pause = min(2 * pause, PAUSE_MAX)
 
-    def _refuse(self, error: errors.Error) -> None:
+    def _handle_rejection(self, error: errors.Error) -> None:
         """Handle a rejection by the cluster. After startup it may be temporary, as during token rotation."""
         now = time.monotonic()
-        self._refused_at = self._refused_at or now
-        if not self._embedded and (not self._served or now >= self._refused_at + PATIENCE):
+        self._rejected_at = self._rejected_at or now
+        if not self._embedded and (not self._served or now >= self._rejected_at + REJECTED_MAX):
             self._end(error)
         elif self._warn("refused", 60, "the cluster rejected this worker: %s", error, level=logging.ERROR):
-            self._report_trouble(error)
+            self._report_error(error)
 
     def _end(self, error: errors.Error) -> None:
         self.error = self.error or error
@@ -225,7 +225,7 @@ class Engine:
             log.error("shutting down: %s", error)
         self._stop()
 
-    def _warn(self, what: str, seconds: float, text: str, *words: object, level: int = logging.WARNING) -> bool:
+    def _warn(self, what: str, seconds: float, text: str, *fields: object, level: int = logging.WARNING) -> bool:
         """Log a message at most once per `seconds` for each key. Return whether it was logged."""
         now = time.monotonic()
         if now < self._warned.get(what, -math.inf) + seconds:
@@ -233,32 +233,32 @@ class Engine:
         if len(self._warned) >= 1000:
             self._warned.clear()
         self._warned[what] = now
-        log.log(level, text, *words)
+        log.log(level, text, *fields)
         return True
 
-    def _report_trouble(self, error: BaseException, attempt: Attempt | None = None) -> None:
-        self._threads.run(partial(self._trouble, error, attempt))
+    def _report_error(self, error: BaseException, attempt: Attempt | None = None) -> None:
+        self._threads.run(partial(self._on_error, error, attempt))
 
-    async def _ask(self, method: str, path: str, body: Any = None, timeout: float = SILENCE, wait: float = 0.0) -> Any:
+    async def _request(self, method: str, path: str, body: Any = None, timeout: float = REQUEST_TIMEOUT, wait: float = 0.0) -> Any:
         return await self._transport.ask(await self._transport.streams(), method, path, body, timeout=timeout, wait=wait)
 
     # ---- Claiming jobs ----
 
     async def _claim(self) -> None:
         """Send one claim. A retry reuses the sequence number and count, so jobs from a lost response are redelivered."""
-        if not self._opened:
+        if not self._session_number:
             self._session = self._session or new_id()
-            self._opened = (await self._ask("PUT", f"/v1/sessions/{self._session}", self._who))["number"]
-            self._number, self._asked, self._heard_at = 1, 0, time.monotonic()
-            self._tell()
-        if not self._asked:
+            self._session_number = (await self._request("PUT", f"/v1/sessions/{self._session}", self._identity))["number"]
+            self._claim_number, self._claim_count, self._heartbeat_at = 1, 0, time.monotonic()
+            self._sync_watchdog()
+        if not self._claim_count:
             free = self._concurrency - self._busy
-            if self._quiet or free <= 0 or not self._kept:
-                return await self._change()
-            self._careful = max(0, self._careful - 1)
-            self._asked = 1 if self._careful else free
-        words = {"queues": self._queues, "count": self._asked, "session": self._session, "number": self._number}
-        self._waiting = self._begin(self._ask("POST", "/v1/jobs/claim", words, WAIT, 0.0 if self._quiet else WAIT))
+            if self._quiet or free <= 0 or not self._watchdog_ready:
+                return await self._wait_for_change()
+            self._single_claims = max(0, self._single_claims - 1)
+            self._claim_count = 1 if self._single_claims else free
+        fields = {"queues": self._queues, "count": self._claim_count, "session": self._session, "number": self._claim_number}
+        self._waiting = self._spawn(self._request("POST", "/v1/jobs/claim", fields, CLAIM_WAIT, 0.0 if self._quiet else CLAIM_WAIT))
         await asyncio.wait([self._waiting])
         waiting, self._waiting = self._waiting, None
         if waiting.cancelled():  # the next call resends the claim immediately
@@ -268,41 +268,41 @@ class Engine:
         except errors.Error:
             raise
         except Exception as error:  # the decoder can raise any exception
-            return await self._part(error)
-        self._number, self._asked = self._number + 1, 0
-        self._served, self._refused_at = True, None
+            return await self._recover_undecodable(error)
+        self._claim_number, self._claim_count = self._claim_number + 1, 0
+        self._served, self._rejected_at = True, None
         new = [self._take(job) for job in jobs]
-        if any(held.limit_at is not None or held.lease / 3 < self._every for held in new):
-            self._tell()  # do this before a handler starts, because the handler may never release the GIL
+        if any(held.limit_at is not None or held.lease / 3 < self._heartbeat_interval for held in new):
+            self._sync_watchdog()  # do this before a handler starts, because the handler may never release the GIL
 
-    def _take(self, job: dict[str, Any]) -> Held:
-        held = self._held[job["token"]] = Held(job, lambda held: self.call(lambda: self._begin(self._tell_progress(held))))
+    def _take(self, job: dict[str, Any]) -> ClaimedJob:
+        held = self._held[job["token"]] = ClaimedJob(job, lambda held: self.call(lambda: self._spawn(self._progress_loop(held))))
         task = tasks.get(held.attempt.worker)
         if task is not None and task.manner.time_limit is not None:
             held.limit_at = held.since + task.manner.time_limit
         self._busy += 1
-        self._begin(self._job(held))
+        self._spawn(self._job(held))
         return held
 
-    async def _part(self, error: Exception) -> None:
+    async def _recover_undecodable(self, error: Exception) -> None:
         """Recover from a claim response that cannot be decoded.
 
         A heartbeat identifies the jobs, which are released and then claimed one at a time. A job that cannot be decoded
         by itself fails permanently.
         """
-        found = await self._ask("POST", f"/v1/sessions/{self._session}/heartbeat")
-        strange = [job for job in found["jobs"] if job["token"] not in self._held]
-        log.error("cannot decode %d claimed jobs: %s", len(strange), error)
-        self._report_trouble(error)
-        for job in strange:
+        found = await self._request("POST", f"/v1/sessions/{self._session}/heartbeat")
+        untracked = [job for job in found["jobs"] if job["token"] not in self._held]
+        log.error("cannot decode %d claimed jobs: %s", len(untracked), error)
+        self._report_error(error)
+        for job in untracked:
             reason = {"reason": f"its worker cannot read it: {reason_of(error)}", "permanent": True}
-            await self._say(job["id"], job["token"], *(("fail", reason) if self._asked == 1 else ("release", {})))
-        self._careful = 2 * len(strange) + 1
-        self._number, self._asked = self._number + 1, 0
+            await self._report_outcome(job["id"], job["token"], *(("fail", reason) if self._claim_count == 1 else ("release", {})))
+        self._single_claims = 2 * len(untracked) + 1
+        self._claim_number, self._claim_count = self._claim_number + 1, 0
 
     # ---- Running a job ----
 
-    async def _job(self, held: Held) -> None:
+    async def _job(self, held: ClaimedJob) -> None:
         """Run a claimed job and report its outcome. The slot is freed before the report is sent."""
         attempt = held.attempt
         try:
@@ -310,125 +310,125 @@ class Engine:
         except Exception as error:
             log.exception("job %s: internal error in the worker", attempt.id)
             outcome = "fail", {"reason": reason_of(error)}
-        held.works = False
+        held.is_running = False
         self._busy -= 1
         self._changed.set()
         try:
-            if held.word is not held.told:
-                await self._say_progress(held)
+            if held.progress is not held.sent_progress:
+                await self._send_progress(held)
             if outcome is not None:
                 held.log_end(*outcome)
-                await self._say(attempt.id, held.token, *outcome)
+                await self._report_outcome(attempt.id, held.token, *outcome)
         finally:
             self._held.pop(held.token, None)
             self._changed.set()
 
-    async def _outcome(self, held: Held) -> Outcome | None:
+    async def _outcome(self, held: ClaimedJob) -> Outcome | None:
         attempt = held.attempt
         if self._quiet:  # the claim response arrived after the worker went quiet
             return "release", {}
         task = tasks.get(attempt.worker)
         if task is None:
-            return self._nobody(attempt.worker)
+            return self._unknown_task(attempt.worker)
         work = self._threads.run(partial(self._do, attempt))
         await asyncio.wait([work], timeout=task.manner.time_limit)
         if work.done():
             return task.with_backoff(attempt.attempt, work.result())
         outcome = "fail", {"reason": "time limit"}
         attempt.stop("time limit")
-        self._report_trouble(Failed(outcome), attempt)
+        self._report_error(Failed(outcome), attempt)
         self._hung.add(work)  # another thread takes over the slot until this handler stops
         work.add_done_callback(self._hung.discard)
         if len(self._hung) > self._concurrency:
             self._end(errors.Error(f"{len(self._hung)} handlers are still running after their time limit"))
         return task.with_backoff(attempt.attempt, outcome)
 
-    def _nobody(self, name: str) -> Outcome:
+    def _unknown_task(self, name: str) -> Outcome:
         """Return the outcome for an unknown task. During a deploy, new tasks can arrive before their workers."""
         now = time.monotonic()
         if len(self._unknown) >= 1000:
             self._unknown.clear()
         why = f"unknown task {name!r}; this worker has: {', '.join(sorted(tasks))}"
-        if now >= self._unknown.setdefault(name, now) + GIVE_UP:
+        if now >= self._unknown.setdefault(name, now) + UNKNOWN_MAX:
             return "fail", {"reason": why}
         self._warn(f"task {name}", 60, "%s. Requeuing its jobs for another worker", why)
-        return "snooze", {"delay_ms": round(AGAIN * 1000)}
+        return "snooze", {"delay_ms": round(UNKNOWN_SNOOZE * 1000)}
 
-    async def _say(self, id: str, token: str, verb: str, words: dict[str, Any]) -> None:
+    async def _report_outcome(self, id: str, token: str, verb: str, fields: dict[str, Any]) -> None:
         """Report an outcome, retrying until a node responds. An invalid outcome is reported as a permanent failure."""
-        pause, refused = PAUSE, False
+        pause, rejected = PAUSE, False
         while True:
-            if "reason" in words:
-                words = {**words, "reason": cut(words["reason"], REASON_BYTES)}
+            if "reason" in fields:
+                fields = {**fields, "reason": cut(fields["reason"], REASON_BYTES)}
             try:
-                await self._ask("POST", f"/v1/jobs/{id}/{verb}", {"token": token, **words})
+                await self._request("POST", f"/v1/jobs/{id}/{verb}", {"token": token, **fields})
                 return
             except errors.Error as error:
-                if is_no_answer(error) or isinstance(error, errors.Refused):
+                if is_transient(error) or isinstance(error, errors.Refused):
                     self._warn("report", 5, "job %s: cannot report the outcome yet: %s", id, error)
                     await asyncio.sleep(pause)
                     pause = min(2 * pause, PAUSE_MAX)
-                elif isinstance(error, errors.Invalid) and not refused:
+                elif isinstance(error, errors.Invalid) and not rejected:
                     log.warning("job %s: the cluster rejected the outcome: %s", id, error)
-                    verb, words, refused = "fail", {"reason": f"the cluster rejected the outcome: {error}", "permanent": True}, True
+                    verb, fields, rejected = "fail", {"reason": f"the cluster rejected the outcome: {error}", "permanent": True}, True
                 else:
                     log.warning("job %s: the outcome was not recorded: %s", id, error)
                     return
 
-    async def _tell_progress(self, held: Held) -> None:
+    async def _progress_loop(self, held: ClaimedJob) -> None:
         """Send the latest progress at regular intervals until the handler finishes."""
-        while held.works:
-            if held.word is not held.told:
-                await self._say_progress(held)
-            await asyncio.sleep(SOON)
+        while held.is_running:
+            if held.progress is not held.sent_progress:
+                await self._send_progress(held)
+            await asyncio.sleep(SHORT_WAIT)
 
-    async def _say_progress(self, held: Held) -> None:
-        held.told = held.word
-        if held.word is not None:
-            percent, note = held.word
+    async def _send_progress(self, held: ClaimedJob) -> None:
+        held.sent_progress = held.progress
+        if held.progress is not None:
+            percent, note = held.progress
             try:
-                words = {"token": held.token, "percent": percent, "note": cut(str(note), 255)}
-                await self._ask("POST", f"/v1/jobs/{held.attempt.id}/progress", words)
+                fields = {"token": held.token, "percent": percent, "note": cut(str(note), 255)}
+                await self._request("POST", f"/v1/jobs/{held.attempt.id}/progress", fields)
             except (errors.Error, TypeError) as error:
                 log.info("job %s: progress was not stored: %s", held.attempt.id, error)
 
     # ---- Leases ----
 
-    async def _listen(self) -> None:
+    async def _read_watchdog(self) -> None:
         """Handle one message from the watchdog. Always reply, so that the watchdog can detect a blocked worker."""
-        said = await self._beside.listen()
-        self._tell()
-        if not self._kept:
-            self._kept = True
+        message = await self._watchdog.receive()
+        self._sync_watchdog()
+        if not self._watchdog_ready:
+            self._watchdog_ready = True
             self._changed.set()
-        if "jobs" in said:
-            self._compare(said["at"], said["jobs"])
-            self._obey(said["wish"])
-        elif "trouble" in said:
-            self._warn("cluster", 5, "heartbeat failed: %s", said["trouble"])
+        if "jobs" in message:
+            self._reconcile(message["at"], message["jobs"])
+            self._apply_control(message["wish"])
+        elif "trouble" in message:
+            self._warn("cluster", 5, "heartbeat failed: %s", message["trouble"])
             for held in self._held.values():
-                if time.monotonic() >= max(held.since, self._heard_at) + held.lease:
+                if time.monotonic() >= max(held.since, self._heartbeat_at) + held.lease:
                     held.lose("no node responded before the lease expired")
-        elif said.get("over") == self._session:
+        elif message.get("over") == self._session:
             self._lose_session()
 
-    def _tell(self) -> None:
+    def _sync_watchdog(self) -> None:
         """Send the worker's full state to the watchdog, so that no message depends on an earlier one."""
-        self._every = min([BEAT, *(held.lease / 3 for held in self._held.values())])
-        self._beside.tell({
-            "session": self._session if self._opened else None,
-            "number": self._opened,
-            "who": self._who,
+        self._heartbeat_interval = min([HEARTBEAT_MAX, *(held.lease / 3 for held in self._held.values())])
+        self._watchdog.send({
+            "session": self._session if self._session_number else None,
+            "number": self._session_number,
+            "who": self._identity,
             "headers": self._transport.settings.secret.headers(),
-            "every": self._every,
+            "every": self._heartbeat_interval,
             "ends": self._stopping and not self._held,
             "groups": list(self.processes.leaders),
             "limits": [[held.token, held.limit_at] for held in self._held.values() if held.limit_at is not None],
         })
 
-    def _compare(self, at: float, jobs: list[dict[str, Any]]) -> None:
+    def _reconcile(self, at: float, jobs: list[dict[str, Any]]) -> None:
         """Reconcile a heartbeat's job list with the table. A claim may have raced with the heartbeat."""
-        self._heard_at = at
+        self._heartbeat_at = at
         theirs = {job["token"]: job for job in jobs}
         for token, held in self._held.items():
             if token in theirs:
@@ -436,28 +436,28 @@ class Engine:
                     held.attempt.stop("cancelled")
             elif held.since < at:
                 held.lose("the lease expired")
-        strange = {token: self._strange.get(token, 0) for token in theirs.keys() - self._held.keys()}
-        for token, claim in strange.items():
+        untracked = {token: self._untracked.get(token, 0) for token in theirs.keys() - self._held.keys()}
+        for token, claim in untracked.items():
             if claim == 0:  # the claim response may still be in flight
-                strange[token] = self._number
+                untracked[token] = self._claim_number
                 if self._waiting:
                     self._waiting.cancel()
-            elif claim < self._number or not self._asked:
+            elif claim < self._claim_number or not self._claim_count:
                 log.error("job %s: the cluster assigned it to this worker, but it is not running here", theirs[token]["id"])
-                self._begin(self._say(theirs[token]["id"], token, "fail", {"reason": "the worker lost track of the job"}))
-        self._strange = strange
+                self._spawn(self._report_outcome(theirs[token]["id"], token, "fail", {"reason": "the worker lost track of the job"}))
+        self._untracked = untracked
 
     def _lose_session(self) -> None:
-        self._session, self._opened, self._strange = None, 0, {}
+        self._session, self._session_number, self._untracked = None, 0, {}
         if self._waiting:
             self._waiting.cancel()
         for held in self._held.values():
             held.lose("the worker's session expired")
 
-    def _obey(self, wish: str | None) -> None:
+    def _apply_control(self, wish: str | None) -> None:
         """Apply a control request (quiet or stop)."""
-        if wish is not None and wish != self._wish:
-            self._wish = wish
+        if wish is not None and wish != self._control:
+            self._control = wish
             log.info("received a control request: %s", wish)
             if wish == "stop":
                 self._stop()
@@ -465,11 +465,11 @@ class Engine:
                 self._be_quiet()
 
 
-def is_over(error: errors.Error) -> bool:
+def is_session_gone(error: errors.Error) -> bool:
     """Return whether the error means that the session no longer exists."""
     return isinstance(error, errors.NotFound) or error.type == "session"
 
 
-def is_no_answer(error: errors.Error) -> bool:
+def is_transient(error: errors.Error) -> bool:
     """Return whether the request got no definitive response, so that it should be retried."""
     return isinstance(error, (errors.Unavailable, errors.OutcomeUnknown)) or error.status >= 500

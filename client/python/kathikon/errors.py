@@ -66,7 +66,7 @@ class ResultsGone(Error):
     """Results are missing, because their jobs were removed or the client lacks permission to inspect their queues."""
 
 
-def from_answer(status: int, problem: dict[str, Any]) -> Error:
+def from_response(status: int, problem: dict[str, Any]) -> Error:
     """Return the exception for an error response (application/problem+json)."""
     kind: type[Error] = Invalid
     if status in (401, 403):

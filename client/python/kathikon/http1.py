@@ -16,12 +16,12 @@ import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Mapping
 from typing import Any, NamedTuple, Protocol, TypeVar
 
-from .settings import ABOVE_CLIENT_PORT, Node, Settings
+from .settings import HTTP_PORT_OFFSET, Node, Settings
 
 R = TypeVar("R")
 IDLE_MAX = 32  # maximum idle connections per node
-LISTEN = 1.0  # interval between liveness probes during a long poll
-GREET = 4.0  # timeout for the probe that checks for plain HTTP
+LIVENESS_INTERVAL = 1.0  # interval between liveness probes during a long poll
+PROBE_TIMEOUT = 4.0  # timeout for the probe that checks for plain HTTP
 HEAD_MAX = 1 << 16
 FRAME = rb"(?s).[\0-\4]\0\0"  # a response from the client port starts with its size, at most 1 KiB (rpc/README.md)
 
@@ -45,10 +45,10 @@ class Request(NamedTuple):
     body: bytes
     seconds: float  # receive timeout
     to_send: float  # send timeout
-    lives: Callable[[], Awaitable[bool]] | None = None  # checks whether a silent node is still alive
+    is_alive: Callable[[], Awaitable[bool]] | None = None  # checks whether a silent node is still alive
 
 
-class Answer(NamedTuple):
+class Response(NamedTuple):
     status: int
     reason: str
     headers: dict[str, str]  # names are lowercase
@@ -80,26 +80,26 @@ class Stream(Protocol):
 
     async def send(self, data: bytes, seconds: float) -> None: ...
     async def receive(self, seconds: float) -> bytes: ...
-    def has_ended(self) -> bool: ...
+    def is_closed(self) -> bool: ...
     def close(self) -> None: ...
 
 
-class Way:
+class Pool:
     """A thread-safe connection pool. Subclasses provide blocking or async I/O."""
 
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
         self._idle: dict[Node, list[Stream]] = {}
-        self._greeted: set[Node] = set()  # nodes confirmed to use plain HTTP, which may be sent the access token
+        self._plain_http: set[Node] = set()  # nodes confirmed to use plain HTTP, which may be sent the access token
 
     async def pause(self, seconds: float) -> None:
         raise NotImplementedError
 
-    async def aside(self, call: Callable[..., R], *arguments: Any) -> R:
+    async def offload(self, call: Callable[..., R], *arguments: Any) -> R:
         """Call a function that blocks on disk I/O without blocking the event loop."""
         return call(*arguments)
 
-    async def _look_up(self, node: Node, seconds: float) -> list[Any]:
+    async def _resolve(self, node: Node, seconds: float) -> list[Any]:
         """Resolve the node's addresses and return them in getaddrinfo() format."""
         raise NotImplementedError
 
@@ -107,46 +107,46 @@ class Way:
         raise NotImplementedError
 
     def close(self) -> None:
-        self._greeted.clear()
+        self._plain_http.clear()
         for idle in self._idle.values():
             while idle:
                 idle.pop().close()
 
-    async def send(self, node: Node, request: Request) -> Answer:
+    async def send(self, node: Node, request: Request) -> Response:
         """Send a request and return the response. If the node has closed a pooled connection, retry on another."""
         idle = self._idle.setdefault(node, [])
         while True:
-            greets = "Authorization" in request.headers and not node.tls and node not in self._greeted
-            if greets:
-                await self._greet(node, min(request.seconds, GREET))
+            needs_probe = "Authorization" in request.headers and not node.tls and node not in self._plain_http
+            if needs_probe:
+                await self._probe_plain_http(node, min(request.seconds, PROBE_TIMEOUT))
             try:
-                stream, kept = idle.pop(), not greets  # the probe's connection cannot be stale
+                stream, pooled = idle.pop(), not needs_probe  # the probe's connection cannot be stale
             except IndexError:
-                stream, kept = await self._connect(node, request.seconds), False
-            again = False
+                stream, pooled = await self._connect(node, request.seconds), False
+            reusable = False
             try:
-                if kept and stream.has_ended():
+                if pooled and stream.is_closed():
                     continue
-                answer = await _exchange(stream, node, request)
-                again = answer.headers.get("connection", "").lower() != "close" and len(idle) < IDLE_MAX
-                return answer
+                response = await _exchange(stream, node, request)
+                reusable = response.headers.get("connection", "").lower() != "close" and len(idle) < IDLE_MAX
+                return response
             except ConnectionError as error:
-                if not kept:
+                if not pooled:
                     raise Unanswered(str(error)) from None
             except (OSError, ValueError) as error:
                 raise Unanswered(str(error) or type(error).__name__) from None
             finally:  # also on cancellation: closing the connection makes the node drop the pending request
-                if again:
+                if reusable:
                     idle.append(stream)
                 else:
                     stream.close()
-                    self._greeted.discard(node)  # the next server on this port may use TLS
+                    self._plain_http.discard(node)  # the next server on this port may use TLS
 
-    async def _greet(self, node: Node, seconds: float) -> None:
+    async def _probe_plain_http(self, node: Node, seconds: float) -> None:
         """Probe without the access token before sending it unencrypted. Raises Unreached unless a node responds."""
         with contextlib.suppress(Unanswered):
             if (await self.send(node, Request("GET", "/v1", {}, b"", seconds, seconds))).is_json():
-                self._greeted.add(node)
+                self._plain_http.add(node)
                 return
         raise Unreached("did not respond as a node over plain HTTP, so the access token was not sent; if it uses TLS, specify https://")
 
@@ -154,12 +154,12 @@ class Way:
         """Connect to a node. All addresses of its host name share one timeout."""
         until = time.monotonic() + seconds
         try:
-            found = await self._look_up(node, seconds)
-            for further, address in zip(reversed(range(len(found))), found):
+            found = await self._resolve(node, seconds)
+            for remaining, address in zip(reversed(range(len(found))), found):
                 try:
-                    return await self._open(node, address, max((until - time.monotonic()) / (1 + further), 0.001))
+                    return await self._open(node, address, max((until - time.monotonic()) / (1 + remaining), 0.001))
                 except OSError:
-                    if not further:
+                    if not remaining:
                         raise
             raise OSError(f"{node.host} has no address")
         except OSError as error:  # asyncio words "connection refused" differently, so normalize the message
@@ -167,13 +167,13 @@ class Way:
             raise Unreached(refused or str(error) or type(error).__name__) from error
 
 
-async def _exchange(stream: Stream, node: Node, request: Request) -> Answer:
+async def _exchange(stream: Stream, node: Node, request: Request) -> Response:
     headers = {"Host": str(node), "Accept-Encoding": "identity", "Content-Length": str(len(request.body)), **request.headers}
     lines = [f"{request.method} {request.target} HTTP/1.1", *(f"{name}: {value}" for name, value in headers.items())]
     await stream.send("\r\n".join([*lines, "\r\n"]).encode("latin-1") + request.body, request.to_send)
     data = await _first(stream, request)
     if re.match(FRAME, data):
-        usual = node.port + ABOVE_CLIENT_PORT
+        usual = node.port + HTTP_PORT_OFFSET
         raise WrongPort(f"{node} is a node's client port; use its HTTP port ({usual} by default)")
 
     async def until(end: bytes) -> bytes:
@@ -199,24 +199,24 @@ async def _exchange(stream: Stream, node: Node, request: Request) -> Answer:
     version, status, reason = f"{first}  ".split(" ", 2)
     if not version.startswith("HTTP/1."):
         raise ValueError("the response is not valid HTTP")
-    said = {name.strip().lower(): value.strip() for name, _, value in (field.partition(":") for field in fields)}
-    if said.get("transfer-encoding", "").lower() == "chunked":
+    response_headers = {name.strip().lower(): value.strip() for name, _, value in (field.partition(":") for field in fields)}
+    if response_headers.get("transfer-encoding", "").lower() == "chunked":
         parts = []
         while size := int((await until(b"\r\n")).partition(b";")[0], 16):
             parts.append((await read(size + 2))[:size])
         while await until(b"\r\n"):
             pass
         body = b"".join(parts)
-    elif "content-length" in said or status in ("204", "304") or request.method == "HEAD":
-        body = await read(0 if request.method == "HEAD" else int(said.get("content-length", 0)))
+    elif "content-length" in response_headers or status in ("204", "304") or request.method == "HEAD":
+        body = await read(0 if request.method == "HEAD" else int(response_headers.get("content-length", 0)))
     else:  # the body ends when the connection closes
-        said["connection"], parts = "close", [data]
+        response_headers["connection"], parts = "close", [data]
         while part := await stream.receive(request.seconds):
             parts.append(part)
         body = b"".join(parts)
     if version == "HTTP/1.0":
-        said["connection"] = "close"
-    return Answer(int(status), reason.strip(), said, body)
+        response_headers["connection"] = "close"
+    return Response(int(status), reason.strip(), response_headers, body)
 
 
 async def _first(stream: Stream, request: Request) -> bytes:
@@ -224,9 +224,9 @@ async def _first(stream: Stream, request: Request) -> bytes:
     until = time.monotonic() + request.seconds
     while True:
         try:
-            data = await stream.receive(LISTEN if request.lives else request.seconds)
+            data = await stream.receive(LIVENESS_INTERVAL if request.is_alive else request.seconds)
         except TimeoutError:
-            if request.lives is None or time.monotonic() >= until or not await request.lives():
+            if request.is_alive is None or time.monotonic() >= until or not await request.is_alive():
                 raise
         else:
             if not data:
@@ -244,7 +244,7 @@ async def _more(stream: Stream, seconds: float) -> bytes:
 # ---- Blocking I/O ----
 
 
-class Blocking(Way):
+class Blocking(Pool):
     """A pool of blocking sockets. Tests can replace `sleep`."""
 
     def __init__(self, settings: Settings, sleep: Callable[[float], None] = time.sleep) -> None:
@@ -254,7 +254,7 @@ class Blocking(Way):
     async def pause(self, seconds: float) -> None:
         self._sleep(seconds)
 
-    async def _look_up(self, node: Node, seconds: float) -> list[Any]:
+    async def _resolve(self, node: Node, seconds: float) -> list[Any]:
         return socket.getaddrinfo(node.host, node.port, type=socket.SOCK_STREAM)
 
     async def _open(self, node: Node, address: Any, seconds: float) -> Stream:
@@ -284,7 +284,7 @@ class _Socket:
         self._connection.settimeout(seconds)
         return self._connection.recv(1 << 18)
 
-    def has_ended(self) -> bool:
+    def is_closed(self) -> bool:
         """Return whether the node closed the connection. An idle connection is readable only at EOF."""
         return is_readable(self._connection)
 
@@ -301,7 +301,7 @@ def is_readable(source: int | socket.socket, seconds: float = 0.0) -> bool:
 # ---- Async I/O ----
 
 
-class Streams(Way):
+class Streams(Pool):
     """A pool of asyncio streams for one event loop."""
 
     async def open(self) -> Streams:
@@ -319,10 +319,10 @@ class Streams(Way):
     async def pause(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
 
-    async def aside(self, call: Callable[..., R], *arguments: Any) -> R:
+    async def offload(self, call: Callable[..., R], *arguments: Any) -> R:
         return await asyncio.to_thread(call, *arguments)
 
-    async def _look_up(self, node: Node, seconds: float) -> list[Any]:
+    async def _resolve(self, node: Node, seconds: float) -> list[Any]:
         async with asyncio.timeout(seconds):
             return await asyncio.get_running_loop().getaddrinfo(node.host, node.port, type=socket.SOCK_STREAM)
 
@@ -346,5 +346,5 @@ class _Pair:
         async with asyncio.timeout(seconds):
             return await self._reader.read(1 << 18)
 
-    def has_ended(self) -> bool:
+    def is_closed(self) -> bool:
         return self._reader.at_eof() or self._writer.is_closing()

@@ -20,11 +20,11 @@ import sys
 import time
 from typing import Any
 
-LOOK = 0.5  # interval between checks that the worker is alive
-SILENCE = 4.0  # maximum response timeout
-HELD_UP = 5.0  # warn when the worker has been blocked for this long
-HANGS = 600.0  # fail all jobs when the worker has been blocked for this long
-LAST_WORDS = 60.0  # how long to retry the crash report; by then the session has expired anyway
+POLL_INTERVAL = 0.5  # interval between checks that the worker is alive
+RESPONSE_TIMEOUT = 4.0  # maximum response timeout
+BLOCKED_WARN = 5.0  # warn when the worker has been blocked for this long
+BLOCKED_MAX = 600.0  # fail all jobs when the worker has been blocked for this long
+CRASH_REPORT_TIMEOUT = 60.0  # how long to retry the crash report; by then the session has expired anyway
 
 
 class Keeper:
@@ -34,41 +34,41 @@ class Keeper:
         self.read, self.write, self.parent, self.nodes, self.tls, self.ask = read, write, parent, nodes, tls, ask
         self.worker: dict[str, Any] = {}
         self.out = b""
-        self.unheard: float | None = None  # when the message that awaits a reply was sent
+        self.awaiting_since: float | None = None  # when the message that awaits a reply was sent
         self.warned = False
-        self.sent_at = self.asked_at = 0.0
+        self.sent_at = self.polled_at = 0.0
 
     def run(self) -> None:
         if self.parent:
             for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):  # systemd signals every process; the worker decides
                 signal.signal(number, signal.SIG_IGN)
         os.set_blocking(self.write, False)
-        self.say(ready=True)
-        heard = b""
+        self.send(ready=True)
+        buffer = b""
         with selectors.DefaultSelector() as pipe:
             pipe.register(self.read, selectors.EVENT_READ)
             while not self.parent or os.getppid() == self.parent:  # do not rely on EOF: a fork may hold the pipe open
-                if pipe.select(0.01 if self.out else min(LOOK, max(0.0, self.due() - time.monotonic()))):
+                if pipe.select(0.01 if self.out else min(POLL_INTERVAL, max(0.0, self.due() - time.monotonic()))):
                     data = os.read(self.read, 1 << 16)
                     if not data:
                         break
-                    *lines, heard = (heard + data).split(b"\n")
+                    *lines, buffer = (buffer + data).split(b"\n")
                     if lines:
-                        self.hear(json.loads(lines[-1]))
+                        self.receive(json.loads(lines[-1]))
                 self.flush()
                 if time.monotonic() >= self.due() and not self.is_stopped():
-                    self.beat()
-        self.speak_for_the_dead()
+                    self.heartbeat()
+        self.report_exit()
 
-    def hear(self, worker: dict[str, Any]) -> None:
+    def receive(self, worker: dict[str, Any]) -> None:
         if worker.get("session") != self.worker.get("session"):
-            self.sent_at = self.asked_at = time.monotonic()
-        self.worker, self.unheard, self.warned = worker, None, False
+            self.sent_at = self.polled_at = time.monotonic()
+        self.worker, self.awaiting_since, self.warned = worker, None, False
 
-    def say(self, **words: Any) -> None:
-        if self.unheard is None:
-            self.unheard = time.monotonic()
-            self.out += json.dumps(words).encode() + b"\n"
+    def send(self, **fields: Any) -> None:
+        if self.awaiting_since is None:
+            self.awaiting_since = time.monotonic()
+            self.out += json.dumps(fields).encode() + b"\n"
             self.flush()
 
     def flush(self) -> None:
@@ -93,50 +93,50 @@ class Keeper:
 
     # ---- Requests to the cluster ----
 
-    def beat(self) -> None:
+    def heartbeat(self) -> None:
         self.sent_at = now = time.monotonic()
         session, wish = self.worker["session"], None
         try:
-            if now >= self.asked_at + self.ask:
-                status, said = self.call("PUT", f"/v1/sessions/{session}", self.worker["who"])
-                self.asked_at, wish = now, said.get("wish")
-                if status == 200 and said["number"] != self.worker["number"]:
-                    return self.say(over=session)
-            status, said = self.call("POST", f"/v1/sessions/{session}/heartbeat")
+            if now >= self.polled_at + self.ask:
+                status, content = self.call("PUT", f"/v1/sessions/{session}", self.worker["who"])
+                self.polled_at, wish = now, content.get("wish")
+                if status == 200 and content["number"] != self.worker["number"]:
+                    return self.send(over=session)
+            status, content = self.call("POST", f"/v1/sessions/{session}/heartbeat")
             if status in (404, 409):
-                return self.say(over=session)
+                return self.send(over=session)
             if status != 200:
-                raise ConnectionError(said.get("detail") or said.get("title"))
-            if self.unheard is not None:
-                self.stand_in(now - self.unheard, said["jobs"])
-            self.say(at=now, jobs=said["jobs"], wish=wish)
+                raise ConnectionError(content.get("detail") or content.get("title"))
+            if self.awaiting_since is not None:
+                self.handle_blocked(now - self.awaiting_since, content["jobs"])
+            self.send(at=now, jobs=content["jobs"], wish=wish)
         except ConnectionError as error:
             self.sent_at = now - max(0.0, self.worker["every"] - 1)  # retry in one second
-            self.say(trouble=str(error))
+            self.send(trouble=str(error))
 
-    def stand_in(self, held_up: float, jobs: list[dict[str, Any]]) -> None:
+    def handle_blocked(self, blocked_for: float, jobs: list[dict[str, Any]]) -> None:
         """Enforce time limits for a blocked worker, and warn or fail its jobs if it stays blocked."""
-        if held_up >= HELD_UP and not self.warned:
+        if blocked_for >= BLOCKED_WARN and not self.warned:
             self.warned = True
-            print(f"kathikon: a handler has blocked the worker for {held_up:.0f} s; consider process=True", file=sys.stderr, flush=True)
+            print(f"kathikon: a handler has blocked the worker for {blocked_for:.0f} s; consider process=True", file=sys.stderr, flush=True)
         late = {token for token, at in self.worker["limits"] if time.monotonic() >= at + 1}
         self.fail([job for job in jobs if job["token"] in late], "time limit")
-        if held_up >= HANGS:
+        if blocked_for >= BLOCKED_MAX:
             self.fail(jobs, "the worker hangs")
 
-    def speak_for_the_dead(self) -> None:
+    def report_exit(self) -> None:
         for leader in self.worker.get("groups", []):
             end_session(leader)
-        until = time.monotonic() + LAST_WORDS
+        until = time.monotonic() + CRASH_REPORT_TIMEOUT
         while self.worker.get("session") and time.monotonic() < until:
             try:
-                status, said = self.call("POST", f"/v1/sessions/{self.worker['session']}/heartbeat")
+                status, content = self.call("POST", f"/v1/sessions/{self.worker['session']}/heartbeat")
                 if status == 200 and not self.worker["ends"]:
-                    self.fail(said["jobs"], "the worker's process ended")
+                    self.fail(content["jobs"], "the worker's process ended")
                 self.call("DELETE", f"/v1/sessions/{self.worker['session']}")
                 return
             except ConnectionError:
-                time.sleep(LOOK)
+                time.sleep(POLL_INTERVAL)
 
     def fail(self, jobs: list[dict[str, Any]], reason: str) -> None:
         for first in range(0, len(jobs), 1000):
@@ -148,20 +148,20 @@ class Keeper:
         trouble = ""
         for _ in self.nodes:
             host, port, tls = self.nodes[0]
-            seconds = max(1.0, min(SILENCE, self.worker["every"]))
+            seconds = max(1.0, min(RESPONSE_TIMEOUT, self.worker["every"]))
             try:
-                way = http.client.HTTPSConnection(host, port, timeout=seconds, context=self.context()) if tls else (
+                connection = http.client.HTTPSConnection(host, port, timeout=seconds, context=self.context()) if tls else (
                     http.client.HTTPConnection(host, port, timeout=seconds))
-                with contextlib.closing(way):
+                with contextlib.closing(connection):
                     if not tls and "Authorization" in self.worker["headers"]:
-                        greet(way)
+                        probe_plain_http(connection)
                     text = None if body is None else json.dumps(body)
-                    way.request(method, path, text, {"Content-Type": "application/json", **self.worker["headers"]})
-                    answer = way.getresponse()
-                    said = answer.read()
-                if answer.status < 500 and is_of_a_node(answer):
-                    return answer.status, json.loads(said)
-                trouble = f"HTTP status {answer.status}"
+                    connection.request(method, path, text, {"Content-Type": "application/json", **self.worker["headers"]})
+                    response = connection.getresponse()
+                    content = response.read()
+                if response.status < 500 and is_from_node(response):
+                    return response.status, json.loads(content)
+                trouble = f"HTTP status {response.status}"
             except (OSError, http.client.HTTPException, ValueError) as error:
                 trouble = str(error) or type(error).__name__
             self.nodes.append(self.nodes.pop(0))
@@ -177,21 +177,21 @@ class Keeper:
         return context
 
 
-def is_of_a_node(answer: http.client.HTTPResponse) -> bool:
+def is_from_node(response: http.client.HTTPResponse) -> bool:
     """Return whether the response came from a node rather than a proxy."""
-    return answer.headers.get_content_type() == f"application/{'problem+' if answer.status >= 300 else ''}json"
+    return response.headers.get_content_type() == f"application/{'problem+' if response.status >= 300 else ''}json"
 
 
-def greet(way: http.client.HTTPConnection) -> None:
+def probe_plain_http(connection: http.client.HTTPConnection) -> None:
     """Probe without the access token before sending it unencrypted. Raises ConnectionError unless a node responds."""
-    way.connect()
+    connection.connect()
     with contextlib.suppress(OSError, http.client.HTTPException):
-        way.request("GET", "/v1")
-        answer = way.getresponse()
-        answer.read()
-        if is_of_a_node(answer):
+        connection.request("GET", "/v1")
+        response = connection.getresponse()
+        response.read()
+        if is_from_node(response):
             return
-    raise ConnectionError(f"{way.host}:{way.port} did not respond as a node over plain HTTP, so the access token was not sent; "
+    raise ConnectionError(f"{connection.host}:{connection.port} did not respond as a node over plain HTTP, so the access token was not sent; "
                           "if it uses TLS, specify https://")
 
 

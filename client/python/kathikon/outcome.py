@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 REASON_BYTES = 4096  # the cluster's limit on a failure reason
 RESULT_BYTES = 65536  # the cluster's limit on a result
 
-OURS = str(Path(__file__).parent)
+PACKAGE_DIRECTORY = str(Path(__file__).parent)
 
 Outcome = tuple[str, dict[str, Any]]
 
@@ -35,7 +35,7 @@ class Failed(Exception):
         self.meant = meant
 
 
-def is_meant(error: BaseException) -> bool:
+def is_deliberate(error: BaseException) -> bool:
     """Return whether the exception is deliberate control flow, such as Retry, rather than an unexpected error."""
     return isinstance(error, (errors.Retry, errors.Snooze, errors.Discard, errors.Stopped)) or isinstance(error, Failed) and error.meant
 
@@ -95,9 +95,9 @@ def of_stop(reason: str | None) -> Outcome | None:
 def reason_of(error: BaseException) -> str:
     """Format a failure reason: a line like `ValueError: text`, which groups failures, then the stack, innermost first."""
     first = traceback.format_exception_only(type(error), error)[-1].strip()
-    frames = [frame for frame in traceback.extract_tb(error.__traceback__) if not frame.filename.startswith(OURS)]
-    places = [f"  {frame.filename}:{frame.lineno} in {frame.name}" for frame in reversed(frames)]
-    return cut("\n".join([first, *places]), REASON_BYTES)
+    frames = [frame for frame in traceback.extract_tb(error.__traceback__) if not frame.filename.startswith(PACKAGE_DIRECTORY)]
+    locations = [f"  {frame.filename}:{frame.lineno} in {frame.name}" for frame in reversed(frames)]
+    return cut("\n".join([first, *locations]), REASON_BYTES)
 
 
 def cut(text: str, most: int) -> str:

@@ -20,12 +20,12 @@ from . import django, errors, signals
 from .attempt import Attempt, running
 from .http1 import is_readable, now
 from .keeper import end_session
-from .outcome import Failed, Outcome, is_meant, of_call, of_error, of_stop
+from .outcome import Failed, Outcome, is_deliberate, of_call, of_error, of_stop
 
 if TYPE_CHECKING:
     from .task import Task
 
-LOOK = 0.1  # seconds between checks that a child process is alive
+POLL_INTERVAL = 0.1  # seconds between checks that a child process is alive
 
 Work = Callable[[], Outcome | None]
 
@@ -48,23 +48,23 @@ class Threads:
 
     def close(self) -> None:
         """Stop the idle threads."""
-        for place in self._idle:
-            place.put(None)
+        for inbox in self._idle:
+            inbox.put(None)
 
-    def _serve(self, place: queue.SimpleQueue[tuple[Work, asyncio.Future[Outcome | None]] | None]) -> None:
-        while (given := place.get()) is not None:
+    def _serve(self, inbox: queue.SimpleQueue[tuple[Work, asyncio.Future[Outcome | None]] | None]) -> None:
+        while (given := inbox.get()) is not None:
             work, end = given
             try:
                 outcome = work()
             except BaseException as error:  # for example, an exception whose __str__ raises
                 outcome = "fail", {"reason": type(error).__name__}
             try:
-                self._loop.call_soon_threadsafe(self._ended, place, end, outcome)
+                self._loop.call_soon_threadsafe(self._ended, inbox, end, outcome)
             except RuntimeError:  # the worker has stopped and no longer holds the job
                 return
 
-    def _ended(self, place: Any, end: asyncio.Future[Outcome | None], outcome: Outcome | None) -> None:
-        self._idle.append(place)
+    def _ended(self, inbox: Any, end: asyncio.Future[Outcome | None], outcome: Outcome | None) -> None:
+        self._idle.append(inbox)
         end.set_result(outcome)
 
 
@@ -124,7 +124,7 @@ class Processes:
         try:
             return child.run(task, attempt)
         finally:
-            if child.lives():
+            if child.is_alive():
                 self._idle.append(child)
             else:
                 self._end(child)
@@ -138,7 +138,7 @@ class Processes:
                 self.leaders.add(child.pid)
                 self._changed()
                 return child
-            if child.lives():
+            if child.is_alive():
                 return child
             self._end(child)
 
@@ -161,8 +161,8 @@ class Child:
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
-        self._at_work: Attempt | None = None
-        self._said = b""
+        self._current: Attempt | None = None
+        self._buffer = b""
         self._pipe, theirs = socket.socketpair()
         with theirs:
             self._process = subprocess.Popen(
@@ -174,29 +174,29 @@ class Child:
             )
         self.pid = self._process.pid
 
-    def lives(self) -> bool:
+    def is_alive(self) -> bool:
         return self._process.poll() is None
 
     def run(self, task: Task[Any, Any, Any], attempt: Attempt) -> Outcome:
         with self._lock:
-            self._at_work = attempt
+            self._current = attempt
         attempt.when_stopped(partial(self._stop, attempt))
         try:
             _write(self._pipe, {"module": task.function.__module__, "job": attempt.facts()})
-            while said := self._next():
-                if "progress" in said:
-                    attempt.progress(*said["progress"])
-                elif "before" in said:
-                    _write(self._pipe, _page(attempt, said["before"]))
-                elif said["outcome"] and said["outcome"][0] == "complete":
-                    return "complete", said["outcome"][1]
+            while message := self._next():
+                if "progress" in message:
+                    attempt.progress(*message["progress"])
+                elif "before" in message:
+                    _write(self._pipe, _page(attempt, message["before"]))
+                elif message["outcome"] and message["outcome"][0] == "complete":
+                    return "complete", message["outcome"][1]
                 else:
-                    raise Failed(said["outcome"] and (said["outcome"][0], said["outcome"][1]), said["meant"])
+                    raise Failed(message["outcome"] and (message["outcome"][0], message["outcome"][1]), message["meant"])
         except ConnectionError:
             pass  # the child has exited
         finally:
             with self._lock:
-                self._at_work = None
+                self._current = None
         code = self.end()
         if attempt.stop_reason is not None:
             raise Failed(of_stop(attempt.stop_reason), meant=True)
@@ -205,20 +205,20 @@ class Child:
 
     def _next(self) -> Any:
         """Return the child's next message, or None if it has exited. A fork of the child may keep the pipe open."""
-        while b"\n" not in self._said:
-            if is_readable(self._pipe, LOOK):
+        while b"\n" not in self._buffer:
+            if is_readable(self._pipe, POLL_INTERVAL):
                 data = self._pipe.recv(1 << 16)
                 if not data:
                     return None
-                self._said += data
+                self._buffer += data
             elif self._process.poll() is not None:
                 return None
-        line, _, self._said = self._said.partition(b"\n")
+        line, _, self._buffer = self._buffer.partition(b"\n")
         return json.loads(line)
 
     def _stop(self, attempt: Attempt) -> None:
         with self._lock:
-            if self._at_work is attempt:  # the child may already be running the next job
+            if self._current is attempt:  # the child may already be running the next job
                 end_session(self.pid)
 
     def end(self) -> int:
@@ -245,16 +245,16 @@ def main() -> None:
     pipe = socket.socket(fileno=int(sys.argv[1]))
     pipe.set_inheritable(False)
     django.set_up()
-    lines, asking = pipe.makefile(encoding="utf-8"), threading.Lock()
+    lines, lock = pipe.makefile(encoding="utf-8"), threading.Lock()
 
     async def pages(on_loop: bool, cursor: str | None) -> dict[str, Any]:
-        with asking:
+        with lock:
             _write(pipe, {"before": cursor})
-            said: dict[str, Any] = json.loads(lines.readline())
-        if "refused" in said:
-            kind, *about = said["refused"]
+            message: dict[str, Any] = json.loads(lines.readline())
+        if "refused" in message:
+            kind, *about = message["refused"]
             raise getattr(errors, kind)(*about)
-        return said["page"]  # type: ignore[no-any-return]
+        return message["page"]  # type: ignore[no-any-return]
 
     for line in lines:
         wanted = json.loads(line)
@@ -269,5 +269,5 @@ def main() -> None:
             with django.for_each_job(attempt):
                 outcome: Outcome | None = of_call(task, attempt, asyncio.run)
         except BaseException as error:
-            outcome, meant = of_error(error, attempt, task.manner.discard_on), is_meant(error)
+            outcome, meant = of_error(error, attempt, task.manner.discard_on), is_deliberate(error)
         _write(pipe, {"outcome": outcome, "meant": meant})

@@ -8,7 +8,7 @@ from typing import Any
 from urllib.parse import quote
 
 from .errors import ResultsGone
-from .http1 import Way, now
+from .http1 import Pool, now
 from .transport import Transport
 
 PAGE = 1000  # jobs per page; a node returns fewer if the results are large
@@ -76,9 +76,9 @@ class Results:
 def before(transport: Transport, id: str) -> Pages:
     """Return a function that fetches pages of a job's upstream results."""
     async def pages(on_loop: bool, cursor: Any) -> dict[str, Any]:
-        way = await transport.streams() if on_loop else transport.blocking
+        pool = await transport.streams() if on_loop else transport.blocking
         query = {"limit": PAGE} if cursor is None else {"limit": PAGE, "cursor": cursor}
-        page: dict[str, Any] = await transport.ask(way, "GET", f"/v1/jobs/{quote(id, '')}/before", query=query)
+        page: dict[str, Any] = await transport.ask(pool, "GET", f"/v1/jobs/{quote(id, '')}/before", query=query)
         return page
     return pages
 
@@ -88,25 +88,25 @@ def members(transport: Transport, id: str) -> Pages:
     remaining.
     """
     async def pages(on_loop: bool, cursor: Any) -> dict[str, Any]:
-        way = await transport.streams() if on_loop else transport.blocking
-        batch = await transport.ask(way, "GET", f"/v1/batches/{id}") if cursor is None else None
+        pool = await transport.streams() if on_loop else transport.blocking
+        batch = await transport.ask(pool, "GET", f"/v1/batches/{id}") if cursor is None else None
         at, left = cursor or ({}, batch["members"])
-        page = await transport.ask(way, "GET", "/v1/jobs", query={"batch": id, "whole": "true", "limit": PAGE, **at})
+        page = await transport.ask(pool, "GET", "/v1/jobs", query={"batch": id, "whole": "true", "limit": PAGE, **at})
         left -= len(page["jobs"])
         ends = page["cursor"] is None
         if ends and left > 0:
-            left -= await _batches_in(transport, way, id)
+            left -= await _batches_in(transport, pool, id)
         return {"kind": "batch", "batch": batch, "jobs": page["jobs"], "gone": max(left, 0) if ends else 0,
                 "cursor": None if ends else ({"cursor": page["cursor"]}, left)}
     return pages
 
 
-async def _batches_in(transport: Transport, way: Way, id: str) -> int:
+async def _batches_in(transport: Transport, pool: Pool, id: str) -> int:
     """Count the nested batches, which are members of the batch but are not listed as jobs."""
     count = 0
     at: dict[str, str] = {}
     while True:
-        page = await transport.ask(way, "GET", "/v1/batches", query={"limit": PAGE, **at})
+        page = await transport.ask(pool, "GET", "/v1/batches", query={"limit": PAGE, **at})
         count += sum(batch.get("outer") == id for batch in page["batches"])
         if page["cursor"] is None:
             return count

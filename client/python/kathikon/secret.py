@@ -8,15 +8,15 @@ from pathlib import Path
 
 from .errors import Invalid
 
-UNSEEN = " \t\r\n\v\f\u00a0\u200b\ufeff"
+INVISIBLE = " \t\r\n\v\f\u00a0\u200b\ufeff"
 QUOTES = ('""', "''", "“”", "‘’", "„“", "„”", "«»")
 
 
 def plain(text: str) -> str:
     """Strip surrounding quotes and invisible characters from a setting, as the node and the CLI do."""
-    text = text.strip(UNSEEN)
+    text = text.strip(INVISIBLE)
     if text[:1] + text[1:][-1:] in QUOTES and text[-1] not in text[1:-1]:
-        text = text[1:-1].strip(UNSEEN)
+        text = text[1:-1].strip(INVISIBLE)
     return text
 
 
@@ -24,18 +24,18 @@ class Secret:
     """An access token or token file. The file is read for every request, so the token can be rotated at run time."""
 
     def __init__(self, token: str | None = None, file: str | None = None, environment: Mapping[str, str] | None = None) -> None:
-        there = environment or {}
+        variables = environment or {}
         self._token, self._file = token, None if token else file
         self._where = "token"
         if not token and not file:
-            named = there.get("KATHIKON_TOKEN", "")
+            named = variables.get("KATHIKON_TOKEN", "")
             # `kathikon work` passes a numeric lease token to its commands in KATHIKON_TOKEN, so ignore digits. It
             # passes its access token in KATHIKON_USER_TOKEN, which is read last so that a command can override it.
             self._token = None if re.fullmatch(r"\d*", named) else named
-            self._file = None if self._token else there.get("KATHIKON_TOKEN_FILE")
+            self._file = None if self._token else variables.get("KATHIKON_TOKEN_FILE")
             self._where = "KATHIKON_TOKEN"
             if not self._token and not self._file:
-                self._token, self._where = there.get("KATHIKON_USER_TOKEN"), "KATHIKON_USER_TOKEN"
+                self._token, self._where = variables.get("KATHIKON_USER_TOKEN"), "KATHIKON_USER_TOKEN"
         self.headers()  # report an invalid token right away
 
     def headers(self) -> dict[str, str]:

@@ -14,7 +14,7 @@ from .errors import Invalid
 from .secret import Secret, plain
 
 CLIENT_PORT = 7600
-ABOVE_CLIENT_PORT = 80  # the default HTTP port is the client port plus this offset
+HTTP_PORT_OFFSET = 80  # the default HTTP port is the client port plus this offset
 TIMEOUT = 10.0  # seconds; longer than a failover, shorter than the typical 30 s timeout of a web server
 UNITS = {"ms": 0.001, "s": 1.0, "sec": 1.0, "m": 60.0, "min": 60.0, "h": 3600.0, "d": 86400.0, "w": 604800.0}
 
@@ -69,7 +69,7 @@ def parse_duration(text: str, name: str) -> float:
     return int(found[1]) * UNITS[found[2]]
 
 
-def parse_url(text: str, port: int = CLIENT_PORT + ABOVE_CLIENT_PORT) -> tuple[Node, ...]:
+def parse_url(text: str, port: int = CLIENT_PORT + HTTP_PORT_OFFSET) -> tuple[Node, ...]:
     """Parse a list such as `http://a:7680,http://b:7680`. An address without a scheme defaults to HTTP and `port`."""
     nodes = []
     for part in filter(None, re.split(r"[\s,;]+", plain(text))):
@@ -92,7 +92,7 @@ def parse_url(text: str, port: int = CLIENT_PORT + ABOVE_CLIENT_PORT) -> tuple[N
 
 def parse_native(text: str, tls: bool) -> tuple[Node, ...]:
     """Parse KATHIKON_NODES, which lists client ports, and return the nodes' HTTP addresses."""
-    nodes = tuple(Node(node.host, node.port + ABOVE_CLIENT_PORT, tls, node.port) for node in parse_url(text, CLIENT_PORT))
+    nodes = tuple(Node(node.host, node.port + HTTP_PORT_OFFSET, tls, node.port) for node in parse_url(text, CLIENT_PORT))
     if any(node.port > 65535 for node in nodes):
         raise Invalid("KATHIKON_NODES: the HTTP port (client port + 80) exceeds 65535; set KATHIKON_URL to the nodes' HTTP addresses", field="url")
     return nodes

@@ -25,7 +25,7 @@ Backoff = Sequence[float | timedelta] | Callable[[int], float | timedelta]
 
 
 @dataclass(frozen=True)
-class Manner:
+class HandlerOptions:
     """Handler options. They apply only inside the worker and are not sent to the cluster."""
 
     time_limit: float | None = None
@@ -37,7 +37,7 @@ class Manner:
 class Task(Generic[P, C, R]):
     """A handler function with a name that producers and workers share. Calling the task runs the function directly."""
 
-    def __init__(self, name: str, function: Callable[P, C], options: Options, manner: Manner) -> None:
+    def __init__(self, name: str, function: Callable[P, C], options: Options, manner: HandlerOptions) -> None:
         self.name = name
         self.function = function
         self.defaults = options
@@ -130,7 +130,7 @@ def task(
         backoff = [seconds(each, "backoff") for each in backoff]
         if not backoff:
             raise ValueError("backoff must contain at least one delay")
-    manner = Manner(limit, tuple(discard_on), process, backoff)
+    manner = HandlerOptions(limit, tuple(discard_on), process, backoff)
     defaults = Options(**options)
 
     def decorate(function: Callable[..., Any], /) -> Task[Any, Any, Any]:

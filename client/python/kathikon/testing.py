@@ -27,7 +27,7 @@ from unittest import mock
 
 from .attempt import Attempt, running
 from .client import Client, default
-from .http1 import Way
+from .http1 import Pool
 from .job import Job, Made, NewJob
 from .secret import Secret
 from .settings import parse_url
@@ -71,7 +71,7 @@ def recorded() -> Iterator[Recorded]:
     """
     jobs = Recorded()
 
-    async def enqueue(client: Client, way: Way, job: NewJob[Any]) -> Job[Any]:
+    async def enqueue(client: Client, pool: Pool, job: NewJob[Any]) -> Job[Any]:
         jobs.take(job)
         return Job(job.id, "available", "new", client)
 
@@ -81,7 +81,7 @@ def recorded() -> Iterator[Recorded]:
             jobs.take(job)
         return Made(len(jobs) - before, 0, {})
 
-    async def ask(transport: Transport, way: Way, method: str, path: str, body: Any = None, **more: Any) -> Any:
+    async def ask(transport: Transport, pool: Pool, method: str, path: str, body: Any = None, **more: Any) -> Any:
         if method == "GET" or path in ("/v1/jobs", "/v1/jobs/claim"):
             raise RuntimeError(f"{method} {path} needs a real response, which recorded() cannot provide; use node()")
         jobs.calls.append((method, path, None if body is None else json.loads(to_json(body))))
@@ -103,30 +103,30 @@ def node(program: str | None = None, settings: str = "", timeout: float = 30.0) 
     settings: extra lines for the node's configuration file.
     timeout: seconds to wait for startup before raising TimeoutError. Raises RuntimeError if the node exits first.
     """
-    folder = Path(tempfile.mkdtemp(prefix="kathikon-node-"))
-    (folder / "conf").write_text(f"election_timeout = 100\n{settings}\n")
+    directory = Path(tempfile.mkdtemp(prefix="kathikon-node-"))
+    (directory / "conf").write_text(f"election_timeout = 100\n{settings}\n")
     environment = {name: value for name, value in os.environ.items() if not name.startswith("KATHIKON_")}
     environment["PATH"] = os.environ.get("PATH", "") + ":/usr/local/sbin:/usr/sbin"
     program = program or os.environ.get("KATHIKOND") or "kathikond"
     addresses = ["--listen_client", "127.0.0.1:0", "--listen_http", "127.0.0.1:0"]
-    with open(folder / "log", "wb") as log:
+    with open(directory / "log", "wb") as log:
         process = subprocess.Popen(
-            [program, "--config", folder / "conf", "--data", folder / "data", *addresses],
+            [program, "--config", directory / "conf", "--data", directory / "data", *addresses],
             stdin=subprocess.DEVNULL, stderr=log, env=environment,
         )
     # This guard kills the node when its stdin closes, which happens however this process exits.
     guard = subprocess.Popen(
-        ["/bin/sh", "-c", 'cat >/dev/null; kill -KILL "$0" 2>/dev/null; rm -rf -- "$1"', str(process.pid), folder],
+        ["/bin/sh", "-c", 'cat >/dev/null; kill -KILL "$0" 2>/dev/null; rm -rf -- "$1"', str(process.pid), directory],
         stdin=subprocess.PIPE,
         start_new_session=True,
     )
     try:
-        url = f"http://127.0.0.1:{_port(process, folder / 'log', time.monotonic() + timeout)}"
-        with mock.patch.dict(os.environ, KATHIKON_URL=url), ExitStack() as turned:
+        url = f"http://127.0.0.1:{_port(process, directory / 'log', time.monotonic() + timeout)}"
+        with mock.patch.dict(os.environ, KATHIKON_URL=url), ExitStack() as patches:
             for transport in all_transports():
                 if not transport.settings.named:
                     there = replace(transport.settings, nodes=parse_url(url), secret=Secret())
-                    turned.enter_context(mock.patch.object(transport, "settings", there))
+                    patches.enter_context(mock.patch.object(transport, "settings", there))
             default.cache_clear()
             yield url
     finally:
@@ -137,12 +137,12 @@ def node(program: str | None = None, settings: str = "", timeout: float = 30.0) 
 
 def _port(process: subprocess.Popen[bytes], log: Path, until: float) -> int:
     while True:
-        said = log.read_text()
-        port = re.search(r" event=ready .*http_port=(\d+)", said)
-        if port is not None and "event=leader_ready" in said:
+        output = log.read_text()
+        port = re.search(r" event=ready .*http_port=(\d+)", output)
+        if port is not None and "event=leader_ready" in output:
             return int(port[1])
         if process.poll() is not None:
-            raise RuntimeError(f"kathikond exited: {said.strip().rpartition(chr(10))[2]}")
+            raise RuntimeError(f"kathikond exited: {output.strip().rpartition(chr(10))[2]}")
         if time.monotonic() >= until:
             raise TimeoutError("timed out waiting for kathikond to start")
         time.sleep(0.01)

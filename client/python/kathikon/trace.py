@@ -25,10 +25,10 @@ def here() -> str | None:
     trace.
     """
     api = _api()
-    said: dict[str, str] = {}
+    carrier: dict[str, str] = {}
     if api is not None:
-        api[1].inject(said)
-    parent, whole = said.get("traceparent"), f"{said.get('traceparent')} {said.get('tracestate', '')}".strip()
+        api[1].inject(carrier)
+    parent, whole = carrier.get("traceparent"), f"{carrier.get('traceparent')} {carrier.get('tracestate', '')}".strip()
     return whole if parent and len(whole) <= TRACE_BYTES else parent
 
 

@@ -13,11 +13,11 @@ from types import TracebackType
 from typing import Any
 
 from .attempt import Attempt, running
-from .beside import MARK
+from .beside import WATCHDOG_MARKER
 from .client import Client, default
 from .engine import Engine
 from . import results, signals
-from .outcome import Outcome, is_meant, of_call, of_error
+from .outcome import Outcome, is_deliberate, of_call, of_error
 from .settings import seconds
 from .task import Task, tasks
 from .trace import span
@@ -59,7 +59,7 @@ class Worker:
         on_error: Callable[[BaseException, Attempt | None], object] | None = None,
         name: str | None = None,
     ) -> None:
-        if os.environ.get(MARK):
+        if os.environ.get(WATCHDOG_MARKER):
             os._exit(0)
         if isinstance(queues, str):
             raise TypeError("queues must be a list of names, not a single string")
@@ -134,7 +134,7 @@ class Worker:
 
     def _engine_with(self, embedded: bool, loop: asyncio.AbstractEventLoop | None = None) -> Engine:
         settings = self.client.transport.settings
-        return Engine(settings, self.name, self.queues, self.concurrency, self.grace, embedded, loop, self._do, self._tell)
+        return Engine(settings, self.name, self.queues, self.concurrency, self.grace, embedded, loop, self._do, self._report_error)
 
     def _start(self, engine: Engine) -> None:
         self._engine = engine
@@ -155,9 +155,9 @@ class Worker:
                     outcome, error = self._handle(task, attempt)
             except BaseException as raised:  # raised by `around`
                 outcome, error = of_error(raised, attempt), raised
-            if error is not None and not is_meant(error):
+            if error is not None and not is_deliberate(error):
                 failed(error)
-                self._tell(error, attempt)
+                self._report_error(error, attempt)
         running.reset(token)
         return outcome
 
@@ -179,7 +179,7 @@ class Worker:
         assert raised is not None
         return of_error(raised, attempt, task.manner.discard_on), raised
 
-    def _tell(self, error: BaseException, attempt: Attempt | None) -> None:
+    def _report_error(self, error: BaseException, attempt: Attempt | None) -> None:
         if self.on_error is None:
             return
         try:
@@ -191,9 +191,9 @@ class Worker:
 @contextmanager
 def _signals(engine: Engine) -> Iterator[None]:
     """Forward signals to the engine through a socket pair, because the main thread only waits."""
-    heard, told = socket.socketpair()
-    with heard, told:
-        told.setblocking(False)
-        engine.loop.add_reader(heard, lambda: engine.hear_signals(heard.recv(64)))
-        with signals.caught(told.fileno()):
+    reader, writer = socket.socketpair()
+    with reader, writer:
+        writer.setblocking(False)
+        engine.loop.add_reader(reader, lambda: engine.handle_signals(reader.recv(64)))
+        with signals.caught(writer.fileno()):
             yield

@@ -134,13 +134,13 @@ class KeeperTest(Case):
         with self.assertLogs("kathikon", "WARNING") as logged, Worker(self.client, ["python"]) as worker:
             job = jobs.nap.enqueue(1.5 * jobs.LEASE)
             engine = worker._engine
-            while not engine._held or engine._heard_at < min(held.since for held in engine._held.values()):
+            while not engine._held or engine._heartbeat_at < min(held.since for held in engine._held.values()):
                 time.sleep(0.01)  # until it has renewed the lease once
-            engine._beside._process.kill()
+            engine._watchdog._process.kill()
             self.assertEqual(job.result(PATIENCE), 1.5 * jobs.LEASE)
         self.assertRegex(logged.output[0], "the watchdog process exited; restarting it")
 
-    @mock.patch("kathikon.engine.BEAT", 0.3)
+    @mock.patch("kathikon.engine.HEARTBEAT_MAX", 0.3)
     def test_a_job_that_the_worker_has_forgotten_fails(self):
         with self.assertLogs("kathikon", "ERROR"), Worker(self.client, ["python"]) as worker:
             worker._engine._take = lambda job: mock.Mock(limit_at=None, lease=1)

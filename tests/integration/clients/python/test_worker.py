@@ -184,13 +184,13 @@ class WorkerTest(unittest.TestCase):
         job = self.client.enqueue(NewJob("py.typo", {}).with_options(queue="python", max_attempts=1))
         self.assertTrue(within(20, lambda: self.client.get(job.id)["state"] == "scheduled"))
         self.assertEqual(self.client.get(job.id)["attempts"], 0)
-        with mock.patch("kathikon.engine.GIVE_UP", 0):
+        with mock.patch("kathikon.engine.UNKNOWN_MAX", 0):
             job = self.client.enqueue(NewJob("py.typo", {}).with_options(queue="python", max_attempts=1))
             self.assertRegex(self.failure(job)["errors"][0]["reason"], "unknown task 'py.typo'; this worker has: .*py.greet")
 
 
 class SteeredTest(unittest.TestCase):
-    @mock.patch("kathikon.beside.ASK", 0.1)
+    @mock.patch("kathikon.beside.CONTROL_POLL", 0.1)
     def test_a_worker_obeys_an_operator_and_the_program_goes_on(self):
         client = Client()
         with Worker(client, ["steered"], name="steered") as worker:

@@ -17,9 +17,9 @@ import {Keeper} from "./node_modules/kathikon/lib/keeper.js";
 import {idOfKey, laterBody} from "./node_modules/kathikon/lib/job.js";
 import {toJson} from "./node_modules/kathikon/lib/json.js";
 import {ofError, ofResult} from "./node_modules/kathikon/lib/outcome.js";
-import {parseUrl, settings, whoIs} from "./node_modules/kathikon/lib/settings.js";
+import {parseUrl, settings, authHeader} from "./node_modules/kathikon/lib/settings.js";
 import {payload} from "./node_modules/kathikon/lib/typed.js";
-import {Tries} from "./node_modules/kathikon/lib/transport.js";
+import {RetryPolicy} from "./node_modules/kathikon/lib/transport.js";
 
 const factor = Number(process.env.KTH_TIME_FACTOR || 1);
 const hangMs = 60000 * factor; // the timeout of calls that must get an answer
@@ -165,7 +165,7 @@ test("nor does a token that a keeper has", async (t) => {
 });
 
 test("a token is given, or stands in the environment or a file, as people save it", (t) => {
-  const shown = (options, environment) => whoIs(settings(options, environment)).Authorization;
+  const shown = (options, environment) => authHeader(settings(options, environment)).Authorization;
   const folder = mkdtempSync(join(tmpdir(), "kathikon-"));
   t.after(() => rmSync(folder, {recursive: true}));
   const file = join(folder, "token");
@@ -177,11 +177,11 @@ test("a token is given, or stands in the environment or a file, as people save i
   assert.throws(() => settings({}, {KATHIKON_USER_TOKEN: "s3cret"}), /KATHIKON_USER_TOKEN does not contain a valid access token/);
   writeFileSync(file, "kth_old\n");
   const there = settings({}, {KATHIKON_TOKEN: "7", KATHIKON_TOKEN_FILE: file, KATHIKON_USER_TOKEN: "kth_worker"});
-  assert.equal(whoIs(there).Authorization, "Bearer kth_old");
+  assert.equal(authHeader(there).Authorization, "Bearer kth_old");
   writeFileSync(file, "\ufeffkth_new\r\n");
-  assert.equal(whoIs(there).Authorization, "Bearer kth_new");
+  assert.equal(authHeader(there).Authorization, "Bearer kth_new");
   writeFileSync(file, "s3cret of another service");
-  assert.equal(whoIs(there).Authorization, "Bearer kth_new");
+  assert.equal(authHeader(there).Authorization, "Bearer kth_new");
   assert.throws(() => settings({tokenFile: file}, {}), (error) => error instanceof Invalid && !error.message.includes("s3cret"));
   assert.throws(() => settings({tokenFile: folder}, {}), /not a regular file/);
   for (const token of ["s3cret", "kth_s3cret\r\nX-Forged: 1", "kth_s3cret\u00e9", "kth_ s3cret"]) {
@@ -242,11 +242,11 @@ test("half an emoji becomes a mark, and no other text changes", async (t) => {
 });
 
 test("a node that hangs leaves half of the time for another and costs 4 seconds, and pauses double up to a second", () => {
-  assert.equal(new Tries(2, 6000, 0).patienceMs(0), 3000);
-  const two = new Tries(2, 1e6, 0);
-  assert.deepEqual([1, 2, 3, 4, 5].map(() => [two.patienceMs(0), two.pauseMs(0, 0)][0]), [4000, 4000, 8000, 8000, 16000]);
-  assert.equal(new Tries(1, Infinity, 0).patienceMs(0), 600000); // Node makes 1 ms of what is over 24 days
-  const tries = new Tries(1, 4000, 0, () => 1);
+  assert.equal(new RetryPolicy(2, 6000, 0).receiveMs(0), 3000);
+  const two = new RetryPolicy(2, 1e6, 0);
+  assert.deepEqual([1, 2, 3, 4, 5].map(() => [two.receiveMs(0), two.pauseMs(0, 0)][0]), [4000, 4000, 8000, 8000, 16000]);
+  assert.equal(new RetryPolicy(1, Infinity, 0).receiveMs(0), 600000); // Node makes 1 ms of what is over 24 days
+  const tries = new RetryPolicy(1, 4000, 0, () => 1);
   assert.deepEqual([1, 2, 3, 4, 5, 6, 7].map(() => tries.pauseMs(0, 0)), [50, 100, 200, 400, 800, 1000, 1000]);
   assert.equal(tries.pauseMs(3000, 0), null);
 });

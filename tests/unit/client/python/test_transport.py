@@ -16,7 +16,7 @@ from kathikon import Client, Conflict, Full, Invalid, NewJob, OutcomeUnknown, Re
 from kathikon.http1 import Blocking, Unreached, now
 from kathikon.secret import Secret
 from kathikon.settings import Node, Settings
-from kathikon.transport import Transport, Tries
+from kathikon.transport import Transport, RetryPolicy
 
 FACTOR = int(os.environ.get("KTH_TIME_FACTOR", "1"))
 HANG = 60.0 * FACTOR  # the timeout of calls that must get an answer
@@ -26,28 +26,28 @@ HANGS, HERE = ["hang"] * 50, [(200, {"here": 2})] * 50  # the same answer, howev
 
 class TriesTest(unittest.TestCase):
     def test_a_node_that_hangs_leaves_half_of_the_time_for_another_and_costs_4_seconds(self):
-        self.assertEqual(Tries(2, until=6, wait_until=0, chance=lambda: 1).patience(0), 3)
-        self.assertEqual(Tries(1, until=10, wait_until=0, chance=lambda: 1).patience(0), 10)
-        tries = Tries(2, until=1000, wait_until=0, chance=lambda: 1)
-        self.assertEqual([(tries.patience(0), tries.pause(0, 0))[0] for _ in range(6)], [4, 4, 8, 8, 16, 16])
+        self.assertEqual(RetryPolicy(2, until=6, wait_until=0, rand=lambda: 1).response_timeout(0), 3)
+        self.assertEqual(RetryPolicy(1, until=10, wait_until=0, rand=lambda: 1).response_timeout(0), 10)
+        tries = RetryPolicy(2, until=1000, wait_until=0, rand=lambda: 1)
+        self.assertEqual([(tries.response_timeout(0), tries.pause(0, 0))[0] for _ in range(6)], [4, 4, 8, 8, 16, 16])
         self.assertEqual(tries.to_send(0), 500)
 
     def test_no_time_is_too_long(self):
         """A socket takes 24 days, a node ten minutes."""
-        self.assertEqual(Tries(1, until=3e8, wait_until=0, chance=lambda: 1).patience(0), 600)
+        self.assertEqual(RetryPolicy(1, until=3e8, wait_until=0, rand=lambda: 1).response_timeout(0), 600)
 
     def test_pauses_double_up_to_a_second_and_end_with_the_time(self):
-        tries = Tries(1, until=4, wait_until=0, chance=lambda: 1)
+        tries = RetryPolicy(1, until=4, wait_until=0, rand=lambda: 1)
         self.assertEqual([tries.pause(0, 0) for _ in range(7)], [0.05, 0.1, 0.2, 0.4, 0.8, 1, 1])
         self.assertIsNone(tries.pause(3, 0))
 
     def test_a_node_is_waited_for_when_all_were_asked(self):
-        tries = Tries(2, until=10, wait_until=0, chance=lambda: 1)
+        tries = RetryPolicy(2, until=10, wait_until=0, rand=lambda: 1)
         self.assertEqual([tries.pause(0, 1), tries.pause(0, 1)], [0.05, 1])
 
     def test_a_wait_is_beside_the_time_for_an_answer(self):
-        tries = Tries(2, until=40, wait_until=30, chance=lambda: 1)
-        self.assertEqual([(tries.wait(now), tries.patience(now)) for now in (0, 20, 34)], [(30, 4), (10, 4), (0, 3)])
+        tries = RetryPolicy(2, until=40, wait_until=30, rand=lambda: 1)
+        self.assertEqual([(tries.wait(now), tries.response_timeout(now)) for now in (0, 20, 34)], [(30, 4), (10, 4), (0, 3)])
 
 
 def stop_listening(listener):
@@ -210,8 +210,8 @@ class BlockingTest(Case):
         first, second = MadeUpNode(*HANGS), MadeUpNode(*HERE)
         self.assertEqual(self.call(self.nodes(first, second, timeout=3 * SHORT), "POST", "/x", {}), {"here": 2})
 
-    @mock.patch("kathikon.http1.LISTEN", SHORT)
-    @mock.patch("kathikon.transport.LISTEN", SHORT)
+    @mock.patch("kathikon.http1.LIVENESS_INTERVAL", SHORT)
+    @mock.patch("kathikon.transport.LIVENESS_INTERVAL", SHORT)
     def test_a_node_that_holds_a_request_is_left_if_it_hangs_and_only_then(self):
         first, second = MadeUpNode(*HANGS), MadeUpNode(*HERE)
         self.assertEqual(self.call(self.nodes(first, second), "GET", "/x", wait=30), {"here": 2})

@@ -81,8 +81,8 @@ class KeeperTest(unittest.TestCase):
         self.assertEqual(set(self.failed()), {("2", "time limit")})
         self.end()
 
-    @mock.patch("kathikon.keeper.HANGS", 0.1)
-    @mock.patch("kathikon.keeper.HELD_UP", 0.05)
+    @mock.patch("kathikon.keeper.BLOCKED_MAX", 0.1)
+    @mock.patch("kathikon.keeper.BLOCKED_WARN", 0.05)
     def test_after_long_enough_none_of_its_jobs_moves(self):
         with contextlib.redirect_stderr(io.StringIO()) as said:
             self.tell()
