@@ -67,6 +67,7 @@ class Attempt:
         return Results(self.pages, now(self.pages(False, None)), partial)
 
     async def before_async(self, partial: bool = False) -> Results:
+        """Async version of `before()`. Iterate over the result with `async for`."""
         return Results(self.pages, await self.pages(True, None), partial)
 
     def stop(self, reason: str) -> None:

@@ -215,6 +215,7 @@ class Client:
         return now(self._result(self.transport.blocking, id, timeout, coming))
 
     async def result_async(self, id: str, timeout: float | timedelta | None = None, *, coming: bool = False) -> Any:
+        """Async version of `result()`."""
         return await self._result(await self.transport.streams(), id, timeout, coming)
 
     async def _result(self, pool: Pool, id: str, timeout: float | timedelta | None, coming: bool) -> Any:
@@ -304,9 +305,11 @@ class Batch:
         client.transport.call("POST", "/v1/batches", {key: value for key, value in wanted.items() if value is not None})
 
     def enqueue(self, job: NewJob[R]) -> Job[R]:
+        """Enqueue a job as a member of this batch. See `Client.enqueue()`."""
         return self._client.enqueue(self._as_member(job))
 
     def enqueue_many(self, jobs: Iterable[NewJob[Any]]) -> Made:
+        """Enqueue jobs as members of this batch. See `Client.enqueue_many()`."""
         return self._client.enqueue_many(self._as_member(job) for job in jobs)
 
     def close(self) -> None:
@@ -326,6 +329,7 @@ class Batch:
         return now(self._wait(self._client.transport.blocking, timeout))
 
     async def wait_async(self, timeout: float | timedelta | None = None) -> dict[str, Any]:
+        """Async version of `wait()`."""
         return await self._wait(await self._client.transport.streams(), timeout)
 
     async def _wait(self, pool: Pool, timeout: float | timedelta | None) -> dict[str, Any]:
@@ -344,6 +348,7 @@ class Batch:
         return Results(pages, now(pages(False, None)), partial)
 
     async def results_async(self, partial: bool = False) -> Results:
+        """Async version of `results()`. Iterate over the result with `async for`."""
         pages = members(self._client.transport, self.id)
         return Results(pages, await pages(True, None), partial)
 

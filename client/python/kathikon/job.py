@@ -153,6 +153,7 @@ class Job(Generic[R]):
         return value
 
     async def result_async(self, timeout: float | timedelta | None = None) -> R:
+        """Async version of `result()`."""
         value: R = await self.client.result_async(self.id, timeout, coming=self.outcome == "spooled")
         return value
 

@@ -71,6 +71,7 @@ class Task(Generic[P, C, R]):
         return default().enqueue(self.job(*args, **kwargs))
 
     async def enqueue_async(self, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
+        """Async version of `enqueue()`."""
         return await default().enqueue_async(self.job(*args, **kwargs))
 
     def with_backoff(self, attempt: int, outcome: Outcome | None) -> Outcome | None:
