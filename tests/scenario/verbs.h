@@ -4,7 +4,7 @@
 
 #include "world.h"
 
-/* Appends the command that @words ask for to the open batch; false: @verb is none. */
+/* Appends the command in @words to the open log entry. Returns false if @verb is unknown. */
 bool verb_encode(struct world *world, const char *verb, struct words *words);
 
 /* Takes by=JOB, a member of a batch that is worked on; without it: nobody. */

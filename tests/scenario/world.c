@@ -133,11 +133,11 @@ void world_apply(struct world *world)
     if (founds) command_encode_level(&batch, &(struct command_level){.level = world->level});
     buffer_put(&batch, world->commands.data, world->commands.size);
     buffer_put_slice32(&world->log, buffer_slice(&batch));
-    if (batch.failed || world->log.failed) blame("the batch or the log is too large");
+    if (batch.failed || world->log.failed) blame("the entry or the log is too large");
 
     if (world->fsm == NULL) world->fsm = new_fsm(world);
     enum kth_status status = fsm_apply(world->fsm, ++world->index, buffer_slice(&batch), &results);
-    if (status != KTH_OK) blame("the batch was refused: %s", kth_status_name(status));
+    if (status != KTH_OK) blame("the log entry was rejected: %s", kth_status_name(status));
 
     struct place here = place;
     reader_init(&stream, buffer_slice(&results));

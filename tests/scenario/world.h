@@ -12,7 +12,7 @@
 #define NAME_BYTES  64u
 #define NAMES_MAX   256u
 #define CLAIMS_MAX  256u /* tokens that are remembered for each job */
-#define PENDING_MAX 64u  /* commands of one batch */
+#define PENDING_MAX 64u  /* Commands per log entry. */
 
 /* A job or a session; its id is made from the name. */
 struct named {
@@ -44,11 +44,11 @@ struct world {
     unsigned named_count;
     struct mark marks[NAMES_MAX];
     unsigned mark_count;
-    struct buffer commands; /* of the open batch */
+    struct buffer commands; /* Of the open log entry. */
     struct pending pending[PENDING_MAX];
     unsigned pending_count;
     bool together;     /* between "together" and "apply" */
-    struct buffer log; /* every batch, each with its size */
+    struct buffer log; /* Every log entry, each with its size. */
     uint64_t index;
 };
 
@@ -63,7 +63,7 @@ const char *world_name_of(const struct world *world, const struct kth_id *id);
 /* now, +5s, -5s, none, or MARK, MARK+5s: a time on the wall clock. */
 uint64_t world_time(const struct world *world, const char *text);
 
-/* Applies the open batch and checks what its lines expect, then that all is in order. */
+/* Applies the open log entry, and checks the expected results and all invariants. */
 void world_apply(struct world *world);
 
 /* Sends the query in @query and opens its result in @answer. */

@@ -104,7 +104,7 @@ uint64_t witness_hash(uint8_t type, struct slice payload)
     return XXH3_64bits_withSeed(payload.data, payload.size, type);
 }
 
-/* Applies the command alone to the model, under the clocks of its batch. */
+/* Applies the command alone to the model, with the clocks of its log entry. */
 static void ask_the_rules(struct sim *sim, const struct entry_header *header,
                           const struct fact *fact)
 {
@@ -132,7 +132,7 @@ static void apply_batch(struct sim *sim, uint64_t index, struct slice payload)
     struct reader commands;
     struct reader results;
     if (status != KTH_OK || entry_decode(payload, &header, &commands) != KTH_OK) {
-        sim_fail(sim, "I23", "entry %llu is no batch", (unsigned long long)index);
+        sim_fail(sim, "I23", "entry %llu is malformed", (unsigned long long)index);
         return;
     }
     checks_clock(sim, index, &header);

@@ -18,7 +18,7 @@ struct sim;
 struct checker {
     const char *name; /* of the invariant */
     size_t bytes;     /* of its memory, zero at first */
-    /* A batch with these clocks begins. */
+    /* Called at the start of a log entry with these clocks. */
     void (*clock)(struct sim *sim, void *self, uint64_t index, const struct entry_header *header);
     /* One command; the book and the model stand before it. */
     void (*fact)(struct sim *sim, void *self, const struct fact *fact);

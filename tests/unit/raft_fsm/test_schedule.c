@@ -139,7 +139,7 @@ TEST(c26_a_second_leader_fires_into_the_void)
     struct fixture *fx = *state;
     make_due(fx, "s", SCHEDULE_OVERLAP_ALLOW);
     struct command_schedule_fire fire = fire_of(fx, "s", DUE_MS);
-    for (uint32_t i = 0; i < 3; i++) { /* in one batch, as a leader that was cut off might */
+    for (uint32_t i = 0; i < 3; i++) { /* In one entry, as a partitioned leader might. */
         command_encode_schedule_fire(fx_next(fx), &fire);
     }
     assert_int_equal(fx_apply(fx), KTH_OK);

@@ -211,7 +211,7 @@ TEST(a_blob_freed_under_a_snapshot_waits_for_its_end)
     blob_free(&table->cow, NULL);
 }
 
-/* C49. While snapshots are taken all the time, more may be handed over with each batch than one frees. */
+/* C49. While snapshots are taken all the time, a log entry may retire more pages than it frees. */
 TEST(c49_what_waits_comes_to_an_end_under_the_next_snapshot)
 {
     struct table *table = *state;
