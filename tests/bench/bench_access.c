@@ -39,18 +39,18 @@ static struct kth_id id_of(uint64_t n)
 
 static void apply(const struct buffer *command)
 {
-    static struct buffer batch;
+    static struct buffer entry;
     static struct buffer results;
     const struct entry_header header = {.count = 1, .wall_ms = 1000000, .lease_ms = 1};
-    if (batch.size_max == 0) {
-        buffer_init(&batch, 1u << 20);
+    if (entry.size_max == 0) {
+        buffer_init(&entry, 1u << 20);
         buffer_init(&results, 1u << 20);
     }
-    buffer_clear(&batch);
+    buffer_clear(&entry);
     buffer_clear(&results);
-    entry_encode_header(buffer_grow(&batch, ENTRY_HEADER_BYTES), &header);
-    buffer_put(&batch, command->data, command->size);
-    enum kth_status status = fsm_apply(fsm, ++applied, buffer_slice(&batch), &results);
+    entry_encode_header(buffer_grow(&entry, ENTRY_HEADER_BYTES), &header);
+    buffer_put(&entry, command->data, command->size);
+    enum kth_status status = fsm_apply(fsm, ++applied, buffer_slice(&entry), &results);
     KTH_ASSERT(status == KTH_OK);
 }
 

@@ -27,7 +27,7 @@
 #define ARGS_BYTES 100u
 #define JOBS       4000u /* that each phase works through; a session may hold that many */
 #define WAITING    4000u /* that are there before, and stay */
-#define PER_BATCH  50u   /* commands of one batch when each holds one job */
+#define PER_ENTRY  50u   /* commands of one entry when each holds one job */
 #define PER_LIST   100u  /* jobs of one command otherwise */
 
 struct lease {
@@ -37,7 +37,7 @@ struct lease {
 
 struct bench {
     struct fsm *fsm;
-    struct buffer batch;
+    struct buffer entry;
     struct buffer results;
     struct buffer request; /* frames of the codecs' phases */
     struct buffer answer;
@@ -215,39 +215,39 @@ static void codec_complete(struct bench *bench, uint16_t count, uint32_t command
     }
 }
 
-/* --- the state machine: batches as they come from the log; making the commands is counted too, for
+/* --- the state machine: entries as they come from the log; making the commands is counted too, for
  * it is a small part --- */
 
-static void batch_begin(struct bench *bench)
+static void entry_begin(struct bench *bench)
 {
-    buffer_clear(&bench->batch);
-    (void)buffer_grow(&bench->batch, ENTRY_HEADER_BYTES);
+    buffer_clear(&bench->entry);
+    (void)buffer_grow(&bench->entry, ENTRY_HEADER_BYTES);
 }
 
-static void batch_apply(struct bench *bench, uint32_t count)
+static void entry_apply(struct bench *bench, uint32_t count)
 {
     uint64_t now_ms = 1700000000000u + bench->index;
     struct entry_header header = {.count = count, .wall_ms = now_ms, .lease_ms = bench->lease_ms};
-    entry_encode_header(bench->batch.data, &header);
+    entry_encode_header(bench->entry.data, &header);
     buffer_clear(&bench->results);
     enum kth_status status =
-        fsm_apply(bench->fsm, ++bench->index, buffer_slice(&bench->batch), &bench->results);
+        fsm_apply(bench->fsm, ++bench->index, buffer_slice(&bench->entry), &bench->results);
     KTH_ASSERT(status == KTH_OK);
 }
 
-/* @list jobs in each command, @commands of them in each batch. */
+/* @list jobs in each command, @commands of them in each entry. */
 static void fsm_enqueue(struct bench *bench, uint16_t list, uint32_t commands)
 {
     struct job_spec specs[PER_LIST];
     for (uint32_t done = 0; done < JOBS; done += list * commands) {
-        batch_begin(bench);
+        entry_begin(bench);
         for (uint32_t c = 0; c < commands; c++) {
             for (uint16_t i = 0; i < list; i++) {
                 specs[i] = next_job(bench);
             }
-            command_encode_enqueue(&bench->batch, specs, list);
+            command_encode_enqueue(&bench->entry, specs, list);
         }
-        batch_apply(bench, commands);
+        entry_apply(bench, commands);
     }
 }
 
@@ -272,7 +272,7 @@ static void keep_leases(struct bench *bench)
 static void fsm_claim(struct bench *bench, uint16_t list, uint32_t commands)
 {
     for (uint32_t done = 0; done < JOBS; done += list * commands) {
-        batch_begin(bench);
+        entry_begin(bench);
         for (uint32_t c = 0; c < commands; c++) {
             struct command_claim claim = {
                 .session = session,
@@ -281,9 +281,9 @@ static void fsm_claim(struct bench *bench, uint16_t list, uint32_t commands)
                 .queue_count = 1,
                 .queues = {slice_text("default")},
             };
-            command_encode_claim(&bench->batch, &claim);
+            command_encode_claim(&bench->entry, &claim);
         }
-        batch_apply(bench, commands);
+        entry_apply(bench, commands);
         keep_leases(bench);
     }
 }
@@ -293,15 +293,15 @@ static void fsm_complete(struct bench *bench, uint16_t list, uint32_t commands)
     struct finish_item items[PER_LIST];
     KTH_ASSERT(bench->lease_count == JOBS);
     while (bench->lease_count > 0) {
-        batch_begin(bench);
+        entry_begin(bench);
         for (uint32_t c = 0; c < commands; c++) {
             for (uint16_t i = 0; i < list; i++) {
                 struct lease *lease = &bench->leases[--bench->lease_count];
                 items[i] = (struct finish_item){.id = lease->id, .token = lease->token};
             }
-            command_encode_complete(&bench->batch, items, list);
+            command_encode_complete(&bench->entry, items, list);
         }
-        batch_apply(bench, commands);
+        entry_apply(bench, commands);
     }
 }
 
@@ -311,16 +311,16 @@ static void hold_failed(struct bench *bench)
     static const char reason[KTH_REASON_MAX];
     fsm_claim(bench, PER_LIST, 1);
     while (bench->lease_count > 0) {
-        batch_begin(bench);
-        for (uint32_t c = 0; c < PER_BATCH; c++) {
+        entry_begin(bench);
+        for (uint32_t c = 0; c < PER_ENTRY; c++) {
             struct lease *lease = &bench->leases[--bench->lease_count];
             struct command_fail fail = {.id = lease->id,
                                         .token = lease->token,
                                         .flags = FAIL_RETRY_IN, /* at once */
                                         .reason = slice_of(reason, sizeof(reason))};
-            command_encode_fail(&bench->batch, &fail);
+            command_encode_fail(&bench->entry, &fail);
         }
-        batch_apply(bench, PER_BATCH);
+        entry_apply(bench, PER_ENTRY);
     }
     fsm_claim(bench, PER_LIST, 1);
     fsm_enqueue(bench, PER_LIST, 1);
@@ -331,16 +331,16 @@ static void fsm_heartbeat(struct bench *bench, uint16_t list, uint32_t commands)
     struct command_heartbeat heartbeat = {.session = session};
     (void)list;
     bench->lease_ms++;
-    batch_begin(bench);
-    command_encode_heartbeat(&bench->batch, &heartbeat);
-    batch_apply(bench, commands);
+    entry_begin(bench);
+    command_encode_heartbeat(&bench->entry, &heartbeat);
+    entry_apply(bench, commands);
 }
 
 static const struct {
     const char *name;
     void (*run)(struct bench *bench, uint16_t list, uint32_t commands);
     uint16_t list;                        /* jobs of each command */
-    uint32_t commands;                    /* of each batch */
+    uint32_t commands;                    /* of each entry */
     void (*prepare)(struct bench *bench); /* NULL: nothing to do before */
 } phases[] = {
     {"codec_enqueue", codec_enqueue, 1, 1, NULL},
@@ -349,9 +349,9 @@ static const struct {
     {"codec_enqueue_100", codec_enqueue, PER_LIST, 1, NULL},
     {"codec_claim_100", codec_claim, PER_LIST, 1, NULL},
     {"codec_complete_100", codec_complete, PER_LIST, 1, NULL},
-    {"fsm_enqueue", fsm_enqueue, 1, PER_BATCH, NULL},
-    {"fsm_claim", fsm_claim, 1, PER_BATCH, NULL},
-    {"fsm_complete", fsm_complete, 1, PER_BATCH, NULL},
+    {"fsm_enqueue", fsm_enqueue, 1, PER_ENTRY, NULL},
+    {"fsm_claim", fsm_claim, 1, PER_ENTRY, NULL},
+    {"fsm_complete", fsm_complete, 1, PER_ENTRY, NULL},
     {"fsm_enqueue_100", fsm_enqueue, PER_LIST, 1, NULL},
     {"fsm_claim_100", fsm_claim, PER_LIST, 1, NULL},
     {"fsm_complete_100", fsm_complete, PER_LIST, 1, NULL},
@@ -373,14 +373,14 @@ static void bench_init(struct bench *bench)
     bench->fsm = fsm_new(NULL);
     KTH_ASSERT(bench->fsm != NULL);
     bench->lease_ms = 1;
-    buffer_init(&bench->batch, 8u << 20);
+    buffer_init(&bench->entry, 8u << 20);
     buffer_init(&bench->results, 8u << 20);
     buffer_init(&bench->request, 8u << 20);
     buffer_init(&bench->answer, 8u << 20);
     struct command_session_open open = {.session = session, .ttl_ms = KTH_SESSION_TTL_MS_MAX};
-    batch_begin(bench);
-    command_encode_session_open(&bench->batch, &open);
-    batch_apply(bench, 1);
+    entry_begin(bench);
+    command_encode_session_open(&bench->entry, &open);
+    entry_apply(bench, 1);
     _Static_assert(WAITING == JOBS, "one call makes the jobs that stay");
     fsm_enqueue(bench, PER_LIST, 1);
 }
@@ -388,7 +388,7 @@ static void bench_init(struct bench *bench)
 static void bench_release(struct bench *bench)
 {
     fsm_free(bench->fsm);
-    buffer_release(&bench->batch);
+    buffer_release(&bench->entry);
     buffer_release(&bench->results);
     buffer_release(&bench->request);
     buffer_release(&bench->answer);

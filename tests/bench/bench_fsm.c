@@ -20,11 +20,11 @@
 #include "raft_fsm/fsm.h"
 
 #define ARGS_BYTES 100u
-#define PER_BATCH  100u
+#define PER_ENTRY  100u
 
 struct bench {
     struct fsm *fsm;
-    struct buffer batch;
+    struct buffer entry;
     struct buffer results;
     uint64_t index;
     uint64_t now_ms;
@@ -68,19 +68,19 @@ static struct kth_id id_of(uint64_t n)
     return id;
 }
 
-static void batch_begin(struct bench *bench)
+static void entry_begin(struct bench *bench)
 {
-    buffer_clear(&bench->batch);
-    (void)buffer_grow(&bench->batch, ENTRY_HEADER_BYTES);
+    buffer_clear(&bench->entry);
+    (void)buffer_grow(&bench->entry, ENTRY_HEADER_BYTES);
 }
 
-static void batch_apply(struct bench *bench, uint32_t count)
+static void entry_apply(struct bench *bench, uint32_t count)
 {
     struct entry_header header = {.count = count, .wall_ms = bench->now_ms, .lease_ms = 1};
-    entry_encode_header(bench->batch.data, &header);
+    entry_encode_header(bench->entry.data, &header);
     buffer_clear(&bench->results);
     enum kth_status status =
-        fsm_apply(bench->fsm, ++bench->index, buffer_slice(&bench->batch), &bench->results);
+        fsm_apply(bench->fsm, ++bench->index, buffer_slice(&bench->entry), &bench->results);
     KTH_ASSERT(status == KTH_OK);
     bench->now_ms++;
 }
@@ -95,7 +95,7 @@ static void put_enqueue(struct bench *bench, uint64_t n)
         .worker = slice_text("send_mail"),
         .args = slice_of(args, sizeof(args)),
     };
-    command_encode_enqueue(&bench->batch, &spec, 1);
+    command_encode_enqueue(&bench->entry, &spec, 1);
 }
 
 static const struct kth_id session = {{1}};
@@ -109,10 +109,10 @@ static void put_claim(struct bench *bench, uint32_t count)
         .queue_count = 1,
         .queues = {slice_text("default")},
     };
-    command_encode_claim(&bench->batch, &claim);
+    command_encode_claim(&bench->entry, &claim);
 }
 
-/* Completes all that the results of the last batch gave, in one command for each job. */
+/* Completes all that the results of the last entry gave, in one command for each job. */
 static uint32_t put_completes(struct bench *bench)
 {
     struct reader stream;
@@ -127,7 +127,7 @@ static uint32_t put_completes(struct bench *bench)
         struct claimed_job job;
         while (jobs-- > 0 && claimed_job_next(&body, &job)) {
             struct finish_item item = {.id = job.id, .token = job.token};
-            command_encode_complete(&bench->batch, &item, 1);
+            command_encode_complete(&bench->entry, &item, 1);
             count++;
         }
     }
@@ -136,37 +136,37 @@ static uint32_t put_completes(struct bench *bench)
 
 static void enqueue_many(struct bench *bench, uint64_t from, uint64_t count)
 {
-    for (uint64_t n = from; n < from + count; n += PER_BATCH) {
-        batch_begin(bench);
-        for (uint64_t i = 0; i < PER_BATCH; i++) {
+    for (uint64_t n = from; n < from + count; n += PER_ENTRY) {
+        entry_begin(bench);
+        for (uint64_t i = 0; i < PER_ENTRY; i++) {
             put_enqueue(bench, n + i);
         }
-        batch_apply(bench, PER_BATCH);
+        entry_apply(bench, PER_ENTRY);
     }
 }
 
 /* Claims and completes @count jobs one command each. */
 static void drain(struct bench *bench, uint64_t count)
 {
-    for (uint64_t done = 0; done < count; done += PER_BATCH) {
-        batch_begin(bench);
-        for (uint32_t i = 0; i < PER_BATCH; i++) {
+    for (uint64_t done = 0; done < count; done += PER_ENTRY) {
+        entry_begin(bench);
+        for (uint32_t i = 0; i < PER_ENTRY; i++) {
             put_claim(bench, 1);
         }
-        batch_apply(bench, PER_BATCH);
-        batch_begin(bench);
+        entry_apply(bench, PER_ENTRY);
+        entry_begin(bench);
         uint32_t completed = put_completes(bench);
-        KTH_ASSERT(completed == PER_BATCH);
-        batch_apply(bench, completed);
+        KTH_ASSERT(completed == PER_ENTRY);
+        entry_apply(bench, completed);
     }
 }
 
 /* The whole life of @count jobs, with only a few alive at a time. */
 static void in_turn(struct bench *bench, uint64_t from, uint64_t count)
 {
-    for (uint64_t n = from; n < from + count; n += PER_BATCH) {
-        enqueue_many(bench, n, PER_BATCH);
-        drain(bench, PER_BATCH);
+    for (uint64_t n = from; n < from + count; n += PER_ENTRY) {
+        enqueue_many(bench, n, PER_ENTRY);
+        drain(bench, PER_ENTRY);
     }
 }
 
@@ -252,7 +252,7 @@ static int compare_u32(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* Enqueues jobs from @n on, a batch each, until @writer is done (NULL: 200000 of them); prints how
+/* Enqueues jobs from @n on, an entry each, until @writer is done (NULL: 200000 of them); prints how
  * long they took. Returns the next number. */
 static uint64_t latencies(struct bench *bench, uint64_t n, struct writer *writer, const char *name)
 {
@@ -261,10 +261,10 @@ static uint64_t latencies(struct bench *bench, uint64_t n, struct writer *writer
     uint32_t count = 0;
     while (count < LATENCIES_MAX) {
         if (writer != NULL ? atomic_load(&writer->done) : count == 200000) break;
-        batch_begin(bench);
+        entry_begin(bench);
         put_enqueue(bench, n++);
         double begin = seconds();
-        batch_apply(bench, 1);
+        entry_apply(bench, 1);
         took_ns[count++] = (uint32_t)((seconds() - begin) * 1e9);
     }
     if (count > 0) {
@@ -308,7 +308,7 @@ static void put_enqueue_to(struct bench *bench, uint64_t n, const char *queue)
         .queue = slice_text(queue),
         .worker = slice_text("send_mail"),
     };
-    command_encode_enqueue(&bench->batch, &spec, 1);
+    command_encode_enqueue(&bench->entry, &spec, 1);
 }
 
 /* What one claim takes, by weight from CLAIMED_OF queues that all have jobs. */
@@ -323,24 +323,24 @@ static double claim_us(struct bench *bench, uint64_t n)
         claim.weights[i] = (uint16_t)(1 + i);
     }
     double took = 0;
-    for (uint64_t done = 0; done < CLAIMS; done += PER_BATCH) {
-        batch_begin(bench);
-        for (uint64_t i = 0; i < PER_BATCH; i++) {
+    for (uint64_t done = 0; done < CLAIMS; done += PER_ENTRY) {
+        entry_begin(bench);
+        for (uint64_t i = 0; i < PER_ENTRY; i++) {
             put_enqueue_to(bench, n++, names[i % CLAIMED_OF]);
         }
-        batch_apply(bench, PER_BATCH);
-        batch_begin(bench);
-        for (uint32_t i = 0; i < PER_BATCH; i++) {
+        entry_apply(bench, PER_ENTRY);
+        entry_begin(bench);
+        for (uint32_t i = 0; i < PER_ENTRY; i++) {
             claim.claim_no = ++bench->claim_no;
-            command_encode_claim(&bench->batch, &claim);
+            command_encode_claim(&bench->entry, &claim);
         }
         double begin = cpu_seconds();
-        batch_apply(bench, PER_BATCH);
+        entry_apply(bench, PER_ENTRY);
         took += cpu_seconds() - begin;
-        batch_begin(bench);
+        entry_begin(bench);
         uint32_t completed = put_completes(bench);
-        KTH_ASSERT(completed == PER_BATCH);
-        batch_apply(bench, completed);
+        KTH_ASSERT(completed == PER_ENTRY);
+        entry_apply(bench, completed);
     }
     return took / CLAIMS * 1e6;
 }
@@ -352,14 +352,14 @@ static void many_queues(struct bench *bench, uint64_t n)
     printf("%-28s %12.2f us\n", "weighted claim of 8 queues", claim_us(bench, n));
     n += CLAIMS;
     double begin = cpu_seconds();
-    for (uint32_t i = 0; i < QUEUES; i += PER_BATCH) {
-        batch_begin(bench);
-        for (uint32_t j = 0; j < PER_BATCH; j++) {
+    for (uint32_t i = 0; i < QUEUES; i += PER_ENTRY) {
+        entry_begin(bench);
+        for (uint32_t j = 0; j < PER_ENTRY; j++) {
             char name[16];
             (void)snprintf(name, sizeof(name), "q%u", i + j);
             put_enqueue_to(bench, n++, name);
         }
-        batch_apply(bench, PER_BATCH);
+        entry_apply(bench, PER_ENTRY);
     }
     printf("%-28s %12.0f queues/s\n", "new queues", QUEUES / (cpu_seconds() - begin));
     printf("%-28s %12.2f us\n", "  the claim beside 100,000", claim_us(bench, n));
@@ -370,26 +370,26 @@ static void bench_init(struct bench *bench)
     *bench = (struct bench){.now_ms = 1700000000000u};
     bench->fsm = fsm_new(NULL);
     KTH_ASSERT(bench->fsm != NULL);
-    buffer_init(&bench->batch, 64u << 20);
+    buffer_init(&bench->entry, 64u << 20);
     buffer_init(&bench->results, 64u << 20);
-    batch_begin(bench);
+    entry_begin(bench);
     struct command_session_open open = {.session = session, .ttl_ms = KTH_SESSION_TTL_MS_MAX};
-    command_encode_session_open(&bench->batch, &open);
-    batch_apply(bench, 1);
+    command_encode_session_open(&bench->entry, &open);
+    entry_apply(bench, 1);
 }
 
 static void bench_release(struct bench *bench)
 {
     fsm_free(bench->fsm);
-    buffer_release(&bench->batch);
+    buffer_release(&bench->entry);
     buffer_release(&bench->results);
 }
 
 int main(int argc, char **argv)
 {
     uint64_t jobs = argc > 1 ? strtoull(argv[1], NULL, 10) : 1000000;
-    jobs -= jobs % PER_BATCH;
-    if (jobs == 0) jobs = PER_BATCH;
+    jobs -= jobs % PER_ENTRY;
+    if (jobs == 0) jobs = PER_ENTRY;
     struct bench bench;
 
     heap_prefault_start();        /* as kathikond does */

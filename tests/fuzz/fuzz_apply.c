@@ -43,43 +43,43 @@ static uint64_t number_that_hurts(uint8_t which)
     return numbers[which % (sizeof(numbers) / sizeof(numbers[0]))];
 }
 
-static void change(struct reader *input, struct buffer *batch, uint32_t times)
+static void change(struct reader *input, struct buffer *entry, uint32_t times)
 {
     for (uint32_t i = 0; i < times; i++) {
-        size_t at = read_u16(input) % batch->size;
+        size_t at = read_u16(input) % entry->size;
         uint8_t how = read_u8(input);
         uint8_t bytes[8];
         size_t width = (size_t)1 << (how % 4);
-        if (width > batch->size - at) width = batch->size - at;
+        if (width > entry->size - at) width = entry->size - at;
         put_u64(bytes, number_that_hurts(how / 4));
-        memcpy(batch->data + at, bytes, width);
+        memcpy(entry->data + at, bytes, width);
     }
 }
 
-static void make_batch(struct run *run, struct reader *input, uint8_t control, struct buffer *batch)
+static void make_entry(struct run *run, struct reader *input, uint8_t control, struct buffer *entry)
 {
-    buffer_init(batch, KTH_ENTRY_BYTES_MAX);
+    buffer_init(entry, KTH_ENTRY_BYTES_MAX);
     if (control >= RAW) {
         size_t size = read_u16(input);
         if (size > reader_left(input)) size = reader_left(input);
         struct slice raw = read_slice(input, size);
-        buffer_put(batch, raw.data, raw.size);
+        buffer_put(entry, raw.data, raw.size);
         return;
     }
     prng_init(&run->commands.prng, read_u32(input));
-    commands_entry(&run->commands, run->model, batch);
-    change(input, batch, control % 4 == 3 ? 1 + control / 4 % 3 : 0);
+    commands_entry(&run->commands, run->model, entry);
+    change(input, entry, control % 4 == 3 ? 1 + control / 4 % 3 : 0);
 }
 
 static void apply(struct run *run, struct reader *input, uint8_t control)
 {
-    struct buffer *batch = &run->log[run->steps++];
-    make_batch(run, input, control, batch);
+    struct buffer *entry = &run->log[run->steps++];
+    make_entry(run, input, control, entry);
     buffer_clear(&run->results);
     buffer_clear(&run->expected);
-    enum kth_status status = fsm_apply(run->fsm, run->steps, buffer_slice(batch), &run->results);
+    enum kth_status status = fsm_apply(run->fsm, run->steps, buffer_slice(entry), &run->results);
     check(!run->results.failed);
-    check(status == model_apply(run->model, buffer_slice(batch), &run->expected));
+    check(status == model_apply(run->model, buffer_slice(entry), &run->expected));
     check(compare_results(buffer_slice(&run->results), buffer_slice(&run->expected)));
 }
 

@@ -576,7 +576,7 @@ static uint64_t move_clock(struct commands *commands, uint64_t now, uint64_t due
     return now + below(commands, 400);
 }
 
-void commands_entry(struct commands *commands, const struct model *model, struct buffer *batch)
+void commands_entry(struct commands *commands, const struct model *model, struct buffer *entry)
 {
     struct entry_header header = {.count = (uint32_t)below(commands, 7)};
     uint64_t due_ms = model_due_wall_ms(model);
@@ -587,16 +587,16 @@ void commands_entry(struct commands *commands, const struct model *model, struct
     header.wall_ms = commands->wall_ms;
     header.lease_ms = commands->lease_ms;
 
-    buffer_clear(batch);
-    entry_encode_header(buffer_grow(batch, ENTRY_HEADER_BYTES), &header);
+    buffer_clear(entry);
+    entry_encode_header(buffer_grow(entry, ENTRY_HEADER_BYTES), &header);
     for (uint32_t i = 0; i < header.count; i++) {
         if (model->level < commands->level) {
-            command_encode_level(batch, &(struct command_level){.level = commands->level});
+            command_encode_level(entry, &(struct command_level){.level = commands->level});
         } else {
-            put_command(commands, model, batch);
+            put_command(commands, model, entry);
         }
     }
-    if (percent(commands, 1)) put_u32(batch->data + 4, header.count + 1); /* one is missing */
-    if (percent(commands, 1)) batch->data[below(commands, ENTRY_HEADER_BYTES)] ^= 0x80u;
-    KTH_ASSERT(!batch->failed);
+    if (percent(commands, 1)) put_u32(entry->data + 4, header.count + 1); /* one is missing */
+    if (percent(commands, 1)) entry->data[below(commands, ENTRY_HEADER_BYTES)] ^= 0x80u;
+    KTH_ASSERT(!entry->failed);
 }

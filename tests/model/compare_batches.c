@@ -1,3 +1,4 @@
+/* compare_batches.c - Compares the batches of the state machine and the model. */
 #include <stdio.h>
 
 #include "raft_fsm/base/assert.h"

@@ -1,3 +1,4 @@
+/* compare_events.c - Compares the events of the state machine and the model. */
 #include <inttypes.h>
 #include <stdio.h>
 

@@ -1,3 +1,4 @@
+/* compare_schedules.c - Compares the schedules of the state machine and the model. */
 #include <stdio.h>
 
 #include "raft_fsm/base/assert.h"

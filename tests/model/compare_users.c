@@ -1,3 +1,4 @@
+/* compare_users.c - Compares the users of the state machine and the model. */
 #include <stdio.h>
 
 #include "tests/model/compare.h"

@@ -140,7 +140,7 @@ struct model *model_new(const struct fsm_options *options);
 void model_free(struct model *model);
 
 /* As fsm_apply(), but results carry no texts. */
-enum kth_status model_apply(struct model *model, struct slice batch, struct buffer *results);
+enum kth_status model_apply(struct model *model, struct slice entry, struct buffer *results);
 
 /* --- questions; each is a scan --- */
 

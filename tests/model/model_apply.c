@@ -657,12 +657,12 @@ static void apply_command(struct model *model, struct slice bytes, struct buffer
     }
 }
 
-enum kth_status model_apply(struct model *model, struct slice batch, struct buffer *results)
+enum kth_status model_apply(struct model *model, struct slice entry, struct buffer *results)
 {
     struct entry_header header;
     struct reader stream;
     struct slice command;
-    enum kth_status status = entry_decode(batch, &header, &stream);
+    enum kth_status status = entry_decode(entry, &header, &stream);
     if (status != KTH_OK) return status;
     for (uint32_t i = 0; i < header.count; i++) {
         if (command_split(&stream, &command) != KTH_OK) return KTH_ERR_FORMAT;

@@ -102,14 +102,14 @@ static void swap_for_restored(struct run *run)
 
 static void step(struct run *run, struct buffer *results, struct buffer *expected)
 {
-    struct buffer *batch = &run->log[run->index];
-    buffer_init(batch, KTH_ENTRY_BYTES_MAX);
-    commands_entry(&run->commands, run->model, batch);
+    struct buffer *entry = &run->log[run->index];
+    buffer_init(entry, KTH_ENTRY_BYTES_MAX);
+    commands_entry(&run->commands, run->model, entry);
     run->index++;
     buffer_clear(results);
     buffer_clear(expected);
-    enum kth_status status = fsm_apply(run->fsm, run->index, buffer_slice(batch), results);
-    assert_int_equal(status, model_apply(run->model, buffer_slice(batch), expected));
+    enum kth_status status = fsm_apply(run->fsm, run->index, buffer_slice(entry), results);
+    assert_int_equal(status, model_apply(run->model, buffer_slice(entry), expected));
     assert_false(results->failed);
     assert_true(compare_results(buffer_slice(results), buffer_slice(expected)));
     assert_true(compare_signals(run->fsm, run->model));

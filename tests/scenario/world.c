@@ -121,22 +121,22 @@ void world_apply(struct world *world)
         .wall_ms = world->wall_ms,
         .lease_ms = world->lease_ms,
     };
-    struct buffer batch;
+    struct buffer entry;
     struct buffer results;
     struct reader stream;
     struct slice result;
-    buffer_init(&batch, KTH_ENTRY_BYTES_MAX);
+    buffer_init(&entry, KTH_ENTRY_BYTES_MAX);
     buffer_init(&results, LOG_MAX);
-    uint8_t *at = buffer_grow(&batch, ENTRY_HEADER_BYTES);
+    uint8_t *at = buffer_grow(&entry, ENTRY_HEADER_BYTES);
     if (at == NULL) blame("out of memory");
     entry_encode_header(at, &header);
-    if (founds) command_encode_level(&batch, &(struct command_level){.level = world->level});
-    buffer_put(&batch, world->commands.data, world->commands.size);
-    buffer_put_slice32(&world->log, buffer_slice(&batch));
-    if (batch.failed || world->log.failed) blame("the entry or the log is too large");
+    if (founds) command_encode_level(&entry, &(struct command_level){.level = world->level});
+    buffer_put(&entry, world->commands.data, world->commands.size);
+    buffer_put_slice32(&world->log, buffer_slice(&entry));
+    if (entry.failed || world->log.failed) blame("the entry or the log is too large");
 
     if (world->fsm == NULL) world->fsm = new_fsm(world);
-    enum kth_status status = fsm_apply(world->fsm, ++world->index, buffer_slice(&batch), &results);
+    enum kth_status status = fsm_apply(world->fsm, ++world->index, buffer_slice(&entry), &results);
     if (status != KTH_OK) blame("the log entry was rejected: %s", kth_status_name(status));
 
     struct place here = place;
@@ -151,7 +151,7 @@ void world_apply(struct world *world)
     if (!reader_done(&stream)) blame("there are more results than commands");
     world->pending_count = 0;
     buffer_clear(&world->commands);
-    buffer_release(&batch);
+    buffer_release(&entry);
     buffer_release(&results);
     check_whole(world->fsm);
 }

@@ -17,7 +17,7 @@ void witness_init(struct witness *witness, const struct fsm_options *options)
     witness->model = model_new(options);
     buffer_init(&witness->results, SIZE_MAX);
     buffer_init(&witness->expected, SIZE_MAX);
-    buffer_init(&witness->batch, SIZE_MAX);
+    buffer_init(&witness->entry, SIZE_MAX);
 }
 
 void witness_release(struct witness *witness)
@@ -28,7 +28,7 @@ void witness_release(struct witness *witness)
     model_free(witness->model);
     buffer_release(&witness->results);
     buffer_release(&witness->expected);
-    buffer_release(&witness->batch);
+    buffer_release(&witness->entry);
 }
 
 static void *grow(void *memory, size_t count, size_t size)
@@ -113,17 +113,17 @@ static void ask_the_rules(struct sim *sim, const struct entry_header *header,
     uint8_t bytes[ENTRY_HEADER_BYTES];
     alone.count = 1;
     entry_encode_header(bytes, &alone);
-    buffer_clear(&witness->batch);
-    buffer_put(&witness->batch, bytes, sizeof(bytes));
-    buffer_put(&witness->batch, fact->bytes.data, fact->bytes.size);
+    buffer_clear(&witness->entry);
+    buffer_put(&witness->entry, bytes, sizeof(bytes));
+    buffer_put(&witness->entry, fact->bytes.data, fact->bytes.size);
     buffer_clear(&witness->expected);
-    (void)model_apply(witness->model, buffer_slice(&witness->batch), &witness->expected);
+    (void)model_apply(witness->model, buffer_slice(&witness->entry), &witness->expected);
     if (compare_results(fact->result_bytes, buffer_slice(&witness->expected))) return;
     sim_fail(sim, "I26", "entry %llu: a result is not what the rules of the job model make it",
              (unsigned long long)fact->index);
 }
 
-static void apply_batch(struct sim *sim, uint64_t index, struct slice payload)
+static void apply_commands(struct sim *sim, uint64_t index, struct slice payload)
 {
     struct witness *witness = &sim->witness;
     buffer_clear(&witness->results);
@@ -164,7 +164,7 @@ void witness_apply(struct sim *sim, const struct wal_entry *found)
     struct witness_entry *entry = entry_add(witness, found->index);
     entry->term = found->term;
     entry->hash = witness_hash(found->type, found->payload);
-    if (found->type == RAFT_COMMAND) apply_batch(sim, found->index, found->payload);
+    if (found->type == RAFT_COMMAND) apply_commands(sim, found->index, found->payload);
     entry = &witness->entries[found->index];
     entry->digest = fsm_digest(witness->whole);
     entry->events = witness->model->event_count;

@@ -56,7 +56,7 @@ struct witness {
     uint32_t buckets[WITNESS_BUCKETS];
     struct buffer results;
     struct buffer expected;
-    struct buffer batch;
+    struct buffer entry;
 };
 
 void witness_init(struct witness *witness, const struct fsm_options *options);
