@@ -35,7 +35,8 @@ export function parseUrl(text, port = clientPort + httpPortOffset) {
     }
     const tls = Boolean(url) && url.protocol === "https:";
     if (!url || !(tls || url.protocol === "http:") || url.pathname !== "/" || url.search || url.username) {
-      throw new Invalid(`${part} is not a valid node address (example: http://queue1:7680)`, {field: "url"});
+      const shown = part.slice(part.lastIndexOf("@") + 1); // Keeps a password out of the message.
+      throw new Invalid(`${shown} is not a valid node address (example: http://queue1:7680)`, {field: "url"});
     }
     const usual = bare ? port : tls ? 443 : 80;
     // URL omits a port that is the scheme's default.

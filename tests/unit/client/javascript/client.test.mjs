@@ -98,6 +98,7 @@ test("addresses come from the url, else from the environment", () => {
   });
   assert.throws(() => settings({}, {KATHIKON_NODES: "a:65500"}), /KATHIKON_URL/);
   for (const text of [",", "ftp://a", "http://a/queue", "http://", "a:port", "http://user@a"]) assert.throws(() => parseUrl(text), Invalid);
+  assert.throws(() => parseUrl("http://user:s3cret@a"), (error) => !error.message.includes("s3cret"));
 });
 
 test("each request says who asks, and nothing else does", async (t) => {
