@@ -145,6 +145,26 @@ static bool waits(struct fixture *fx, uint64_t *cursor_out)
     return fsm_query_waits(fx->fsm, &query, NULL, cursor_out);
 }
 
+TEST(a_wait_appends_its_result_without_changing_earlier_results)
+{
+    struct fixture *fx = *state;
+    struct buffer results;
+    struct result_header header;
+    assert_int_equal(fx_enqueue(fx, 1), KTH_OK);
+    buffer_init(&results, KTH_COMMAND_BYTES_MAX);
+    result_encode_status(&results, QUERY_STATS, KTH_ERR_INVALID, "an earlier result");
+    size_t first = results.size;
+    struct buffer *query = fx_query(fx);
+    command_encode_query_wait(query, &(struct query_wait){.id = fx_id(1)});
+    fsm_query(fx->fsm, buffer_slice(query), NULL, &results);
+    assert_int_equal(result_decode(slice_of(results.data, first), &header), KTH_OK);
+    assert_int_equal(header.type, QUERY_STATS);
+    assert_int_equal(result_decode(slice_of(results.data + first, results.size - first), &header),
+                     KTH_OK);
+    assert_int_equal(header.type, QUERY_WAIT);
+    buffer_release(&results);
+}
+
 TEST(a_query_waits_for_what_it_asks_for_and_nothing_else)
 {
     struct fixture *fx = *state;
