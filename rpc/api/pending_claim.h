@@ -13,7 +13,8 @@
 struct claim {
     struct ring link; /* In api->claims. */
     struct api_client *api_client;
-    struct api_request *request; /* NULL once the request has ended. */
+    struct api_request *request;   /* NULL once the request has ended. */
+    char client[ADDRESS_SHOW_MAX]; /* A copy of request->client, used as `from` in calls. */
     struct command_claim command;
     struct buffer names;           /* Storage for the queue names. */
     struct lease_session *session; /* NULL if the client supplied a session. */

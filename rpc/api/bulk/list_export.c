@@ -132,11 +132,8 @@ static void send_query(struct list_export *export)
         call_reset(call);
         buffer_clear(&call->command);
         export->list->kind->encode_one(slice_of(key->bytes, key->size), &call->command);
-        call->owner = slot;
-        call->done = on_row;
         call->stale = request->stale;
-        call->deadline_ms = request->deadline_ms;
-        if (node_conn_submit(&request->api_client->node_conn, &slot->upstream, false)) {
+        if (api_call_parallel(request, &slot->upstream, slot, on_row)) {
             export->open++;
         } else {
             call->status = KTH_ERR_NOMEM;

@@ -96,6 +96,8 @@ void jobs_claim(struct api_request *request)
     api_client_ref(claim->api_client);
     ring_add(&request->api->claims, &claim->link);
     call_init(&claim->upstream.call, KTH_COMMAND_BYTES_MAX);
+    memcpy(claim->client, request->client, sizeof claim->client);
+    claim->upstream.call.from = claim->client;
     buffer_init(&claim->releases, KTH_COMMAND_BYTES_MAX);
     buffer_init(&claim->names, request->body.size + 16);
     if (!buffer_reserve(&claim->names, request->body.size + 15)) {

@@ -61,6 +61,10 @@ audited() { # FILE QUEUE PORT
 from=$(http_enqueue before)
 within 20 audited "$scratch/audit" before "$from" || fail "no line for a job over HTTP from $from: $(cat "$scratch/audit")"
 jq -e -s 'any(.command == "user_set" and .name == "admin" and .rights == ["cluster"])' "$scratch/audit" >/dev/null || fail "no first user: $(cat "$scratch/audit")"
+from=$(curl -s -o /dev/null -w '%{local_port}' -H "Authorization: Bearer $(cat "$scratch/first")" --json '{"queues":["before"]}' \
+  "http://127.0.0.1:$((port + 80))/v1/jobs/claim")
+jq -e -s --arg client "127.0.0.1:$from" 'any(.command == "claim" and .client == $client)' "$scratch/audit" >/dev/null ||
+  fail "the audit log has no claim from port $from: $(cat "$scratch/audit")"
 mv "$scratch/audit" "$scratch/audit.1"
 kill -HUP "$closed"
 within 20 test -e "$scratch/audit" || fail 'after a rotation there is no new file'
