@@ -149,7 +149,7 @@ enum kth_status kth_queue_delete(struct kth_client *client, const char *queue)
 
 void kth_purge_init(struct kth_purge *purge)
 {
-    *purge = (struct kth_purge){.size = sizeof *purge, .limit = KTH_PURGE_MAX};
+    if (purge != NULL) *purge = (struct kth_purge){.size = sizeof *purge, .limit = KTH_PURGE_MAX};
 }
 
 enum kth_status kth_queue_purge(struct kth_client *client, const char *queue,

@@ -179,6 +179,11 @@ TEST(a_purge_goes_on_where_it_ended)
     assert_int_equal(kth_queue_purge(client, "mail", &purge), KTH_ERR_INVALID);
 }
 
+TEST(purge_init_accepts_null)
+{
+    kth_purge_init(NULL);
+}
+
 TEST(a_run_over_dead_jobs_goes_on_where_it_ended)
 {
     struct kth_dead_run run;
