@@ -3,13 +3,15 @@
 #include <stdlib.h>
 
 /* Reads the paused flag from the response for one queue. */
-static enum kth_status take(const struct call *call, bool *paused_out)
+static enum kth_status take(struct kth_client *client, const struct call *call, bool *paused_out)
 {
     struct queue_result found;
     *paused_out = false;
     if (call->status == KTH_ERR_NOT_FOUND) return KTH_OK;
-    if (call->status != KTH_OK) return call->status;
-    if (queue_result_decode(call->body, &found) != KTH_OK) return KTH_ERR_FORMAT;
+    if (call->status != KTH_OK) return client_fail(client, call->status, "%s", call->message);
+    if (queue_result_decode(call->body, &found) != KTH_OK) {
+        return client_fail_format(client, "a queue query");
+    }
     *paused_out = found.settings.paused != 0;
     return KTH_OK;
 }
@@ -30,8 +32,8 @@ enum kth_status paused_queues_fetch(struct kth_client *client, const struct kth_
     }
     client_run_all(client, calls, count, client_deadline_ms(client, 0));
     for (size_t i = 0; i < count; i++) {
-        enum kth_status one = take(&calls[i], &paused_out[i]);
-        if (one != KTH_OK) status = client_fail(client, one, "%s", calls[i].message);
+        enum kth_status one = take(client, &calls[i], &paused_out[i]);
+        if (one != KTH_OK) status = one;
         call_release(&calls[i]);
     }
     free(calls);

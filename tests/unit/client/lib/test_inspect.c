@@ -1,5 +1,6 @@
 /* test_inspect.c - Tests the operator calls against a scripted node: fields are sent unchanged,
  * and purges and dead-letter actions resume where they stopped. */
+#include "client/lib/calls/paused_queues.h"
 #include "tests/support/fake_server.h"
 #include "tests/support/test.h"
 #include "tests/support/use_virtual_clock.h"
@@ -96,7 +97,9 @@ static void node(struct fake_server *server, const struct fake_request *request,
                                                        .reason = slice_text("it moves"),
                                                        .by = slice_text("ada")});
         break;
-    case QUERY_QUEUE: answer_queue(to); break;
+    case QUERY_QUEUE:
+        if (!slice_equal(command.queue_name.queue, slice_text("malformed"))) answer_queue(to);
+        break;
     case COMMAND_QUEUE_PURGE: answer_purge(script, &command.queue_purge, to); break;
     case QUERY_WORKERS: answer_sessions(script, &command.query_page, to); break;
     case COMMAND_DEAD: answer_dead(script, &command.dead, to); break;
@@ -145,6 +148,15 @@ TEST(a_pause_has_a_reason_and_tells_who_gave_it)
     assert_string_equal(note.reason, "it moves");
     assert_int_equal(kth_queue_paused(client, "mail", NULL), KTH_ERR_MISUSE);
     assert_int_equal(script.calls, 2);
+}
+
+TEST(a_malformed_response_about_a_paused_queue_has_an_error_message)
+{
+    const struct kth_queue queues[] = {{.name = "malformed"}, {.name = "mail"}};
+    bool paused[2];
+    assert_int_equal(paused_queues_fetch(client, queues, 2, paused), KTH_ERR_FORMAT);
+    assert_string_equal(kth_client_error(client),
+                        "cannot decode the node's response to a queue query");
 }
 
 TEST(settings_go_out_by_their_mask_and_come_back)
