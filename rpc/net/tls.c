@@ -6,6 +6,7 @@
 #include <gnutls/x509.h>
 #include <inttypes.h>
 #include <poll.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,7 +24,7 @@
  * uses them. */
 struct tls_keys {
     gnutls_certificate_credentials_t credentials;
-    unsigned uses;
+    atomic_uint uses;
 };
 
 struct tls {
@@ -58,7 +59,7 @@ static enum kth_status tls_error(struct error *err, enum kth_status status, cons
 
 void tls_keys_release(struct tls_keys *keys)
 {
-    if (keys == NULL || --keys->uses > 0) return;
+    if (keys == NULL || atomic_fetch_sub(&keys->uses, 1) > 1) return;
     gnutls_certificate_free_credentials(keys->credentials);
     free(keys);
 }
@@ -144,7 +145,7 @@ static enum kth_status keys_read(struct tls *tls, unsigned flags, struct error *
         free(keys);
         return error_set(err, KTH_ERR_NOMEM, "out of memory while loading certificates");
     }
-    keys->uses = 1;
+    atomic_init(&keys->uses, 1);
     enum kth_status status = read_files(keys->credentials, tls, err);
     if (status == KTH_OK && tls->name[0] != '\0') {
         status = verify_own_certificate(keys->credentials, tls, flags, err);
@@ -266,7 +267,7 @@ static struct tls_keys *acquire_keys(const struct tls *tls, gnutls_session_t gnu
         gnutls_credentials_set(gnutls, GNUTLS_CRD_CERTIFICATE, tls->keys->credentials) != 0) {
         return NULL;
     }
-    tls->keys->uses++;
+    (void)atomic_fetch_add(&tls->keys->uses, 1);
     return tls->keys;
 }
 

@@ -10,7 +10,8 @@
  * cannot act as a server. A node's certificate has the name `node-<id>.kathikon`, so one node
  * cannot impersonate another.
  *
- * Only one thread may use a session. A `struct tls` may be shared. */
+ * Only one thread may use a session. Threads may share a `struct tls`, but no other thread may use
+ * it during tls_reload(). */
 #ifndef KTH_RPC_NET_TLS_H
 #define KTH_RPC_NET_TLS_H
 

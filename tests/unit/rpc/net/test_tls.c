@@ -1,6 +1,7 @@
 /* test_tls.c - Tests the non-data TLS records that other libraries and long-lived connections
  * send. */
 #include <errno.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -202,6 +203,29 @@ TEST(several_tickets_come_with_the_first_answer)
     assert_int_equal(ours_reads(fixture), KTH_OK);
     heard(fixture, "welcome");
     close_all(fixture);
+}
+
+static void *open_sessions(void *tls)
+{
+    for (int i = 0; i < 200; i++) {
+        tls_session_free(tls_session_new(tls, TLS_CLIENT, NULL));
+    }
+    return NULL;
+}
+
+/* ThreadSanitizer reports a data race here if the reference count is not atomic. */
+TEST(threads_can_share_the_certificates)
+{
+    struct tls *tls = NULL;
+    struct error err;
+    pthread_t thread;
+    char ca[64];
+    name(ca, "ca.crt");
+    assert_int_equal(tls_new(&(struct tls_files){.ca = ca}, &tls, &err), KTH_OK);
+    assert_int_equal(pthread_create(&thread, NULL, open_sessions, tls), 0);
+    (void)open_sessions(tls);
+    assert_int_equal(pthread_join(thread, NULL), 0);
+    tls_free(tls);
 }
 
 TEST(a_file_that_cannot_be_read_is_named_with_the_cause)
