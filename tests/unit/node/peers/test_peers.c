@@ -1,4 +1,7 @@
-/* test_peers.c - Tests communication between nodes over loopback, on one event loop. */
+/* test_peers.c - Tests communication between nodes over loopback, on one event loop.
+ *
+ * The host name "no-such..host" has an empty label, so the resolver rejects it without sending a
+ * DNS query. */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -171,13 +174,13 @@ TEST(a_name_that_is_not_known_is_said_once)
     node_start(fixture, 1, 0);
     struct peers_options options = one->options;
     node_stop(fixture, 1);
-    struct peers_member member = {.id = 2, .address = "no-such-host.invalid:7400"};
+    struct peers_member member = {.id = 2, .address = "no-such..host:7400"};
     options.listen = "127.0.0.1:0";
     options.members = &member;
     options.member_count = 1;
     one->stopped = false;
     assert_int_equal(peers_start(&options, &one->peers, &err), KTH_OK);
-    RUN_UNTIL(fixture, strstr(one->notes, "cannot resolve 'no-such-host.invalid'") != NULL);
+    RUN_UNTIL(fixture, strstr(one->notes, "cannot resolve 'no-such..host'") != NULL);
     run_for(fixture, 300);
     assert_int_equal(one->note_count[1], 1);
 }
@@ -281,7 +284,7 @@ TEST(addresses_that_make_no_sense_are_named)
         {{2, "nowhere"}, "127.0.0.1:0", "node 2: address 'nowhere' has no port"},
         {{2, "127.0.0.1:0"}, "127.0.0.1:0", "node 2: address '127.0.0.1:0' has port 0"},
         {{2, "a:1"}, "127.0.0.1", "peer port: address '127.0.0.1' has no port"},
-        {{2, "a:1"}, "no-such-host.invalid:1", "peer port: host 'no-such-host.invalid'"},
+        {{2, "a:1"}, "no-such..host:1", "peer port: host 'no-such..host'"},
     };
     struct fixture *fixture = *state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
