@@ -115,6 +115,18 @@ static double latencies_ms(const struct latencies *latencies, unsigned percent)
 
 /* ---- Load ---- */
 
+/* Ends the benchmark. Only the first failure is reported. */
+static void record_failure(struct bench *bench, enum kth_status status, const char *message)
+{
+    (void)pthread_mutex_lock(&bench->lock);
+    if (!atomic_exchange(&bench->failed, true)) {
+        bench->status = status;
+        (void)snprintf(bench->error, sizeof(bench->error), "%s",
+                       message[0] == '\0' ? kth_status_text(status) : message);
+    }
+    (void)pthread_mutex_unlock(&bench->lock);
+}
+
 /* Records a request's latency or its error. Returns false if it failed, which ends the
  * benchmark. */
 static bool record_request(struct bench *bench, enum phase phase, uint64_t begun_us,
@@ -124,13 +136,7 @@ static bool record_request(struct bench *bench, enum phase phase, uint64_t begun
         latencies_add(&bench->latency[phase], clock_us() - begun_us);
         return true;
     }
-    (void)pthread_mutex_lock(&bench->lock);
-    if (!atomic_exchange(&bench->failed, true)) {
-        bench->status = status;
-        (void)snprintf(bench->error, sizeof(bench->error), "%s",
-                       kth_client_error(bench->tool->client));
-    }
-    (void)pthread_mutex_unlock(&bench->lock);
+    record_failure(bench, status, kth_client_error(bench->tool->client));
     return false;
 }
 
@@ -155,8 +161,13 @@ static void enqueue(struct bench *bench, struct kth_new_job *jobs)
         }
         uint64_t begun_us = clock_us();
         enum kth_status status = kth_enqueue_many(bench->tool->client, jobs, count);
-        if (status == KTH_OK && jobs[0].status != KTH_OK) status = jobs[0].status;
         if (!record_request(bench, ENQUEUE, begun_us, status)) return;
+        for (uint64_t i = 0; i < count; i++) {
+            /* KTH_ERR_EXISTS means that the client retried a request that had succeeded. */
+            if (jobs[i].status == KTH_OK || jobs[i].status == KTH_ERR_EXISTS) continue;
+            record_failure(bench, jobs[i].status, jobs[i].error);
+            return;
+        }
         (void)atomic_fetch_add(&bench->done, count);
     }
 }
@@ -169,7 +180,13 @@ static bool complete(struct bench *bench, const struct kth_claimed_list *list,
     }
     uint64_t begun_us = clock_us();
     enum kth_status status = kth_complete_many(bench->tool->client, done, list->count);
-    return record_request(bench, COMPLETE, begun_us, status);
+    if (!record_request(bench, COMPLETE, begun_us, status)) return false;
+    for (size_t i = 0; i < list->count; i++) {
+        if (done[i].status == KTH_OK) continue;
+        record_failure(bench, done[i].status, kth_status_text(done[i].status));
+        return false;
+    }
+    return true;
 }
 
 static void work(struct bench *bench, struct kth_done *done)
