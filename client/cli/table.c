@@ -147,6 +147,15 @@ const char *sanitize_text(const struct kth_bytes *bytes, size_t width, char *tex
     return text;
 }
 
+char *sanitize_copy(const char *text)
+{
+    const struct kth_bytes bytes = {text, strlen(text)};
+    size_t width = 4 * bytes.size; /* An escape is at most four times as long as its input. */
+    char *copy = output_check_alloc(malloc(width + 4));
+    (void)sanitize_text(&bytes, width, copy);
+    return copy;
+}
+
 struct kth_bytes strip_final_newline(struct kth_bytes bytes)
 {
     const char *text = bytes.data;
@@ -220,7 +229,8 @@ void table_cell(struct table *table, const char *format, ...)
     if (vasprintf(&text, format, args) < 0) text = NULL;
     va_end(args);
     table->colors[table->count] = COLOR_NONE;
-    table->cells[table->count++] = output_check_alloc(text);
+    table->cells[table->count++] = sanitize_copy(output_check_alloc(text));
+    free(text);
 }
 
 void table_bytes(struct table *table, const struct kth_bytes *bytes, size_t width)

@@ -15,6 +15,9 @@
  * cannot control the terminal. Backslashes are not escaped, which keeps JSON text readable. */
 const char *sanitize_text(const struct kth_bytes *bytes, size_t width, char *text);
 
+/* Returns a sanitized copy of the whole string @text. The caller must free() the copy. */
+char *sanitize_copy(const char *text);
+
 /* Returns @bytes without one final LF or CRLF. Use this for results, errors and progress notes,
  * which programs usually end with a newline. Do not use it where the exact bytes matter, as in
  * arguments, names and keys. */
@@ -50,7 +53,7 @@ const char *output_plain(void);
 enum output_color output_state_color(int job_state);
 
 /* A table is filled cell by cell, row by row. Each column is as wide as its widest cell, unless the
- * table must be narrowed to fit the terminal. */
+ * table must be narrowed to fit the terminal. The text of every cell is sanitized. */
 #define TABLE_COLUMNS_MAX 16
 struct table {
     size_t columns;

@@ -1,6 +1,7 @@
 /* cmd_cron.c - `kathikon cron`: manages schedules for recurring jobs. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "client/cli/commands.h"
@@ -55,17 +56,27 @@ static const char *due_text(const struct kth_schedule *schedule, char text[TIME_
     return time_text(schedule->due_at_ms, text);
 }
 
+static void print_field(const char *name, const char *value)
+{
+    char *text = sanitize_copy(value);
+    (void)printf("%-14s%s\n", name, text);
+    free(text);
+}
+
 static void schedule_print(const struct kth_schedule *schedule)
 {
     char due[TIME_TEXT_SIZE];
     char at[TIME_TEXT_SIZE];
     char id[KTH_ID_TEXT_SIZE];
     char args[84];
-    (void)printf("%-14s%s\n%-14s%s\n%-14s%s\n%-14s%s\n%-14s%s\n%-14s%s\n%-14s%s\n%-14s%s\n", "name",
-                 schedule->name, "cron", schedule->cron, "zone", schedule->zone, "next",
-                 due_text(schedule, due), "queue", schedule->queue, "worker", schedule->worker,
-                 "args", sanitize_text(&schedule->args, 80, args), "missed",
-                 missed_names[schedule->missed % 3]);
+    print_field("name", schedule->name);
+    print_field("cron", schedule->cron);
+    print_field("zone", schedule->zone);
+    print_field("next", due_text(schedule, due));
+    print_field("queue", schedule->queue);
+    print_field("worker", schedule->worker);
+    print_field("args", sanitize_text(&schedule->args, 80, args));
+    print_field("missed", missed_names[schedule->missed % 3]);
     (void)printf("%-14s%s\n%-14s%" PRIu64 "\n", "overlap",
                  schedule->skip_overlap ? "skip" : "allow", "jobs made", schedule->jobs);
     for (uint32_t i = 0; i < schedule->past_count; i++) {

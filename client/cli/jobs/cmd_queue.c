@@ -1,6 +1,7 @@
 /* cmd_queue.c - `kathikon queues show`, `pause`, `resume`, `set`, `delete` and `purge`. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "client/cli/commands.h"
@@ -78,9 +79,12 @@ static void line_paused(const struct kth_queue_info *info, const struct kth_queu
     (void)printf("%-16s%s", "paused", info->settings.paused != 0 ? "yes" : "no");
     if (note != NULL && note->since_at_ms > 0) {
         char since[TIME_TEXT_SIZE];
+        char *by = sanitize_copy(note->by);
+        char *why = sanitize_copy(note->reason);
         (void)printf(", since %s%s%s%s%s", time_text(note->since_at_ms, since),
-                     note->by[0] == '\0' ? "" : ", by ", note->by,
-                     note->reason[0] == '\0' ? "" : ": ", note->reason);
+                     by[0] == '\0' ? "" : ", by ", by, why[0] == '\0' ? "" : ": ", why);
+        free(by);
+        free(why);
     }
     (void)puts("");
 }

@@ -112,3 +112,17 @@ grep -q '2500 scheduled jobs.*--yes' "$scratch/said" || fail "purge says: $(cat 
 "$kathikon" queues set x --rate 0/1s 2>"$scratch/said" && fail 'a rate of nothing was taken'
 "$kathikon" queues set x --jitter 101 2>"$scratch/said" && fail 'a jitter of 101 % was taken'
 passed 'C57 purge says what it will do and wants --yes; an empty queue can be deleted'
+
+# ---- The cluster accepts U+009B, which a terminal treats like ESC [ ----
+csi=$'\xc2\x9b'
+escaped() { # ARGUMENT...: the CLI prints the character as an escape
+  "$kathikon" "$@" >"$scratch/out" || fail "$* exited with $?"
+  if LC_ALL=C grep -qF "$csi" "$scratch/out"; then fail "$* printed a control character"; fi
+  grep -qF 'a\u009b2J' "$scratch/out" || fail "$* printed: $(cat "$scratch/out")"
+}
+"$kathikon" queues pause escapes --reason "a${csi}2J" >/dev/null || fail 'pause with a reason'
+escaped queues show escapes
+"$kathikon" cron set escapes '0 0 29 2 *' --worker "a${csi}2J" >/dev/null || fail 'cron set'
+escaped cron show escapes
+escaped cron list
+passed 'control characters in pause reasons and task names are printed as escapes'

@@ -305,6 +305,15 @@ TEST(white_space_is_escaped_and_an_escape_is_never_split)
     assert_string_equal(sanitize_text(&bytes, 2, text), "a...");
 }
 
+TEST(every_table_cell_is_sanitized)
+{
+    struct table table;
+    table_init(&table, "NAME");
+    table_cell(&table, "%s", "a\xc2\x9bJ\033");
+    assert_string_equal(table.cells[1], "a\\u009bJ\\x1b");
+    table_print(&table);
+}
+
 TEST(only_one_final_newline_is_stripped)
 {
     assert_int_equal(strip_final_newline((struct kth_bytes){"10\n", 3}).size, 2);
