@@ -12,6 +12,8 @@ uint32_t command_steps(struct slice command)
     switch (type) {
     case COMMAND_ENQUEUE:
     case COMMAND_COMPLETE: return get_u16(body) * MOVE_STEPS;
+    case COMMAND_BATCH_ADD:
+        return get_u16(body + MEMBER_LEASE_BYTES + COMMAND_HEADER_BYTES) * MOVE_STEPS;
     case COMMAND_CLAIM: return get_u32(body + CLAIM_COUNT_MAX) * MOVE_STEPS;
     case COMMAND_TICK: return LONG_STEPS;
     default: return command_info(type)->kind == COMMAND_KIND_LONG ? LONG_STEPS : MOVE_STEPS;

@@ -28,6 +28,21 @@ static bool object_is_found(const struct command *command)
     }
 }
 
+TEST(adding_jobs_to_a_batch_costs_as_much_as_enqueuing_them)
+{
+    static const struct job_spec specs[3];
+    const struct batch_member_lease lease = {.member = {{1}}, .token = 1};
+    struct buffer enqueue;
+    struct buffer add;
+    buffer_init(&enqueue, KTH_COMMAND_BYTES_MAX);
+    buffer_init(&add, KTH_COMMAND_BYTES_MAX);
+    command_encode_enqueue(&enqueue, specs, 3);
+    command_encode_batch_add(&add, &lease, specs, 3);
+    assert_int_equal(command_steps(buffer_slice(&add)), command_steps(buffer_slice(&enqueue)));
+    buffer_release(&enqueue);
+    buffer_release(&add);
+}
+
 TEST(each_command_holds_what_it_is_asked_for)
 {
     struct buffer bytes;
