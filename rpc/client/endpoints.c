@@ -199,6 +199,14 @@ uint32_t endpoints_take(struct endpoints *endpoints)
     KTH_ASSERT(endpoints->count > 0);
     uint32_t best = endpoints->hinted;
     endpoints->hinted = ENDPOINTS_NONE;
+    if (endpoints->unlisted.host[0] != '\0') {
+        best = find_node(endpoints, &endpoints->unlisted);
+        if (best == ENDPOINTS_NONE) {
+            best = endpoints->count;
+            endpoints->nodes[best] = endpoints->unlisted;
+        }
+        endpoints->unlisted.host[0] = '\0';
+    }
     if (best != ENDPOINTS_NONE) return best;
     best = endpoints->rotation;
     for (uint32_t i = 1; i < endpoints->count; i++) {
@@ -216,13 +224,17 @@ bool endpoints_hint(struct endpoints *endpoints, struct slice address, uint64_t 
     uint32_t node = find_node(endpoints, &wanted);
     if (node == ENDPOINTS_NONE) {
         node = endpoints->count;
-        if (!same_node(&endpoints->nodes[node], &wanted)) endpoints->nodes[node] = wanted;
+        if (!same_node(&endpoints->nodes[node], &wanted)) {
+            endpoints->unlisted = wanted;
+            return true;
+        }
     }
     const struct endpoint *endpoint = &endpoints->nodes[node];
     if (endpoint->failed_at_ms != 0 && now_ms - endpoint->failed_at_ms < ENDPOINT_HINT_IGNORE_MS) {
         return false;
     }
     endpoints->hinted = node;
+    endpoints->unlisted.host[0] = '\0';
     return true;
 }
 

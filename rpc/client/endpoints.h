@@ -43,6 +43,9 @@ struct endpoints {
     uint32_t streak;   /* Failures since the last success. */
     uint64_t failure_no;
     uint64_t random;
+    /* A hinted leader that has no slot yet, or an empty host. It takes precedence over `hinted`.
+     * The extra slot may describe the connected node, so only endpoints_take() overwrites it. */
+    struct endpoint unlisted;
     /* The extra slot holds a hinted leader that is not in the list. */
     struct endpoint nodes[ENDPOINTS_MAX + 1];
 };

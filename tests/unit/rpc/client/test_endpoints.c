@@ -136,6 +136,20 @@ TEST(a_pause_begins_after_each_failed_once_and_stays_within_its_bounds)
     assert_int_equal(endpoints_pause_ms(&endpoints), 0);
 }
 
+TEST(a_hint_does_not_replace_the_unlisted_node_that_is_in_use)
+{
+    parse("a:1,b:1", 3);
+    assert_true(endpoints_hint(&endpoints, slice_text("old:1"), 5));
+    uint32_t connected = endpoints_take(&endpoints);
+    assert_true(endpoints_hint(&endpoints, slice_text("new:1"), 10));
+    assert_string_equal(endpoints.nodes[connected].host, "old");
+    endpoints_failed(&endpoints, connected, 10);
+    assert_true(endpoints_hint(&endpoints, slice_text("new:1"), 11));
+    uint32_t next = endpoints_take(&endpoints);
+    assert_string_equal(endpoints.nodes[next].host, "new");
+    assert_int_equal(endpoints.nodes[next].failed_at_ms, 0);
+}
+
 TEST(members_that_are_told_of_are_remembered_and_tried_last)
 {
     char shown[ENDPOINT_TEXT_SIZE];
