@@ -4,7 +4,8 @@
 #
 # Each page contains prototypes, function comments and types. DIRECTORY/links lists the aliases of
 # each page, and DIRECTORY/functions lists all functions. Fails if a function or type is on no page
-# or on two, if a function has no comment, or if pages.txt lists an undeclared name.
+# or on two, if a function has no comment, if a comment belongs to no declaration, or if pages.txt
+# lists an undeclared name.
 
 function bad(text) {
   print text > "/dev/stderr"
@@ -48,7 +49,7 @@ FNR == 1 && FILENAME !~ /pages\.txt$/ {
   short = FILENAME
   sub(/.*\//, "", short)
   comment = held = ""
-  in_comment = 0
+  in_comment = after_comment = 0
 }
 
 FILENAME ~ /pages\.txt$/ {
@@ -68,10 +69,13 @@ held == "" && (in_comment || /^\/\*/) {
   if (text_of($0) != "") comment = comment (comment == "" ? "" : " ") text_of($0)
   else if (/^ \*$/) comment = comment " .Pp"
   in_comment = !/\*\/[ \t]*$/
+  after_comment = FNR + 1
   next
 }
 
 held == "" && /^$/ {
+  # Only a file's head comment and section headings may stand alone.
+  if (after_comment == FNR && comment !~ /^(---|[a-z_]+\.h - )/) bad(FILENAME ":" FNR ": the comment above belongs to no declaration")
   comment = ""
   comment_no++
   next

@@ -1006,10 +1006,7 @@ KTH_API KTH_MUST enum kth_status kth_cluster(struct kth_client *client,
                                              struct kth_member_list **list_out);
 KTH_API void kth_member_list_free(struct kth_member_list *list);
 
-/* Cluster administration. The leader makes one change at a time, and these functions return
- * KTH_ERR_BUSY while another change is in progress. They are safe to retry after any failure. If
- * the change was already made, they return KTH_OK and set *@changed_out to false. @changed_out may
- * be NULL. kth_client_error() explains why a change was rejected. */
+/* --- Cluster administration --- */
 
 /* Adds node @id to the cluster. @address ("host:port") is where the other nodes reach it. The node
  * must be running there with `join = yes` and an empty data directory. It becomes a voter
@@ -1017,7 +1014,13 @@ KTH_API void kth_member_list_free(struct kth_member_list *list);
  *
  * Returns KTH_ERR_EXISTS if the node is a member at another address or another member has this
  * address. Returns KTH_ERR_TIMEOUT if the node does not respond, or KTH_ERR_REFUSED if it belongs
- * to another cluster. */
+ * to another cluster.
+ *
+ * The following applies to this function and the other five that change the cluster. The leader
+ * makes one change at a time, and the functions return KTH_ERR_BUSY while another change is in
+ * progress. They are safe to retry after any failure. If the change was already made, they return
+ * KTH_OK and set *@changed_out to false. @changed_out may be NULL. kth_client_error() explains why
+ * a change was rejected. */
 KTH_API KTH_MUST enum kth_status kth_cluster_add(struct kth_client *client, uint64_t id,
                                                  const char *address, bool *changed_out);
 
