@@ -10,7 +10,6 @@
 
 #define HEADERS_MAX (8u * 1024)         /* Per response; roughly what libmicrohttpd can hold. */
 #define STREAM_MAX  (64u * 1024 * 1024) /* Bytes that `more` may append per call. */
-#define WORDS_MAX   (64u * 1024)        /* Body size of an error response. */
 
 /* ---- Lifecycle ---- */
 
